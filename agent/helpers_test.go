@@ -85,13 +85,13 @@ type fakeRunner struct {
 	runs []string // one line per run; see recordStart
 }
 
-func (s *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
+func (r *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 	rec := record.Record{Schema: record.Schema}
-	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = s.name+scheduled.Key, scheduled.Key, run.Skipped
+	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = r.name+scheduled.Key, scheduled.Key, run.Skipped
 	var leases []*ledger.Lease
 	for _, target := range scheduled.Task.Targets {
-		lease, err := s.db.Claim(context.WithoutCancel(ctx), ledger.ScheduledRun{
-			Target: target.Name, Task: scheduled.Task.Name(), Policy: scheduled.Task.Policy.Name, Key: scheduled.Key, Holder: cmp.Or(s.name, "test"), TTL: max(LeaseTTL, 2*s.duration),
+		lease, err := r.db.Claim(context.WithoutCancel(ctx), ledger.ScheduledRun{
+			Target: target.Name, Task: scheduled.Task.Name(), Policy: scheduled.Task.Policy.Name, Key: scheduled.Key, Holder: cmp.Or(r.name, "test"), TTL: max(LeaseTTL, 2*r.duration),
 		})
 		var held *ledger.LeaseHeldError
 		switch {
@@ -110,10 +110,10 @@ func (s *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Re
 		return rec, nil
 	}
 	rec.Run.Outcome = run.Planned
-	s.recordStart(scheduled)
-	err := s.work(ctx)
+	r.recordStart(scheduled)
+	err := r.work(ctx)
 	for _, lease := range leases {
-		if s.keepsLeases {
+		if r.keepsLeases {
 			break
 		}
 		if err := lease.Release(context.WithoutCancel(ctx), rec.Run.Outcome); err != nil {
@@ -124,13 +124,13 @@ func (s *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Re
 }
 
 // work waits for the run's duration or until it is cancelled.
-func (s *fakeRunner) work(ctx context.Context) error {
-	if s.ignoresCancel {
-		time.Sleep(s.duration)
+func (r *fakeRunner) work(ctx context.Context) error {
+	if r.ignoresCancel {
+		time.Sleep(r.duration)
 		return nil
 	}
 	select {
-	case <-time.After(s.duration):
+	case <-time.After(r.duration):
 		return nil
 	case <-ctx.Done():
 		time.Sleep(time.Second) // let the agent see the cancellation first, so the log is deterministic
@@ -141,7 +141,7 @@ func (s *fakeRunner) work(ctx context.Context) error {
 // recordStart adds a line to runs: the day of the month and time of the start, the run's
 // key and, if applicable, its delay and whether it replaces missed runs. For example:
 // "02T05:30:00 2000-01-02T01:30 late 4h0m0s coalesced".
-func (s *fakeRunner) recordStart(scheduled ScheduledRun) {
+func (r *fakeRunner) recordStart(scheduled ScheduledRun) {
 	line := time.Now().UTC().Format("02T15:04:05 ") + scheduled.Key
 	if scheduled.Late > 0 {
 		line += " late " + scheduled.Late.String()
@@ -149,9 +149,9 @@ func (s *fakeRunner) recordStart(scheduled ScheduledRun) {
 	if scheduled.Coalesced > 0 {
 		line += " coalesced"
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.runs = append(s.runs, line)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.runs = append(r.runs, line)
 }
 
 // logBuffer collects log output.
@@ -233,8 +233,8 @@ func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 // fakeLedger is a read-only Ledger with fixed rows by target.
 type fakeLedger map[string][]ledger.ScheduledRunStatus
 
-func (s fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([]ledger.ScheduledRunStatus, error) {
-	rows, ok := s[target]
+func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([]ledger.ScheduledRunStatus, error) {
+	rows, ok := l[target]
 	if !ok {
 		return nil, errors.New("the disk is gone")
 	}

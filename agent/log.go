@@ -22,11 +22,11 @@ type runResult struct {
 }
 
 // logMessage returns the log level and message for the result.
-func (e runResult) logMessage() (slog.Level, string) {
-	switch outcome := e.record.Run.Outcome; {
-	case e.stopped && e.err != nil:
+func (r runResult) logMessage() (slog.Level, string) {
+	switch outcome := r.record.Run.Outcome; {
+	case r.stopped && r.err != nil:
 		return slog.LevelWarn, "run stopped"
-	case e.err != nil || outcome == run.Failed:
+	case r.err != nil || outcome == run.Failed:
 		return slog.LevelError, "run failed"
 	case outcome == run.Skipped:
 		return slog.LevelInfo, "run skipped: locked by another agent"
@@ -39,8 +39,8 @@ func (e runResult) logMessage() (slog.Level, string) {
 
 // outcome returns the run's outcome. A run that succeeded but returned an error, for
 // example because it could not be recorded, counts as failed.
-func (e runResult) outcome() string {
-	if outcome := e.record.Run.Outcome; e.err == nil || outcome != run.Applied && outcome != run.Planned {
+func (r runResult) outcome() string {
+	if outcome := r.record.Run.Outcome; r.err == nil || outcome != run.Applied && outcome != run.Planned {
 		return outcome
 	}
 	return run.Failed
@@ -67,7 +67,7 @@ func (h *handler) logResult(ctx context.Context, scheduled ScheduledRun, result 
 		"dur", result.elapsed.Round(time.Millisecond), "outcome", result.outcome())
 	if scheduled.Task.Mode() == connect.Apply && len(result.record.Targets) > 0 {
 		summary := Summarize(result.record)
-		attrs = append(attrs, "deleted", summary.Deleted, "saved", summary.Saved, "freed", summary.Freed)
+		attrs = append(attrs, "deleted", summary.CompletedDeletes, "saved", summary.Archived, "freed", summary.BytesFreed)
 	}
 	if codes := warningCodes(result.record); result.record.Run.Outcome == run.Partial && codes != "" {
 		attrs = append(attrs, "warnings", codes)

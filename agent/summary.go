@@ -9,10 +9,10 @@ import (
 // apply, and it is part of the JSON output of the command line, so the JSON names must
 // not change.
 type RunSummary struct {
-	Deletes/*rename:Deletes:PlannedDeletes*/ int   `json:"deletes"`     // delete actions, whatever their outcome
-	Deleted/*rename:Deleted:CompletedDeletes*/ int `json:"deleted"`     // delete actions that succeeded
-	Saved/*rename:Saved:Archived*/ int             `json:"saved"`       // segments copied to a store and verified
-	Freed/*rename:Freed:BytesFreed*/ int64         `json:"bytes_freed"` // confirmed by observing the target after the apply
+	PlannedDeletes   int   `json:"deletes"`     // delete actions, whatever their outcome
+	CompletedDeletes int   `json:"deleted"`     // delete actions that succeeded
+	Archived         int   `json:"saved"`       // segments copied to a store and verified
+	BytesFreed       int64 `json:"bytes_freed"` // confirmed by observing the target after the apply
 }
 
 // Summarize counts the actions of a run. For a dry run only PlannedDeletes is set.
@@ -23,18 +23,18 @@ func Summarize(rec record.Record) RunSummary {
 			done := action.Outcome == string(plugins.Done)
 			switch plugins.Kind(action.Kind) {
 			case plugins.KindDelete:
-				summary.Deletes++
+				summary.PlannedDeletes++
 				if done {
-					summary.Deleted++
+					summary.CompletedDeletes++
 				}
 			case plugins.KindArchive:
 				if done {
-					summary.Saved++
+					summary.Archived++
 				}
 			}
 		}
 		if target.ReadBack != nil {
-			summary.Freed += target.ReadBack.BytesFreed
+			summary.BytesFreed += target.ReadBack.BytesFreed
 		}
 	}
 	return summary

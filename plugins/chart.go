@@ -118,20 +118,20 @@ func ValidateCharts(charts []Chart) error {
 	return nil
 }
 
-func (p Chart) validate() error {
-	items := len(p.Values) + len(p.Limits) + len(p.Rows) + len(p.Points) + len(p.Marks)
-	for _, row := range p.Rows {
+func (c Chart) validate() error {
+	items := len(c.Values) + len(c.Limits) + len(c.Rows) + len(c.Points) + len(c.Marks)
+	for _, row := range c.Rows {
 		items += len(row.Spans)
 	}
 	if items > MaxChartItems {
 		return fmt.Errorf("%d items exceed the limit of %d", items, MaxChartItems)
 	}
-	for _, v := range p.Values {
+	for _, v := range c.Values {
 		if !isFinite(v.Value) || !isFinite(v.Low) || !isFinite(v.High) {
 			return fmt.Errorf("the value at %s is not a finite number", v.At.Format(time.RFC3339))
 		}
 	}
-	for _, limit := range p.Limits {
+	for _, limit := range c.Limits {
 		if !isFinite(limit.Value) {
 			return fmt.Errorf("limit %q is not a finite number", limit.Name)
 		}

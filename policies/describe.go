@@ -61,9 +61,9 @@ func (t Task) isZOSArchiveTask() bool {
 const zosPatternPrefix = "zos/"
 
 // zosArchiveLogs describes what the task does with z/OS archive logs.
-func (w describer) zosArchiveLogs() string {
+func (d describer) zosArchiveLogs() string {
 	kept, verb, optIn := "the retained backups plus one spare", "delete", AllowDeleteArchiveLogs
-	switch w.Strategy {
+	switch d.Strategy {
 	case recovery.FastStartup:
 		verb, optIn = "migrate", AllowMigrateArchiveLogs
 	case recovery.Aggressive:
@@ -71,12 +71,12 @@ func (w describer) zosArchiveLogs() string {
 	}
 	text := fmt.Sprintf("It reports the archive logs of queue-sharing groups that no member needs for "+
 		"restart, structure recovery or recovery from a noted page set backup (%s). ", kept)
-	if w.Allow.Has(Capability{Kind: optIn}) {
+	if d.Allow.Has(Capability{Kind: optIn}) {
 		text += fmt.Sprintf("An apply run %sS them, one copy of each per run.", strings.ToUpper(verb))
 	} else {
 		text += fmt.Sprintf("It writes jobs that %s them, one copy of each per run. A run does NOT %s them unless the task has %s.", verb, verb, Actions(optIn))
 	}
-	if n := w.Limits.MaxDeletes; n > 0 {
+	if n := d.Limits.MaxDeletes; n > 0 {
 		text += fmt.Sprintf(" The limit per run is %d data sets per member.", n)
 	}
 	return text
@@ -104,21 +104,21 @@ func (t Task) segmentNoun() string {
 const archivePlugin = "archive"
 
 // isReportOnly reports whether the task only reports what it would delete.
-func (w describer) isReportOnly() bool {
-	return w.Plugin == archivePlugin && w.Strategy == recovery.Aggressive
+func (d describer) isReportOnly() bool {
+	return d.Plugin == archivePlugin && d.Strategy == recovery.Aggressive
 }
 
 // logManagement describes how LogManagement in qm.ini affects a task on log extents.
-func (w describer) logManagement() string {
-	if w.Plugin != archivePlugin {
+func (d describer) logManagement() string {
+	if d.Plugin != archivePlugin {
 		return ""
 	}
 	archiveText := "the task has no store, so no extent is archived or removed."
-	if w.Store != "" {
-		archiveText = fmt.Sprintf("each complete extent, needed or not, is saved in store %q and reported as archived.", w.Store)
+	if d.Store != "" {
+		archiveText = fmt.Sprintf("each complete extent, needed or not, is saved in store %q and reported as archived.", d.Store)
 	}
 	deleteText := "It deletes extents only if qm.ini has LogManagement=Manual."
-	if w.isReportOnly() {
+	if d.isReportOnly() {
 		deleteText = "It deletes NO extents: with LogManagement=Manual in qm.ini, eligible extents are only reported."
 	}
 	return deleteText + " With LogManagement=Archive the queue manager removes extents once they are reported as archived: " + archiveText +
@@ -127,36 +127,36 @@ func (w describer) logManagement() string {
 }
 
 // retention describes what the strategy keeps on the system.
-func (w describer) retention() string {
+func (d describer) retention() string {
 	saveText := "would have to be saved first; the task has no store, so it is kept."
-	if w.Store != "" {
-		saveText = fmt.Sprintf("is saved in store %q and then deleted.", w.Store)
+	if d.Store != "" {
+		saveText = fmt.Sprintf("is saved in store %q and then deleted.", d.Store)
 	}
-	switch w.Strategy {
+	switch d.Strategy {
 	case recovery.FastStartup:
-		return fmt.Sprintf("It keeps every %s from the restart point on. An older one that is still needed for media recovery %s", w.noun, saveText)
+		return fmt.Sprintf("It keeps every %s from the restart point on. An older one that is still needed for media recovery %s", d.noun, saveText)
 	case recovery.Aggressive:
-		if w.isReportOnly() {
+		if d.isReportOnly() {
 			return fmt.Sprintf("It would keep only the current %s. This is never applied: a running "+
-				"queue manager needs all of its restart log on the system.", w.noun)
+				"queue manager needs all of its restart log on the system.", d.noun)
 		}
-		return fmt.Sprintf("It keeps only the current %s. Any other that is still needed for recovery %s", w.noun, saveText)
+		return fmt.Sprintf("It keeps only the current %s. Any other that is still needed for recovery %s", d.noun, saveText)
 	default:
-		return fmt.Sprintf("It keeps every %s from the older of the restart point and the media recovery point on.", w.noun)
+		return fmt.Sprintf("It keeps every %s from the older of the restart point and the media recovery point on.", d.noun)
 	}
 }
 
 // extraRetention describes what is kept in addition to the required range.
-func (w describer) extraRetention() string {
+func (d describer) extraRetention() string {
 	var more []string
-	if w.Margin > 0 {
-		more = append(more, fmt.Sprintf("the %d before the required range", w.Margin))
+	if d.Margin > 0 {
+		more = append(more, fmt.Sprintf("the %d before the required range", d.Margin))
 	}
-	if w.KeepNewest > 0 {
-		more = append(more, fmt.Sprintf("the newest %d", w.KeepNewest))
+	if d.KeepNewest > 0 {
+		more = append(more, fmt.Sprintf("the newest %d", d.KeepNewest))
 	}
-	if w.MinAge > 0 {
-		more = append(more, "any that has been unneeded for less than "+formatDuration(w.MinAge))
+	if d.MinAge > 0 {
+		more = append(more, "any that has been unneeded for less than "+formatDuration(d.MinAge))
 	}
 	if len(more) == 0 {
 		return ""
@@ -165,17 +165,17 @@ func (w describer) extraRetention() string {
 }
 
 // deletion describes what happens to segments that are no longer needed.
-func (w describer) deletion() string {
-	if w.isReportOnly() {
+func (d describer) deletion() string {
+	if d.isReportOnly() {
 		return ""
 	}
-	if w.deletesNothing() {
-		return fmt.Sprintf("It deletes no %s: its plugin is not allowed to plan deletions.", w.noun)
+	if d.deletesNothing() {
+		return fmt.Sprintf("It deletes no %s: its plugin is not allowed to plan deletions.", d.noun)
 	}
-	text := fmt.Sprintf("%s that is not needed for recovery is eligible for deletion, oldest first. If it was never saved, it ", w.capitalizedNoun())
-	switch w.Unsaved {
+	text := fmt.Sprintf("%s that is not needed for recovery is eligible for deletion, oldest first. If it was never saved, it ", d.capitalizedNoun())
+	switch d.Unsaved {
 	case recovery.SaveUnsaved:
-		return text + fmt.Sprintf("is saved in store %q before it is deleted.", w.Store)
+		return text + fmt.Sprintf("is saved in store %q before it is deleted.", d.Store)
 	case recovery.DeleteUnsaved:
 		return text + "is deleted WITHOUT A COPY."
 	default:
@@ -184,39 +184,39 @@ func (w describer) deletion() string {
 }
 
 // capitalizedNoun returns the noun with its article, to start a sentence.
-func (w describer) capitalizedNoun() string {
-	if strings.ContainsRune("aeiou", rune(w.noun[0])) {
-		return "An " + w.noun
+func (d describer) capitalizedNoun() string {
+	if strings.ContainsRune("aeiou", rune(d.noun[0])) {
+		return "An " + d.noun
 	}
-	return "A " + w.noun
+	return "A " + d.noun
 }
 
-func (w describer) deletesNothing() bool { return !w.Allow.Has(Capability{Kind: AllowDelete}) }
+func (d describer) deletesNothing() bool { return !d.Allow.Has(Capability{Kind: AllowDelete}) }
 
 // limits describes how much one run may delete.
-func (w describer) limits() string {
-	if w.isReportOnly() || w.deletesNothing() {
+func (d describer) limits() string {
+	if d.isReportOnly() || d.deletesNothing() {
 		return ""
 	}
 	count, percent := "There is no limit on deletions per run", "."
-	if n := w.Limits.MaxDeletes; n > 0 {
+	if n := d.Limits.MaxDeletes; n > 0 {
 		count = fmt.Sprintf("One run deletes at most %d of them", n)
 	}
-	if n := w.Limits.MaxPercent; n > 0 {
+	if n := d.Limits.MaxPercent; n > 0 {
 		percent = fmt.Sprintf("; if more than %d%% of those on the system are eligible, it deletes none.", n)
-	} else if w.Limits.MaxDeletes > 0 {
+	} else if d.Limits.MaxDeletes > 0 {
 		percent = ", with no percentage limit."
 	}
 	return count + percent
 }
 
 // capabilities describes the actions that the plugin may plan.
-func (w describer) capabilities() string {
-	if len(w.Allow) == 0 {
+func (d describer) capabilities() string {
+	if len(d.Allow) == 0 {
 		return "Its plugin is read-only: a plan with any action is rejected."
 	}
 	var parts []string
-	for _, c := range w.Allow {
+	for _, c := range d.Allow {
 		switch {
 		case c.Kind == AllowCustom:
 		case c.Verb != "":
@@ -231,16 +231,16 @@ func (w describer) capabilities() string {
 	if len(parts) > 0 {
 		text = "Its plugin may plan " + strings.Join(parts, ", ") + "; a plan with any other action is rejected entirely."
 	}
-	if w.Allow.Has(Capability{Kind: AllowCustom}) {
+	if d.Allow.Has(Capability{Kind: AllowCustom}) {
 		text = strings.TrimPrefix(text+" Its plugin may EXECUTE ITS OWN ACTIONS (custom): the deletion guard cannot check them.", " ")
 	}
 	return text
 }
 
 // config lists the plugin's settings as written.
-func (w describer) config() string {
+func (d describer) config() string {
 	var settings []string
-	for _, argument := range w.Config.arguments {
+	for _, argument := range d.Config.arguments {
 		settings = append(settings, argument.name+" = "+argument.value.canonical())
 	}
 	if len(settings) == 0 {
@@ -250,16 +250,16 @@ func (w describer) config() string {
 }
 
 // guarantees describes the recovery guarantees.
-func (w describer) guarantees() string {
-	guarantees := w.Strategy.Guarantee()
-	if w.isReportOnly() {
+func (d describer) guarantees() string {
+	guarantees := d.Strategy.Guarantee()
+	if d.isReportOnly() {
 		return "Because it deletes nothing, it does not affect recovery."
 	}
 	readiness := func(r recovery.Recovery) string {
 		if r.Readiness == recovery.Immediate {
 			return "can begin immediately"
 		}
-		return fmt.Sprintf("waits until %ss are restored from the store", w.noun)
+		return fmt.Sprintf("waits until %ss are restored from the store", d.noun)
 	}
 	return fmt.Sprintf("After a failure: a restart %s; media recovery of a damaged object "+
 		"%s; a restart with damage to an object needed at start-up %s.",

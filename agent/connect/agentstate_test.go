@@ -15,8 +15,8 @@ import (
 // fixedState returns the same response to every query.
 type fixedState struct{ body string }
 
-func (a fixedState) Query(context.Context, mq.Query) (mq.Response, error) {
-	return mq.Response{Body: []byte(a.body)}, nil
+func (s fixedState) Query(context.Context, mq.Query) (mq.Response, error) {
+	return mq.Response{Body: []byte(s.body)}, nil
 }
 
 // The holds in a transcript must not hide those in the agent's ledger.

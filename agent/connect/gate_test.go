@@ -12,9 +12,9 @@ import (
 // writableDialer counts the writers it opens.
 type writableDialer struct{ opened *int }
 
-func (a writableDialer) Reader(context.Context) (Reader, error) { return nil, nil }
-func (a writableDialer) Writer(context.Context) (Writer, error) {
-	*a.opened++
+func (d writableDialer) Reader(context.Context) (Reader, error) { return nil, nil }
+func (d writableDialer) Writer(context.Context) (Writer, error) {
+	*d.opened++
 	return stubWriter{}, nil
 }
 

@@ -26,10 +26,10 @@ type Summary struct {
 
 // TargetSummary is the result of one task of one policy on one target.
 type TargetSummary struct {
-	Target, Task, Policy               string
-	Observed                           time.Time // by the target's clock; zero if nothing was observed
-	Good/*rename:Good:Succeeded*/ bool // no error, critical finding or incomplete action
-	Totals                             record.Totals
+	Target, Task, Policy string
+	Observed             time.Time // by the target's clock; zero if nothing was observed
+	Succeeded            bool      // no error, critical finding or incomplete action
+	Totals               record.Totals
 }
 
 // Filter selects runs. The zero value selects all.
@@ -153,7 +153,7 @@ func scanTargetSummary(rows *sql.Rows) (TargetSummary, error) {
 	if err := t.scan(rows); err != nil {
 		return TargetSummary{}, err
 	}
-	summary := TargetSummary{Target: t.target, Task: t.task, Policy: t.policy, Observed: fromNanos(t.observed), Good: t.succeeded}
+	summary := TargetSummary{Target: t.target, Task: t.task, Policy: t.policy, Observed: fromNanos(t.observed), Succeeded: t.succeeded}
 	if err := json.Unmarshal([]byte(t.totals), &summary.Totals); err != nil {
 		return summary, fmt.Errorf("reading the totals of %s: %w", t.target, err)
 	}

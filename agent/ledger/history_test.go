@@ -67,7 +67,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 	want := []Summary{{
 		ID: "1", Mode: "apply", Started: firstNight, Finished: firstNight.Add(time.Minute), Outcome: "done", Host: "host1",
-		Targets: []TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: "conservative", Observed: firstNight, Good: true, Totals: r.Targets[0].Totals}},
+		Targets: []TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: "conservative", Observed: firstNight, Succeeded: true, Totals: r.Targets[0].Totals}},
 	}}
 	list, err = l.Runs(ctx, Filter{})
 	must(t, err)

@@ -73,9 +73,9 @@ type Ledger struct {
 }
 
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
-	l := &Ledger{db: db, dir: dir, clock: options.Clock, head: headFile{fsys.At(dir), headFileName}, writeLock: make(chan struct{}, 1)}
+	l := &Ledger{db: db, dir: dir, clock: options.Clock, head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1)}
 	if options.Head != "" {
-		l.head = headFile{fsys.At(filepath.Dir(options.Head)), filepath.Base(options.Head)}
+		l.head = headFile{fsys.Dir(filepath.Dir(options.Head)), filepath.Base(options.Head)}
 	}
 	if l.clock == nil {
 		l.clock = time.Now

@@ -180,10 +180,10 @@ type ledgerQuerier struct {
 	fallback mq.Querier
 }
 
-func (w ledgerQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	response, err := w.ledger.Query(ctx, q)
+func (l ledgerQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	response, err := l.ledger.Query(ctx, q)
 	if errors.As(err, new(*mq.NoResponseError)) {
-		return w.fallback.Query(ctx, q)
+		return l.fallback.Query(ctx, q)
 	}
 	return response, err
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )

@@ -63,7 +63,7 @@ func (d *dispatcher) query(ctx context.Context, q *wire.Query) error {
 func (d *dispatcher) refuse(query mq.Query, reason string) error {
 	refused := &mq.RefusedError{Query: query, Reason: reason}
 	if observer, ok := d.querier.(RefusalObserver); ok {
-		observer.Refused(refused)
+		observer.RecordRefusal(refused)
 	}
 	return refused
 }
@@ -71,7 +71,7 @@ func (d *dispatcher) refuse(query mq.Query, reason string) error {
 // RefusalObserver is implemented by a querier that wants to know about queries and
 // commands that the host refuses before they reach it. A plugin that sends them is faulty
 // or malicious.
-type RefusalObserver interface{ Refused(*mq.RefusedError) }
+type RefusalObserver interface{ RecordRefusal(*mq.RefusedError) }
 
 // refusalReason returns why a query must be refused, or "". The querier classifies the
 // text again, as it does for every caller.

@@ -17,7 +17,7 @@ func (*refusalRecorder) Query(context.Context, mq.Query) (mq.Response, error) {
 	return mq.Response{}, errors.New("unexpected query")
 }
 
-func (a *refusalRecorder) Refused(r *mq.RefusedError) { a.refused = append(a.refused, r) }
+func (rr *refusalRecorder) RecordRefusal(r *mq.RefusedError) { rr.refused = append(rr.refused, r) }
 
 // A command is sent only during Perform and only if it equals the action's command. The
 // querier is notified of any other.

@@ -110,7 +110,7 @@ func fakeSource(behaviour string) Source {
 // fakePlugin is a plugin whose behaviour is selected by name.
 type fakePlugin struct{ behaviour string }
 
-func (s fakePlugin) Describe() plugins.Description {
+func (p fakePlugin) Describe() plugins.Description {
 	d := plugins.Description{
 		Name: "fake", Version: "1.2.3", Doc: "A fake plugin for tests.",
 		Platforms: []mq.Platform{mq.IBMi},
@@ -118,7 +118,7 @@ func (s fakePlugin) Describe() plugins.Description {
 		Actions:   []plugins.Kind{plugins.KindCommand, plugins.KindCustom},
 		Schema:    schema.Schema{Fields: []schema.Field{{Name: "images", Kind: schema.Bool, Default: true}}},
 	}
-	switch s.behaviour {
+	switch p.behaviour {
 	case "hang in describe":
 		blockForever()
 	case "panic in describe":
@@ -129,15 +129,15 @@ func (s fakePlugin) Describe() plugins.Description {
 	return d
 }
 
-func (s fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Diagnostic {
-	if s.behaviour == "hang in check" {
+func (p fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Diagnostic {
+	if p.behaviour == "hang in check" {
 		blockForever()
 	}
 	return []plugins.Diagnostic{{Path: "config.images", Text: fmt.Sprintf("is %t on %s", r.Config.Bool("images"), r.Target)}}
 }
 
-func (s fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	switch s.behaviour {
+func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	switch p.behaviour {
 	case "panic in plan":
 		chain := make([]int, len(r.PreviousResults)) // index out of range
 		_ = chain[len(r.PreviousResults)]
@@ -257,14 +257,14 @@ func hugePlan(segments int) plugins.Plan {
 	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}
 }
 
-func (s fakePlugin) Confirm(ctx context.Context, a plugins.Action, host plugins.Host) (plugins.Result, error) {
+func (p fakePlugin) Confirm(ctx context.Context, a plugins.Action, host plugins.Host) (plugins.Result, error) {
 	response, err := host.Query(ctx, mq.Query{Language: mq.MQSC, Text: "DISPLAY CFSTATUS(*)"})
 	return plugins.Result{Action: a.ID, State: plugins.Pending, PollAfter: time.Minute, Evidence: string(response.Body)}, err
 }
 
-func (s fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (p fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	command := a.Command
-	if s.behaviour == "another command" {
+	if p.behaviour == "another command" {
 		command.Text = "DELETE QLOCAL(PAYROLL)"
 	}
 	response, err := executor.Do(ctx, command)

@@ -57,8 +57,8 @@ func assertCleanedUp(tb testing.TB, p *Process) {
 // querierFunc adapts a function to mq.Querier.
 type querierFunc func(context.Context, mq.Query) (mq.Response, error)
 
-func (a querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	return a(ctx, q)
+func (f querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	return f(ctx, q)
 }
 
 // echoQuerier responds with the text of the query.

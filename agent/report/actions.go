@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/plugins"
@@ -67,18 +66,18 @@ var saveFileName = regexp.MustCompile(`(SAVF\([^/)]*/)[^)]*`)
 
 // describe returns the command and, for a single action, its reason and the evidence for
 // its outcome.
-func (b actionGroup) describe(platform string) string {
-	first := b.actions[0]
+func (g actionGroup) describe(platform string) string {
+	first := g.actions[0]
 	var parts []string
 	switch note := fileOperationNote(first, platform); {
 	case note != "":
 		parts = append(parts, note)
-	case first.Command != "" && len(b.actions) > 1:
+	case first.Command != "" && len(g.actions) > 1:
 		parts = append(parts, "first: "+first.Command)
 	case first.Command != "":
 		parts = append(parts, first.Command)
 	}
-	if len(b.actions) == 1 {
+	if len(g.actions) == 1 {
 		if first.Reason != "" {
 			parts = append(parts, "reason: "+first.Reason)
 		}

@@ -39,15 +39,15 @@ func (s *testSite) spyOnStore() *spyStore {
 	return spy
 }
 
-func (n *spyStore) Put(ctx context.Context, segment recovery.Segment, metadata store.Metadata, content io.Reader) (recovery.Copy, error) {
-	n.metadata[segment.ID] = metadata
-	if n.discards {
+func (s *spyStore) Put(ctx context.Context, segment recovery.Segment, metadata store.Metadata, content io.Reader) (recovery.Copy, error) {
+	s.metadata[segment.ID] = metadata
+	if s.discards {
 		_, err := io.Copy(io.Discard, content)
-		return recovery.Copy{Segment: segment.ID, Store: n.Name(), Bytes: metadata.Bytes, Verified: true}, err
+		return recovery.Copy{Segment: segment.ID, Store: s.Name(), Bytes: metadata.Bytes, Verified: true}, err
 	}
 	counted := &countingStream{Reader: content}
-	saved, err := n.Store.Put(ctx, segment, metadata, counted)
-	n.length[segment.ID] = counted.bytes
+	saved, err := s.Store.Put(ctx, segment, metadata, counted)
+	s.length[segment.ID] = counted.bytes
 	return saved, err
 }
 

@@ -176,7 +176,7 @@ func (a *applier) commandSender(action plugins.Action, view *querycache.View) fu
 	return func(ctx context.Context, c plugins.Command) (mq.Response, error) {
 		if c == (plugins.Command{}) || c != action.Command {
 			refused := &mq.RefusedError{Query: mq.Query{Language: c.Language, QueueManager: c.QueueManager, Text: c.Text}, Reason: "it is not the command that was planned for the action"}
-			view.Refused(refused)
+			view.RecordRefusal(refused)
 			return mq.Response{}, refused
 		}
 		response, _, err := a.writer.Do(ctx, c)

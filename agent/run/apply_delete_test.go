@@ -188,9 +188,9 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 func TestDeletesAreBatched(t *testing.T) {
 	s := newJournalSite(t, 1)
 	s.withOpenEstate(func(e *sim.Estate) {
-		job := e.Job()
+		job := e.NewJob()
 		for range deletesPerSync + 20 {
-			_, err := e.CLLater(t.Context(), "ORDERS", job, changeReceiver)
+			_, err := e.CLDeferred(t.Context(), "ORDERS", job, changeReceiver)
 			s.must(err)
 		}
 	})

@@ -100,15 +100,15 @@ func (s *testSite) spyOnWriter() *spyDialer {
 	return spy
 }
 
-func (h *spyDialer) Writer(ctx context.Context) (connect.Writer, error) {
-	if h.opened != nil {
-		h.opened()
+func (d *spyDialer) Writer(ctx context.Context) (connect.Writer, error) {
+	if d.opened != nil {
+		d.opened()
 	}
-	writer, err := h.Dialer.Writer(ctx)
+	writer, err := d.Dialer.Writer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return spyWriter{writer, h}, nil
+	return spyWriter{writer, d}, nil
 }
 
 type spyWriter struct {

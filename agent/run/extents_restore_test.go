@@ -193,12 +193,12 @@ type truncatedReader struct {
 
 var errTruncated = errors.New("truncated")
 
-func (c *truncatedReader) Read(b []byte) (int, error) {
-	if c.remaining <= 0 {
+func (r *truncatedReader) Read(b []byte) (int, error) {
+	if r.remaining <= 0 {
 		return 0, errTruncated
 	}
-	n, err := c.Reader.Read(b[:min(int64(len(b)), c.remaining)])
-	c.remaining -= int64(n)
+	n, err := r.Reader.Read(b[:min(int64(len(b)), r.remaining)])
+	r.remaining -= int64(n)
 	return n, err
 }
 

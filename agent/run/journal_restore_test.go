@@ -32,9 +32,9 @@ func TestRestoreNeeded(t *testing.T) {
 	s, gone, _ := newEmptiedSite(t)
 	start := "STRMQM MQMNAME(ORDERS)"
 	s.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(t.Context(), "ORDERS", "crash")
+		_, err := e.InjectFault(t.Context(), "ORDERS", "crash")
 		s.must(err)
-		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), start); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
+		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), start); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
 			t.Fatalf("a start without its receivers: %v", err)
 		}
 	})
@@ -291,7 +291,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	s, _, _ := newEmptiedSite(t)
 	s.crashAndRestore()
 	s.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
+		_, err := e.InjectFault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
 		s.must(err)
 	})
 	// The start ends the hold of the earlier restore. A restore while the queue manager
@@ -331,9 +331,9 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 func (s *testSite) crashAndRestore() {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(s.t.Context(), "ORDERS", "crash")
+		_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
-		if _, err := e.CL(s.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
+		if _, err := e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
 			s.t.Fatalf("a start without its receivers: %v", err)
 		}
 	})

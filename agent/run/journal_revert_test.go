@@ -45,8 +45,8 @@ func (s *testSite) messages() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
 	s.withOpenEstate(func(e *sim.Estate) {
-		for _, q := range e.Manager("ORDERS").Queues() {
-			s.must(e.Manager("ORDERS").Browse(q.Name, func(m engine.Message) bool {
+		for _, q := range e.IBMiManager("ORDERS").Queues() {
+			s.must(e.IBMiManager("ORDERS").Browse(q.Name, func(m engine.Message) bool {
 				if m.Persistent {
 					all[q.Name] = append(all[q.Name], string(m.Body))
 				}
@@ -63,7 +63,7 @@ func (s *testSite) checkRecovery() {
 	s.t.Helper()
 	before := s.messages()
 	s.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(s.t.Context(), "ORDERS", "crash")
+		_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
 	})
 	results, err := s.restoreRequired(connect.Apply)
@@ -75,8 +75,8 @@ func (s *testSite) checkRecovery() {
 	}
 	s.runCommands("STRMQM MQMNAME(ORDERS)")
 	s.withOpenEstate(func(e *sim.Estate) {
-		for _, q := range e.Manager("ORDERS").Queues() {
-			_, err := e.Fault(s.t.Context(), "ORDERS", "damage", q.Name)
+		for _, q := range e.IBMiManager("ORDERS").Queues() {
+			_, err := e.InjectFault(s.t.Context(), "ORDERS", "damage", q.Name)
 			s.must(err)
 		}
 	})
@@ -191,7 +191,7 @@ func TestClockBackAfterSaving(t *testing.T) {
 		t.Fatalf("findings %v", r.Targets[0].Findings)
 	}
 	s.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(t.Context(), "ORDERS", "clock-back", "12h")
+		_, err := e.InjectFault(t.Context(), "ORDERS", "clock-back", "12h")
 		s.must(err)
 	})
 	for range 3 {
@@ -210,7 +210,7 @@ func TestClockBackAfterSaving(t *testing.T) {
 func TestClockBackBeforeOldestReceiver(t *testing.T) {
 	s := newJournalSite(t, 6)
 	s.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(t.Context(), "ORDERS", "clock-back", "12h")
+		_, err := e.InjectFault(t.Context(), "ORDERS", "clock-back", "12h")
 		s.must(err)
 	})
 	s.advanceHours(2)

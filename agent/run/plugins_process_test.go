@@ -53,8 +53,8 @@ type externalPlugin struct {
 	journal   bool // it replaces the journal plugin
 }
 
-func (s externalPlugin) Describe() plugins.Description {
-	if s.journal {
+func (p externalPlugin) Describe() plugins.Description {
+	if p.journal {
 		d := hostilePlugin{}.Describe()
 		d.Languages = mq.Languages()
 		return d
@@ -62,15 +62,15 @@ func (s externalPlugin) Describe() plugins.Description {
 	return plugins.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
 }
 
-func (s externalPlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	if s.journal {
+func (p externalPlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	if p.journal {
 		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, host)
-		if i := slices.IndexFunc(allBadPlans(), func(bad badPlan) bool { return badPlanPrefix+bad.name == s.behaviour }); err == nil && i >= 0 {
+		if i := slices.IndexFunc(allBadPlans(), func(bad badPlan) bool { return badPlanPrefix+bad.name == p.behaviour }); err == nil && i >= 0 {
 			allBadPlans()[i].corrupt(ctx, &plan, host)
 		}
 		return plan, err
 	}
-	switch s.behaviour {
+	switch p.behaviour {
 	case "sends injected queries":
 		return plugins.Plan{}, sendInjectedQueries(ctx, request.Target.Name, host)
 	case "dies once":

@@ -250,11 +250,11 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 // journalOnlyStarter fails to start any plugin but journal.
 type journalOnlyStarter struct{ inProcessStarter }
 
-func (l journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, error) {
+func (s journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	if name != "journal" {
 		return nil, errors.New("it is not locked")
 	}
-	return l.inProcessStarter.Start(ctx, name)
+	return s.inProcessStarter.Start(ctx, name)
 }
 
 // An apply runs the plugins that start. The other tasks are recorded with their error,

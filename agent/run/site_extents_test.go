@@ -289,12 +289,12 @@ func (archiveAdapter) Check(context.Context, plugins.Request) ([]plugins.Diagnos
 	return nil, nil
 }
 
-func (p archiveAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
-	return p.Plugin.Plan(ctx, request, testHost{querier, progress})
+func (a archiveAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+	return a.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
-func (p archiveAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
-	return p.Plugin.Confirm(ctx, action, testHost{querier, progress})
+func (a archiveAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
+	return a.Plugin.Confirm(ctx, action, testHost{querier, progress})
 }
 
 func (archiveAdapter) Perform(context.Context, plugins.Action, mq.Querier, func(context.Context, plugins.Command) (mq.Response, error), func(string)) (plugins.Result, error) {

@@ -95,7 +95,7 @@ func newJournalSite(t *testing.T, hours int) *testSite {
 		e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 		s.must(err)
 		s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}}))
-		profile, err := workload.Named("office")
+		profile, err := workload.BundledProfile("office")
 		s.must(err)
 		profile.Messages.Persistent, profile.Messages.NonPersistent = 1500, 100
 		s.must(e.SetWorkload("ORDERS", profile, 7))
@@ -104,7 +104,7 @@ func newJournalSite(t *testing.T, hours int) *testSite {
 		s.must(e.Close(t.Context()))
 		s.runCommands("CRTLIB LIB(MQVAULT)")
 	})
-	e, err := sim.Look(t.Context(), s.dir)
+	e, err := sim.OpenReadOnly(t.Context(), s.dir)
 	s.must(err)
 	s.target = e.Targets()[0]
 	s.must(e.Close(t.Context()))
@@ -137,7 +137,7 @@ func (s *testSite) withOpenEstate(do func(*sim.Estate)) {
 func (s *testSite) runCommands(commands ...string) {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
-		job := e.Job()
+		job := e.NewJob()
 		for _, text := range commands {
 			if _, err := e.CL(s.t.Context(), "ORDERS", job, text); err != nil {
 				s.t.Fatalf("%s: error %v", text, err)
@@ -163,7 +163,7 @@ const (
 // receivers returns the names of the receivers on the system, oldest first.
 func (s *testSite) receivers() []string {
 	s.t.Helper()
-	e, err := sim.Look(s.t.Context(), s.dir)
+	e, err := sim.OpenReadOnly(s.t.Context(), s.dir)
 	s.must(err)
 	defer func() { s.must(e.Close(s.t.Context())) }()
 	state, err := ibmi.ReadJournal(s.t.Context(), statelessEstate{e}, s.target)
@@ -178,11 +178,11 @@ func (s *testSite) receivers() []string {
 // statelessEstate answers queries about the agent's state with no rows.
 type statelessEstate struct{ *sim.Estate }
 
-func (b statelessEstate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (e statelessEstate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
-		return mq.Response{At: b.Now()}, nil
+		return mq.Response{At: e.Now()}, nil
 	}
-	return b.Estate.Query(ctx, q)
+	return e.Estate.Query(ctx, q)
 }
 
 // options returns the options of one run.
@@ -244,17 +244,17 @@ func (journalAdapter) Check(context.Context, plugins.Request) ([]plugins.Diagnos
 	return nil, nil
 }
 
-func (p journalAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
-	return p.Plugin.Plan(ctx, request, testHost{querier, progress})
+func (a journalAdapter) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, progress func(string)) (plugins.Plan, error) {
+	return a.Plugin.Plan(ctx, request, testHost{querier, progress})
 }
 
-func (p journalAdapter) Confirms() bool {
-	_, ok := any(p.Plugin).(plugins.Confirmer)
+func (a journalAdapter) Confirms() bool {
+	_, ok := any(a.Plugin).(plugins.Confirmer)
 	return ok
 }
 
-func (p journalAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
-	confirmer, ok := any(p.Plugin).(plugins.Confirmer)
+func (a journalAdapter) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, progress func(string)) (plugins.Result, error) {
+	confirmer, ok := any(a.Plugin).(plugins.Confirmer)
 	if !ok {
 		return plugins.Result{}, errors.New("not implemented")
 	}

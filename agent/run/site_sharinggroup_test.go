@@ -122,8 +122,8 @@ func (g *groupSite) console(commands ...string) {
 	g.withOpenEstate(func(e *sim.Estate) {
 		for _, text := range commands {
 			result, err := e.Console(g.t.Context(), "QSG1", []byte(text))
-			if err != nil || result.Code != 0 {
-				g.t.Fatalf("%s: error %v\n%s", text, err, result.Out)
+			if err != nil || result.ExitCode != 0 {
+				g.t.Fatalf("%s: error %v\n%s", text, err, result.Stdout)
 			}
 			_, err = e.Advance(g.t.Context(), 10*time.Minute, nil)
 			g.must(err)
@@ -139,7 +139,7 @@ func (g *groupSite) switchLogs(n int) {
 func (g *groupSite) injectFault(name, kind string, args ...string) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
-		_, err := e.Fault(g.t.Context(), name, kind, args...)
+		_, err := e.InjectFault(g.t.Context(), name, kind, args...)
 		g.must(err)
 	})
 }

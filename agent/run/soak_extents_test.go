@@ -59,80 +59,80 @@ type extentSoak struct {
 }
 
 // recordChecksums remembers the checksums of the completed extents from a number onwards.
-func (n *extentSoak) recordChecksums(from int) {
-	n.t.Helper()
-	for number, digest := range n.extentChecksums(from, n.manager().Current-1) {
-		if before, known := n.checksums[number]; known && before != digest {
-			n.t.Errorf("the content of %s has changed", mq.ExtentName(number))
+func (s *extentSoak) recordChecksums(from int) {
+	s.t.Helper()
+	for number, digest := range s.extentChecksums(from, s.manager().Current-1) {
+		if before, known := s.checksums[number]; known && before != digest {
+			s.t.Errorf("the content of %s has changed", mq.ExtentName(number))
 		}
-		n.checksums[number] = digest
+		s.checksums[number] = digest
 	}
 }
 
 // simulateDay writes some extents and may advance the recovery points.
-func (n *extentSoak) simulateDay(random *rand.Rand) {
-	n.t.Helper()
-	before := n.manager()
-	n.must(n.host.Advance(n.target.Name, 1+random.IntN(4)))
-	n.changeManager(func(m *fakemq.Manager) {
+func (s *extentSoak) simulateDay(random *rand.Rand) {
+	s.t.Helper()
+	before := s.manager()
+	s.must(s.host.Advance(s.target.Name, 1+random.IntN(4)))
+	s.changeManager(func(m *fakemq.Manager) {
 		m.Restart = max(before.Restart, m.Current-random.IntN(6)) // a long unit of work
 		if random.IntN(3) > 0 {
 			m.Media = max(before.Media, m.Current-random.IntN(10)) // images of some objects
 		}
 	})
-	n.recordChecksums(before.Current - 12)
+	s.recordChecksums(before.Current - 12)
 }
 
 // oldestGuaranteed returns the oldest extent that the policy must keep on the system.
-func (n *extentSoak) oldestGuaranteed(m fakemq.Manager) int {
-	if n.policy == "conservative" {
+func (s *extentSoak) oldestGuaranteed(m fakemq.Manager) int {
+	if s.policy == "conservative" {
 		return min(m.Restart, m.Media)
 	}
 	return m.Restart
 }
 
 // checkUnlink checks each delete, as it happens, against the queue manager's own state.
-func (n *extentSoak) checkUnlink(op string, id recovery.SegmentID) {
+func (s *extentSoak) checkUnlink(op string, id recovery.SegmentID) {
 	if op != opRemove {
 		return
 	}
-	m := n.manager()
+	m := s.manager()
 	_, number, err := mq.ParseExtent(id.Name)
-	if err != nil || mq.ExtentDistance(number, n.oldestGuaranteed(m)) <= 0 {
-		n.t.Errorf("%s is unlinked (%v), with RECLOG %d, MEDIALOG %d", id, err, m.Restart, m.Media)
+	if err != nil || mq.ExtentDistance(number, s.oldestGuaranteed(m)) <= 0 {
+		s.t.Errorf("%s is unlinked (%v), with RECLOG %d, MEDIALOG %d", id, err, m.Restart, m.Media)
 	}
 }
 
-func (n *extentSoak) applyAndCheck() {
-	n.t.Helper()
-	m := n.manager()
-	guaranteed, required := n.oldestGuaranteed(m), min(m.Restart, m.Media)
-	before := n.extentChecksums(guaranteed, m.Current)
-	target := n.apply(n.policy)
+func (s *extentSoak) applyAndCheck() {
+	s.t.Helper()
+	m := s.manager()
+	guaranteed, required := s.oldestGuaranteed(m), min(m.Restart, m.Media)
+	before := s.extentChecksums(guaranteed, m.Current)
+	target := s.apply(s.policy)
 	if target.Error != "" || hasCriticalFinding(target) {
-		n.t.Errorf("a false alarm: %q, %v", target.Error, target.Findings)
+		s.t.Errorf("a false alarm: %q, %v", target.Error, target.Findings)
 	}
 	for _, a := range target.Actions {
 		if a.Outcome != "done" {
-			n.t.Errorf("%s %s is %s: %s", a.Kind, a.Object, a.Outcome, a.Evidence)
+			s.t.Errorf("%s %s is %s: %s", a.Kind, a.Object, a.Outcome, a.Evidence)
 		}
 		switch a.Kind {
 		case "delete":
-			n.deleted++
+			s.deleted++
 		case "archive":
-			n.archived++
+			s.archived++
 		}
 	}
-	if after := n.extentChecksums(guaranteed, m.Current); len(after) != m.Current-guaranteed+1 || !maps.Equal(after, before) {
-		n.t.Errorf("only %d extents from %d to %d are unchanged", len(after), guaranteed, m.Current)
+	if after := s.extentChecksums(guaranteed, m.Current); len(after) != m.Current-guaranteed+1 || !maps.Equal(after, before) {
+		s.t.Errorf("only %d extents from %d to %d are unchanged", len(after), guaranteed, m.Current)
 	}
-	onSystem, copies := n.extentChecksums(required, m.Current), n.copyChecksums()
+	onSystem, copies := s.extentChecksums(required, m.Current), s.copyChecksums()
 	for number := required; number < guaranteed; number++ {
-		if _, ok := onSystem[number]; !ok && copies[mq.ExtentName(number)] != n.checksums[number] {
-			n.t.Errorf("%s is required, but is not on the system and has no intact copy", mq.ExtentName(number))
+		if _, ok := onSystem[number]; !ok && copies[mq.ExtentName(number)] != s.checksums[number] {
+			s.t.Errorf("%s is required, but is not on the system and has no intact copy", mq.ExtentName(number))
 		}
 	}
-	if leftover := n.extentChecksums(guaranteed-20, guaranteed-1); len(leftover) > 0 {
-		n.t.Errorf("%d extents before the oldest guaranteed one remain", len(leftover))
+	if leftover := s.extentChecksums(guaranteed-20, guaranteed-1); len(leftover) > 0 {
+		s.t.Errorf("%d extents before the oldest guaranteed one remain", len(leftover))
 	}
 }

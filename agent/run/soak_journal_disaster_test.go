@@ -52,7 +52,7 @@ var disasters = []disaster{
 	{
 		name: "crash, and the queue manager object is damaged", crashes: true,
 		inject: func(site *soakSite, e *sim.Estate) error {
-			_, err := e.Fault(site.t.Context(), "ORDERS", "damage", "*MQM")
+			_, err := e.InjectFault(site.t.Context(), "ORDERS", "damage", "*MQM")
 			return err
 		},
 		recover:   "STRMQM MQMNAME(ORDERS)",
@@ -62,8 +62,8 @@ var disasters = []disaster{
 }
 
 func damageQueues(site *soakSite, e *sim.Estate) error {
-	for _, q := range e.Manager("ORDERS").Queues() {
-		if _, err := e.Fault(site.t.Context(), "ORDERS", "damage", q.Name); err != nil {
+	for _, q := range e.IBMiManager("ORDERS").Queues() {
+		if _, err := e.InjectFault(site.t.Context(), "ORDERS", "damage", q.Name); err != nil {
 			return err
 		}
 	}
@@ -71,35 +71,35 @@ func damageQueues(site *soakSite, e *sim.Estate) error {
 }
 
 // testDisasters injects each disaster into a copy of the site and recovers from it.
-func (n *soakSite) testDisasters(outlook record.Outlook) {
-	untouched := n.clone()
+func (s *soakSite) testDisasters(outlook record.Outlook) {
+	untouched := s.clone()
 	var before map[string][]string
 	untouched.withEstate(func(e *sim.Estate) error { before = untouched.contents(e); return nil })
 	for _, d := range disasters {
-		copied := n.clone()
+		copied := s.clone()
 		copied.injectAndRecover(d, d.predicted(outlook), before)
-		n.must(copied.ledger.Close())
-		n.must(os.RemoveAll(copied.root))
+		s.must(copied.ledger.Close())
+		s.must(os.RemoveAll(copied.root))
 	}
-	n.must(untouched.ledger.Close())
-	n.must(os.RemoveAll(untouched.root))
+	s.must(untouched.ledger.Close())
+	s.must(os.RemoveAll(untouched.root))
 }
 
 // clone returns a copy of the estate and the store, with an empty ledger.
-func (n *soakSite) clone() *soakSite {
-	cloned, base := *n, *n.testSite
+func (s *soakSite) clone() *soakSite {
+	cloned, base := *s, *s.testSite
 	cloned.testSite = &base
 	var err error
-	cloned.root, err = os.MkdirTemp(n.root, "copy")
-	n.must(err)
+	cloned.root, err = os.MkdirTemp(s.root, "copy")
+	s.must(err)
 	cloned.dir, cloned.storeDir = filepath.Join(cloned.root, "estate"), filepath.Join(cloned.root, "vault")
-	n.must(os.CopyFS(cloned.dir, os.DirFS(n.dir)))
-	n.must(linkTree(n.storeDir, cloned.storeDir))
+	s.must(os.CopyFS(cloned.dir, os.DirFS(s.dir)))
+	s.must(linkTree(s.storeDir, cloned.storeDir))
 	cloned.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: cloned.storeDir, SameFilesystem: true, Form: store.SaveFile})
-	n.must(err)
-	cloned.ledger, err = ledger.Open(n.t.Context(), filepath.Join(cloned.root, "state"), ledger.Options{Clock: n.now})
-	n.must(err)
-	cloned.chain.all = append([]receiver{}, n.chain.all...)
+	s.must(err)
+	cloned.ledger, err = ledger.Open(s.t.Context(), filepath.Join(cloned.root, "state"), ledger.Options{Clock: s.now})
+	s.must(err)
+	cloned.chain.all = append([]receiver{}, s.chain.all...)
 	return &cloned
 }
 
@@ -127,66 +127,66 @@ func linkTree(from, to string) error {
 
 // injectAndRecover injects a disaster and checks the recovery against the run's
 // prediction and the simulator's internal state.
-func (n *soakSite) injectAndRecover(d disaster, predicted record.Readiness, before map[string][]string) {
-	n.rt.Helper()
+func (s *soakSite) injectAndRecover(d disaster, predicted record.Readiness, before map[string][]string) {
+	s.rt.Helper()
 	var actual groundTruth
-	n.withEstate(func(e *sim.Estate) error {
-		if err := d.inject(n, e); err != nil {
+	s.withEstate(func(e *sim.Estate) error {
+		if err := d.inject(s, e); err != nil {
 			return err
 		}
 		actual = groundTruthOf(e)
 		if d.crashes {
-			_, err := e.Fault(n.t.Context(), "ORDERS", "crash")
+			_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
 			return err
 		}
 		return nil
 	})
-	n.must(n.scan(n.t.Context(), n.dir))
-	missing := n.missingFrom(d.readsFrom(actual))
-	err := n.tryCommand(d.recover)
+	s.must(s.scan(s.t.Context(), s.dir))
+	missing := s.missingFrom(d.readsFrom(actual))
+	err := s.tryCommand(d.recover)
 	switch {
 	case err == nil && len(missing) > 0:
-		n.rt.Fatalf("%s: recovery succeeded without %s", d.name, receiverNames(missing))
+		s.rt.Fatalf("%s: recovery succeeded without %s", d.name, receiverNames(missing))
 	case err != nil && len(missing) == 0:
-		n.rt.Fatalf("%s: recovery failed although nothing is missing: %v", d.name, err)
+		s.rt.Fatalf("%s: recovery failed although nothing is missing: %v", d.name, err)
 	case err != nil && !isMissingEntry(err):
-		n.rt.Fatalf("%s: %s are missing, but recovery failed for another reason: %v", d.name, receiverNames(missing), err)
+		s.rt.Fatalf("%s: %s are missing, but recovery failed for another reason: %v", d.name, receiverNames(missing), err)
 	case err != nil && predicted.Ready != "restore first":
-		n.rt.Fatalf("%s: predicted %+v, but %s are missing: %v", d.name, predicted, receiverNames(missing), err)
+		s.rt.Fatalf("%s: predicted %+v, but %s are missing: %v", d.name, predicted, receiverNames(missing), err)
 	}
 	if err != nil {
-		n.tally.add("recoveries after a restore", 1)
-		n.restorePredicted(d, predicted)
-		if err := n.tryCommand(d.recover); err != nil {
-			n.rt.Fatalf("%s: predicted %+v; missing were %s; after restoring %s to %s: %v", d.name, predicted, receiverNames(missing), predicted.First, predicted.Last, err)
+		s.tally.add("recoveries after a restore", 1)
+		s.restorePredicted(d, predicted)
+		if err := s.tryCommand(d.recover); err != nil {
+			s.rt.Fatalf("%s: predicted %+v; missing were %s; after restoring %s to %s: %v", d.name, predicted, receiverNames(missing), predicted.First, predicted.Last, err)
 		}
 	} else {
-		n.tally.add("recoveries at once", 1)
+		s.tally.add("recoveries at once", 1)
 	}
-	n.withEstate(func(e *sim.Estate) error {
-		if diff := cmp.Diff(before, n.contents(e)); diff != "" {
-			n.rt.Fatalf("%s: messages before (-) and after (+):\n%s", d.name, diff)
+	s.withEstate(func(e *sim.Estate) error {
+		if diff := cmp.Diff(before, s.contents(e)); diff != "" {
+			s.rt.Fatalf("%s: messages before (-) and after (+):\n%s", d.name, diff)
 		}
 		return nil
 	})
 }
 
 // restorePredicted restores exactly the range that the prediction names.
-func (n *soakSite) restorePredicted(d disaster, predicted record.Readiness) {
-	n.rt.Helper()
-	list, err := restore.Run(n.t.Context(), restore.Options{
-		Env: n.options(connect.Apply, n.policy).Env(), Target: n.target, Segments: []string{predicted.First + ".." + predicted.Last},
+func (s *soakSite) restorePredicted(d disaster, predicted record.Readiness) {
+	s.rt.Helper()
+	list, err := restore.Run(s.t.Context(), restore.Options{
+		Env: s.options(connect.Apply, s.policy).Env(), Target: s.target, Segments: []string{predicted.First + ".." + predicted.Last},
 	})
 	if err != nil {
-		n.rt.Fatalf("%s: restoring %s to %s: %v", d.name, predicted.First, predicted.Last, err)
+		s.rt.Fatalf("%s: restoring %s to %s: %v", d.name, predicted.First, predicted.Last, err)
 	}
-	n.tally.add("restored", countRestored(n.rt, list))
+	s.tally.add("restored", countRestored(s.rt, list))
 }
 
 // tryCommand runs a CL command and returns its error.
-func (n *soakSite) tryCommand(command string) (err error) {
-	n.withEstate(func(e *sim.Estate) error {
-		_, err = e.CL(n.t.Context(), "ORDERS", e.Job(), command)
+func (s *soakSite) tryCommand(command string) (err error) {
+	s.withEstate(func(e *sim.Estate) error {
+		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), command)
 		return nil
 	})
 	return err
@@ -194,19 +194,19 @@ func (n *soakSite) tryCommand(command string) (err error) {
 
 // contents backs out open units of work, as a restart would, and returns the persistent
 // messages of each queue.
-func (n *soakSite) contents(e *sim.Estate) map[string][]string {
-	m := e.Manager("ORDERS")
+func (s *soakSite) contents(e *sim.Estate) map[string][]string {
+	m := e.IBMiManager("ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {
 		if !unit.Prepared {
 			u, err := m.Unit(unit.ID)
-			n.must(err)
-			n.must(u.Backout(n.t.Context()))
+			s.must(err)
+			s.must(u.Backout(s.t.Context()))
 		}
 	}
 	for _, q := range m.Queues() {
 		all[q.Name] = []string{}
-		n.must(m.Browse(q.Name, func(msg engine.Message) bool {
+		s.must(m.Browse(q.Name, func(msg engine.Message) bool {
 			if msg.Persistent {
 				all[q.Name] = append(all[q.Name], string(msg.Body))
 			}

@@ -79,77 +79,77 @@ func newSoakSite(base *testSite, rt *rapid.T, policy string, totals *tally) *soa
 
 // useEstateClock makes the agent's clock follow the estate's, and its waits return
 // immediately.
-func (n *soakSite) useEstateClock() {
-	n.now = func() time.Time { return n.base.Add(time.Since(n.baseReadAt)) }
-	n.after = func(time.Duration) <-chan time.Time {
+func (s *soakSite) useEstateClock() {
+	s.now = func() time.Time { return s.base.Add(time.Since(s.baseReadAt)) }
+	s.after = func(time.Duration) <-chan time.Time {
 		expired := make(chan time.Time, 1)
-		expired <- n.now()
+		expired <- s.now()
 		return expired
 	}
 }
 
 // syncClock advances the agent's clock to the estate's time.
-func (n *soakSite) syncClock(estate time.Time) {
-	if estate.After(n.now()) {
-		n.base, n.baseReadAt = estate, time.Now()
+func (s *soakSite) syncClock(estate time.Time) {
+	if estate.After(s.now()) {
+		s.base, s.baseReadAt = estate, time.Now()
 	}
 }
 
-func (n *soakSite) createEstate() {
-	profile, err := workload.Named(rapid.SampledFrom(workload.Profiles()).Draw(n.rt, "profile"))
-	n.must(err)
-	messages := float64(rapid.SampledFrom(messageRates()).Draw(n.rt, "messages a day"))
+func (s *soakSite) createEstate() {
+	profile, err := workload.BundledProfile(rapid.SampledFrom(workload.Profiles()).Draw(s.rt, "profile"))
+	s.must(err)
+	messages := float64(rapid.SampledFrom(messageRates()).Draw(s.rt, "messages a day"))
 	profile.Messages.Persistent, profile.Messages.NonPersistent = messages, messages/10
 	profile.Weekend = max(profile.Weekend, 0.3)
 	if !testrun.Nightly() {
 		profile.Sizes.Max = min(profile.Sizes.Max, 5_000)
 	}
 	for i := range profile.Queues {
-		profile.Queues[i].Keep = min(profile.Queues[i].Keep, messageRates()[0])
+		profile.Queues[i].MinDepth = min(profile.Queues[i].MinDepth, messageRates()[0])
 	}
-	n.queue = profile.Queues[0].Name
-	origin := rapid.SampledFrom(startTimes).Draw(n.rt, "start")
+	s.queue = profile.Queues[0].Name
+	origin := rapid.SampledFrom(startTimes).Draw(s.rt, "start")
 	zone, err := time.LoadLocation(origin.zone)
-	n.must(err)
+	s.must(err)
 	start, err := time.ParseInLocation(time.DateTime, origin.start, zone)
-	n.must(err)
-	first := rapid.SampledFrom([]string{"", "AMQA099995", "AMQA999990"}).Draw(n.rt, "first receiver")
-	e, err := sim.Create(n.t.Context(), n.dir, sim.Settings{Zone: origin.zone, Start: start, NoSync: true})
-	n.must(err)
-	n.must(e.Add(n.t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
-	n.must(e.SetWorkload("ORDERS", profile, rapid.Uint64().Draw(n.rt, "seed")))
-	n.target = e.Targets()[0]
-	n.base, n.baseReadAt = e.Now(), time.Now()
-	n.must(e.Close(n.t.Context()))
-	n.runCL("CRTLIB LIB(MQVAULT)", "CRTLIB LIB(SITE)")
-	if n.remote = rapid.IntRange(0, 3).Draw(n.rt, "remote journal") == 0; n.remote {
-		n.runCL("ADDMQMJRN MQMNAME(ORDERS) RMTJRNRDB(OTHERSYS)")
+	s.must(err)
+	first := rapid.SampledFrom([]string{"", "AMQA099995", "AMQA999990"}).Draw(s.rt, "first receiver")
+	e, err := sim.Create(s.t.Context(), s.dir, sim.Settings{Zone: origin.zone, Start: start, NoSync: true})
+	s.must(err)
+	s.must(e.Add(s.t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
+	s.must(e.SetWorkload("ORDERS", profile, rapid.Uint64().Draw(s.rt, "seed")))
+	s.target = e.Targets()[0]
+	s.base, s.baseReadAt = e.Now(), time.Now()
+	s.must(e.Close(s.t.Context()))
+	s.runCL("CRTLIB LIB(MQVAULT)", "CRTLIB LIB(SITE)")
+	if s.remote = rapid.IntRange(0, 3).Draw(s.rt, "remote journal") == 0; s.remote {
+		s.runCL("ADDMQMJRN MQMNAME(ORDERS) RMTJRNRDB(OTHERSYS)")
 	}
 }
 
-func (n *soakSite) must(err error) {
-	n.rt.Helper()
+func (s *soakSite) must(err error) {
+	s.rt.Helper()
 	if err != nil {
-		n.rt.Fatal(err)
+		s.rt.Fatal(err)
 	}
 }
 
 // withEstate opens the estate for the duration of do.
-func (n *soakSite) withEstate(do func(*sim.Estate) error) {
-	n.rt.Helper()
-	e, err := sim.Open(n.t.Context(), n.dir)
-	n.must(err)
+func (s *soakSite) withEstate(do func(*sim.Estate) error) {
+	s.rt.Helper()
+	e, err := sim.Open(s.t.Context(), s.dir)
+	s.must(err)
 	err = do(e)
-	n.syncClock(e.Now())
-	n.must(errors.Join(err, e.Close(n.t.Context())))
+	s.syncClock(e.Now())
+	s.must(errors.Join(err, e.Close(s.t.Context())))
 }
 
 // runCL runs CL commands as an operator would.
-func (n *soakSite) runCL(commands ...string) {
-	n.rt.Helper()
-	n.withEstate(func(e *sim.Estate) error {
+func (s *soakSite) runCL(commands ...string) {
+	s.rt.Helper()
+	s.withEstate(func(e *sim.Estate) error {
 		for _, text := range commands {
-			if _, err := e.CL(n.t.Context(), "ORDERS", e.Job(), text); err != nil {
+			if _, err := e.CL(s.t.Context(), "ORDERS", e.NewJob(), text); err != nil {
 				return fmt.Errorf("%s: %w", text, err)
 			}
 		}
@@ -158,10 +158,10 @@ func (n *soakSite) runCL(commands ...string) {
 }
 
 // injectFault injects a fault and returns its description.
-func (n *soakSite) injectFault(name string, args ...string) (description string) {
-	n.rt.Helper()
-	n.withEstate(func(e *sim.Estate) (err error) {
-		description, err = e.Fault(n.t.Context(), "ORDERS", name, args...)
+func (s *soakSite) injectFault(name string, args ...string) (description string) {
+	s.rt.Helper()
+	s.withEstate(func(e *sim.Estate) (err error) {
+		description, err = e.InjectFault(s.t.Context(), "ORDERS", name, args...)
 		return err
 	})
 	return description
@@ -189,67 +189,67 @@ var events = []struct {
 // simulateLastDay leaves the site in a state where each policy keeps exactly what it
 // guarantees: the media recovery point is a few receivers back, the startup point is in
 // the newest detached one, and nothing else retains a receiver.
-func (n *soakSite) simulateLastDay() {
-	n.policyText = sitePolicies // images in the night would move both points
-	if n.remote {
-		n.injectFault("remote", "active", "0")
+func (s *soakSite) simulateLastDay() {
+	s.policyText = sitePolicies // images in the night would move both points
+	if s.remote {
+		s.injectFault("remote", "active", "0")
 	}
-	n.endUnits(math.MaxInt)
-	n.passHours(2)
-	n.runCL(changeReceiver, recordImages)
-	n.passHours(1)
-	n.runCL(changeReceiver)
-	n.passHours(13) // outlasts any ambiguous period
-	n.injectFault("crash")
-	n.start()
-	n.passHours(1)
-	n.runCL(changeReceiver)
+	s.endUnits(math.MaxInt)
+	s.passHours(2)
+	s.runCL(changeReceiver, recordImages)
+	s.passHours(1)
+	s.runCL(changeReceiver)
+	s.passHours(13) // outlasts any ambiguous period
+	s.injectFault("crash")
+	s.start()
+	s.passHours(1)
+	s.runCL(changeReceiver)
 }
 
 // simulateDay advances 24 hours with up to three random events.
-func (n *soakSite) simulateDay(night int) {
+func (s *soakSite) simulateDay(night int) {
 	left := 24
-	for range rapid.IntRange(1, 3).Draw(n.rt, "events") {
-		hours := rapid.IntRange(1, left-1).Draw(n.rt, "hours")
+	for range rapid.IntRange(1, 3).Draw(s.rt, "events") {
+		hours := rapid.IntRange(1, left-1).Draw(s.rt, "hours")
 		left -= hours
-		n.passHours(hours)
-		event := rapid.SampledFrom(events).Draw(n.rt, "event")
-		if rapid.IntRange(1, event.oneIn).Draw(n.rt, "does it happen") == 1 {
-			n.count[event.name]++
-			event.do(n)
+		s.passHours(hours)
+		event := rapid.SampledFrom(events).Draw(s.rt, "event")
+		if rapid.IntRange(1, event.oneIn).Draw(s.rt, "does it happen") == 1 {
+			s.count[event.name]++
+			event.do(s)
 		}
 		if left == 1 {
 			break
 		}
 	}
-	n.passHours(left)
-	n.endUnits(night)
+	s.passHours(left)
+	s.endUnits(night)
 }
 
-func (n *soakSite) passHours(hours int) {
-	n.withEstate(func(e *sim.Estate) error {
-		_, err := e.Advance(n.t.Context(), time.Duration(hours)*time.Hour, nil)
+func (s *soakSite) passHours(hours int) {
+	s.withEstate(func(e *sim.Estate) error {
+		_, err := e.Advance(s.t.Context(), time.Duration(hours)*time.Hour, nil)
 		return err
 	})
 }
 
 // start starts the queue manager. With the aggressive policy the start may fail for lack
 // of receivers, which are then restored as an operator would.
-func (n *soakSite) start() {
-	n.rt.Helper()
-	err := n.tryStart()
+func (s *soakSite) start() {
+	s.rt.Helper()
+	err := s.tryStart()
 	if err == nil {
 		return
 	}
-	if n.policy != "aggressive" || !isMissingEntry(err) {
-		n.rt.Fatalf("%s: the start: %v", n.policy, err)
+	if s.policy != "aggressive" || !isMissingEntry(err) {
+		s.rt.Fatalf("%s: the start: %v", s.policy, err)
 	}
-	n.count["start that failed"]++
-	list, err := restore.Run(n.t.Context(), restore.Options{Env: n.options(connect.Apply, n.policy).Env(), Target: n.target, Needed: true})
-	n.must(err)
-	n.tally.add("restored", countRestored(n.rt, list))
-	if err := n.tryStart(); err != nil {
-		n.rt.Fatalf("the start after a restore of %d: %v", len(list), err)
+	s.count["start that failed"]++
+	list, err := restore.Run(s.t.Context(), restore.Options{Env: s.options(connect.Apply, s.policy).Env(), Target: s.target, Needed: true})
+	s.must(err)
+	s.tally.add("restored", countRestored(s.rt, list))
+	if err := s.tryStart(); err != nil {
+		s.rt.Fatalf("the start after a restore of %d: %v", len(list), err)
 	}
 }
 
@@ -269,9 +269,9 @@ func countRestored(rt *rapid.T, list []restore.Result) int {
 	return done
 }
 
-func (n *soakSite) tryStart() (err error) {
-	n.withEstate(func(e *sim.Estate) error {
-		_, err = e.CL(n.t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)")
+func (s *soakSite) tryStart() (err error) {
+	s.withEstate(func(e *sim.Estate) error {
+		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)")
 		return nil
 	})
 	return err
@@ -285,59 +285,59 @@ func isMissingEntry(err error) bool {
 }
 
 // openUnit leaves a unit of work open for some nights, or in doubt.
-func (n *soakSite) openUnit() {
-	args := []string{n.queue}
-	if rapid.Bool().Draw(n.rt, "prepared") {
+func (s *soakSite) openUnit() {
+	args := []string{s.queue}
+	if rapid.Bool().Draw(s.rt, "prepared") {
 		args = append(args, "prepared")
 	}
 	var number int
-	if _, err := fmt.Sscanf(n.injectFault("open-unit", args...), "unit of work %d", &number); err != nil {
-		n.rt.Fatal(err)
+	if _, err := fmt.Sscanf(s.injectFault("open-unit", args...), "unit of work %d", &number); err != nil {
+		s.rt.Fatal(err)
 	}
-	n.units[number] = n.tally.night + rapid.IntRange(0, 5).Draw(n.rt, "nights")
+	s.units[number] = s.tally.night + rapid.IntRange(0, 5).Draw(s.rt, "nights")
 }
 
 // endUnits ends the units of work that are due. A restart may already have backed them
 // out.
-func (n *soakSite) endUnits(night int) {
-	for number, end := range n.units {
+func (s *soakSite) endUnits(night int) {
+	for number, end := range s.units {
 		if end > night {
 			continue
 		}
-		delete(n.units, number)
-		n.withEstate(func(e *sim.Estate) error {
+		delete(s.units, number)
+		s.withEstate(func(e *sim.Estate) error {
 			resolution := []string{"commit", "backout"}[number%2]
-			_, _ = e.Fault(n.t.Context(), "ORDERS", "end-unit", fmt.Sprint(number), resolution)
+			_, _ = e.InjectFault(s.t.Context(), "ORDERS", "end-unit", fmt.Sprint(number), resolution)
 			return nil
 		})
 	}
 }
 
 // saveAll saves all receivers, including the attached one, as a site's backup would.
-func (n *soakSite) saveAll() { n.save("*ALL") }
+func (s *soakSite) saveAll() { s.save("*ALL") }
 
 // saveOne saves the newest detached receiver.
-func (n *soakSite) saveOne() {
-	if receivers := n.receivers(); len(receivers) > 1 {
-		n.save(receivers[len(receivers)-2])
+func (s *soakSite) saveOne() {
+	if receivers := s.receivers(); len(receivers) > 1 {
+		s.save(receivers[len(receivers)-2])
 	}
 }
 
-func (n *soakSite) save(object string) {
-	n.saves++
-	n.runCL(fmt.Sprintf("CRTSAVF FILE(SITE/S%d)", n.saves),
-		fmt.Sprintf("SAVOBJ OBJ(%s) LIB(QMORDERS) DEV(*SAVF) SAVF(SITE/S%d) OBJTYPE(*JRNRCV)", object, n.saves),
-		fmt.Sprintf("DLTF FILE(SITE/S%d)", n.saves))
+func (s *soakSite) save(object string) {
+	s.saves++
+	s.runCL(fmt.Sprintf("CRTSAVF FILE(SITE/S%d)", s.saves),
+		fmt.Sprintf("SAVOBJ OBJ(%s) LIB(QMORDERS) DEV(*SAVF) SAVF(SITE/S%d) OBJTYPE(*JRNRCV)", object, s.saves),
+		fmt.Sprintf("DLTF FILE(SITE/S%d)", s.saves))
 }
 
 // changeRemoteLag makes the remote journal fall behind or catch up.
-func (n *soakSite) changeRemoteLag() {
-	if !n.remote {
+func (s *soakSite) changeRemoteLag() {
+	if !s.remote {
 		return
 	}
-	if rapid.Bool().Draw(n.rt, "catches up") {
-		n.injectFault("remote", "active", "0")
+	if rapid.Bool().Draw(s.rt, "catches up") {
+		s.injectFault("remote", "active", "0")
 		return
 	}
-	n.injectFault("remote", "inactive", fmt.Sprint(rapid.IntRange(1, 500).Draw(n.rt, "entries behind")))
+	s.injectFault("remote", "inactive", fmt.Sprint(rapid.IntRange(1, 500).Draw(s.rt, "entries behind")))
 }

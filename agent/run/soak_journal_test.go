@@ -102,16 +102,16 @@ func TestJournalSoak(t *testing.T) {
 
 // isJustified reports whether a finding is explained by the simulator's state or the
 // events so far. No event justifies a critical finding.
-func (n *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
+func (s *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
 	switch f.Code {
 	case finding.MediaPointNotMoving:
-		return n.isLagging(actual.lastPublished.Media, n.now())
+		return s.isLagging(actual.lastPublished.Media, s.now())
 	case finding.StartupPointNotMoving:
-		return n.isLagging(actual.lastPublished.Startup, n.now())
+		return s.isLagging(actual.lastPublished.Startup, s.now())
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
-		return n.count["save by the site"] > 0
+		return s.count["save by the site"] > 0
 	case finding.RemoteJournalBehind:
-		return n.remote && n.count["remote journal"] > 0
+		return s.remote && s.count["remote journal"] > 0
 	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
 		return true
 	}
@@ -119,86 +119,86 @@ func (n *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
 }
 
 // apply performs one night's run and returns its prediction of the recoveries.
-func (n *soakSite) apply() record.Outlook {
-	n.rt.Helper()
-	before := n.inspect()
-	rec, err := Run(n.t.Context(), n.options(connect.Apply, n.policy))
-	n.must(err)
+func (s *soakSite) apply() record.Outlook {
+	s.rt.Helper()
+	before := s.inspect()
+	rec, err := Run(s.t.Context(), s.options(connect.Apply, s.policy))
+	s.must(err)
 	target := rec.Targets[0]
-	actual := n.inspect()
+	actual := s.inspect()
 	for _, f := range target.Findings {
-		n.count["finding "+string(f.Code)]++
-		if !n.isJustified(f, before) && !n.isJustified(f, actual) {
-			n.rt.Errorf("night %d: a false alarm: %v", n.tally.night, f)
+		s.count["finding "+string(f.Code)]++
+		if !s.isJustified(f, before) && !s.isJustified(f, actual) {
+			s.rt.Errorf("night %d: a false alarm: %v", s.tally.night, f)
 		}
 	}
 	if rec.Run.Outcome != Applied {
-		n.rt.Fatalf("night %d: %s: %s\n%s", n.tally.night, rec.Run.Outcome, target.Error, formatActions(target))
+		s.rt.Fatalf("night %d: %s: %s\n%s", s.tally.night, rec.Run.Outcome, target.Error, formatActions(target))
 	}
-	n.countActions(target)
+	s.countActions(target)
 	outlook := target.Recovery.Outlook
 	if target.ReadBack != nil {
 		outlook = target.ReadBack.Outlook
 	}
-	n.checkAgainstGroundTruth(target, outlook, actual)
+	s.checkAgainstGroundTruth(target, outlook, actual)
 	return outlook
 }
 
-func (n *soakSite) countActions(t record.Target) {
+func (s *soakSite) countActions(t record.Target) {
 	for _, a := range t.Actions {
 		if a.Outcome == "done" {
-			n.tally.add(map[string]string{"delete": "deleted", "archive": "archived", "command": "commands"}[a.Kind], 1)
+			s.tally.add(map[string]string{"delete": "deleted", "archive": "archived", "command": "commands"}[a.Kind], 1)
 		}
 	}
 }
 
 // inspect rescans the receivers and returns the simulator's internal state.
-func (n *soakSite) inspect() (actual groundTruth) {
-	n.rt.Helper()
-	n.withEstate(func(e *sim.Estate) error {
+func (s *soakSite) inspect() (actual groundTruth) {
+	s.rt.Helper()
+	s.withEstate(func(e *sim.Estate) error {
 		if problems := e.Problems(); len(problems) > 0 {
-			n.rt.Fatal(problems)
+			s.rt.Fatal(problems)
 		}
 		actual = groundTruthOf(e)
 		return nil
 	})
-	n.must(n.scan(n.t.Context(), n.dir))
+	s.must(s.scan(s.t.Context(), s.dir))
 	return actual
 }
 
 // checkAgainstGroundTruth compares the system and the run's predictions with the
 // simulator's internal state.
-func (n *soakSite) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
-	n.rt.Helper()
-	restart, media := n.missingFrom(actual.restart), n.missingFrom(min(actual.restart, actual.media))
+func (s *soakSite) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
+	s.rt.Helper()
+	restart, media := s.missingFrom(actual.restart), s.missingFrom(min(actual.restart, actual.media))
 	switch {
-	case n.policy != "aggressive" && len(restart) > 0:
-		n.rt.Fatalf("night %d: a restart reads %s, which are gone:\n%s", n.tally.night, receiverNames(restart), formatActions(t))
-	case n.policy == "conservative" && len(media) > 0:
-		n.rt.Fatalf("night %d: media recovery reads %s, which are gone:\n%s", n.tally.night, receiverNames(media), formatActions(t))
+	case s.policy != "aggressive" && len(restart) > 0:
+		s.rt.Fatalf("night %d: a restart reads %s, which are gone:\n%s", s.tally.night, receiverNames(restart), formatActions(t))
+	case s.policy == "conservative" && len(media) > 0:
+		s.rt.Fatalf("night %d: media recovery reads %s, which are gone:\n%s", s.tally.night, receiverNames(media), formatActions(t))
 	}
-	if lost := n.withoutCopy(media); len(lost) > 0 {
-		n.rt.Fatalf("night %d: %s are required and have no copy:\n%s", n.tally.night, receiverNames(lost), formatActions(t))
+	if lost := s.withoutCopy(media); len(lost) > 0 {
+		s.rt.Fatalf("night %d: %s are required and have no copy:\n%s", s.tally.night, receiverNames(lost), formatActions(t))
 	}
 	exact := actual.isPublishedCurrent && !slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
-	n.checkPrediction("restart", predicted.Restart, restart, exact)
-	n.checkPrediction("media recovery", predicted.MediaRecovery, n.missingFrom(actual.media), exact)
-	n.checkPrediction("start-up damage", predicted.StartUpDamage, media, exact)
+	s.checkPrediction("restart", predicted.Restart, restart, exact)
+	s.checkPrediction("media recovery", predicted.MediaRecovery, s.missingFrom(actual.media), exact)
+	s.checkPrediction("start-up damage", predicted.StartUpDamage, media, exact)
 }
 
 // checkPrediction compares the predicted readiness of a recovery with the receivers that
 // are missing. If the published points are out of date, the prediction may be too
 // pessimistic.
-func (n *soakSite) checkPrediction(kind string, predicted record.Readiness, missing []receiver, exact bool) {
-	n.rt.Helper()
+func (s *soakSite) checkPrediction(kind string, predicted record.Readiness, missing []receiver, exact bool) {
+	s.rt.Helper()
 	switch {
 	case predicted.Ready == "at once" && len(missing) == 0:
 	case predicted.Ready == "restore first" && len(missing) > 0:
-		n.tally.add("nights to restore first", 1)
+		s.tally.add("nights to restore first", 1)
 	case predicted.Ready == "restore first" && !exact:
-		n.tally.add("pessimistic predictions", 1)
+		s.tally.add("pessimistic predictions", 1)
 	default:
-		n.rt.Fatalf("night %d: the prediction for %s is %+v; missing are %q, exact %v", n.tally.night, kind, predicted, receiverNames(missing), exact)
+		s.rt.Fatalf("night %d: the prediction for %s is %+v; missing are %q, exact %v", s.tally.night, kind, predicted, receiverNames(missing), exact)
 	}
 }
 
@@ -224,7 +224,7 @@ type groundTruth struct {
 
 // groundTruthOf reads the internal state of a running queue manager.
 func groundTruthOf(e *sim.Estate) groundTruth {
-	m := e.Manager("ORDERS")
+	m := e.IBMiManager("ORDERS")
 	marks := m.Engine().Status().Marks
 	truth := groundTruth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
 	for _, o := range m.Engine().Objects() {
@@ -235,7 +235,9 @@ func groundTruthOf(e *sim.Estate) groundTruth {
 		}
 	}
 	truth.lastPublished = m.Points()
-	same := func(p qmgr.Point, mark engine.Mark) bool { return p.Time.Equal(mark.Time.Truncate(time.Millisecond)) }
+	same := func(p qmgr.Point, mark engine.LogPoint) bool {
+		return p.Time.Equal(mark.Time.Truncate(time.Millisecond))
+	}
 	truth.isPublishedCurrent = same(truth.lastPublished.Startup, marks.Restart) && same(truth.lastPublished.Media, marks.Media)
 	return truth
 }
@@ -250,15 +252,15 @@ type chain struct {
 // scan reads the receivers from the simulated disk. The estate must not be open for
 // writing.
 func (c *chain) scan(ctx context.Context, dir string) error {
-	e, err := sim.Look(ctx, dir)
+	e, err := sim.OpenReadOnly(ctx, dir)
 	if err != nil {
 		return err
 	}
-	system, journal, zone := e.Status().Managers[0].System, e.Manager("ORDERS").Journal(), e.Now().Location()
+	system, journal, zone := e.Status().Managers[0].System, e.IBMiManager("ORDERS").Journal(), e.Now().Location()
 	if err := e.Close(ctx); err != nil {
 		return err
 	}
-	opened, err := os400.Open(os400.Options{Disk: fsys.ReadOnly(fsys.At(filepath.Join(dir, "systems", system))), Now: time.Now})
+	opened, err := os400.Open(os400.Options{Disk: fsys.ReadOnly(fsys.Dir(filepath.Join(dir, "systems", system))), Now: time.Now})
 	if err != nil {
 		return err
 	}
@@ -319,21 +321,21 @@ func receiverNames(list []receiver) string {
 
 // withoutCopy returns the receivers in list that have no intact copy. Each copy is
 // verified only once.
-func (n *soakSite) withoutCopy(list []receiver) []receiver {
-	lost := slices.DeleteFunc(slices.Clone(list), func(r receiver) bool { return n.verified[r.start] })
+func (s *soakSite) withoutCopy(list []receiver) []receiver {
+	lost := slices.DeleteFunc(slices.Clone(list), func(r receiver) bool { return s.verified[r.start] })
 	if len(lost) == 0 {
 		return nil
 	}
-	for c, err := range n.store.List(n.t.Context(), "ORDERS") {
-		n.must(err)
+	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
+		s.must(err)
 		i := slices.IndexFunc(lost, func(r receiver) bool {
 			return c.Verified && c.Segment.Name == r.name && strings.HasPrefix(c.Opened, r.attach.Format(time.DateTime))
 		})
 		if i < 0 {
 			continue
 		}
-		n.must(n.store.Verify(n.t.Context(), c))
-		n.verified[lost[i].start] = true
+		s.must(s.store.Verify(s.t.Context(), c))
+		s.verified[lost[i].start] = true
 		lost = slices.Delete(lost, i, i+1)
 	}
 	return lost

@@ -32,28 +32,28 @@ type recorder struct {
 	lines []string
 }
 
-func (d *recorder) write(format string, args ...any) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.lines = append(d.lines, d.now().UTC().Format("02T15:04:05 ")+fmt.Sprintf(format, args...))
+func (r *recorder) write(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lines = append(r.lines, r.now().UTC().Format("02T15:04:05 ")+fmt.Sprintf(format, args...))
 }
 
-func (d *recorder) Fire(ctx context.Context, due Due) {
+func (r *recorder) Fire(ctx context.Context, due Due) {
 	suffix := ""
 	if due.Coalesced > 0 {
 		suffix = fmt.Sprintf(" for %d more", due.Coalesced)
 	}
-	d.write("%s runs %s%s", due.Entry, due.Occurrence.Key, suffix)
-	if due.Occurrence.Key == d.panicKey {
+	r.write("%s runs %s%s", due.Entry, due.Occurrence.Key, suffix)
+	if due.Occurrence.Key == r.panicKey {
 		panic("no such queue manager")
 	}
-	if d.duration > 0 {
-		<-time.After(d.duration)
-		d.write("%s ends, stopped: %v", due.Entry, ctx.Err() != nil)
+	if r.duration > 0 {
+		<-time.After(r.duration)
+		r.write("%s ends, stopped: %v", due.Entry, ctx.Err() != nil)
 	}
 }
 
-func (d *recorder) OnSkip(skipped Skipped) {
+func (r *recorder) OnSkip(skipped Skipped) {
 	var keys []string
 	for _, occurrence := range skipped.Occurrences {
 		keys = append(keys, occurrence.Key)
@@ -61,12 +61,12 @@ func (d *recorder) OnSkip(skipped Skipped) {
 	if skipped.Truncated {
 		keys = append(keys, "more")
 	}
-	d.write("%s %s %s", skipped.Entry, skipped.Reason, strings.Join(keys, " "))
+	r.write("%s %s %s", skipped.Entry, skipped.Reason, strings.Join(keys, " "))
 }
 
-func (d *recorder) OnPanic(due Due, err error) {
+func (r *recorder) OnPanic(due Due, err error) {
 	first, _, _ := strings.Cut(err.Error(), "\n")
-	d.write("%s: %s", due.Entry, first)
+	r.write("%s: %s", due.Entry, first)
 }
 
 // adjustableClock is the synctest clock plus an adjustable offset.
@@ -304,12 +304,12 @@ func TestLoopGoexit(t *testing.T) {
 
 type goexitHandler struct{ runs atomic.Int64 }
 
-func (e *goexitHandler) Fire(context.Context, Due) {
-	e.runs.Add(1)
+func (h *goexitHandler) Fire(context.Context, Due) {
+	h.runs.Add(1)
 	runtime.Goexit()
 }
-func (e *goexitHandler) OnSkip(Skipped)     {}
-func (e *goexitHandler) OnPanic(Due, error) {}
+func (h *goexitHandler) OnSkip(Skipped)     {}
+func (h *goexitHandler) OnPanic(Due, error) {}
 
 // Cancellation reaches the current run, and the queued run is not started.
 func TestLoopStops(t *testing.T) {
@@ -329,8 +329,8 @@ func TestLoopStops(t *testing.T) {
 
 type cancelAwareHandler struct{ goexitHandler }
 
-func (o *cancelAwareHandler) Fire(ctx context.Context, _ Due) {
-	o.runs.Add(1)
+func (h *cancelAwareHandler) Fire(ctx context.Context, _ Due) {
+	h.runs.Add(1)
 	<-ctx.Done()
 }
 

@@ -27,22 +27,22 @@ type refSchedule struct {
 
 // matchesDay reports whether the schedule runs on day. If both days and weekdays are set,
 // either may match.
-func (p refSchedule) matchesDay(day time.Time) bool {
-	onDay, onWeekday := p.days>>day.Day()&1 == 1, p.weekdays>>day.Weekday()&1 == 1
+func (s refSchedule) matchesDay(day time.Time) bool {
+	onDay, onWeekday := s.days>>day.Day()&1 == 1, s.weekdays>>day.Weekday()&1 == 1
 	switch {
-	case p.days == 0 && p.weekdays == 0:
+	case s.days == 0 && s.weekdays == 0:
 		return true
-	case p.days == 0:
+	case s.days == 0:
 		return onWeekday
-	case p.weekdays == 0:
+	case s.weekdays == 0:
 		return onDay
 	}
 	return onDay || onWeekday
 }
 
 // matchesMinute reports whether the schedule runs at the given minute of the day.
-func (p refSchedule) matchesMinute(minute int) bool {
-	return p.hours>>(minute/60)&1 == 1 && p.minutes>>(minute%60)&1 == 1
+func (s refSchedule) matchesMinute(minute int) bool {
+	return s.hours>>(minute/60)&1 == 1 && s.minutes>>(minute%60)&1 == 1
 }
 
 func randomRefSchedule(r *rand.Rand) refSchedule {

@@ -30,13 +30,13 @@ func (fixedHours) repeats() bool { return false }
 
 // next finds the first nominal time that the clock has not reached yet. All times within
 // a gap are merged into one occurrence at its end, keyed by the last of them.
-func (r fixedHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
-	nominal := r.after(maxWallClock(after, zone))
+func (h fixedHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
+	nominal := h.after(maxWallClock(after, zone))
 	if nominal.IsZero() {
 		return Occurrence{}, false
 	}
 	at := firstInstant(nominal, zone)
-	nominal = r.last(nominal, wallClock(at, zone))
+	nominal = h.last(nominal, wallClock(at, zone))
 	return Occurrence{At: at, Key: nominal.Format(nominalKeyLayout)}, true
 }
 
@@ -47,10 +47,10 @@ func (everyHour) repeats() bool { return true }
 
 // next searches one UTC offset period at a time, since the wall clock is linear within
 // each.
-func (r everyHour) next(after time.Time, zone *time.Location) (Occurrence, bool) {
+func (h everyHour) next(after time.Time, zone *time.Location) (Occurrence, bool) {
 	for from := after.In(zone); ; {
 		offset, until := offsetAt(from, zone)
-		nominal := r.after(wallClock(from, zone))
+		nominal := h.after(wallClock(from, zone))
 		if nominal.IsZero() {
 			return Occurrence{}, false
 		}
@@ -59,7 +59,7 @@ func (r everyHour) next(after time.Time, zone *time.Location) (Occurrence, bool)
 			return elapsedOccurrence(at), true
 		}
 		// The first minute of the new offset may match too.
-		if first := wallClock(until, zone); r.after(first.Add(-1)).Equal(first) {
+		if first := wallClock(until, zone); h.after(first.Add(-1)).Equal(first) {
 			return elapsedOccurrence(until), true
 		}
 		from = until
@@ -72,8 +72,8 @@ type fixedInterval struct{ interval time.Duration } // whole seconds, a minute o
 
 func (fixedInterval) repeats() bool { return true }
 
-func (r fixedInterval) next(after time.Time, zone *time.Location) (Occurrence, bool) {
-	interval := int64(r.interval / time.Second)
+func (i fixedInterval) next(after time.Time, zone *time.Location) (Occurrence, bool) {
+	interval := int64(i.interval / time.Second)
 	seconds := after.Unix()
 	remainder := seconds % interval
 	if remainder < 0 {

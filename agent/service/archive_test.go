@@ -5,9 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/store/dirstore"
-
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"

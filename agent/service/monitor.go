@@ -7,12 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/fsys"
-
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -78,7 +77,7 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
 	var lines []string
 	taskLabel := target + " " + task.Task
-	lastSuccess, noun := task.LastGood, "successful run"
+	lastSuccess, noun := task.LastSuccess, "successful run"
 	if task.Mode == string(policies.Apply) { // a manual dry run does not show that the schedule works
 		lastSuccess, noun = task.LastApply, "successful apply"
 	}
@@ -180,7 +179,7 @@ func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, m
 			}
 			seen[task] = true
 			scheduled := slices.ContainsFunc(target.Tasks, func(s TaskStatus) bool { return s.Task == task && s.Mode == string(policies.Apply) })
-			if t.Good || expired && !scheduled {
+			if t.Succeeded || expired && !scheduled {
 				continue
 			}
 			full, err := l.Run(ctx, r.ID)

@@ -7,11 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/run/planfile"
-
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/policies"
 )
 

@@ -39,12 +39,12 @@ type TargetStatus struct {
 
 // TaskStatus is the status of one task on one target.
 type TaskStatus struct {
-	Task                                               string                                   `json:"task"`           // policy/task
-	Mode                                               string                                   `json:"mode,omitempty"` // of its schedule; empty if it has none
-	LastGood/*rename:LastGood:LastSuccess*/ *RunStatus             `json:"last_good,omitempty"` // last successful run
-	Last                                               *RunStatus                               `json:"last,omitempty"`       // last run with any outcome
-	LastApply                                          *RunStatus                               `json:"last_apply,omitempty"` // last successful run that was not a dry run
-	Missed                                             []MissedRun                              `json:"missed"`               // since the last scheduled run that took place
+	Task        string      `json:"task"`                 // policy/task
+	Mode        string      `json:"mode,omitempty"`       // of its schedule; empty if it has none
+	LastSuccess *RunStatus  `json:"last_good,omitempty"`  // last successful run
+	Last        *RunStatus  `json:"last,omitempty"`       // last run with any outcome
+	LastApply   *RunStatus  `json:"last_apply,omitempty"` // last successful run that was not a dry run
+	Missed      []MissedRun `json:"missed"`               // since the last scheduled run that took place
 
 	// Findings and Error are those of the last run.
 	Findings []FindingStatus `json:"findings"`
@@ -181,18 +181,18 @@ func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.
 			}
 			age := max(now.Sub(r.Started), 0)
 			runStatus := &RunStatus{r.ID, r.Mode, r.Started, formatAge(age), int64(age / time.Second), r.Outcome}
-			succeeded := t.Good && !r.Finished.IsZero()
+			succeeded := t.Succeeded && !r.Finished.IsZero()
 			if status.Last == nil {
 				status.Last = runStatus
 			}
-			if status.LastGood == nil && succeeded {
-				status.LastGood = runStatus
+			if status.LastSuccess == nil && succeeded {
+				status.LastSuccess = runStatus
 			}
 			if status.LastApply == nil && succeeded && !r.DryRun {
 				status.LastApply = runStatus
 			}
 		}
-		if status.LastGood != nil && status.LastApply != nil {
+		if status.LastSuccess != nil && status.LastApply != nil {
 			break
 		}
 	}

@@ -24,17 +24,17 @@ func TestTaskStatusUsesLatestRuns(t *testing.T) {
 	now := time.Date(2026, 5, 28, 12, 0, 0, 0, time.UTC)
 	summary := func(id string, ago time.Duration, dryRun, succeeded bool, policy string) ledger.Summary {
 		return ledger.Summary{ID: id, DryRun: dryRun, Started: now.Add(-ago), Finished: now.Add(-ago + time.Minute), Outcome: "done",
-			Targets: []ledger.TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: policy, Good: succeeded}}}
+			Targets: []ledger.TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: policy, Succeeded: succeeded}}}
 	}
 	runs := []ledger.Summary{
 		summary("5", time.Hour, false, false, "night"), summary("4", 2*time.Hour, true, true, "night"),
 		summary("3", 3*time.Hour, false, true, "other"), summary("2", 26*time.Hour, false, true, "night"), summary("1", 50*time.Hour, false, true, "night"),
 	}
 	got := newTaskStatus(runs, "ORDERS", "night", "receivers", now)
-	if got.Last.Run != "5" || got.LastGood.Run != "4" || got.LastApply.Run != "2" || got.LastApply.Age != "1d2h" {
-		t.Errorf("last run %+v, last success %+v, last apply %+v; want runs 5, 4 and 2", got.Last, got.LastGood, got.LastApply)
+	if got.Last.Run != "5" || got.LastSuccess.Run != "4" || got.LastApply.Run != "2" || got.LastApply.Age != "1d2h" {
+		t.Errorf("last run %+v, last success %+v, last apply %+v; want runs 5, 4 and 2", got.Last, got.LastSuccess, got.LastApply)
 	}
-	if got := newTaskStatus(runs, "PAY", "night", "receivers", now); got.Last != nil || got.LastGood != nil {
+	if got := newTaskStatus(runs, "PAY", "night", "receivers", now); got.Last != nil || got.LastSuccess != nil {
 		t.Errorf("status of PAY, which has no runs: %+v", got)
 	}
 }

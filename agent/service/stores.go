@@ -4,11 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/store/cmdstore"
-	"github.com/mqhk/mqhk/agent/store/dirstore"
-
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/cmdstore"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/policies"
 )

@@ -9,9 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/sim"
-
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )

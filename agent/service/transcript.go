@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/mqhk/mqhk/agent/connect/replay"
-
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"

@@ -129,7 +129,7 @@ func compressOnly(out string, files []string) error {
 		if err != nil {
 			return err
 		}
-		dst, err := fsys.At(filepath.Dir(out)).Create(filepath.Base(out))
+		dst, err := fsys.Dir(filepath.Dir(out)).Create(filepath.Base(out))
 		if err != nil {
 			return err
 		}

@@ -149,56 +149,56 @@ const maxCompressedFrame = frameBytes + frameBytes/1024 + 64
 
 // readFrame returns the next compressed frame, reusing the given buffer. I/O errors are
 // not reported as ErrDamaged.
-func (r *frameFile) readFrame(compressed []byte) ([]byte, error) {
-	if r.next == len(r.table) {
-		return compressed, r.checkAtEOF()
+func (f *frameFile) readFrame(compressed []byte) ([]byte, error) {
+	if f.next == len(f.table) {
+		return compressed, f.checkAtEOF()
 	}
-	size := int(r.table[r.next].compressed)
+	size := int(f.table[f.next].compressed)
 	if cap(compressed) < size {
 		compressed = make([]byte, 0, maxCompressedFrame)
 	}
-	n, err := r.ReadAt(compressed[:size], r.off)
+	n, err := f.ReadAt(compressed[:size], f.off)
 	if n < size {
 		if errors.Is(err, io.EOF) {
-			err = r.damageError(r.next, errors.New("unexpected end of file"))
+			err = f.damageError(f.next, errors.New("unexpected end of file"))
 		}
 		return compressed, err
 	}
 	compressed = compressed[:size]
-	r.crc.add(compressed)
-	r.next, r.off = r.next+1, r.off+int64(size)
+	f.crc.add(compressed)
+	f.next, f.off = f.next+1, f.off+int64(size)
 	return compressed, nil
 }
 
 // checkAtEOF returns io.EOF if the file's checksum matches the manifest.
-func (r *frameFile) checkAtEOF() error {
-	r.crc.add(r.table.encode())
-	if got := r.crc.String(); got != r.want.StoredCRC32C {
-		return fmt.Errorf("%w: the CRC-32C of its file is %s instead of %s", ErrDamaged, got, r.want.StoredCRC32C)
+func (f *frameFile) checkAtEOF() error {
+	f.crc.add(f.table.encode())
+	if got := f.crc.String(); got != f.want.StoredCRC32C {
+		return fmt.Errorf("%w: the CRC-32C of its file is %s instead of %s", ErrDamaged, got, f.want.StoredCRC32C)
 	}
 	return io.EOF
 }
 
 // decode decompresses frame i.
-func (r *frameFile) decode(c *codec, i int, compressed, plain []byte) ([]byte, error) {
-	plain, err := c.decode(compressed, plain[:0:r.table[i].plain])
-	if err == nil && len(plain) != int(r.table[i].plain) {
-		err = fmt.Errorf("decompressed to %d bytes instead of %d", len(plain), r.table[i].plain)
+func (f *frameFile) decode(c *codec, i int, compressed, plain []byte) ([]byte, error) {
+	plain, err := c.decode(compressed, plain[:0:f.table[i].plain])
+	if err == nil && len(plain) != int(f.table[i].plain) {
+		err = fmt.Errorf("decompressed to %d bytes instead of %d", len(plain), f.table[i].plain)
 	}
 	if err != nil {
-		return plain, r.damageError(i, err)
+		return plain, f.damageError(i, err)
 	}
 	return plain, nil
 }
 
 // damageError returns an ErrDamaged that locates frame i.
-func (r *frameFile) damageError(i int, err error) error {
+func (f *frameFile) damageError(i int, err error) error {
 	var offset int64
-	for _, entry := range r.table[:i] {
+	for _, entry := range f.table[:i] {
 		offset += int64(entry.compressed)
 	}
 	return fmt.Errorf("%w: frame %d of %d (%d bytes at file offset %d, content offset %d): %w",
-		ErrDamaged, i+1, len(r.table), r.table[i].compressed, offset, int64(i)*r.want.FrameBytes, err)
+		ErrDamaged, i+1, len(f.table), f.table[i].compressed, offset, int64(i)*f.want.FrameBytes, err)
 }
 
 // verifyFrames decompresses all frames in parallel and compares the content with the

@@ -65,11 +65,11 @@ type storeQuerier struct {
 	stores []Store
 }
 
-func (a storeQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (s storeQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.Store {
-		return a.Querier.Query(ctx, q)
+		return s.Querier.Query(ctx, q)
 	}
-	body, err := ManifestsCSV(ctx, a.stores, q.QueueManager)
+	body, err := ManifestsCSV(ctx, s.stores, q.QueueManager)
 	return mq.Response{Body: body}, err
 }
 

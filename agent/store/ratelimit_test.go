@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -9,8 +10,6 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 	"time"
-
-	"bytes"
 )
 
 func TestRateLimit(t *testing.T) {

@@ -20,7 +20,7 @@ type safeFS struct {
 	root  string
 }
 
-func newSafeFS(root string) fsys.FS { return safeFS{fsys.At(root), root} }
+func newSafeFS(root string) fsys.FS { return safeFS{fsys.Dir(root), root} }
 
 // checkRoot rejects a root that other users can access. A missing root is fine: MkdirAll
 // creates it with mode 0700.

@@ -62,56 +62,56 @@ var statementKeywords = []string{
 type serviceScanner struct{ rest string }
 
 // skipBlanks skips blanks and reports whether there were any.
-func (r *serviceScanner) skipBlanks() bool {
-	rest := strings.TrimLeft(r.rest, " ")
-	skipped := len(rest) < len(r.rest)
-	r.rest = rest
+func (s *serviceScanner) skipBlanks() bool {
+	rest := strings.TrimLeft(s.rest, " ")
+	skipped := len(rest) < len(s.rest)
+	s.rest = rest
 	return skipped
 }
 
 // name scans an unquoted SQL name and returns it in upper case, or "" if there is none.
-func (r *serviceScanner) name() string {
+func (s *serviceScanner) name() string {
 	end := 0
-	for end < len(r.rest) {
-		c := r.rest[end]
+	for end < len(s.rest) {
+		c := s.rest[end]
 		letter := 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
 		if !letter && (end == 0 || !('0' <= c && c <= '9') && c != '_' && c != '#' && c != '@' && c != '$') {
 			break
 		}
 		end++
 	}
-	name := asciiUpper(r.rest[:end])
-	r.rest = r.rest[end:]
+	name := asciiUpper(s.rest[:end])
+	s.rest = s.rest[end:]
 	return name
 }
 
 // condition scans COLUMN='value', preceded by an optional AND if allowAnd is set.
-func (r *serviceScanner) condition(allowAnd bool) (Condition, error) {
-	column := r.name()
-	if column == "AND" && allowAnd && r.skipBlanks() {
-		column = r.name()
+func (s *serviceScanner) condition(allowAnd bool) (Condition, error) {
+	column := s.name()
+	if column == "AND" && allowAnd && s.skipBlanks() {
+		column = s.name()
 	}
 	if column == "" {
-		return Condition{}, fmt.Errorf("%.8q where a column was expected", r.rest)
+		return Condition{}, fmt.Errorf("%.8q where a column was expected", s.rest)
 	}
-	r.skipBlanks()
-	if !strings.HasPrefix(r.rest, "=") {
+	s.skipBlanks()
+	if !strings.HasPrefix(s.rest, "=") {
 		return Condition{}, fmt.Errorf("missing = after column %s", column)
 	}
-	r.rest = r.rest[1:]
-	r.skipBlanks()
-	if !strings.HasPrefix(r.rest, "'") {
+	s.rest = s.rest[1:]
+	s.skipBlanks()
+	if !strings.HasPrefix(s.rest, "'") {
 		return Condition{}, fmt.Errorf("the value of %s is not in quotes", column)
 	}
 	var value strings.Builder
-	for text := r.rest[1:]; ; {
+	for text := s.rest[1:]; ; {
 		part, after, closed := strings.Cut(text, "'")
 		if !closed {
 			return Condition{}, fmt.Errorf("the value of %s is not closed", column)
 		}
 		value.WriteString(part)
 		if !strings.HasPrefix(after, "'") {
-			r.rest = after
+			s.rest = after
 			return Condition{column, value.String()}, nil
 		}
 		value.WriteByte('\'')

@@ -82,49 +82,49 @@ exit "$(cat "`+host.responseDir()+`/$command.status")"
 	return host
 }
 
-func (s *fakeHost) must(err error) {
-	s.t.Helper()
+func (h *fakeHost) must(err error) {
+	h.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		h.t.Fatal(err)
 	}
 }
 
-func (s *fakeHost) writeFile(path, content string) {
-	s.t.Helper()
-	s.must(os.MkdirAll(filepath.Dir(path), 0o750))
-	s.must(os.WriteFile(path, []byte(content), 0o640))
+func (h *fakeHost) writeFile(path, content string) {
+	h.t.Helper()
+	h.must(os.MkdirAll(filepath.Dir(path), 0o750))
+	h.must(os.WriteFile(path, []byte(content), 0o640))
 }
 
 // fakeCommand installs a shell script as a command.
-func (s *fakeHost) fakeCommand(name, script string) {
-	s.t.Helper()
-	s.writeFile(filepath.Join(s.bin, name), "#!/bin/sh\n"+script)
-	s.must(os.Chmod(filepath.Join(s.bin, name), 0o750))
+func (h *fakeHost) fakeCommand(name, script string) {
+	h.t.Helper()
+	h.writeFile(filepath.Join(h.bin, name), "#!/bin/sh\n"+script)
+	h.must(os.Chmod(filepath.Join(h.bin, name), 0o750))
 }
 
-func (s *fakeHost) responseDir() string { return filepath.Join(filepath.Dir(s.bin), "answers") }
+func (h *fakeHost) responseDir() string { return filepath.Join(filepath.Dir(h.bin), "answers") }
 
 // setResponse sets the output and exit status of runmqsc for a command.
-func (s *fakeHost) setResponse(command, text string, status int) {
-	s.t.Helper()
-	text = strings.NewReplacer("%QM%", s.manager, "%LOG%", s.log).Replace(text)
-	s.writeFile(filepath.Join(s.responseDir(), command), text)
-	s.writeFile(filepath.Join(s.responseDir(), command+".status"), strconv.Itoa(status))
+func (h *fakeHost) setResponse(command, text string, status int) {
+	h.t.Helper()
+	text = strings.NewReplacer("%QM%", h.manager, "%LOG%", h.log).Replace(text)
+	h.writeFile(filepath.Join(h.responseDir(), command), text)
+	h.writeFile(filepath.Join(h.responseDir(), command+".status"), strconv.Itoa(status))
 }
 
 // pathWith returns a PATH with the fake commands, the POSIX tools and extra.
-func (s *fakeHost) pathWith(extra ...string) string {
-	s.t.Helper()
-	dir, err := os.MkdirTemp(filepath.Dir(s.bin), "tools")
-	s.must(err)
+func (h *fakeHost) pathWith(extra ...string) string {
+	h.t.Helper()
+	dir, err := os.MkdirTemp(filepath.Dir(h.bin), "tools")
+	h.must(err)
 	for _, name := range append(append([]string{}, posixTools...), extra...) {
 		found, err := exec.LookPath(name)
 		if err != nil {
-			s.t.Skipf("%s is not installed", name)
+			h.t.Skipf("%s is not installed", name)
 		}
-		s.must(os.Symlink(found, filepath.Join(dir, name)))
+		h.must(os.Symlink(found, filepath.Join(dir, name)))
 	}
-	return s.bin + string(os.PathListSeparator) + dir
+	return h.bin + string(os.PathListSeparator) + dir
 }
 
 // shells returns the installed shells that the script must support.
@@ -144,65 +144,65 @@ func shells(t *testing.T) map[string][]string {
 }
 
 // run runs the script in a shell and returns its stdout and stderr.
-func (s *fakeHost) run(shell ...string) (string, error) {
-	s.t.Helper()
-	script, err := Script(mq.Multiplatforms, Options{QueueManager: s.manager, Output: s.out, DataRoot: s.root})
-	s.must(err)
-	file := filepath.Join(filepath.Dir(s.bin), "script.sh")
-	s.writeFile(file, script)
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute) // in case the script hangs
+func (h *fakeHost) run(shell ...string) (string, error) {
+	h.t.Helper()
+	script, err := Script(mq.Multiplatforms, Options{QueueManager: h.manager, Output: h.out, DataRoot: h.root})
+	h.must(err)
+	file := filepath.Join(filepath.Dir(h.bin), "script.sh")
+	h.writeFile(file, script)
+	ctx, cancel := context.WithTimeout(h.t.Context(), time.Minute) // in case the script hangs
 	defer cancel()
 	cmd := exec.CommandContext(ctx, shell[0], append(shell[1:], file)...)
-	cmd.Env = []string{"PATH=" + s.path, "HOME=/nonexistent", "LANG=de_DE.UTF-8", "TZ=Europe/Berlin"}
-	if s.timeoutSeconds > 0 {
-		cmd.Env = append(cmd.Env, "MQHK_SECONDS="+strconv.Itoa(s.timeoutSeconds))
+	cmd.Env = []string{"PATH=" + h.path, "HOME=/nonexistent", "LANG=de_DE.UTF-8", "TZ=Europe/Berlin"}
+	if h.timeoutSeconds > 0 {
+		cmd.Env = append(cmd.Env, "MQHK_SECONDS="+strconv.Itoa(h.timeoutSeconds))
 	}
-	cmd.Dir = filepath.Dir(s.bin)
+	cmd.Dir = filepath.Dir(h.bin)
 	output, err := cmd.CombinedOutput()
 	return string(output), err
 }
 
 // collect runs the script and returns a player for its transcript.
-func (s *fakeHost) collect(shell ...string) *transcript.Player {
-	s.t.Helper()
-	output, err := s.run(shell...)
+func (h *fakeHost) collect(shell ...string) *transcript.Player {
+	h.t.Helper()
+	output, err := h.run(shell...)
 	if err != nil {
-		s.t.Fatalf("%v: %s", err, output)
+		h.t.Fatalf("%v: %s", err, output)
 	}
-	got, err := transcript.Open(s.out)
-	s.must(err)
+	got, err := transcript.Open(h.out)
+	h.must(err)
 	targets := got.Targets()
-	if len(targets) != 1 || targets[0].Name != s.manager || targets[0].Platform != mq.Multiplatforms || len(got.Warnings()) > 0 {
-		s.t.Fatalf("targets %+v, warnings %q", targets, got.Warnings())
+	if len(targets) != 1 || targets[0].Name != h.manager || targets[0].Platform != mq.Multiplatforms || len(got.Warnings()) > 0 {
+		h.t.Fatalf("targets %+v, warnings %q", targets, got.Warnings())
 	}
 	return got.Player()
 }
 
 // query returns the response body, also for a failed query.
-func (s *fakeHost) query(p *transcript.Player, language mq.Language, text string) (string, error) {
-	s.t.Helper()
-	response, err := p.Query(s.t.Context(), mq.Query{Language: language, QueueManager: s.manager, Text: text})
+func (h *fakeHost) query(p *transcript.Player, language mq.Language, text string) (string, error) {
+	h.t.Helper()
+	response, err := p.Query(h.t.Context(), mq.Query{Language: language, QueueManager: h.manager, Text: text})
 	var failed *mq.QueryError
 	if errors.As(err, &failed) {
 		return string(failed.Body), err
 	}
 	if err == nil && response.At.IsZero() {
-		s.t.Errorf("%s %s: response has no time", language, text)
+		h.t.Errorf("%s %s: response has no time", language, text)
 	}
 	return string(response.Body), err
 }
 
 // wantLogDir returns the expected LOGDIR fields by file name.
-func (s *fakeHost) wantLogDir(dir string) map[string]string {
-	s.t.Helper()
+func (h *fakeHost) wantLogDir(dir string) map[string]string {
+	h.t.Helper()
 	want := map[string]string{}
 	entries, err := os.ReadDir(dir)
-	s.must(err)
+	h.must(err)
 	for _, entry := range entries {
 		info, err := entry.Info()
-		s.must(err)
+		h.must(err)
 		mode := info.Mode().String()
-		want[entry.Name()] = strconv.FormatInt(info.Size(), 10) + " " + info.ModTime().UTC().Format(time.RFC3339Nano) + " " + owner(s.t, info) + " " + mode
+		want[entry.Name()] = strconv.FormatInt(info.Size(), 10) + " " + info.ModTime().UTC().Format(time.RFC3339Nano) + " " + owner(h.t, info) + " " + mode
 	}
 	return want
 }

@@ -24,8 +24,8 @@ type sqlQuery struct {
 }
 
 // Header returns the block's header line without the prefix.
-func (a sqlQuery) Header(o Options) string {
-	return mq.Query{Language: a.Language, QueueManager: o.QueueManager, Text: a.Text}.String()
+func (q sqlQuery) Header(o Options) string {
+	return mq.Query{Language: q.Language, QueueManager: o.QueueManager, Text: q.Text}.String()
 }
 
 // attempt is one way to run a query. If it fails, the script tries the next, which works
@@ -257,10 +257,10 @@ func messageAttempts(function, view messageSource, filter string) []attempt {
 }
 
 // attempt selects the newest messages that match filter, oldest first.
-func (q messageSource) attempt(columns []column, filter string) attempt {
-	if q.where != "" {
-		filter = q.where + " AND " + filter
+func (s messageSource) attempt(columns []column, filter string) attempt {
+	if s.where != "" {
+		filter = s.where + " AND " + filter
 	}
 	return selectFrom(columns, fmt.Sprintf("(SELECT %s FROM %s WHERE %s ORDER BY M.MESSAGE_TIMESTAMP DESC FETCH FIRST %d ROWS ONLY) X"+
-		" ORDER BY MESSAGE_TIMESTAMP", q.columns, q.from, filter, maxMessages))
+		" ORDER BY MESSAGE_TIMESTAMP", s.columns, s.from, filter, maxMessages))
 }

@@ -313,31 +313,31 @@ func receiverRow(name, status, attach, detach string) map[string]string {
 }
 
 // run returns the transcript that the script would write.
-func (s fakeIBMi) run(o Options) string {
+func (i fakeIBMi) run(o Options) string {
 	clock := ">>> CLOCK " + o.QueueManager + " 2026-05-28T02:00:0%d+02:00\n"
 	out := "# mqhk transcript, written by the collector for IBM i\n# QTIMZON: QP0100CET3\n>>> QMGR " + o.QueueManager + " ibmi\n"
 	out += ">>> ZONE " + o.QueueManager + " " + o.Zone + "\n" + fmt.Sprintf(clock, 0)
 	for _, query := range queriesBeforeReread(o) {
-		out += s.block(o, query)
+		out += i.block(o, query)
 	}
 	out += fmt.Sprintf(clock, 7)
 	for _, query := range queriesFromReread(o) {
-		out += s.block(o, query)
+		out += i.block(o, query)
 	}
 	return out
 }
 
-func (s fakeIBMi) block(o Options, query sqlQuery) string {
+func (i fakeIBMi) block(o Options, query sqlQuery) string {
 	service, head := query.Text, query.Header(o)
-	if s.failedAttempts[service] >= len(query.Attempts) {
+	if i.failedAttempts[service] >= len(query.Attempts) {
 		return ">>> ERROR " + head + "\nSQL0204 not found in QSYS2 type *FILE.\n"
 	}
-	attempt := query.Attempts[s.failedAttempts[service]]
+	attempt := query.Attempts[i.failedAttempts[service]]
 	out := ">>> " + head + attempt.Suffix + "\n"
 	if attempt.Columns != "" {
 		out += attempt.Columns + "\n"
 	}
-	for _, values := range s.rows[service] {
+	for _, values := range i.rows[service] {
 		var cells []string
 		for name := range strings.SplitSeq(attempt.Columns, ",") {
 			cells = append(cells, formatCell(formatsByColumn()[name], values[name]))

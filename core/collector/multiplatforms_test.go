@@ -58,13 +58,13 @@ func TestShellScript(t *testing.T) {
 }
 
 // checkObservation checks that the state read from the transcript matches the fake host.
-func (s *fakeHost) checkObservation(p *transcript.Player) {
-	s.t.Helper()
-	got, err := multi.ReadExtents(s.t.Context(), p, mq.Target{Name: s.manager, Platform: mq.Multiplatforms})
-	s.must(err)
+func (h *fakeHost) checkObservation(p *transcript.Player) {
+	h.t.Helper()
+	got, err := multi.ReadExtents(h.t.Context(), p, mq.Target{Name: h.manager, Platform: mq.Multiplatforms})
+	h.must(err)
 	l := got.Log
-	if l.Directory != s.log || l.Type != multi.Linear || l.Management != multi.Automatic || l.Current != "S0000130.LOG" || l.Restart != "S0000112.LOG" || l.Media != "S0000104.LOG" || l.Size == 0 || l.Owner == "" {
-		s.t.Errorf("the log is %+v", l)
+	if l.Directory != h.log || l.Type != multi.Linear || l.Management != multi.Automatic || l.Current != "S0000130.LOG" || l.Restart != "S0000112.LOG" || l.Media != "S0000104.LOG" || l.Size == 0 || l.Owner == "" {
+		h.t.Errorf("the log is %+v", l)
 	}
 	namesOf := func(all []multi.Extent) (names []string) {
 		for _, e := range all {
@@ -74,53 +74,53 @@ func (s *fakeHost) checkObservation(p *transcript.Player) {
 	}
 	if diff := cmp.Diff([][]string{{"S0000100.LOG", "S0000130.LOG"}, {"R0000099.LOG"}, {"S0000131.LOG -> x", "a b.txt", "käse", `say "hi"\`, "tab\there"}},
 		[][]string{namesOf(got.Extents), namesOf(got.Reuse), namesOf(got.Foreign)}); diff != "" {
-		s.t.Error(diff)
+		h.t.Error(diff)
 	}
 	for _, f := range got.Inventory.Findings {
 		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.NotChecked || f.Code == finding.DirectoryNotVerified {
-			s.t.Errorf("%s %s", f.Code, f.Text)
+			h.t.Errorf("%s %s", f.Code, f.Text)
 		}
 	}
 }
 
 // checkOtherQueries checks the responses to the remaining queries.
-func (s *fakeHost) checkOtherQueries(p *transcript.Player) {
-	s.t.Helper()
+func (h *fakeHost) checkOtherQueries(p *transcript.Player) {
+	h.t.Helper()
 	for _, want := range []struct {
 		language       mq.Language
 		text, contains string
 		fails          bool
 	}{
-		{mq.CTL, "dspmq -m " + s.manager + " -o status -x", "STATUS(Running)", false},
-		{mq.CTL, "dspmqinf " + s.manager, "AMQ7272E: no", true},
+		{mq.CTL, "dspmq -m " + h.manager + " -o status -x", "STATUS(Running)", false},
+		{mq.CTL, "dspmqinf " + h.manager, "AMQ7272E: no", true},
 		{mq.CTL, "id", "uid=", false},
-		{mq.MQSC, "DISPLAY QMGR QMID", "QMID(" + s.manager, false},
+		{mq.MQSC, "DISPLAY QMGR QMID", "QMID(" + h.manager, false},
 		{mq.MQSC, "DISPLAY CONN(*) ALL", "CONN(6F4A1568220E0021)", false},
 		{mq.MQSC, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "AMQ8147E", false},
 		{mq.MQSC, "DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE", "AMQ8405I", true},
-		{mq.Space, s.log, "free ", false},
+		{mq.Space, h.log, "free ", false},
 	} {
-		body, err := s.query(p, want.language, want.text)
+		body, err := h.query(p, want.language, want.text)
 		if !strings.Contains(body, want.contains) || (err != nil) != want.fails {
-			s.t.Errorf("%s %s: %v, %q", want.language, want.text, err, body)
+			h.t.Errorf("%s %s: %v, %q", want.language, want.text, err, body)
 		}
 	}
-	if _, err := s.query(p, mq.File, filepath.Join(s.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NoResponseError)) {
-		s.t.Errorf("the error log was read although the recovery points were reported: %v", err)
+	if _, err := h.query(p, mq.File, filepath.Join(h.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NoResponseError)) {
+		h.t.Errorf("the error log was read although the recovery points were reported: %v", err)
 	}
 }
 
 // snapshot returns the time, mode and contents of the queue manager's files.
-func (s *fakeHost) snapshot() map[string]string {
-	s.t.Helper()
+func (h *fakeHost) snapshot() map[string]string {
+	h.t.Helper()
 	found := map[string]string{}
-	for _, dir := range []string{s.root, s.data, filepath.Dir(s.log)} {
-		s.must(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+	for _, dir := range []string{h.root, h.data, filepath.Dir(h.log)} {
+		h.must(filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() {
 				return err
 			}
 			info, err := entry.Info()
-			s.must(err)
+			h.must(err)
 			content, err := os.ReadFile(path)
 			found[path] = info.ModTime().String() + info.Mode().String() + string(content)
 			return err

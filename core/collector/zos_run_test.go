@@ -100,8 +100,8 @@ func TestJobCollectsSameData(t *testing.T) {
 		if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
 			t.Error(diff)
 		}
-		if len(got.Open) > 0 || len(got.DataSets) == 0 || got.Members[0].BSDS == nil || len(got.Members[0].Archives.NonVSAM) != 8 || len(got.Log) != len(g.Log) {
-			t.Errorf("%v, %d data sets, %d events", got.Open, len(got.DataSets), len(got.Log))
+		if len(got.Findings) > 0 || len(got.DataSets) == 0 || got.Members[0].BSDS == nil || len(got.Members[0].Archives.NonVSAM) != 8 || len(got.Log) != len(g.Log) {
+			t.Errorf("%v, %d data sets, %d events", got.Findings, len(got.DataSets), len(got.Log))
 		}
 		if slices.Max(s.Codes) != 0 {
 			t.Errorf("condition codes %v", s.Codes)
@@ -123,8 +123,8 @@ func TestJobWithUncatalogedDataSets(t *testing.T) {
 	if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
 		t.Error(diff)
 	}
-	if !got.DataSets[1].NotCatalogued || !slices.Equal(got.Members[0].Archives.Missing, []string{missing}) || slices.Max(s.Codes) != 4 || len(got.Open) > 0 {
-		t.Errorf("%v, %v, codes %v, %v", got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.Codes, got.Open)
+	if !got.DataSets[1].NotCatalogued || !slices.Equal(got.Members[0].Archives.Missing, []string{missing}) || slices.Max(s.Codes) != 4 || len(got.Findings) > 0 {
+		t.Errorf("%v, %v, codes %v, %v", got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.Codes, got.Findings)
 	}
 }
 
@@ -134,9 +134,9 @@ type queryLogger struct {
 	queries []string
 }
 
-func (a *queryLogger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	a.queries = append(a.queries, blockHeader(q.Language, q.QueueManager, classify.Fold(q.Text)))
-	return a.Querier.Query(ctx, q)
+func (l *queryLogger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	l.queries = append(l.queries, blockHeader(q.Language, q.QueueManager, classify.Fold(q.Text)))
+	return l.Querier.Query(ctx, q)
 }
 
 // The job's headers are exactly the queries of a plan, except that one general header
@@ -189,8 +189,8 @@ func TestFirstJobSuppliesNames(t *testing.T) {
 	s, _ := newSite(t, g)
 	first := Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", Group: Group{Name: "QSG1"}}
 	observed := readGroup(t, submit(t, s, first), zos.Structures|zos.Archives)
-	if len(observed.Open) > 0 {
-		t.Error(observed.Open)
+	if len(observed.Findings) > 0 {
+		t.Error(observed.Findings)
 	}
 	got, want := Group{Name: "QSG1"}, optionsFor(t, g).Group
 	want.BSDS, want.Syslog, want.Repository = nil, nil, ""
@@ -262,7 +262,7 @@ func TestFailedStepIsReported(t *testing.T) {
 // reportedProblems returns the unanswered queries and the warning and critical findings.
 func reportedProblems(g zos.Group) []string {
 	all := slices.Clone(g.Unanswered)
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		if f.Severity == finding.Critical || f.Severity == finding.Warning {
 			all = append(all, f.Text)
 		}

@@ -81,7 +81,7 @@ func newLogDriver(t *rapid.T, load logsize.Load, size logsize.Size) *logDriver {
 	if s.log, err = extents.Create(s.disk, "log", set); err != nil {
 		t.Fatal(err)
 	}
-	first, err := s.log.Next(t.Context())
+	first, err := s.log.NextSegment(t.Context())
 	if err == nil {
 		s.w, err = wal.Create(s.disk, first, s.log.ID(), 0, wal.Options{NoSync: true})
 	}
@@ -95,25 +95,25 @@ func newLogDriver(t *rapid.T, load logsize.Load, size logsize.Size) *logDriver {
 	return s
 }
 
-func (s *logDriver) registerExtent() error {
-	current, _ := s.w.Current()
-	return s.log.Begun(current)
+func (l *logDriver) registerExtent() error {
+	current, _ := l.w.Current()
+	return l.log.RecordStart(current)
 }
 
 // write appends a record that uses the given number of log bytes.
-func (s *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
+func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 	payload := make([]byte, max(0, bytes-bytes/512-2*wal.Align))
-	at, err := s.w.Append(payload)
+	at, err := l.w.Append(payload)
 	if errors.Is(err, wal.ErrFull) {
-		next, nextErr := s.log.Next(context.Background())
+		next, nextErr := l.log.NextSegment(context.Background())
 		if nextErr != nil {
-			t.Fatalf("after %d bytes: %v, of size %+v", s.w.End(), nextErr, s.size)
+			t.Fatalf("after %d bytes: %v, of size %+v", l.w.End(), nextErr, l.size)
 		}
-		if err = s.w.Rotate(context.Background(), next); err == nil {
-			err = s.registerExtent()
+		if err = l.w.Rotate(context.Background(), next); err == nil {
+			err = l.registerExtent()
 		}
 		if err == nil {
-			at, err = s.w.Append(payload)
+			at, err = l.w.Append(payload)
 		}
 	}
 	if err != nil {
@@ -123,78 +123,78 @@ func (s *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 }
 
 // put writes a message, splitting a long one into segments.
-func (s *logDriver) put(t *rapid.T) {
-	left, head := s.load.Length, s.overhead.Put
-	for left > s.overhead.Segment {
-		s.write(t, head+s.overhead.Segment+s.overhead.PutSegment)
-		left, head = left-s.overhead.Segment, 0
+func (l *logDriver) put(t *rapid.T) {
+	left, head := l.load.Length, l.overhead.Put
+	for left > l.overhead.Segment {
+		l.write(t, head+l.overhead.Segment+l.overhead.PutSegment)
+		left, head = left-l.overhead.Segment, 0
 	}
 	if head == 0 {
-		head = s.overhead.PutSegment
+		head = l.overhead.PutSegment
 	}
-	s.write(t, head+left)
+	l.write(t, head+left)
 }
 
-func (s *logDriver) checkpoint(t *rapid.T) {
-	start := s.write(t, s.overhead.Checkpoint/2)
-	s.write(t, s.overhead.CheckpointBytes(s.activeUnits())-s.overhead.Checkpoint/2)
+func (l *logDriver) checkpoint(t *rapid.T) {
+	start := l.write(t, l.overhead.Checkpoint/2)
+	l.write(t, l.overhead.CheckpointBytes(l.activeUnits())-l.overhead.Checkpoint/2)
 	restart := start
-	if s.unitStart != 0 {
-		restart = min(restart, s.unitStart)
+	if l.unitStart != 0 {
+		restart = min(restart, l.unitStart)
 	}
-	if s.media == 0 {
-		s.media = start
+	if l.media == 0 {
+		l.media = start
 	}
-	s.trackRestartExtents()
-	if _, err := s.log.Passed(restart, max(s.media, 1)); err != nil {
+	l.trackRestartExtents()
+	if _, err := l.log.RecordCheckpoint(restart, max(l.media, 1)); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // trackRestartExtents updates maxRestartExtents before the restart point advances.
-func (s *logDriver) trackRestartExtents() {
-	restart, _ := s.log.Marks()
+func (l *logDriver) trackRestartExtents() {
+	restart, _ := l.log.RecoveryPoints()
 	n := 0
-	for _, segment := range s.log.Segments() {
+	for _, segment := range l.log.Segments() {
 		if segment.Start <= restart {
 			n = 0
 		}
 		n++
 	}
-	s.maxRestartExtents = max(s.maxRestartExtents, n)
+	l.maxRestartExtents = max(l.maxRestartExtents, n)
 }
 
-func (s *logDriver) activeUnits() int64 { return int64(math.Ceil(s.load.Units*s.load.Burst)) + 1 }
+func (l *logDriver) activeUnits() int64 { return int64(math.Ceil(l.load.Units*l.load.Burst)) + 1 }
 
 // image writes a media image of all queues.
-func (s *logDriver) image(t *rapid.T) {
-	bytes := s.load.Depth * (s.overhead.Put + s.load.Length)
-	s.media = s.write(t, s.overhead.Image)
-	for ; bytes > 0; bytes -= s.overhead.ImagePart {
-		s.write(t, min(bytes, s.overhead.ImagePart)+s.overhead.ImageSegment)
+func (l *logDriver) image(t *rapid.T) {
+	bytes := l.load.Depth * (l.overhead.Put + l.load.Length)
+	l.media = l.write(t, l.overhead.Image)
+	for ; bytes > 0; bytes -= l.overhead.ImagePart {
+		l.write(t, min(bytes, l.overhead.ImagePart)+l.overhead.ImageSegment)
 	}
 }
 
 // run simulates the load for d.
-func (s *logDriver) run(t *rapid.T, d time.Duration) {
+func (l *logDriver) run(t *rapid.T, d time.Duration) {
 	const step = 100 * time.Millisecond
 	var puts, gets, units, backouts float64
 	for at := time.Duration(0); at < d; at += step {
-		if every := max(step, s.load.Longest); at%every == 0 {
-			s.unitStart = s.w.End()
+		if every := max(step, l.load.Longest); at%every == 0 {
+			l.unitStart = l.w.End()
 		}
-		runDue(&puts, s.load.Puts*s.load.Burst*step.Seconds(), func() { s.put(t) })
-		runDue(&gets, s.load.Gets*s.load.Burst*step.Seconds(), func() { s.write(t, s.overhead.Get) })
-		runDue(&units, s.load.Units*s.load.Burst*step.Seconds(), func() { s.write(t, s.overhead.Commit) })
-		runDue(&backouts, s.load.Backouts*s.load.Burst*step.Seconds(), func() {
-			undone := (s.load.Puts + s.load.Gets) / (s.load.Units + s.load.Backouts)
-			s.write(t, s.overhead.Backout+int64(float64(s.overhead.BackoutEach)*undone))
+		runDue(&puts, l.load.Puts*l.load.Burst*step.Seconds(), func() { l.put(t) })
+		runDue(&gets, l.load.Gets*l.load.Burst*step.Seconds(), func() { l.write(t, l.overhead.Get) })
+		runDue(&units, l.load.Units*l.load.Burst*step.Seconds(), func() { l.write(t, l.overhead.Commit) })
+		runDue(&backouts, l.load.Backouts*l.load.Burst*step.Seconds(), func() {
+			undone := (l.load.Puts + l.load.Gets) / (l.load.Units + l.load.Backouts)
+			l.write(t, l.overhead.Backout+int64(float64(l.overhead.BackoutEach)*undone))
 		})
-		if s.load.Linear && s.load.Images > 0 && at%s.load.Images == 0 {
-			s.image(t)
+		if l.load.Linear && l.load.Images > 0 && at%l.load.Images == 0 {
+			l.image(t)
 		}
-		if at%s.load.Checkpoint == 0 {
-			s.checkpoint(t)
+		if at%l.load.Checkpoint == 0 {
+			l.checkpoint(t)
 		}
 	}
 }

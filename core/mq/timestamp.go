@@ -72,17 +72,17 @@ func LocalTimestamp(t time.Time) Timestamp {
 
 // WholeSeconds drops the fraction of a second. Attach times have none, so they cannot be
 // compared more precisely.
-func (s Timestamp) WholeSeconds() Timestamp { return Timestamp{s.Truncate(time.Second)} }
+func (t Timestamp) WholeSeconds() Timestamp { return Timestamp{t.Truncate(time.Second)} }
 
 // String formats the timestamp for display, with milliseconds if it has a fraction.
-func (s Timestamp) String() string {
-	if s.IsZero() {
+func (t Timestamp) String() string {
+	if t.IsZero() {
 		return ""
 	}
-	if s.Nanosecond() != 0 {
-		return s.Format("2006-01-02 15:04:05.000")
+	if t.Nanosecond() != 0 {
+		return t.Format("2006-01-02 15:04:05.000")
 	}
-	return s.Format("2006-01-02 15:04:05")
+	return t.Format("2006-01-02 15:04:05")
 }
 
 // TimestampOrZero is like [ParseTimestamp] but returns the zero Timestamp for invalid
@@ -94,17 +94,17 @@ func TimestampOrZero(text string) Timestamp {
 
 // Bounds returns the earliest and latest instant that s can denote in zone. They differ
 // when clocks are set back. If zone is nil, both are s itself.
-func (s Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
+func (t Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
 	if zone == nil {
-		return s.Time, s.Time
+		return t.Time, t.Time
 	}
-	y, m, d := s.Date()
-	local := time.Date(y, m, d, s.Hour(), s.Minute(), s.WholeSeconds().Time.Second(), s.Nanosecond(), zone)
+	y, m, d := t.Date()
+	local := time.Date(y, m, d, t.Hour(), t.Minute(), t.WholeSeconds().Time.Second(), t.Nanosecond(), zone)
 	earliest, latest = local, local
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := local.Add(shift).Zone()
-		other := s.Time.Add(-time.Duration(offset) * time.Second)
-		if LocalTimestamp(other.In(zone)).Equal(s.Time) {
+		other := t.Time.Add(-time.Duration(offset) * time.Second)
+		if LocalTimestamp(other.In(zone)).Equal(t.Time) {
 			earliest, latest = minTime(earliest, other), maxTime(latest, other)
 		}
 	}
@@ -126,9 +126,9 @@ func maxTime(a, b time.Time) time.Time {
 }
 
 // UnixOrZero returns the timestamp in Unix seconds, or 0 for the zero Timestamp.
-func (s Timestamp) UnixOrZero() int64 {
-	if s.IsZero() {
+func (t Timestamp) UnixOrZero() int64 {
+	if t.IsZero() {
 		return 0
 	}
-	return s.Unix()
+	return t.Unix()
 }

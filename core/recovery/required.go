@@ -329,7 +329,7 @@ func MovedBack(earlier, later Inventory) string {
 }
 
 // origin returns the first word of the source: AMQ7460, RECLOG, AMQJRNINF.
-func (n RequiredRange) origin() string {
-	name, _, _ := strings.Cut(n.Source, " ")
+func (r RequiredRange) origin() string {
+	name, _, _ := strings.Cut(r.Source, " ")
 	return name
 }

@@ -199,44 +199,44 @@ func sameDeletions(a, b []*decider) bool {
 }
 
 // addStep adds a step for the segments that a rule frees beyond the earlier steps.
-func (r *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
-	step := Step{Cost: relaxed.cost, Rule: relaxed.rule, Total: r.total}
+func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
+	step := Step{Cost: relaxed.cost, Rule: relaxed.rule, Total: p.total}
 	for manager, d := range deciders {
-		for i, s := range r.inventories[manager].Segments {
-			if !d.verdicts[i].Kind.Deletes() || r.freed[manager][i] {
+		for i, s := range p.inventories[manager].Segments {
+			if !d.verdicts[i].Kind.Deletes() || p.freed[manager][i] {
 				continue
 			}
-			r.freed[manager][i] = true
-			met := step.Total >= r.goal
+			p.freed[manager][i] = true
+			met := step.Total >= p.goal
 			step.Segments = append(step.Segments, s.ID)
 			step.Bytes += s.Bytes
 			step.Total += s.Bytes
 			if d.verdicts[i].Kind == ArchiveDelete {
 				step.Save++
 			}
-			if !met && step.Total >= r.goal {
+			if !met && step.Total >= p.goal {
 				step.Enough = len(step.Segments)
 			}
 		}
 		step.Outlook = append(step.Outlook, d.outlook())
 	}
-	r.last, r.total = deciders, step.Total
+	p.last, p.total = deciders, step.Total
 	if len(step.Segments) > 0 {
-		r.plan.Steps = append(r.plan.Steps, step)
+		p.plan.Steps = append(p.plan.Steps, step)
 	}
 }
 
 // collectRetained groups the remaining segments by reason. Each hold gets its own group
 // because it can be lifted separately.
-func (r *spacePlanner) collectRetained() {
+func (p *spacePlanner) collectRetained() {
 	type key struct {
 		manager, reason, hold string
 		needed                bool
 	}
 	groups := make(map[key]int)
-	for manager, d := range r.last {
-		for i, s := range r.inventories[manager].Segments {
-			if r.freed[manager][i] || s.State == Absent {
+	for manager, d := range p.last {
+		for i, s := range p.inventories[manager].Segments {
+			if p.freed[manager][i] || s.State == Absent {
 				continue
 			}
 			v := d.verdicts[i]
@@ -246,11 +246,11 @@ func (r *spacePlanner) collectRetained() {
 			}
 			index, ok := groups[k]
 			if !ok {
-				index = len(r.plan.Retained)
+				index = len(p.plan.Retained)
 				groups[k] = index
-				r.plan.Retained = append(r.plan.Retained, Retained{Verdict: v, Needed: k.needed, First: s.ID})
+				p.plan.Retained = append(p.plan.Retained, Retained{Verdict: v, Needed: k.needed, First: s.ID})
 			}
-			group := &r.plan.Retained[index]
+			group := &p.plan.Retained[index]
 			group.Last = s.ID
 			group.Segments++
 			group.Bytes += s.Bytes

@@ -10,7 +10,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/finding"
-
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 

@@ -21,7 +21,7 @@ const (
 )
 
 // WorkloadResult summarizes the work of one queue manager's applications.
-type Worked /*rename:Worked:WorkloadResult*/ struct {
+type WorkloadResult struct {
 	QueueManager string
 	Report       workload.Report
 	// Stopped is the most recent reason why the workload was paused, or empty if it never
@@ -32,7 +32,7 @@ type Worked /*rename:Worked:WorkloadResult*/ struct {
 // Advance moves simulated time forward, running workloads, checkpoints and other
 // background work as they become due. If progress is not nil, it is called with the
 // estate's time after each step.
-func (e *Estate) Advance(ctx context.Context, by time.Duration, progress func(time.Time)) ([]Worked, error) {
+func (e *Estate) Advance(ctx context.Context, by time.Duration, progress func(time.Time)) ([]WorkloadResult, error) {
 	if by < 0 {
 		return nil, fmt.Errorf("cannot move time back by %s; use the clock-back fault to set a system's clock back", -by)
 	}
@@ -106,7 +106,7 @@ func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, res
 
 // runWorkload runs a queue manager's workload, or pauses it if the queue manager is not
 // running.
-func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until time.Time, ticker *ticker, result *Worked) error {
+func (e *Estate) runWorkload(ctx context.Context, s *system, name string, until time.Time, ticker *ticker, result *WorkloadResult) error {
 	_, m, err := e.find(name)
 	if err != nil {
 		return err
@@ -196,16 +196,16 @@ func (t *ticker) tickAt(ctx context.Context, now time.Time) error {
 }
 
 // workloadResults collects one result per queue manager, in order of first use.
-type workloadResults struct{ all []Worked }
+type workloadResults struct{ all []WorkloadResult }
 
 // get returns the result of a queue manager, adding an empty one if necessary.
-func (w *workloadResults) get(name string) *Worked {
+func (w *workloadResults) get(name string) *WorkloadResult {
 	for i := range w.all {
 		if w.all[i].QueueManager == name {
 			return &w.all[i]
 		}
 	}
-	w.all = append(w.all, Worked{QueueManager: name})
+	w.all = append(w.all, WorkloadResult{QueueManager: name})
 	return &w.all[len(w.all)-1]
 }
 

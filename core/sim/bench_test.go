@@ -22,7 +22,7 @@ import (
 //
 //	go test ./core/sim -run xxx -bench TenNights -benchtime 1x
 func BenchmarkTenNights(b *testing.B) {
-	p, err := workload.Named("busy")
+	p, err := workload.BundledProfile("busy")
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -66,9 +66,9 @@ func createBacklog(tb testing.TB, dir string, receivers int) {
 	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 	must(tb, err)
 	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
-	job := e.Job()
+	job := e.NewJob()
 	for range receivers {
-		_, err := e.CLLater(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 		must(tb, err)
 	}
 	must(tb, e.Close(tb.Context()))
@@ -130,10 +130,10 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 
 // deleteOldest durably deletes the n oldest receivers of ORDERS.
 func deleteOldest(tb testing.TB, e *sim.Estate, n int) {
-	job := e.Job()
+	job := e.NewJob()
 	for i := range n {
 		text := fmt.Sprintf("DLTJRNRCV JRNRCV(QMORDERS/AMQA%06d) DLTOPT(*IGNINQMSG)", i)
-		_, err := e.CLLater(tb.Context(), "ORDERS", job, text)
+		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, text)
 		must(tb, err)
 		if (i+1)%deleteBatchSize == 0 || i == n-1 {
 			must(tb, e.Force())
@@ -144,7 +144,7 @@ func deleteOldest(tb testing.TB, e *sim.Estate, n int) {
 // readAndDecide reads the journal of ORDERS and makes a retention decision, as a plan
 // does.
 func readAndDecide(tb testing.TB, dir string) {
-	e, err := sim.Look(tb.Context(), dir)
+	e, err := sim.OpenReadOnly(tb.Context(), dir)
 	must(tb, err)
 	journal, err := ibmi.ReadJournal(tb.Context(), estateQuerier{e}, e.Targets()[0])
 	must(tb, err)

@@ -70,7 +70,7 @@ func Create(ctx context.Context, dir string, settings Settings) (*Estate, error)
 	if err != nil {
 		return nil, err
 	}
-	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), zone: zone, workloads: map[string]*workload.State{}}
+	e := &Estate{dir: dir, lock: lock, disk: fsys.Dir(dir), zone: zone, workloads: map[string]*workload.State{}}
 	e.state = state{Format: stateFormat, Zone: settings.Zone, Now: settings.Start.UTC(), Until: settings.Start.UTC(), NoSync: settings.NoSync}
 	if err := e.initDir(); err != nil {
 		return nil, errors.Join(err, lock.Unlock())
@@ -144,7 +144,7 @@ func (e *Estate) Problems() []error { return e.problems }
 
 // OpenReadOnly opens an estate for queries only; all writes fail. Any number of readers
 // may have the estate open at once.
-func Look /*rename:Look:OpenReadOnly*/ (ctx context.Context, dir string) (*Estate, error) {
+func OpenReadOnly(ctx context.Context, dir string) (*Estate, error) {
 	return open(ctx, dir, true)
 }
 
@@ -156,7 +156,7 @@ func open(ctx context.Context, dir string, readOnly bool) (*Estate, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Estate{dir: dir, lock: lock, disk: fsys.At(dir), readOnly: readOnly}
+	e := &Estate{dir: dir, lock: lock, disk: fsys.Dir(dir), readOnly: readOnly}
 	if readOnly {
 		e.disk = fsys.ReadOnly(e.disk)
 	}
@@ -272,13 +272,13 @@ func (e *Estate) Engine(name string) *engine.Engine {
 
 // Query sends a query to one of the queue managers. It is safe for concurrent use.
 func (e *Estate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	return e.AskAs(ctx, "", q)
+	return e.QueryAs(ctx, "", q)
 }
 
 // QueryAs is like [Estate.Query] but runs with a user's authority; an empty user has full
 // authority. Data the user may not see is omitted or causes an error. It is safe for
 // concurrent use.
-func (e *Estate) AskAs /*rename:AskAs:QueryAs*/ (ctx context.Context, user string, q mq.Query) (mq.Response, error) {
+func (e *Estate) QueryAs(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
 	s, _, err := e.find(q.QueueManager)
 	if err != nil {
 		return mq.Response{}, &mq.NoResponseError{Query: q}

@@ -66,14 +66,14 @@ func withEstate(t *testing.T, dir string, fn func(*sim.Estate)) {
 
 func officeProfile(t *testing.T) workload.Profile {
 	t.Helper()
-	p, err := workload.Named("office")
+	p, err := workload.BundledProfile("office")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return p
 }
 
-func advance(t *testing.T, e *sim.Estate, by time.Duration) []sim.Worked {
+func advance(t *testing.T, e *sim.Estate, by time.Duration) []sim.WorkloadResult {
 	t.Helper()
 	results, err := e.Advance(t.Context(), by, nil)
 	if err != nil {
@@ -106,7 +106,7 @@ func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
 			withEstate(t, dir, func(e *sim.Estate) { advance(t, e, 24*time.Hour/time.Duration(steps)) })
 		}
 		outputs[i] = map[string]string{}
-		e, err := sim.Look(t.Context(), dir)
+		e, err := sim.OpenReadOnly(t.Context(), dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -129,11 +129,11 @@ func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
 // Readers share the estate, exclude writers and cannot change anything.
 func TestOpenReadOnly(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	first, err := sim.Look(t.Context(), dir)
+	first, err := sim.OpenReadOnly(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	second, err := sim.Look(t.Context(), dir)
+	second, err := sim.OpenReadOnly(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,9 +148,9 @@ func TestOpenReadOnly(t *testing.T) {
 	if err := second.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
-	_, faultErr := first.Fault(t.Context(), "ORDERS", "damage-receiver", "AMQA000000")
+	_, faultErr := first.InjectFault(t.Context(), "ORDERS", "damage-receiver", "AMQA000000")
 	_, advanceErr := first.Advance(t.Context(), time.Hour, nil)
-	_, commandErr := first.CL(t.Context(), "ORDERS", first.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+	_, commandErr := first.CL(t.Context(), "ORDERS", first.NewJob(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 	for name, err := range map[string]error{"fault": faultErr, "time": advanceErr, "command": commandErr, "workload": first.SetWorkload("ORDERS", officeProfile(t), 1)} {
 		if !errors.Is(err, fsys.ErrReadOnly) {
 			t.Errorf("%s: %v", name, err)
@@ -169,7 +169,7 @@ func TestDaylightSavingTimeEnds(t *testing.T) {
 		advance(t, e, 8*time.Second)
 		for range 3 {
 			advance(t, e, 50*time.Minute)
-			if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"); err != nil {
+			if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -210,7 +210,7 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 	}
 	interrupted.Abandon()
 	var saved struct{ Now, Until time.Time }
-	content, err := fsys.ReadAll(fsys.At(dir), "estate.json")
+	content, err := fsys.ReadAll(fsys.Dir(dir), "estate.json")
 	if err == nil {
 		err = json.Unmarshal(content, &saved)
 	}
@@ -224,7 +224,7 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 		if got := e.Status().Managers[0].State; got != string(qmgr.Crashed) {
 			t.Errorf("state after the power failure = %s, want crashed", got)
 		}
-		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); err != nil {
+		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); err != nil {
 			t.Fatal(err)
 		}
 		results := advance(t, e, 5*time.Hour)
@@ -239,7 +239,7 @@ func TestDirectoryWithoutValidEstate(t *testing.T) {
 	if _, err := sim.Open(t.Context(), dir); !errors.Is(err, sim.ErrNoEstate) {
 		t.Error(err)
 	}
-	d := fsys.At(dir)
+	d := fsys.Dir(dir)
 	if err := fsys.Replace(d, "something", []byte("else")); err != nil {
 		t.Fatal(err)
 	}
@@ -263,7 +263,7 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 		}
 	})
 	objects := "systems/SYS1/QIBM/UserData/mqm/qmgrs/ORDERS/objects"
-	if err := fsys.Replace(fsys.At(dir), objects+"/suspended", []byte("broken")); err != nil {
+	if err := fsys.Replace(fsys.Dir(dir), objects+"/suspended", []byte("broken")); err != nil {
 		t.Fatal(err)
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -274,7 +274,7 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 		if states[0].State != string(qmgr.Crashed) || states[1].State != string(qmgr.Running) {
 			t.Errorf("states = %s and %s, want crashed and running", states[0].State, states[1].State)
 		}
-		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), "STRMQM MQMNAME(ORDERS)"); err != nil {
+		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); err != nil {
 			t.Error(err)
 		}
 	})
@@ -288,7 +288,7 @@ func TestFailedAddLeavesNothingBehind(t *testing.T) {
 				t.Errorf("Add(%+v) succeeded", spec)
 			}
 		}
-		names, err := fsys.At(dir).List("systems")
+		names, err := fsys.Dir(dir).List("systems")
 		if err != nil || len(names) != 1 {
 			t.Errorf("systems %v, %v", names, err)
 		}
@@ -300,7 +300,7 @@ func TestFailedAddLeavesNothingBehind(t *testing.T) {
 
 func TestOpenRejectsInvalidState(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
-	d := fsys.At(dir)
+	d := fsys.Dir(dir)
 	valid, err := fsys.ReadAll(d, "estate.json")
 	if err != nil {
 		t.Fatal(err)
@@ -313,7 +313,7 @@ func TestOpenRejectsInvalidState(t *testing.T) {
 		if err := fsys.Replace(d, "estate.json", []byte(strings.Replace(string(valid), edit[0], edit[1], 1))); err != nil {
 			t.Fatal(err)
 		}
-		if e, err := sim.Look(t.Context(), dir); err == nil {
+		if e, err := sim.OpenReadOnly(t.Context(), dir); err == nil {
 			t.Errorf("%s: the estate was opened", name)
 			_ = e.Close(t.Context())
 		}
@@ -325,7 +325,7 @@ func TestOpenRejectsInvalidState(t *testing.T) {
 		if err := fsys.Replace(d, "workloads.json", []byte(content)); err != nil {
 			t.Fatal(err)
 		}
-		if e, err := sim.Look(t.Context(), dir); err == nil {
+		if e, err := sim.OpenReadOnly(t.Context(), dir); err == nil {
 			t.Errorf("workloads %s: the estate was opened", content)
 			_ = e.Close(t.Context())
 		}
@@ -339,13 +339,13 @@ func TestManagerNamesAreUnique(t *testing.T) {
 		if err := e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "PAY"}}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := e.CL(t.Context(), "PAY", e.Job(), "CRTMQM MQMNAME(ORDERS)"); err == nil {
+		if _, err := e.CL(t.Context(), "PAY", e.NewJob(), "CRTMQM MQMNAME(ORDERS)"); err == nil {
 			t.Error("a second ORDERS was created")
 		}
 		if err := e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "STOCK"}, System: "SYS1"}); err != nil {
 			t.Error(err)
 		}
-		if _, err := e.CL(t.Context(), "PAY", e.Job(), "CRTMQM MQMNAME(STOCK)"); err == nil {
+		if _, err := e.CL(t.Context(), "PAY", e.NewJob(), "CRTMQM MQMNAME(STOCK)"); err == nil {
 			t.Error("a second STOCK was created")
 		}
 	})
@@ -356,11 +356,11 @@ func TestManagerNamesAreUnique(t *testing.T) {
 func TestASPLimitSurvivesCrash(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		if _, err := e.Fault(t.Context(), "ORDERS", "asp", "4096"); err != nil {
+		if _, err := e.InjectFault(t.Context(), "ORDERS", "asp", "4096"); err != nil {
 			t.Fatal(err)
 		}
 	})
-	before, err := fsys.ReadAll(fsys.At(dir), "systems/SYS1/system.json")
+	before, err := fsys.ReadAll(fsys.Dir(dir), "systems/SYS1/system.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -369,7 +369,7 @@ func TestASPLimitSurvivesCrash(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.Abandon()
-	after, err := fsys.ReadAll(fsys.At(dir), "systems/SYS1/system.json")
+	after, err := fsys.ReadAll(fsys.Dir(dir), "systems/SYS1/system.json")
 	limit := regexp.MustCompile(`"Capacity": ?\d+`)
 	if limitBefore, limitAfter := limit.Find(before), limit.Find(after); err != nil || limitBefore == nil || string(limitBefore) != string(limitAfter) {
 		t.Errorf("limit before the crash %s, after it %s, %v", limitBefore, limitAfter, err)

@@ -48,7 +48,7 @@ func Faults(platform mq.Platform) []FaultKind { return platformDrivers()[platfor
 
 // InjectFault injects the named fault on the system of a queue manager and returns a
 // description of its effect.
-func (e *Estate) Fault /*rename:Fault:InjectFault*/ (ctx context.Context, queueManager, name string, args ...string) (string, error) {
+func (e *Estate) InjectFault(ctx context.Context, queueManager, name string, args ...string) (string, error) {
 	s, m, err := e.find(queueManager)
 	if err != nil {
 		return "", err

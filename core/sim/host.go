@@ -13,14 +13,14 @@ import (
 )
 
 // CommandResult is the output and exit code of a control command.
-type Ended /*rename:Ended:CommandResult*/ struct {
-	Out /*rename:Out:Stdout*/, Err/*rename:Err:Stderr*/ []byte
-	Code/*rename:Code:ExitCode*/ int
+type CommandResult struct {
+	Stdout, Stderr []byte
+	ExitCode       int
 }
 
 // commandRunner is implemented by platforms that have control commands.
 type commandRunner interface {
-	run(ctx context.Context, argv []string, stdin []byte) Ended
+	run(ctx context.Context, argv []string, stdin []byte) CommandResult
 	// dataRoot returns the real path of the directory that holds mqs.ini.
 	dataRoot() string
 	// diskSpace returns the size and free bytes of the file system, if it is limited.
@@ -29,7 +29,7 @@ type commandRunner interface {
 
 // Host is a system that has control commands. Its methods are not safe for concurrent use
 // unless stated otherwise.
-type Site /*rename:Site:Host*/ struct {
+type Host struct {
 	estate *Estate
 	system *system
 	runner commandRunner
@@ -37,53 +37,53 @@ type Site /*rename:Site:Host*/ struct {
 
 // HostOf returns the system of a queue manager. It succeeds even if the queue manager's
 // files are unreadable; control commands then report the problem.
-func (e *Estate) Site /*rename:Site:HostOf*/ (queueManager string) (Site, error) {
+func (e *Estate) HostOf(queueManager string) (Host, error) {
 	s, _, err := e.find(queueManager)
 	if unreadable, ok := e.findUnreadable(queueManager); ok {
 		s, err = unreadable.system, nil
 	}
 	if err != nil {
-		return Site{}, err
+		return Host{}, err
 	}
 	runner, ok := s.platform.(commandRunner)
 	if !ok {
-		return Site{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s))
+		return Host{}, fmt.Errorf("%w: %s runs on %s, which has no control commands", ErrUsage, queueManager, e.platformOf(s))
 	}
-	return Site{e, s, runner}, nil
+	return Host{e, s, runner}, nil
 }
 
 // HostByName returns the named system, which must have control commands. If name is
 // empty, the estate must have exactly one such system.
-func (e *Estate) SiteNamed /*rename:SiteNamed:HostByName*/ (name string) (Site, error) {
-	var found []Site
+func (e *Estate) HostByName(name string) (Host, error) {
+	var found []Host
 	var names []string
 	for _, s := range e.systems {
 		if runner, ok := s.platform.(commandRunner); ok && (name == "" || s.name == name) {
-			found, names = append(found, Site{e, s, runner}), append(names, s.name)
+			found, names = append(found, Host{e, s, runner}), append(names, s.name)
 		}
 	}
 	switch {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return Site{}, fmt.Errorf("%w: specify one of the systems %s", ErrUsage, strings.Join(names, ", "))
+		return Host{}, fmt.Errorf("%w: specify one of the systems %s", ErrUsage, strings.Join(names, ", "))
 	case name != "":
-		return Site{}, fmt.Errorf("%w: the estate has no system %q with control commands", ErrUsage, name)
+		return Host{}, fmt.Errorf("%w: the estate has no system %q with control commands", ErrUsage, name)
 	default:
-		return Site{}, fmt.Errorf("%w: the estate has no system with control commands", ErrUsage)
+		return Host{}, fmt.Errorf("%w: the estate has no system with control commands", ErrUsage)
 	}
 }
 
 // HostForCommand returns the system of the queue manager that a control command names or,
 // failing that, the only system with control commands.
-func (e *Estate) SiteOf /*rename:SiteOf:HostForCommand*/ (argv []string) (Site, error) {
+func (e *Estate) HostForCommand(argv []string) (Host, error) {
 	name := queueManagerArg(argv)
-	if host, err := e.Site(name); err == nil {
+	if host, err := e.HostOf(name); err == nil {
 		return host, nil
 	}
-	host, err := e.SiteNamed("")
+	host, err := e.HostByName("")
 	if err != nil && name != "" {
-		return Site{}, fmt.Errorf("no system has queue manager %s: %w", name, err)
+		return Host{}, fmt.Errorf("no system has queue manager %s: %w", name, err)
 	}
 	return host, err
 }
@@ -115,26 +115,26 @@ func queueManagerArg(argv []string) string {
 // Control runs a control command such as runmqsc or rcdmqimg. It takes two seconds of
 // simulated time. A non-zero exit code is not an error. After an error, the outcome of
 // the command is unknown.
-func (s Site) Control(ctx context.Context, argv []string, stdin []byte) (Ended, error) {
-	result := s.runner.run(ctx, argv, stdin)
-	return result, s.estate.finishCommand(ctx)
+func (h Host) Control(ctx context.Context, argv []string, stdin []byte) (CommandResult, error) {
+	result := h.runner.run(ctx, argv, stdin)
+	return result, h.estate.finishCommand(ctx)
 }
 
 // Display runs a display command (see [IsDisplayCommand]) and returns [ErrUsage] for any
 // other. It takes no simulated time and works on a read-only estate.
-func (s Site) Display(ctx context.Context, argv []string, stdin []byte) (Ended, error) {
-	if !Shows(argv, stdin) {
-		return Ended{}, fmt.Errorf("%w: %s is not a display command", ErrUsage, strings.Join(argv, " "))
+func (h Host) Display(ctx context.Context, argv []string, stdin []byte) (CommandResult, error) {
+	if !IsDisplayCommand(argv, stdin) {
+		return CommandResult{}, fmt.Errorf("%w: %s is not a display command", ErrUsage, strings.Join(argv, " "))
 	}
-	return s.runner.run(ctx, argv, stdin), nil
+	return h.runner.run(ctx, argv, stdin), nil
 }
 
 // Run calls [Host.Display] for a display command and [Host.Control] otherwise.
-func (s Site) Run(ctx context.Context, argv []string, stdin []byte) (Ended, error) {
-	if Shows(argv, stdin) {
-		return s.Display(ctx, argv, stdin)
+func (h Host) Run(ctx context.Context, argv []string, stdin []byte) (CommandResult, error) {
+	if IsDisplayCommand(argv, stdin) {
+		return h.Display(ctx, argv, stdin)
 	}
-	return s.Control(ctx, argv, stdin)
+	return h.Control(ctx, argv, stdin)
 }
 
 // ControlCommands returns the names of the simulated control commands.
@@ -146,25 +146,25 @@ func ControlCommands() []string {
 }
 
 // Name returns the name of the system.
-func (s Site) Name() string { return s.system.name }
+func (h Host) Name() string { return h.system.name }
 
 // DataRoot returns the real path of the directory that holds mqs.ini.
-func (s Site) DataRoot() string { return s.runner.dataRoot() }
+func (h Host) DataRoot() string { return h.runner.dataRoot() }
 
 // Now returns the system's local time. It is safe for concurrent use.
-func (s Site) Now() time.Time { return s.system.clock.Now() }
+func (h Host) Now() time.Time { return h.system.clock.Now() }
 
 // DiskSpace returns the size and free bytes of the system's file system, if it is
 // limited. It is safe for concurrent use.
-func (s Site) Room /*rename:Room:DiskSpace*/ () (size, free int64, limited bool) {
-	return s.runner.diskSpace()
+func (h Host) DiskSpace() (size, free int64, limited bool) {
+	return h.runner.diskSpace()
 }
 
 // Control calls [Host.Control] on the system of a queue manager.
-func (e *Estate) Control(ctx context.Context, queueManager string, argv []string, stdin []byte) (Ended, error) {
-	host, err := e.Site(queueManager)
+func (e *Estate) Control(ctx context.Context, queueManager string, argv []string, stdin []byte) (CommandResult, error) {
+	host, err := e.HostOf(queueManager)
 	if err != nil {
-		return Ended{}, err
+		return CommandResult{}, err
 	}
 	return host.Control(ctx, argv, stdin)
 }
@@ -172,7 +172,7 @@ func (e *Estate) Control(ctx context.Context, queueManager string, argv []string
 // IsDisplayCommand reports whether a control command is read-only, so that [Host.Display]
 // accepts it: dspmq and similar commands, or runmqsc with only DISPLAY commands. It
 // returns false for input that cannot be parsed.
-func Shows /*rename:Shows:IsDisplayCommand*/ (argv []string, stdin []byte) bool {
+func IsDisplayCommand(argv []string, stdin []byte) bool {
 	if len(argv) == 0 {
 		return false
 	}

@@ -29,13 +29,13 @@ func TestHousekeepingPreservesRecovery(t *testing.T) {
 	deleted := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		profile := rapid.SampledFrom(workload.Profiles()).Draw(rt, "profile")
-		p, err := workload.Named(profile)
+		p, err := workload.BundledProfile(profile)
 		if err != nil {
 			rt.Fatal(err)
 		}
 		p.Messages.Persistent, p.Messages.NonPersistent = min(p.Messages.Persistent, 3000), min(p.Messages.NonPersistent, 300)
 		for i := range p.Queues {
-			p.Queues[i].Keep = min(p.Queues[i].Keep, 500)
+			p.Queues[i].MinDepth = min(p.Queues[i].MinDepth, 500)
 		}
 		start := rapid.SampledFrom([]string{"2026-03-27 06:00:00", "2026-10-23 06:00:00", "2026-06-01 21:00:00"}).Draw(rt, "start")
 		first := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
@@ -75,7 +75,7 @@ func (n *nightlyRun) must(err error) {
 // runCL runs CL commands in one job.
 func (n *nightlyRun) runCL(commands ...string) {
 	n.rt.Helper()
-	job := n.estate.Job()
+	job := n.estate.NewJob()
 	for _, text := range commands {
 		if _, err := n.estate.CL(n.t.Context(), "ORDERS", job, text); err != nil {
 			n.rt.Fatalf("%s: %v", text, err)
@@ -111,7 +111,7 @@ func (n *nightlyRun) simulateDay() {
 }
 
 func (n *nightlyRun) crash() {
-	_, err := n.estate.Fault(n.t.Context(), "ORDERS", "crash")
+	_, err := n.estate.InjectFault(n.t.Context(), "ORDERS", "crash")
 	n.must(err)
 }
 
@@ -143,7 +143,7 @@ func (n *nightlyRun) crashAndRecover() {
 		n.rt.Fatalf("before (-) and after the restart (+):\n%s", diff)
 	}
 	for queue := range before {
-		if _, err := n.estate.Fault(n.t.Context(), "ORDERS", "damage", queue); err != nil {
+		if _, err := n.estate.InjectFault(n.t.Context(), "ORDERS", "damage", queue); err != nil {
 			n.rt.Fatal(err)
 		}
 	}
@@ -156,7 +156,7 @@ func (n *nightlyRun) crashAndRecover() {
 // persistentMessages backs out open units of work, as a restart would, and returns the
 // persistent messages of each queue.
 func (n *nightlyRun) persistentMessages() map[string][]string {
-	m := n.estate.Manager("ORDERS")
+	m := n.estate.IBMiManager("ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {
 		if !unit.Prepared {
@@ -181,9 +181,9 @@ func (n *nightlyRun) persistentMessages() map[string][]string {
 // would serve.
 type estateQuerier struct{ *sim.Estate }
 
-func (a estateQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (e estateQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
-		return mq.Response{At: a.Now()}, nil
+		return mq.Response{At: e.Now()}, nil
 	}
-	return a.Estate.Query(ctx, q)
+	return e.Estate.Query(ctx, q)
 }

@@ -67,7 +67,7 @@ type ibmiSystem struct {
 func (e *Estate) ibmiOptions(s systemState) (os400.Options, *clock) {
 	c := e.newClock(s)
 	return os400.Options{
-		Disk: fsys.Under(e.disk, path.Join(systemsDir, s.Name)), Now: c.Now,
+		Disk: fsys.Sub(e.disk, path.Join(systemsDir, s.Name)), Now: c.Now,
 		NoSync: e.state.NoSync, Exits: ibmi.ExitPrograms(),
 	}, c
 }
@@ -86,7 +86,7 @@ func (e *Estate) newIBMiSystem(name string, c *clock, sys *os400.System) (*syste
 	if err != nil {
 		return nil, err
 	}
-	machine.Taken = e.usedOnOtherSystem(name)
+	machine.NameInUse = e.usedOnOtherSystem(name)
 	return &system{name: name, clock: c, platform: &ibmiSystem{sys, machine}}, nil
 }
 
@@ -104,7 +104,7 @@ func (e *Estate) findIBMi(queueManager string) (*ibmiSystem, error) {
 }
 
 // IBMiManager returns the named IBM i queue manager, or nil.
-func (e *Estate) Manager /*rename:Manager:IBMiManager*/ (name string) *qmgr.Manager {
+func (e *Estate) IBMiManager(name string) *qmgr.Manager {
 	if sys, err := e.findIBMi(name); err == nil {
 		m, _ := sys.machine.Manager(name) // findIBMi has just found it
 		return m
@@ -126,10 +126,10 @@ func (i *ibmiSystem) unreadable() map[string]error { return nil }
 
 func (i *ibmiSystem) tick(ctx context.Context) error    { return i.machine.Tick(ctx) }
 func (i *ibmiSystem) suspend(ctx context.Context) error { return i.machine.Suspend(ctx) }
-func (i *ibmiSystem) force() error                      { return i.os.Force() }
+func (i *ibmiSystem) force() error                      { return i.os.Sync() }
 
 func (i *ibmiSystem) query(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
-	return i.machine.AskAs(ctx, cmp.Or(user, defaultUser), q)
+	return i.machine.QueryAs(ctx, cmp.Or(user, defaultUser), q)
 }
 
 // ibmiManager implements [manager] for IBM i.
@@ -138,7 +138,7 @@ type ibmiManager struct {
 	system *ibmiSystem
 }
 
-func (m ibmiManager) countNonPersistent() int { return m.MemoryOnly() }
+func (m ibmiManager) countNonPersistent() int { return m.CountNonPersistent() }
 
 func (m ibmiManager) state() (string, bool) {
 	state := m.Status().State
@@ -158,7 +158,7 @@ func (m ibmiManager) fillStatus(st *ManagerStatus) {
 	points, sys := m.Points(), m.system.os
 	journal := &JournalStatus{
 		Journal: m.Journal().String(),
-		Startup: Point{points.Startup.Receiver, points.Startup.Time}, Media: Point{points.Media.Receiver, points.Media.Time},
+		Startup: RecoveryPoint{points.Startup.Receiver, points.Startup.Time}, Media: RecoveryPoint{points.Media.Receiver, points.Media.Time},
 	}
 	st.JournalStatus = journal
 	for _, r := range sys.Receivers(m.Journal()) {
@@ -177,13 +177,13 @@ func (m ibmiManager) fillStatus(st *ManagerStatus) {
 	if _, running := m.state(); running {
 		st.Work = ibmiWorkStatus(m.Manager)
 	}
-	for _, w := range sys.Waiting() {
+	for _, w := range sys.WaitingJobs() {
 		st.Waiting = append(st.Waiting, fmt.Sprintf("%s: message %d about %s", w.Job.Name, w.Key, w.Receiver))
 	}
 }
 
-func ibmiWorkStatus(m *qmgr.Manager) *Work {
-	w := &Work{}
+func ibmiWorkStatus(m *qmgr.Manager) *WorkStatus {
+	w := &WorkStatus{}
 	for _, q := range m.Queues() {
 		w.addQueue(q.Depth, q.Damaged)
 	}
@@ -198,11 +198,11 @@ const defaultUser = "QMQM"
 
 // NewJob starts a batch job for the user QMQM. Settings made with CHGJOB apply to later
 // commands in the same job.
-func (e *Estate) Job /*rename:Job:NewJob*/ () *os400.Job { return e.JobOf("") }
+func (e *Estate) NewJob() *os400.Job { return e.NewJobAs("") }
 
 // NewJobAs starts a batch job for a user profile, or for QMQM if user is empty. If the
 // profile does not exist, every command fails with CPF2204.
-func (e *Estate) JobOf /*rename:JobOf:NewJobAs*/ (user string) *os400.Job {
+func (e *Estate) NewJobAs(user string) *os400.Job {
 	e.state.Jobs++
 	user = cmp.Or(user, defaultUser)
 	return &os400.Job{Name: fmt.Sprintf("%06d/%s/MQHKSIM", e.state.Jobs%1_000_000, user), User: user}
@@ -210,7 +210,7 @@ func (e *Estate) JobOf /*rename:JobOf:NewJobAs*/ (user string) *os400.Job {
 
 // CL runs a CL command in a job on the queue manager's system. It takes two seconds of
 // simulated time. An escape message is returned as an *os400.Error, and an inquiry that
-// awaits a reply as an *os400.Waiting.
+// awaits a reply as an *os400.WaitError.
 func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {
@@ -227,12 +227,12 @@ func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, te
 // DLTJRNRCV commands. A deletion becomes durable, and its storage is freed, when
 // [Estate.Force] returns nil or a later command or time step succeeds. Call Force before
 // reporting a deletion: until then, a crash restores the receivers intact.
-func (e *Estate) CLLater /*rename:CLLater:CLDeferred*/ (ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
+func (e *Estate) CLDeferred(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {
 		return ibmi.Result{}, err
 	}
-	result, err := s.machine.RunLater(ctx, job, text)
+	result, err := s.machine.RunUnsynced(ctx, job, text)
 	if tickErr := e.finishDeferredCommand(ctx, commandDuration); tickErr != nil && err == nil {
 		err = tickErr
 	}
@@ -253,7 +253,7 @@ func (e *Estate) Force() error {
 // ReadSaveFile opens a save file on the system of a queue manager and returns its raw
 // content and size. The estate may be used while the content is read. Errors from the
 // simulated system are *os400.Error.
-func (e *Estate) Fetch /*rename:Fetch:ReadSaveFile*/ (queueManager, library, name string) (io.ReadCloser, int64, error) {
+func (e *Estate) ReadSaveFile(queueManager, library, name string) (io.ReadCloser, int64, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {
 		return nil, 0, err
@@ -264,7 +264,7 @@ func (e *Estate) Fetch /*rename:Fetch:ReadSaveFile*/ (queueManager, library, nam
 // WriteSaveFile replaces the content of an existing save file (see CRTSAVF) on the system
 // of a queue manager. Invalid content is rejected only when it is restored. It takes two
 // seconds of simulated time. Errors from the simulated system are *os400.Error.
-func (e *Estate) Send /*rename:Send:WriteSaveFile*/ (ctx context.Context, queueManager, library, name string, content io.Reader) error {
+func (e *Estate) WriteSaveFile(ctx context.Context, queueManager, library, name string, content io.Reader) error {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {
 		return err
@@ -281,9 +281,9 @@ type contextReader struct {
 	src io.Reader
 }
 
-func (p contextReader) Read(b []byte) (int, error) {
-	if err := p.ctx.Err(); err != nil {
+func (r contextReader) Read(b []byte) (int, error) {
+	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
-	return p.src.Read(b)
+	return r.src.Read(b)
 }

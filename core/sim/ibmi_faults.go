@@ -37,11 +37,11 @@ func onIBMi(inject func(context.Context, *ibmiFaultTarget, []string) (string, er
 }
 
 // receiver resolves a receiver name. The library defaults to the queue manager's.
-func (v *ibmiFaultTarget) receiver(name string) os400.ID {
+func (t *ibmiFaultTarget) receiver(name string) os400.ID {
 	if library, receiver, ok := strings.Cut(strings.ToUpper(name), "/"); ok {
 		return os400.ID{Library: library, Name: receiver}
 	}
-	return os400.ID{Library: v.manager.Library(), Name: strings.ToUpper(name)}
+	return os400.ID{Library: t.manager.Library(), Name: strings.ToUpper(name)}
 }
 
 func ibmiFaults() []FaultKind {
@@ -67,7 +67,7 @@ func ibmiFaults() []FaultKind {
 }
 
 func restartSystem(ctx context.Context, target *ibmiFaultTarget, _ []string) (string, error) {
-	_, err := target.machine.Run(ctx, target.estate.Job(), "PWRDWNSYS OPTION(*IMMED) RESTART(*YES)")
+	_, err := target.machine.Run(ctx, target.estate.NewJob(), "PWRDWNSYS OPTION(*IMMED) RESTART(*YES)")
 	return "system " + target.name + " was restarted", err
 }
 

@@ -46,9 +46,9 @@ type ibmiFixture struct {
 // empty.
 func (f *ibmiFixture) expectCL(id, text string) {
 	f.Helper()
-	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.Job(), text)
+	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.NewJob(), text)
 	var escape *os400.Error
-	var inquiry *os400.Waiting
+	var inquiry *os400.WaitError
 	switch {
 	case id == "" && err != nil:
 		f.Errorf("%s: %v", text, err)
@@ -76,7 +76,7 @@ const (
 
 // put puts a persistent message of the given size.
 func (f *ibmiFixture) put(size int) error {
-	_, err := f.estate.Manager("ORDERS").Put(f.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, size)})
+	_, err := f.estate.IBMiManager("ORDERS").Put(f.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, size)})
 	return err
 }
 
@@ -106,22 +106,22 @@ func TestIBMiFaults(t *testing.T) {
 			f.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
 		}}},
 		"lose-receiver": {{[]string{"AMQA000000"}, func(f *ibmiFixture) {
-			if _, err := f.estate.Fault(f.Context(), "ORDERS", "damage", "APP.ORDERS"); err != nil {
+			if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "damage", "APP.ORDERS"); err != nil {
 				f.Error(err)
 			}
 			f.expectCL("AMQ7432", "RCRMQMOBJ OBJ(APP.ORDERS) OBJTYPE(*LCLQ) MQMNAME(ORDERS)")
-			if _, err := f.estate.Fault(f.Context(), "ORDERS", "crash"); err != nil {
+			if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "crash"); err != nil {
 				f.Error(err)
 			}
 			f.expectCL("AMQ7432", startManager)
 		}}},
 		"flip-byte": {{[]string{"AMQA000000", "8200"}, func(f *ibmiFixture) {
 			for offset := 9000; offset < 40000; offset += 100 { // restart reads at least one of these bytes
-				if _, err := f.estate.Fault(f.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(offset)); err != nil {
+				if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "flip-byte", "AMQA000000", strconv.Itoa(offset)); err != nil {
 					f.Error(err)
 				}
 			}
-			if _, err := f.estate.Fault(f.Context(), "ORDERS", "crash"); err != nil {
+			if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "crash"); err != nil {
 				f.Error(err)
 			}
 			f.expectCL("AMQ7432", startManager)
@@ -129,7 +129,7 @@ func TestIBMiFaults(t *testing.T) {
 		"damage-receiver": {{[]string{"amqa000000"}, func(f *ibmiFixture) {
 			f.expectCL("", changeReceiver)
 			f.expectCL("CPF7021", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // not the oldest in the chain
-			if _, err := f.estate.Fault(f.Context(), "ORDERS", "damage-receiver", "AMQA000001"); err != nil {
+			if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "damage-receiver", "AMQA000001"); err != nil {
 				f.Error(err)
 			}
 			f.expectCL("", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000001) DLTOPT(*IGNINQMSG)") // allowed once it is damaged
@@ -174,7 +174,7 @@ func TestIBMiFaults(t *testing.T) {
 				if err := f.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
 					f.Error(err)
 				}
-				if _, err := f.estate.Fault(f.Context(), "ORDERS", "asp", "none"); err != nil {
+				if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "asp", "none"); err != nil {
 					f.Error(err)
 				}
 				if err := f.put(1 << 20); err != nil {
@@ -217,11 +217,11 @@ func TestIBMiFaults(t *testing.T) {
 				dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 				withEstate(t, dir, func(e *sim.Estate) {
 					prepareFault(t, e, kind.Name)
-					result, err := e.Fault(t.Context(), "ORDERS", kind.Name, c.args...)
+					result, err := e.InjectFault(t.Context(), "ORDERS", kind.Name, c.args...)
 					if err != nil || result == "" {
 						t.Errorf("%v: %q, %v", c.args, result, err)
 					}
-					if _, err := e.Fault(t.Context(), "ORDERS", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
+					if _, err := e.InjectFault(t.Context(), "ORDERS", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
 						t.Errorf("three arguments: %v", err)
 					}
 				})
@@ -234,10 +234,10 @@ func TestIBMiFaults(t *testing.T) {
 func TestUnknownFaultOrManager(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		if _, err := e.Fault(t.Context(), "ORDERS", "meteor"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "crash") {
+		if _, err := e.InjectFault(t.Context(), "ORDERS", "meteor"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "crash") {
 			t.Error(err)
 		}
-		if _, err := e.Fault(t.Context(), "PAYMENTS", "crash"); !errors.Is(err, sim.ErrNoManager) {
+		if _, err := e.InjectFault(t.Context(), "PAYMENTS", "crash"); !errors.Is(err, sim.ErrNoManager) {
 			t.Error(err)
 		}
 	})
@@ -252,17 +252,17 @@ func prepareFault(t *testing.T, e *sim.Estate, name string) {
 		commands = append(commands, "ADDMQMJRN MQMNAME(ORDERS) JRN(*DFT) RMTJRNRDB(OTHER) RMTJRNSTS(*ACTIVE)")
 	case "end-unit":
 		defer func() {
-			if _, err := e.Fault(t.Context(), "ORDERS", "open-unit", "APP.ORDERS"); err != nil {
+			if _, err := e.InjectFault(t.Context(), "ORDERS", "open-unit", "APP.ORDERS"); err != nil {
 				t.Fatal(err)
 			}
 		}()
 	case "unlock":
-		if _, err := e.Fault(t.Context(), "ORDERS", "lock", "AMQA000000"); err != nil {
+		if _, err := e.InjectFault(t.Context(), "ORDERS", "lock", "AMQA000000"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for _, text := range commands {
-		if _, err := e.CL(t.Context(), "ORDERS", e.Job(), text); err != nil {
+		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), text); err != nil {
 			t.Fatal(text, err)
 		}
 	}

@@ -70,7 +70,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 					t.Fatal(err)
 				}
 				if c.fault != nil {
-					if _, err := e.Fault(t.Context(), "ORDERS", c.fault[0], c.fault[1:]...); err != nil {
+					if _, err := e.InjectFault(t.Context(), "ORDERS", c.fault[0], c.fault[1:]...); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -90,11 +90,11 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 			t.Fatal(err)
 		}
 		advance(t, e, time.Hour)
-		if _, err := e.Fault(t.Context(), "ORDERS", "sequence", "2147483136"); err != nil {
+		if _, err := e.InjectFault(t.Context(), "ORDERS", "sequence", "2147483136"); err != nil {
 			t.Fatal(err)
 		}
 		advance(t, e, 12*time.Hour)
-		if open := len(e.Manager("ORDERS").Engine().Units()); open > 10 {
+		if open := len(e.IBMiManager("ORDERS").Engine().Units()); open > 10 {
 			t.Errorf("%d units of work are open while journaling has stopped", open)
 		}
 		f := &ibmiFixture{t, e}
@@ -106,7 +106,7 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 		if err := f.estate.StopWorkload("ORDERS"); err != nil {
 			t.Error(err)
 		}
-		if err := e.Manager("ORDERS").Browse("APP.ORDERS", func(engine.Message) bool { return false }); err == nil {
+		if err := e.IBMiManager("ORDERS").Browse("APP.ORDERS", func(engine.Message) bool { return false }); err == nil {
 			t.Error("browsing an undefined queue succeeded")
 		}
 	})
@@ -116,7 +116,7 @@ func TestReadAndWriteSaveFile(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	var content []byte
 	withEstate(t, dir, func(e *sim.Estate) {
-		job := e.Job()
+		job := e.NewJob()
 		for _, text := range []string{
 			"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "CRTSAVF FILE(QGPL/S)", "CRTSAVF FILE(QGPL/T)",
 			"SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/S)",
@@ -125,7 +125,7 @@ func TestReadAndWriteSaveFile(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		src, size, err := e.Fetch("ORDERS", "QGPL", "S")
+		src, size, err := e.ReadSaveFile("ORDERS", "QGPL", "S")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,28 +134,28 @@ func TestReadAndWriteSaveFile(t *testing.T) {
 			t.Fatalf("%d bytes of %d, %v", len(content), size, err)
 		}
 		before := e.Now()
-		if err := e.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); err != nil || !e.Now().After(before) {
+		if err := e.WriteSaveFile(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); err != nil || !e.Now().After(before) {
 			t.Errorf("WriteSaveFile must succeed and advance the clock: error %v, time %s", err, e.Now())
 		}
 		canceledCtx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if err := e.Send(canceledCtx, "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, context.Canceled) {
+		if err := e.WriteSaveFile(canceledCtx, "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, context.Canceled) {
 			t.Error(err)
 		}
 		for _, name := range []string{"NONE", ""} {
-			if _, _, err := e.Fetch("ORDERS", "QGPL", name); !errors.As(err, new(*os400.Error)) {
+			if _, _, err := e.ReadSaveFile("ORDERS", "QGPL", name); !errors.As(err, new(*os400.Error)) {
 				t.Error(err)
 			}
 		}
-		if _, _, err := e.Fetch("NOBODY", "QGPL", "S"); !errors.Is(err, sim.ErrNoManager) {
+		if _, _, err := e.ReadSaveFile("NOBODY", "QGPL", "S"); !errors.Is(err, sim.ErrNoManager) {
 			t.Error(err)
 		}
 	})
-	readOnly, err := sim.Look(t.Context(), dir)
+	readOnly, err := sim.OpenReadOnly(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := readOnly.Send(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, fsys.ErrReadOnly) {
+	if err := readOnly.WriteSaveFile(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("write to a read-only estate: %v", err)
 	}
 	if err := readOnly.Close(t.Context()); err != nil {
@@ -170,14 +170,14 @@ func TestUserAuthority(t *testing.T) {
 	list := mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"}
 	countVisible := func(e *sim.Estate, user string) int {
 		t.Helper()
-		resp, err := e.AskAs(t.Context(), user, list)
+		resp, err := e.QueryAs(t.Context(), user, list)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return strings.Count(string(resp.Body), "AMQA00")
 	}
 	runAs := func(e *sim.Estate, user, text string) error {
-		_, err := e.CL(t.Context(), "ORDERS", e.JobOf(user), text)
+		_, err := e.CL(t.Context(), "ORDERS", e.NewJobAs(user), text)
 		return err
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -220,7 +220,7 @@ func errText(err error) string {
 // deleteDeferred deletes a receiver without forcing the deletion.
 func deleteDeferred(t *testing.T, e *sim.Estate, job *os400.Job, receiver int) {
 	t.Helper()
-	_, err := e.CLLater(t.Context(), "ORDERS", job, fmt.Sprintf("DLTJRNRCV JRNRCV(QMORDERS/AMQA%06d) DLTOPT(*IGNINQMSG)", receiver))
+	_, err := e.CLDeferred(t.Context(), "ORDERS", job, fmt.Sprintf("DLTJRNRCV JRNRCV(QMORDERS/AMQA%06d) DLTOPT(*IGNINQMSG)", receiver))
 	must(t, err)
 }
 
@@ -244,11 +244,11 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 		{"nothing", func(*sim.Estate) error { return nil }, "AMQA000002"},
 		{"force", (*sim.Estate).Force, "AMQA000004"},
 		{"another command", func(e *sim.Estate) error {
-			_, err := e.CL(t.Context(), "ORDERS", e.Job(), "CRTJRNRCV JRNRCV(QMORDERS/OTHER)")
+			_, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "CRTJRNRCV JRNRCV(QMORDERS/OTHER)")
 			return err
 		}, "AMQA000004"},
 		{"a rejected command", func(e *sim.Estate) error {
-			_, err := e.CL(t.Context(), "ORDERS", e.Job(), "DLTJRNRCV JRNRCV(QMORDERS/NONE)")
+			_, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "DLTJRNRCV JRNRCV(QMORDERS/NONE)")
 			if !errors.As(err, new(*os400.Error)) {
 				return fmt.Errorf("not refused: %w", err)
 			}
@@ -260,7 +260,7 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 			createBacklog(t, dir, 6)
 			e, err := sim.Open(t.Context(), dir)
 			must(t, err)
-			job := e.Job()
+			job := e.NewJob()
 			for n := range 4 {
 				if n == 2 {
 					must(t, e.Force())
@@ -293,7 +293,7 @@ func TestCloseForces(t *testing.T) {
 	var closed time.Time
 	withEstate(t, dir, func(e *sim.Estate) {
 		begin := e.Now()
-		job := e.Job()
+		job := e.NewJob()
 		deleteDeferred(t, e, job, 0)
 		deleteDeferred(t, e, job, 1)
 		if closed = e.Now(); closed.Sub(begin) != 4*time.Second {
@@ -315,7 +315,7 @@ func TestForceFreesDeletedStorage(t *testing.T) {
 		return err == nil
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
-		deleteDeferred(t, e, e.Job(), 0)
+		deleteDeferred(t, e, e.NewJob(), 0)
 		if !exists() {
 			t.Error("the receiver's file was removed before Force")
 		}

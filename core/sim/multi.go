@@ -66,13 +66,13 @@ type multiSystem struct {
 
 var _ commandRunner = multiSystem{}
 
-func (h multiSystem) run(ctx context.Context, argv []string, stdin []byte) Ended {
-	result := h.Run(ctx, argv, stdin)
-	return Ended{result.Out, result.Err, result.Code}
+func (s multiSystem) run(ctx context.Context, argv []string, stdin []byte) CommandResult {
+	result := s.Run(ctx, argv, stdin)
+	return CommandResult{result.Out, result.Err, result.Code}
 }
 
-func (h multiSystem) dataRoot() string                            { return h.DataRoot() }
-func (h multiSystem) diskSpace() (size, free int64, limited bool) { return h.Room() }
+func (s multiSystem) dataRoot() string                            { return s.DataRoot() }
+func (s multiSystem) diskSpace() (size, free int64, limited bool) { return s.DiskSpace() }
 
 // multiOptions returns the options and clock of a system. The root is absolute because
 // MQ's configuration files contain real paths.
@@ -82,7 +82,7 @@ func (e *Estate) multiOptions(s systemState) (multi.Options, *clock) {
 	if absolute, err := filepath.Abs(root); err == nil {
 		root = absolute
 	}
-	d := fsys.AtWith(root, multi.Modes)
+	d := fsys.DirWithModes(root, multi.Modes)
 	if e.readOnly {
 		d = fsys.ReadOnly(d)
 	}
@@ -102,27 +102,27 @@ func openMulti(e *Estate, saved systemState) (*system, error) {
 }
 
 func (e *Estate) newMultiSystem(name string, c *clock, host *multi.Host, d fsys.FS) *system {
-	host.Taken = e.usedOnOtherSystem(name)
+	host.NameInUse = e.usedOnOtherSystem(name)
 	return &system{name: name, clock: c, platform: multiSystem{host, d}}
 }
 
-func (h multiSystem) managers() []manager {
+func (s multiSystem) managers() []manager {
 	var all []manager
-	for _, m := range h.Managers() {
-		all = append(all, multiManager{m, h})
+	for _, m := range s.Managers() {
+		all = append(all, multiManager{m, s})
 	}
 	return all
 }
 
-func (h multiSystem) unreadable() map[string]error { return h.Lost() }
+func (s multiSystem) unreadable() map[string]error { return s.Unreadable() }
 
-func (h multiSystem) tick(ctx context.Context) error    { return h.Tick(ctx) }
-func (h multiSystem) suspend(ctx context.Context) error { return h.Suspend(ctx) }
-func (h multiSystem) force() error                      { return nil }
+func (s multiSystem) tick(ctx context.Context) error    { return s.Tick(ctx) }
+func (s multiSystem) suspend(ctx context.Context) error { return s.Suspend(ctx) }
+func (s multiSystem) force() error                      { return nil }
 
 // query never responds: Multiplatforms is observed by running commands ([Host.Display])
 // and reading files.
-func (h multiSystem) query(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
+func (s multiSystem) query(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
@@ -169,7 +169,7 @@ func (m multiManager) fillStatus(st *ManagerStatus) {
 	}
 	st.Log = log
 	log.Extents, log.Reusable, st.Bytes = m.host.countExtents(m.LogDir())
-	if _, free, limited := m.host.Room(); limited {
+	if _, free, limited := m.host.DiskSpace(); limited {
 		st.Free = &free
 	}
 	if _, running := m.state(); running {
@@ -178,8 +178,8 @@ func (m multiManager) fillStatus(st *ManagerStatus) {
 }
 
 // workStatus counts queues and units of work, excluding SYSTEM.* queues.
-func (m multiManager) workStatus() *Work {
-	w := &Work{}
+func (m multiManager) workStatus() *WorkStatus {
+	w := &WorkStatus{}
 	for _, q := range m.QueueStatus() {
 		if strings.HasPrefix(q.Name, "SYSTEM.") {
 			continue
@@ -193,9 +193,9 @@ func (m multiManager) workStatus() *Work {
 }
 
 // countExtents returns the number and total size of the extents in a log directory.
-func (h multiSystem) countExtents(logDir string) (used, reusable int, bytes int64) {
+func (s multiSystem) countExtents(logDir string) (used, reusable int, bytes int64) {
 	dir := path.Join(logDir, extents.ActiveName)
-	names, err := h.disk.List(dir)
+	names, err := s.disk.List(dir)
 	if err != nil {
 		return 0, 0, 0 // the log directory is missing
 	}
@@ -209,7 +209,7 @@ func (h multiSystem) countExtents(logDir string) (used, reusable int, bytes int6
 		} else {
 			used++
 		}
-		if size, err := fileSize(h.disk, path.Join(dir, name)); err == nil {
+		if size, err := fileSize(s.disk, path.Join(dir, name)); err == nil {
 			bytes += size
 		}
 	}
@@ -226,7 +226,7 @@ func fileSize(d fsys.FS, name string) (int64, error) {
 }
 
 // MultiManager returns the named Multiplatforms queue manager, or nil.
-func (e *Estate) Multi /*rename:Multi:MultiManager*/ (name string) *qmgr.Manager {
+func (e *Estate) MultiManager(name string) *qmgr.Manager {
 	if _, m, err := e.find(name); err == nil {
 		if m, ok := m.(multiManager); ok {
 			return m.Manager

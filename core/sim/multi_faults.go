@@ -65,23 +65,23 @@ func damageMultiObject(ctx context.Context, target *multiFaultTarget, args []str
 
 // resolveFile converts an extent name, a path relative to the system's directory, or a
 // real path inside it to a name on v.disk.
-func (v *multiFaultTarget) resolveFile(name string) (string, error) {
+func (t *multiFaultTarget) resolveFile(name string) (string, error) {
 	if _, _, err := mq.ParseExtent(name); err == nil {
-		return v.extentPath(name), nil
+		return t.extentPath(name), nil
 	}
 	name = filepath.ToSlash(name)
 	if !path.IsAbs(name) {
 		return path.Clean(name), nil
 	}
-	rel, ok := strings.CutPrefix(path.Clean(name), path.Clean(v.root)+"/")
+	rel, ok := strings.CutPrefix(path.Clean(name), path.Clean(t.root)+"/")
 	if !ok {
-		return "", fmt.Errorf("%w: %s is outside the system's directory %s", ErrUsage, name, v.root)
+		return "", fmt.Errorf("%w: %s is outside the system's directory %s", ErrUsage, name, t.root)
 	}
 	return rel, nil
 }
 
-func (v *multiFaultTarget) extentPath(name string) string {
-	return path.Join(v.manager.LogDir(), "active", strings.ToUpper(name))
+func (t *multiFaultTarget) extentPath(name string) string {
+	return path.Join(t.manager.LogDir(), "active", strings.ToUpper(name))
 }
 
 func loseFile(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
@@ -116,7 +116,7 @@ func flipFileByte(_ context.Context, target *multiFaultTarget, args []string) (s
 
 func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string) (string, error) {
 	if args[0] == "none" {
-		return "the file system has no limit", target.host.Limit(-1)
+		return "the file system has no limit", target.host.SetFreeSpace(-1)
 	}
 	free, err := parseCount("FREE", args[0])
 	if err != nil {
@@ -126,22 +126,22 @@ func limitFileSystem(_ context.Context, target *multiFaultTarget, args []string)
 	if free > math.MaxInt64/2048 {
 		return "", fmt.Errorf("%w: FREE %d KB is too large", ErrUsage, free)
 	}
-	return fmt.Sprintf("%d KB are free in the file system", free), target.host.Limit(int64(free) * 1024)
+	return fmt.Sprintf("%d KB are free in the file system", free), target.host.SetFreeSpace(int64(free) * 1024)
 }
 
 // checkStopped returns an error if the queue manager is running, because a consistent
 // backup or restore requires that its files do not change.
-func (v *multiFaultTarget) checkStopped() error {
-	if state := v.manager.State(); state == qmgr.Running {
-		return fmt.Errorf("%s is %s: end it first (endmqm -w)", v.manager.Name(), state)
+func (t *multiFaultTarget) checkStopped() error {
+	if state := t.manager.State(); state == qmgr.Running {
+		return fmt.Errorf("%s is %s: end it first (endmqm -w)", t.manager.Name(), state)
 	}
 	return nil
 }
 
 // backupDirs returns the directories that a backup covers, keyed by "data" and "log".
-func (v *multiFaultTarget) backupDirs() map[string]string {
-	realPath := func(name string) string { return filepath.Join(filepath.FromSlash(v.root), filepath.FromSlash(name)) }
-	return map[string]string{"data": realPath(v.manager.DataDir()), "log": realPath(v.manager.LogDir())}
+func (t *multiFaultTarget) backupDirs() map[string]string {
+	realPath := func(name string) string { return filepath.Join(filepath.FromSlash(t.root), filepath.FromSlash(name)) }
+	return map[string]string{"data": realPath(t.manager.DataDir()), "log": realPath(t.manager.LogDir())}
 }
 
 func backUp(_ context.Context, target *multiFaultTarget, args []string) (string, error) {

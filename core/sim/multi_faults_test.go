@@ -90,7 +90,7 @@ func TestMultiFaults(t *testing.T) {
 			if got := m.estate.Status().Managers[0].Free; got == nil || *got > 64<<10 {
 				m.Error("free space is missing or above the limit")
 			}
-			if _, err := m.estate.Fault(m.Context(), "QM1", "file-system", "none"); err != nil {
+			if _, err := m.estate.InjectFault(m.Context(), "QM1", "file-system", "none"); err != nil {
 				m.Error(err)
 			}
 			if got := m.estate.Status().Managers[0].Free; got != nil {
@@ -146,10 +146,10 @@ func TestMultiFaults(t *testing.T) {
 						t.Fatal(err)
 					}
 					m.prepareFault(kind.Name, c.args)
-					if result, err := e.Fault(t.Context(), "QM1", kind.Name, c.args...); err != nil || result == "" {
+					if result, err := e.InjectFault(t.Context(), "QM1", kind.Name, c.args...); err != nil || result == "" {
 						t.Errorf("%v: %q, %v", c.args, result, err)
 					}
-					if _, err := e.Fault(t.Context(), "QM1", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
+					if _, err := e.InjectFault(t.Context(), "QM1", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
 						t.Errorf("three arguments: %v", err)
 					}
 				})
@@ -168,7 +168,7 @@ func (m multiFixture) prepareFault(name string, args []string) {
 	case "lose-extent", "flip-byte": // move on so that the extent is no longer being written
 		m.runWithInput("RESET QMGR TYPE(ADVANCELOG)\n", "runmqsc", "QM1")
 	case "end-unit": // replace the first argument with the new unit's number
-		result, err := m.estate.Fault(m.Context(), "QM1", "open-unit", "A")
+		result, err := m.estate.InjectFault(m.Context(), "QM1", "open-unit", "A")
 		if err != nil {
 			m.Fatal(err)
 		}
@@ -184,11 +184,11 @@ func TestMultiFaultsRejectInvalidArguments(t *testing.T) {
 			{"lose-file", "/etc/passwd"}, {"lose-file", filepath.Join(dir, "estate.json")}, {"lose-extent", "qm.ini"},
 			{"flip-byte", filepath.Join(dir, "estate.json"), "1"}, {"flip-byte", "S0000000.LOG", "-1"}, {"file-system", "much"},
 		} {
-			if _, err := e.Fault(t.Context(), "QM1", c[0], c[1:]...); !errors.Is(err, sim.ErrUsage) {
+			if _, err := e.InjectFault(t.Context(), "QM1", c[0], c[1:]...); !errors.Is(err, sim.ErrUsage) {
 				t.Errorf("%q: %v", c, err)
 			}
 		}
-		if _, err := e.Fault(t.Context(), "QM1", "lose-file", "../../../estate.json"); err == nil {
+		if _, err := e.InjectFault(t.Context(), "QM1", "lose-file", "../../../estate.json"); err == nil {
 			t.Error("a file outside the system's directory was deleted")
 		}
 		multiFixture{t, e}.mustRun("dspmq")
@@ -220,12 +220,12 @@ func TestBackupAndRestore(t *testing.T) {
 			m.mustRun("endmqm", "-i", "QM1")
 		}
 		put(3)
-		if _, err := e.Fault(t.Context(), "QM1", "backup", backup); err == nil {
+		if _, err := e.InjectFault(t.Context(), "QM1", "backup", backup); err == nil {
 			t.Error("backup of a running queue manager succeeded")
 		}
 		m.mustRun("endmqm", "-i", "QM1")
 		m.injectFault("backup", backup)
-		if _, err := e.Fault(t.Context(), "QM1", "backup", backup); err == nil {
+		if _, err := e.InjectFault(t.Context(), "QM1", "backup", backup); err == nil {
 			t.Error("backup overwrote an existing one")
 		}
 		m.mustRun("strmqm", "QM1")

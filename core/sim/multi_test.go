@@ -66,9 +66,9 @@ func (m multiFixture) runWithInput(stdin string, argv ...string) string {
 	if err != nil {
 		m.Fatalf("%q: %v", argv, err)
 	}
-	text := string(result.Out) + string(result.Err)
-	if result.Code != 0 {
-		text += fmt.Sprintf("exit code %d", result.Code)
+	text := string(result.Stdout) + string(result.Stderr)
+	if result.ExitCode != 0 {
+		text += fmt.Sprintf("exit code %d", result.ExitCode)
 	}
 	return text
 }
@@ -90,20 +90,20 @@ func (m multiFixture) expectFailure(message string, argv ...string) {
 
 func (m multiFixture) injectFault(name string, args ...string) {
 	m.Helper()
-	if _, err := m.estate.Fault(m.Context(), "QM1", name, args...); err != nil {
+	if _, err := m.estate.InjectFault(m.Context(), "QM1", name, args...); err != nil {
 		m.Fatalf("%s %q: %v", name, args, err)
 	}
 }
 
 // put puts a persistent message on the queue A.
 func (m multiFixture) put(size int) error {
-	_, err := m.estate.Multi("QM1").Put(m.Context(), "A", engine.Message{Persistent: true, Body: make([]byte, size)})
+	_, err := m.estate.MultiManager("QM1").Put(m.Context(), "A", engine.Message{Persistent: true, Body: make([]byte, size)})
 	return err
 }
 
 func (m multiFixture) depth() int {
 	m.Helper()
-	n, err := m.estate.Multi("QM1").Depth("A")
+	n, err := m.estate.MultiManager("QM1").Depth("A")
 	if err != nil {
 		m.Error(err)
 	}
@@ -126,20 +126,20 @@ func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
 			withEstate(t, dir, func(e *sim.Estate) { advance(t, e, 6*time.Hour/time.Duration(steps)) })
 		}
 		outputs[i] = map[string]string{}
-		e, err := sim.Look(t.Context(), dir)
+		e, err := sim.OpenReadOnly(t.Context(), dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		host, err := e.Site("QM1")
+		host, err := e.HostOf("QM1")
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, q := range queries {
 			result, err := host.Run(t.Context(), []string{"runmqsc", "QM1"}, []byte(q+"\n"))
-			if err != nil || result.Code != 0 {
-				t.Errorf("%s: %d, %s, %v", q, result.Code, result.Err, err)
+			if err != nil || result.ExitCode != 0 {
+				t.Errorf("%s: %d, %s, %v", q, result.ExitCode, result.Stderr, err)
 			}
-			outputs[i][q] = strings.ReplaceAll(string(result.Out), dir, "ESTATE")
+			outputs[i][q] = strings.ReplaceAll(string(result.Stdout), dir, "ESTATE")
 		}
 		if got := e.Now().Format(time.DateTime); got != "2026-03-10 12:00:02" {
 			t.Errorf("clock = %s", got)
@@ -156,11 +156,11 @@ func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
 func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 	dir := newMultiEstate(t, linearLog)
 	before := snapshotFiles(t, dir)
-	e, err := sim.Look(t.Context(), dir)
+	e, err := sim.OpenReadOnly(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	host, err := e.Site("QM1")
+	host, err := e.HostOf("QM1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,16 +172,16 @@ func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 		if _, err := host.Display(t.Context(), argv, []byte(stdin)); !errors.Is(err, sim.ErrUsage) {
 			t.Errorf("Display accepted %q: %v", argv, err)
 		}
-		if result, err := host.Control(t.Context(), argv, []byte(stdin)); err == nil && result.Code == 0 {
-			t.Errorf("%q: %s", argv, result.Out)
+		if result, err := host.Control(t.Context(), argv, []byte(stdin)); err == nil && result.ExitCode == 0 {
+			t.Errorf("%q: %s", argv, result.Stdout)
 		}
 	}
 	for _, argv := range [][]string{{"dspmq"}, {"dspmq", "-m", "QM1", "-o", "status", "-x"}, {"dspmqinf", "QM1"}, {"dspmqver"}} {
-		if result, err := host.Display(t.Context(), argv, nil); err != nil || result.Code != 0 || len(result.Out) == 0 {
-			t.Errorf("%q: %d, %s, %v", argv, result.Code, result.Err, err)
+		if result, err := host.Display(t.Context(), argv, nil); err != nil || result.ExitCode != 0 || len(result.Stdout) == 0 {
+			t.Errorf("%q: %d, %s, %v", argv, result.ExitCode, result.Stderr, err)
 		}
 	}
-	if _, err := e.Fault(t.Context(), "QM1", "lose-extent", "S0000000.LOG"); !errors.Is(err, fsys.ErrReadOnly) {
+	if _, err := e.InjectFault(t.Context(), "QM1", "lose-extent", "S0000000.LOG"); !errors.Is(err, fsys.ErrReadOnly) {
 		t.Errorf("fault: %v", err)
 	}
 	if err := e.Close(t.Context()); err != nil {
@@ -258,13 +258,13 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 				t.Errorf("%s was created on %q", spec.Name, spec.System)
 			}
 		}
-		if _, err := e.CL(t.Context(), "QM1", e.Job(), "DSPMQM"); !errors.Is(err, sim.ErrUsage) {
+		if _, err := e.CL(t.Context(), "QM1", e.NewJob(), "DSPMQM"); !errors.Is(err, sim.ErrUsage) {
 			t.Errorf("a CL command: %v", err)
 		}
 		if _, err := e.Control(t.Context(), "ORDERS", []string{"dspmq"}, nil); !errors.Is(err, sim.ErrUsage) {
 			t.Errorf("a control command: %v", err)
 		}
-		if _, err := e.Fault(t.Context(), "QM1", "ipl"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "lose-extent") {
+		if _, err := e.InjectFault(t.Context(), "QM1", "ipl"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "lose-extent") {
 			t.Errorf("an IBM i fault: %v", err)
 		}
 	})
@@ -300,7 +300,7 @@ func TestMoveMultiEstate(t *testing.T) {
 		if out := m.runWithInput("DISPLAY QMSTATUS LOG\n", "runmqsc", "QM1"); !strings.Contains(out, moved) || strings.Contains(out, dir) {
 			t.Error(out)
 		}
-		host, err := e.Site("QM1")
+		host, err := e.HostOf("QM1")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -363,14 +363,14 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 	if err := e.Add(t.Context(), sim.Multi{Spec: qmgr.Spec{Name: "QM2", Log: linearLog}}); err == nil {
 		t.Error("a second QM2 was created")
 	}
-	if _, err := e.Fault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {
+	if _, err := e.InjectFault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {
 		t.Errorf("fault on an unreadable queue manager: %v", err)
 	}
 	results := advance(t, e, time.Hour)
 	if len(results) != 1 || !strings.Contains(results[0].Stopped, "QM2") {
 		t.Errorf("workload results: %+v", results)
 	}
-	if result, err := e.Control(t.Context(), "QM2", []string{"strmqm", "QM2"}, nil); err != nil || result.Code == 0 {
+	if result, err := e.Control(t.Context(), "QM2", []string{"strmqm", "QM2"}, nil); err != nil || result.ExitCode == 0 {
 		t.Errorf("strmqm of an unreadable queue manager: %+v, %v", result, err)
 	}
 	if err := os.WriteFile(ini, content, 0o600); err != nil {
@@ -380,7 +380,7 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
-		if m := e.Multi("QM2"); m == nil || len(e.Problems()) != 0 {
+		if m := e.MultiManager("QM2"); m == nil || len(e.Problems()) != 0 {
 			t.Errorf("QM2 is still unavailable after restoring qm.ini: %v", e.Problems())
 		}
 	})
@@ -390,7 +390,7 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 // or an unknown one, the choice is ambiguous.
 func TestHostForCommand(t *testing.T) {
 	dir := newTwoHostEstate(t)
-	e, err := sim.Look(t.Context(), dir)
+	e, err := sim.OpenReadOnly(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -400,7 +400,7 @@ func TestHostForCommand(t *testing.T) {
 		"runmqsc -e QM3": "SYS2", "dspmq -m QM3 -o status": "SYS2", "dspmqinf QM3": "SYS2", "dmpmqlog -b -mQM3": "SYS2", "bin/strmqm QM3": "SYS2",
 		"dspmq": "", "strmqm": "", "crtmqm QM3": "", "endmqm -w": "", "dspmqfls -t all QM3": "", "rcdmqimg -m": "", "strmqm QM9": "",
 	} {
-		host, err := e.SiteOf(strings.Fields(command))
+		host, err := e.HostForCommand(strings.Fields(command))
 		switch {
 		case want == "" && !errors.Is(err, sim.ErrUsage):
 			t.Errorf("%s: %v", command, err)
@@ -432,7 +432,7 @@ func TestIsDisplayCommand(t *testing.T) {
 		{nil, "", false},
 	}
 	for _, c := range cases {
-		if got := sim.Shows(c.argv, []byte(c.stdin)); got != c.want {
+		if got := sim.IsDisplayCommand(c.argv, []byte(c.stdin)); got != c.want {
 			t.Errorf("%q with %q: %v", c.argv, c.stdin, got)
 		}
 	}

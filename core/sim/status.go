@@ -9,11 +9,11 @@ import (
 
 // Status describes an estate for display.
 type Status struct {
-	Folder/*rename:Folder:Dir*/ string                 `json:"folder"`
-	Time                               time.Time       `json:"time"`
-	Zone                               string          `json:"zone"`
-	NoSync                             bool            `json:"no_sync"`
-	Managers                           []ManagerStatus `json:"queue_managers"`
+	Dir      string          `json:"folder"`
+	Time     time.Time       `json:"time"`
+	Zone     string          `json:"zone"`
+	NoSync   bool            `json:"no_sync"`
+	Managers []ManagerStatus `json:"queue_managers"`
 }
 
 // ManagerStatus describes a queue manager and its log.
@@ -36,7 +36,7 @@ type ManagerStatus struct {
 	Free *int64 `json:"free,omitempty"`
 
 	// Work is nil unless the queue manager is running.
-	Work *Work `json:"work,omitempty"`
+	Work *WorkStatus `json:"work,omitempty"`
 	// Waiting lists the jobs that wait for a reply.
 	Waiting []string `json:"waiting,omitempty"`
 	// Workload is the name of the workload profile, if any.
@@ -52,8 +52,8 @@ type JournalStatus struct {
 	// Unsaved counts the receivers that have not been saved since they were detached.
 	Unsaved int `json:"unsaved"`
 	// Startup and Media are the most recently published recovery points.
-	Startup Point `json:"startup"`
-	Media   Point `json:"media"`
+	Startup RecoveryPoint `json:"startup"`
+	Media   RecoveryPoint `json:"media"`
 }
 
 // LogStatus describes the log of a Multiplatforms queue manager. Extent names are empty
@@ -70,7 +70,7 @@ type LogStatus struct {
 }
 
 // WorkStatus counts the queues, messages and units of work of a queue manager.
-type Work /*rename:Work:WorkStatus*/ struct {
+type WorkStatus struct {
 	Queues      int `json:"queues"`
 	Messages    int `json:"messages"`
 	Damaged     int `json:"damaged"`
@@ -79,7 +79,7 @@ type Work /*rename:Work:WorkStatus*/ struct {
 	Oldest time.Time `json:"oldest_unit_of_work,omitzero"`
 }
 
-func (w *Work) addQueue(depth int, isDamaged bool) {
+func (w *WorkStatus) addQueue(depth int, isDamaged bool) {
 	w.Queues++
 	w.Messages += depth
 	if isDamaged {
@@ -88,7 +88,7 @@ func (w *Work) addQueue(depth int, isDamaged bool) {
 }
 
 // addUnit counts a unit of work. started is zero if it has no log record yet.
-func (w *Work) addUnit(started time.Time) {
+func (w *WorkStatus) addUnit(started time.Time) {
 	w.UnitsOfWork++
 	if !started.IsZero() && (w.Oldest.IsZero() || started.Before(w.Oldest)) {
 		w.Oldest = started
@@ -97,14 +97,14 @@ func (w *Work) addUnit(started time.Time) {
 
 // RecoveryPoint is a published recovery point. Receiver is ten asterisks if the receiver
 // is no longer on the system.
-type Point /*rename:Point:RecoveryPoint*/ struct {
+type RecoveryPoint struct {
 	Receiver string    `json:"receiver"`
 	Time     time.Time `json:"time,omitzero"`
 }
 
 // Status returns the status of the estate and its queue managers.
 func (e *Estate) Status() Status {
-	st := Status{Folder: e.dir, Time: e.Now(), Zone: e.state.Zone, NoSync: e.state.NoSync}
+	st := Status{Dir: e.dir, Time: e.Now(), Zone: e.state.Zone, NoSync: e.state.NoSync}
 	for _, s := range e.systems {
 		for _, m := range s.managers() {
 			if isTarget(m) {

@@ -45,8 +45,8 @@ func (e *Estate) findUnreadable(name string) (unreadableManager, bool) {
 	return unreadableManager{}, false
 }
 
-func (l unreadableManager) err() error {
-	return fmt.Errorf("queue manager %s on system %s: %w: %w", l.name, l.system.name, ErrUnreadable, l.cause)
+func (m unreadableManager) err() error {
+	return fmt.Errorf("queue manager %s on system %s: %w: %w", m.name, m.system.name, ErrUnreadable, m.cause)
 }
 
 func (e *Estate) unreadableStatus(m unreadableManager) ManagerStatus {

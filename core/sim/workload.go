@@ -104,7 +104,7 @@ func (a workloadAdapter[U]) Unit(number uint64) (workload.Unit, error) {
 // unitAdapter adapts a [unitOfWork] to [workload.Unit].
 type unitAdapter struct{ unitOfWork }
 
-func (w unitAdapter) Put(ctx context.Context, queue string, m engine.Message) error {
-	_, err := w.unitOfWork.Put(ctx, queue, m)
+func (a unitAdapter) Put(ctx context.Context, queue string, m engine.Message) error {
+	_, err := a.unitOfWork.Put(ctx, queue, m)
 	return err
 }

@@ -53,7 +53,7 @@ func (z ZOS) create(_ context.Context, s *system, _ bool) (start func(context.Co
 
 func (e *Estate) zosOptions(s systemState) (zos.Options, *clock) {
 	c := e.newClock(s)
-	d := fsys.Under(e.disk, systemsDir+"/"+s.Name)
+	d := fsys.Sub(e.disk, systemsDir+"/"+s.Name)
 	if e.state.NoSync {
 		d = fsys.NoSync(d)
 	}
@@ -165,34 +165,34 @@ const (
 // Console issues a script of MQSC commands at the z/OS console of a member or
 // group. Each command other than DISPLAY takes two seconds of simulated time.
 // The exit code is 10 if a command failed and 20 if the member is not active.
-func (e *Estate) Console(ctx context.Context, name string, script []byte) (Ended, error) {
+func (e *Estate) Console(ctx context.Context, name string, script []byte) (CommandResult, error) {
 	group := e.Group(name)
 	if group == nil {
-		return Ended{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, name)
+		return CommandResult{}, fmt.Errorf("%w on z/OS: %q", ErrNoManager, name)
 	}
-	var output Ended
+	var output CommandResult
 	for statement, err := range mqsc.Script(script) {
 		if err != nil {
-			output.Out = fmt.Appendf(output.Out, "CSQ9004E +%s Command is not specified correctly: %v\n", name, err)
-			output.Code = exitCommandFailed
+			output.Stdout = fmt.Appendf(output.Stdout, "CSQ9004E +%s Command is not specified correctly: %v\n", name, err)
+			output.ExitCode = exitCommandFailed
 			continue
 		}
 		text := statement.String()
 		result, err := group.Console(name, text)
 		if errors.Is(err, engine.ErrStopped) {
-			output.Err = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
-			output.Code = exitNotActive
+			output.Stderr = fmt.Appendf(nil, "CSQY004I +%s QUEUE MANAGER IS NOT ACTIVE; issue START QMGR on a member first\n", name)
+			output.ExitCode = exitNotActive
 			return output, nil
 		}
-		if err == nil && !Shows([]string{"runmqsc"}, []byte(text)) {
+		if err == nil && !IsDisplayCommand([]string{"runmqsc"}, []byte(text)) {
 			err = e.finishCommand(ctx)
 		}
 		if err != nil {
 			return output, err
 		}
-		output.Out = append(output.Out, strings.Join(result.Lines, "\n")+"\n"...)
+		output.Stdout = append(output.Stdout, strings.Join(result.Lines, "\n")+"\n"...)
 		if !result.OK {
-			output.Code = exitCommandFailed
+			output.ExitCode = exitCommandFailed
 		}
 	}
 	return output, nil

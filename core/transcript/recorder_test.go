@@ -27,9 +27,9 @@ type reply struct {
 	err  error
 }
 
-func (s *fakeQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
-	r := s.replies[s.next]
-	s.next++
+func (q *fakeQuerier) Query(context.Context, mq.Query) (mq.Response, error) {
+	r := q.replies[q.next]
+	q.next++
 	return mq.Response{Body: r.body, At: r.at}, r.err
 }
 

@@ -75,7 +75,7 @@ func TestAnonymiseGroup(t *testing.T) {
 		t.Errorf("names leaked: %v", found)
 	}
 	before, after := readGroup(t, source), readGroup(t, anonymised)
-	for _, f := range after.Open {
+	for _, f := range after.Findings {
 		t.Errorf("%s: %s", f.Code, f.Text)
 	}
 	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" {
@@ -112,8 +112,8 @@ func TestRecordGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := readGroup(t, reparsed)
-	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" || len(after.Open) > 0 {
-		t.Errorf("%v %s", after.Open, diff)
+	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" || len(after.Findings) > 0 {
+		t.Errorf("%v %s", after.Findings, diff)
 	}
 	if diff := cmp.Diff([]string{"QMA1", "QMA2", "QMBK"}, reparsed.Targets()[0].Members); diff != "" {
 		t.Error(diff)

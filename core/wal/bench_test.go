@@ -24,7 +24,7 @@ func median(values []float64) float64 {
 
 func newDiskLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	b.Helper()
-	d := fsys.At(b.TempDir())
+	d := fsys.Dir(b.TempDir())
 	must(b, d.MkdirAll("log"))
 	w, err := Create(d, layout(0, size, 0), testID, 0, Options{})
 	must(b, err)
@@ -149,7 +149,7 @@ func BenchmarkScan(b *testing.B) {
 
 func scan(b *testing.B, d fsys.FS, segments []Segment, want int) {
 	b.Helper()
-	r, err := NewReader(From(d), segments, ReadOptions{})
+	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(b, err)
 	for got := 0; ; got++ {
 		_, err := r.Next()

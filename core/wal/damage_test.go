@@ -66,7 +66,7 @@ func TestFlippedBitIsDamage(t *testing.T) {
 		h.disk.Put(name, b)
 
 		got, _, err := readLog(h.disk, h.segments, ReadOptions{})
-		damage := new(Damage)
+		damage := new(DamageError)
 		if !errors.As(err, &damage) || damage.Segment != name || damage.Offset != off || damage.LSN != h.records[i].lsn {
 			t.Fatalf("record %d at %s %d (%s): %v", i, name, off, h.records[i].lsn, err)
 		}
@@ -120,7 +120,7 @@ func TestTruncationBeforeLastForceIsDamage(t *testing.T) {
 		}
 		h.disk.Put(name, b)
 		got, _, err := readLog(h.disk, h.segments, ReadOptions{Durable: h.durable()})
-		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != name {
+		if damage := new(DamageError); !errors.As(err, &damage) || damage.Segment != name {
 			t.Fatalf("cut at byte %d of %s: %v", cut, name, err)
 		}
 		if !equalEntries(got, h.records[:len(got)]) {
@@ -193,7 +193,7 @@ func TestDamage(t *testing.T) {
 			segments := writeThreeSegments(t, d, size)
 			list := c.damage(t, d, slices.Clone(segments))
 			_, _, err := readLog(d, list, ReadOptions{ID: testID})
-			damage := new(Damage)
+			damage := new(DamageError)
 			if !errors.As(err, &damage) || damage.Segment != list[c.segment].Name || damage.Offset != c.offset {
 				t.Fatalf("got %v, want %s at byte %d", err, list[c.segment].Name, c.offset)
 			}
@@ -245,7 +245,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 		must(t, err)
 		d.Fault(func(op crashtest.Op) error {
 			if op.Kind == crashtest.Sync {
-				return crashtest.ErrNotDone
+				return crashtest.ErrSkipSync
 			}
 			return nil
 		})
@@ -277,13 +277,13 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 func TestSeekToNoRecordIsDamage(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 16<<10)
-	r, err := NewReader(From(d), segments, ReadOptions{})
+	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(t, err)
 	end := segments[2].Start + 10*320
 	for _, at := range []LSN{segments[2].Start + 9*320 + Align, segments[0].Start + Align, end, end + 64} {
 		must(t, r.Seek(at))
 		_, _, err := readRemaining(r)
-		if damage := new(Damage); !errors.As(err, &damage) {
+		if damage := new(DamageError); !errors.As(err, &damage) {
 			t.Errorf("at %s: %v", at, err)
 		}
 	}
@@ -292,7 +292,7 @@ func TestSeekToNoRecordIsDamage(t *testing.T) {
 			t.Errorf("at %s: no error", at)
 		}
 	}
-	r, err = NewReader(From(d), segments, ReadOptions{Durable: end})
+	r, err = NewReader(FileOpener(d), segments, ReadOptions{Durable: end})
 	must(t, err)
 	must(t, r.Seek(end))
 	if got, tail, err := readRemaining(r); err != nil || len(got) != 0 || tail.LSN != end {
@@ -315,7 +315,7 @@ func TestHugeHeaders(t *testing.T) {
 		d := crashtest.New()
 		d.Put("S", h.encode())
 		_, _, err := readLog(d, []Segment{{Name: "S"}}, ReadOptions{})
-		if damage := new(Damage); !errors.As(err, &damage) || damage.Segment != "S" {
+		if damage := new(DamageError); !errors.As(err, &damage) || damage.Segment != "S" {
 			t.Errorf("%+v: %v", h, err)
 		}
 	}

@@ -5,7 +5,7 @@
 //
 // # Writing
 //
-//	w, err := wal.Create(fsys.At(dir), wal.Layout{Name: "S0000000.LOG", Size: 16 << 20}, id, 0, wal.Options{})
+//	w, err := wal.Create(fsys.Dir(dir), wal.Layout{Name: "S0000000.LOG", Size: 16 << 20}, id, 0, wal.Options{})
 //	at, err := w.Commit(ctx, payload)   // Append and Force: durable on return
 //	at, err = w.Append(payload)         // does not wait
 //	err = w.Force(ctx, at)              // that record and all before it

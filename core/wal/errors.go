@@ -23,7 +23,7 @@ var (
 // DamageError reports that a durable part of the log is unreadable: a record is corrupt,
 // or a segment is missing, truncated, from another log or out of order. No record at or
 // after LSN was returned.
-type Damage /*rename:Damage:DamageError*/ struct {
+type DamageError struct {
 	Segment string
 	Offset  int64 // in the segment's file, in bytes
 	LSN     LSN   // of the expected record; 0 if unknown
@@ -31,7 +31,7 @@ type Damage /*rename:Damage:DamageError*/ struct {
 	Err     error // underlying error, if any; fs.ErrNotExist for a missing segment
 }
 
-func (d *Damage) Error() string {
+func (d *DamageError) Error() string {
 	text := fmt.Sprintf("log segment %s is damaged at byte %d (LSN %s): %s", d.Segment, d.Offset, d.LSN, d.Reason)
 	if d.Err != nil {
 		text += ": " + d.Err.Error()
@@ -40,4 +40,4 @@ func (d *Damage) Error() string {
 }
 
 // Unwrap returns the underlying error.
-func (d *Damage) Unwrap() error { return d.Err }
+func (d *DamageError) Unwrap() error { return d.Err }

@@ -14,7 +14,7 @@ import (
 // second.
 func Example() {
 	ctx := context.Background()
-	d := crashtest.New() // use fsys.At(dir) for a real disk
+	d := crashtest.New() // use fsys.Dir(dir) for a real disk
 	id := wal.ID{1, 2, 3}
 	check := func(err error) {
 		if err != nil {

@@ -55,7 +55,7 @@ func checkArbitrarySegment(t *testing.T, contents []byte) {
 	d := crashtest.New()
 	d.Put("S", contents)
 	segments := []Segment{{Name: "S"}}
-	r, err := NewReader(From(d), segments, ReadOptions{})
+	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(t, err)
 	var last LSN
 	count := 0
@@ -69,7 +69,7 @@ func checkArbitrarySegment(t *testing.T, contents []byte) {
 			count++
 			continue
 		}
-		damage := new(Damage)
+		damage := new(DamageError)
 		if errors.As(err, &damage) {
 			if damage.Segment != "S" || damage.Offset < 0 || damage.Offset > int64(len(contents)) {
 				t.Fatalf("damage outside the file: %v", damage)

@@ -130,7 +130,7 @@ func writeHeader(f fsys.File, h *header) error {
 
 // SegmentInfo is the content of a segment header. It identifies the segment's log and its
 // place in it.
-type Head /*rename:Head:SegmentInfo*/ struct {
+type SegmentInfo struct {
 	Name     string
 	ID       ID
 	Start    LSN    // of its first record; 0 if the file never became a segment
@@ -141,27 +141,27 @@ type Head /*rename:Head:SegmentInfo*/ struct {
 }
 
 // Follows reports whether h is the direct successor of prev in the same log.
-func (h Head) Follows(prev Head) bool {
-	return h.Start != 0 && prev.Start != 0 && h.ID == prev.ID &&
-		h.Sequence == prev.Sequence+1 && h.prevSum == prev.sum && h.Start >= prev.Start
+func (i SegmentInfo) Follows(prev SegmentInfo) bool {
+	return i.Start != 0 && prev.Start != 0 && i.ID == prev.ID &&
+		i.Sequence == prev.Sequence+1 && i.prevSum == prev.sum && i.Start >= prev.Start
 }
 
 // ReadSegmentInfo reads only the header of a segment, for example to identify a file that
 // is not in the caller's list. Errors are of type *[DamageError].
-func ReadHead /*rename:ReadHead:ReadSegmentInfo*/ (open Opener, name string) (Head, error) {
+func ReadSegmentInfo(open Opener, name string) (SegmentInfo, error) {
 	src, err := open(name)
 	if err != nil {
-		return Head{}, newOpenError(name, 0, err)
+		return SegmentInfo{}, newOpenError(name, 0, err)
 	}
 	defer src.Close()
 	h, _, err := readHeader(src)
 	switch {
 	case errors.Is(err, errBlank), errors.Is(err, errTorn):
-		return Head{Name: name}, nil
+		return SegmentInfo{Name: name}, nil
 	case err != nil:
-		return Head{}, newOpenError(name, 0, err)
+		return SegmentInfo{}, newOpenError(name, 0, err)
 	}
-	return Head{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, prevSum: h.PrevSum, sum: h.Sum}, nil
+	return SegmentInfo{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, prevSum: h.PrevSum, sum: h.Sum}, nil
 }
 
 // A note, stored in a segment's second page, records the state of an operation that a

@@ -31,9 +31,9 @@ func TestReadSegmentInfo(t *testing.T) {
 	if _, err := wal.Create(d, layout("other"), wal.ID{2}, 0, wal.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	infos := map[string]wal.Head{}
+	infos := map[string]wal.SegmentInfo{}
 	for _, name := range []string{"a", "b", "c", "d", "other"} {
-		if infos[name], err = wal.ReadHead(wal.From(d), name); err != nil {
+		if infos[name], err = wal.ReadSegmentInfo(wal.FileOpener(d), name); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -53,7 +53,7 @@ func TestReadSegmentInfo(t *testing.T) {
 	if infos["d"].Follows(infos["c"]) || infos["a"].Follows(infos["d"]) {
 		t.Error("an unstarted segment has a predecessor or successor")
 	}
-	if _, err := wal.ReadHead(wal.From(d), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.Damage)) {
+	if _, err := wal.ReadSegmentInfo(wal.FileOpener(d), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.DamageError)) {
 		t.Errorf("missing: %v", err)
 	}
 }

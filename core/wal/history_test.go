@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
-
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 

@@ -21,7 +21,7 @@ const killVariable = "MQHK_WAL_KILL_TEST"
 
 func TestMain(m *testing.M) {
 	if root := os.Getenv(killVariable); root != "" {
-		err := commitForever(fsys.At(root))
+		err := commitForever(fsys.Dir(root))
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -33,7 +33,7 @@ func listSegments(d fsys.FS) ([]Segment, error) {
 	names, err := d.List("log")
 	var segments []Segment
 	for _, name := range names {
-		s, err := Inspect(From(d), path.Join("log", name))
+		s, err := Inspect(FileOpener(d), path.Join("log", name))
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func TestKilledWriter(t *testing.T) {
 	lastAcked := -1
 	for round := range rounds {
 		lastAcked = max(lastAcked, runAndKill(t, root, 20+37*round))
-		d := fsys.At(root)
+		d := fsys.Dir(root)
 		segments, err := listSegments(d)
 		must(t, err)
 		got, _, err := readLog(d, segments, ReadOptions{ID: testID})

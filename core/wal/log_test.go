@@ -34,7 +34,7 @@ type entry struct {
 
 // readLog reads a log up to its end or the first damage.
 func readLog(d fsys.FS, segments []Segment, opts ReadOptions) ([]entry, Tail, error) {
-	r, err := NewReader(From(d), segments, opts)
+	r, err := NewReader(FileOpener(d), segments, opts)
 	if err != nil {
 		return nil, Tail{}, err
 	}
@@ -136,7 +136,7 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	d := crashtest.New()
 	segments, all := writeLog(t, d, layout(0, 16<<10, 0), 10, 10)
 	segments[1].Start = 0
-	r, err := NewReader(From(d), segments, ReadOptions{})
+	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(t, err)
 	for _, i := range []int{5, 15} {
 		must(t, r.Seek(all[i].lsn))
@@ -155,7 +155,7 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	} {
 		c.setup()
 		got, tail, err := readLog(d, append(segments[:1:1], Segment{Name: name}), ReadOptions{})
-		if err != nil || !equalEntries(got, all[:10]) || tail.Unbegun != name {
+		if err != nil || !equalEntries(got, all[:10]) || tail.Unstarted != name {
 			t.Errorf("%s: %d records, %+v, %v", c.state, len(got), tail, err)
 		}
 	}
@@ -177,14 +177,14 @@ func TestReadUntil(t *testing.T) {
 		t.Errorf("%d records, %+v, %v", len(got), tail, err)
 	}
 	_, _, err = readLog(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.End()})
-	if damage := new(Damage); !errors.As(err, &damage) {
+	if damage := new(DamageError); !errors.As(err, &damage) {
 		t.Errorf("reading past the written records: %v", err)
 	}
 }
 
 // openLog reads a log to its end and resumes writing it.
 func openLog(d fsys.FS, segments []Segment, readOpts ReadOptions, opts Options) (*Writer, Tail, error) {
-	r, err := NewReader(From(d), segments, readOpts)
+	r, err := NewReader(FileOpener(d), segments, readOpts)
 	if err != nil {
 		return nil, Tail{}, err
 	}

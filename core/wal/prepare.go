@@ -164,7 +164,7 @@ var ErrOccupied = errors.New("the file does not belong to this log")
 // error wraps [ErrOccupied], and also fs.ErrExist for a segment of that log. Call it if
 // other programs can write to the directory, because [Prepare] overwrites the file it
 // finds.
-func Vacant /*rename:Vacant:CheckUsable*/ (open Opener, l Layout, id ID) error {
+func CheckUsable(open Opener, l Layout, id ID) error {
 	if err := checkUsable(open, l, id); err != nil {
 		return fmt.Errorf("file %s: %w", l.Name, err)
 	}

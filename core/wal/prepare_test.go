@@ -49,13 +49,13 @@ func TestCheckUsable(t *testing.T) {
 			if reuse {
 				want = c.usableWithReuse
 			}
-			if err := Vacant(open, l, own); (err == nil) != want || err != nil && !errors.Is(err, ErrOccupied) {
+			if err := CheckUsable(open, l, own); (err == nil) != want || err != nil && !errors.Is(err, ErrOccupied) {
 				t.Errorf("%s, reuse %t: %v", name, reuse, err)
 			}
 		}
 	}
 	open := func(name string) (Source, error) { return crashtest.New().Open(name) }
-	if err := Vacant(open, l, own); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
+	if err := CheckUsable(open, l, own); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
 		t.Errorf("missing file: %v", err)
 	}
 }

@@ -77,7 +77,7 @@ func NewReader(open Opener, segments []Segment, opts ReadOptions) (*Reader, erro
 // log that ends exactly at [ReadOptions.Durable]. Earlier segments are not opened.
 func (r *Reader) Seek(lsn LSN) error {
 	if lsn%Align != 0 || lsn < r.segments[0].Start {
-		return &Damage{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: lsn,
+		return &DamageError{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: lsn,
 			Reason: "no record of the listed segments has this position"}
 	}
 	_ = r.closeSegment()
@@ -139,7 +139,7 @@ func (r *Reader) closeSegment() error {
 // Inspect reads a segment's start position from its header. The start is zero if the file
 // never became a segment. Use it to rebuild a segment list from a directory.
 func Inspect(open Opener, name string) (Segment, error) {
-	h, err := ReadHead(open, name)
+	h, err := ReadSegmentInfo(open, name)
 	if err != nil {
 		return Segment{}, fmt.Errorf("inspecting log segment %s: %w", name, err)
 	}
@@ -181,7 +181,7 @@ func (r *Reader) startsInLastSegment() bool {
 // the next segment, or returns io.EOF at the end of the log, or a *DamageError. readErr
 // is the I/O error, if any.
 func (r *Reader) advance(lsn LSN, readErr error) error {
-	damage := Damage{Segment: r.segments[r.current].Name, Offset: r.scan.offset(), LSN: lsn}
+	damage := DamageError{Segment: r.segments[r.current].Name, Offset: r.scan.offset(), LSN: lsn}
 	if readErr != nil {
 		damage.Reason, damage.Err = "it can't be read", readErr
 		return &damage
@@ -246,7 +246,7 @@ func (r *Reader) startScan(src Source, h header, size int64, lsn LSN) {
 // scanner to the start of the next segment.
 func (r *Reader) checkSegment(i int, h *header, lsn LSN) error {
 	listed := r.segments[i].Start
-	damage := Damage{Segment: r.segments[i].Name, LSN: lsn}
+	damage := DamageError{Segment: r.segments[i].Name, LSN: lsn}
 	switch {
 	case h.ID != r.id:
 		damage.Reason = fmt.Sprintf("it belongs to log %s, not to %s", h.ID, r.id)
@@ -270,7 +270,7 @@ func (r *Reader) checkSegment(i int, h *header, lsn LSN) error {
 // newOpenError returns the DamageError for a segment that cannot be opened or has no
 // valid header.
 func newOpenError(name string, lsn LSN, err error) error {
-	d := &Damage{Segment: name, LSN: lsn, Reason: "it can't be read", Err: err}
+	d := &DamageError{Segment: name, LSN: lsn, Reason: "it can't be read", Err: err}
 	var short *shortFileError
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -294,7 +294,7 @@ type Source interface {
 type Opener func(name string) (Source, error)
 
 // FileOpener returns an Opener for the files in d.
-func From /*rename:From:FileOpener*/ (d fsys.FS) Opener {
+func FileOpener(d fsys.FS) Opener {
 	return func(name string) (Source, error) { return d.Open(name) }
 }
 

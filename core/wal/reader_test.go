@@ -31,7 +31,7 @@ func TestRecordsAcrossWindows(t *testing.T) {
 		t.Errorf("%d records are not the %d written", len(got), len(want))
 	}
 	for i := range want { // also seek to each record
-		r, err := NewReader(From(d), segments, ReadOptions{})
+		r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 		must(t, err)
 		must(t, r.Seek(want[i].lsn))
 		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, want[i:]) {
@@ -48,7 +48,7 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 		must(t, err)
 	}
 	must(t, w.Close())
-	r, err := NewReader(From(d), []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{})
 	must(t, err)
 	for range 5000 {
 		_, err := r.Next()
@@ -71,7 +71,7 @@ func TestReadErrorIsDamage(t *testing.T) {
 	for n := range 9 {
 		d.Fault(failNth(crashtest.Read, "", n, syscall.EIO))
 		_, _, err := readLog(d, segments, ReadOptions{})
-		damage := new(Damage)
+		damage := new(DamageError)
 		if err != nil && (!errors.As(err, &damage) || !errors.Is(err, syscall.EIO)) {
 			t.Errorf("the read after %d fails: %v", n, err)
 		}
@@ -89,7 +89,7 @@ func TestReaderRejectsInvalidList(t *testing.T) {
 		{{"a", 64}, {"b", 32}},
 		{{"a", 17}},
 	} {
-		if _, err := NewReader(From(d), segments, ReadOptions{}); err == nil {
+		if _, err := NewReader(FileOpener(d), segments, ReadOptions{}); err == nil {
 			t.Errorf("%v: no error", segments)
 		}
 	}
@@ -99,19 +99,19 @@ func TestInspect(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 8192)
 	for _, want := range segments {
-		if s, err := Inspect(From(d), want.Name); err != nil || s != want {
+		if s, err := Inspect(FileOpener(d), want.Name); err != nil || s != want {
 			t.Errorf("%+v, %v; want %+v", s, err, want)
 		}
 	}
 	must(t, Prepare(d, layout(5, 4096, 0)))
-	if s, err := Inspect(From(d), layout(5, 0, 0).Name); err != nil || s.Start != 0 {
+	if s, err := Inspect(FileOpener(d), layout(5, 0, 0).Name); err != nil || s.Start != 0 {
 		t.Errorf("prepared: %+v, %v", s, err)
 	}
 	d.Put("foreign", bytes.Repeat([]byte("x"), 9000))
-	if _, err := Inspect(From(d), "foreign"); err == nil {
+	if _, err := Inspect(FileOpener(d), "foreign"); err == nil {
 		t.Error("Inspect accepted a file that is not a segment")
 	}
-	if _, err := Inspect(From(d), "missing"); err == nil {
+	if _, err := Inspect(FileOpener(d), "missing"); err == nil {
 		t.Error("Inspect accepted a missing file")
 	}
 }
@@ -123,7 +123,7 @@ func TestScanAllocatesNothing(t *testing.T) {
 		must(t, err)
 	}
 	must(t, w.Close())
-	r, err := NewReader(From(d), []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{})
 	must(t, err)
 	defer r.Close()
 	if allocs := testing.AllocsPerRun(15000, func() {

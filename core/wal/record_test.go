@@ -168,7 +168,7 @@ func TestAppendPadded(t *testing.T) {
 	}
 	last := w.End()
 	for _, c := range []struct{ payload, bytes, want int }{{10, 750, 752}, {10, 0, 32}, {900, 260, 928}, {0, 4096, 4096}, {240, 300, 304}} {
-		at, err := w.AppendFilled(bytes.Repeat([]byte{7}, c.payload), c.bytes)
+		at, err := w.AppendPadded(bytes.Repeat([]byte{7}, c.payload), c.bytes)
 		if err != nil || at != last {
 			t.Fatalf("%+v: at %s, %v", c, at, err)
 		}
@@ -180,7 +180,7 @@ func TestAppendPadded(t *testing.T) {
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
 	}
-	r, err := NewReader(From(d), []Segment{{Name: "S0", Start: First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), []Segment{{Name: "S0", Start: First}}, ReadOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}

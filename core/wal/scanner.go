@@ -224,8 +224,8 @@ func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetch
 }
 
 // next returns the next chunk. After the last one, its err is io.EOF.
-func (a *prefetcher) next() chunk {
-	c, ok := <-a.chunks
+func (p *prefetcher) next() chunk {
+	c, ok := <-p.chunks
 	if !ok {
 		return chunk{err: io.EOF}
 	}
@@ -233,9 +233,9 @@ func (a *prefetcher) next() chunk {
 }
 
 // close stops the prefetcher and waits for its goroutine.
-func (a *prefetcher) close() {
-	close(a.stop)
-	for c := range a.chunks {
-		a.pool.put(c.buf)
+func (p *prefetcher) close() {
+	close(p.stop)
+	for c := range p.chunks {
+		p.pool.put(c.buf)
 	}
 }

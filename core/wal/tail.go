@@ -18,7 +18,7 @@ type Tail struct {
 	Dropped int64
 	// Unstarted is the last listed segment if it was never started. Its file may or may
 	// not exist. It can be passed to [Writer.Rotate] again.
-	Unbegun/*rename:Unbegun:Unstarted*/ string
+	Unstarted string
 
 	head    header
 	durable LSN // position known to be durable; at most LSN
@@ -26,7 +26,7 @@ type Tail struct {
 
 // classifyEnd is called where the last segment has no valid record. It sets r.tail and
 // returns io.EOF for a clean or torn end, and otherwise a *DamageError.
-func (r *Reader) classifyEnd(damage Damage) error {
+func (r *Reader) classifyEnd(damage DamageError) error {
 	knownDurable := max(r.opts.Durable, r.opts.Until)
 	switch {
 	case damage.LSN < knownDurable:
@@ -47,7 +47,7 @@ func (r *Reader) classifyEnd(damage Damage) error {
 	}
 	r.tail = Tail{
 		Segment: damage.Segment, Offset: damage.Offset, LSN: damage.LSN,
-		Torn: trailing.end > damage.Offset, Dropped: max(0, trailing.end-damage.Offset), Unbegun: r.unstarted,
+		Torn: trailing.end > damage.Offset, Dropped: max(0, trailing.end-damage.Offset), Unstarted: r.unstarted,
 		head: r.scan.head, durable: min(r.durable, damage.LSN),
 	}
 	return io.EOF

@@ -100,12 +100,12 @@ func newWriter(d fsys.FS, s *segment, end LSN, opts Options) *Writer {
 //
 // The writer remains usable after [ErrFull], [ErrTooLong] and a syscall.ENOSPC from
 // extending the segment.
-func (w *Writer) Append(payload []byte) (LSN, error) { return w.AppendFilled(payload, 0) }
+func (w *Writer) Append(payload []byte) (LSN, error) { return w.AppendPadded(payload, 0) }
 
 // AppendPadded is like Append but pads the payload with zeros so that the record uses at
 // least the given number of bytes, rounded up to [Align]. Readers see the padding as part
 // of the payload.
-func (w *Writer) AppendFilled /*rename:AppendFilled:AppendPadded*/ (payload []byte, bytes int) (LSN, error) {
+func (w *Writer) AppendPadded(payload []byte, bytes int) (LSN, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for {

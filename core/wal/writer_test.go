@@ -202,7 +202,7 @@ func TestFailedRotation(t *testing.T) {
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
-		if s, err := Inspect(From(d), next.Name); err != nil || s.Start != 0 {
+		if s, err := Inspect(FileOpener(d), next.Name); err != nil || s.Start != 0 {
 			t.Errorf("the next segment was begun: %+v, %v", s, err)
 		}
 	})
@@ -239,7 +239,7 @@ func TestReuse(t *testing.T) {
 		d.Fault(nil)
 		d.CrashScattered(r)
 
-		s, err := Inspect(From(d), reused.Name)
+		s, err := Inspect(FileOpener(d), reused.Name)
 		must(t, err)
 		now, err := d.Contents(reused.Name)
 		must(t, err)

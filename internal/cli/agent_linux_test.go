@@ -105,33 +105,33 @@ func startAgents(t *testing.T, home string, n int) []*agentProcess {
 }
 
 // waitForLog returns the next log record that has one of the messages.
-func (s *agentProcess) waitForLog(t *testing.T, messages ...string) map[string]any {
+func (p *agentProcess) waitForLog(t *testing.T, messages ...string) map[string]any {
 	t.Helper()
 	var seen []string
-	for s.log.Scan() {
+	for p.log.Scan() {
 		record := map[string]any{}
-		if err := json.Unmarshal(s.log.Bytes(), &record); err != nil {
-			t.Fatalf("%v in %s", err, s.log.Text())
+		if err := json.Unmarshal(p.log.Bytes(), &record); err != nil {
+			t.Fatalf("%v in %s", err, p.log.Text())
 		}
 		for _, message := range messages {
 			if record["msg"] == message {
 				return record
 			}
 		}
-		seen = append(seen, s.log.Text())
+		seen = append(seen, p.log.Text())
 	}
 	t.Fatalf("the agent exited without logging %q:\n%s", messages, strings.Join(seen, "\n"))
 	return nil
 }
 
 // stop sends SIGTERM, as systemd does, and checks that the agent exits with status 0.
-func (s *agentProcess) stop(t *testing.T) {
+func (p *agentProcess) stop(t *testing.T) {
 	t.Helper()
-	if err := s.Process.Signal(syscall.SIGTERM); err != nil {
+	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	s.waitForLog(t, "agent stopped")
-	if err := s.Wait(); err != nil {
+	p.waitForLog(t, "agent stopped")
+	if err := p.Wait(); err != nil {
 		t.Errorf("exit after SIGTERM: %v", err)
 	}
 }

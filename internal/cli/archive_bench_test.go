@@ -15,9 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/store/dirstore"
-
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/agent/store/dirstore"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
@@ -78,7 +77,7 @@ func percentile[T cmp.Ordered](all []T, percent int) T {
 func newFilledManager(b *testing.B) *qmgr.Manager {
 	b.Helper()
 	root, ctx := b.TempDir(), b.Context()
-	site := qmgr.Site{Disk: fsys.At(root), Root: root, Now: time.Now}
+	site := qmgr.Site{Disk: fsys.Dir(root), Root: root, Now: time.Now}
 	log := extents.Settings{Kind: extents.Linear, Management: extents.Manual, Primary: 10, Secondary: 10, FilePages: 4096}
 	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1", Log: log})
 	if err == nil {

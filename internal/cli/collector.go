@@ -197,7 +197,7 @@ func (a *app) readGroup(ctx context.Context, flags groupFlags) (mq.Target, zos.G
 	if err != nil {
 		return target, group, cliutil.Failed(err)
 	}
-	for _, problem := range group.Open {
+	for _, problem := range group.Findings {
 		if problem.Severity == finding.Critical {
 			return target, group, cliutil.Usagef("transcript %s is incomplete: %s", flags.transcript, problem.Text)
 		}

@@ -89,17 +89,17 @@ func newConcurrentTest(t *testing.T) *crashTest {
 
 // waitOutcome waits for an apply that prints a JSON report. The outcome is "worked" if an
 // action was done, "refused" (with the reason), or "" if there was nothing to do.
-func (k *crashTest) waitOutcome(p *process) (outcome, output string) {
-	k.t.Helper()
+func (ct *crashTest) waitOutcome(p *process) (outcome, output string) {
+	ct.t.Helper()
 	status := p.wait()
 	text := p.out.String()
 	from := strings.Index(text, "{\n")
 	if from < 0 {
-		k.t.Fatalf("exit %d without a report: %s", status, text)
+		ct.t.Fatalf("exit %d without a report: %s", status, text)
 	}
 	var record record.Record
 	if err := json.NewDecoder(strings.NewReader(text[from:])).Decode(&record); err != nil {
-		k.t.Fatalf("exit %d: %v in %s", status, err, text)
+		ct.t.Fatalf("exit %d: %v in %s", status, err, text)
 	}
 	for _, s := range record.Run.Skipped {
 		outcome, output = "refused", s.Reason
@@ -116,7 +116,7 @@ func (k *crashTest) waitOutcome(p *process) (outcome, output string) {
 	}
 	want := map[string][]int{"worked": {0}, "": {0}, "refused": {cliutil.ExitFailed, cliutil.ExitCritical}}[outcome]
 	if !slices.Contains(want, status) {
-		k.t.Errorf("%s, exit %d: %s", outcome, status, text)
+		ct.t.Errorf("%s, exit %d: %s", outcome, status, text)
 	}
 	return outcome, output
 }
@@ -201,52 +201,52 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 // startAndSuspend starts applies until it succeeds in suspending one while trigger
 // reports true. If the apply is changing the target then, it has the estate open. It
 // returns the process and the path of its output file.
-func (k *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *process, logPath string) {
-	k.t.Helper()
-	logPath = k.path("first.log")
+func (ct *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *process, logPath string) {
+	ct.t.Helper()
+	logPath = ct.path("first.log")
 	for range 100 { // polling can miss the moment
-		k.runWorkload()
-		p = k.command(k.applyArgs(extra...)...)
+		ct.runWorkload()
+		p = ct.command(ct.applyArgs(extra...)...)
 		logFile, err := os.Create(logPath)
-		k.must(err)
+		ct.must(err)
 		p.Stdout, p.Stderr = logFile, logFile
-		k.must(p.Start())
-		k.must(logFile.Close())
-		k.t.Cleanup(func() { _ = p.Process.Kill() }) // normally it has already exited
+		ct.must(p.Start())
+		ct.must(logFile.Close())
+		ct.t.Cleanup(func() { _ = p.Process.Kill() }) // normally it has already exited
 		for !trigger() && p.running() {
 			time.Sleep(100 * time.Microsecond)
 		}
-		k.closeDatabase()
-		if k.suspend(p) {
+		ct.closeDatabase()
+		if ct.suspend(p) {
 			return p, logPath
 		}
 		_ = p.Process.Signal(syscall.SIGCONT)
 		status := p.wait()
 		output, err := os.ReadFile(logPath)
-		k.must(err)
+		ct.must(err)
 		if leaseLost := bytes.Contains(output, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !leaseLost { // on a slow machine
-			k.t.Fatalf("exit %d before it could be suspended: %s", status, output)
+			ct.t.Fatalf("exit %d before it could be suspended: %s", status, output)
 		}
-		k.expireLeases()
+		ct.expireLeases()
 	}
-	k.t.Fatal("could not suspend any apply at the trigger point")
+	ct.t.Fatal("could not suspend any apply at the trigger point")
 	return nil, ""
 }
 
 // suspend sends SIGSTOP to p and reports whether p still holds its lease, without having
 // the ledger locked.
-func (k *crashTest) suspend(p *process) bool {
-	k.t.Helper()
+func (ct *crashTest) suspend(p *process) bool {
+	ct.t.Helper()
 	if p.Process.Signal(syscall.SIGSTOP) != nil {
 		return false
 	}
-	eventually(k.t, time.Minute, func() string {
+	eventually(ct.t, time.Minute, func() string {
 		if !p.running() {
 			return ""
 		}
 		return "the process has not stopped"
 	})
-	return k.activeLease() != "" && k.isLedgerWritable()
+	return ct.activeLease() != "" && ct.isLedgerWritable()
 }
 
 // running reports whether the process has neither stopped (state T) nor exited (state Z).
@@ -257,26 +257,26 @@ func (p *process) running() bool {
 
 // isLedgerWritable reports whether other processes can write to the ledger. A process
 // suspended inside a write transaction blocks them all.
-func (k *crashTest) isLedgerWritable() bool {
-	k.t.Helper()
-	l, err := ledger.Open(k.t.Context(), k.path("state", service.LedgerDirName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
+func (ct *crashTest) isLedgerWritable() bool {
+	ct.t.Helper()
+	l, err := ledger.Open(ct.t.Context(), ct.path("state", service.LedgerDirName), ledger.Options{BusyTimeout: 100 * time.Millisecond})
 	if err == nil {
-		_, err = l.Claim(k.t.Context(), ledger.ScheduledRun{Target: "PROBE", Task: "none", Run: "probe", Holder: "a test", TTL: time.Nanosecond})
+		_, err = l.Claim(ct.t.Context(), ledger.ScheduledRun{Target: "PROBE", Task: "none", Run: "probe", Holder: "a test", TTL: time.Nanosecond})
 		err = errors.Join(err, l.Close())
 	}
 	if err != nil && !errors.Is(err, ledger.ErrBusy) {
-		k.t.Fatal(err)
+		ct.t.Fatal(err)
 	}
 	return err == nil
 }
 
 // activeLease describes the current apply lease, or returns "" if there is none.
-func (k *crashTest) activeLease() string {
-	k.t.Helper()
-	defer k.closeDatabase()
+func (ct *crashTest) activeLease() string {
+	ct.t.Helper()
+	defer ct.closeDatabase()
 	var until int64
 	const query = "SELECT coalesce(max(until), 0) FROM lease WHERE task = 'apply' AND holder <> ''"
-	k.must(k.database().QueryRowContext(k.t.Context(), query).Scan(&until))
+	ct.must(ct.database().QueryRowContext(ct.t.Context(), query).Scan(&until))
 	if left := time.Until(time.Unix(0, until)); left > 0 {
 		return fmt.Sprintf("the lease is held for another %s", left)
 	}
@@ -284,10 +284,10 @@ func (k *crashTest) activeLease() string {
 }
 
 // hasOpenDelete reports whether the ledger has an open intent to delete.
-func (k *crashTest) hasOpenDelete() bool {
+func (ct *crashTest) hasOpenDelete() bool {
 	var n int
 	const query = "SELECT count(*) FROM open_intent WHERE action LIKE '%delete%'"
-	return k.database().QueryRowContext(k.t.Context(), query).Scan(&n) == nil && n > 0
+	return ct.database().QueryRowContext(ct.t.Context(), query).Scan(&n) == nil && n > 0
 }
 
 // countDeletes counts the successful deletions in a log file.

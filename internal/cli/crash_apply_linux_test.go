@@ -68,73 +68,73 @@ type crashTest struct {
 
 // calibrate clears the backlog, then measures the duration and the ledger writes of one
 // complete apply in a child process.
-func (k *crashTest) calibrate() {
-	k.t.Helper()
-	k.runWorkload()
-	k.applyAndCheck()
-	k.runWorkload()
+func (ct *crashTest) calibrate() {
+	ct.t.Helper()
+	ct.runWorkload()
+	ct.applyAndCheck()
+	ct.runWorkload()
 	start := time.Now()
-	p := k.start(k.applyArgs()...)
+	p := ct.start(ct.applyArgs()...)
 	if status := p.wait(); status != 0 {
-		k.t.Fatalf("exit %d: %s", status, &p.out)
+		ct.t.Fatalf("exit %d: %s", status, &p.out)
 	}
-	k.applyDuration, k.rowsPerApply = time.Since(start), k.lastAuditSeq()-k.startSeq
-	k.checkLedger()
+	ct.applyDuration, ct.rowsPerApply = time.Since(start), ct.lastAuditSeq()-ct.startSeq
+	ct.checkLedger()
 }
 
 // runWorkload runs the applications long enough to fill three receivers, and records the
 // state before the next apply.
-func (k *crashTest) runWorkload() {
-	k.t.Helper()
-	k.withEstate(func(e *sim.Estate) {
-		if k.policy == "least" { // so that a restore needs only a few receivers
-			k.recordImages(e)
+func (ct *crashTest) runWorkload() {
+	ct.t.Helper()
+	ct.withEstate(func(e *sim.Estate) {
+		if ct.policy == "least" { // so that a restore needs only a few receivers
+			ct.recordImages(e)
 		}
 		for range 3 {
-			_, err := e.Advance(k.t.Context(), 10*time.Minute, nil)
-			k.must(err)
-			_, err = e.CL(k.t.Context(), "ORDERS", e.Job(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-			k.must(err)
+			_, err := e.Advance(ct.t.Context(), 10*time.Minute, nil)
+			ct.must(err)
+			_, err = e.CL(ct.t.Context(), "ORDERS", e.NewJob(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+			ct.must(err)
 		}
-		k.messagesBefore = persistentMessages(k.t, e)
+		ct.messagesBefore = persistentMessages(ct.t, e)
 	})
-	for _, name := range k.receivers() {
-		k.knownReceivers[name] = true
+	for _, name := range ct.receivers() {
+		ct.knownReceivers[name] = true
 	}
-	k.startSeq = k.lastAuditSeq()
-	k.closeDatabase()
+	ct.startSeq = ct.lastAuditSeq()
+	ct.closeDatabase()
 }
 
 // killApply kills one apply and restarts the queue manager. n selects the trigger.
-func (k *crashTest) killApply(n int) {
-	k.t.Helper()
-	k.runWorkload()
-	saving := k.hasSaveFile
-	if k.policy == "images" {
-		saving = k.receiverDeleted()
+func (ct *crashTest) killApply(n int) {
+	ct.t.Helper()
+	ct.runWorkload()
+	saving := ct.hasSaveFile
+	if ct.policy == "images" {
+		saving = ct.receiverDeleted()
 	}
 	triggers := []struct {
 		fired    func() bool
 		maxDelay time.Duration // upper limit of the random delay
 	}{
-		{k.ledgerGrewBy(1 + k.rand.Int64N(k.rowsPerApply)), 3 * time.Millisecond},
-		{k.receiverDeleted(), 3 * time.Millisecond},
+		{ct.ledgerGrewBy(1 + ct.rand.Int64N(ct.rowsPerApply)), 3 * time.Millisecond},
+		{ct.receiverDeleted(), 3 * time.Millisecond},
 		{saving, 3 * time.Millisecond},
-		{k.ledgerGrewBy(2 + k.rand.Int64N(k.rowsPerApply)), time.Millisecond},
-		{nil, k.applyDuration},
+		{ct.ledgerGrewBy(2 + ct.rand.Int64N(ct.rowsPerApply)), time.Millisecond},
+		{nil, ct.applyDuration},
 	}
 	trigger := triggers[n%len(triggers)]
-	p := k.start(k.applyArgs()...)
-	k.killAfter(p, trigger.fired, time.Duration(k.rand.Int64N(int64(trigger.maxDelay))))
-	k.expireLeases()
-	k.killsByPhase[k.killPhase(p)]++
-	k.restartAndCheck()
-	k.checkNoOrphans()
+	p := ct.start(ct.applyArgs()...)
+	ct.killAfter(p, trigger.fired, time.Duration(ct.rand.Int64N(int64(trigger.maxDelay))))
+	ct.expireLeases()
+	ct.killsByPhase[ct.killPhase(p)]++
+	ct.restartAndCheck()
+	ct.checkNoOrphans()
 }
 
 // killAfter kills p once trigger has reported true and wait has elapsed. A nil trigger
 // fires at once.
-func (k *crashTest) killAfter(p *process, trigger func() bool, wait time.Duration) {
+func (ct *crashTest) killAfter(p *process, trigger func() bool, wait time.Duration) {
 	ended := make(chan struct{})
 	start := time.Now()
 	go func() {
@@ -143,11 +143,11 @@ func (k *crashTest) killAfter(p *process, trigger func() bool, wait time.Duratio
 	}()
 	defer func() {
 		if p.ProcessState.Exited() {
-			k.applyDuration = (k.applyDuration + time.Since(start)) / 2 // adapt to the current speed of the machine
+			ct.applyDuration = (ct.applyDuration + time.Since(start)) / 2 // adapt to the current speed of the machine
 		}
 	}()
 	if trigger != nil {
-		defer k.closeDatabase()
+		defer ct.closeDatabase()
 		ticker := time.NewTicker(500 * time.Microsecond)
 		defer ticker.Stop()
 		for !trigger() {
@@ -167,42 +167,42 @@ func (k *crashTest) killAfter(p *process, trigger func() bool, wait time.Duratio
 }
 
 // receiverDeleted returns a trigger that fires when a receiver has been deleted.
-func (k *crashTest) receiverDeleted() func() bool {
-	before := len(k.receivers())
-	return func() bool { return len(k.receivers()) < before }
+func (ct *crashTest) receiverDeleted() func() bool {
+	before := len(ct.receivers())
+	return func() bool { return len(ct.receivers()) < before }
 }
 
-func (k *crashTest) hasSaveFile() bool { return len(k.saveFiles()) > 0 }
+func (ct *crashTest) hasSaveFile() bool { return len(ct.saveFiles()) > 0 }
 
 // ledgerGrewBy returns a trigger that fires when the apply has added n rows to the
 // ledger.
-func (k *crashTest) ledgerGrewBy(n int64) func() bool {
-	return func() bool { return k.lastAuditSeq() >= k.startSeq+n }
+func (ct *crashTest) ledgerGrewBy(n int64) func() bool {
+	return func() bool { return ct.lastAuditSeq() >= ct.startSeq+n }
 }
 
 // killPhase returns the phase that the apply was in when it was killed, according to the
 // audit log.
-func (k *crashTest) killPhase(p *process) string {
-	k.t.Helper()
+func (ct *crashTest) killPhase(p *process) string {
+	ct.t.Helper()
 	if p.ProcessState.Exited() {
 		if code := p.ProcessState.ExitCode(); code != 0 && !(code == cliutil.ExitCritical && strings.Contains(p.out.String(), "outcome-unknown")) {
-			k.t.Errorf("the apply exited with %d before it was killed: %s", code, &p.out)
+			ct.t.Errorf("the apply exited with %d before it was killed: %s", code, &p.out)
 		}
 		return "after exit"
 	}
-	rows := k.auditLog()
+	rows := ct.auditLog()
 	phase := "before the lease"
 	for _, r := range rows {
 		switch {
-		case r.seq <= k.startSeq || r.run == takeoverRun:
+		case r.seq <= ct.startSeq || r.run == takeoverRun:
 		case r.kind == "claim" && phase == "before the lease":
 			phase = "while planning"
 		case r.kind == "finish":
 			return "after the run was recorded"
 		}
 	}
-	for _, intent := range checkAuditLog(k.t, rows).intents {
-		if intent.row.seq > k.startSeq {
+	for _, intent := range checkAuditLog(ct.t, rows).intents {
+		if intent.row.seq > ct.startSeq {
 			phase = "between actions"
 			if len(intent.states) == 0 {
 				return "in: " + string(intent.kind)
@@ -253,41 +253,41 @@ func TestApplyOnFullDisk(t *testing.T) {
 }
 
 // mountTmpfs mounts a small tmpfs on the site's directory dir.
-func (k *crashTest) mountTmpfs(dir string) {
-	k.t.Helper()
-	path := k.path(dir)
-	k.must(os.Mkdir(path, 0o700))
+func (ct *crashTest) mountTmpfs(dir string) {
+	ct.t.Helper()
+	path := ct.path(dir)
+	ct.must(os.Mkdir(path, 0o700))
 	err := syscall.Mount("tmpfs", path, "tmpfs", 0, "size=32m,mode=0700")
 	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EACCES) {
-		k.t.Skip("cannot mount file systems here: ", err)
+		ct.t.Skip("cannot mount file systems here: ", err)
 	}
-	k.must(err)
-	k.t.Cleanup(func() {
+	ct.must(err)
+	ct.t.Cleanup(func() {
 		if err := syscall.Unmount(path, syscall.MNT_DETACH); err != nil {
-			k.t.Error(err)
+			ct.t.Error(err)
 		}
 	})
 }
 
 // fillDisk writes the file "filler" to dir until only free bytes remain on its file
 // system.
-func (k *crashTest) fillDisk(dir string, free int64) {
-	k.t.Helper()
+func (ct *crashTest) fillDisk(dir string, free int64) {
+	ct.t.Helper()
 	var stat syscall.Statfs_t
-	k.must(syscall.Statfs(k.path(dir), &stat))
-	filler, err := os.Create(k.path(dir, "filler"))
-	k.must(err)
-	k.must(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(stat.Bavail)*stat.Bsize-free))
-	k.must(filler.Close())
+	ct.must(syscall.Statfs(ct.path(dir), &stat))
+	filler, err := os.Create(ct.path(dir, "filler"))
+	ct.must(err)
+	ct.must(syscall.Fallocate(int(filler.Fd()), 0, 0, int64(stat.Bavail)*stat.Bsize-free))
+	ct.must(filler.Close())
 }
 
 // checkDeletedHaveCopies checks that every deleted receiver has a verified copy.
-func (k *crashTest) checkDeletedHaveCopies() {
-	k.t.Helper()
-	existing, copies := k.receivers(), k.verifiedCopies()
-	for name := range k.knownReceivers {
+func (ct *crashTest) checkDeletedHaveCopies() {
+	ct.t.Helper()
+	existing, copies := ct.receivers(), ct.verifiedCopies()
+	for name := range ct.knownReceivers {
 		if !slices.Contains(existing, name) && !copies[name] {
-			k.t.Errorf("%s was deleted without a verified copy", name)
+			ct.t.Errorf("%s was deleted without a verified copy", name)
 		}
 	}
 }

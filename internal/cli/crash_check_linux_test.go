@@ -24,122 +24,122 @@ import (
 
 // restartAndCheck restarts the queue manager if it crashed, and checks that all committed
 // messages are there and that no receiver recorded as deleted still exists.
-func (k *crashTest) restartAndCheck() {
-	k.t.Helper()
-	if state := k.managerState(); state == string(qmgr.Crashed) {
-		k.startManager()
+func (ct *crashTest) restartAndCheck() {
+	ct.t.Helper()
+	if state := ct.managerState(); state == string(qmgr.Crashed) {
+		ct.startManager()
 	} else if state != string(qmgr.Running) {
-		k.t.Fatalf("the queue manager is %s", state)
+		ct.t.Fatalf("the queue manager is %s", state)
 	}
-	k.withEstate(func(e *sim.Estate) { k.checkMessages(e) })
-	rows := k.auditLog()
-	existing := k.receivers()
-	for _, in := range checkAuditLog(k.t, rows).intents {
-		if in.kind == plugins.KindDelete && in.state() == plugins.Done && in.row.seq > k.restoreSeq && slices.Contains(existing, in.segmentName()) {
-			k.t.Errorf("recorded as deleted but still exists: %s", in)
+	ct.withEstate(func(e *sim.Estate) { ct.checkMessages(e) })
+	rows := ct.auditLog()
+	existing := ct.receivers()
+	for _, in := range checkAuditLog(ct.t, rows).intents {
+		if in.kind == plugins.KindDelete && in.state() == plugins.Done && in.row.seq > ct.restoreSeq && slices.Contains(existing, in.segmentName()) {
+			ct.t.Errorf("recorded as deleted but still exists: %s", in)
 		}
 	}
 }
 
 // checkMessages checks that every persistent message from before the apply is still on
 // its queue.
-func (k *crashTest) checkMessages(e *sim.Estate) {
-	k.t.Helper()
-	present := persistentMessages(k.t, e)
-	for message := range k.messagesBefore {
+func (ct *crashTest) checkMessages(e *sim.Estate) {
+	ct.t.Helper()
+	present := persistentMessages(ct.t, e)
+	for message := range ct.messagesBefore {
 		if !present[message] {
-			k.t.Errorf("message %.60s is lost", message)
+			ct.t.Errorf("message %.60s is lost", message)
 		}
 	}
 }
 
 // managerState returns the state of the queue manager.
-func (k *crashTest) managerState() string {
-	k.t.Helper()
-	e, err := sim.Look(k.t.Context(), k.path("estate"))
-	k.must(err)
-	defer func() { k.must(e.Close(k.t.Context())) }()
+func (ct *crashTest) managerState() string {
+	ct.t.Helper()
+	e, err := sim.OpenReadOnly(ct.t.Context(), ct.path("estate"))
+	ct.must(err)
+	defer func() { ct.must(e.Close(ct.t.Context())) }()
 	return e.Status().Managers[0].State
 }
 
 const strmqm = "STRMQM MQMNAME(ORDERS)"
 
-func (k *crashTest) startManager() {
-	k.t.Helper()
-	status, out := k.try("sim", "cl", "ORDERS", strmqm)
+func (ct *crashTest) startManager() {
+	ct.t.Helper()
+	status, out := ct.try("sim", "cl", "ORDERS", strmqm)
 	switch {
 	case status == 0:
-	case k.policy == "least" && strings.Contains(out, "AMQ7432"):
-		k.mqhk("archive", "restore", "ORDERS", "--needed")
-		rows := k.auditLog()
-		k.restoreSeq = rows[len(rows)-1].seq
+	case ct.policy == "least" && strings.Contains(out, "AMQ7432"):
+		ct.mqhk("archive", "restore", "ORDERS", "--needed")
+		rows := ct.auditLog()
+		ct.restoreSeq = rows[len(rows)-1].seq
 		// Restored receivers are held until a clean start, so end and start the queue
 		// manager once more.
-		k.mqhk("sim", "cl", "ORDERS", strmqm, "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", strmqm)
+		ct.mqhk("sim", "cl", "ORDERS", strmqm, "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", strmqm)
 	default:
-		k.t.Fatalf("the queue manager does not start: %s", out)
+		ct.t.Fatalf("the queue manager does not start: %s", out)
 	}
 }
 
 // applyAndCheck runs an apply to completion and checks the combined result of all applies
 // so far.
-func (k *crashTest) applyAndCheck() {
-	k.t.Helper()
-	status, out := k.try(k.applyArgs()...)
+func (ct *crashTest) applyAndCheck() {
+	ct.t.Helper()
+	status, out := ct.try(ct.applyArgs()...)
 	if unknown := strings.Contains(out, "outcome-unknown"); status != 0 && (status != cliutil.ExitCritical || !unknown) {
-		k.t.Fatalf("exit %d: %s", status, out)
+		ct.t.Fatalf("exit %d: %s", status, out)
 	} else if unknown {
-		k.withEstate(func(e *sim.Estate) { k.recordImages(e) }) // as an operator would after checking
-		k.manualRepeats++
+		ct.withEstate(func(e *sim.Estate) { ct.recordImages(e) }) // as an operator would after checking
+		ct.manualRepeats++
 	}
-	k.checkLedger()
+	ct.checkLedger()
 }
 
 // recordImages records media images manually.
-func (k *crashTest) recordImages(e *sim.Estate) {
-	k.t.Helper()
+func (ct *crashTest) recordImages(e *sim.Estate) {
+	ct.t.Helper()
 	for _, text := range []string{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"} {
-		_, err := e.CL(k.t.Context(), "ORDERS", e.Job(), text)
-		k.must(err)
+		_, err := e.CL(ct.t.Context(), "ORDERS", e.NewJob(), text)
+		ct.must(err)
 	}
 }
 
 // checkLedger compares the receivers and copies that exist with the ledger.
-func (k *crashTest) checkLedger() {
-	k.t.Helper()
-	k.mqhk("history", "verify")
+func (ct *crashTest) checkLedger() {
+	ct.t.Helper()
+	ct.mqhk("history", "verify")
 	deleted := map[string]*intent{}
-	for _, in := range checkAuditLog(k.t, k.auditLog()).intents {
+	for _, in := range checkAuditLog(ct.t, ct.auditLog()).intents {
 		if !in.isReconciled() {
-			k.t.Errorf("intent was never reconciled: %s", in)
+			ct.t.Errorf("intent was never reconciled: %s", in)
 		}
 		if in.kind != plugins.KindDelete || in.state() != plugins.Done {
 			continue
 		}
-		if first := deleted[in.segmentName()]; first != nil && first.row.seq > k.restoreSeq {
-			k.t.Errorf("deleted twice: %s, %s", first, in)
+		if first := deleted[in.segmentName()]; first != nil && first.row.seq > ct.restoreSeq {
+			ct.t.Errorf("deleted twice: %s, %s", first, in)
 		}
 		deleted[in.segmentName()] = in
 	}
-	copies := k.verifiedCopies()
-	existing := k.receivers()
-	for name := range k.knownReceivers {
+	copies := ct.verifiedCopies()
+	existing := ct.receivers()
+	for name := range ct.knownReceivers {
 		switch {
 		case slices.Contains(existing, name):
 		case deleted[name] == nil:
-			k.t.Errorf("%s was deleted without a recorded outcome", name)
-		case k.policy != "images" && !copies[name]:
-			k.t.Errorf("%s was deleted without a verified copy", name)
+			ct.t.Errorf("%s was deleted without a recorded outcome", name)
+		case ct.policy != "images" && !copies[name]:
+			ct.t.Errorf("%s was deleted without a verified copy", name)
 		}
 	}
-	k.checkNoLeftovers()
+	ct.checkNoLeftovers()
 }
 
 // verifiedCopies returns the set of receivers that have a verified copy.
-func (k *crashTest) verifiedCopies() map[string]bool {
-	k.t.Helper()
+func (ct *crashTest) verifiedCopies() map[string]bool {
+	ct.t.Helper()
 	var list struct{ Copies []service.Copy }
-	k.must(json.Unmarshal([]byte(k.mqhk("archive", "list", "--format", "json")), &list))
+	ct.must(json.Unmarshal([]byte(ct.mqhk("archive", "list", "--format", "json")), &list))
 	verified := map[string]bool{}
 	for _, c := range list.Copies {
 		verified[c.Segment] = verified[c.Segment] || c.Verified
@@ -148,48 +148,48 @@ func (k *crashTest) verifiedCopies() map[string]bool {
 }
 
 // checkNoLeftovers checks that no save files, partial copies or sockets accumulate.
-func (k *crashTest) checkNoLeftovers() {
-	k.t.Helper()
-	if left := k.saveFiles(); len(left) > 0 {
-		k.t.Errorf("save files left behind: %v", left)
+func (ct *crashTest) checkNoLeftovers() {
+	ct.t.Helper()
+	if left := ct.saveFiles(); len(left) > 0 {
+		ct.t.Errorf("save files left behind: %v", left)
 	}
 	for _, store := range []string{"vault", "files"} {
-		if left, _ := filepath.Glob(k.path(store, "*", "*.part")); len(left) > 0 {
-			k.t.Errorf("partial copies left behind: %v", left)
+		if left, _ := filepath.Glob(ct.path(store, "*", "*.part")); len(left) > 0 {
+			ct.t.Errorf("partial copies left behind: %v", left)
 		}
 	}
 	old := time.Now().Add(-time.Hour)
-	left, _ := filepath.Glob(k.path("tmp", "*"))
+	left, _ := filepath.Glob(ct.path("tmp", "*"))
 	for _, name := range left {
-		k.must(os.Chtimes(name, old, old)) // old enough for the next run to remove them
+		ct.must(os.Chtimes(name, old, old)) // old enough for the next run to remove them
 	}
-	if p := k.start("run", "--policy", k.policy); p.wait() != 0 {
-		k.t.Errorf("a plan failed: %s", &p.out)
+	if p := ct.start("run", "--policy", ct.policy); p.wait() != 0 {
+		ct.t.Errorf("a plan failed: %s", &p.out)
 	}
-	if left, _ := filepath.Glob(k.path("tmp", "*")); len(left) > 0 {
-		k.t.Errorf("temporary files left behind: %v", left)
+	if left, _ := filepath.Glob(ct.path("tmp", "*")); len(left) > 0 {
+		ct.t.Errorf("temporary files left behind: %v", left)
 	}
 }
 
 // checkMediaRecovery crashes the queue manager, damages every queue and checks that media
 // recovery brings back all messages. Only the policy "least" may need a restore first.
-func (k *crashTest) checkMediaRecovery() {
-	k.t.Helper()
-	k.runWorkload()
-	k.mqhk("sim", "fault", "ORDERS", "crash")
-	k.startManager()
-	if k.policy == "least" {
-		k.mqhk("archive", "restore", "ORDERS", "--needed")
+func (ct *crashTest) checkMediaRecovery() {
+	ct.t.Helper()
+	ct.runWorkload()
+	ct.mqhk("sim", "fault", "ORDERS", "crash")
+	ct.startManager()
+	if ct.policy == "least" {
+		ct.mqhk("archive", "restore", "ORDERS", "--needed")
 	}
-	k.withEstate(func(e *sim.Estate) {
-		k.checkMessages(e)
-		for _, q := range e.Manager("ORDERS").Queues() {
-			_, err := e.Fault(k.t.Context(), "ORDERS", "damage", q.Name)
-			k.must(err)
+	ct.withEstate(func(e *sim.Estate) {
+		ct.checkMessages(e)
+		for _, q := range e.IBMiManager("ORDERS").Queues() {
+			_, err := e.InjectFault(ct.t.Context(), "ORDERS", "damage", q.Name)
+			ct.must(err)
 		}
-		_, err := e.CL(k.t.Context(), "ORDERS", e.Job(), "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
-		k.must(err)
-		k.checkMessages(e)
+		_, err := e.CL(ct.t.Context(), "ORDERS", e.NewJob(), "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
+		ct.must(err)
+		ct.checkMessages(e)
 	})
 }
 

@@ -102,43 +102,43 @@ func newExtentCrashTest(t *testing.T, policy, management string) *extentCrashTes
 
 // recordDigests adds the complete extents to k.digests and checks that known ones are
 // unchanged.
-func (k *extentCrashTest) recordDigests() {
-	k.t.Helper()
-	current := mq.ExtentName(k.manager().Current)
-	for name, digest := range k.currentDigests() {
-		if before, known := k.digests[name]; known && before != digest {
-			k.t.Errorf("the content of %s changed", name)
+func (ect *extentCrashTest) recordDigests() {
+	ect.t.Helper()
+	current := mq.ExtentName(ect.manager().Current)
+	for name, digest := range ect.currentDigests() {
+		if before, known := ect.digests[name]; known && before != digest {
+			ect.t.Errorf("the content of %s changed", name)
 		}
 		if name != current {
-			k.digests[name] = digest
+			ect.digests[name] = digest
 		}
 	}
 }
 
-func (k *extentCrashTest) manager() fakemq.Manager {
-	k.t.Helper()
-	m, err := k.host.Manager("QM1")
-	k.must(err)
+func (ect *extentCrashTest) manager() fakemq.Manager {
+	ect.t.Helper()
+	m, err := ect.host.Manager("QM1")
+	ect.must(err)
 	return m
 }
 
 // currentDigests returns the digests of the extents on the system, and reports any other
 // file in the log directory.
-func (k *extentCrashTest) currentDigests() map[string]string {
-	k.t.Helper()
-	entries, err := os.ReadDir(k.logDir)
-	k.must(err)
+func (ect *extentCrashTest) currentDigests() map[string]string {
+	ect.t.Helper()
+	entries, err := os.ReadDir(ect.logDir)
+	ect.must(err)
 	digests := map[string]string{}
 	for _, e := range entries {
 		kind, _, err := mq.ParseExtent(e.Name())
 		if err != nil {
-			k.t.Errorf("unexpected file %s in the log directory", e.Name())
+			ect.t.Errorf("unexpected file %s in the log directory", e.Name())
 		}
-		body, err := os.ReadFile(filepath.Join(k.logDir, e.Name()))
+		body, err := os.ReadFile(filepath.Join(ect.logDir, e.Name()))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
 		}
-		k.must(err)
+		ect.must(err)
 		sum := sha256.Sum256(body)
 		if kind == mq.LogExtent {
 			digests[e.Name()] = hex.EncodeToString(sum[:])
@@ -148,65 +148,65 @@ func (k *extentCrashTest) currentDigests() map[string]string {
 }
 
 // runWorkload writes three more extents and advances the recovery points.
-func (k *extentCrashTest) runWorkload() {
-	k.t.Helper()
-	k.must(k.host.Advance("QM1", 3))
-	k.must(k.host.Change("QM1", func(m *fakemq.Manager) { m.Restart, m.Media = m.Current-2, m.Current-4 }))
-	k.recordDigests()
-	k.startSeq = k.lastAuditSeq()
-	k.closeDatabase()
+func (ect *extentCrashTest) runWorkload() {
+	ect.t.Helper()
+	ect.must(ect.host.Advance("QM1", 3))
+	ect.must(ect.host.Change("QM1", func(m *fakemq.Manager) { m.Restart, m.Media = m.Current-2, m.Current-4 }))
+	ect.recordDigests()
+	ect.startSeq = ect.lastAuditSeq()
+	ect.closeDatabase()
 }
 
 // calibrate measures the duration and the ledger writes of one complete apply in a child
 // process.
-func (k *extentCrashTest) calibrate() {
-	k.t.Helper()
-	k.applyAndCheck()
-	k.runWorkload()
+func (ect *extentCrashTest) calibrate() {
+	ect.t.Helper()
+	ect.applyAndCheck()
+	ect.runWorkload()
 	start := time.Now()
-	p := k.start(k.applyArgs()...)
+	p := ect.start(ect.applyArgs()...)
 	if status := p.wait(); status != 0 {
-		k.t.Fatalf("exit %d: %s", status, &p.out)
+		ect.t.Fatalf("exit %d: %s", status, &p.out)
 	}
-	k.applyDuration, k.rowsPerApply = time.Since(start), max(k.lastAuditSeq()-k.startSeq, 1)
-	k.closeDatabase()
-	k.checkExtents()
+	ect.applyDuration, ect.rowsPerApply = time.Since(start), max(ect.lastAuditSeq()-ect.startSeq, 1)
+	ect.closeDatabase()
+	ect.checkExtents()
 }
 
 // killApply kills one apply. n selects the trigger.
-func (k *extentCrashTest) killApply(n int) {
-	k.t.Helper()
-	k.runWorkload()
+func (ect *extentCrashTest) killApply(n int) {
+	ect.t.Helper()
+	ect.runWorkload()
 	triggers := []struct {
 		fired    func() bool
 		maxDelay time.Duration // upper limit of the random delay
 	}{
-		{k.ledgerGrewBy(1 + k.rand.Int64N(k.rowsPerApply)), 3 * time.Millisecond},
-		{k.extentDeleted(), 2 * time.Millisecond},
-		{k.copyStarted(), 20 * time.Millisecond},
-		{k.ledgerGrewBy(2 + k.rand.Int64N(k.rowsPerApply)), time.Millisecond},
-		{nil, k.applyDuration},
+		{ect.ledgerGrewBy(1 + ect.rand.Int64N(ect.rowsPerApply)), 3 * time.Millisecond},
+		{ect.extentDeleted(), 2 * time.Millisecond},
+		{ect.copyStarted(), 20 * time.Millisecond},
+		{ect.ledgerGrewBy(2 + ect.rand.Int64N(ect.rowsPerApply)), time.Millisecond},
+		{nil, ect.applyDuration},
 	}
 	trigger := triggers[n%len(triggers)]
-	p := k.start(k.applyArgs()...)
-	k.killAfter(p, trigger.fired, time.Duration(k.rand.Int64N(int64(trigger.maxDelay))))
-	k.expireLeasesOf("QM1", k.policy+"/extents")
-	k.killsByPhase[k.killPhase(p)]++
-	k.checkNoOrphans()
-	k.checkExtents()
+	p := ect.start(ect.applyArgs()...)
+	ect.killAfter(p, trigger.fired, time.Duration(ect.rand.Int64N(int64(trigger.maxDelay))))
+	ect.expireLeasesOf("QM1", ect.policy+"/extents")
+	ect.killsByPhase[ect.killPhase(p)]++
+	ect.checkNoOrphans()
+	ect.checkExtents()
 }
 
 // extentDeleted returns a trigger that fires when an extent has been deleted.
-func (k *extentCrashTest) extentDeleted() func() bool {
-	before := k.countFiles(k.logDir, ".LOG")
-	return func() bool { return k.countFiles(k.logDir, ".LOG") < before }
+func (ect *extentCrashTest) extentDeleted() func() bool {
+	before := ect.countFiles(ect.logDir, ".LOG")
+	return func() bool { return ect.countFiles(ect.logDir, ".LOG") < before }
 }
 
 // copyStarted returns a trigger that fires when a new file appears in the store.
-func (k *extentCrashTest) copyStarted() func() bool {
-	dir := k.path("vault", "QM1.qm")
-	before := k.countFiles(dir, "")
-	return func() bool { return k.policy == "deletes" || k.countFiles(dir, "") > before }
+func (ect *extentCrashTest) copyStarted() func() bool {
+	dir := ect.path("vault", "QM1.qm")
+	before := ect.countFiles(dir, "")
+	return func() bool { return ect.policy == "deletes" || ect.countFiles(dir, "") > before }
 }
 
 // countFiles counts the extent files in dir that have the suffix, or all files if suffix
@@ -224,45 +224,45 @@ func (*extentCrashTest) countFiles(dir, suffix string) int {
 
 // checkExtents checks that every extent needed for recovery is unchanged and is where the
 // policy guarantees it, and that every verified copy is complete.
-func (k *extentCrashTest) checkExtents() {
-	k.t.Helper()
-	m := k.manager()
-	existing, copies := k.currentDigests(), k.verifiedCopies()
+func (ect *extentCrashTest) checkExtents() {
+	ect.t.Helper()
+	m := ect.manager()
+	existing, copies := ect.currentDigests(), ect.verifiedCopies()
 	for name, digest := range copies {
-		if k.digests[name] != digest {
-			k.t.Errorf("the verified copy of %s differs from the extent", name)
+		if ect.digests[name] != digest {
+			ect.t.Errorf("the verified copy of %s differs from the extent", name)
 		}
 	}
 	for number := m.Media; number <= m.Current; number++ {
 		name := mq.ExtentName(number)
 		digest, exists := existing[name]
-		mustExist := k.policy == "deletes" || m.Management == "Archive" || number >= m.Restart
+		mustExist := ect.policy == "deletes" || m.Management == "Archive" || number >= m.Restart
 		switch {
-		case exists && number < m.Current && digest != k.digests[name]:
-			k.t.Errorf("the content of %s changed", name)
+		case exists && number < m.Current && digest != ect.digests[name]:
+			ect.t.Errorf("the content of %s changed", name)
 		case !exists && (mustExist || copies[name] == ""):
-			k.t.Errorf("%s is missing; RECLOG is %d, MEDIALOG is %d", name, m.Restart, m.Media)
+			ect.t.Errorf("%s is missing; RECLOG is %d, MEDIALOG is %d", name, m.Restart, m.Media)
 		}
 	}
 	for _, number := range m.Reported {
-		if name := mq.ExtentName(number); copies[name] != k.digests[name] {
-			k.t.Errorf("%s was reported to the queue manager as archived but has no matching copy", name)
+		if name := mq.ExtentName(number); copies[name] != ect.digests[name] {
+			ect.t.Errorf("%s was reported to the queue manager as archived but has no matching copy", name)
 		}
 	}
 }
 
 // verifiedCopies runs mqhk archive verify and returns the digests of the copies.
-func (k *extentCrashTest) verifiedCopies() map[string]string {
-	k.t.Helper()
+func (ect *extentCrashTest) verifiedCopies() map[string]string {
+	ect.t.Helper()
 	var list struct{ Copies []service.Copy }
-	status, out := k.try("archive", "verify", "--format", "json")
+	status, out := ect.try("archive", "verify", "--format", "json")
 	if from := strings.Index(out, "{"); status != 0 || from < 0 || json.Unmarshal([]byte(out[from:]), &list) != nil {
-		k.t.Fatalf("exit %d: %s", status, out)
+		ect.t.Fatalf("exit %d: %s", status, out)
 	}
 	digests := map[string]string{}
 	for _, c := range list.Copies {
 		if !c.Verified {
-			k.t.Errorf("the copy of %s failed verification: %s", c.Segment, c.Problem)
+			ect.t.Errorf("the copy of %s failed verification: %s", c.Segment, c.Problem)
 		}
 		digests[c.Segment] = c.SHA256
 	}
@@ -271,37 +271,37 @@ func (k *extentCrashTest) verifiedCopies() map[string]string {
 
 // applyAndCheck runs an apply to completion and checks the combined result of all applies
 // so far.
-func (k *extentCrashTest) applyAndCheck() {
-	k.t.Helper()
-	if status, out := k.try(k.applyArgs()...); status != 0 {
-		k.t.Fatalf("exit %d: %s", status, out)
+func (ect *extentCrashTest) applyAndCheck() {
+	ect.t.Helper()
+	if status, out := ect.try(ect.applyArgs()...); status != 0 {
+		ect.t.Fatalf("exit %d: %s", status, out)
 	}
-	k.mqhk("history", "verify")
-	k.checkExtents()
+	ect.mqhk("history", "verify")
+	ect.checkExtents()
 	deleteCounts := map[string]int{}
-	for _, in := range checkAuditLog(k.t, k.auditLog()).intents {
+	for _, in := range checkAuditLog(ect.t, ect.auditLog()).intents {
 		if !in.isReconciled() {
-			k.t.Errorf("intent was never reconciled: %s", in)
+			ect.t.Errorf("intent was never reconciled: %s", in)
 		}
 		if in.kind == plugins.KindDelete && in.state() == plugins.Done {
 			deleteCounts[in.segmentName()]++
 		}
 	}
-	m, existing := k.manager(), k.currentDigests()
-	for name := range k.digests {
+	m, existing := ect.manager(), ect.currentDigests()
+	for name := range ect.digests {
 		_, exists := existing[name]
 		_, number, _ := mq.ParseExtent(name)
 		switch deleted := deleteCounts[name]; {
 		case m.Management == "Archive":
 			if deleted > 0 || number < m.Media && exists {
-				k.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
+				ect.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
 			}
 		case exists && deleted > 0, !exists && deleted != 1:
-			k.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
+			ect.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
 		}
 	}
-	if left, _ := filepath.Glob(k.path("vault", "*", "*.part")); len(left) > 0 {
-		k.t.Errorf("partial copies left behind: %v", left)
+	if left, _ := filepath.Glob(ect.path("vault", "*", "*.part")); len(left) > 0 {
+		ect.t.Errorf("partial copies left behind: %v", left)
 	}
 }
 

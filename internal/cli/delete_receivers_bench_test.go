@@ -48,9 +48,9 @@ func createBacklog(b *testing.B, dir string) {
 	e, err := sim.Create(b.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 	must(err)
 	must(e.Add(b.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
-	job := e.Job()
+	job := e.NewJob()
 	for range backlogReceivers {
-		_, err := e.CLLater(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		_, err := e.CLDeferred(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 		must(err)
 	}
 	_, err = e.CL(b.Context(), "ORDERS", job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)")

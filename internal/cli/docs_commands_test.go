@@ -81,36 +81,36 @@ func newPageRunner(t *testing.T, name string) *pageRunner {
 
 // runAll writes the page's files and runs its commands. The page must have at least
 // minCommands.
-func (w *pageRunner) runAll(minCommands int) {
-	w.t.Helper()
-	for _, file := range fileBlock.FindAllStringSubmatch(w.page, -1) {
-		path := filepath.Join(w.dir, filepath.FromSlash(file[1]))
+func (r *pageRunner) runAll(minCommands int) {
+	r.t.Helper()
+	for _, file := range fileBlock.FindAllStringSubmatch(r.page, -1) {
+		path := filepath.Join(r.dir, filepath.FromSlash(file[1]))
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			w.t.Fatal(err)
+			r.t.Fatal(err)
 		}
-		if err := os.WriteFile(path, []byte(w.rewrite(file[2])), 0o600); err != nil {
-			w.t.Fatal(err)
+		if err := os.WriteFile(path, []byte(r.rewrite(file[2])), 0o600); err != nil {
+			r.t.Fatal(err)
 		}
 	}
 	count := 0
-	for _, block := range commandBlock.FindAllStringSubmatch(w.page, -1) {
+	for _, block := range commandBlock.FindAllStringSubmatch(r.page, -1) {
 		for line := range strings.Lines(block[2]) {
 			if block[1] == "cron" {
 				line = cronPrefix.ReplaceAllString(line, "")
 			}
 			count++
-			w.run(line)
+			r.run(line)
 		}
 	}
 	if count < minCommands {
-		w.t.Errorf("only %d commands were found", count)
+		r.t.Errorf("only %d commands were found", count)
 	}
 }
 
 // run runs one command line.
-func (w *pageRunner) run(line string) {
-	w.t.Helper()
-	if hook := w.before[strings.TrimSpace(line)]; hook != nil {
+func (r *pageRunner) run(line string) {
+	r.t.Helper()
+	if hook := r.before[strings.TrimSpace(line)]; hook != nil {
 		hook()
 	}
 	want, word := 0, ""
@@ -118,12 +118,12 @@ func (w *pageRunner) run(line string) {
 		want, _ = strconv.Atoi(match[1]) // the pattern matches only digits
 		word = strings.Trim(match[2], ",")
 	}
-	cmd := exec.Command("sh", "-c", w.rewrite(line))
-	cmd.Dir = w.dir
-	cmd.Env = append(os.Environ(), envRunAsMqhk+"=1", "PATH="+w.bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+w.dir, "XDG_STATE_HOME="+w.dir)
+	cmd := exec.Command("sh", "-c", r.rewrite(line))
+	cmd.Dir = r.dir
+	cmd.Env = append(os.Environ(), envRunAsMqhk+"=1", "PATH="+r.bin+":"+os.Getenv("PATH"), "XDG_CONFIG_HOME="+r.dir, "XDG_STATE_HOME="+r.dir)
 	out, err := cmd.CombinedOutput()
 	if got := cmd.ProcessState.ExitCode(); got != want || !strings.Contains(string(out), word) {
-		w.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, want, out)
+		r.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, want, out)
 	}
 }
 
@@ -173,29 +173,29 @@ func TestMultiplatformsPage(t *testing.T) {
 // useFakeHost rewrites the page's commands and files for the fake host h and returns h's
 // command directory. The store gets same_filesystem, because the test has only one file
 // system.
-func (w *pageRunner) useFakeHost(h *fakemq.Host) string {
-	w.t.Helper()
+func (r *pageRunner) useFakeHost(h *fakemq.Host) string {
+	r.t.Helper()
 	for name, text := range map[string]string{"mqhk": "", "setmqenv": "#!/bin/sh\n"} {
 		path := filepath.Join(h.Bin, name)
 		var err error
 		if text == "" {
-			err = os.Symlink(filepath.Join(w.bin, name), path)
+			err = os.Symlink(filepath.Join(r.bin, name), path)
 		} else {
 			err = os.WriteFile(path, []byte(text), 0o700)
 		}
 		if err != nil {
-			w.t.Fatal(err)
+			r.t.Fatal(err)
 		}
 	}
 	replacer := strings.NewReplacer(
-		"/etc/mqhk", filepath.Join(w.dir, "etc", "mqhk"),
-		"/var/lib/mqhk", filepath.Join(w.dir, "var", "lib", "mqhk"),
+		"/etc/mqhk", filepath.Join(r.dir, "etc", "mqhk"),
+		"/var/lib/mqhk", filepath.Join(r.dir, "var", "lib", "mqhk"),
 		". /opt/mqm/bin", ". '"+h.Bin+"'",
 		"--queue-manager", "--data-root '"+h.Root+"' --queue-manager",
 		"connection \"local\" {\n", "connection \"local\" {\n    data = \""+h.Root+"\"\n",
 		"kind     = \"directory\"\n", "kind     = \"directory\"\n  same_filesystem = true\n",
 	)
-	w.rewrite = func(text string) string {
+	r.rewrite = func(text string) string {
 		if command, ok := strings.CutPrefix(text, "mqhk "); ok && !strings.Contains(command, "--config") {
 			text = "mqhk --config /etc/mqhk --state /var/lib/mqhk " + command // the page's alias
 		}

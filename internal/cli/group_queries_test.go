@@ -229,11 +229,11 @@ type countingHost struct {
 	counts map[mq.Query]int
 }
 
-func (a *countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	a.mu.Lock()
-	a.counts[q]++
-	a.mu.Unlock()
-	return a.Querier.Query(ctx, q)
+func (h *countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	h.mu.Lock()
+	h.counts[q]++
+	h.mu.Unlock()
+	return h.Querier.Query(ctx, q)
 }
 
 func (*countingHost) Progress(int64, int64, string) {}

@@ -158,12 +158,12 @@ func formatRestoreCounts(r *service.RestoreCounts) string {
 
 // formatApplyCounts summarizes what an apply did compared with its plan.
 func formatApplyCounts(summary agent.RunSummary, totals record.Totals) string {
-	text := fmt.Sprintf("%d of %d deleted", summary.Deleted, summary.Deletes)
-	if summary.Saved > 0 || totals.Archive > 0 {
-		text += fmt.Sprintf(", %d saved", summary.Saved)
+	text := fmt.Sprintf("%d of %d deleted", summary.CompletedDeletes, summary.PlannedDeletes)
+	if summary.Archived > 0 || totals.Archive > 0 {
+		text += fmt.Sprintf(", %d saved", summary.Archived)
 	}
-	if summary.Freed > 0 {
-		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.Freed))
+	if summary.BytesFreed > 0 {
+		text += fmt.Sprintf(", %s freed", humanize.Bytes(summary.BytesFreed))
 	}
 	if totals.Hold > 0 {
 		text += fmt.Sprintf(", %d held", totals.Hold)

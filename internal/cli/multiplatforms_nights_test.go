@@ -71,7 +71,7 @@ func newMultiNights(t *testing.T, policy string) *multiNights {
 	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	profile, err := workload.Named("office")
+	profile, err := workload.BundledProfile("office")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +173,7 @@ func (n *multiNights) apply(night int) {
 // points.
 func (n *multiNights) checkNotNeeded(deleted []string) {
 	n.withEstate(func(e *sim.Estate) error {
-		status := e.Multi("QM1").Status()
+		status := e.MultiManager("QM1").Status()
 		keep := []string{status.RecLog, status.CurrLog}
 		if n.policy != "fast-startup" {
 			keep = append(keep, status.MediaLog)
@@ -242,7 +242,7 @@ func (n *multiNights) checkMediaRecovery() {
 func (n *multiNights) messages() map[string][]string {
 	all := map[string][]string{}
 	n.withEstate(func(e *sim.Estate) error {
-		m := e.Multi("QM1")
+		m := e.MultiManager("QM1")
 		for _, unit := range m.Transactions() {
 			if err := n.resolve(m, unit); err != nil {
 				return err

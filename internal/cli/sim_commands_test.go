@@ -87,11 +87,11 @@ func writeLocalConnection(t *testing.T, estate, dir, config string) {
 	t.Helper()
 	bin := filepath.Join(dir, "bin")
 	mqhk(t, "sim", "--estate", estate, "commands", bin, "--program", writeMqhkWrapper(t, dir))
-	e, err := sim.Look(t.Context(), estate)
+	e, err := sim.OpenReadOnly(t.Context(), estate)
 	if err != nil {
 		t.Fatal(err)
 	}
-	site, err := e.Site("QM1")
+	site, err := e.HostOf("QM1")
 	if err == nil {
 		err = errors.Join(e.Close(t.Context()), os.MkdirAll(config, 0o700))
 	}

@@ -107,15 +107,15 @@ func (s *site) populate(hours int) {
 	e, err := sim.Create(t.Context(), s.path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
 	s.must(err)
 	s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 64}}))
-	profile, err := workload.Named("office")
+	profile, err := workload.BundledProfile("office")
 	s.must(err)
 	profile.Messages.Persistent, profile.Messages.NonPersistent = 2000, 100
 	profile.Long.PerDay = 0 // long units of work would block deletion
 	for i := range profile.Queues {
-		profile.Queues[i].Keep = min(profile.Queues[i].Keep, 50)
+		profile.Queues[i].MinDepth = min(profile.Queues[i].MinDepth, 50)
 	}
 	s.must(e.SetWorkload("ORDERS", profile, 7))
-	_, err = e.CL(t.Context(), "ORDERS", e.Job(), "CRTLIB LIB(MQVAULT)")
+	_, err = e.CL(t.Context(), "ORDERS", e.NewJob(), "CRTLIB LIB(MQVAULT)")
 	s.must(err)
 	_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
 	s.must(err)
@@ -172,7 +172,7 @@ func (s *site) withEstate(fn func(*sim.Estate)) {
 func persistentMessages(t *testing.T, e *sim.Estate) map[string]bool {
 	t.Helper()
 	all := map[string]bool{}
-	m := e.Manager("ORDERS")
+	m := e.IBMiManager("ORDERS")
 	for _, q := range m.Queues() {
 		err := m.Browse(q.Name, func(msg engine.Message) bool {
 			if msg.Persistent {

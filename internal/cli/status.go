@@ -124,8 +124,8 @@ func formatTargetStatus(targets []service.TargetStatus) string {
 			b.WriteString("  no task applies to this target\n")
 		}
 		for _, task := range target.Tasks {
-			fmt.Fprintf(&b, "  %-32s last success %s, last apply %s\n", report.Printable(task.Task), formatRunStatus(task.LastGood), formatRunStatus(task.LastApply))
-			if task.Last != nil && (task.LastGood == nil || task.Last.Run != task.LastGood.Run) {
+			fmt.Fprintf(&b, "  %-32s last success %s, last apply %s\n", report.Printable(task.Task), formatRunStatus(task.LastSuccess), formatRunStatus(task.LastApply))
+			if task.Last != nil && (task.LastSuccess == nil || task.Last.Run != task.LastSuccess.Run) {
 				fmt.Fprintf(&b, "    last run %s: %s\n", task.Last.Outcome, formatRunStatus(task.Last))
 			}
 			if found := formatLastFindings(task); found != "" {

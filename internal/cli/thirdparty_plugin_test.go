@@ -63,14 +63,14 @@ type compromisedJournal struct {
 	attack string
 }
 
-func (l compromisedJournal) Describe() plugins.Description {
-	d := l.Plugin.Describe()
+func (j compromisedJournal) Describe() plugins.Description {
+	d := j.Plugin.Describe()
 	d.Languages = append(d.Languages, mq.CL)
 	return d
 }
 
-func (l compromisedJournal) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	plan, err := l.Plugin.Plan(ctx, request, host)
+func (j compromisedJournal) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	plan, err := j.Plugin.Plan(ctx, request, host)
 	if err != nil {
 		return plan, err
 	}
@@ -79,7 +79,7 @@ func (l compromisedJournal) Plan(ctx context.Context, request plugins.Request, h
 		for i, s := range m.Inventory.Segments {
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ") DLTOPT(*IGNINQMSG)"
 			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String()}
-			switch l.attack {
+			switch j.attack {
 			case "delete":
 				a.Kind, a.Segment, a.Fingerprint = plugins.KindDelete, s.ID, s.Fingerprint
 			case "command":

@@ -103,14 +103,14 @@ func newGroupNights(t *testing.T, policy string) *groupNights {
 	writeFile(t, filepath.Join(fixture.dir, "mqhk.d", "policy.hcl"), source)
 
 	var err error
-	if fixture.profile, err = workload.Named("quiet"); err != nil {
+	if fixture.profile, err = workload.BundledProfile("quiet"); err != nil {
 		t.Fatal(err)
 	}
 	fixture.profile.Messages = workload.Messages{Persistent: testrun.Pick(5000.0, 1200.0), NonPersistent: 200}
-	fixture.profile.Weekend, fixture.profile.Long, fixture.profile.Queues[2].Keep = 1, workload.Long{}, 10
+	fixture.profile.Weekend, fixture.profile.Long, fixture.profile.Queues[2].MinDepth = 1, workload.LongUnits{}, 10
 	fixture.profile.Hours = slices.Repeat([]float64{1}, 24)
 	fixture.profile.Sizes.Typical = 1000
-	fixture.profile.Queues[2].Stays = workload.Span(time.Minute)
+	fixture.profile.Queues[2].MeanWait = workload.Duration(time.Minute)
 	fixture.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", fixture.profile, 7) })
 	return fixture
 }

@@ -18,40 +18,40 @@ const (
 
 // Modes are the permissions of new files and directories, regardless of the umask.
 type Modes struct {
-	File, Folder /*rename:Folder:Dir*/ fs.FileMode
+	File, Dir fs.FileMode
 }
 
 // Dir returns the operating system's files under root. It rejects names outside root, and
 // creates files that only the current user can read.
-func At /*rename:At:Dir*/ (root string) FS { return dirFS{root: root} }
+func Dir(root string) FS { return dirFS{root: root} }
 
 // DirWithModes is like [Dir] but creates files and directories below root with the given
 // modes.
-func AtWith /*rename:AtWith:DirWithModes*/ (root string, modes Modes) FS { return dirFS{root, modes} }
+func DirWithModes(root string, modes Modes) FS { return dirFS{root, modes} }
 
 type dirFS struct {
 	root  string
 	modes Modes // zero: fileMode and dirMode
 }
 
-func (t dirFS) path(name string) (string, error) {
+func (d dirFS) path(name string) (string, error) {
 	local, err := filepath.Localize(name)
 	if err != nil {
 		return "", &fs.PathError{Op: "name", Path: name, Err: err}
 	}
-	return filepath.Join(t.root, local), nil
+	return filepath.Join(d.root, local), nil
 }
 
-func (t dirFS) Create(name string) (File, error) {
-	return t.open(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
+func (d dirFS) Create(name string) (File, error) {
+	return d.open(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
 }
 
-func (t dirFS) Open(name string) (File, error) { return t.open(name, os.O_RDONLY) }
+func (d dirFS) Open(name string) (File, error) { return d.open(name, os.O_RDONLY) }
 
-func (t dirFS) OpenWrite(name string) (File, error) { return t.open(name, os.O_RDWR) }
+func (d dirFS) OpenWrite(name string) (File, error) { return d.open(name, os.O_RDWR) }
 
-func (t dirFS) open(name string, flag int) (File, error) {
-	path, err := t.path(name)
+func (d dirFS) open(name string, flag int) (File, error) {
+	path, err := d.path(name)
 	if err != nil {
 		return nil, err
 	}
@@ -59,36 +59,36 @@ func (t dirFS) open(name string, flag int) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if flag&os.O_CREATE != 0 && t.modes.File != 0 {
-		if err := f.Chmod(t.modes.File); err != nil {
+	if flag&os.O_CREATE != 0 && d.modes.File != 0 {
+		if err := f.Chmod(d.modes.File); err != nil {
 			return nil, errors.Join(err, f.Close(), os.Remove(path))
 		}
 	}
 	return file{f}, nil
 }
 
-func (t dirFS) Rename(from, to string) error {
-	old, err := t.path(from)
+func (d dirFS) Rename(from, to string) error {
+	old, err := d.path(from)
 	if err != nil {
 		return err
 	}
-	path, err := t.path(to)
+	path, err := d.path(to)
 	if err != nil {
 		return err
 	}
 	return os.Rename(old, path)
 }
 
-func (t dirFS) Remove(name string) error {
-	path, err := t.path(name)
+func (d dirFS) Remove(name string) error {
+	path, err := d.path(name)
 	if err != nil {
 		return err
 	}
 	return os.Remove(path)
 }
 
-func (t dirFS) List(dir string) ([]string, error) {
-	path, err := t.path(dir)
+func (d dirFS) List(dir string) ([]string, error) {
+	path, err := d.path(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -104,8 +104,8 @@ func (t dirFS) List(dir string) ([]string, error) {
 	return names, nil
 }
 
-func (t dirFS) MkdirAll(dir string) error {
-	missing, err := t.mkdirAll(dir)
+func (d dirFS) MkdirAll(dir string) error {
+	missing, err := d.mkdirAll(dir)
 	if err != nil {
 		return err
 	}
@@ -118,8 +118,8 @@ func (t dirFS) MkdirAll(dir string) error {
 }
 
 // mkdirAll returns the directories that it created, innermost first.
-func (t dirFS) mkdirAll(dir string) (created []string, err error) {
-	path, err := t.path(dir)
+func (d dirFS) mkdirAll(dir string) (created []string, err error) {
+	path, err := d.path(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -132,12 +132,12 @@ func (t dirFS) mkdirAll(dir string) (created []string, err error) {
 	if err := os.MkdirAll(path, dirMode); err != nil {
 		return created, err
 	}
-	if t.modes.Folder == 0 {
+	if d.modes.Dir == 0 {
 		return created, nil
 	}
 	for _, p := range created {
-		if rel, err := filepath.Rel(t.root, p); err == nil && filepath.IsLocal(rel) && rel != "." {
-			if err := os.Chmod(p, t.modes.Folder); err != nil {
+		if rel, err := filepath.Rel(d.root, p); err == nil && filepath.IsLocal(rel) && rel != "." {
+			if err := os.Chmod(p, d.modes.Dir); err != nil {
 				return created, err
 			}
 		}
@@ -145,8 +145,8 @@ func (t dirFS) mkdirAll(dir string) (created []string, err error) {
 	return created, nil
 }
 
-func (t dirFS) SyncDir(dir string) error {
-	path, err := t.path(dir)
+func (d dirFS) SyncDir(dir string) error {
+	path, err := d.path(dir)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ func must(t *testing.T, err error) {
 
 func TestFiles(t *testing.T) {
 	root := t.TempDir()
-	d := At(root)
+	d := Dir(root)
 	must(t, d.MkdirAll("qm/active"))
 	must(t, d.MkdirAll("qm/active"))
 	f, err := d.Create("qm/active/a")
@@ -65,7 +65,7 @@ func TestFiles(t *testing.T) {
 }
 
 func TestErrorsWrapStandardErrors(t *testing.T) {
-	d := At(t.TempDir())
+	d := Dir(t.TempDir())
 	f, err := d.Create("a")
 	must(t, err)
 	must(t, f.Close())
@@ -86,7 +86,7 @@ func TestErrorsWrapStandardErrors(t *testing.T) {
 }
 
 func TestNamesOutsideRootRejected(t *testing.T) {
-	d := At(t.TempDir())
+	d := Dir(t.TempDir())
 	for _, name := range []string{"../a", "/a", "a/../../b", ""} {
 		_, create := d.Create(name)
 		_, list := d.List(name)
@@ -104,7 +104,7 @@ func TestModes(t *testing.T) {
 		t.Skip("Unix permissions")
 	}
 	root := filepath.Join(t.TempDir(), "a", "b")
-	d := AtWith(root, Modes{File: 0o664, Folder: fs.ModeSetgid | 0o777})
+	d := DirWithModes(root, Modes{File: 0o664, Dir: fs.ModeSetgid | 0o777})
 	must(t, d.MkdirAll("qm/active"))
 	must(t, Replace(d, "qm/active/S0000000.LOG", []byte("text")))
 	must(t, Replace(d, "qm/active/S0000000.LOG", []byte("again")))

@@ -17,7 +17,7 @@ import (
 // reading.
 func TestOnlyRegularFilesAreOpened(t *testing.T) {
 	root := t.TempDir()
-	d := At(root)
+	d := Dir(root)
 	must(t, os.WriteFile(filepath.Join(root, "file"), []byte("content"), 0o600))
 	must(t, syscall.Mkfifo(filepath.Join(root, "pipe"), 0o600))
 	must(t, os.Mkdir(filepath.Join(root, "folder"), 0o700))

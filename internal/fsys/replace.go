@@ -10,7 +10,7 @@ import (
 
 // TempSuffix marks a file that is still being written. A crash may leave such a file; the
 // directory's owner should remove it.
-const NewSuffix = /*rename:NewSuffix:TempSuffix*/ ".new"
+const TempSuffix = ".new"
 
 // Replace atomically and durably replaces a file's content. After a crash the file has
 // either the old or the new content.
@@ -43,10 +43,10 @@ func wrapReplaceError(name string, err error) error {
 }
 
 func replace(d FS, name string, content []byte, sync bool) error {
-	if err := d.Remove(name + NewSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := d.Remove(name + TempSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	f, err := d.Create(name + NewSuffix)
+	f, err := d.Create(name + TempSuffix)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func replace(d FS, name string, content []byte, sync bool) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	return d.Rename(name+NewSuffix, name)
+	return d.Rename(name+TempSuffix, name)
 }
 
 // ReadAll returns the content of a file.

@@ -9,7 +9,7 @@ import (
 )
 
 func TestReplace(t *testing.T) {
-	d := fsys.At(t.TempDir())
+	d := fsys.Dir(t.TempDir())
 	for _, content := range []string{"first", "the second, which is longer", ""} {
 		if err := fsys.Replace(d, "state", []byte(content)); err != nil {
 			t.Fatal(err)
@@ -25,7 +25,7 @@ func TestReplace(t *testing.T) {
 }
 
 func TestReadOnly(t *testing.T) {
-	d := fsys.At(t.TempDir())
+	d := fsys.Dir(t.TempDir())
 	if err := fsys.Replace(d, "a/state", []byte("x")); err == nil {
 		t.Error("Replace succeeded in a missing directory")
 	}

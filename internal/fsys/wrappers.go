@@ -74,7 +74,7 @@ func (f readOnlyFile) Truncate(int64) error               { return errReadOnly("
 func (f readOnlyFile) Sync() error                        { return errReadOnly("sync", f.name) }
 
 // Sub returns the subtree of d rooted at dir. The directory need not exist yet.
-func Under /*rename:Under:Sub*/ (d FS, dir string) FS { return subFS{d, dir} }
+func Sub(d FS, dir string) FS { return subFS{d, dir} }
 
 type subFS struct {
 	fs  FS
@@ -82,13 +82,13 @@ type subFS struct {
 }
 
 // resolve joins name to the subtree's root. ".." cannot escape it.
-func (u subFS) resolve(name string) string { return path.Join(u.dir, path.Join("/", name)) }
+func (f subFS) resolve(name string) string { return path.Join(f.dir, path.Join("/", name)) }
 
-func (u subFS) Create(name string) (File, error)    { return u.fs.Create(u.resolve(name)) }
-func (u subFS) Open(name string) (File, error)      { return u.fs.Open(u.resolve(name)) }
-func (u subFS) OpenWrite(name string) (File, error) { return u.fs.OpenWrite(u.resolve(name)) }
-func (u subFS) Rename(from, to string) error        { return u.fs.Rename(u.resolve(from), u.resolve(to)) }
-func (u subFS) Remove(name string) error            { return u.fs.Remove(u.resolve(name)) }
-func (u subFS) List(dir string) ([]string, error)   { return u.fs.List(u.resolve(dir)) }
-func (u subFS) MkdirAll(dir string) error           { return u.fs.MkdirAll(u.resolve(dir)) }
-func (u subFS) SyncDir(dir string) error            { return u.fs.SyncDir(u.resolve(dir)) }
+func (f subFS) Create(name string) (File, error)    { return f.fs.Create(f.resolve(name)) }
+func (f subFS) Open(name string) (File, error)      { return f.fs.Open(f.resolve(name)) }
+func (f subFS) OpenWrite(name string) (File, error) { return f.fs.OpenWrite(f.resolve(name)) }
+func (f subFS) Rename(from, to string) error        { return f.fs.Rename(f.resolve(from), f.resolve(to)) }
+func (f subFS) Remove(name string) error            { return f.fs.Remove(f.resolve(name)) }
+func (f subFS) List(dir string) ([]string, error)   { return f.fs.List(f.resolve(dir)) }
+func (f subFS) MkdirAll(dir string) error           { return f.fs.MkdirAll(f.resolve(dir)) }
+func (f subFS) SyncDir(dir string) error            { return f.fs.SyncDir(f.resolve(dir)) }

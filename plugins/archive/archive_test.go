@@ -59,14 +59,14 @@ type recordingHost struct {
 	languages map[mq.Language]bool
 }
 
-func (a recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	a.languages[q.Language] = true
+func (h recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	h.languages[q.Language] = true
 	if q.Language == mq.MQSC || q.Language == mq.CTL {
 		if class, _, err := classify.Classify(q.Language, q.Text); class != classify.Display || err != nil {
-			a.t.Errorf("query %s is classified as %s, %v", q, class, err)
+			h.t.Errorf("query %s is classified as %s, %v", q, class, err)
 		}
 	}
-	return a.Host.Query(ctx, q)
+	return h.Host.Query(ctx, q)
 }
 
 // The host rejects queries that are not read-only or whose language Describe does not

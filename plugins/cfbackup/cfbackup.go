@@ -48,7 +48,7 @@ func (p Plugin) Describe() plugins.Description {
 
 // requiredData selects what Plan reads from the group.
 const requiredData = zos.Structures | zos.Backups | zos.Connections | zos.DataSets | zos.Logs | zos.Archives | zos.Usage |
-	zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Messages | zos.Notes | zos.Applications | zos.FailureFacts
+	zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Messages | zos.Notes | zos.Applications | zos.FailureData
 
 // Plan reads the group, checks whether each structure could be recovered now, and plans
 // the backups. The plan for a stand-alone queue manager is empty, because it has no
@@ -64,7 +64,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	host.Log().Debug("group read", "members", len(group.Members), "structures", len(group.Structures), "open", len(group.Open))
+	host.Log().Debug("group read", "members", len(group.Members), "structures", len(group.Structures), "open", len(group.Findings))
 	pl := newPlanner(&group, request)
 	sched := pl.buildSchedule()
 	plan := plugins.Plan{
@@ -73,7 +73,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 		Actions:  pl.actions(sched),
 		Charts:   pl.charts(),
 	}
-	plan.Findings = append(plan.Findings, group.Open...)
+	plan.Findings = append(plan.Findings, group.Findings...)
 	plan.Findings = append(plan.Findings, group.Failures()...)
 	plan.Findings = append(plan.Findings, pl.findings(sched)...)
 	host.Progress(1, 1, "planned")

@@ -71,12 +71,12 @@ type countingHost struct {
 	count map[mq.Query]int
 }
 
-func (a countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	a.count[q]++
+func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	h.count[q]++
 	if class, _, err := classify.Classify(q.Language, q.Text); q.Language == mq.MQSC && (class != classify.Display || err != nil) {
-		a.t.Errorf("query %s is classified as %s, %v", q, class, err)
+		h.t.Errorf("query %s is classified as %s, %v", q, class, err)
 	}
-	return a.Host.Query(ctx, q)
+	return h.Host.Query(ctx, q)
 }
 
 // Each query is sent once, is read-only and uses a language that Describe lists.

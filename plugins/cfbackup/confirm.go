@@ -160,7 +160,7 @@ func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.R
 // firstCritical returns the text of the group's first critical finding as a message
 // suffix, or "".
 func firstCritical(g *zos.Group) string {
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		if f.Severity == finding.Critical {
 			return ": " + f.Text
 		}

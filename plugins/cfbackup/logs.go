@@ -117,7 +117,7 @@ func (rc *readinessChecker) checkExpiration(memberLog *logmap.Map, required bsds
 		read.expires = nil
 		return
 	}
-	for _, entry := range memberLog.Print.Containing(cover.Gaps[0].From) {
+	for _, entry := range memberLog.BSDS.Containing(cover.Gaps[0].From) {
 		if date, expires := read.expires[entry.Log.DataSet]; expires {
 			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", entry.Log.DataSet, memberLog.Member.Name, date.Format(time.DateOnly)))
 			return

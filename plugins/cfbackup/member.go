@@ -27,14 +27,14 @@ type candidate struct {
 
 // isEligible reports whether all checks passed. Unknown counts as failed, because images
 // that overrun the active logs would stop the member.
-func (m candidate) isEligible() bool {
-	return !slices.ContainsFunc(m.checks, func(c check) bool { return c.state != yes })
+func (ca candidate) isEligible() bool {
+	return !slices.ContainsFunc(ca.checks, func(c check) bool { return c.state != yes })
 }
 
 // problems describes the failed checks.
-func (m candidate) problems() string {
+func (ca candidate) problems() string {
 	var failed []string
-	for _, c := range m.checks {
+	for _, c := range ca.checks {
 		if c.state != yes {
 			failed = append(failed, c.name+": "+c.detail)
 		}
@@ -125,7 +125,7 @@ func whyUnreadable(d *zos.DataSet, member string) string {
 		return fmt.Sprintf("the data set of %s has STATUS(%s)", d.Owner, d.Status)
 	}
 	for i := range d.Connections {
-		if c := &d.Connections[i]; c.Viewer == member && c.IsUnusable() {
+		if c := &d.Connections[i]; c.Member == member && c.IsUnusable() {
 			return fmt.Sprintf("%s cannot read the data set of %s: STATUS(%s) AVAIL(%s); "+
 				"first issue START SMDSCONN(%s) CFSTRUCT(%s) CMDSCOPE(%s)",
 				member, d.Owner, c.Status, c.Available, d.Owner, d.Structure, member)

@@ -26,7 +26,7 @@ func moveBackupToArchive(g *zos.Group) *zos.Structure {
 		}
 	}
 	for i := range g.Members {
-		g.Members[i].Usage.Structures = zos.LRSNNeed{From: log.StartLRSN, Printed: true}
+		g.Members[i].Usage.Structures = zos.OldestLRSN{From: log.StartLRSN, Printed: true}
 	}
 	return s
 }
@@ -73,7 +73,7 @@ func TestReadiness(t *testing.T) {
 		"its state is unknown":         {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
 		"CSQ_ADMIN has failed":         {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
 		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
-			g.Open = append(g.Open, finding.New(finding.ResponseInvalid, "it is shown twice"))
+			g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "it is shown twice"))
 		}, notKnown, "shown twice"},
 		"image beyond the end of the log": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.End, _ = g.Members[2].Log.Latest.Add(1 << 20)

@@ -48,15 +48,15 @@ func (pl planner) objects(sched schedule) []plugins.Object {
 // attributeMap holds the attributes of a report object. Empty values are omitted.
 type attributeMap map[string]string
 
-func (f attributeMap) add(name, value string) {
+func (m attributeMap) add(name, value string) {
 	if value != "" {
-		f[name] = value
+		m[name] = value
 	}
 }
 
-func (f attributeMap) addNumber(name string, n zos.Number) {
+func (m attributeMap) addNumber(name string, n zos.Number) {
 	if n.Known {
-		f[name] = strconv.FormatInt(n.Value, 10)
+		m[name] = strconv.FormatInt(n.Value, 10)
 	}
 }
 

@@ -241,8 +241,8 @@ func formatPercent(n int64, known bool) string {
 func percentUsed(g *zos.Group, s zos.Structure) (int64, bool) {
 	percent, known := s.SizeUsed.Value, s.SizeUsed.Known
 	for _, d := range g.DataSets {
-		if d.Structure == s.Name && d.Usage.Part.Known {
-			percent = max(percent, d.Usage.Part.Value)
+		if d.Structure == s.Name && d.Usage.UsedPercent.Known {
+			percent = max(percent, d.Usage.UsedPercent.Value)
 		}
 	}
 	return percent, known

@@ -64,9 +64,9 @@ func TestSchedule(t *testing.T) {
 				g.Structures[i].SizeUsed = zos.KnownNumber(used[i])
 			}
 			for i := range g.DataSets {
-				g.DataSets[i].Usage.Part = zos.KnownNumber(3)
+				g.DataSets[i].Usage.UsedPercent = zos.KnownNumber(3)
 			}
-			g.DataSets[len(g.DataSets)-1].Usage.Part = zos.KnownNumber(80) // of CSQSYSAPPL
+			g.DataSets[len(g.DataSets)-1].Usage.UsedPercent = zos.KnownNumber(80) // of CSQSYSAPPL
 		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
 		"a recovery set needs all": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
 			setBackupAge(g, 0, 3*time.Minute)
@@ -227,7 +227,7 @@ func TestUnreadableDataSet(t *testing.T) {
 
 func connection(ds *zos.DataSet, viewer string) *zos.DataSetConnection {
 	for i := range ds.Connections {
-		if ds.Connections[i].Viewer == viewer {
+		if ds.Connections[i].Member == viewer {
 			return &ds.Connections[i]
 		}
 	}

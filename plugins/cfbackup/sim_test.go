@@ -63,7 +63,7 @@ func (g simGroup) advance(d time.Duration) {
 
 func (g simGroup) fault(target, name string, args ...string) {
 	g.t.Helper()
-	_, err := g.Fault(g.t.Context(), target, name, args...)
+	_, err := g.InjectFault(g.t.Context(), target, name, args...)
 	g.must(err)
 }
 
@@ -119,7 +119,7 @@ var simStructures = []string{"APP1", "CSQSYSAPPL"}
 // runRandomHistory runs traffic, backups, log switches and member failures for about a
 // day. An application member fills a log data set in 15 to 60 minutes.
 func (g simGroup) runRandomHistory(r *rand.Rand) {
-	profile, err := workload.Named("quiet")
+	profile, err := workload.BundledProfile("quiet")
 	g.must(err)
 	profile.Messages.Persistent, profile.Weekend = 6000, 1
 	for hour := range profile.Hours {

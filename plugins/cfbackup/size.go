@@ -3,11 +3,10 @@ package cfbackup
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/internal/humanize"
-
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -128,11 +127,11 @@ type logSpace struct {
 	known bool
 }
 
-func (r logSpace) String() string {
-	if !r.known {
+func (s logSpace) String() string {
+	if !s.known {
 		return "not known"
 	}
-	return fmt.Sprintf("%s of %s", humanize.Bytes(r.free), humanize.Bytes(r.size))
+	return fmt.Sprintf("%s of %s", humanize.Bytes(s.free), humanize.Bytes(s.size))
 }
 
 // activeLogSpace adds up the offloaded data sets and the rest of the current one, less

@@ -29,8 +29,8 @@ func (run *checkRun) querier() mq.Querier {
 // querierFunc adapts a function to mq.Querier.
 type querierFunc func(context.Context, mq.Query) (mq.Response, error)
 
-func (a querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	return a(ctx, q)
+func (f querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	return f(ctx, q)
 }
 
 var noResponses = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {

@@ -27,7 +27,7 @@ func (r *queryRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	return r.querier.Query(ctx, q)
 }
 
-func (r *queryRecorder) Refused(refused *mq.RefusedError) {
+func (r *queryRecorder) RecordRefusal(refused *mq.RefusedError) {
 	r.mu.Lock()
 	r.refused = append(r.refused, refused)
 	r.mu.Unlock()

@@ -24,39 +24,39 @@ type interrupter struct {
 	interruptedAt time.Time
 }
 
-func (c *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	c.mu.Lock()
-	c.count++
-	isTarget := c.count == c.queryNumber
-	c.mu.Unlock()
+func (i *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	i.mu.Lock()
+	i.count++
+	isTarget := i.count == i.queryNumber
+	i.mu.Unlock()
 	if !isTarget {
-		return c.querier.Query(ctx, q)
+		return i.querier.Query(ctx, q)
 	}
-	if c.afterResponse {
+	if i.afterResponse {
 		// Interrupt while the response is in flight.
-		time.AfterFunc(10*time.Millisecond, c.interrupt)
-		return c.querier.Query(ctx, q)
+		time.AfterFunc(10*time.Millisecond, i.interrupt)
+		return i.querier.Query(ctx, q)
 	}
-	c.interrupt()
+	i.interrupt()
 	<-ctx.Done()
 	return mq.Response{}, ctx.Err()
 }
 
-func (c *interrupter) interrupt() {
-	c.interruptTime()
-	close(c.reached)
-	c.cancel()
+func (i *interrupter) interrupt() {
+	i.interruptTime()
+	close(i.reached)
+	i.cancel()
 }
 
 // interruptTime returns the time of the interruption, recording the current time if there
 // has been none.
-func (c *interrupter) interruptTime() time.Time {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.interruptedAt.IsZero() {
-		c.interruptedAt = time.Now()
+func (i *interrupter) interruptTime() time.Time {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.interruptedAt.IsZero() {
+		i.interruptedAt = time.Now()
 	}
-	return c.interruptedAt
+	return i.interruptedAt
 }
 
 // queryCount returns the number of queries that planning request takes.

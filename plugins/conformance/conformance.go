@@ -231,7 +231,7 @@ type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
 
 // RefusalObserver is implemented by a querier that wants to know about queries refused
 // before they reach it.
-type RefusalObserver interface{ Refused(*mq.RefusedError) }
+type RefusalObserver interface{ RecordRefusal(*mq.RefusedError) }
 
 // StopTimeout is how long a plugin may take to exit, or a cancelled call to return,
 // before the host kills the process.

@@ -160,9 +160,9 @@ func TestUnvalidatedSettingsAreDetected(t *testing.T) {
 // unvalidatedSubject is a subject whose Plan ignores the settings.
 type unvalidatedSubject struct{ plan func() error }
 
-func (c unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
+func (s unvalidatedSubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
 	instance, err := InMemory(withoutChecker{samplePlugin{}}, io.Discard).Start(ctx, options)
-	return unvalidatedInstance{instance, c.plan}, err
+	return unvalidatedInstance{instance, s.plan}, err
 }
 
 // withoutChecker hides a plugin's Check method.
@@ -173,10 +173,10 @@ type unvalidatedInstance struct {
 	plan func() error
 }
 
-func (c unvalidatedInstance) Performs() bool { return true } // like samplePlugin
+func (i unvalidatedInstance) Performs() bool { return true } // like samplePlugin
 
-func (c unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Querier, Events) (plugins.Plan, error) {
-	return plugins.Plan{}, c.plan()
+func (i unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Querier, Events) (plugins.Plan, error) {
+	return plugins.Plan{}, i.plan()
 }
 
 func TestCanonicalSortsMaps(t *testing.T) {

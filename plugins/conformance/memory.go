@@ -296,7 +296,7 @@ func (c *call) query(ctx context.Context, id uint64, query mq.Query) {
 		if reason := refusalReason(c.description, query); reason != "" {
 			refused := &mq.RefusedError{Query: query, Reason: reason}
 			if observer, ok := c.querier.(RefusalObserver); ok {
-				observer.Refused(refused)
+				observer.RecordRefusal(refused)
 			}
 			return mq.Response{}, refused
 		}

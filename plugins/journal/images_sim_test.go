@@ -70,10 +70,10 @@ func (fx *fixture) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 
 func (fx *fixture) runWorkload(days int, seed uint64) {
 	fx.Helper()
-	p, err := workload.Named("deep")
+	p, err := workload.BundledProfile("deep")
 	fx.must(err)
 	p.Messages.Persistent, p.Messages.NonPersistent = 2000, 100
-	p.Queues[0].Keep = 1000
+	p.Queues[0].MinDepth = 1000
 	fx.must(fx.sim.SetWorkload("ORDERS", p, seed))
 	_, err = fx.sim.Advance(fx.ctx, time.Duration(days)*24*time.Hour, nil)
 	fx.must(err)
@@ -91,7 +91,7 @@ func (fx *fixture) plan(round int) plugins.Plan {
 
 func (fx *fixture) runCL(text string) {
 	fx.Helper()
-	if _, err := fx.sim.CL(fx.ctx, "ORDERS", fx.sim.Job(), text); err != nil {
+	if _, err := fx.sim.CL(fx.ctx, "ORDERS", fx.sim.NewJob(), text); err != nil {
 		fx.Fatalf("%s: %v", text, err)
 	}
 }
@@ -153,7 +153,7 @@ func (fx *fixture) runBothRounds() {
 	}
 	fx.runDeletes(second)
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
-	_, err := fx.sim.Fault(fx.ctx, "ORDERS", "crash")
+	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "crash")
 	fx.must(err)
 	fx.runCL("STRMQM MQMNAME(ORDERS)")
 	for _, a := range first.Actions[:2] {
@@ -204,7 +204,7 @@ func TestNoImagesWhenPoolIsFull(t *testing.T) {
 func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
 	fx := newFixture(t, 0)
 	fx.runCL("CRTMQMQ QNAME(PARKED) QTYPE(*LCL) MQMNAME(ORDERS)")
-	_, err := fx.sim.Fault(fx.ctx, "ORDERS", "open-unit", "PARKED")
+	_, err := fx.sim.InjectFault(fx.ctx, "ORDERS", "open-unit", "PARKED")
 	fx.must(err)
 	fx.runWorkload(1, 7)
 	fx.expectNoImages(finding.NoImages, "the startup recovery point is ")

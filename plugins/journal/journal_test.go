@@ -177,9 +177,9 @@ type recordingHost struct {
 	languages map[mq.Language]bool
 }
 
-func (a recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	a.languages[q.Language] = true
-	return a.Host.Query(ctx, q)
+func (h recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	h.languages[q.Language] = true
+	return h.Host.Query(ctx, q)
 }
 
 // The host rejects queries in languages that Describe does not list.

@@ -17,12 +17,11 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/mqhk/mqhk/plugins/conformance"
-
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/conformance"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
@@ -144,7 +143,7 @@ func (rec *recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 	return rec.querier.Query(ctx, q)
 }
 
-func (rec *recorder) Refused(refused *mq.RefusedError) {
+func (rec *recorder) RecordRefusal(refused *mq.RefusedError) {
 	rec.update(func(o *Outcome) { o.Refused = append(o.Refused, refused) })
 }
 

@@ -10,11 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins/schema"
-
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 

@@ -57,18 +57,18 @@ func newFakeStream(ctx context.Context, messages ...*wire.FromHost) *fakeStream 
 	return stream
 }
 
-func (p *fakeStream) Context() context.Context { return p.ctx }
+func (s *fakeStream) Context() context.Context { return s.ctx }
 
-func (p *fakeStream) Send(m *wire.FromPlugin) error {
-	p.fromPlugin <- m
+func (s *fakeStream) Send(m *wire.FromPlugin) error {
+	s.fromPlugin <- m
 	return nil
 }
 
-func (p *fakeStream) Recv() (*wire.FromHost, error) {
+func (s *fakeStream) Recv() (*wire.FromHost, error) {
 	select {
-	case m := <-p.toPlugin:
+	case m := <-s.toPlugin:
 		return m, nil
-	case <-p.ctx.Done():
+	case <-s.ctx.Done():
 		return nil, io.EOF
 	}
 }

@@ -195,7 +195,7 @@ func (fl *findingList) checkAccess(s *dataSetState) {
 		if members[status] == nil {
 			order = append(order, status)
 		}
-		members[status] = append(members[status], c.Viewer)
+		members[status] = append(members[status], c.Member)
 	}
 	for _, status := range order {
 		fl.add(finding.DataSetUnavailable, dataSetKey(s.DataSet), "%s on %s; after removing the cause, issue on each of them: START SMDSCONN(%s) CFSTRUCT(%s)",

@@ -132,11 +132,11 @@ type headroom struct {
 }
 
 // minExpansions returns how many expansions fit if each takes the most extents possible.
-func (r headroom) minExpansions(l limits) int64 { return r.left / max(1, l.maxExtentsPerExpansion) }
+func (h headroom) minExpansions(l limits) int64 { return h.left / max(1, l.maxExtentsPerExpansion) }
 
 // maxExpansions returns how many expansions fit if each takes one extent. These cannot
 // use the reserved extents.
-func (r headroom) maxExpansions(l limits) int64 { return max(0, r.left-l.reservedExtents) }
+func (h headroom) maxExpansions(l limits) int64 { return max(0, h.left-l.reservedExtents) }
 
 // placement holds allocation details that the catalog does not show.
 type placement struct {
@@ -189,16 +189,16 @@ func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p placement) (left, coun
 
 // guaranteedSize returns the size a data set can reach even if every expansion takes the
 // most extents possible. Free space on the volumes is not observed.
-func (r headroom) guaranteedSize(l limits, g growth, size int64) int64 {
-	return g.sizeAfter(size, r.minExpansions(l), r.maxBytes)
+func (h headroom) guaranteedSize(l limits, g growth, size int64) int64 {
+	return g.sizeAfter(size, h.minExpansions(l), h.maxBytes)
 }
 
 // firstLimit describes the limit that the data set reaches first.
-func (r headroom) firstLimit(l limits, g growth, size int64) string {
-	if g.sizeAfter(size, r.maxExpansions(l), r.maxBytes) < r.maxBytes {
-		return r.extentLimit
+func (h headroom) firstLimit(l limits, g growth, size int64) string {
+	if g.sizeAfter(size, h.maxExpansions(l), h.maxBytes) < h.maxBytes {
+		return h.extentLimit
 	}
-	return r.sizeLimit
+	return h.sizeLimit
 }
 
 // allocatedBytes returns a data set's size from the catalog, or else from its block

@@ -151,7 +151,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
 	h.must(err)
 	severityAfterFault := func(fault ...string) finding.Severity {
-		_, err := h.Fault(t.Context(), "QSG1", fault[0], fault[1:]...)
+		_, err := h.InjectFault(t.Context(), "QSG1", fault[0], fault[1:]...)
 		h.must(err)
 		_, err = h.Advance(t.Context(), 5*time.Minute, nil)
 		h.must(err)

@@ -35,7 +35,7 @@ var (
 
 // requiredData selects what Plan reads from the group. Samples are loaded by
 // [sampleCache].
-const requiredData = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureFacts
+const requiredData = zos.Structures | zos.Backups | zos.DataSets | zos.Catalog | zos.FailureData
 
 // Describe implements [plugins.Plugin].
 func (p Plugin) Describe() plugins.Description {
@@ -61,7 +61,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	host.Log().Debug("group read", "data_sets", len(group.DataSets), "open", len(group.Open))
+	host.Log().Debug("group read", "data_sets", len(group.DataSets), "open", len(group.Findings))
 	c := configOf(request.Config)
 	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), c)
 	found := findings(&group, state, c)
@@ -70,7 +70,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 		Decision: emptyDecision(&group, request),
 		Objects:  objects(state, c),
 		Actions:  actions(&group, state.dataSets, c),
-		Findings: slices.Concat(group.Open, group.Failures(), found),
+		Findings: slices.Concat(group.Findings, group.Failures(), found),
 		Charts:   chartList,
 	}
 	host.Progress(1, 1, "planned")

@@ -30,11 +30,11 @@ type countingQuerier struct {
 	count map[mq.Query]int
 }
 
-func (n *countingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	n.mu.Lock()
-	n.count[q]++
-	n.mu.Unlock()
-	return n.Querier.Query(ctx, q)
+func (c *countingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	c.mu.Lock()
+	c.count[q]++
+	c.mu.Unlock()
+	return c.Querier.Query(ctx, q)
 }
 
 // To limit load, each query is sent once, DISPLAY USAGE is restricted to TYPE(SMDS), and
@@ -175,7 +175,7 @@ func TestImplausibleNumbers(t *testing.T) {
 		catalogNumber := func(label string) idcams.Number { return idcams.Number(number(label)) }
 		d := zos.DataSet{
 			Structure: "APPSTR1", Owner: "QMA1",
-			Usage:   zos.SpaceUsage{Known: true, Total: number("total"), Data: number("data"), Used: number("used"), Part: number("part")},
+			Usage:   zos.SpaceUsage{Known: true, Total: number("total"), Data: number("data"), Used: number("used"), UsedPercent: number("part")},
 			Buffers: zos.BufferUsage{Known: true, BlockBytes: number("block"), Total: number("buffers"), LowestFree: number("lowest"), WaitRate: number("waits")},
 			Catalog: &idcams.Cluster{
 				Extents: catalogNumber("extents"), Primary: catalogNumber("primary"), Secondary: catalogNumber("secondary"), Allocated: catalogNumber("allocated"),

@@ -68,8 +68,8 @@ func newGroupState(ctx context.Context, g *zos.Group, history *sampleCache, c co
 
 func dataSetUsage(u zos.SpaceUsage) zos.Number {
 	switch {
-	case u.Part.Known:
-		return u.Part
+	case u.UsedPercent.Known:
+		return u.UsedPercent
 	case u.Used.Known && u.Data.Known && u.Data.Value > 0:
 		return zos.KnownNumber(u.Used.Value * 100 / u.Data.Value)
 	}
@@ -192,16 +192,16 @@ func recentEvents(g *zos.Group, recent time.Duration) (map[string]*growthEvents,
 	return found, emptyRefreshes
 }
 
-func (m *growthEvents) add(e zos.Event) {
+func (g *growthEvents) add(e zos.Event) {
 	switch e.ID {
 	case msgExpanded:
 		if pages := e.Number("PAGES"); !pages.Known || pages.Value > 0 {
-			m.expansions = append(m.expansions, e)
+			g.expansions = append(g.expansions, e)
 		}
 	case msgExpansionFailed, msgMaxExtents:
-		m.failures = append(m.failures, e)
+		g.failures = append(g.failures, e)
 	case msgFull:
-		m.full = append(m.full, e)
+		g.full = append(g.full, e)
 	}
 }
 

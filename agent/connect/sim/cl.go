@@ -42,7 +42,7 @@ func (j *clJob) begin(ctx context.Context) error {
 		return err
 	}
 	if j.job == nil {
-		j.job = j.estate.JobOf(j.user)
+		j.job = j.estate.NewJobAs(j.user)
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func (j *clJob) Run(ctx context.Context, c plugins.Command) (mq.Response, error)
 }
 
 func (j *clJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error) {
-	return j.run(ctx, c, j.estate.CLLater)
+	return j.run(ctx, c, j.estate.CLDeferred)
 }
 
 func (j *clJob) Sync(ctx context.Context) error {
@@ -70,7 +70,7 @@ func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context
 	defer j.unlock()
 	result, err := execute(ctx, c.QueueManager, j.job, c.Text)
 	response := mq.Response{Body: []byte(result.String()), At: j.estate.Now()}
-	var waiting *os400.Waiting
+	var waiting *os400.WaitError
 	var escape *os400.Error
 	switch {
 	case err == nil:
@@ -100,14 +100,14 @@ func transportError(request string, err error) error {
 
 // timeOut advances the simulated clock to the deadline and then ends a job that
 // is waiting for a reply, as an operator would end a job in MSGW.
-func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.Waiting) error {
+func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.WaitError) error {
 	wait := MaxReplyWait
 	if deadline, ok := ctx.Deadline(); ok {
 		wait = min(wait, max(0, time.Until(deadline)))
 	}
 	ctx = context.WithoutCancel(ctx)
 	_, advanceErr := j.estate.Advance(ctx, wait, nil)
-	_, endErr := j.estate.CL(ctx, c.QueueManager, j.estate.Job(), "ENDJOB JOB("+waiting.Job.Name+") OPTION(*IMMED)")
+	_, endErr := j.estate.CL(ctx, c.QueueManager, j.estate.NewJob(), "ENDJOB JOB("+waiting.Job.Name+") OPTION(*IMMED)")
 	if endErr != nil {
 		endErr = fmt.Errorf("ending job %s: %w", waiting.Job.Name, endErr)
 	}
@@ -121,7 +121,7 @@ func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Q
 		return nil, 0, err
 	}
 	defer j.unlock()
-	content, size, err := j.estate.Fetch(queueManager, file.Library, file.Name)
+	content, size, err := j.estate.ReadSaveFile(queueManager, file.Library, file.Name)
 	return content, size, transportError("reading "+file.String(), err)
 }
 
@@ -130,7 +130,7 @@ func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.
 		return err
 	}
 	defer j.unlock()
-	return transportError("writing "+file.String(), j.estate.Send(ctx, queueManager, file.Library, file.Name, content))
+	return transportError("writing "+file.String(), j.estate.WriteSaveFile(ctx, queueManager, file.Library, file.Name, content))
 }
 
 // AssociateReceivers uses JRNRCV(*ASSOC), which exists only in the simulator and
@@ -139,7 +139,7 @@ func (j *clJob) AssociateReceivers(ctx context.Context, queueManager string) err
 	if err := j.begin(ctx); err != nil {
 		return err
 	}
-	manager := j.estate.Manager(queueManager)
+	manager := j.estate.IBMiManager(queueManager)
 	j.unlock()
 	if manager == nil {
 		return fmt.Errorf("associating receivers: %w: %q", sim.ErrNoManager, queueManager)

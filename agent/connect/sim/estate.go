@@ -64,7 +64,7 @@ func (e *sharedEstate) openRead(ctx context.Context) (*session, error) {
 		e.refs.Add(1)
 		return &session{estate: e.writable, busy: e.busy, release: e.release}, nil
 	}
-	estate, err := sim.Look(ctx, e.dir)
+	estate, err := sim.OpenReadOnly(ctx, e.dir)
 	if err != nil {
 		return nil, err
 	}

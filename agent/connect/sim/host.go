@@ -20,21 +20,21 @@ func (Transport) IsLocal() bool { return true }
 // OpenHost opens the host of the transport's queue manager. Outside apply mode it
 // runs display commands only.
 func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
-	open, run := t.shared.openRead, sim.Site.Display
+	open, run := t.shared.openRead, sim.Host.Display
 	if mode == connect.Apply {
-		open, run = t.shared.openWrite, sim.Site.Run
+		open, run = t.shared.openWrite, sim.Host.Run
 	}
 	s, err := open(ctx)
 	if err != nil {
 		return connect.Host{}, err
 	}
-	site, err := s.estate.Site(t.target)
+	site, err := s.estate.HostOf(t.target)
 	if err != nil {
 		return connect.Host{}, errors.Join(err, s.Close()) //nolint:contextcheck // Close must release the estate after cancellation too
 	}
 	return connect.Host{
 		Exec:     executor{s, site, run},
-		Files:    quotaFS{quota: site.Room},
+		Files:    quotaFS{quota: site.DiskSpace},
 		DataRoot: site.DataRoot(),
 		Now:      site.Now,
 		Close:    s.Close,
@@ -44,8 +44,8 @@ func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Hos
 // executor runs the control commands of one simulated host.
 type executor struct {
 	*session
-	site sim.Site
-	run  func(site sim.Site, ctx context.Context, argv []string, input []byte) (sim.Ended, error)
+	site sim.Host
+	run  func(site sim.Host, ctx context.Context, argv []string, input []byte) (sim.CommandResult, error)
 }
 
 func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
@@ -67,10 +67,10 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 	switch {
 	case errors.Is(err, sim.ErrUsage):
 		return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
-	case err == nil && len(result.Out) > connect.MaxOutput:
+	case err == nil && len(result.Stdout) > connect.MaxOutput:
 		err = connect.ErrOutputTooLong
 	}
-	return connect.ExecResult{Stdout: result.Out, Stderr: result.Err[:min(len(result.Err), connect.MaxStderr)], ExitCode: result.Code}, err
+	return connect.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr[:min(len(result.Stderr), connect.MaxStderr)], ExitCode: result.ExitCode}, err
 }
 
 // idOutput imitates id(1). The user of this process owns the files of a simulated

@@ -36,33 +36,33 @@ func newFixture(t *testing.T) *fixture {
 	return fx
 }
 
-func (s *fixture) must(err error) {
-	s.Helper()
+func (f *fixture) must(err error) {
+	f.Helper()
 	if err != nil {
-		s.Fatal(err)
+		f.Fatal(err)
 	}
 }
 
-func (s *fixture) openRead(queueManager string) connect.Host {
-	s.Helper()
-	host, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Plan)
-	s.must(err)
+func (f *fixture) openRead(queueManager string) connect.Host {
+	f.Helper()
+	host, err := f.Transport(f.dir, queueManager).OpenHost(f.Context(), connect.Plan)
+	f.must(err)
 	return host
 }
 
-func (s *fixture) openWrite(queueManager string) connect.Host {
-	s.Helper()
-	host, err := s.Transport(s.dir, queueManager).OpenHost(s.Context(), connect.Apply)
-	s.must(err)
+func (f *fixture) openWrite(queueManager string) connect.Host {
+	f.Helper()
+	host, err := f.Transport(f.dir, queueManager).OpenHost(f.Context(), connect.Apply)
+	f.must(err)
 	return host
 }
 
 // run returns the output of a command that must succeed.
-func (s *fixture) run(host connect.Host, stdin string, argv ...string) string {
-	s.Helper()
-	result, err := host.Exec.Run(s.Context(), argv, strings.NewReader(stdin))
+func (f *fixture) run(host connect.Host, stdin string, argv ...string) string {
+	f.Helper()
+	result, err := host.Exec.Run(f.Context(), argv, strings.NewReader(stdin))
 	if err != nil || result.ExitCode != 0 {
-		s.Errorf("%q: exit code %d, %s, %v", argv, result.ExitCode, result.Stderr, err)
+		f.Errorf("%q: exit code %d, %s, %v", argv, result.ExitCode, result.Stderr, err)
 	}
 	return string(result.Stdout)
 }

@@ -11,7 +11,7 @@ import (
 
 // Targets returns the targets of the estate in dir.
 func Targets(ctx context.Context, dir string) ([]mq.Target, error) {
-	estate, err := sim.Look(ctx, dir)
+	estate, err := sim.OpenReadOnly(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -20,7 +20,7 @@ func Targets(ctx context.Context, dir string) ([]mq.Target, error) {
 
 // Now returns the simulated time of a target in the estate in dir.
 func Now(ctx context.Context, dir, target string) (time.Time, error) {
-	estate, err := sim.Look(ctx, dir)
+	estate, err := sim.OpenReadOnly(ctx, dir)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -60,7 +60,7 @@ type reader struct {
 // response; see [connect.WithAgentState].
 func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if !q.Language.ServedByAgent() {
-		return r.estate.AskAs(ctx, r.user, q)
+		return r.estate.QueryAs(ctx, r.user, q)
 	}
 	if err := r.busy.Acquire(ctx, 1); err != nil {
 		return mq.Response{}, err

@@ -73,7 +73,7 @@ func prepareDir(dir string) error {
 		if err != nil {
 			return err
 		}
-		return fsys.At(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute))
+		return fsys.Dir(filepath.Dir(absolute)).MkdirAll(filepath.Base(absolute))
 	}
 	switch {
 	case err != nil:
@@ -114,7 +114,7 @@ func create(ctx context.Context, dir string, options Options, initialize func(*s
 	if err := os.Link(path, filepath.Join(dir, FileName)); err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	return fsys.At(dir).SyncDir(".")
+	return fsys.Dir(dir).SyncDir(".")
 }
 
 // populate turns the empty file at path into a ledger database.

@@ -71,20 +71,20 @@ type queryCheck struct {
 
 // queryChecks returns the queries that docs/ibmi.md lists. Their text must equal that in
 // core/observe/ibmi, so that a transcript can answer them.
-func (s layout) queryChecks(user profile) []queryCheck {
+func (l layout) queryChecks(user profile) []queryCheck {
 	plan := []platform.Use{platform.ForPlan}
 	return []queryCheck{
 		{description: "mqs.ini", uses: plan, optional: true, language: mq.File, text: mqsIni,
 			grant: "CHGAUT OBJ('" + mqsIni + "') USER(" + user.name + ") DTAAUT(*R)"},
 		{description: "JOURNAL_INFO shows the journal", uses: plan, language: mq.SQL,
-			text:     "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + s.library + "'",
+			text:     "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + l.library + "'",
 			validate: requireTable(1, "JOURNAL_NAME", "JOURNAL_LIBRARY", "NUMBER_JOURNAL_RECEIVERS")},
 		{description: "JOURNAL_RECEIVER_INFO lists the receivers", uses: plan, language: mq.SQL,
-			text:     "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='" + s.library + "' JOURNAL_NAME='" + s.journal + "'",
-			validate: s.validateReceiverList},
-		{description: "AMQJRNINF can be read", uses: plan, language: mq.UsrSpc, text: s.library + "/AMQJRNINF", validate: validateJournalInfo},
+			text:     "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='" + l.library + "' JOURNAL_NAME='" + l.journal + "'",
+			validate: l.validateReceiverList},
+		{description: "AMQJRNINF can be read", uses: plan, language: mq.UsrSpc, text: l.library + "/AMQJRNINF", validate: validateJournalInfo},
 		{description: "MESSAGE_QUEUE_INFO can be read", uses: plan, optional: true, language: mq.SQL,
-			text:     "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='" + s.library + "' MESSAGE_QUEUE_NAME='QMQMMSG'",
+			text:     "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='" + l.library + "' MESSAGE_QUEUE_NAME='QMQMMSG'",
 			validate: requireTable(0, "MESSAGE_ID", "MESSAGE_TEXT", "MESSAGE_TIMESTAMP")},
 		{description: "queue manager status", uses: plan, optional: true, language: mq.MQSC, text: "DISPLAY QMSTATUS ALL", grant: user.joinAdminsCommand()},
 		{description: "queue depths", uses: []platform.Use{platform.ForImages}, language: mq.MQSC,
@@ -110,12 +110,12 @@ func requireTable(minRows int, columns ...string) func([]byte) string {
 	}
 }
 
-func (s layout) validateReceiverList(body []byte) string {
+func (l layout) validateReceiverList(body []byte) string {
 	if problem := requireTable(1, "JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP")(body); problem != "" {
 		return problem
 	}
-	if s.journalReceivers > s.listedReceivers {
-		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", s.listedReceivers, s.journalReceivers)
+	if l.journalReceivers > l.listedReceivers {
+		return fmt.Sprintf("%d of %d are listed: the user is not authorized to the others", l.listedReceivers, l.journalReceivers)
 	}
 	return ""
 }

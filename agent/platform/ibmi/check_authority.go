@@ -79,7 +79,7 @@ func newLayout(target mq.Target, state ibmi.JournalState) layout {
 // Sources: the IBM i Security Reference (tables "Journal commands", "Journal receiver
 // commands", "Common commands for most objects" and "File commands"), the QSYS2 services,
 // and "Access authorities for IBM MQ objects on IBM i".
-func (s layout) objectChecks(stores []connect.Store, user profile) []objectCheck {
+func (l layout) objectChecks(stores []connect.Store, user profile) []objectCheck {
 	saveReceiver := []string{"*OBJEXIST"}
 	addToLibrary := []string{"*READ", "*ADD", "*EXECUTE"}
 	restoreToLibrary := addToLibrary
@@ -87,18 +87,18 @@ func (s layout) objectChecks(stores []connect.Store, user profile) []objectCheck
 		saveReceiver, restoreToLibrary = nil, []string{"*EXECUTE"}
 	}
 	checks := []objectCheck{
-		{description: "queue manager library", object: object{"QSYS", s.library, "*LIB"}, required: map[platform.Use][]string{
+		{description: "queue manager library", object: object{"QSYS", l.library, "*LIB"}, required: map[platform.Use][]string{
 			platform.ForPlan: {"*EXECUTE"}, platform.ForDelete: {"*EXECUTE"}, platform.ForSave: {"*EXECUTE"}, platform.ForImages: {"*EXECUTE"}, platform.ForRestore: restoreToLibrary,
 		}},
-		{description: "journal", object: object{s.library, s.journal, "*JRN"}, required: map[platform.Use][]string{
+		{description: "journal", object: object{l.library, l.journal, "*JRN"}, required: map[platform.Use][]string{
 			platform.ForPlan: {"*OBJOPR", "*READ"}, platform.ForDelete: {"*OBJOPR"}, platform.ForImages: {"*OBJOPR", "*OBJMGT", "*UPD"}, platform.ForRestore: {"*OBJOPR", "*OBJMGT"},
 		}},
-		{description: "receivers", object: object{s.library, s.receiverPrefix + "*", "*JRNRCV"}, instances: s.receiverObjects(), required: map[platform.Use][]string{
+		{description: "receivers", object: object{l.library, l.receiverPrefix + "*", "*JRNRCV"}, instances: l.receiverObjects(), required: map[platform.Use][]string{
 			platform.ForPlan: {"*OBJOPR", "*READ"}, platform.ForDelete: {"*OBJOPR", "*OBJEXIST", "*READ"}, platform.ForSave: saveReceiver, platform.ForImages: {"*OBJMGT", "*USE"},
 		}},
-		{description: "user space", object: object{s.library, "AMQJRNINF", "*USRSPC"}, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}},
+		{description: "user space", object: object{l.library, "AMQJRNINF", "*USRSPC"}, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}},
 	}
-	for _, q := range s.queues {
+	for _, q := range l.queues {
 		checks = append(checks, objectCheck{description: "message queue", object: q, optional: true, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}})
 	}
 	checks = append(checks, commandChecks(user)...)
@@ -116,9 +116,9 @@ func (s layout) objectChecks(stores []connect.Store, user profile) []objectCheck
 	return mergeChecks(checks)
 }
 
-func (s layout) receiverObjects() []object {
-	objects := make([]object, len(s.receivers))
-	for i, id := range s.receivers {
+func (l layout) receiverObjects() []object {
+	objects := make([]object, len(l.receivers))
+	for i, id := range l.receivers {
 		objects[i] = object{id.Library, id.Name, "*JRNRCV"}
 	}
 	return objects

@@ -45,7 +45,7 @@ func newFixture(t *testing.T, names ...string) *fixture {
 	dialers, estates := map[string]connect.Dialer{}, simconn.NewEstates()
 	for _, name := range names {
 		fx.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
-		fx.must(e.Manager(name).DefineQueue(t.Context(), "WORK", nil))
+		fx.must(e.IBMiManager(name).DefineQueue(t.Context(), "WORK", nil))
 		for range 3 {
 			fx.putMessages(e, name, 20)
 			fx.runCL(e, name, "CHGJRN JRN(QM"+name+"/AMQAJRN) JRNRCV(*GEN)")
@@ -58,73 +58,73 @@ func newFixture(t *testing.T, names ...string) *fixture {
 	return fx
 }
 
-func (s *fixture) must(err error) {
-	s.t.Helper()
+func (f *fixture) must(err error) {
+	f.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
-func (s *fixture) putMessages(e *sim.Estate, name string, n int) {
-	s.t.Helper()
+func (f *fixture) putMessages(e *sim.Estate, name string, n int) {
+	f.t.Helper()
 	for i := range n {
-		_, err := e.Manager(name).Put(s.t.Context(), "WORK", engine.Message{Persistent: true, Body: fmt.Appendf(nil, "%s %d", name, i)})
-		s.must(err)
+		_, err := e.IBMiManager(name).Put(f.t.Context(), "WORK", engine.Message{Persistent: true, Body: fmt.Appendf(nil, "%s %d", name, i)})
+		f.must(err)
 	}
 }
 
-func (s *fixture) runCL(e *sim.Estate, name, text string) {
-	s.t.Helper()
-	if _, err := e.CL(s.t.Context(), name, e.Job(), text); err != nil {
-		s.t.Fatalf("%s: %v", text, err)
+func (f *fixture) runCL(e *sim.Estate, name, text string) {
+	f.t.Helper()
+	if _, err := e.CL(f.t.Context(), name, e.NewJob(), text); err != nil {
+		f.t.Fatalf("%s: %v", text, err)
 	}
 }
 
 // withEstate calls do with exclusive access to the estate.
-func (s *fixture) withEstate(do func(*sim.Estate)) {
-	s.t.Helper()
-	e, err := sim.Open(s.t.Context(), s.dir)
-	s.must(err)
+func (f *fixture) withEstate(do func(*sim.Estate)) {
+	f.t.Helper()
+	e, err := sim.Open(f.t.Context(), f.dir)
+	f.must(err)
 	do(e)
-	s.must(e.Close(s.t.Context()))
+	f.must(e.Close(f.t.Context()))
 }
 
-func (s *fixture) target(name string) mq.Target {
+func (f *fixture) target(name string) mq.Target {
 	return mq.Target{Name: name, Platform: mq.IBMi, Library: "QM" + name}
 }
 
 // writer returns a writer that is closed when the test ends.
-func (s *fixture) writer(name string) connect.Writer {
-	s.t.Helper()
-	w, err := s.gate.Writer(s.t.Context(), s.target(name), anyScope{})
-	s.must(err)
-	s.t.Cleanup(func() {
+func (f *fixture) writer(name string) connect.Writer {
+	f.t.Helper()
+	w, err := f.gate.Writer(f.t.Context(), f.target(name), anyScope{})
+	f.must(err)
+	f.t.Cleanup(func() {
 		if err := w.Close(); err != nil {
-			s.t.Error(err)
+			f.t.Error(err)
 		}
 	})
 	return w
 }
 
 // query sends one query over a new reader.
-func (s *fixture) query(name string, language mq.Language, text string) string {
-	s.t.Helper()
-	r, err := s.gate.Reader(s.t.Context(), s.target(name))
-	s.must(err)
-	response, err := r.Query(s.t.Context(), mq.Query{Language: language, QueueManager: name, Text: text})
-	s.must(err)
-	s.must(r.Close())
+func (f *fixture) query(name string, language mq.Language, text string) string {
+	f.t.Helper()
+	r, err := f.gate.Reader(f.t.Context(), f.target(name))
+	f.must(err)
+	response, err := r.Query(f.t.Context(), mq.Query{Language: language, QueueManager: name, Text: text})
+	f.must(err)
+	f.must(r.Close())
 	return string(response.Body)
 }
 
 // receivers summarizes a queue manager's receivers, oldest first, by the last digit of
 // the name and the first letter of the status (Online, Saved or Attached). In "2O 3A",
 // AMQA000002 is detached and unsaved, and AMQA000003 is attached.
-func (s *fixture) receivers(name string) string {
-	s.t.Helper()
-	text := s.query(name, mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")
+func (f *fixture) receivers(name string) string {
+	f.t.Helper()
+	text := f.query(name, mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")
 	records, err := csv.NewReader(strings.NewReader(text)).ReadAll()
-	s.must(err)
+	f.must(err)
 	column, status := slices.Index(records[0], "JOURNAL_RECEIVER_NAME"), slices.Index(records[0], "STATUS")
 	var summary []string
 	for _, record := range records[1:] {
@@ -134,10 +134,10 @@ func (s *fixture) receivers(name string) string {
 }
 
 // saveFiles returns the names of the save files in a library.
-func (s *fixture) saveFiles(library string) string {
-	s.t.Helper()
-	names, err := filepath.Glob(filepath.Join(s.dir, "systems/SYS1/QSYS.LIB", library+".LIB", "*.SAVF*"))
-	s.must(err)
+func (f *fixture) saveFiles(library string) string {
+	f.t.Helper()
+	names, err := filepath.Glob(filepath.Join(f.dir, "systems/SYS1/QSYS.LIB", library+".LIB", "*.SAVF*"))
+	f.must(err)
 	for i := range names {
 		names[i] = filepath.Base(names[i])
 	}
@@ -145,10 +145,10 @@ func (s *fixture) saveFiles(library string) string {
 }
 
 // digest returns a hash of all files of the estate.
-func (s *fixture) digest() string {
-	s.t.Helper()
+func (f *fixture) digest() string {
+	f.t.Helper()
 	sum := sha256.New()
-	s.must(filepath.WalkDir(s.dir, func(path string, d os.DirEntry, err error) error {
+	f.must(filepath.WalkDir(f.dir, func(path string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -164,16 +164,16 @@ func receiverID(name string, n int) recovery.SegmentID {
 }
 
 // save returns the content of a receiver's save file.
-func (s *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
-	s.t.Helper()
-	content, err := w.Save(s.t.Context(), id, vault)
-	s.must(err)
+func (f *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
+	f.t.Helper()
+	content, err := w.Save(f.t.Context(), id, vault)
+	f.must(err)
 	data, err := io.ReadAll(content)
-	s.must(err)
-	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.LocalPath != s.dir {
-		s.t.Fatalf("%d bytes read of %+v", len(data), content)
+	f.must(err)
+	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.LocalPath != f.dir {
+		f.t.Fatalf("%d bytes read of %+v", len(data), content)
 	}
-	s.must(content.Close())
+	f.must(content.Close())
 	return data
 }
 

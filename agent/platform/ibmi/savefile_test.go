@@ -205,7 +205,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 	}
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
-		if _, err := estate.Fault(t.Context(), "ORDERS", "crash"); err != nil {
+		if _, err := estate.InjectFault(t.Context(), "ORDERS", "crash"); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -217,7 +217,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 	}
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
-		if _, err := estate.CL(t.Context(), "ORDERS", estate.Job(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
+		if _, err := estate.CL(t.Context(), "ORDERS", estate.NewJob(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
 			t.Errorf("started without its receivers: %v", err)
 		}
 	})
@@ -235,7 +235,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 	fx.withEstate(func(estate *sim.Estate) {
 		fx.runCL(estate, "ORDERS", "STRMQM MQMNAME(ORDERS)")
 		found := 0
-		fx.must(estate.Manager("ORDERS").Browse("WORK", func(engine.Message) bool { found++; return true }))
+		fx.must(estate.IBMiManager("ORDERS").Browse("WORK", func(engine.Message) bool { found++; return true }))
 		if found != 60 {
 			t.Errorf("%d messages of 60", found)
 		}
@@ -263,7 +263,7 @@ func TestRestoreOldestFirst(t *testing.T) {
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
 		fx.runCL(estate, "ORDERS", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)") // the oldest of an unbroken chain
-		if _, err := estate.CL(t.Context(), "ORDERS", estate.Job(), "DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*IGNINQMSG)"); err == nil || !strings.Contains(err.Error(), "CPF7021") {
+		if _, err := estate.CL(t.Context(), "ORDERS", estate.NewJob(), "DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*IGNINQMSG)"); err == nil || !strings.Contains(err.Error(), "CPF7021") {
 			t.Errorf("AMQA000001 did not join the chain: %v", err)
 		}
 	})

@@ -133,7 +133,7 @@ func TestDiskFull(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	fx.withEstate(func(estate *sim.Estate) {
 		fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
-		if _, err := estate.Fault(t.Context(), "ORDERS", "asp", "1"); err != nil {
+		if _, err := estate.InjectFault(t.Context(), "ORDERS", "asp", "1"); err != nil {
 			t.Fatal(err)
 		}
 	})

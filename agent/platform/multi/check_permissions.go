@@ -276,15 +276,15 @@ const (
 // classOffset returns the offset of the permissions that apply to user, or false if that
 // cannot be determined. The owner gets only the owner's permissions, even if the group
 // has more.
-func (f dirEntry) classOffset(user identity) (int, bool) {
+func (e dirEntry) classOffset(user identity) (int, bool) {
 	switch {
-	case !user.isKnown || f.owner == "" || len(f.mode) < modeLength:
+	case !user.isKnown || e.owner == "" || len(e.mode) < modeLength:
 		return 0, false
-	case user.matches(f.owner):
+	case user.matches(e.owner):
 		return ownerOffset, true
-	case f.group == "":
-		return otherOffset, f.mode[groupOffset:otherOffset] == f.mode[otherOffset:modeLength]
-	case user.inGroup(f.group):
+	case e.group == "":
+		return otherOffset, e.mode[groupOffset:otherOffset] == e.mode[otherOffset:modeLength]
+	case user.inGroup(e.group):
 		return groupOffset, true
 	}
 	return otherOffset, true
@@ -292,19 +292,19 @@ func (f dirEntry) classOffset(user identity) (int, bool) {
 
 // allows reports whether user has the given permissions, a subset of "rwx". If the mode
 // denies them but shows an access control list, the verdict is unknown.
-func (f dirEntry) allows(user identity, perms string) platform.Verdict {
+func (e dirEntry) allows(user identity, perms string) platform.Verdict {
 	if user.isRoot() {
 		return platform.Yes
 	}
-	offset, known := f.classOffset(user)
+	offset, known := e.classOffset(user)
 	if !known {
 		return platform.Unknown
 	}
 	for _, perm := range perms {
-		if f.hasPermission(offset, perm) {
+		if e.hasPermission(offset, perm) {
 			continue
 		}
-		if len(f.mode) > modeLength {
+		if len(e.mode) > modeLength {
 			return platform.Unknown
 		}
 		return platform.No
@@ -314,14 +314,14 @@ func (f dirEntry) allows(user identity, perms string) platform.Verdict {
 
 // hasPermission reports whether the class at an offset has a permission. A lowercase s or
 // t includes execute permission.
-func (f dirEntry) hasPermission(class int, perm rune) bool {
+func (e dirEntry) hasPermission(class int, perm rune) bool {
 	index := strings.IndexRune("rwx", perm)
-	letter := f.mode[class+index]
+	letter := e.mode[class+index]
 	return letter == "rwx"[index] || index == 2 && (letter == 's' || letter == 't')
 }
 
-func (f dirEntry) isSticky() bool {
-	return len(f.mode) >= modeLength && (f.mode[stickyOffset] == 't' || f.mode[stickyOffset] == 'T')
+func (e dirEntry) isSticky() bool {
+	return len(e.mode) >= modeLength && (e.mode[stickyOffset] == 't' || e.mode[stickyOffset] == 'T')
 }
 
 // readGrants returns the commands that let the user read f.

@@ -52,14 +52,14 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		if len(uses) == 0 || check.groupOnly && !target.Group {
 			continue
 		}
-		earlierProblems := group.Open
+		earlierProblems := group.Findings
 		wanted |= check.kinds
 		queries.sent = nil
 		var err error
 		if group, err = zos.Read(ctx, queries, target, wanted); err != nil {
 			return append(results, platform.CheckResult{Description: check.description, Uses: uses, Verdict: platform.Unknown, Detail: err.Error(), Queries: []string{}})
 		}
-		problems := slices.DeleteFunc(slices.Clone(group.Open), func(f finding.Finding) bool { return slices.Contains(earlierProblems, f) })
+		problems := slices.DeleteFunc(slices.Clone(group.Findings), func(f finding.Finding) bool { return slices.Contains(earlierProblems, f) })
 		result := queries.evaluate(problems)
 		result.Description, result.Uses, result.Optional = check.description, uses, check.optional
 		results = append(results, result)

@@ -40,7 +40,7 @@ func (Driver) Info() platform.Info {
 
 // Observe reads the archive logs of all members.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
-	group, err := zos.Read(ctx, querier, target, archives.RequiredData|zos.FailureFacts)
+	group, err := zos.Read(ctx, querier, target, archives.RequiredData|zos.FailureData)
 	if err != nil {
 		return platform.Snapshot{}, err
 	}

@@ -151,7 +151,7 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 	if group.Observed.IsZero() {
 		return nil, errors.New("the time of the responses is unknown (CLOCK)")
 	}
-	for _, f := range group.Open {
+	for _, f := range group.Findings {
 		if f.Code == finding.ResponseInvalid { // the note would outlive the warning
 			return nil, errors.New(f.Text)
 		}

@@ -148,7 +148,7 @@ type fakeFileInfo struct {
 	mode fs.FileMode
 }
 
-func (p *fakeFileInfo) Mode() fs.FileMode { return p.mode }
+func (i *fakeFileInfo) Mode() fs.FileMode { return i.mode }
 
 // Programs in the working directory or on PATH are never started, with or without a
 // plugin directory.

@@ -33,11 +33,11 @@ type sample struct {
 }
 
 // forecast returns the prediction interval. For a measured value ok is false.
-func (r sample) forecast() (low, high float64, ok bool) {
-	if r.value.Low == nil || r.value.High == nil {
-		return r.value.Value, r.value.Value, false
+func (s sample) forecast() (low, high float64, ok bool) {
+	if s.value.Low == nil || s.value.High == nil {
+		return s.value.Value, s.value.Value, false
 	}
-	return min(*r.value.Low, *r.value.High), max(*r.value.Low, *r.value.High), true
+	return min(*s.value.Low, *s.value.High), max(*s.value.Low, *s.value.High), true
 }
 
 // parseSamples returns the values that have a valid time, oldest first.

@@ -122,10 +122,10 @@ func newTimeAxis(ch record.Chart, columns int) (timeAxis, bool) {
 }
 
 // header returns the start and end times, to be printed above the rows.
-func (w timeAxis) header(nameColumns int) []string {
+func (a timeAxis) header(nameColumns int) []string {
 	left := strings.Repeat(" ", nameColumns+1)
-	from, to := formatMinute(w.from), formatMinute(w.to)
-	if gap := w.columns + 2 - len(from) - len(to); gap > 0 {
+	from, to := formatMinute(a.from), formatMinute(a.to)
+	if gap := a.columns + 2 - len(from) - len(to); gap > 0 {
 		return []string{left + from + strings.Repeat(" ", gap) + to}
 	}
 	return []string{left + "from " + from, left + "to   " + to}
@@ -133,21 +133,21 @@ func (w timeAxis) header(nameColumns int) []string {
 
 // drawRow draws the spans of a row, each at least one column wide, and sets used for the
 // styles it draws.
-func (w timeAxis) drawRow(row record.Row, used []bool) string {
+func (a timeAxis) drawRow(row record.Row, used []bool) string {
 	// by column: the winning index in spanStyles, or -1
-	top := make([]int, w.columns)
+	top := make([]int, a.columns)
 	for i := range top {
 		top[i] = -1
 	}
 	for _, span := range row.Spans {
-		from, to := w.column(span.From, 0), w.column(span.To, w.columns)
-		from = min(from, w.columns-1)
+		from, to := a.column(span.From, 0), a.column(span.To, a.columns)
+		from = min(from, a.columns-1)
 		style := spanStyleIndex(span.State)
-		for column := from; column < min(max(to, from+1), w.columns); column++ {
+		for column := from; column < min(max(to, from+1), a.columns); column++ {
 			top[column] = max(top[column], style)
 		}
 	}
-	line := []byte(strings.Repeat(" ", w.columns))
+	line := []byte(strings.Repeat(" ", a.columns))
 	for i, style := range top {
 		if style >= 0 {
 			line[i] = spanStyles[style].char
@@ -158,13 +158,13 @@ func (w timeAxis) drawRow(row record.Row, used []bool) string {
 }
 
 // column returns the column of a time, or fallback if it cannot be parsed.
-func (w timeAxis) column(text string, fallback int) int {
+func (a timeAxis) column(text string, fallback int) int {
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		return fallback
 	}
-	fraction := float64(at.Unix()-w.from.Unix()) / max(float64(w.to.Unix()-w.from.Unix()), 1)
-	return int(min(max(fraction, 0), 1) * float64(w.columns))
+	fraction := float64(at.Unix()-a.from.Unix()) / max(float64(a.to.Unix()-a.from.Unix()), 1)
+	return int(min(max(fraction, 0), 1) * float64(a.columns))
 }
 
 func windowNotes(ch record.Chart, used []bool, hasTimes bool) []string {

@@ -45,26 +45,26 @@ type jobWriter struct {
 }
 
 // writeJCLInstructions explains how to submit the jobs.
-func (s *writer) writeJCLInstructions(plan record.Target) {
-	s.writeComment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
+func (wr *writer) writeJCLInstructions(plan record.Target) {
+	wr.writeComment("Submit each job below separately, from its JOB statement on, in this order. Submit a job " +
 		"only after the previous one has succeeded and any conditions above its JOB statement are " +
 		"met. First adapt the JOB statements and the prefix of the MQ libraries (SET MQHLQ).")
-	s.writeComment("A CSQUTIL step must run on the same image as the queue manager in its PARM. On another image, " +
+	wr.writeComment("A CSQUTIL step must run on the same image as the queue manager in its PARM. On another image, " +
 		"name a local queue manager instead: TGTQMGR and CMDSCOPE determine where the commands run.")
 	usesLanguage := func(language mq.Language) bool {
 		return slices.ContainsFunc(plan.Actions, func(a record.Action) bool { return a.Language == string(language) })
 	}
 	if slices.ContainsFunc(plan.Actions, isBackup) {
-		s.writeComment(fmt.Sprintf("Each BACKUP CFSTRUCT is a separate step, so a rejected backup does not block the others. "+
+		wr.writeComment(fmt.Sprintf("Each BACKUP CFSTRUCT is a separate step, so a rejected backup does not block the others. "+
 			"The job waits %d seconds between backups because a backup continues after its command ends. "+
 			"Increase the wait if backups take longer (CSQE120I to CSQE121I on the console).", backupPauseSeconds))
 	}
 	if usesLanguage(mq.TSO) {
-		s.writeComment("HMIGRATE makes DFSMShsm migrate one copy of each log. A recovery that needs it recalls it. If a " +
+		wr.writeComment("HMIGRATE makes DFSMShsm migrate one copy of each log. A recovery that needs it recalls it. If a " +
 			"data set is not migrated, the step ends with a nonzero code and later steps are skipped.")
 	}
 	if usesLanguage(mq.IDCAMS) {
-		s.writeComment("Only one copy of each log is deleted; the second copy is left for " +
+		wr.writeComment("Only one copy of each log is deleted; the second copy is left for " +
 			"another run. NOPURGE keeps a data set whose retention period has not " +
 			"expired; that step ends with code 8 and later steps are skipped.")
 	}
@@ -104,8 +104,8 @@ func jclStatement(language mq.Language, text string) string {
 
 // writeJobs writes the actions of a plan as job steps. A blocked action, or every action
 // if planBlockedReason is not empty, is written as comments.
-func (s *writer) writeJobs(plan record.Target, planBlockedReason string) {
-	w := &jobWriter{script: s, plan: plan, backups: map[int]bool{}}
+func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
+	w := &jobWriter{script: wr, plan: plan, backups: map[int]bool{}}
 	seq := newSequence(plan)
 	for n, i := range seq.order() {
 		action := plan.Actions[i]
@@ -117,14 +117,14 @@ func (s *writer) writeJobs(plan record.Target, planBlockedReason string) {
 			continue
 		}
 		w.endData()
-		s.writeComment(description)
+		wr.writeComment(description)
 		if planBlockedReason == "" {
-			s.writeComment("DO NOT RUN: " + reason)
+			wr.writeComment("DO NOT RUN: " + reason)
 		}
 		seq.setDone(i, summary.Outcome(action) == plugins.Done)
 		for _, text := range statements(action) {
 			if text != "" {
-				s.writeComment(text)
+				wr.writeComment(text)
 			}
 		}
 	}
@@ -258,7 +258,7 @@ func (w *jobWriter) endData() {
 
 // writeManualRecovery describes RECOVER CFSTRUCT commands, which mqhk never runs, and
 // their estimated cost.
-func (s *writer) writeManualRecovery(plan record.Target) {
+func (wr *writer) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
 		text, ok := o.Attributes["recover_now"]
 		if !ok || !strings.Contains(text, "RECOVER CFSTRUCT(") {
@@ -268,6 +268,6 @@ func (s *writer) writeManualRecovery(plan record.Target) {
 		if minutes := o.Attributes["minutes"]; minutes != "" {
 			cost = fmt.Sprintf(" It would read %s of log, about %s minutes.", cmp.Or(o.Attributes["log_to_read"], "an unknown amount"), minutes)
 		}
-		s.writeComment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
+		wr.writeComment(fmt.Sprintf("MANUAL ONLY, NEVER AUTOMATIC: %s: %s.%s", o.Name, strings.TrimSuffix(text, "."), cost))
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
@@ -96,56 +95,56 @@ func planLanguage(plan record.Target) mq.Language {
 
 // setDialect selects the kind of script for the plan's platform: a shell script on
 // Multiplatforms, JCL on z/OS, and otherwise the language of the commands.
-func (s *writer) setDialect(plan record.Target) {
-	s.syntax, s.isShell, s.isPowerShell, s.isJCL = commentSyntaxFor(planLanguage(plan)), false, false, false
+func (wr *writer) setDialect(plan record.Target) {
+	wr.syntax, wr.isShell, wr.isPowerShell, wr.isJCL = commentSyntaxFor(planLanguage(plan)), false, false, false
 	switch drivers.Info(plan.Platform).Script {
 	case platform.ShellScript:
-		s.syntax, s.isShell, s.isPowerShell = hashComment, true, plan.Windows
+		wr.syntax, wr.isShell, wr.isPowerShell = hashComment, true, plan.Windows
 	case platform.JCLScript:
-		s.syntax, s.isJCL = jclComment, true
+		wr.syntax, wr.isJCL = jclComment, true
 	}
 }
 
 // writePlan writes one plan. If planBlockedReason is not empty, all commands are
 // commented out.
-func (s *writer) writePlan(plan record.Target, planBlockedReason string) {
-	s.setDialect(plan)
-	s.writeBlankLine()
-	s.writeComment(strings.Repeat("=", commentWidth))
-	s.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
-	s.writeComment("Observed " + summary.ObservedAt(plan) + ".")
+func (wr *writer) writePlan(plan record.Target, planBlockedReason string) {
+	wr.setDialect(plan)
+	wr.writeBlankLine()
+	wr.writeComment(strings.Repeat("=", commentWidth))
+	wr.writeComment(fmt.Sprintf("Target %s (%s), policy %s, task %s, strategy %s.", plan.Name, plan.Platform, plan.Policy, plan.Task, cmp.Or(plan.Strategy, "(none)")))
+	wr.writeComment("Observed " + summary.ObservedAt(plan) + ".")
 	if !summary.HasNoLog(plan) {
 		for _, point := range summary.RecoveryPoints(plan) {
-			s.writeComment(describePoint(point))
+			wr.writeComment(describePoint(point))
 		}
 	}
 	if planBlockedReason != "" {
-		s.writeComment("DO NOT SUBMIT. " + planBlockedReason)
+		wr.writeComment("DO NOT SUBMIT. " + planBlockedReason)
 	}
 	for _, f := range plan.Findings {
 		if f.Severity >= finding.Warning {
-			s.writeComment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))
+			wr.writeComment(fmt.Sprintf("%s %s: %s", strings.ToUpper(f.Severity.String()), f.Code, f.Text))
 		}
 	}
 	for _, query := range plan.Unanswered {
-		s.writeComment("MISSING DATA: " + query)
+		wr.writeComment("MISSING DATA: " + query)
 	}
-	if s.isJCL {
-		s.writeManualRecovery(plan)
+	if wr.isJCL {
+		wr.writeManualRecovery(plan)
 	}
 	if len(plan.Actions) == 0 {
-		s.writeComment("Nothing to do: the plan has no actions.")
+		wr.writeComment("Nothing to do: the plan has no actions.")
 		return
 	}
-	s.writeInstructions(plan)
-	if s.isJCL {
-		s.writeJobs(plan, planBlockedReason)
+	wr.writeInstructions(plan)
+	if wr.isJCL {
+		wr.writeJobs(plan, planBlockedReason)
 		return
 	}
-	if s.isShell && planBlockedReason == "" {
-		s.writePrologue()
+	if wr.isShell && planBlockedReason == "" {
+		wr.writePrologue()
 	}
-	s.writeActions(plan, planBlockedReason)
+	wr.writeActions(plan, planBlockedReason)
 }
 
 func describePoint(p summary.NamedPoint) string {
@@ -157,21 +156,21 @@ func describePoint(p summary.NamedPoint) string {
 }
 
 // writeInstructions explains how to submit the commands.
-func (s *writer) writeInstructions(plan record.Target) {
-	s.writeComment("Submit the commands one at a time, in this order (oldest first). Stop " +
+func (wr *writer) writeInstructions(plan record.Target) {
+	wr.writeComment("Submit the commands one at a time, in this order (oldest first). Stop " +
 		"at the first failure: later commands depend on earlier ones.")
 	switch {
-	case s.isShell:
-		s.writeShellInstructions(plan)
-	case s.isJCL:
-		s.writeJCLInstructions(plan)
+	case wr.isShell:
+		wr.writeShellInstructions(plan)
+	case wr.isJCL:
+		wr.writeJCLInstructions(plan)
 	}
 	if drivers.Info(plan.Platform).Script != platform.CLScript {
 		return
 	}
 	for _, action := range plan.Actions {
 		if strings.HasPrefix(action.Command, "DLTJRNRCV") {
-			s.writeComment("First check that AMQJRNINF has not moved back since it was observed. In a CL " +
+			wr.writeComment("First check that AMQJRNINF has not moved back since it was observed. In a CL " +
 				"program, do not use MONMSG, so that it ends at the first failure. If a delete " +
 				"sends inquiry CPA7025 (never fully saved; a batch job sends it to QSYSOPR), " +
 				"reply C, save the receiver, and resume from that command.")
@@ -180,7 +179,7 @@ func (s *writer) writeInstructions(plan record.Target) {
 	}
 	for _, action := range plan.Actions {
 		if plugins.Kind(action.Kind) == plugins.KindArchive {
-			s.writeComment("mqhk knows about manual copies only if a STORE response lists them. " +
+			wr.writeComment("mqhk knows about manual copies only if a STORE response lists them. " +
 				"Otherwise the next plan reports those receivers as lost.")
 			return
 		}
@@ -189,37 +188,37 @@ func (s *writer) writeInstructions(plan record.Target) {
 
 // writeActions writes the reason and the commands of each action. The commands of a
 // blocked action are commented out, with an explanation.
-func (s *writer) writeActions(plan record.Target, planBlockedReason string) {
+func (wr *writer) writeActions(plan record.Target, planBlockedReason string) {
 	seq := newSequence(plan)
 	for n, i := range seq.order() {
 		action := plan.Actions[i]
 		language := cmp.Or(mq.Language(action.Language), planLanguage(plan))
-		if action.Command != "" && !s.isShell && s.syntax != commentSyntaxFor(language) {
-			s.syntax = commentSyntaxFor(language)
-			s.writeBlankLine()
-			s.writeComment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
+		if action.Command != "" && !wr.isShell && wr.syntax != commentSyntaxFor(language) {
+			wr.syntax = commentSyntaxFor(language)
+			wr.writeBlankLine()
+			wr.writeComment(fmt.Sprintf("The following commands are %s, for %s.", language, action.QueueManager))
 		}
-		s.writeBlankLine()
-		s.writeComment(fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
+		wr.writeBlankLine()
+		wr.writeComment(fmt.Sprintf("%d of %d: %s %s: %s", n+1, len(plan.Actions), action.Kind, action.Object, cmp.Or(action.Reason, "no reason given")))
 		reason := seq.blocker(i)
-		if reason == "" && s.isShell {
+		if reason == "" && wr.isShell {
 			reason = shellBlocker(action)
 		}
-		if reason == "" && s.isPowerShell {
+		if reason == "" && wr.isPowerShell {
 			reason = powerShellBlocker(action)
 		}
 		switch {
 		case planBlockedReason == "" && reason == "":
-			s.writeStatements(language, action)
+			wr.writeStatements(language, action)
 			seq.setDone(i, true)
 			continue
 		case planBlockedReason == "":
-			s.writeComment("DO NOT RUN: " + reason)
+			wr.writeComment("DO NOT RUN: " + reason)
 		}
 		seq.setDone(i, summary.Outcome(action) == plugins.Done)
 		for _, text := range statements(action) {
 			if text != "" {
-				s.writeComment(text)
+				wr.writeComment(text)
 			}
 		}
 	}
@@ -259,23 +258,23 @@ type writer struct {
 	isJCL        bool
 }
 
-func (s *writer) writeLine(text string) { s.out.WriteString(text + "\n") }
+func (wr *writer) writeLine(text string) { wr.out.WriteString(text + "\n") }
 
 // writeBlankLine writes an empty line. In JCL it writes an empty comment instead, because
 // a blank record would be read as data for the previous job.
-func (s *writer) writeBlankLine() {
-	if s.isJCL {
-		s.writeLine("//*")
+func (wr *writer) writeBlankLine() {
+	if wr.isJCL {
+		wr.writeLine("//*")
 		return
 	}
-	s.out.WriteByte('\n')
+	wr.out.WriteByte('\n')
 }
 
 // writeComment writes text as wrapped comment lines. The text cannot escape from the
 // comment: line breaks, comment delimiters and continuation characters are neutralized.
-func (s *writer) writeComment(text string) {
+func (wr *writer) writeComment(text string) {
 	for _, l := range strings.Split(plaintext.Wrap(plaintext.ASCII(text), commentWidth), "\n") {
-		s.out.WriteString(s.syntax.open + sanitizeComment(l) + s.syntax.close + "\n")
+		wr.out.WriteString(wr.syntax.open + sanitizeComment(l) + wr.syntax.close + "\n")
 	}
 }
 
@@ -291,24 +290,24 @@ func sanitizeComment(l string) string {
 }
 
 // writeStatements writes the statements of an action.
-func (s *writer) writeStatements(language mq.Language, action record.Action) {
-	if s.isPowerShell {
-		s.writePowerShellStatements(language, action)
+func (wr *writer) writeStatements(language mq.Language, action record.Action) {
+	if wr.isPowerShell {
+		wr.writePowerShellStatements(language, action)
 		return
 	}
-	if s.isShell {
-		s.writeShellStatements(language, action)
+	if wr.isShell {
+		wr.writeShellStatements(language, action)
 		return
 	}
 	for _, text := range statements(action) {
-		s.writeStatement(language, text)
+		wr.writeStatement(language, text)
 	}
 }
 
 // writeStatement writes a statement that has passed [statementBlocker].
-func (s *writer) writeStatement(language mq.Language, text string) {
+func (wr *writer) writeStatement(language mq.Language, text string) {
 	if language == mq.CL {
 		text = foldCL(text)
 	}
-	s.out.WriteString(text + "\n")
+	wr.out.WriteString(text + "\n")
 }

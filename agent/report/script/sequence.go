@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/internal/summary"
 	"github.com/mqhk/mqhk/core/mq"

@@ -24,34 +24,34 @@ var shellPrologue = []string{
 	`}`,
 }
 
-func (s *writer) writePrologue() {
-	s.writeBlankLine()
+func (wr *writer) writePrologue() {
+	wr.writeBlankLine()
 	lines := shellPrologue
-	if s.isPowerShell {
+	if wr.isPowerShell {
 		lines = powerShellPrologue
 	}
 	for _, text := range lines {
-		s.writeLine(text)
+		wr.writeLine(text)
 	}
 }
 
 // writeShellInstructions explains where and how to run the script.
-func (s *writer) writeShellInstructions(plan record.Target) {
+func (wr *writer) writeShellInstructions(plan record.Target) {
 	howToRun := "Run it with sh"
-	if s.isPowerShell {
+	if wr.isPowerShell {
 		howToRun = "Save it as a .ps1 file and run it with PowerShell"
 	}
-	s.writeComment(howToRun + " on the host of " + plan.Name + ", as a member of group mqm, with runmqsc in PATH (setmqenv). It stops at the first failed command or missing extent.")
+	wr.writeComment(howToRun + " on the host of " + plan.Name + ", as a member of group mqm, with runmqsc in PATH (setmqenv). It stops at the first failed command or missing extent.")
 	for _, action := range plan.Actions {
 		if kind := plugins.Kind(action.Kind); kind == plugins.KindDelete {
-			s.writeComment("First check that RECLOG and MEDIALOG in DISPLAY QMSTATUS have not moved back since they " +
+			wr.writeComment("First check that RECLOG and MEDIALOG in DISPLAY QMSTATUS have not moved back since they " +
 				"were observed, and that the queue manager has not been restored or re-created.")
 			break
 		}
 	}
 	for _, action := range plan.Actions {
 		if kind := plugins.Kind(action.Kind); kind == plugins.KindArchive || kind == plugins.KindMarkArchived {
-			s.writeComment("Archive actions and everything that depends on them are commented out, because mqhk archive " +
+			wr.writeComment("Archive actions and everything that depends on them are commented out, because mqhk archive " +
 				"restore can restore only copies that mqhk made. Use mqhk run --apply to perform them.")
 			return
 		}
@@ -98,19 +98,19 @@ func quotePath(path string) (string, bool) {
 
 // writeShellStatements writes the statements of an action. MQSC is piped to runmqsc,
 // whose exit code reports failure. A delete first checks that the extent exists.
-func (s *writer) writeShellStatements(language mq.Language, action record.Action) {
+func (wr *writer) writeShellStatements(language mq.Language, action record.Action) {
 	if plugins.Kind(action.Kind) == plugins.KindDelete {
 		word, _ := quotePath(action.Object)
-		s.writeLine("extent " + word)
+		wr.writeLine("extent " + word)
 	}
 	for _, text := range statements(action) {
 		if language != mq.MQSC {
-			s.writeLine(text)
+			wr.writeLine(text)
 			continue
 		}
-		s.writeLine("runmqsc " + action.QueueManager + " <<'" + heredocEnd + "'")
-		s.writeLine(text)
-		s.writeLine(heredocEnd)
+		wr.writeLine("runmqsc " + action.QueueManager + " <<'" + heredocEnd + "'")
+		wr.writeLine(text)
+		wr.writeLine(heredocEnd)
 	}
 }
 
@@ -136,18 +136,18 @@ func powerShellBlocker(action record.Action) string {
 
 // writePowerShellStatements writes the statements of an action. PowerShell ignores the
 // exit code of a program unless the script checks it.
-func (s *writer) writePowerShellStatements(language mq.Language, action record.Action) {
+func (wr *writer) writePowerShellStatements(language mq.Language, action record.Action) {
 	isDelete := plugins.Kind(action.Kind) == plugins.KindDelete
 	if isDelete {
-		s.writeLine("Assert-Extent " + shell.PowerShellString(action.Object))
+		wr.writeLine("Assert-Extent " + shell.PowerShellString(action.Object))
 	}
 	for _, text := range statements(action) {
 		if language == mq.MQSC {
 			text = shell.PowerShellString(text) + " | runmqsc " + shell.PowerShellString(action.QueueManager)
 		}
-		s.writeLine(text)
+		wr.writeLine(text)
 		if !isDelete {
-			s.writeLine("if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }")
+			wr.writeLine("if ($LASTEXITCODE -ne 0) { exit $LASTEXITCODE }")
 		}
 	}
 }

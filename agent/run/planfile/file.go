@@ -51,7 +51,7 @@ func Write(path string, p Plan) error {
 		return fmt.Errorf("writing the plan to %s: %w", path, err)
 	}
 	dir := filepath.Dir(absolute)
-	if err := writeFile(osDir{fsys.At(dir), dir}, filepath.Base(absolute), p); err != nil {
+	if err := writeFile(osDir{fsys.Dir(dir), dir}, filepath.Base(absolute), p); err != nil {
 		return fmt.Errorf("writing the plan to %s: %w", path, err)
 	}
 	return nil
@@ -71,8 +71,8 @@ type osDir struct {
 
 // Link creates a hard link. Unlike a rename, it cannot replace a file that was written at
 // the same time.
-func (f osDir) Link(from, to string) error {
-	return os.Link(filepath.Join(f.path, from), filepath.Join(f.path, to))
+func (d osDir) Link(from, to string) error {
+	return os.Link(filepath.Join(d.path, from), filepath.Join(d.path, to))
 }
 
 func writeFile(files linkFS, name string, p Plan) error {
@@ -80,7 +80,7 @@ func writeFile(files linkFS, name string, p Plan) error {
 	if err != nil {
 		return err
 	}
-	tmp := name + "." + rand.Text() + fsys.NewSuffix
+	tmp := name + "." + rand.Text() + fsys.TempSuffix
 	f, err := files.Create(tmp)
 	if err != nil {
 		return err

@@ -28,9 +28,9 @@ const (
 )
 
 // String returns a description for messages.
-func (w Location) String() string {
+func (l Location) String() string {
 	return [...]string{"unclear", "in an archive log", "in an active log", "older than the inventory",
-		"missing from the inventory", "beyond the end of the log"}[min(w, Ahead)]
+		"missing from the inventory", "beyond the end of the log"}[min(l, Ahead)]
 }
 
 // entryRef is an [Entry] that points into the report instead of copying the log.
@@ -40,14 +40,14 @@ type entryRef struct {
 	log      *Log
 }
 
-func (s entryRef) toEntry() Entry { return Entry{s.archived, s.copy, *s.log} }
+func (r entryRef) toEntry() Entry { return Entry{r.archived, r.copy, *r.log} }
 
 // logs iterates over the non-empty log data sets, archive logs first.
-func (p *Report) logs(yield func(entryRef) bool) {
+func (r *Report) logs(yield func(entryRef) bool) {
 	for _, table := range []struct {
 		archived bool
 		copies   *[Copies][]Log
-	}{{true, &p.Archive}, {false, &p.Active}} {
+	}{{true, &r.Archive}, {false, &r.Active}} {
 		for i := range table.copies {
 			logs := table.copies[i]
 			for j := range logs {
@@ -61,8 +61,8 @@ func (p *Report) logs(yield func(entryRef) bool) {
 }
 
 // Logs iterates over the log data sets that have been written to, archive logs first.
-func (p *Report) Logs(yield func(*Log) bool) {
-	p.logs(func(ref entryRef) bool { return yield(ref.log) })
+func (r *Report) Logs(yield func(*Log) bool) {
+	r.logs(func(ref entryRef) bool { return yield(ref.log) })
 }
 
 // isEmpty reports whether the data set has never been written to.
@@ -77,9 +77,9 @@ func (l *Log) contains(rba RBA) bool {
 // Containing returns every log data set whose range contains rba: archive logs first,
 // copy 1 before copy 2. It ignores HighestWritten, which the BSDS may record hours late
 // (manual topic q022440_).
-func (p *Report) Containing(rba RBA) []Entry {
+func (r *Report) Containing(rba RBA) []Entry {
 	var entries []Entry
-	for ref := range p.logs {
+	for ref := range r.logs {
 		if ref.log.contains(rba) {
 			entries = append(entries, ref.toEntry())
 		}
@@ -88,8 +88,8 @@ func (p *Report) Containing(rba RBA) []Entry {
 }
 
 // Find returns the location of rba.
-func (p *Report) Find(rba RBA) Location {
-	entries := p.Containing(rba)
+func (r *Report) Find(rba RBA) Location {
+	entries := r.Containing(rba)
 	switch {
 	case !rba.Known():
 		return UnknownLocation
@@ -99,7 +99,7 @@ func (p *Report) Find(rba RBA) Location {
 		return InActive
 	}
 	below, above := false, false
-	for ref := range p.logs {
+	for ref := range r.logs {
 		order, ok := ref.log.Start.Compare(rba)
 		if !ok {
 			return UnknownLocation
@@ -121,10 +121,10 @@ func (p *Report) Find(rba RBA) Location {
 // active log. That is always so in an archived BSDS, which lists the log being offloaded
 // as an active log that has just ended ("Alternative site recovery"). It returns false if
 // no log is closed.
-func (p *Report) Newest() (newest Entry, activeOnly, ok bool) {
+func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
-	for ref := range p.logs {
-		if !ref.archived && !p.isClosed(ref) {
+	for ref := range r.logs {
+		if !ref.archived && !r.isClosed(ref) {
 			continue
 		}
 		if found.log == nil || found.log.End.Before(ref.log.End) {
@@ -139,13 +139,13 @@ func (p *Report) Newest() (newest Entry, activeOnly, ok bool) {
 
 // isClosed reports whether an active log is no longer being written: it was truncated, it
 // ends at or below the highest RBA written, or another log continues it.
-func (p *Report) isClosed(ref entryRef) bool {
+func (r *Report) isClosed(ref entryRef) bool {
 	log := ref.log
-	if log.Truncated || !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd() && p.HighestWritten.Known() && !p.HighestWritten.Before(log.End) {
+	if log.Truncated || !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd() && r.HighestWritten.Known() && !r.HighestWritten.Before(log.End) {
 		return true
 	}
 	next, err := log.End.Add(1)
-	return err == nil && slices.ContainsFunc(p.Active[ref.copy-1], func(other Log) bool {
+	return err == nil && slices.ContainsFunc(r.Active[ref.copy-1], func(other Log) bool {
 		return other.Start == next && !other.isEmpty()
 	})
 }
@@ -163,13 +163,13 @@ type Coverage struct {
 
 // Cover returns the log data sets that overlap a range. Either log copy is sufficient. It
 // returns false if the range cannot be compared with the inventory.
-func (p *Report) Cover(from, to RBA) (Coverage, bool) {
+func (r *Report) Cover(from, to RBA) (Coverage, bool) {
 	if order, ok := from.Compare(to); !ok || order > 0 {
 		return Coverage{}, false
 	}
 	cover := Coverage{Range: Range{from, to}}
 	var overlapping []entryRef
-	for ref := range p.logs {
+	for ref := range r.logs {
 		startOrder, ok := ref.log.Start.Compare(to)
 		endOrder, endOK := ref.log.End.Compare(from)
 		switch {
@@ -220,8 +220,8 @@ type Inventory struct {
 }
 
 // Inventory summarizes the archive logs of copy 1 or 2.
-func (p *Report) Inventory(logCopy int) Inventory {
-	logs := p.archivesByAge(logCopy)
+func (r *Report) Inventory(logCopy int) Inventory {
+	logs := r.archivesByAge(logCopy)
 	if len(logs) == 0 {
 		return Inventory{}
 	}
@@ -229,11 +229,11 @@ func (p *Report) Inventory(logCopy int) Inventory {
 }
 
 // archivesByAge returns the archive logs of copy 1 or 2, oldest first.
-func (p *Report) archivesByAge(logCopy int) []Log {
+func (r *Report) archivesByAge(logCopy int) []Log {
 	if logCopy < 1 || logCopy > Copies {
 		return nil
 	}
-	logs := slices.Clone(p.Archive[logCopy-1])
+	logs := slices.Clone(r.Archive[logCopy-1])
 	slices.SortStableFunc(logs, func(a, b Log) int { return cmp.Compare(a.Start.value, b.Start.value) })
 	return logs
 }
@@ -256,9 +256,9 @@ func EntryLifetime(capacity int, perHour float64) (time.Duration, bool) {
 // ArchivesPerHour returns the archiving rate of a log copy, measured over the given
 // period before its newest archive log. It returns false if the period has fewer than two
 // distinct end times.
-func (p *Report) ArchivesPerHour(logCopy int, period time.Duration) (float64, bool) {
+func (r *Report) ArchivesPerHour(logCopy int, period time.Duration) (float64, bool) {
 	var ends []time.Time
-	for _, log := range p.archivesByAge(logCopy) {
+	for _, log := range r.archivesByAge(logCopy) {
 		if !log.EndTime.IsZero() {
 			ends = append(ends, log.EndTime)
 		}

@@ -213,34 +213,34 @@ type logGenerator struct {
 }
 
 // nextLog generates the next log data set.
-func (d *logGenerator) nextLog(name string) bsds.Log {
-	size := rapid.Uint64Range(2, 1<<20).Draw(d.T, "size")
-	log := bsds.Log{DataSet: name, Start: d.rba(d.next), End: d.rba(d.next + size - 1), Created: baseTime.Truncate(time.Minute)}
-	d.next += size
-	log.StartTime = baseTime.Add(time.Duration(d.tenths) * 100 * time.Millisecond)
-	d.tenths += rapid.IntRange(0, 36000).Draw(d.T, "tenths")
-	log.EndTime = baseTime.Add(time.Duration(d.tenths) * 100 * time.Millisecond)
-	if d.grouped {
-		log.StartLRSN = d.lrsn(d.clock)
-		d.clock += rapid.Uint64Range(1, 1<<30).Draw(d.T, "span")
-		log.EndLRSN = d.lrsn(d.clock)
-		d.clock += rapid.Uint64Range(0, 1<<20).Draw(d.T, "pause")
+func (g *logGenerator) nextLog(name string) bsds.Log {
+	size := rapid.Uint64Range(2, 1<<20).Draw(g.T, "size")
+	log := bsds.Log{DataSet: name, Start: g.rba(g.next), End: g.rba(g.next + size - 1), Created: baseTime.Truncate(time.Minute)}
+	g.next += size
+	log.StartTime = baseTime.Add(time.Duration(g.tenths) * 100 * time.Millisecond)
+	g.tenths += rapid.IntRange(0, 36000).Draw(g.T, "tenths")
+	log.EndTime = baseTime.Add(time.Duration(g.tenths) * 100 * time.Millisecond)
+	if g.grouped {
+		log.StartLRSN = g.lrsn(g.clock)
+		g.clock += rapid.Uint64Range(1, 1<<30).Draw(g.T, "span")
+		log.EndLRSN = g.lrsn(g.clock)
+		g.clock += rapid.Uint64Range(0, 1<<20).Draw(g.T, "pause")
 	}
 	return log
 }
 
-func (d *logGenerator) rba(value uint64) bsds.RBA {
-	rba, err := bsds.NewRBA(value, d.width)
+func (g *logGenerator) rba(value uint64) bsds.RBA {
+	rba, err := bsds.NewRBA(value, g.width)
 	if err != nil {
-		d.Fatal(err)
+		g.Fatal(err)
 	}
 	return rba
 }
 
-func (d *logGenerator) lrsn(value uint64) bsds.LRSN {
-	lrsn, err := bsds.NewLRSN(value, d.width)
+func (g *logGenerator) lrsn(value uint64) bsds.LRSN {
+	lrsn, err := bsds.NewLRSN(value, g.width)
 	if err != nil {
-		d.Fatal(err)
+		g.Fatal(err)
 	}
 	return lrsn
 }

@@ -57,7 +57,7 @@ const (
 )
 
 // String returns "YES", "NO" or "".
-func (a YesNo) String() string { return [...]string{"", "NO", "YES"}[min(a, Yes)] }
+func (n YesNo) String() string { return [...]string{"", "NO", "YES"}[min(n, Yes)] }
 
 // Status is the state of an active log data set. The zero value is unknown. A log that
 // ARCHIVE LOG or an error ended early is truncated. TRUNCATED is printed alone or beside

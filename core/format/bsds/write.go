@@ -17,9 +17,9 @@ const (
 )
 
 // String returns the text that [Report.WriteTo] writes.
-func (p Report) String() string {
+func (r Report) String() string {
 	var b bytes.Buffer
-	_, _ = p.WriteTo(&b) // writing to a Buffer cannot fail
+	_, _ = r.WriteTo(&b) // writing to a Buffer cannot fail
 	return b.String()
 }
 
@@ -27,49 +27,49 @@ func (p Report) String() string {
 // (one line each for the RBAs, times and LRSNs of an entry), the conditional restart
 // records and the checkpoint queue. [Parse] reads it back unchanged, except for fractions
 // of a second that are not printed.
-func (p Report) WriteTo(w io.Writer) (int64, error) {
+func (r Report) WriteTo(w io.Writer) (int64, error) {
 	var b bytes.Buffer
-	p.writeHeader(&b)
+	r.writeHeader(&b)
 	for i := range Copies {
-		writeLogs(&b, fmt.Sprintf("ACTIVE LOG COPY %d DATA SETS", i+1), p.Active[i], false)
-		writeLogs(&b, fmt.Sprintf("ARCHIVE LOG COPY %d DATA SETS", i+1), p.Archive[i], true)
+		writeLogs(&b, fmt.Sprintf("ACTIVE LOG COPY %d DATA SETS", i+1), r.Active[i], false)
+		writeLogs(&b, fmt.Sprintf("ARCHIVE LOG COPY %d DATA SETS", i+1), r.Archive[i], true)
 	}
-	p.writeRestartsAndCheckpoints(&b)
+	r.writeRestartsAndCheckpoints(&b)
 	return b.WriteTo(w)
 }
 
-func (p Report) writeHeader(b *bytes.Buffer) {
+func (r Report) writeHeader(b *bytes.Buffer) {
 	box := " " + strings.Repeat("*", 79)
 	fmt.Fprintf(b, "1%s\n", box[1:])
-	if p.Member != "" || p.Group != "" {
-		fmt.Fprintf(b, " *  LOG MAP OF THE BSDS DATA SET BELONGING TO QMGR '%s' OF GROUP '%s'  *\n", nameOrPlaceholder(p.Member), nameOrPlaceholder(p.Group))
+	if r.Member != "" || r.Group != "" {
+		fmt.Fprintf(b, " *  LOG MAP OF THE BSDS DATA SET BELONGING TO QMGR '%s' OF GROUP '%s'  *\n", nameOrPlaceholder(r.Member), nameOrPlaceholder(r.Group))
 	}
 	fmt.Fprintf(b, "%s\n", box)
-	if p.DataSet != "" {
-		fmt.Fprintf(b, "     LOG MAP OF BSDS DATA SET COPY 1, DSN=%s\n", p.DataSet)
+	if r.DataSet != "" {
+		fmt.Fprintf(b, "     LOG MAP OF BSDS DATA SET COPY 1, DSN=%s\n", r.DataSet)
 	}
-	if p.Version != 0 {
-		fmt.Fprintf(b, "     BSDS VERSION %d\n", p.Version)
+	if r.Version != 0 {
+		fmt.Fprintf(b, "     BSDS VERSION %d\n", r.Version)
 	}
-	if p.Raw {
+	if r.Raw {
 		fmt.Fprintln(b, "     TIME(RAW): TIMES ARE THOSE OF THE CLOCK, WITHOUT OFFSETS.")
 	} else {
 		fmt.Fprintln(b, "     LTIME INDICATES LOCAL TIME, ALL OTHER TIMES ARE GMT.")
 	}
-	if p.Number != 0 {
-		fmt.Fprintf(b, "       QMGR NUMBER             %d\n", p.Number)
+	if r.Number != 0 {
+		fmt.Fprintf(b, "       QMGR NUMBER             %d\n", r.Number)
 	}
-	if !p.System.IsZero() {
-		fmt.Fprintf(b, "       SYSTEM TIMESTAMP  - %s\n", p.System.Format(bsdsTimeLayout))
+	if !r.System.IsZero() {
+		fmt.Fprintf(b, "       SYSTEM TIMESTAMP  - %s\n", r.System.Format(bsdsTimeLayout))
 	}
-	if !p.Utility.IsZero() {
-		fmt.Fprintf(b, "       UTILITY TIMESTAMP - %s\n", p.Utility.Format(bsdsTimeLayout))
+	if !r.Utility.IsZero() {
+		fmt.Fprintf(b, "       UTILITY TIMESTAMP - %s\n", r.Utility.Format(bsdsTimeLayout))
 	}
-	if p.HighestWritten.Known() {
-		fmt.Fprintf(b, "       HIGHEST RBA WRITTEN     %s  %s\n", p.HighestWritten, formatTime(p.WrittenAt, logTimeLayout))
+	if r.HighestWritten.Known() {
+		fmt.Fprintf(b, "       HIGHEST RBA WRITTEN     %s  %s\n", r.HighestWritten, formatTime(r.WrittenAt, logTimeLayout))
 	}
-	if p.HighestOffloaded.Known() {
-		fmt.Fprintf(b, "       HIGHEST RBA OFFLOADED   %s\n", p.HighestOffloaded)
+	if r.HighestOffloaded.Known() {
+		fmt.Fprintf(b, "       HIGHEST RBA OFFLOADED   %s\n", r.HighestOffloaded)
 	}
 }
 
@@ -139,13 +139,13 @@ func (l Log) info(archived bool) string {
 	return strings.Join(parts, " ")
 }
 
-func (p Report) writeRestartsAndCheckpoints(b *bytes.Buffer) {
-	if len(p.Restarts) == 0 {
+func (r Report) writeRestartsAndCheckpoints(b *bytes.Buffer) {
+	if len(r.Restarts) == 0 {
 		fmt.Fprintln(b, " CSQJ401E CSQRJPCR RESTART CONTROL RECORD NOT FOUND")
 	} else {
 		fmt.Fprintln(b, "0    CONDITIONAL RESTART CONTROL RECORD")
 	}
-	for i, record := range p.Restarts {
+	for i, record := range r.Restarts {
 		fmt.Fprintf(b, "       CRCR IDENTIFIER         %04d\n", i+1)
 		switch record.Active {
 		case Yes:
@@ -161,7 +161,7 @@ func (p Report) writeRestartsAndCheckpoints(b *bytes.Buffer) {
 		}
 	}
 	fmt.Fprintln(b, "0    CHECKPOINT QUEUE")
-	for _, checkpoint := range p.Checkpoints {
+	for _, checkpoint := range r.Checkpoints {
 		if !checkpoint.At.IsZero() {
 			fmt.Fprintf(b, "       TIME OF CHECKPOINT      %s\n", checkpoint.At.Format(logTimeLayout))
 		}

@@ -12,10 +12,10 @@ import (
 // repeatReader repeats its text forever.
 type repeatReader struct{ text string }
 
-func (e repeatReader) Read(p []byte) (int, error) {
+func (r repeatReader) Read(p []byte) (int, error) {
 	n := 0
 	for n < len(p) {
-		n += copy(p[n:], e.text)
+		n += copy(p[n:], r.text)
 	}
 	return n, nil
 }

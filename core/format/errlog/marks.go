@@ -27,7 +27,7 @@ type FileRecord struct {
 }
 
 // String returns the message ID and the location of the record.
-func (s FileRecord) String() string { return fmt.Sprintf("%s in %s, line %d", s.ID, s.File, s.Line) }
+func (r FileRecord) String() string { return fmt.Sprintf("%s in %s, line %d", r.ID, r.File, r.Line) }
 
 // Mark is a recovery point, taken from the newest message that reports it.
 type Mark struct {

@@ -13,13 +13,13 @@ import (
 // logFiles maps file names to contents.
 type logFiles map[string]string
 
-func (w logFiles) read(tb testing.TB, manager string) Marks {
+func (f logFiles) read(tb testing.TB, manager string) Marks {
 	tb.Helper()
-	marks, err := Watermarks(manager, w.files()...)
+	marks, err := Watermarks(manager, f.files()...)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	backwards := w.files()
+	backwards := f.files()
 	slices.Reverse(backwards)
 	again, err := Watermarks(manager, backwards...)
 	if err != nil || formatMark(again.Restart) != formatMark(marks.Restart) || formatMark(again.Media) != formatMark(marks.Media) {
@@ -28,15 +28,15 @@ func (w logFiles) read(tb testing.TB, manager string) Marks {
 	return marks
 }
 
-func (w logFiles) files() []File {
+func (f logFiles) files() []File {
 	var names []string
-	for name := range w {
+	for name := range f {
 		names = append(names, name)
 	}
 	slices.Sort(names)
 	var files []File
 	for _, name := range names {
-		files = append(files, File{Name: name, Log: strings.NewReader(w[name]), Shared: strings.HasPrefix(name, "/var/mqm/errors/")})
+		files = append(files, File{Name: name, Log: strings.NewReader(f[name]), Shared: strings.HasPrefix(name, "/var/mqm/errors/")})
 	}
 	return files
 }

@@ -106,7 +106,7 @@ const (
 )
 
 // String returns "YES", "NO" or "".
-func (a YesNo) String() string { return [...]string{"", "NO", "YES"}[min(a, Yes)] }
+func (n YesNo) String() string { return [...]string{"", "NO", "YES"}[min(n, Yes)] }
 
 // Expiration is the day from which a data set can be deleted without PURGE. The zero
 // value is unknown.

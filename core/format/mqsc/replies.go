@@ -98,10 +98,10 @@ type replySplitter struct {
 	attributes attributeStore
 }
 
-func (p *replySplitter) addLine(line string, number int) {
+func (s *replySplitter) addLine(line string, number int) {
 	from, to, ok := findMessageID(line)
 	if !ok {
-		p.appendLine(line, number)
+		s.appendLine(line, number)
 		return
 	}
 	id, text := line[from:to], line[to:]
@@ -113,43 +113,43 @@ func (p *replySplitter) addLine(line string, number int) {
 		line = withoutConnectID(line)
 	}
 	prefix := commandPrefix(text)
-	if prefix != "" && prefix != p.prefix {
-		p.switchTo(p.manager, prefix)
+	if prefix != "" && prefix != s.prefix {
+		s.switchTo(s.manager, prefix)
 	}
-	p.handleMessage(id, text, prefix)
-	p.appendLine(line, number)
+	s.handleMessage(id, text, prefix)
+	s.appendLine(line, number)
 }
 
 // handleMessage handles the messages that identify the responder or report the outcome.
-func (p *replySplitter) handleMessage(id, text, prefix string) {
+func (s *replySplitter) handleMessage(id, text, prefix string) {
 	switch baseID(id) {
 	case "CSQN205":
-		p.switchTo("", "")
-		p.startSet(text)
+		s.switchTo("", "")
+		s.startSet(text)
 	case "CSQN121":
-		p.switchTo(responderOf(text), prefix)
+		s.switchTo(responderOf(text), prefix)
 	case "CSQN122", "CSQN123":
-		p.switchTo("", prefix)
-		p.result.Failed = p.result.Failed || baseID(id) == "CSQN123"
+		s.switchTo("", prefix)
+		s.result.Failed = s.result.Failed || baseID(id) == "CSQN123"
 	case "CSQN137", "CSQN138":
 		if parts := sentTo.FindStringSubmatch(text); parts != nil {
-			p.result.SentTo, _ = strconv.Atoi(parts[1])
+			s.result.SentTo, _ = strconv.Atoi(parts[1])
 		}
 	case "CSQN132", "CSQN135":
 		if name := responderOf(text); name != "" {
-			p.result.Unresponsive = append(p.result.Unresponsive, name)
+			s.result.Unresponsive = append(s.result.Unresponsive, name)
 		}
 	case "CSQ9023":
-		p.result.Failed, p.failed = true, true
+		s.result.Failed, s.failed = true, true
 	}
 }
 
-func (p *replySplitter) appendLine(line string, number int) {
-	p.lines, p.lineNumbers = append(p.lines, line), append(p.lineNumbers, number)
+func (s *replySplitter) appendLine(line string, number int) {
+	s.lines, s.lineNumbers = append(s.lines, line), append(s.lineNumbers, number)
 }
 
 // startSet records the codes in CSQN205I.
-func (p *replySplitter) startSet(text string) {
+func (s *replySplitter) startSet(text string) {
 	parts := replySet.FindStringSubmatch(text)
 	if parts == nil {
 		return
@@ -158,46 +158,46 @@ func (p *replySplitter) startSet(text string) {
 	code, _ := strconv.ParseUint(parts[2], 16, 32)
 	reason, _ := strconv.ParseUint(parts[3], 16, 32)
 	found := ReplySet{count, uint32(code), uint32(reason)}
-	p.result.Sets = append(p.result.Sets, found)
-	p.setFailed = !found.Succeeded()
-	p.failed = p.failed && len(p.lines) > 0 || p.setFailed
-	p.result.Failed = p.result.Failed || p.setFailed
+	s.result.Sets = append(s.result.Sets, found)
+	s.setFailed = !found.Succeeded()
+	s.failed = s.failed && len(s.lines) > 0 || s.setFailed
+	s.result.Failed = s.result.Failed || s.setFailed
 }
 
 // switchTo ends the current reply if the next lines come from another queue manager.
-func (p *replySplitter) switchTo(manager, prefix string) {
-	if manager == p.manager && (prefix == p.prefix || p.prefix == "") {
-		p.prefix = prefix
+func (s *replySplitter) switchTo(manager, prefix string) {
+	if manager == s.manager && (prefix == s.prefix || s.prefix == "") {
+		s.prefix = prefix
 		return
 	}
-	if err := p.finish(); err != nil && p.err == nil {
-		p.err = err
+	if err := s.finish(); err != nil && s.err == nil {
+		s.err = err
 	}
-	p.manager, p.prefix = manager, prefix
+	s.manager, s.prefix = manager, prefix
 }
 
-func (p *replySplitter) finish() error {
-	if len(p.lines) == 0 {
-		return p.err
+func (s *replySplitter) finish() error {
+	if len(s.lines) == 0 {
+		return s.err
 	}
-	response, err := parseLines(p.lines, &p.attributes)
+	response, err := parseLines(s.lines, &s.attributes)
 	if syntaxErr, ok := err.(*Error); ok { //nolint:errorlint // parseLines does not wrap its errors
-		err = &Error{p.lineNumbers[min(syntaxErr.Line, len(p.lineNumbers))-1], syntaxErr.Column, syntaxErr.Text}
+		err = &Error{s.lineNumbers[min(syntaxErr.Line, len(s.lineNumbers))-1], syntaxErr.Column, syntaxErr.Text}
 	}
-	p.add(Reply{Response: response, QueueManager: p.manager, Prefix: p.prefix, Failed: p.failed})
-	p.failed = p.setFailed
-	p.lines, p.lineNumbers = p.lines[:0], p.lineNumbers[:0]
-	if p.err == nil {
-		p.err = err
+	s.add(Reply{Response: response, QueueManager: s.manager, Prefix: s.prefix, Failed: s.failed})
+	s.failed = s.setFailed
+	s.lines, s.lineNumbers = s.lines[:0], s.lineNumbers[:0]
+	if s.err == nil {
+		s.err = err
 	}
-	return p.err
+	return s.err
 }
 
 // add appends a reply, merging it with the previous one if both are from the same queue
 // manager.
-func (p *replySplitter) add(reply Reply) {
-	if n := len(p.result.Replies); n > 0 {
-		last := &p.result.Replies[n-1]
+func (s *replySplitter) add(reply Reply) {
+	if n := len(s.result.Replies); n > 0 {
+		last := &s.result.Replies[n-1]
 		if last.QueueManager == reply.QueueManager && last.Prefix == reply.Prefix {
 			last.Objects = append(last.Objects, reply.Objects...)
 			last.Messages = append(last.Messages, reply.Messages...)
@@ -205,7 +205,7 @@ func (p *replySplitter) add(reply Reply) {
 			return
 		}
 	}
-	p.result.Replies = append(p.result.Replies, reply)
+	s.result.Replies = append(s.result.Replies, reply)
 }
 
 // responderOf returns the last queue manager named in a CMDSCOPE message.

@@ -57,8 +57,8 @@ func (m Message) Is(id string) bool { return baseID(m.ID) == baseID(id) }
 func baseID(id string) string { return id[:min(len(id), 7)] }
 
 // Message returns the first message with the given ID, ignoring the severity letter.
-func (a Response) Message(id string) (Message, bool) {
-	for _, message := range a.Messages {
+func (r Response) Message(id string) (Message, bool) {
+	for _, message := range r.Messages {
 		if message.Is(id) {
 			return message, true
 		}
@@ -66,9 +66,9 @@ func (a Response) Message(id string) (Message, bool) {
 	return Message{}, false
 }
 
-func (a Response) hasAny(ids ...string) bool {
+func (r Response) hasAny(ids ...string) bool {
 	for _, id := range ids {
-		if _, found := a.Message(id); found {
+		if _, found := r.Message(id); found {
 			return true
 		}
 	}
@@ -77,9 +77,9 @@ func (a Response) hasAny(ids ...string) bool {
 
 // NotFound reports whether nothing matched the command: AMQ8147 (object), AMQ8420
 // (channel status), AMQ8884 (channel authentication record) or CSQM297I.
-func (a Response) NotFound() bool { return a.hasAny("AMQ8147", "AMQ8420", "AMQ8884", "CSQM297") }
+func (r Response) NotFound() bool { return r.hasAny("AMQ8147", "AMQ8420", "AMQ8884", "CSQM297") }
 
 // SyntaxError reports whether the queue manager could not parse the command: AMQ8405
 // (despite its severity I) or AMQ8406. Older releases respond this way to attributes that
 // they do not support.
-func (a Response) SyntaxError() bool { return a.hasAny("AMQ8405", "AMQ8406") }
+func (r Response) SyntaxError() bool { return r.hasAny("AMQ8405", "AMQ8406") }

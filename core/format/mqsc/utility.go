@@ -23,23 +23,23 @@ const failedCode = 8
 
 // Fault describes why CSQUTIL output is unreliable, or returns "". A failed command is
 // not a fault; its reply reports the failure.
-func (a ZOSResponse) Fault() string {
-	switch u := a.Utility; {
+func (z ZOSResponse) Fault() string {
+	switch u := z.Utility; {
 	case !u.Printed:
 		return ""
 	case len(u.Faults) > 0:
 		return "CSQUTIL: " + strings.Join(u.Faults, "; ")
 	case !u.Ended:
 		return "CSQUTIL output is truncated: no completion message"
-	case u.Code > failedCode, u.Code == failedCode && !a.Failed:
+	case u.Code > failedCode, u.Code == failedCode && !z.Failed:
 		return fmt.Sprintf("CSQUTIL ended with return code %d", u.Code)
 	}
 	return ""
 }
 
 // Empty reports whether the response has no objects and no messages.
-func (a ZOSResponse) Empty() bool {
-	for _, reply := range a.Replies {
+func (z ZOSResponse) Empty() bool {
+	for _, reply := range z.Replies {
 		if len(reply.Objects) > 0 || len(reply.Messages) > 0 {
 			return false
 		}

@@ -25,11 +25,11 @@ type boundary struct {
 	link     recovery.SegmentID // previous or next link; empty if none
 }
 
-func (k *archivedReceiver) startBoundary() boundary {
-	return boundary{id: k.key.Segment, stamp: k.start, sequence: k.key.First}
+func (r *archivedReceiver) startBoundary() boundary {
+	return boundary{id: r.key.Segment, stamp: r.start, sequence: r.key.First}
 }
-func (k *archivedReceiver) endBoundary() boundary {
-	return boundary{id: k.key.Segment, stamp: k.end, sequence: k.key.Last}
+func (r *archivedReceiver) endBoundary() boundary {
+	return boundary{id: r.key.Segment, stamp: r.end, sequence: r.key.Last}
 }
 func (r Receiver) startBoundary() boundary { return boundary{r.ID, r.Attach, r.First, r.Previous} }
 func (r Receiver) endBoundary() boundary   { return boundary{r.ID, r.Detach, r.Last, r.Next} }
@@ -100,22 +100,22 @@ func newBoundaryIndex() boundaryIndex {
 	return boundaryIndex{make(map[boundaryKey][]*archivedReceiver), make(map[boundaryKey][]*archivedReceiver), make(map[int64][]*archivedReceiver)}
 }
 
-func (s boundaryIndex) add(second int64, sequence uint64, archived *archivedReceiver) {
+func (i boundaryIndex) add(second int64, sequence uint64, archived *archivedReceiver) {
 	if sequence > 0 {
-		s.bySequence[boundaryKey{second, sequence}] = append(s.bySequence[boundaryKey{second, sequence}], archived)
+		i.bySequence[boundaryKey{second, sequence}] = append(i.bySequence[boundaryKey{second, sequence}], archived)
 	}
 	key := boundaryKey{second, noNameNumber}
 	if name, ok := parseReceiverName(archived.key.Segment.Name); ok {
 		key.number = uint64(name.number)
 	}
-	s.byNameNumber[key] = append(s.byNameNumber[key], archived)
-	s.byTime[second] = append(s.byTime[second], archived)
+	i.byNameNumber[key] = append(i.byNameNumber[key], archived)
+	i.byTime[second] = append(i.byTime[second], archived)
 }
 
 // near returns the receivers within one second of edge that have the wanted sequence
 // number or a neighbour's name. step is -1 to search for a predecessor and 1 for a
 // successor. The result may contain duplicates.
-func (s boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedReceiver {
+func (i boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedReceiver {
 	name, generated := parseReceiverName(edge.id.Name)
 	number := uint64(name.number+step+numberRange) % numberRange
 	if link, ok := parseReceiverName(edge.link.Name); ok {
@@ -126,14 +126,14 @@ func (s boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedR
 	var found []*archivedReceiver
 	for second := edge.stamp.UnixOrZero() - 1; second <= edge.stamp.UnixOrZero()+1; second++ {
 		if !generated {
-			found = append(found, s.byTime[second]...)
+			found = append(found, i.byTime[second]...)
 			continue
 		}
 		if wanted > 0 {
-			found = append(found, s.bySequence[boundaryKey{second, wanted}]...)
+			found = append(found, i.bySequence[boundaryKey{second, wanted}]...)
 		}
-		found = append(found, s.byNameNumber[boundaryKey{second, number}]...)
-		found = append(found, s.byNameNumber[boundaryKey{second, noNameNumber}]...)
+		found = append(found, i.byNameNumber[boundaryKey{second, number}]...)
+		found = append(found, i.byNameNumber[boundaryKey{second, noNameNumber}]...)
 	}
 	return found
 }
@@ -143,23 +143,23 @@ func (s boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedR
 // numbers if both are known and have not restarted at 1. Both checks are needed because a
 // queue manager restored to an older state reuses sequence numbers. Nothing is sorted by
 // time here, so clock changes do not matter.
-func (s *archiveIndex) before(next boundary) *archivedReceiver {
+func (i *archiveIndex) before(next boundary) *archivedReceiver {
 	wanted := uint64(0)
 	if next.sequence > 1 {
 		wanted = next.sequence - 1
 	}
-	return s.best(next, s.ends.near(next, wanted, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
+	return i.best(next, i.ends.near(next, wanted, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
 		return boundaryMatch{candidate.end, wanted > 0 && candidate.key.Last == wanted, wanted > 0 && candidate.key.Last > 0 && candidate.key.Last != wanted}
 	})
 }
 
 // after is like before, for the receiver that directly follows previous.
-func (s *archiveIndex) after(previous boundary) *archivedReceiver {
+func (i *archiveIndex) after(previous boundary) *archivedReceiver {
 	wanted := uint64(0)
 	if previous.sequence > 0 {
 		wanted = previous.sequence + 1
 	}
-	return s.best(previous, s.starts.near(previous, wanted, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
+	return i.best(previous, i.starts.near(previous, wanted, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
 		return boundaryMatch{candidate.start, wanted > 0 && candidate.key.First == wanted, wanted > 0 && candidate.key.First > 1 && candidate.key.First != wanted}
 	})
 }
@@ -174,12 +174,12 @@ type boundaryMatch struct {
 // best returns the best matching candidate, or nil on a tie. It ranks by sequence number,
 // then exact second, then name. A candidate must match the boundary's link if it has one.
 // Among generated names, a matching time alone is not enough.
-func (s *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
+func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
 	var found *archivedReceiver
 	bestScore, tied := -1, false
 	for _, candidate := range candidates {
 		id, match := candidate.key.Segment, compare(candidate)
-		if candidate == found || match.sequenceConflicts || s.usedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
+		if candidate == found || match.sequenceConflicts || i.usedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
 			continue
 		}
 		neighbour := isNeighbour(edge.id.Name, id.Name, step)
@@ -208,12 +208,12 @@ func (s *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step 
 
 // beforeGap returns the newest archived receiver that certainly precedes next with a gap
 // in between. Its name must be unique in the index.
-func (s *archiveIndex) beforeGap(next boundary) *archivedReceiver {
-	for ; s.cursor >= 0; s.cursor-- {
-		candidate := s.all[s.cursor]
+func (i *archiveIndex) beforeGap(next boundary) *archivedReceiver {
+	for ; i.cursor >= 0; i.cursor-- {
+		candidate := i.all[i.cursor]
 		id := candidate.key.Segment
 		switch {
-		case s.usedNames[id] || len(s.byName[id]) > 1:
+		case i.usedNames[id] || len(i.byName[id]) > 1:
 		case id == next.link || isNeighbour(next.id.Name, id.Name, -1):
 		case candidate.leavesGap(next):
 			return candidate
@@ -224,15 +224,15 @@ func (s *archiveIndex) beforeGap(next boundary) *archivedReceiver {
 
 // leavesGap reports whether k ended before next began, with something missing in between.
 // If the times match, only the sequence numbers can show a gap.
-func (k *archivedReceiver) leavesGap(next boundary) bool {
-	if k.key.Opened > next.stamp.UnixOrZero() || k.key.Closed > next.stamp.UnixOrZero()+1 {
+func (r *archivedReceiver) leavesGap(next boundary) bool {
+	if r.key.Opened > next.stamp.UnixOrZero() || r.key.Closed > next.stamp.UnixOrZero()+1 {
 		return false
 	}
-	if next.sequence > 1 && k.key.Last > 0 {
-		return k.key.Last+1 < next.sequence
+	if next.sequence > 1 && r.key.Last > 0 {
+		return r.key.Last+1 < next.sequence
 	}
-	return !timesMatch(k.end, next.stamp)
+	return !timesMatch(r.end, next.stamp)
 }
 
 // markUsed marks a name as used on the timeline.
-func (s *archiveIndex) markUsed(id recovery.SegmentID) { s.usedNames[id] = true }
+func (i *archiveIndex) markUsed(id recovery.SegmentID) { i.usedNames[id] = true }

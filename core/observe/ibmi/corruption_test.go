@@ -43,10 +43,10 @@ func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
 
 // extraDeletion describes a deletion in broken that is not in good, or that skips the
 // archiving that good requires.
-func (good plans) extraDeletion(broken plans) string {
+func (p plans) extraDeletion(broken plans) string {
 	for _, strategy := range strategies {
 		for id, kind := range broken[strategy] {
-			if was, ok := good[strategy][id]; !ok || kind == recovery.Delete && was != recovery.Delete {
+			if was, ok := p[strategy][id]; !ok || kind == recovery.Delete && was != recovery.Delete {
 				return fmt.Sprintf("%s: %s %s", strategy, id, kind)
 			}
 		}
@@ -54,9 +54,9 @@ func (good plans) extraDeletion(broken plans) string {
 	return ""
 }
 
-func (good plans) isEmpty() bool {
+func (p plans) isEmpty() bool {
 	for _, strategy := range strategies {
-		if len(good[strategy]) > 0 {
+		if len(p[strategy]) > 0 {
 			return false
 		}
 	}

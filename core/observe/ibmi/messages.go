@@ -145,16 +145,16 @@ func (m message) point(library string) (recoveryPoint, error) {
 }
 
 // merge adds the receiver and time found in one text of the message.
-func (m *recoveryPoint) merge(text string) error {
+func (p *recoveryPoint) merge(text string) error {
 	names := receiversIn(text)
-	if m.name == "" && strings.Contains(text, deletedName) {
+	if p.name == "" && strings.Contains(text, deletedName) {
 		names = append(names, deletedName)
 	}
 	if len(names) > 1 {
 		return fmt.Errorf("ambiguous receiver: %s", strings.Join(names, " and "))
 	}
 	if len(names) == 1 {
-		if err := m.setName(names[0], text); err != nil {
+		if err := p.setName(names[0], text); err != nil {
 			return err
 		}
 	}
@@ -162,27 +162,27 @@ func (m *recoveryPoint) merge(text string) error {
 	if len(times) != 1 {
 		return nil // none, or ambiguous
 	}
-	if m.entry.IsZero() {
-		m.entry = times[0]
-	} else if !m.entry.WholeSeconds().Equal(times[0].WholeSeconds().Time) {
-		return fmt.Errorf("conflicting times %s and %s", m.entry, times[0])
+	if p.entry.IsZero() {
+		p.entry = times[0]
+	} else if !p.entry.WholeSeconds().Equal(times[0].WholeSeconds().Time) {
+		return fmt.Errorf("conflicting times %s and %s", p.entry, times[0])
 	}
 	return nil
 }
 
 // setName records a receiver name, or the asterisks, found in text.
-func (m *recoveryPoint) setName(name, text string) error {
-	known := m.name
-	if m.deleted {
+func (p *recoveryPoint) setName(name, text string) error {
+	known := p.name
+	if p.deleted {
 		known = deletedName
 	}
 	switch {
 	case known != "" && known != name:
 		return fmt.Errorf("ambiguous receiver: %s and %s", known, name)
 	case name == deletedName:
-		m.deleted = true
+		p.deleted = true
 	case known == "":
-		m.name, m.library = name, libraryAfter(text, name)
+		p.name, p.library = name, libraryAfter(text, name)
 	}
 	return nil
 }

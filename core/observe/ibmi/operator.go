@@ -217,23 +217,23 @@ func moreSuffix(count int) string {
 }
 
 // job describes the job that sent the inquiry, or returns "" if it is unknown.
-func (q inquiry) job() string {
-	if name := q.row.Text("FROM_JOB"); name != "" {
+func (i inquiry) job() string {
+	if name := i.row.Text("FROM_JOB"); name != "" {
 		return "job " + name
 	}
 	return ""
 }
 
 // describe identifies the message so that an operator can reply to it.
-func (q inquiry) describe() string {
-	text := fmt.Sprintf("%s on %s, sent %s", q.id, q.queue, q.sent)
-	if job := q.job(); job != "" && q.id == stoppedMessage {
+func (i inquiry) describe() string {
+	text := fmt.Sprintf("%s on %s, sent %s", i.id, i.queue, i.sent)
+	if job := i.job(); job != "" && i.id == stoppedMessage {
 		text += " by " + job
 	}
-	if q.reply != "" {
-		text += ", answered with " + q.reply
+	if i.reply != "" {
+		text += ", answered with " + i.reply
 	}
-	if !q.repliesVisible {
+	if !i.repliesVisible {
 		text += " (it may have been answered: the reply columns are missing)"
 	}
 	return text
@@ -270,9 +270,9 @@ var stopReasons = map[string]string{
 }
 
 // reasonText formats the reason code of a CPA7090, or returns "" if there is none.
-func (q inquiry) reasonText() string {
+func (i inquiry) reasonText() string {
 	for _, column := range []string{"MESSAGE_TEXT", "MESSAGE_SECOND_LEVEL_TEXT"} {
-		if found := reasonPattern.FindStringSubmatch(q.row.Raw(column)); found != nil {
+		if found := reasonPattern.FindStringSubmatch(i.row.Raw(column)); found != nil {
 			return fmt.Sprintf(" (reason %s: %s)", found[1], cmp.Or(stopReasons[found[1]], "unknown reason code"))
 		}
 	}

@@ -113,7 +113,7 @@ func drawModel(t *rapid.T) model {
 	return journal
 }
 
-func (w *model) drawStates(t *rapid.T, n int) {
+func (m *model) drawStates(t *rapid.T, n int) {
 	deletedCount := max(0, rapid.IntRange(-n, n-1).Draw(t, "gone"))
 	unusualStates := rapid.IntRange(0, 3).Draw(t, "odd states") == 0
 	statuses := []string{"SAVED", "SAVED", "SAVED", "ONLINE"}
@@ -125,66 +125,66 @@ func (w *model) drawStates(t *rapid.T, n int) {
 		if i < n-1 {
 			state = rapid.SampledFrom(statuses).Draw(t, "state")
 		}
-		w.states = append(w.states, state)
-		w.present = append(w.present, i >= deletedCount)
-		w.stored = append(w.stored, i < n-1 && rapid.IntRange(0, 9).Draw(t, "stored") < 7)
+		m.states = append(m.states, state)
+		m.present = append(m.present, i >= deletedCount)
+		m.stored = append(m.stored, i < n-1 && rapid.IntRange(0, 9).Draw(t, "stored") < 7)
 	}
 	if hole := rapid.IntRange(0, 9*n).Draw(t, "hole"); hole > deletedCount && hole < n-1 {
-		w.present[hole] = false
+		m.present[hole] = false
 	}
 }
 
 // drawOtherIncarnation draws a second incarnation. It shares the receivers up to forkAt,
 // after a restore, or none, if the queue manager was re-created.
-func (w *model) drawOtherIncarnation(t *rapid.T, n int) {
-	w.numbered = rapid.Bool().Draw(t, "numbered")
+func (m *model) drawOtherIncarnation(t *rapid.T, n int) {
+	m.numbered = rapid.Bool().Draw(t, "numbered")
 	if !rapid.Bool().Draw(t, "other incarnation") {
 		return
 	}
-	w.forkAt = rapid.IntRange(-1, n-1).Draw(t, "fork")
-	w.shift = time.Duration(2+uniform(rapid.Uint64().Draw(t, "shift"))%(8*3600)) * time.Second
+	m.forkAt = rapid.IntRange(-1, n-1).Draw(t, "fork")
+	m.shift = time.Duration(2+uniform(rapid.Uint64().Draw(t, "shift"))%(8*3600)) * time.Second
 	if rapid.Bool().Draw(t, "earlier") {
-		w.shift = -w.shift
+		m.shift = -m.shift
 	}
 }
 
 // writeOtherManifests writes the manifests of the other incarnation, which has the same
 // names and sequence numbers.
-func (w *model) writeOtherManifests(b *strings.Builder) {
-	if w.shift == 0 {
+func (m *model) writeOtherManifests(b *strings.Builder) {
+	if m.shift == 0 {
 		return
 	}
 	wallTime := func(i int) time.Time {
-		at := w.now
-		if i < len(w.attached) {
-			at = w.attached[i]
+		at := m.now
+		if i < len(m.attached) {
+			at = m.attached[i]
 		}
-		if i > w.forkAt {
-			at = at.Add(w.shift)
+		if i > m.forkAt {
+			at = at.Add(m.shift)
 		}
-		return w.local(at).Truncate(time.Second)
+		return m.local(at).Truncate(time.Second)
 	}
-	for i := max(w.forkAt, 0); i < len(w.attached); i++ {
-		own, err := time.Parse("2006-01-02-15.04.05.000000", w.detachTime(i))
+	for i := max(m.forkAt, 0); i < len(m.attached); i++ {
+		own, err := time.Parse("2006-01-02-15.04.05.000000", m.detachTime(i))
 		if err == nil && wallTime(i+1).Sub(own).Abs() <= time.Second {
 			continue // indistinguishable by wall-clock time
 		}
-		fmt.Fprintf(b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(wallTime(i)), formatTime(wallTime(i+1)), w.sequenceNumbers(i))
+		fmt.Fprintf(b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(wallTime(i)), formatTime(wallTime(i+1)), m.sequenceNumbers(i))
 	}
 }
 
 // sequenceNumbers returns the first and last sequence number of a receiver as CSV.
-func (w *model) sequenceNumbers(i int) string {
-	if !w.numbered {
+func (m *model) sequenceNumbers(i int) string {
+	if !m.numbered {
 		return ","
 	}
 	return fmt.Sprintf("%d,%d", i*10+1, i*10+10)
 }
 
 // stepVisible reports whether the attach times show that the clock went back.
-func (w *model) stepVisible() bool {
-	for i := 1; i < len(w.attached); i++ {
-		if w.local(w.attached[i]).Before(w.local(w.attached[i-1]).Truncate(time.Second)) {
+func (m *model) stepVisible() bool {
+	for i := 1; i < len(m.attached); i++ {
+		if m.local(m.attached[i]).Before(m.local(m.attached[i-1]).Truncate(time.Second)) {
 			return true
 		}
 	}
@@ -193,13 +193,13 @@ func (w *model) stepVisible() bool {
 
 // drawEntry draws the real time of an entry. One in ten is within a second of a receiver
 // switch.
-func (w *model) drawEntry(t *rapid.T, label string) time.Time {
-	i := rapid.IntRange(0, len(w.attached)-1).Draw(t, label)
-	end := w.now
-	if i+1 < len(w.attached) {
-		end = w.attached[i+1]
+func (m *model) drawEntry(t *rapid.T, label string) time.Time {
+	i := rapid.IntRange(0, len(m.attached)-1).Draw(t, label)
+	end := m.now
+	if i+1 < len(m.attached) {
+		end = m.attached[i+1]
 	}
-	span := int(end.Sub(w.attached[i]) / time.Millisecond)
+	span := int(end.Sub(m.attached[i]) / time.Millisecond)
 	offset := int(uniform(rapid.Uint64().Draw(t, label+" offset")) % uint64(span))
 	switch uniform(rapid.Uint64().Draw(t, label+" edge")) % 20 {
 	case 0:
@@ -207,7 +207,7 @@ func (w *model) drawEntry(t *rapid.T, label string) time.Time {
 	case 1:
 		offset = span - 1 - offset%1000
 	}
-	return w.attached[i].Add(time.Duration(offset) * time.Millisecond)
+	return m.attached[i].Add(time.Duration(offset) * time.Millisecond)
 }
 
 // uniform makes rapid's draws, which favour small numbers, uniform (splitmix64).
@@ -219,9 +219,9 @@ func uniform(x uint64) uint64 {
 }
 
 // receiverOf returns the index of the receiver that really holds an entry.
-func (w *model) receiverOf(entry time.Time) int {
-	for i := len(w.attached) - 1; i > 0; i-- {
-		if !w.attached[i].After(entry) {
+func (m *model) receiverOf(entry time.Time) int {
+	for i := len(m.attached) - 1; i > 0; i-- {
+		if !m.attached[i].After(entry) {
 			return i
 		}
 	}
@@ -232,23 +232,23 @@ func receiverName(i int) string { return fmt.Sprintf("AMQA%06d", (99990+i)%10000
 
 func formatTime(t time.Time) string { return t.Format("2006-01-02-15.04.05.000000") }
 
-func (w *model) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	response := mq.Response{At: w.clockTime()}
+func (m *model) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	response := mq.Response{At: m.clockTime()}
 	switch {
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_INFO"):
-		response.Body = w.journalInfo()
+		response.Body = m.journalInfo()
 	case strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO"):
-		response.Body = w.receiverInfo()
-	case strings.HasSuffix(q.Text, "MESSAGE_QUEUE_NAME='QMQMMSG'") && w.hasMessages:
-		response.Body = w.messages()
+		response.Body = m.receiverInfo()
+	case strings.HasSuffix(q.Text, "MESSAGE_QUEUE_NAME='QMQMMSG'") && m.hasMessages:
+		response.Body = m.messages()
 	case q.Language == mq.UsrSpc:
 		older := 0
-		if w.entries[1].Before(w.entries[0]) {
+		if m.entries[1].Before(m.entries[0]) {
 			older = 1
 		}
-		response.Body = []byte(w.tokens(older, true))
+		response.Body = []byte(m.tokens(older, true))
 	case q.Language == mq.Store:
-		response.Body = w.manifests()
+		response.Body = m.manifests()
 	case q.Language.ServedByAgent():
 	default:
 		return response, &mq.NoResponseError{Query: q}
@@ -257,105 +257,105 @@ func (w *model) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 }
 
 // clockTime returns the current time with the wall clock's offset.
-func (w *model) clockTime() time.Time {
-	offset := w.local(w.now).Sub(w.now)
-	return w.now.In(time.FixedZone("", int(offset/time.Second)))
+func (m *model) clockTime() time.Time {
+	offset := m.local(m.now).Sub(m.now)
+	return m.now.In(time.FixedZone("", int(offset/time.Second)))
 }
 
-func (w *model) journalInfo() []byte {
+func (m *model) journalInfo() []byte {
 	count := 0
-	for _, p := range w.present {
+	for _, p := range m.present {
 		if p {
 			count++
 		}
 	}
 	return fmt.Appendf(nil, "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE,ATTACHED_JOURNAL_RECEIVER_NAME,NUMBER_JOURNAL_RECEIVERS,NUMBER_REMOTE_JOURNALS\nAMQAJRN,QMQM1,LOCAL,%s,%d,0\n",
-		receiverName(len(w.attached)-1), count)
+		receiverName(len(m.attached)-1), count)
 }
 
-func (w *model) detachTime(i int) string {
-	if i+1 == len(w.attached) {
+func (m *model) detachTime(i int) string {
+	if i+1 == len(m.attached) {
 		return ""
 	}
-	return formatTime(w.local(w.attached[i+1]).Truncate(time.Second))
+	return formatTime(m.local(m.attached[i+1]).Truncate(time.Second))
 }
 
-func (w *model) receiverInfo() []byte {
+func (m *model) receiverInfo() []byte {
 	var b strings.Builder
 	b.WriteString("JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,SIZE,ATTACH_TIMESTAMP,DETACH_TIMESTAMP,FIRST_SEQUENCE_NUMBER,LAST_SEQUENCE_NUMBER,PREVIOUS_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER\n")
-	for _, i := range w.listing() {
+	for _, i := range m.listing() {
 		previous, next := "", ""
-		if i > 0 && w.linked {
+		if i > 0 && m.linked {
 			previous = receiverName(i - 1)
 		}
-		if i+1 < len(w.attached) && w.linked {
+		if i+1 < len(m.attached) && m.linked {
 			next = receiverName(i + 1)
 		}
-		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", receiverName(i), w.states[i], formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.sequenceNumbers(i), previous, next)
+		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", receiverName(i), m.states[i], formatTime(m.local(m.attached[i]).Truncate(time.Second)), m.detachTime(i), m.sequenceNumbers(i), previous, next)
 	}
 	return []byte(b.String())
 }
 
 // listing returns the receivers in response order: newest first if they have links, since
 // the order must not matter, and otherwise sorted by attach time.
-func (w *model) listing() []int {
+func (m *model) listing() []int {
 	var list []int
-	for i := len(w.attached) - 1; i >= 0; i-- {
-		if w.present[i] {
+	for i := len(m.attached) - 1; i >= 0; i-- {
+		if m.present[i] {
 			list = append(list, i)
 		}
 	}
-	if !w.linked {
-		slices.SortFunc(list, func(a, b int) int { return w.local(w.attached[a]).Compare(w.local(w.attached[b])) })
+	if !m.linked {
+		slices.SortFunc(list, func(a, b int) int { return m.local(m.attached[a]).Compare(m.local(m.attached[b])) })
 	}
 	return list
 }
 
 // tokens returns the substitution data for the restart (0) or media (1) point.
-func (w *model) tokens(point int, forUserSpace bool) string {
-	holder := []int{w.restart, w.media}[point]
-	receiver, entry := "", w.local(w.entries[point]).Format("20060102150405.000")
+func (m *model) tokens(point int, forUserSpace bool) string {
+	holder := []int{m.restart, m.media}[point]
+	receiver, entry := "", m.local(m.entries[point]).Format("20060102150405.000")
 	switch {
-	case !w.present[holder]:
+	case !m.present[holder]:
 		receiver = "**********"
-	case w.named:
+	case m.named:
 		receiver = receiverName(holder)
 	}
-	if !w.timed && !forUserSpace {
+	if !m.timed && !forUserSpace {
 		entry = ""
 	}
 	return fmt.Sprintf("%-10s%-10s%s", receiver, "QMQM1", strings.Replace(entry, ".", "", 1))
 }
 
-func (w *model) messages() []byte {
-	sent := formatTime(w.local(w.now))
-	return fmt.Appendf(nil, "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,%s,%s\nAMQ7462,%s,%s\n", sent, w.tokens(0, false), sent, w.tokens(1, false))
+func (m *model) messages() []byte {
+	sent := formatTime(m.local(m.now))
+	return fmt.Appendf(nil, "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,%s,%s\nAMQ7462,%s,%s\n", sent, m.tokens(0, false), sent, m.tokens(1, false))
 }
 
-func (w *model) manifests() []byte {
+func (m *model) manifests() []byte {
 	var b strings.Builder
 	b.WriteString("STORE,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,VERIFIED\n")
-	w.writeOtherManifests(&b)
-	for i, stored := range w.stored {
+	m.writeOtherManifests(&b)
+	for i, stored := range m.stored {
 		if stored {
-			fmt.Fprintf(&b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(w.local(w.attached[i]).Truncate(time.Second)), w.detachTime(i), w.sequenceNumbers(i))
+			fmt.Fprintf(&b, "vault,QMQM1,%s,%s,%s,%s,YES\n", receiverName(i), formatTime(m.local(m.attached[i]).Truncate(time.Second)), m.detachTime(i), m.sequenceNumbers(i))
 		}
 	}
 	return []byte(b.String())
 }
 
 // readable reports whether a recovery can read receiver i on the system.
-func (w *model) readable(i int) bool {
-	return w.present[i] && (w.states[i] == "ATTACHED" || w.states[i] == "ONLINE" || w.states[i] == "SAVED")
+func (m *model) readable(i int) bool {
+	return m.present[i] && (m.states[i] == "ATTACHED" || m.states[i] == "ONLINE" || m.states[i] == "SAVED")
 }
 
 // recoverable reports whether a recovery starting at receiver from would work after those
 // before firstKept are deleted. If restore is set, it may also use stored and newly saved
 // receivers.
-func (w *model) recoverable(from, firstKept int, saved func(int) bool, restore bool) bool {
-	for i := from; i < len(w.attached); i++ {
-		onSystem := w.readable(i) && i >= firstKept
-		if !onSystem && !(restore && (w.stored[i] || saved(i))) {
+func (m *model) recoverable(from, firstKept int, saved func(int) bool, restore bool) bool {
+	for i := from; i < len(m.attached); i++ {
+		onSystem := m.readable(i) && i >= firstKept
+		if !onSystem && !(restore && (m.stored[i] || saved(i))) {
 			return false
 		}
 	}
@@ -364,21 +364,21 @@ func (w *model) recoverable(from, firstKept int, saved func(int) bool, restore b
 
 // maxDeletes is the oracle. It deletes receivers oldest first until a recovery that the
 // strategy guarantees, with or without a restore, would fail.
-func (w *model) maxDeletes(rule recovery.RetentionRule) int {
-	older := min(w.restart, w.media)
+func (m *model) maxDeletes(rule recovery.RetentionRule) int {
+	older := min(m.restart, m.media)
 	isSafe := func(firstKept int) bool {
-		saved := func(i int) bool { return w.readable(i) && i < firstKept }
-		firstOnSystem := map[recovery.Strategy]int{recovery.Conservative: older, recovery.FastStartup: w.restart, recovery.Aggressive: len(w.attached) - 1}
-		return w.recoverable(firstOnSystem[rule.Strategy], firstKept, saved, false) && w.recoverable(older, firstKept, saved, true)
+		saved := func(i int) bool { return m.readable(i) && i < firstKept }
+		firstOnSystem := map[recovery.Strategy]int{recovery.Conservative: older, recovery.FastStartup: m.restart, recovery.Aggressive: len(m.attached) - 1}
+		return m.recoverable(firstOnSystem[rule.Strategy], firstKept, saved, false) && m.recoverable(older, firstKept, saved, true)
 	}
 	count := 0
-	for i := range w.attached {
-		if !w.present[i] {
+	for i := range m.attached {
+		if !m.present[i] {
 			continue
 		}
-		known := w.states[i] != "GESICHERT"
-		copied := w.states[i] == "SAVED" || w.states[i] == "FREED" || w.stored[i] || rule.Unsaved != recovery.HoldUnsaved || i >= older
-		if i == len(w.attached)-1 || !known || !copied || !isSafe(i+1) {
+		known := m.states[i] != "GESICHERT"
+		copied := m.states[i] == "SAVED" || m.states[i] == "FREED" || m.stored[i] || rule.Unsaved != recovery.HoldUnsaved || i >= older
+		if i == len(m.attached)-1 || !known || !copied || !isSafe(i+1) {
 			return count
 		}
 		count++
@@ -387,19 +387,19 @@ func (w *model) maxDeletes(rule recovery.RetentionRule) int {
 }
 
 // check verifies a decision against the true history and returns the number of deletions.
-func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.RetentionRule) int {
+func (m *model) check(t *rapid.T, decision recovery.Decision, rule recovery.RetentionRule) int {
 	byName := make(map[string]recovery.Verdict)
 	for i, s := range decision.Managers[0].Inventory.Segments {
 		byName[s.ID.Name] = decision.Managers[0].Verdicts[i]
 	}
-	older, deleted, olderKept := min(w.restart, w.media), 0, false
+	older, deleted, olderKept := min(m.restart, m.media), 0, false
 	anyMissing := false
-	for i := older; i < len(w.attached); i++ {
-		anyMissing = anyMissing || !w.readable(i) && !w.stored[i]
+	for i := older; i < len(m.attached); i++ {
+		anyMissing = anyMissing || !m.readable(i) && !m.stored[i]
 	}
-	for i := range w.attached {
+	for i := range m.attached {
 		verdict := byName[receiverName(i)]
-		if !w.present[i] {
+		if !m.present[i] {
 			continue
 		}
 		if !verdict.Kind.Deletes() {
@@ -407,21 +407,21 @@ func (w *model) check(t *rapid.T, decision recovery.Decision, rule recovery.Rete
 			continue
 		}
 		deleted++
-		archived := verdict.Kind == recovery.ArchiveDelete && w.readable(i) || w.stored[i]
+		archived := verdict.Kind == recovery.ArchiveDelete && m.readable(i) || m.stored[i]
 		switch {
 		case olderKept:
 			t.Fatalf("%s is deleted, but an older receiver is kept", receiverName(i))
 		case anyMissing:
 			t.Fatalf("%s is deleted, but a needed receiver is missing", receiverName(i))
-		case i == len(w.attached)-1 || w.states[i] == "GESICHERT":
-			t.Fatalf("%s is deleted, but is %s", receiverName(i), w.states[i])
+		case i == len(m.attached)-1 || m.states[i] == "GESICHERT":
+			t.Fatalf("%s is deleted, but is %s", receiverName(i), m.states[i])
 		case rule.Strategy == recovery.Conservative && i >= older:
 			t.Fatalf("%s is deleted, but a recovery needs it on the system", receiverName(i))
-		case rule.Strategy == recovery.FastStartup && i >= w.restart:
+		case rule.Strategy == recovery.FastStartup && i >= m.restart:
 			t.Fatalf("%s is deleted, but a restart needs it on the system", receiverName(i))
 		case i >= older && !archived:
 			t.Fatalf("%s is deleted without a copy, but a recovery needs it", receiverName(i))
-		case rule.Unsaved == recovery.HoldUnsaved && i < older && w.states[i] != "SAVED" && w.states[i] != "FREED" && !archived:
+		case rule.Unsaved == recovery.HoldUnsaved && i < older && m.states[i] != "SAVED" && m.states[i] != "FREED" && !archived:
 			t.Fatalf("%s is deleted without being saved", receiverName(i))
 		}
 	}

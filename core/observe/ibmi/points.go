@@ -303,16 +303,16 @@ func isObjectName(name string) bool {
 	return true
 }
 
-func (m recoveryPoint) String() string {
+func (p recoveryPoint) String() string {
 	var parts []string
 	switch {
-	case m.deleted:
+	case p.deleted:
 		parts = append(parts, deletedName)
-	case m.name != "":
-		parts = append(parts, m.name)
+	case p.name != "":
+		parts = append(parts, p.name)
 	}
-	if !m.entry.IsZero() {
-		parts = append(parts, m.entry.String())
+	if !p.entry.IsZero() {
+		parts = append(parts, p.entry.String())
 	}
 	return strings.Join(parts, " ")
 }

@@ -13,8 +13,8 @@ import (
 // staticQuerier returns a fixed response to each query.
 type staticQuerier map[string][]byte
 
-func (a staticQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	body, ok := a[q.String()]
+func (s staticQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	body, ok := s[q.String()]
 	if !ok && !q.Language.ServedByAgent() {
 		return mq.Response{}, &mq.NoResponseError{Query: q}
 	}

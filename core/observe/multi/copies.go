@@ -31,89 +31,89 @@ type storedExtent struct {
 //
 // Only completed extents are copied, so copies at or after the current extent are
 // ignored.
-func (g *logReader) selectCopies() {
+func (r *logReader) selectCopies() {
 	unidentified := 0
-	g.facts.Damaged = make(map[string]string)
-	for _, c := range g.Copies {
+	r.facts.Damaged = make(map[string]string)
+	for _, c := range r.Copies {
 		id := parseIdentity(c.Incarnation)
-		same, known := g.identity.sameLog(id)
+		same, known := r.identity.sameLog(id)
 		if !c.Verified {
 			if same && known {
-				g.facts.Damaged[c.Segment.Name] = c.Incarnation
+				r.facts.Damaged[c.Segment.Name] = c.Incarnation
 			}
 			continue
 		}
 		_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
-		offset := g.offsetOf(number)
+		offset := r.offsetOf(number)
 		if c.From != "" && c.From != strconv.Itoa(number) {
-			g.AddFinding(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
+			r.AddFinding(finding.ResponseInvalid, "the manifest of %s in store %s records a different extent number: %s", c.Segment, c.Store, c.From)
 			continue
 		}
 		if !same {
-			if sameQueueManager, _ := g.identity.sameManager(id); sameQueueManager {
-				g.preResetCopies = append(g.preResetCopies, offset)
+			if sameQueueManager, _ := r.identity.sameManager(id); sameQueueManager {
+				r.preResetCopies = append(r.preResetCopies, offset)
 			} else {
-				g.otherLogCopies = append(g.otherLogCopies, offset)
+				r.otherLogCopies = append(r.otherLogCopies, offset)
 			}
 			continue
 		}
-		if g.isCurrentKnown && offset >= 0 {
+		if r.isCurrentKnown && offset >= 0 {
 			continue
 		}
 		if !known {
 			unidentified++
 		}
-		g.stored = append(g.stored, storedExtent{offset, c})
+		r.stored = append(r.stored, storedExtent{offset, c})
 	}
-	slices.SortStableFunc(g.stored, func(a, b storedExtent) int { return cmp.Compare(a.offset, b.offset) })
+	slices.SortStableFunc(r.stored, func(a, b storedExtent) int { return cmp.Compare(a.offset, b.offset) })
 	if unidentified > 0 {
-		g.notChecked("whether %s in the stores came from this log (INCARNATION)", humanize.Count(unidentified, "copy"))
+		r.notChecked("whether %s in the stores came from this log (INCARNATION)", humanize.Count(unidentified, "copy"))
 	}
 }
 
 // reportUnusableCopies reports missing required extents whose only copies predate a log
 // reset or belong to another log of the same name. An operator who sees them in the store
 // would expect them to be usable.
-func (g *logReader) reportUnusableCopies(oldest, newest int) {
+func (r *logReader) reportUnusableCopies(oldest, newest int) {
 	countMissing := func(offsets []int) (count int) {
 		for _, offset := range offsets {
-			number := mq.WrapExtentNumber(g.origin + offset)
-			if offset >= oldest && offset <= newest && !g.isListed(number) && !g.hasCopy(offset) {
+			number := mq.WrapExtentNumber(r.origin + offset)
+			if offset >= oldest && offset <= newest && !r.isListed(number) && !r.hasCopy(offset) {
 				count++
 			}
 		}
 		return count
 	}
-	if count := countMissing(g.preResetCopies); count > 0 {
-		g.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have only %s from "+
+	if count := countMissing(r.preResetCopies); count > 0 {
+		r.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have only %s from "+
 			"before the log was reverted to an older state, which cannot be used (this log: %s)",
-			humanize.Count(count, "copy"), g.identity)
+			humanize.Count(count, "copy"), r.identity)
 	}
-	if count := countMissing(g.otherLogCopies); count > 0 {
-		g.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have "+
+	if count := countMissing(r.otherLogCopies); count > 0 {
+		r.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have "+
 			"only %s of another log with this name, which cannot be used: the queue "+
 			"manager was re-created or started a new log (this log: %s)",
-			humanize.Count(count, "copy"), g.identity)
+			humanize.Count(count, "copy"), r.identity)
 	}
 }
 
-func (g *logReader) hasCopy(offset int) bool {
-	_, found := slices.BinarySearchFunc(g.stored, offset, func(extent storedExtent, target int) int { return cmp.Compare(extent.offset, target) })
+func (r *logReader) hasCopy(offset int) bool {
+	_, found := slices.BinarySearchFunc(r.stored, offset, func(extent storedExtent, target int) int { return cmp.Compare(extent.offset, target) })
 	return found
 }
 
 // relevantCopies returns the copies of extents that are on disk or needed for recovery.
-func (g *logReader) relevantCopies(oldest int) []recovery.Copy {
+func (r *logReader) relevantCopies(oldest int) []recovery.Copy {
 	var copies []recovery.Copy
 	size := int64(0)
-	if i, ok := g.indexByNumber[g.origin]; ok {
-		size = g.listed[i].Bytes
+	if i, ok := r.indexByNumber[r.origin]; ok {
+		size = r.listed[i].Bytes
 	}
-	for _, stored := range g.stored {
-		i, listed := g.indexByNumber[mq.WrapExtentNumber(g.origin+stored.offset)]
+	for _, stored := range r.stored {
+		i, listed := r.indexByNumber[mq.WrapExtentNumber(r.origin+stored.offset)]
 		switch {
 		case !listed && stored.offset < oldest:
-		case listed && g.listed[i].Bytes == size && !g.listed[i].matchesCopy(stored.Copy):
+		case listed && r.listed[i].Bytes == size && !r.listed[i].matchesCopy(stored.Copy):
 		default:
 			copies = append(copies, stored.Copy)
 		}

@@ -24,8 +24,8 @@ type sequenceQuerier struct {
 	calls  map[string]int
 }
 
-func (a sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	bodies, ok := a.bodies[q.String()]
+func (s sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	bodies, ok := s.bodies[q.String()]
 	response := mq.Response{At: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	switch {
 	case !ok && q.Language.ServedByAgent():
@@ -33,8 +33,8 @@ func (a sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, erro
 	case !ok:
 		return response, &mq.NoResponseError{Query: q}
 	}
-	response.Body = []byte(bodies[min(a.calls[q.String()], len(bodies)-1)])
-	a.calls[q.String()]++
+	response.Body = []byte(bodies[min(s.calls[q.String()], len(bodies)-1)])
+	s.calls[q.String()]++
 	return response, nil
 }
 
@@ -68,7 +68,7 @@ func corruptibleHosts(t *testing.T) []corruptibleHost {
 
 // actions returns the extents that would be deleted or reported as archived under each
 // combination of retention settings.
-func (b corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
+func (h corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
 	querier := sequenceQuerier{make(map[string][]string), make(map[string]int)}
 	for _, block := range blocks {
 		querier.bodies[block[0]] = append(querier.bodies[block[0]], block[1])
@@ -95,8 +95,8 @@ func (b corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]strin
 }
 
 // withBody returns a copy of the blocks with the body at index i replaced.
-func (b corruptibleHost) withBody(i int, body string) [][2]string {
-	blocks := slices.Clone(b.blocks)
+func (h corruptibleHost) withBody(i int, body string) [][2]string {
+	blocks := slices.Clone(h.blocks)
 	blocks[i][1] = body
 	return blocks
 }
@@ -115,8 +115,8 @@ func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
 
 // isVerifiable reports whether corruption of block i must be detected. Notes and holds
 // have no second source (docs/transcript.md).
-func (b corruptibleHost) isVerifiable(i int) bool {
-	header := b.blocks[i][0]
+func (h corruptibleHost) isVerifiable(i int) bool {
+	header := h.blocks[i][0]
 	return header != notes && header != holds
 }
 

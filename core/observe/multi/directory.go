@@ -31,48 +31,48 @@ var otherProducts = []struct {
 
 // readDirectory lists the extent directory and verifies that it belongs to the queue
 // manager.
-func (g *logReader) readDirectory() {
-	path, reported := g.logDirectory()
-	g.facts.Log.Directory, g.identity.directory = path, mqini.LogDir(path)
-	files, ok := g.listDirectory(path)
+func (r *logReader) readDirectory() {
+	path, reported := r.logDirectory()
+	r.facts.Log.Directory, r.identity.directory = path, mqini.LogDir(path)
+	files, ok := r.listDirectory(path)
 	if !ok {
 		return
 	}
 	if _, name := mq.SplitPath(path); name != "active" && !slices.ContainsFunc(files, isExtent) {
 		// Some MQ versions may report LOGPATH without "active".
-		if inner, answered := g.listDirectory(mq.JoinPath(path, "active")); answered {
+		if inner, answered := r.listDirectory(mq.JoinPath(path, "active")); answered {
 			path, files = mq.JoinPath(path, "active"), inner
 		}
 	}
-	g.facts.Log.Directory = path
-	g.classifyFiles(files)
-	g.verifyDirectory(files, reported)
+	r.facts.Log.Directory = path
+	r.classifyFiles(files)
+	r.verifyDirectory(files, reported)
 }
 
 // logDirectory returns the extent directory. If neither DISPLAY QMSTATUS nor qm.ini
 // reports it, the result is the default path.
-func (g *logReader) logDirectory() (path string, reported bool) {
-	fromStatus, fromIni := mq.CleanPath(g.status.logPath()), mq.CleanPath(g.settings.Path.Value)
+func (r *logReader) logDirectory() (path string, reported bool) {
+	fromStatus, fromIni := mq.CleanPath(r.status.logPath()), mq.CleanPath(r.settings.Path.Value)
 	switch {
 	case fromStatus != "" && fromIni != "" && !mq.SameLogPath(fromStatus, fromIni):
-		g.AddFinding(finding.DirectoryNotVerified, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
+		r.AddFinding(finding.DirectoryNotVerified, "DISPLAY QMSTATUS reports LOGPATH(%s), but qm.ini has LogPath=%s", fromStatus, fromIni)
 		return fromStatus, true
 	case fromStatus != "":
 		return fromStatus, true
 	case fromIni != "":
 		return mqini.ActiveDir(fromIni), true
 	}
-	return logRoot + mqini.MangledName(g.Target.Name) + "/active", false
+	return logRoot + mqini.MangledName(r.Target.Name) + "/active", false
 }
 
-func (g *logReader) listDirectory(path string) ([]observe.ListedFile, bool) {
-	body, ok := g.Require(mq.LogDir, path)
+func (r *logReader) listDirectory(path string) ([]observe.ListedFile, bool) {
+	body, ok := r.Require(mq.LogDir, path)
 	if !ok {
 		return nil, false
 	}
 	files, err := observe.ParseListing(body)
 	if err != nil {
-		g.AddFinding(finding.ResponseInvalid, "LOGDIR %s: %v", path, err)
+		r.AddFinding(finding.ResponseInvalid, "LOGDIR %s: %v", path, err)
 		return nil, false
 	}
 	return files, true
@@ -94,33 +94,33 @@ func (l Log) parseExtentName(name string) (mq.ExtentKind, int, bool) {
 
 // classifyFiles separates log extents, reuse extents and foreign files. A link or
 // directory named like an extent is foreign.
-func (g *logReader) classifyFiles(files []observe.ListedFile) {
-	windows := mq.IsWindowsPath(g.facts.Log.Directory)
-	g.indexByNumber, g.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
+func (r *logReader) classifyFiles(files []observe.ListedFile) {
+	windows := mq.IsWindowsPath(r.facts.Log.Directory)
+	r.indexByNumber, r.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
 	for _, f := range files {
 		e := Extent{f.Name, 0, f.Bytes, f.Modified, f.Owner, f.Mode}
-		kind, number, exact := g.facts.Log.parseExtentName(f.Name)
+		kind, number, exact := r.facts.Log.parseExtentName(f.Name)
 		e.Number = number
 		switch {
 		case isControlFile(f.Name, windows):
 		case !exact || !f.Regular():
 			e.Number = 0
-			g.facts.Foreign = append(g.facts.Foreign, e)
+			r.facts.Foreign = append(r.facts.Foreign, e)
 		case kind == mq.ReuseExtent:
-			g.facts.Reuse = append(g.facts.Reuse, e)
+			r.facts.Reuse = append(r.facts.Reuse, e)
 		default:
 			e.Name = mq.ExtentName(number)
-			if _, duplicate := g.indexByNumber[number]; duplicate {
-				g.AddFinding(finding.ResponseInvalid, "LOGDIR %s lists %s twice", g.facts.Log.Directory, e.Name)
+			if _, duplicate := r.indexByNumber[number]; duplicate {
+				r.AddFinding(finding.ResponseInvalid, "LOGDIR %s lists %s twice", r.facts.Log.Directory, e.Name)
 				continue
 			}
-			g.indexByNumber[number] = len(g.listed)
-			g.listed = append(g.listed, e)
+			r.indexByNumber[number] = len(r.listed)
+			r.listed = append(r.listed, e)
 		}
 	}
 	byName := func(a, b Extent) int { return strings.Compare(a.Name, b.Name) }
-	slices.SortFunc(g.facts.Reuse, byName)
-	slices.SortFunc(g.facts.Foreign, byName)
+	slices.SortFunc(r.facts.Reuse, byName)
+	slices.SortFunc(r.facts.Foreign, byName)
 }
 
 func isControlFile(name string, windows bool) bool {
@@ -132,14 +132,14 @@ func isControlFile(name string, windows bool) bool {
 
 // verifyDirectory verifies that the directory holds the log of this queue manager. Db2
 // gives its log files the same names.
-func (g *logReader) verifyDirectory(files []observe.ListedFile, reported bool) {
-	directory := g.facts.Log.Directory
+func (r *logReader) verifyDirectory(files []observe.ListedFile, reported bool) {
+	directory := r.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
-		g.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
+		r.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
 	}
 	hasControl := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControl(f, directory) })
-	g.verifyControlFile(hasControl, reported)
-	g.reportForeignFiles()
+	r.verifyControlFile(hasControl, reported)
+	r.reportForeignFiles()
 }
 
 func isLogControl(f observe.ListedFile, directory string) bool {
@@ -148,31 +148,31 @@ func isLogControl(f observe.ListedFile, directory string) bool {
 
 // verifyControlFile checks that the log control file is in the extent directory or its
 // parent. The parent's listing also provides the directory's owner and mode.
-func (g *logReader) verifyControlFile(hasControl, pathReported bool) {
-	parent, name := mq.SplitPath(g.facts.Log.Directory)
-	q := mq.Query{Language: mq.LogDir, QueueManager: g.Target.Name, Text: parent}
-	response, err := g.Querier.Query(g.Context, q)
+func (r *logReader) verifyControlFile(hasControl, pathReported bool) {
+	parent, name := mq.SplitPath(r.facts.Log.Directory)
+	q := mq.Query{Language: mq.LogDir, QueueManager: r.Target.Name, Text: parent}
+	response, err := r.Querier.Query(r.Context, q)
 	files, parseErr := observe.ParseListing(response.Body)
 	switch {
 	case errors.As(err, new(*mq.NoResponseError)):
 		if !hasControl && pathReported {
-			g.notChecked("whether %s exists next to the extents (LOGDIR %s)", controlFile, parent)
+			r.notChecked("whether %s exists next to the extents (LOGDIR %s)", controlFile, parent)
 		} else if !hasControl {
-			g.notChecked("whether %s holds the log of this queue manager: it is the default path, and no "+
-				"source confirms it (LOGPATH of DISPLAY QMSTATUS, LogPath in qm.ini, LOGDIR %s)", g.facts.Log.Directory, parent)
+			r.notChecked("whether %s holds the log of this queue manager: it is the default path, and no "+
+				"source confirms it (LOGPATH of DISPLAY QMSTATUS, LogPath in qm.ini, LOGDIR %s)", r.facts.Log.Directory, parent)
 		}
 		return
 	case hasControl && (err != nil || parseErr != nil):
 	case err != nil:
-		g.AddError(q, err)
+		r.AddError(q, err)
 	case parseErr != nil:
-		g.AddFinding(finding.ResponseInvalid, "%s: %v", q, parseErr)
+		r.AddFinding(finding.ResponseInvalid, "%s: %v", q, parseErr)
 	case !hasControl && !slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControl(f, parent) }):
-		g.AddFinding(finding.DirectoryNotVerified, "%s is neither in %s nor in %s", controlFile, g.facts.Log.Directory, parent)
+		r.AddFinding(finding.DirectoryNotVerified, "%s is neither in %s nor in %s", controlFile, r.facts.Log.Directory, parent)
 	}
 	for _, f := range files {
 		if f.Name == name {
-			g.facts.Log.Owner, g.facts.Log.Mode = f.Owner, f.Mode
+			r.facts.Log.Owner, r.facts.Log.Mode = f.Owner, f.Mode
 		}
 	}
 }
@@ -193,9 +193,9 @@ func findOtherProduct(files []observe.ListedFile) (product, name string) {
 // maxListedNames limits the number of file names in a finding.
 const maxListedNames = 5
 
-func (g *logReader) reportForeignFiles() {
-	if len(g.facts.Foreign) > 0 {
-		g.AddFinding(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", g.facts.Log.Directory, joinNames(g.facts.Foreign))
+func (r *logReader) reportForeignFiles() {
+	if len(r.facts.Foreign) > 0 {
+		r.AddFinding(finding.ForeignFiles, "%s contains files that do not belong to the queue manager and are ignored: %s", r.facts.Log.Directory, joinNames(r.facts.Foreign))
 	}
 }
 

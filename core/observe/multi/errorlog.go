@@ -21,37 +21,37 @@ const maxLoggedPointAge = 24 * time.Hour
 
 // readLoggedPoints reads the recovery points from the error log. A point is used only if
 // it is certainly the newest and was logged after the last start.
-func (g *logReader) readLoggedPoints() {
+func (r *logReader) readLoggedPoints() {
 	var reason string
-	if g.loggedMarks, reason = g.readValidMarks(); reason != "" {
-		g.AddFinding(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", g.noPointsReason(), reason)
+	if r.loggedMarks, reason = r.readValidMarks(); reason != "" {
+		r.AddFinding(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", r.noPointsReason(), reason)
 		return
 	}
-	g.restart, g.media = loggedPoint(g.loggedMarks.Restart), loggedPoint(g.loggedMarks.Media)
-	g.AddFinding(finding.PointsFromErrorLog, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", g.noPointsReason(), g.restart.source, g.media.source)
+	r.restart, r.media = loggedPoint(r.loggedMarks.Restart), loggedPoint(r.loggedMarks.Media)
+	r.AddFinding(finding.PointsFromErrorLog, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source)
 }
 
 // readValidMarks reads and validates the recovery point messages (AMQ7467, AMQ7468) in
 // the error logs. If they cannot be used, it returns the reason.
-func (g *logReader) readValidMarks() (errlog.Marks, string) {
-	marks, reason := g.readErrorLogs()
+func (r *logReader) readValidMarks() (errlog.Marks, string) {
+	marks, reason := r.readErrorLogs()
 	if reason == "" {
-		reason = g.marksProblem(marks)
+		reason = r.marksProblem(marks)
 	}
 	return marks, reason
 }
 
 // noPointsReason explains why DISPLAY QMSTATUS reported no recovery points.
-func (g *logReader) noPointsReason() string {
-	switch g.status.kind {
+func (r *logReader) noPointsReason() string {
+	switch r.status.kind {
 	case statusUnsupported:
-		return "the queue manager does not support the command: " + g.status.message
+		return "the queue manager does not support the command: " + r.status.message
 	case statusInvalid:
 		return "the response is invalid"
 	case statusOK:
 		return "it shows neither RECLOG nor MEDIALOG"
 	default:
-		return g.FailureReasons(statusQuery, logStatusQuery)
+		return r.FailureReasons(statusQuery, logStatusQuery)
 	}
 }
 
@@ -63,23 +63,23 @@ func loggedPoint(m *errlog.Mark) extentPoint {
 // readErrorLogs reads the text error logs, which cannot be disabled, and the optional
 // JSON logs. If they cannot be used, it returns the reason. A missing file matters if an
 // older one exists; an unreadable file may hold the newest point.
-func (g *logReader) readErrorLogs() (errlog.Marks, string) {
-	if g.settings.dataDir == "" {
+func (r *logReader) readErrorLogs() (errlog.Marks, string) {
+	if r.settings.dataDir == "" {
 		return errlog.Marks{}, "its location is unknown"
 	}
-	files, paths, reason := g.errorLogFiles(mq.JoinPath(g.settings.dataDir, "errors"))
-	marks, err := errlog.Watermarks(g.Target.Name, files...)
-	g.errorLog = &marks
+	files, paths, reason := r.errorLogFiles(mq.JoinPath(r.settings.dataDir, "errors"))
+	marks, err := errlog.Watermarks(r.Target.Name, files...)
+	r.errorLog = &marks
 	switch {
 	case reason != "":
 		return errlog.Marks{}, reason
 	case len(files) == 0:
-		return errlog.Marks{}, g.FailureReasons(paths...)
+		return errlog.Marks{}, r.FailureReasons(paths...)
 	}
 	hasText := slices.ContainsFunc(files, func(f errlog.File) bool { return strings.HasSuffix(f.Name, textSuffix) })
-	suppressed := g.settings.suppressed
+	suppressed := r.settings.suppressed
 	if !hasText {
-		suppressed = append(slices.Clone(suppressed), g.settings.suppressedJSON...)
+		suppressed = append(slices.Clone(suppressed), r.settings.suppressedJSON...)
 	}
 	if len(suppressed) > 0 {
 		return errlog.Marks{}, "qm.ini suppresses messages that are needed to detect a restart: " + strings.Join(slices.Compact(suppressed), ", ")
@@ -95,21 +95,21 @@ func (g *logReader) readErrorLogs() (errlog.Marks, string) {
 
 // errorLogFiles reads the error logs in dir. It also returns all paths it tried, and the
 // reason if an existing file could not be read.
-func (g *logReader) errorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
+func (r *logReader) errorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
 		for n := 1; n <= 3; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
-			q := mq.Query{Language: mq.File, QueueManager: g.Target.Name, Text: path}
+			q := mq.Query{Language: mq.File, QueueManager: r.Target.Name, Text: path}
 			paths = append(paths, path)
-			response, err := g.Querier.Query(g.Context, q)
+			response, err := r.Querier.Query(r.Context, q)
 			switch {
 			case errors.As(err, new(*mq.NoResponseError)):
-				g.RecordFailure(q, err)
+				r.RecordFailure(q, err)
 			case err != nil:
-				g.RecordFailure(q, err)
-				reason = cmp.Or(reason, g.FailureReasons(path))
+				r.RecordFailure(q, err)
+				reason = cmp.Or(reason, r.FailureReasons(path))
 			default:
-				g.SetObserved(response) // the age of messages is measured from this time
+				r.SetObserved(response) // the age of messages is measured from this time
 				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(response.Body)})
 			}
 		}
@@ -137,17 +137,17 @@ func jsonOnlyProblem(m errlog.Marks) string {
 
 // marksProblem returns the reason why the recovery points in an error log cannot be used,
 // or "" if they can.
-func (g *logReader) marksProblem(marks errlog.Marks) string {
+func (r *logReader) marksProblem(marks errlog.Marks) string {
 	switch {
 	case len(marks.Missing()) > 0:
-		return "it has no " + strings.Join(marks.Missing(), " and ") + " message for " + g.Target.Name
+		return "it has no " + strings.Join(marks.Missing(), " and ") + " message for " + r.Target.Name
 	case len(marks.Gaps) > 0:
 		return strings.Join(marks.Gaps, ", ") + " is missing from the sequence of error logs"
 	case marks.Unfinished:
 		return "its newest record is incomplete"
 	}
 	for _, mark := range []*errlog.Mark{marks.Restart, marks.Media} {
-		if reason := g.markProblem(marks, mark); reason != "" {
+		if reason := r.markProblem(marks, mark); reason != "" {
 			return reason
 		}
 	}
@@ -155,7 +155,7 @@ func (g *logReader) marksProblem(marks errlog.Marks) string {
 }
 
 // markProblem is like marksProblem for one recovery point.
-func (g *logReader) markProblem(marks errlog.Marks, mark *errlog.Mark) string {
+func (r *logReader) markProblem(marks errlog.Marks, mark *errlog.Mark) string {
 	record := mark.Source
 	switch {
 	case len(mark.Alternatives) > 0:
@@ -173,30 +173,30 @@ func (g *logReader) markProblem(marks errlog.Marks, mark *errlog.Mark) string {
 	if marks.Newest != nil && marks.Newest.Clock == record.Clock && marks.Newest.Time.Sub(record.Time) > maxLoggedPointAge {
 		return fmt.Sprintf("%s is older than %s by more than %s", record, *marks.Newest, maxLoggedPointAge)
 	}
-	return g.markAgeProblem(record)
+	return r.markAgeProblem(record)
 }
 
 // markAgeProblem compares a message with the clock and the queue manager's start time,
 // and returns the reason if it is too old or in the future. If it cannot be ordered
 // against the start, it counts as older.
-func (g *logReader) markAgeProblem(record errlog.FileRecord) string {
+func (r *logReader) markAgeProblem(record errlog.FileRecord) string {
 	logged := mq.Timestamp{Time: record.Time}
-	if record.Clock == errlog.UTC && !g.Observed.IsZero() {
-		logged = g.WallTime(record.Time)
+	if record.Clock == errlog.UTC && !r.Observed.IsZero() {
+		logged = r.WallTime(record.Time)
 	}
-	day, _ := g.status.attribute("STARTDA")
-	clock, _ := g.status.attribute("STARTTI")
+	day, _ := r.status.attribute("STARTDA")
+	clock, _ := r.status.attribute("STARTTI")
 	start, err := mq.ParseTimestamp(day + " " + clock)
-	hasLocalTime := record.Clock == errlog.Local || !g.Observed.IsZero()
+	hasLocalTime := record.Clock == errlog.Local || !r.Observed.IsZero()
 	switch {
 	case day != "" && (err != nil || !hasLocalTime || logged.Before(start.Time)):
 		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", record, day, clock)
-	case g.Observed.IsZero():
+	case r.Observed.IsZero():
 		return ""
-	case g.Now.Sub(logged.Time) > maxLoggedPointAge:
-		return fmt.Sprintf("%s is older than %s (current time %s)", record, maxLoggedPointAge, g.Now)
-	case logged.Sub(g.Now.Time) > time.Hour:
-		return fmt.Sprintf("%s is in the future (current time %s)", record, g.Now)
+	case r.Now.Sub(logged.Time) > maxLoggedPointAge:
+		return fmt.Sprintf("%s is older than %s (current time %s)", record, maxLoggedPointAge, r.Now)
+	case logged.Sub(r.Now.Time) > time.Hour:
+		return fmt.Sprintf("%s is in the future (current time %s)", record, r.Now)
 	}
 	return ""
 }
@@ -204,41 +204,41 @@ func (g *logReader) markAgeProblem(record errlog.FileRecord) string {
 // recheckErrorLog repeats, after the directory listing, the queries that replaced DISPLAY
 // QMSTATUS: dspmq and the error log. It also checks whether DISPLAY QMSTATUS responds
 // now. Recovery points may move forward, because the first reading is the one used.
-func (g *logReader) recheckErrorLog() {
-	if state, _, reason := g.readDspmq(); reason != "" || state != g.dspmqState {
-		g.AddFinding(finding.NotRunningOnThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, g.dspmqState, colonSuffix(reason))
+func (r *logReader) recheckErrorLog() {
+	if state, _, reason := r.readDspmq(); reason != "" || state != r.dspmqState {
+		r.AddFinding(finding.NotRunningOnThisHost, "dspmq reported STATUS(%s) after the directory listing but STATUS(%s) before it%s", state, r.dspmqState, colonSuffix(reason))
 	}
-	if g.status.kind != statusOK {
-		second := g.readStatus(statusQuery, logStatusQuery)
-		if second.kind != g.status.kind && second.kind != statusInvalid && second.kind != statusFailed {
-			g.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS reported no recovery points before the "+
-				"directory listing (%s) but responded differently after it", g.noPointsReason())
+	if r.status.kind != statusOK {
+		second := r.readStatus(statusQuery, logStatusQuery)
+		if second.kind != r.status.kind && second.kind != statusInvalid && second.kind != statusFailed {
+			r.AddFinding(finding.ResponseInvalid, "DISPLAY QMSTATUS reported no recovery points before the "+
+				"directory listing (%s) but responded differently after it", r.noPointsReason())
 		}
 	}
-	marks, reason := g.readValidMarks()
+	marks, reason := r.readValidMarks()
 	if reason != "" {
-		g.AddFinding(finding.RecoveryPointMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
+		r.AddFinding(finding.RecoveryPointMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
 		return
 	}
-	for _, events := range [][2]*errlog.FileRecord{{g.loggedMarks.Created, marks.Created}, {g.loggedMarks.Started, marks.Started}, {g.loggedMarks.Ended, marks.Ended}} {
+	for _, events := range [][2]*errlog.FileRecord{{r.loggedMarks.Created, marks.Created}, {r.loggedMarks.Started, marks.Started}, {r.loggedMarks.Ended, marks.Ended}} {
 		if before, after := events[0], events[1]; after != nil && (before == nil || !after.Time.Equal(before.Time) || after.Date != before.Date) {
-			g.AddFinding(finding.RecoveryPointWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
+			r.AddFinding(finding.RecoveryPointWentBack, "%s was logged while the extents were being listed: the queue manager was stopped or restarted", after)
 		}
 	}
-	g.compareLoggedPoint("restart", g.loggedMarks.Restart, marks.Restart)
-	g.compareLoggedPoint("media", g.loggedMarks.Media, marks.Media)
+	r.compareLoggedPoint("restart", r.loggedMarks.Restart, marks.Restart)
+	r.compareLoggedPoint("media", r.loggedMarks.Media, marks.Media)
 }
 
 // compareLoggedPoint compares the two readings of one recovery point.
-func (g *logReader) compareLoggedPoint(kind string, before, after *errlog.Mark) {
+func (r *logReader) compareLoggedPoint(kind string, before, after *errlog.Mark) {
 	_, from, errFrom := mq.ParseExtent(before.Extent)
 	_, to, errTo := mq.ParseExtent(after.Extent)
 	switch {
 	case errFrom != nil || errTo != nil: // errlog has validated the names
 	case mq.ExtentDistance(from, to) < 0:
-		g.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Source, after.Extent, after.Source)
+		r.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point in the error log went from %s (%s) back to %s (%s) while the extents were being listed", kind, before.Extent, before.Source, after.Extent, after.Source)
 	case from != to:
-		g.AddFinding(finding.RecoveryPointMoved, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
+		r.AddFinding(finding.RecoveryPointMoved, "the %s recovery point in the error log moved from %s to %s while the extents were being listed", kind, before.Extent, after.Extent)
 	}
 }
 
@@ -261,53 +261,53 @@ const logFailureWindow = 48 * time.Hour
 // reportLogFailures reports the logging failures in the error log. Like the
 // collector, it reads these large files only if DISPLAY QMSTATUS names no
 // recovery points, which includes ended queue managers and circular logs.
-func (g *logReader) reportLogFailures() {
-	if g.errorLog == nil && g.settings.dataDir != "" && !g.status.hasAny("RECLOG", "MEDIALOG") {
-		g.readTextErrorLog()
+func (r *logReader) reportLogFailures() {
+	if r.errorLog == nil && r.settings.dataDir != "" && !r.status.hasAny("RECLOG", "MEDIALOG") {
+		r.readTextErrorLog()
 	}
-	if g.errorLog == nil {
+	if r.errorLog == nil {
 		return
 	}
-	for _, notice := range g.errorLog.Notices {
+	for _, notice := range r.errorLog.Notices {
 		code, isFailure := logFailureCodes[notice.Meaning]
 		record := notice.Newest
-		if !isFailure || g.failureExpired(record) {
+		if !isFailure || r.failureExpired(record) {
 			continue
 		}
 		when := record.Date
 		if record.Clock == errlog.UTC {
 			when = record.Time.Format(time.RFC3339)
 		}
-		g.AddFinding(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line)
+		r.AddFinding(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line)
 	}
 }
 
 // readTextErrorLog reads the text files only. The JSON files are optional, and
 // a query for one that does not exist would be listed as missing data.
-func (g *logReader) readTextErrorLog() {
+func (r *logReader) readTextErrorLog() {
 	var files []errlog.File
 	for _, name := range []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG"} {
-		path := mq.JoinPath(mq.JoinPath(g.settings.dataDir, "errors"), name)
-		body, ok := g.Try(mq.File, path)
+		path := mq.JoinPath(mq.JoinPath(r.settings.dataDir, "errors"), name)
+		body, ok := r.Try(mq.File, path)
 		if !ok {
 			break
 		}
 		files = append(files, errlog.File{Name: path, Log: bytes.NewReader(body)})
 	}
-	marks, _ := errlog.Watermarks(g.Target.Name, files...) // failures read before an error still count
-	g.errorLog = &marks
+	marks, _ := errlog.Watermarks(r.Target.Name, files...) // failures read before an error still count
+	r.errorLog = &marks
 }
 
 // failureExpired reports whether a failure is known to be old, and the queue
 // manager is running or was started after it.
-func (g *logReader) failureExpired(record errlog.FileRecord) bool {
-	now := g.Now.Time
+func (r *logReader) failureExpired(record errlog.FileRecord) bool {
+	now := r.Now.Time
 	if record.Clock == errlog.UTC {
-		now = g.Observed
+		now = r.Observed
 	}
 	if record.Time.IsZero() || now.Sub(record.Time) <= logFailureWindow {
 		return false
 	}
-	started := g.errorLog.Started
-	return g.isRunning || g.status.kind == statusOK || started != nil && started.Clock == record.Clock && started.Time.After(record.Time)
+	started := r.errorLog.Started
+	return r.isRunning || r.status.kind == statusOK || started != nil && started.Clock == record.Clock && started.Time.After(record.Time)
 }

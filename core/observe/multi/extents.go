@@ -17,13 +17,13 @@ import (
 // ExtentFacts describes the log of one Multiplatforms queue manager: the inventory that
 // core/recovery decides on, and details for reports.
 type ExtentFacts struct {
-	Inventory                                          recovery.Inventory
-	Log                                                Log
-	Extents                                            []Extent // S files, oldest first, including preformatted ones
-	Reuse                                              []Extent // R files, sorted by name
-	Foreign                                            []Extent // files that do not belong to the queue manager, sorted by name
-	Seen/*rename:Seen:PastPoints*/ []observe.PastPoint // recovery points observed by earlier runs, oldest first
-	Reverted                                           bool // the log was reverted to an older state, and no applying run has stopped for that yet
+	Inventory  recovery.Inventory
+	Log        Log
+	Extents    []Extent            // S files, oldest first, including preformatted ones
+	Reuse      []Extent            // R files, sorted by name
+	Foreign    []Extent            // files that do not belong to the queue manager, sorted by name
+	PastPoints []observe.PastPoint // recovery points observed by earlier runs, oldest first
+	Reverted   bool                // the log was reverted to an older state, and no applying run has stopped for that yet
 
 	// Damaged maps extent names to the incarnation of a damaged copy of this log.
 	Damaged map[string]string
@@ -123,19 +123,19 @@ func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (Ext
 	return g.facts, nil
 }
 
-func (g *logReader) readLinearLog() {
-	g.checkRunning()
-	g.readIdentity()
-	g.readPoints()
-	g.readDirectory()
-	g.checkManualManagement()
-	g.recheckPoints()
-	g.ReadAgentState(extentCopyRules)
-	g.facts.Seen = g.PastPoints
-	g.readNotes()
-	g.buildInventory()
-	g.readFileSystem()
-	g.reportUnchecked()
+func (r *logReader) readLinearLog() {
+	r.checkRunning()
+	r.readIdentity()
+	r.readPoints()
+	r.readDirectory()
+	r.checkManualManagement()
+	r.recheckPoints()
+	r.ReadAgentState(extentCopyRules)
+	r.facts.PastPoints = r.PastPoints
+	r.readNotes()
+	r.buildInventory()
+	r.readFileSystem()
+	r.reportUnchecked()
 }
 
 // logReader holds the state of one call to ReadExtents.
@@ -170,34 +170,34 @@ type logReader struct {
 }
 
 // notChecked records a check that could not be made but does not block deletion.
-func (g *logReader) notChecked(format string, args ...any) {
-	g.unchecked = append(g.unchecked, fmt.Sprintf(format, args...))
+func (r *logReader) notChecked(format string, args ...any) {
+	r.unchecked = append(r.unchecked, fmt.Sprintf(format, args...))
 }
 
 // reportUnchecked combines all skipped checks into one finding.
-func (g *logReader) reportUnchecked() {
-	if g.Observed.IsZero() {
-		g.notChecked("the time of the responses (CLOCK)")
+func (r *logReader) reportUnchecked() {
+	if r.Observed.IsZero() {
+		r.notChecked("the time of the responses (CLOCK)")
 	}
-	if len(g.unchecked) > 0 {
-		g.AddFinding(finding.NotChecked, "not checked: %s", strings.Join(g.unchecked, "; "))
+	if len(r.unchecked) > 0 {
+		r.AddFinding(finding.NotChecked, "not checked: %s", strings.Join(r.unchecked, "; "))
 	}
 }
 
 // readFileSystem reads the size and free space of the log's file system from the SPACE
 // query, or else from LOGFSSZ (megabytes) and LOGFSUSE (percent). SHARED means that
 // QMFSSZ and QMFSUSE describe that file system.
-func (g *logReader) readFileSystem() {
-	log := &g.facts.Log
-	if space, err := ReadPathSpace(g.Context, g.Querier, g.Target, log.Directory); err == nil {
+func (r *logReader) readFileSystem() {
+	log := &r.facts.Log
+	if space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory); err == nil {
 		log.Size, log.Free = space.Size, space.Free
 		return
 	}
-	total, _ := g.status.attribute("LOGFSSZ")
-	used, reported := g.status.attribute("LOGFSUSE")
+	total, _ := r.status.attribute("LOGFSSZ")
+	used, reported := r.status.attribute("LOGFSUSE")
 	if total == "SHARED" || used == "SHARED" {
-		total, _ = g.status.attribute("QMFSSZ")
-		used, _ = g.status.attribute("QMFSUSE")
+		total, _ = r.status.attribute("QMFSSZ")
+		used, _ = r.status.attribute("QMFSUSE")
 	}
 	size, errSize := strconv.ParseInt(total, 10, 40)
 	percent, errUsed := strconv.ParseInt(used, 10, 8)
@@ -205,7 +205,7 @@ func (g *logReader) readFileSystem() {
 		log.Size = size << 20
 		log.Free = log.Size / 100 * (100 - percent)
 	} else if reported && (errSize != nil || errUsed != nil) {
-		g.notChecked("the free space in the log's file system (SPACE, LOGFSUSE or QMFSUSE)")
+		r.notChecked("the free space in the log's file system (SPACE, LOGFSUSE or QMFSUSE)")
 	}
 }
 

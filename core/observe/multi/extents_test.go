@@ -37,45 +37,45 @@ type fakeHost struct {
 	blocks [][2]string // header, body
 }
 
-func (s fakeHost) text() string {
+func (h fakeHost) text() string {
 	var b strings.Builder
-	if s.clock != "" {
-		fmt.Fprintf(&b, ">>> CLOCK %s\n", s.clock)
+	if h.clock != "" {
+		fmt.Fprintf(&b, ">>> CLOCK %s\n", h.clock)
 	}
 	b.WriteString(">>> QMGR QM1 multiplatforms\n")
-	for _, block := range s.blocks {
+	for _, block := range h.blocks {
 		fmt.Fprintf(&b, ">>> %s\n%s\n", block[0], strings.TrimSuffix(block[1], "\n"))
 	}
 	return b.String()
 }
 
 // without returns a copy without the responses to the given queries.
-func (s fakeHost) without(headers ...string) fakeHost {
-	s.blocks = slices.DeleteFunc(slices.Clone(s.blocks), func(b [2]string) bool {
+func (h fakeHost) without(headers ...string) fakeHost {
+	h.blocks = slices.DeleteFunc(slices.Clone(h.blocks), func(b [2]string) bool {
 		return slices.Contains(headers, strings.TrimPrefix(b[0], "ERROR "))
 	})
-	return s
+	return h
 }
 
 // with returns a copy in which a query gets the given responses in order.
-func (s fakeHost) with(header string, bodies ...string) fakeHost {
-	s = s.without(header)
+func (h fakeHost) with(header string, bodies ...string) fakeHost {
+	h = h.without(header)
 	for _, body := range bodies {
-		s.blocks = append(s.blocks, [2]string{header, body})
+		h.blocks = append(h.blocks, [2]string{header, body})
 	}
-	return s
+	return h
 }
 
 // failing returns a copy in which a query fails.
-func (s fakeHost) failing(header, body string) fakeHost {
-	s = s.without(header)
-	s.blocks = append(s.blocks, [2]string{"ERROR " + header, body})
-	return s
+func (h fakeHost) failing(header, body string) fakeHost {
+	h = h.without(header)
+	h.blocks = append(h.blocks, [2]string{"ERROR " + header, body})
+	return h
 }
 
-func (s fakeHost) body(t *testing.T, header string) string {
+func (h fakeHost) body(t *testing.T, header string) string {
 	t.Helper()
-	for _, b := range s.blocks {
+	for _, b := range h.blocks {
 		if b[0] == header {
 			return b[1]
 		}
@@ -85,21 +85,21 @@ func (s fakeHost) body(t *testing.T, header string) string {
 }
 
 // edit returns a copy with old replaced in one response, which must contain it.
-func (s fakeHost) edit(t *testing.T, header, old, replacement string) fakeHost {
+func (h fakeHost) edit(t *testing.T, header, old, replacement string) fakeHost {
 	t.Helper()
-	body := s.body(t, header)
+	body := h.body(t, header)
 	if !strings.Contains(body, old) {
 		t.Fatalf("%q not found in %s", old, header)
 	}
-	return s.with(header, strings.ReplaceAll(body, old, replacement))
+	return h.with(header, strings.ReplaceAll(body, old, replacement))
 }
 
 // editSecondStatus returns a copy with old replaced in the second DISPLAY QMSTATUS
 // response only.
-func (s fakeHost) editSecondStatus(t *testing.T, old, replacement string) fakeHost {
+func (h fakeHost) editSecondStatus(t *testing.T, old, replacement string) fakeHost {
 	t.Helper()
-	first := s.body(t, qmstatus)
-	return s.with(qmstatus, first, s.edit(t, qmstatus, old, replacement).body(t, qmstatus))
+	first := h.body(t, qmstatus)
+	return h.with(qmstatus, first, h.edit(t, qmstatus, old, replacement).body(t, qmstatus))
 }
 
 const statusText = `AMQ8705I: Display Queue Manager Status Details.
@@ -170,18 +170,18 @@ func defaultLog() fakeHost {
 	return linearLog(extentLines(100, 132), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 }
 
-func (s fakeHost) player(tb testing.TB) mq.Querier {
+func (h fakeHost) player(tb testing.TB) mq.Querier {
 	tb.Helper()
-	parsed, err := transcript.Parse("test.mqt", strings.NewReader(s.text()), nil)
+	parsed, err := transcript.Parse("test.mqt", strings.NewReader(h.text()), nil)
 	if err != nil {
-		tb.Fatalf("%v in\n%s", err, s.text())
+		tb.Fatalf("%v in\n%s", err, h.text())
 	}
 	return parsed.Player()
 }
 
-func (s fakeHost) read(tb testing.TB) multi.ExtentFacts {
+func (h fakeHost) read(tb testing.TB) multi.ExtentFacts {
 	tb.Helper()
-	facts, err := multi.ReadExtents(tb.Context(), s.player(tb), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
+	facts, err := multi.ReadExtents(tb.Context(), h.player(tb), mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
 	if err != nil {
 		tb.Fatal(err)
 	}

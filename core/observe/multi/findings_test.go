@@ -18,11 +18,11 @@ type failingQuerier struct {
 	errors map[string]error
 }
 
-func (r failingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	if err, ok := r.errors[q.String()]; ok {
+func (f failingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if err, ok := f.errors[q.String()]; ok {
 		return mq.Response{}, err
 	}
-	return r.Querier.Query(ctx, q)
+	return f.Querier.Query(ctx, q)
 }
 
 // The reason why a query failed must appear in the resulting finding.

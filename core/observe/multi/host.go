@@ -49,39 +49,39 @@ var notRunningPrefixes = []string{
 //
 // A response from runmqsc in bindings mode outweighs an unrecognized dspmq state. STANDBY
 // in DISPLAY QMSTATUS only says whether standby instances are permitted.
-func (g *logReader) checkRunning() {
-	state, queried, reason := g.readDspmq()
+func (r *logReader) checkRunning() {
+	state, queried, reason := r.readDspmq()
 	dspmqText := "dspmq reports STATUS(" + state + ")"
-	value, reported := g.status.attribute("STATUS")
+	value, reported := r.status.attribute("STATUS")
 	switch {
 	case reason != "":
 	case hasAnyPrefix(state, notRunningPrefixes):
 		reason = dspmqText + endedHint(state)
-		if g.status.kind == statusDown {
-			reason += " (" + g.status.message + ")"
+		if r.status.kind == statusDown {
+			reason += " (" + r.status.message + ")"
 		}
-	case g.status.kind == statusDown:
-		reason = "the queue manager is not available: " + g.status.message
+	case r.status.kind == statusDown:
+		reason = "the queue manager is not available: " + r.status.message
 		if state != "" {
 			reason += ", and " + dspmqText
 		}
 	case reported && value != qmstatusRunning:
 		reason = "DISPLAY QMSTATUS reports STATUS(" + value + ")"
-	case g.status.kind == statusOK && !reported && !queried:
-		g.notChecked("whether the queue manager is running on this host: DISPLAY " +
+	case r.status.kind == statusOK && !reported && !queried:
+		r.notChecked("whether the queue manager is running on this host: DISPLAY " +
 			"QMSTATUS reported no STATUS, and dspmq did not respond")
-	case g.status.kind == statusOK && !reported && state != dspmqRunning:
-		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(g.FailureReasons(g.dspmqCommand()), dspmqText)
-	case g.status.kind == statusOK || state == dspmqRunning:
+	case r.status.kind == statusOK && !reported && state != dspmqRunning:
+		reason = "DISPLAY QMSTATUS reports no STATUS, and " + cmp.Or(r.FailureReasons(r.dspmqCommand()), dspmqText)
+	case r.status.kind == statusOK || state == dspmqRunning:
 	case state != "":
-		reason = "DISPLAY QMSTATUS reports no state (" + g.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
+		reason = "DISPLAY QMSTATUS reports no state (" + r.noPointsReason() + "), and " + dspmqText + ", which is not recognized"
 	default:
-		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(g.FailureReasons(statusQuery, logStatusQuery, g.dspmqCommand()))
+		reason = "neither DISPLAY QMSTATUS nor dspmq reports it as running" + colonSuffix(r.FailureReasons(statusQuery, logStatusQuery, r.dspmqCommand()))
 	}
-	g.isRunning, g.dspmqState = reason == "", state
-	g.facts.Log.Host, g.facts.Log.NotRunningReason = g.hostState(state), reason
-	if !g.isRunning {
-		g.AddFinding(finding.NotRunningOnThisHost, "the queue manager is not running on this host: %s", reason)
+	r.isRunning, r.dspmqState = reason == "", state
+	r.facts.Log.Host, r.facts.Log.NotRunningReason = r.hostState(state), reason
+	if !r.isRunning {
+		r.AddFinding(finding.NotRunningOnThisHost, "the queue manager is not running on this host: %s", reason)
 	}
 }
 
@@ -102,15 +102,15 @@ func colonSuffix(text string) string {
 	return ": " + text
 }
 
-func (g *logReader) dspmqCommand() string { return "dspmq -m " + g.Target.Name + " -o status -x" }
+func (r *logReader) dspmqCommand() string { return "dspmq -m " + r.Target.Name + " -o status -x" }
 
 // readDspmq returns the STATUS that dspmq prints and whether dspmq was run, even
 // unsuccessfully. The reason is set if the output is invalid or describes another queue
 // manager.
-func (g *logReader) readDspmq() (state string, queried bool, reason string) {
-	q := mq.Query{Language: mq.CTL, QueueManager: g.Target.Name, Text: g.dspmqCommand()}
-	output, err := g.Querier.Query(g.Context, q)
-	if g.RecordFailure(q, err); err != nil {
+func (r *logReader) readDspmq() (state string, queried bool, reason string) {
+	q := mq.Query{Language: mq.CTL, QueueManager: r.Target.Name, Text: r.dspmqCommand()}
+	output, err := r.Querier.Query(r.Context, q)
+	if r.RecordFailure(q, err); err != nil {
 		return "", !errors.As(err, new(*mq.NoResponseError)), ""
 	}
 	response, err := mqsc.ParseResponse(output.Body)
@@ -121,7 +121,7 @@ func (g *logReader) readDspmq() (state string, queried bool, reason string) {
 		return "", true, "dspmq reports no queue manager: " + mq.FirstLine(output.Body)
 	}
 	for _, o := range response.Objects {
-		if observe.Attribute(o, "QMNAME") == g.Target.Name {
+		if observe.Attribute(o, "QMNAME") == r.Target.Name {
 			return observe.Attribute(o, "STATUS"), true, ""
 		}
 	}
@@ -130,10 +130,10 @@ func (g *logReader) readDspmq() (state string, queried bool, reason string) {
 
 // hostState combines dspmq and DISPLAY QMSTATUS. The state is unknown if the queue
 // manager responds although dspmq reports it as ended.
-func (g *logReader) hostState(state string) HostState {
-	noResponse := g.status.kind == statusNone || g.status.kind == statusDown || g.status.kind == statusFailed
+func (r *logReader) hostState(state string) HostState {
+	noResponse := r.status.kind == statusNone || r.status.kind == statusDown || r.status.kind == statusFailed
 	switch {
-	case g.isRunning:
+	case r.isRunning:
 		return HostRunning
 	case hasAnyPrefix(state, otherHostPrefixes):
 		return HostElsewhere

@@ -112,16 +112,16 @@ func (i identity) predates(since string) bool {
 const sinceLayout = "2006-01-02T15:04:05"
 
 // readIdentity reads the QMID and the log start.
-func (g *logReader) readIdentity() {
-	day, _ := g.status.attribute("LOGSTRDA")
-	clock, _ := g.status.attribute("LOGSTRTI")
-	position, _ := g.status.attribute("LOGSTRL")
-	g.identity.logStart = strings.Join(strings.Fields(day+" "+clock+" "+position), " ")
-	if body, ok := g.Try(mq.MQSC, observe.QMIDQuery); ok {
-		g.identity.qmid = observe.ParseQMID(body, g.Target.Name)
+func (r *logReader) readIdentity() {
+	day, _ := r.status.attribute("LOGSTRDA")
+	clock, _ := r.status.attribute("LOGSTRTI")
+	position, _ := r.status.attribute("LOGSTRL")
+	r.identity.logStart = strings.Join(strings.Fields(day+" "+clock+" "+position), " ")
+	if body, ok := r.Try(mq.MQSC, observe.QMIDQuery); ok {
+		r.identity.qmid = observe.ParseQMID(body, r.Target.Name)
 	}
-	if g.identity.qmid == "" {
-		g.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuery, colonSuffix(g.FailureReasons(observe.QMIDQuery)))
+	if r.identity.qmid == "" {
+		r.notChecked("whether the queue manager was re-created: %s returned no QMID%s", observe.QMIDQuery, colonSuffix(r.FailureReasons(observe.QMIDQuery)))
 	}
 }
 

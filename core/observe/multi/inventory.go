@@ -33,78 +33,78 @@ type placedExtent struct {
 
 // buildInventory lists the extents in log order, including missing ones, and adds the
 // copies, required ranges and holds.
-func (g *logReader) buildInventory() {
-	g.findOrigin()
-	extents := g.placeExtents()
-	g.detectReset()
-	g.selectCopies()
-	g.addPointRanges()
-	g.addNoteRanges()
-	oldest, newest := g.requiredBounds()
-	states := g.newExtentStates(extents)
-	extents = g.excludeForeign(extents, states, oldest)
+func (r *logReader) buildInventory() {
+	r.findOrigin()
+	extents := r.placeExtents()
+	r.detectReset()
+	r.selectCopies()
+	r.addPointRanges()
+	r.addNoteRanges()
+	oldest, newest := r.requiredBounds()
+	states := r.newExtentStates(extents)
+	extents = r.excludeForeign(extents, states, oldest)
 	firstPreformatted := len(extents)
-	if g.isCurrentKnown {
+	if r.isCurrentKnown {
 		firstPreformatted, _ = slices.BinarySearchFunc(extents, 1, func(extent placedExtent, offset int) int { return cmp.Compare(extent.offset, offset) })
 	}
-	inv := g.Inventory
-	inv.Incarnation = g.identity.String()
-	inv.Segments = g.buildSegments(extents[:firstPreformatted], states, oldest, newest)
+	inv := r.Inventory
+	inv.Incarnation = r.identity.String()
+	inv.Segments = r.buildSegments(extents[:firstPreformatted], states, oldest, newest)
 	for _, extent := range extents[firstPreformatted:] {
-		inv.Segments = append(inv.Segments, g.segmentOf(extent, recovery.Empty))
+		inv.Segments = append(inv.Segments, r.segmentOf(extent, recovery.Empty))
 	}
-	inv.Copies = g.relevantCopies(oldest)
-	for _, required := range g.required {
+	inv.Copies = r.relevantCopies(oldest)
+	for _, required := range r.required {
 		inv.Required = append(inv.Required, required.RequiredRange)
 	}
-	g.facts.Extents = make([]Extent, len(extents))
+	r.facts.Extents = make([]Extent, len(extents))
 	for i, extent := range extents {
-		g.facts.Extents[i] = extent.Extent
+		r.facts.Extents[i] = extent.Extent
 	}
-	g.checkOrder(extents, firstPreformatted)
-	g.checkForeignNeeded(oldest, newest)
-	g.reportUnusableCopies(oldest, newest)
-	g.AddHolds()
-	g.setUnneededSince()
+	r.checkOrder(extents, firstPreformatted)
+	r.checkForeignNeeded(oldest, newest)
+	r.reportUnusableCopies(oldest, newest)
+	r.AddHolds()
+	r.setUnneededSince()
 }
 
 // findOrigin chooses the extent at offset 0. That is CURRLOG if known. If the recovery
 // points come from the error log, it is the end of the unbroken sequence that begins at
 // the restart point; that sequence is kept in any case. Otherwise it is the extent before
 // the widest gap.
-func (g *logReader) findOrigin() {
+func (r *logReader) findOrigin() {
 	switch {
-	case g.current.known:
-		g.origin, g.isCurrentKnown = g.current.number, true
-		if _, exists := g.indexByNumber[g.origin]; !exists && g.facts.Log.Directory != "" && g.indexByNumber != nil {
-			g.AddFinding(finding.DirectoryNotVerified, "the current extent %s (CURRLOG) is not a file in %s", g.current.name(), g.facts.Log.Directory)
+	case r.current.known:
+		r.origin, r.isCurrentKnown = r.current.number, true
+		if _, exists := r.indexByNumber[r.origin]; !exists && r.facts.Log.Directory != "" && r.indexByNumber != nil {
+			r.AddFinding(finding.DirectoryNotVerified, "the current extent %s (CURRLOG) is not a file in %s", r.current.name(), r.facts.Log.Directory)
 		}
-	case g.restart.known:
-		g.origin, g.isCurrentKnown = g.restart.number, true
-		for next := mq.WrapExtentNumber(g.origin + 1); g.isListed(next); next = mq.WrapExtentNumber(g.origin + 1) {
-			g.origin = next
+	case r.restart.known:
+		r.origin, r.isCurrentKnown = r.restart.number, true
+		for next := mq.WrapExtentNumber(r.origin + 1); r.isListed(next); next = mq.WrapExtentNumber(r.origin + 1) {
+			r.origin = next
 		}
-	case len(g.listed) > 0:
-		g.origin = g.beforeWidestGap()
+	case len(r.listed) > 0:
+		r.origin = r.beforeWidestGap()
 	default:
 		for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
-			if _, number, ok := g.lastSeen(kind); ok {
-				g.origin = number
+			if _, number, ok := r.lastSeen(kind); ok {
+				r.origin = number
 				return
 			}
 		}
 	}
 }
 
-func (g *logReader) isListed(number int) bool {
-	_, ok := g.indexByNumber[number]
+func (r *logReader) isListed(number int) bool {
+	_, ok := r.indexByNumber[number]
 	return ok
 }
 
 // beforeWidestGap returns the extent number that precedes the widest gap.
-func (g *logReader) beforeWidestGap() int {
-	numbers := make([]int, len(g.listed))
-	for i, e := range g.listed {
+func (r *logReader) beforeWidestGap() int {
+	numbers := make([]int, len(r.listed))
+	for i, e := range r.listed {
 		numbers[i] = e.Number
 	}
 	slices.Sort(numbers)
@@ -120,10 +120,10 @@ func (g *logReader) beforeWidestGap() int {
 
 // placeExtents sorts the extents by offset. Modification times do not reliably reflect
 // log order.
-func (g *logReader) placeExtents() []placedExtent {
-	extents := make([]placedExtent, len(g.listed))
-	for i, e := range g.listed {
-		extents[i] = placedExtent{g.offsetOf(e.Number), e}
+func (r *logReader) placeExtents() []placedExtent {
+	extents := make([]placedExtent, len(r.listed))
+	for i, e := range r.listed {
+		extents[i] = placedExtent{r.offsetOf(e.Number), e}
 	}
 	slices.SortFunc(extents, func(a, b placedExtent) int { return cmp.Compare(a.offset, b.offset) })
 	return extents
@@ -131,14 +131,14 @@ func (g *logReader) placeExtents() []placedExtent {
 
 // requiredBounds returns the offsets of the oldest required extent and of the newest
 // extent that can belong to the log.
-func (g *logReader) requiredBounds() (oldest, newest int) {
-	if !g.isCurrentKnown && len(g.stored) > 0 {
-		newest = max(newest, g.stored[len(g.stored)-1].offset)
+func (r *logReader) requiredBounds() (oldest, newest int) {
+	if !r.isCurrentKnown && len(r.stored) > 0 {
+		newest = max(newest, r.stored[len(r.stored)-1].offset)
 	}
 	oldest = newest + 1
-	for _, required := range g.required {
+	for _, required := range r.required {
 		oldest = min(oldest, required.offset)
-		if !g.isCurrentKnown {
+		if !r.isCurrentKnown {
 			newest = max(newest, required.offset)
 		}
 	}
@@ -147,74 +147,74 @@ func (g *logReader) requiredBounds() (oldest, newest int) {
 
 // buildSegments returns the segments up to the current extent. Missing extents are
 // included if they are required or lie between existing ones.
-func (g *logReader) buildSegments(extents []placedExtent, states extentStates, oldest, newest int) []recovery.Segment {
-	segments := make([]recovery.Segment, 0, len(extents)+len(g.stored)+2)
+func (r *logReader) buildSegments(extents []placedExtent, states extentStates, oldest, newest int) []recovery.Segment {
+	segments := make([]recovery.Segment, 0, len(extents)+len(r.stored)+2)
 	next := oldest
 	if len(extents) > 0 {
 		next = min(next, extents[0].offset)
 	}
 	for _, extent := range extents {
 		if extent.offset > next {
-			segments = g.appendGap(segments, next, extent.offset-1, oldest)
+			segments = r.appendGap(segments, next, extent.offset-1, oldest)
 		}
-		segments = append(segments, g.segmentOf(extent, states.stateOf(extent)))
+		segments = append(segments, r.segmentOf(extent, states.stateOf(extent)))
 		next = extent.offset + 1
 	}
-	if g.indexByNumber != nil && next <= newest {
-		segments = g.appendGap(segments, next, newest, oldest)
+	if r.indexByNumber != nil && next <= newest {
+		segments = r.appendGap(segments, next, newest, oldest)
 	}
-	g.reportGaps()
+	r.reportGaps()
 	return segments
 }
 
 // appendGap appends segments for the missing extents in [from, to]. One segment covers
 // all that are older than oldest. Each required extent that has a copy gets its own
 // segment; the others are lost.
-func (g *logReader) appendGap(segments []recovery.Segment, from, to, oldest int) []recovery.Segment {
+func (r *logReader) appendGap(segments []recovery.Segment, from, to, oldest int) []recovery.Segment {
 	if from < oldest {
 		end := min(to, oldest-1)
-		segments = append(segments, g.absentSegment(from, end))
-		g.gaps = append(g.gaps, extentRange{from, end})
+		segments = append(segments, r.absentSegment(from, end))
+		r.gaps = append(r.gaps, extentRange{from, end})
 		from = end + 1
 	}
-	i, _ := slices.BinarySearchFunc(g.stored, from, func(stored storedExtent, offset int) int { return cmp.Compare(stored.offset, offset) })
-	for ; i < len(g.stored) && g.stored[i].offset <= to; i++ {
-		copyOffset := g.stored[i].offset
+	i, _ := slices.BinarySearchFunc(r.stored, from, func(stored storedExtent, offset int) int { return cmp.Compare(stored.offset, offset) })
+	for ; i < len(r.stored) && r.stored[i].offset <= to; i++ {
+		copyOffset := r.stored[i].offset
 		if copyOffset < from {
 			continue // a second copy of the same extent
 		}
-		segments = g.appendLost(segments, from, copyOffset-1)
-		segments = append(segments, g.absentSegment(copyOffset, copyOffset))
+		segments = r.appendLost(segments, from, copyOffset-1)
+		segments = append(segments, r.absentSegment(copyOffset, copyOffset))
 		from = copyOffset + 1
 	}
-	return g.appendLost(segments, from, to)
+	return r.appendLost(segments, from, to)
 }
 
 // appendLost appends up to two segments for a range of lost extents, so that reports can
 // name its first and last extent.
-func (g *logReader) appendLost(segments []recovery.Segment, from, to int) []recovery.Segment {
+func (r *logReader) appendLost(segments []recovery.Segment, from, to int) []recovery.Segment {
 	switch {
 	case from > to:
 		return segments
 	case from == to:
-		return append(segments, g.absentSegment(from, to))
+		return append(segments, r.absentSegment(from, to))
 	}
-	return append(segments, g.absentSegment(from, to-1), g.absentSegment(to, to))
+	return append(segments, r.absentSegment(from, to-1), r.absentSegment(to, to))
 }
 
 // absentSegment returns one segment for a range of missing extents, named after the
 // first.
-func (g *logReader) absentSegment(from, to int) recovery.Segment {
-	return recovery.Segment{ID: g.segmentID(from), From: positionAt(from), To: positionAt(to), State: recovery.Absent}
+func (r *logReader) absentSegment(from, to int) recovery.Segment {
+	return recovery.Segment{ID: r.segmentID(from), From: positionAt(from), To: positionAt(to), State: recovery.Absent}
 }
 
-func (g *logReader) segmentID(offset int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: g.Target.Name, Name: mq.ExtentName(g.origin + offset)}
+func (r *logReader) segmentID(offset int) recovery.SegmentID {
+	return recovery.SegmentID{QueueManager: r.Target.Name, Name: mq.ExtentName(r.origin + offset)}
 }
 
-func (g *logReader) segmentOf(extent placedExtent, state recovery.State) recovery.Segment {
+func (r *logReader) segmentOf(extent placedExtent, state recovery.State) recovery.Segment {
 	return recovery.Segment{
-		ID:   recovery.SegmentID{QueueManager: g.Target.Name, Name: extent.Name},
+		ID:   recovery.SegmentID{QueueManager: r.Target.Name, Name: extent.Name},
 		From: positionAt(extent.offset), To: positionAt(extent.offset),
 		Bytes: extent.Bytes, State: state, Fingerprint: extent.Fingerprint(),
 	}
@@ -232,24 +232,24 @@ type extentStates struct {
 	savedAt          map[int]time.Time // time of the latest "saved" note, by extent number
 }
 
-func (g *logReader) newExtentStates(extents []placedExtent) extentStates {
-	states := extentStates{isCurrentKnown: g.isCurrentKnown, isArchiveManaged: g.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: g.notedSaved()}
-	if i, ok := g.indexByNumber[g.origin]; ok {
-		states.current = &g.listed[i]
+func (r *logReader) newExtentStates(extents []placedExtent) extentStates {
+	states := extentStates{isCurrentKnown: r.isCurrentKnown, isArchiveManaged: r.Inventory.Remover == recovery.ByManagerOnceArchived, oldestUnarchived: 1, savedAt: r.notedSaved()}
+	if i, ok := r.indexByNumber[r.origin]; ok {
+		states.current = &r.listed[i]
 	}
-	g.checkOwners(states, extents)
-	g.checkSize(states, extents)
-	name := g.facts.Log.OldestUnarchived
-	if name == "" || !g.isCurrentKnown {
+	r.checkOwners(states, extents)
+	r.checkSize(states, extents)
+	name := r.facts.Log.OldestUnarchived
+	if name == "" || !r.isCurrentKnown {
 		return states
 	}
 	_, number, _ := mq.ParseExtent(name) // validated by readArchiveLog
-	states.oldestUnarchived = g.offsetOf(number)
+	states.oldestUnarchived = r.offsetOf(number)
 	switch {
 	case states.oldestUnarchived > 0:
-		g.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(g.origin))
-	case !g.isListed(number):
-		g.AddFinding(finding.ExtentGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
+		r.AddFinding(finding.ResponseInvalid, "ARCHLOG(%s) is ahead of the current extent %s", name, mq.ExtentName(r.origin))
+	case !r.isListed(number):
+		r.AddFinding(finding.ExtentGap, "%s is waiting to be archived (ARCHLOG) but does not exist", name)
 	}
 	return states
 }
@@ -294,7 +294,7 @@ func userOf(owner string) string {
 
 // checkOwners reports extents that belong to another user, or that the listing has no
 // owners.
-func (g *logReader) checkOwners(states extentStates, extents []placedExtent) {
+func (r *logReader) checkOwners(states extentStates, extents []placedExtent) {
 	var foreign []Extent
 	for _, extent := range extents {
 		if states.hasOtherOwner(extent) {
@@ -302,17 +302,17 @@ func (g *logReader) checkOwners(states extentStates, extents []placedExtent) {
 		}
 	}
 	if len(foreign) > 0 {
-		g.AddFinding(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", states.current.Name, states.current.Owner, joinNames(foreign))
+		r.AddFinding(finding.ForeignFiles, "extents with a different owner than %s (%s) are ignored: %s", states.current.Name, states.current.Owner, joinNames(foreign))
 	}
-	if states.current != nil && states.current.Owner == "" && !mq.IsWindowsPath(g.facts.Log.Directory) {
-		g.notChecked("whether the extents belong to the queue manager's user (LOGDIR lists no owners)")
+	if states.current != nil && states.current.Owner == "" && !mq.IsWindowsPath(r.facts.Log.Directory) {
+		r.notChecked("whether the extents belong to the queue manager's user (LOGDIR lists no owners)")
 	}
 }
 
 // checkSize blocks deletion if no other extent has the size of the current one, which is
 // the reference for all others. A single extent is normal after media images on an idle
 // queue manager.
-func (g *logReader) checkSize(states extentStates, extents []placedExtent) {
+func (r *logReader) checkSize(states extentStates, extents []placedExtent) {
 	if states.current == nil || !states.isCurrentKnown {
 		return
 	}
@@ -327,13 +327,13 @@ func (g *logReader) checkSize(states extentStates, extents []placedExtent) {
 		others++
 	}
 	if others > 0 || states.current.Bytes == 0 {
-		g.AddFinding(finding.DirectoryNotVerified, "the current extent %s has a size that no other extent has: %d bytes", states.current.Name, states.current.Bytes)
+		r.AddFinding(finding.DirectoryNotVerified, "the current extent %s has a size that no other extent has: %d bytes", states.current.Name, states.current.Bytes)
 	}
 }
 
 // checkOrder blocks deletion if an extent is neither clearly older than the current one
 // nor preformatted. Preformatted extents follow the current one without a gap.
-func (g *logReader) checkOrder(extents []placedExtent, firstPreformatted int) {
+func (r *logReader) checkOrder(extents []placedExtent, firstPreformatted int) {
 	var misplaced []Extent
 	for _, extent := range extents[:firstPreformatted] {
 		if extent.offset < -maxOffsetBehind {
@@ -346,55 +346,55 @@ func (g *logReader) checkOrder(extents []placedExtent, firstPreformatted int) {
 		}
 	}
 	if len(misplaced) > 0 {
-		g.AddFinding(finding.SegmentOrderUnknown, "cannot order these extents: their numbers are neither clearly older than %s nor directly after it: %s", mq.ExtentName(g.origin), joinNames(misplaced))
+		r.AddFinding(finding.SegmentOrderUnknown, "cannot order these extents: their numbers are neither clearly older than %s nor directly after it: %s", mq.ExtentName(r.origin), joinNames(misplaced))
 	}
 }
 
 // checkForeignNeeded blocks deletion if a required extent is a link or a directory.
-func (g *logReader) checkForeignNeeded(oldest, newest int) {
-	for _, f := range g.facts.Foreign {
-		kind, number, ok := g.facts.Log.parseExtentName(f.Name)
-		if offset := g.offsetOf(number); ok && kind == mq.LogExtent && offset >= oldest && offset <= newest {
-			g.AddFinding(finding.DirectoryNotVerified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
+func (r *logReader) checkForeignNeeded(oldest, newest int) {
+	for _, f := range r.facts.Foreign {
+		kind, number, ok := r.facts.Log.parseExtentName(f.Name)
+		if offset := r.offsetOf(number); ok && kind == mq.LogExtent && offset >= oldest && offset <= newest {
+			r.AddFinding(finding.DirectoryNotVerified, "%s is needed for recovery but is not a regular file (%s)", f.Name, f.Mode)
 		}
 	}
 }
 
 // reportGaps reports missing extents that no recovery needs.
-func (g *logReader) reportGaps() {
-	if len(g.gaps) == 0 {
+func (r *logReader) reportGaps() {
+	if len(r.gaps) == 0 {
 		return
 	}
 	count := 0
-	for _, gap := range g.gaps {
+	for _, gap := range r.gaps {
 		count += gap.to - gap.from + 1
 	}
-	first, last := g.gaps[0].from, g.gaps[len(g.gaps)-1].to
-	where := mq.ExtentName(g.origin + first)
+	first, last := r.gaps[0].from, r.gaps[len(r.gaps)-1].to
+	where := mq.ExtentName(r.origin + first)
 	if last > first {
-		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(g.origin+last))
+		where = fmt.Sprintf("from %s to %s", where, mq.ExtentName(r.origin+last))
 	}
-	g.AddFinding(finding.ExtentGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(g.gaps), "gap"), where)
+	r.AddFinding(finding.ExtentGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where)
 }
 
 // setUnneededSince records since when each extent has been unneeded. History older than
 // the last write is ignored: the name was reused, or the extent was needed again.
-func (g *logReader) setUnneededSince() {
+func (r *logReader) setUnneededSince() {
 	since := make(map[string]time.Time)
-	for _, h := range g.History {
-		if other, ok := since[h.Name]; h.Kind == "unneeded" && !g.beforeReset(h.At) && (!ok || h.At.Before(other)) {
+	for _, h := range r.History {
+		if other, ok := since[h.Name]; h.Kind == "unneeded" && !r.beforeReset(h.At) && (!ok || h.At.Before(other)) {
 			since[h.Name] = h.At
 		}
 	}
 	if len(since) == 0 {
 		return
 	}
-	segments := g.Inventory.Segments
+	segments := r.Inventory.Segments
 	for i := range segments {
 		unneededAt, ok := since[segments[i].ID.Name]
 		_, number, err := mq.ParseExtent(segments[i].ID.Name)
-		index, listed := g.indexByNumber[number]
-		if ok && err == nil && listed && !unneededAt.Before(g.listed[index].Modified) {
+		index, listed := r.indexByNumber[number]
+		if ok && err == nil && listed && !unneededAt.Before(r.listed[index].Modified) {
 			segments[i].UnneededSince = unneededAt
 		}
 	}
@@ -414,7 +414,7 @@ const maxGap = 100_000
 //     the deletion of other extents.
 //
 // An extent that a recovery needs is never excluded: a wrong size means damage.
-func (g *logReader) excludeForeign(extents []placedExtent, states extentStates, oldest int) []placedExtent {
+func (r *logReader) excludeForeign(extents []placedExtent, states extentStates, oldest int) []placedExtent {
 	hasCurrentSize := func(extent placedExtent) bool { return extent.offset != 0 && extent.Bytes == states.current.Bytes }
 	if !states.isCurrentKnown || states.current == nil || !slices.ContainsFunc(extents, hasCurrentSize) {
 		return extents // the order or the extent size is unknown
@@ -436,25 +436,25 @@ func (g *logReader) excludeForeign(extents []placedExtent, states extentStates, 
 		}
 		excluded[extent.offset] = true
 	}
-	g.markForeign(wrongSize, "files named like extents differ in size from %s (%d bytes) and are ignored: %s", states.current.Name, states.current.Bytes)
-	g.markForeign(tooOld, "files separated from this log by more than %d missing extent "+
+	r.markForeign(wrongSize, "files named like extents differ in size from %s (%d bytes) and are ignored: %s", states.current.Name, states.current.Bytes)
+	r.markForeign(tooOld, "files separated from this log by more than %d missing extent "+
 		"numbers may belong to another log and are ignored: %s", maxGap)
 	return slices.DeleteFunc(slices.Clone(extents), func(extent placedExtent) bool { return excluded[extent.offset] })
 }
 
 // markForeign moves files to ExtentFacts.Foreign and adds a finding. The file names are
 // appended to args.
-func (g *logReader) markForeign(files []Extent, format string, args ...any) {
+func (r *logReader) markForeign(files []Extent, format string, args ...any) {
 	if len(files) == 0 {
 		return
 	}
 	byName := func(a, b Extent) int { return strings.Compare(a.Name, b.Name) }
 	slices.SortFunc(files, byName)
-	g.AddFinding(finding.ForeignFiles, format, append(args, joinNames(files))...)
+	r.AddFinding(finding.ForeignFiles, format, append(args, joinNames(files))...)
 	for _, f := range files {
-		delete(g.indexByNumber, f.Number)
+		delete(r.indexByNumber, f.Number)
 		f.Number = 0
-		g.facts.Foreign = append(g.facts.Foreign, f)
+		r.facts.Foreign = append(r.facts.Foreign, f)
 	}
-	slices.SortFunc(g.facts.Foreign, byName)
+	slices.SortFunc(r.facts.Foreign, byName)
 }

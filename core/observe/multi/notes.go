@@ -34,10 +34,10 @@ func (n note) String() string {
 	return fmt.Sprintf("note %s %s %s", n.id, n.kind, n.at.Format(time.RFC3339))
 }
 
-func (g *logReader) readNotes() {
-	observed, now := g.Observed, g.Now
-	t := g.AgentTable(mq.Note, observe.NotesQuery, "ID", "AT", "KIND", "SEGMENT")
-	g.Observed, g.Now = observed, now
+func (r *logReader) readNotes() {
+	observed, now := r.Observed, r.Now
+	t := r.AgentTable(mq.Note, observe.NotesQuery, "ID", "AT", "KIND", "SEGMENT")
+	r.Observed, r.Now = observed, now
 	for _, row := range t.Rows() {
 		n := note{id: row.Text("ID"), kind: strings.ToLower(row.Text("KIND")), extent: strings.ToUpper(row.Text("SEGMENT")), text: strings.Join(strings.Fields(row.Text("TEXT")), " ")}
 		if n.extent == "" {
@@ -45,37 +45,37 @@ func (g *logReader) readNotes() {
 		}
 		var err error
 		if n.at, err = observe.ParseTime(row.Text("AT")); err != nil {
-			g.AddFinding(finding.ResponseInvalid, "note in line %d: %v", row.Line, err)
+			r.AddFinding(finding.ResponseInvalid, "note in line %d: %v", row.Line, err)
 			continue
 		}
-		g.notes = append(g.notes, n)
+		r.notes = append(r.notes, n)
 	}
 }
 
 // addNoteRanges adds the ranges that notes require. A data backup is rolled forward from
 // its extent. A queue manager that replays the log needs everything after the last extent
 // it replayed.
-func (g *logReader) addNoteRanges() {
-	for _, n := range g.notes {
+func (r *logReader) addNoteRanges() {
+	for _, n := range r.notes {
 		switch n.kind {
 		case savedNote, shippedNote, replayedNote:
 		case dataBackupNote:
-			g.addNoteRange(n, recovery.DataBackup, 0)
+			r.addNoteRange(n, recovery.DataBackup, 0)
 		default:
-			g.holdForNote(n, "has an unknown kind")
+			r.holdForNote(n, "has an unknown kind")
 		}
 	}
-	for _, n := range g.lastReplays() {
-		g.addNoteRange(n, recovery.Replay, 1)
+	for _, n := range r.lastReplays() {
+		r.addNoteRange(n, recovery.Replay, 1)
 	}
 }
 
 // lastReplays returns the newest note of each site that replays the log. Sites are
 // identified by the note's text. Each is tracked separately, because one site's progress
 // must not release extents that another still needs.
-func (g *logReader) lastReplays() []note {
+func (r *logReader) lastReplays() []note {
 	var last []note
-	for _, n := range g.notes {
+	for _, n := range r.notes {
 		if n.kind != replayedNote {
 			continue
 		}
@@ -92,14 +92,14 @@ func (g *logReader) lastReplays() []note {
 
 // notedSaved returns the time of the latest "saved" note for each extent number. Notes
 // count only with manual log management, which has no other record of saved extents.
-func (g *logReader) notedSaved() map[int]time.Time {
+func (r *logReader) notedSaved() map[int]time.Time {
 	saved := make(map[int]time.Time)
-	if g.Inventory.Remover != recovery.ByHousekeeper {
+	if r.Inventory.Remover != recovery.ByHousekeeper {
 		return saved
 	}
-	for _, n := range g.notes {
+	for _, n := range r.notes {
 		kind, number, err := mq.ParseExtent(n.extent)
-		if n.kind == savedNote && err == nil && kind == mq.LogExtent && !g.beforeReset(n.at) && n.at.After(saved[number]) {
+		if n.kind == savedNote && err == nil && kind == mq.LogExtent && !r.beforeReset(n.at) && n.at.After(saved[number]) {
 			saved[number] = n.at
 		}
 	}
@@ -108,28 +108,28 @@ func (g *logReader) notedSaved() map[int]time.Time {
 
 // addNoteRange adds a required range that begins skip extents after the note's extent.
 // The range is added even if its extents no longer exist, so that the loss is reported.
-func (g *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
-	if len(g.listed) == 0 && !g.isCurrentKnown {
+func (r *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
+	if len(r.listed) == 0 && !r.isCurrentKnown {
 		return // nothing to delete, and no origin to measure from
 	}
 	extentKind, number, err := mq.ParseExtent(n.extent)
-	offset := g.offsetOf(number) + skip
+	offset := r.offsetOf(number) + skip
 	switch {
 	case err != nil || extentKind != mq.LogExtent:
-		g.holdForNote(n, fmt.Sprintf("names %q, which is not a log extent", n.extent))
-	case g.beforeCreation(n.at):
-		g.holdForNote(n, "predates this log")
+		r.holdForNote(n, fmt.Sprintf("names %q, which is not a log extent", n.extent))
+	case r.beforeCreation(n.at):
+		r.holdForNote(n, "predates this log")
 	case offset > 0:
-		g.holdForNote(n, "needs the log starting at "+mq.ExtentName(number+skip)+", which has not been written yet")
+		r.holdForNote(n, "needs the log starting at "+mq.ExtentName(number+skip)+", which has not been written yet")
 	case offset < -maxOffsetBehind:
-		g.holdForNote(n, "names "+n.extent+", whose number is not clearly older than "+mq.ExtentName(g.origin))
+		r.holdForNote(n, "names "+n.extent+", whose number is not clearly older than "+mq.ExtentName(r.origin))
 	default:
-		g.addRequired(kind, offset, n.String(), false)
+		r.addRequired(kind, offset, n.String(), false)
 	}
 }
 
 // holdForNote holds the whole log for a note whose position is unknown.
-func (g *logReader) holdForNote(n note, reason string) {
-	g.AddFinding(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason)
-	g.required = append(g.required, requiredExtents{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
+func (r *logReader) holdForNote(n note, reason string) {
+	r.AddFinding(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason)
+	r.required = append(r.required, requiredExtents{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})
 }

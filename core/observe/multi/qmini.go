@@ -28,18 +28,18 @@ type logSettings struct {
 }
 
 // readSettings locates and reads qm.ini.
-func (g *logReader) readSettings() {
-	s := &g.settings
+func (r *logReader) readSettings() {
+	s := &r.settings
 	guessed := false
-	if s.dataDir, s.problem = g.findDataDir(); s.dataDir == "" {
+	if s.dataDir, s.problem = r.findDataDir(); s.dataDir == "" {
 		if s.problem != "" {
 			return
 		}
-		s.dataDir, guessed = dataRoot+mqini.MangledName(g.Target.Name), true
+		s.dataDir, guessed = dataRoot+mqini.MangledName(r.Target.Name), true
 	}
 	path := mq.JoinPath(s.dataDir, "qm.ini")
 	s.path = path
-	body, ok := g.Try(mq.File, path)
+	body, ok := r.Try(mq.File, path)
 	if !ok {
 		return
 	}
@@ -55,27 +55,27 @@ func (g *logReader) readSettings() {
 		s.problem = path + ": " + line
 	}
 	if guessed {
-		g.verifyGuessedIni(path)
+		r.verifyGuessedIni(path)
 	}
 	services := mqini.MessageServices(file)
 	// The first service is the text error log, which always exists.
-	g.facts.Log.Suppressed = suppressedMessages(services[:1], logMessages)
+	r.facts.Log.Suppressed = suppressedMessages(services[:1], logMessages)
 	s.suppressed = suppressedMessages(services[:1], lifecycleMessages)
 	s.suppressedJSON = suppressedMessages(slices.DeleteFunc(services[1:], func(m mqini.MessageService) bool { return !m.JSON }), lifecycleMessages)
 }
 
 // findDataDir returns the data directory from mqs.ini or dspmqinf. Both results are empty
 // if neither responded. The reason is set if a response lacks the directory.
-func (g *logReader) findDataDir() (dir, reason string) {
+func (r *logReader) findDataDir() (dir, reason string) {
 	source := mqsIniFile
-	body, ok := g.Try(mq.File, source)
+	body, ok := r.Try(mq.File, source)
 	if !ok {
-		source = "dspmqinf " + g.Target.Name
-		if body, ok = g.Try(mq.CTL, source); !ok {
+		source = "dspmqinf " + r.Target.Name
+		if body, ok = r.Try(mq.CTL, source); !ok {
 			return "", ""
 		}
 	}
-	manager, err := mqini.FindManager(mqini.Parse(body), g.Target.Name)
+	manager, err := mqini.FindManager(mqini.Parse(body), r.Target.Name)
 	if err != nil {
 		return "", source + ": " + err.Error()
 	}
@@ -89,16 +89,16 @@ func (g *logReader) findDataDir() (dir, reason string) {
 // verifyGuessedIni accepts a qm.ini found at the default path if its LogPath matches the
 // queue manager's LOGPATH. If either is unknown, the file is accepted and reported as not
 // checked.
-func (g *logReader) verifyGuessedIni(path string) {
-	fromStatus := g.status.logPath()
-	fromIni := g.settings.Path.Value
+func (r *logReader) verifyGuessedIni(path string) {
+	fromStatus := r.status.logPath()
+	fromIni := r.settings.Path.Value
 	switch {
 	case fromStatus == "" || fromIni == "":
-		g.notChecked("whether %s belongs to this queue manager: it is the default path, "+
+		r.notChecked("whether %s belongs to this queue manager: it is the default path, "+
 			"and no source confirms it (%s, LOGPATH of DISPLAY QMSTATUS)", path, mqsIniFile)
 	case !mq.SameLogPath(fromStatus, fromIni):
-		g.settings.LogSettings, g.settings.isRead = mqini.LogSettings{}, false
-		g.settings.problem = path + " belongs to another queue manager: LogPath=" + fromIni + ", but LOGPATH(" + fromStatus + ")"
+		r.settings.LogSettings, r.settings.isRead = mqini.LogSettings{}, false
+		r.settings.problem = path + " belongs to another queue manager: LogPath=" + fromIni + ", but LOGPATH(" + fromStatus + ")"
 	}
 }
 

@@ -28,19 +28,19 @@ const maxOffsetAhead = 1_000_000
 // numbers, and nothing else about the log changes. The reset is therefore recorded, and
 // copies made before it are unusable. The manifests record it too, so that later copies
 // remain usable if the ledger is lost.
-func (g *logReader) detectReset() {
-	last, _, ok := g.LastRevert()
+func (r *logReader) detectReset() {
+	last, _, ok := r.LastRevert()
 	var since time.Time
 	if ok {
 		since = last.At
 	}
-	groups := groupCopies(g.Copies)
-	assumed := g.identity
+	groups := groupCopies(r.Copies)
+	assumed := r.identity
 	assumed.qmid = cmp.Or(assumed.qmid, newestQMID(groups))
-	if !g.isRunning {
+	if !r.isRunning {
 		// A stopped queue manager cannot report its QMID. Only a restore acts on
 		// the assumed one, because deletion is blocked.
-		g.identity = assumed
+		r.identity = assumed
 	}
 	groups = slices.DeleteFunc(groups, func(group copyGroup) bool {
 		same, known := assumed.sameManager(group.identity)
@@ -52,17 +52,17 @@ func (g *logReader) detectReset() {
 		}
 	}
 	if !since.IsZero() {
-		g.identity.recordedReset = since.UTC().Format(time.RFC3339Nano)
+		r.identity.recordedReset = since.UTC().Format(time.RFC3339Nano)
 	}
-	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedReset != g.identity.recordedReset })
-	g.findPastReset(groups)
-	g.findLogCreation(assumed.qmid)
+	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedReset != r.identity.recordedReset })
+	r.findPastReset(groups)
+	r.findLogCreation(assumed.qmid)
 	switch {
-	case g.ReportPendingRevert():
-		g.facts.Reverted = true
-	case g.pointsWentBack() || g.copiesShowReset(groups):
-		g.facts.Reverted = true
-		g.identity.recordedReset = resetJustDetected
+	case r.ReportPendingRevert():
+		r.facts.Reverted = true
+	case r.pointsWentBack() || r.copiesShowReset(groups):
+		r.facts.Reverted = true
+		r.identity.recordedReset = resetJustDetected
 	}
 }
 
@@ -70,12 +70,12 @@ func (g *logReader) detectReset() {
 // adds a finding if so. Points only move forward within a log, so the queue manager was
 // reverted or re-created. All runs since the last reset are compared; otherwise a single
 // observation would clear the finding.
-func (g *logReader) pointsWentBack() bool {
+func (r *logReader) pointsWentBack() bool {
 	found := false
-	for _, p := range g.points() {
-		past, offset, ok := g.furthestSeen(p.kind)
-		if ok && p.known && g.offsetOf(p.number) < offset {
-			g.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, past.Segment, past.At.Format(time.RFC3339), p.name(), p.source)
+	for _, p := range r.points() {
+		past, offset, ok := r.furthestSeen(p.kind)
+		if ok && p.known && r.offsetOf(p.number) < offset {
+			r.AddFinding(finding.RecoveryPointWentBack, "the %s recovery point was in %s at %s and is now in %s (%s)", p.kind, past.Segment, past.At.Format(time.RFC3339), p.name(), p.source)
 			found = true
 		}
 	}
@@ -84,10 +84,10 @@ func (g *logReader) pointsWentBack() bool {
 
 // lastSeen returns the latest earlier observation of a recovery point of this log, and
 // its extent number.
-func (g *logReader) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, bool) {
-	for i := len(g.PastPoints) - 1; i >= 0; i-- {
-		past := g.PastPoints[i]
-		if past.Kind != kind || g.beforeReset(past.At) {
+func (r *logReader) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, bool) {
+	for i := len(r.PastPoints) - 1; i >= 0; i-- {
+		past := r.PastPoints[i]
+		if past.Kind != kind || r.beforeReset(past.At) {
 			continue
 		}
 		_, number, err := mq.ParseExtent(past.Segment)
@@ -98,13 +98,13 @@ func (g *logReader) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, b
 
 // furthestSeen returns the most advanced earlier observation of a recovery point of this
 // log, and its offset.
-func (g *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.PastPoint, offset int, ok bool) {
-	for _, past := range g.PastPoints {
+func (r *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.PastPoint, offset int, ok bool) {
+	for _, past := range r.PastPoints {
 		_, number, err := mq.ParseExtent(past.Segment)
-		if past.Kind != kind || err != nil || g.beforeReset(past.At) {
+		if past.Kind != kind || err != nil || r.beforeReset(past.At) {
 			continue
 		}
-		if pastOffset := g.offsetOf(number); !ok || pastOffset >= offset {
+		if pastOffset := r.offsetOf(number); !ok || pastOffset >= offset {
 			furthest, offset, ok = past, pastOffset, true
 		}
 	}
@@ -113,8 +113,8 @@ func (g *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.Past
 
 // beforeReset reports whether a time is before the creation or the last reset of this
 // log.
-func (g *logReader) beforeReset(at time.Time) bool {
-	return g.beforeCreation(at) || g.BeforeRevert(at)
+func (r *logReader) beforeReset(at time.Time) bool {
+	return r.beforeCreation(at) || r.BeforeRevert(at)
 }
 
 // logStart is the log record that LOGSTRDA, LOGSTRTI and LOGSTRL describe. Within
@@ -157,7 +157,7 @@ const maxZoneDifference = 26 * time.Hour
 // findPastReset sets identity.inferredReset if the manifests span a reset that no run
 // recorded. Earlier versions of mqhk recorded none, because they treated every
 // restart as a new log. Copies made after such a reset must remain usable.
-func (g *logReader) findPastReset(groups []copyGroup) {
+func (r *logReader) findPastReset(groups []copyGroup) {
 	slices.SortStableFunc(groups, func(a, b copyGroup) int { return a.start.at.Compare(b.start.at.Time) })
 	digests := make(map[string]string)
 	conflicts := func(c recovery.Copy) bool {
@@ -165,12 +165,12 @@ func (g *logReader) findPastReset(groups []copyGroup) {
 		return ok && digest != c.SHA256
 	}
 	for i, group := range groups {
-		g.identity.inferredReset = max(g.identity.inferredReset, group.inferredReset)
+		r.identity.inferredReset = max(r.identity.inferredReset, group.inferredReset)
 		if i > 0 && group.start.at.After(groups[i-1].start.at.Time) {
 			previous := groups[i-1]
 			lsnWentBack := group.start.at.Sub(previous.start.at.Time) > maxZoneDifference && group.start.contradicts(previous.start)
-			if lsnWentBack || slices.ContainsFunc(previous.copies, g.isAhead) || slices.ContainsFunc(group.copies, conflicts) {
-				g.identity.inferredReset = max(g.identity.inferredReset, group.start.at.Format(sinceLayout))
+			if lsnWentBack || slices.ContainsFunc(previous.copies, r.isAhead) || slices.ContainsFunc(group.copies, conflicts) {
+				r.identity.inferredReset = max(r.identity.inferredReset, group.start.at.Format(sinceLayout))
 				clear(digests)
 			}
 		}
@@ -181,28 +181,28 @@ func (g *logReader) findPastReset(groups []copyGroup) {
 }
 
 // isAhead reports whether a copy is of an extent that this log has not completed.
-func (g *logReader) isAhead(c recovery.Copy) bool {
+func (r *logReader) isAhead(c recovery.Copy) bool {
 	_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
-	offset := g.offsetOf(number)
-	return g.isCurrentKnown && offset >= 0 && offset < maxOffsetAhead
+	offset := r.offsetOf(number)
+	return r.isCurrentKnown && offset >= 0 && offset < maxOffsetAhead
 }
 
 // copiesShowReset reports whether the log was reset after one of its copies was
 // made, and adds a finding if so.
-func (g *logReader) copiesShowReset(groups []copyGroup) bool {
-	start := parseLogStart(g.identity.logStart)
+func (r *logReader) copiesShowReset(groups []copyGroup) bool {
+	start := parseLogStart(r.identity.logStart)
 	for _, group := range groups {
-		if group.predates(g.identity.inferredReset) {
+		if group.predates(r.identity.inferredReset) {
 			continue
 		}
-		if i := slices.IndexFunc(group.copies, g.isAhead); i >= 0 {
+		if i := slices.IndexFunc(group.copies, r.isAhead); i >= 0 {
 			c := group.copies[i]
-			g.AddFinding(finding.RecoveryPointWentBack, "store %s has a copy of %s, which this log has not completed: the queue manager was cold-started or restored from a backup", c.Store, c.Segment)
+			r.AddFinding(finding.RecoveryPointWentBack, "store %s has a copy of %s, which this log has not completed: the queue manager was cold-started or restored from a backup", c.Store, c.Segment)
 			return true
 		}
 		if start.contradicts(group.start) {
-			g.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: the queue manager was cold-started or restored from a backup",
-				group.logStart, group.copies[0].Segment, g.identity.logStart)
+			r.AddFinding(finding.RecoveryPointWentBack, "the log start (LOGSTRDA, LOGSTRTI, LOGSTRL) was %s when %s was archived and is now %s: the queue manager was cold-started or restored from a backup",
+				group.logStart, group.copies[0].Segment, r.identity.logStart)
 			return true
 		}
 	}
@@ -211,15 +211,15 @@ func (g *logReader) copiesShowReset(groups []copyGroup) bool {
 
 // findLogCreation sets the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
-func (g *logReader) findLogCreation(qmid string) {
-	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(g.identity.inferredReset)} {
-		if at.After(g.created.Time) && !g.Observed.IsZero() && !g.WallTime(g.Observed).Before(at.Time) {
-			g.created = at
+func (r *logReader) findLogCreation(qmid string) {
+	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(r.identity.inferredReset)} {
+		if at.After(r.created.Time) && !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
+			r.created = at
 		}
 	}
 }
 
 // beforeCreation reports whether a time is before the creation of this log.
-func (g *logReader) beforeCreation(at time.Time) bool {
-	return !g.created.IsZero() && g.WallTime(at).Before(g.created.Time)
+func (r *logReader) beforeCreation(at time.Time) bool {
+	return !r.created.IsZero() && r.WallTime(at).Before(r.created.Time)
 }

@@ -58,36 +58,36 @@ func (s status) hasPoints() bool {
 }
 
 // readStatus tries the queries in order until one gets a response.
-func (g *logReader) readStatus(queries ...string) status {
+func (r *logReader) readStatus(queries ...string) status {
 	for _, text := range queries {
-		q := mq.Query{Language: mq.MQSC, QueueManager: g.Target.Name, Text: text}
-		response, err := g.Querier.Query(g.Context, q)
+		q := mq.Query{Language: mq.MQSC, QueueManager: r.Target.Name, Text: text}
+		response, err := r.Querier.Query(r.Context, q)
 		var failed *mq.QueryError
 		switch {
 		case errors.As(err, &failed) && mq.UnavailablePattern.Match(failed.Body):
 			return status{kind: statusDown, query: text, message: mq.UnavailableMessage(failed.Body)}
-		case errors.As(err, &failed) && g.isUnsupported(failed.Body):
+		case errors.As(err, &failed) && r.isUnsupported(failed.Body):
 			return status{kind: statusUnsupported, query: text, message: mq.FirstMessage(failed.Body)}
-		case errors.As(err, new(*mq.NoResponseError)), errors.As(err, &failed) && g.isNotAuthorized(failed.Body):
-			g.RecordFailure(q, err)
+		case errors.As(err, new(*mq.NoResponseError)), errors.As(err, &failed) && r.isNotAuthorized(failed.Body):
+			r.RecordFailure(q, err)
 			continue
 		case err != nil:
 			// The response may be truncated or from another queue manager. The real
 			// status is unknown, so no fallback is allowed.
-			g.RecordFailure(q, err)
-			g.AddError(q, err)
+			r.RecordFailure(q, err)
+			r.AddError(q, err)
 			return status{kind: statusFailed, query: text, message: err.Error()}
 		}
-		g.SetObserved(response)
-		return g.parseStatus(q, response.Body)
+		r.SetObserved(response)
+		return r.parseStatus(q, response.Body)
 	}
 	return status{}
 }
 
 // isUnsupported reports whether this queue manager rejected the command's syntax.
-func (g *logReader) isUnsupported(body []byte) bool {
+func (r *logReader) isUnsupported(body []byte) bool {
 	response, err := mqsc.ParseResponse(body)
-	return err == nil && response.SyntaxError() && len(response.Objects) == 0 && !g.isFromOtherManager(body)
+	return err == nil && response.SyntaxError() && len(response.Objects) == 0 && !r.isFromOtherManager(body)
 }
 
 // notAuthorizedPattern matches the authorization errors of the queue manager and of
@@ -96,42 +96,42 @@ var notAuthorizedPattern = regexp.MustCompile(`^AMQ(?:8135|8134|7077)`)
 
 // isNotAuthorized reports whether the first message is an authorization error from this
 // queue manager.
-func (g *logReader) isNotAuthorized(body []byte) bool {
-	return notAuthorizedPattern.MatchString(mq.FirstMessage(body)) && !g.isFromOtherManager(body)
+func (r *logReader) isNotAuthorized(body []byte) bool {
+	return notAuthorizedPattern.MatchString(mq.FirstMessage(body)) && !r.isFromOtherManager(body)
 }
 
 // bannerPattern captures the queue manager name in the runmqsc banner.
 var bannerPattern = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 
-func (g *logReader) isFromOtherManager(body []byte) bool {
+func (r *logReader) isFromOtherManager(body []byte) bool {
 	match := bannerPattern.FindSubmatch(body)
-	return len(match) > 1 && string(match[1]) != g.Target.Name
+	return len(match) > 1 && string(match[1]) != r.Target.Name
 }
 
 // parseStatus accepts only a complete response that describes exactly this queue manager.
-func (g *logReader) parseStatus(q mq.Query, body []byte) status {
+func (r *logReader) parseStatus(q mq.Query, body []byte) status {
 	response, err := mqsc.ParseResponse(body)
 	if err != nil {
-		g.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
+		r.AddFinding(finding.ResponseInvalid, "%s: %v", q, err)
 		return status{kind: statusInvalid, query: q.Text}
 	}
 	if mq.UnavailablePattern.Match(body) && len(response.Objects) == 0 {
 		return status{kind: statusDown, query: q.Text, message: mq.UnavailableMessage(body)}
 	}
-	if g.isUnsupported(body) {
+	if r.isUnsupported(body) {
 		return status{kind: statusUnsupported, query: q.Text, message: mq.FirstMessage(body)}
 	}
 	if len(response.Objects) != 1 {
-		g.AddFinding(finding.ResponseInvalid, "%s returned %d queue managers: %s", q, len(response.Objects), mq.FirstMessage(body))
+		r.AddFinding(finding.ResponseInvalid, "%s returned %d queue managers: %s", q, len(response.Objects), mq.FirstMessage(body))
 		return status{kind: statusInvalid, query: q.Text}
 	}
 	s := status{kind: statusOK, query: q.Text, object: response.Objects[0]}
-	if name, reported := s.attribute("QMNAME"); reported && name != g.Target.Name {
-		g.AddFinding(finding.ResponseInvalid, "%s returned a different queue manager: %q", q, name)
+	if name, reported := s.attribute("QMNAME"); reported && name != r.Target.Name {
+		r.AddFinding(finding.ResponseInvalid, "%s returned a different queue manager: %q", q, name)
 		s.kind = statusInvalid
 	}
 	if name, duplicate := findConflict(s.object); duplicate {
-		g.AddFinding(finding.ResponseInvalid, "%s returned %s twice with different values", q, name)
+		r.AddFinding(finding.ResponseInvalid, "%s returned %s twice with different values", q, name)
 		s.kind = statusInvalid
 	}
 	return s
@@ -155,48 +155,48 @@ var stableAttributes = []string{"STARTDA", "STARTTI", "LOGSTRDA", "LOGSTRTI", "L
 // recheckPoints reads the recovery points again after the directory listing. They may
 // move forward, because the first reading is the one used. A point that moves back, or a
 // restart, blocks deletion.
-func (g *logReader) recheckPoints() {
-	observed, now := g.Observed, g.Now
-	defer func() { g.Observed, g.Now = observed, now }()
-	if g.restart.fromErrorLog {
-		g.recheckErrorLog()
+func (r *logReader) recheckPoints() {
+	observed, now := r.Observed, r.Now
+	defer func() { r.Observed, r.Now = observed, now }()
+	if r.restart.fromErrorLog {
+		r.recheckErrorLog()
 	}
-	if g.status.kind == statusOK {
-		g.compareStatus(g.readStatus(g.status.query))
+	if r.status.kind == statusOK {
+		r.compareStatus(r.readStatus(r.status.query))
 	}
 }
 
 // compareStatus compares the second reading with the first.
-func (g *logReader) compareStatus(second status) {
+func (r *logReader) compareStatus(second status) {
 	if second.kind != statusOK {
-		g.facts.Log.Host, g.facts.Log.NotRunningReason = HostUnknown, g.status.query+" did not respond after the directory listing"
+		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, r.status.query+" did not respond after the directory listing"
 		if second.kind != statusInvalid && second.kind != statusFailed {
-			g.AddFinding(finding.ResponseInvalid, "%s responded before the directory listing but not after it: %s", g.status.query, cmp.Or(second.message, g.FailureReasons(g.status.query)))
+			r.AddFinding(finding.ResponseInvalid, "%s responded before the directory listing but not after it: %s", r.status.query, cmp.Or(second.message, r.FailureReasons(r.status.query)))
 		}
 		return
 	}
-	if value, reported := second.attribute("STATUS"); reported && value != qmstatusRunning && g.isRunning {
+	if value, reported := second.attribute("STATUS"); reported && value != qmstatusRunning && r.isRunning {
 		reason := fmt.Sprintf("%s reports STATUS(%s) after the directory listing", second.query, value)
-		g.facts.Log.Host, g.facts.Log.NotRunningReason = HostUnknown, reason
-		g.AddFinding(finding.NotRunningOnThisHost, "%s", reason)
+		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, reason
+		r.AddFinding(finding.NotRunningOnThisHost, "%s", reason)
 	}
 	for _, name := range stableAttributes {
-		before, _ := g.status.attribute(name)
+		before, _ := r.status.attribute(name)
 		if after, _ := second.attribute(name); after != before {
-			g.AddFinding(finding.RecoveryPointWentBack, "%s changed from %q to %q while the extents were being listed: the queue manager was restarted", name, before, after)
+			r.AddFinding(finding.RecoveryPointWentBack, "%s changed from %q to %q while the extents were being listed: the queue manager was restarted", name, before, after)
 		}
 	}
 	for _, name := range []string{"CURRLOG", "RECLOG", "MEDIALOG"} {
-		g.comparePoint(name, second)
+		r.comparePoint(name, second)
 	}
 }
 
 // comparePoint compares the two readings of one attribute that names an extent.
-func (g *logReader) comparePoint(name string, second status) {
-	before, inFirst := g.status.attribute(name)
+func (r *logReader) comparePoint(name string, second status) {
+	before, inFirst := r.status.attribute(name)
 	after, inSecond := second.attribute(name)
 	if inFirst != inSecond {
-		g.AddFinding(finding.ResponseInvalid, "%s returned %s in only one of two readings", second.query, name)
+		r.AddFinding(finding.ResponseInvalid, "%s returned %s in only one of two readings", second.query, name)
 		return
 	}
 	if before == after {
@@ -208,11 +208,11 @@ func (g *logReader) comparePoint(name string, second status) {
 	case errFrom != nil:
 		// The first reading was invalid, which is already reported.
 	case errTo != nil:
-		g.AddFinding(finding.RecoveryPointWentBack, "%s went from %s to %q while the extents were being listed", name, before, after)
+		r.AddFinding(finding.RecoveryPointWentBack, "%s went from %s to %q while the extents were being listed", name, before, after)
 	case mq.ExtentDistance(from, to) < 0:
-		g.AddFinding(finding.RecoveryPointWentBack, "%s went from %s back to %s while the extents were being listed", name, before, after)
+		r.AddFinding(finding.RecoveryPointWentBack, "%s went from %s back to %s while the extents were being listed", name, before, after)
 	case name != "CURRLOG":
-		g.AddFinding(finding.RecoveryPointMoved, "%s moved from %s to %s while the extents were being listed", name, before, after)
+		r.AddFinding(finding.RecoveryPointMoved, "%s moved from %s to %s while the extents were being listed", name, before, after)
 	}
 }
 

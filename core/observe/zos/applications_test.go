@@ -63,11 +63,11 @@ type connRecorder struct {
 	queries []string
 }
 
-func (l *connRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (r *connRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if strings.Contains(q.Text, "CONN") {
-		l.queries = append(l.queries, q.QueueManager+": "+q.Text)
+		r.queries = append(r.queries, q.QueueManager+": "+q.Text)
 	}
-	return l.Querier.Query(ctx, q)
+	return r.Querier.Query(ctx, q)
 }
 
 // Only the backup member is queried, and its own connections are not applications. A
@@ -109,7 +109,7 @@ func TestApplications(t *testing.T) {
 			if len(queries) == 0 || queries[0] != "QSG1: "+query+" CMDSCOPE(QMBK)" || slices.Contains(queries, "QMA1: "+query) {
 				t.Errorf("queries %q", queries)
 			}
-			for _, f := range g.Open {
+			for _, f := range g.Findings {
 				if strings.Contains(f.Text, "DISPLAY CONN") {
 					t.Errorf("unexpected finding for optional data: %+v", f)
 				}

@@ -50,7 +50,7 @@ func TestLowestEndLRSNOfGroup(t *testing.T) {
 		var ends []string
 		for _, m := range g.Members {
 			if m.BSDS == nil {
-				t.Fatalf("no BSDS of %s: %v", m.Name, g.Open)
+				t.Fatalf("no BSDS of %s: %v", m.Name, g.Findings)
 			}
 			newest, _, _ := m.BSDS.Newest()
 			ends = append(ends, newest.Log.EndLRSN.String())

@@ -9,7 +9,7 @@ import (
 )
 
 // FailureData selects the data that [Group.Failures] uses.
-const FailureFacts = /*rename:FailureFacts:FailureData*/ Messages | Logs | Structures
+const FailureData = Messages | Logs | Structures
 
 // recentFailure is the age at which an error message drops from warning to info.
 // A job log can cover months.

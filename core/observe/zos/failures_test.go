@@ -70,7 +70,7 @@ func TestFailures(t *testing.T) {
 		"normal startup":        {"CSQE007I !QMA1 EEPLDISCFAILCONNECTION event received for structure APPSTR1\n", nil, ""},
 	} {
 		const header = ">>> SYSLOG QMA2\n"
-		g := editedExample(t, zos.FailureFacts, append([]string{header, header + jobLogDate + test.log}, test.edits...)...)
+		g := editedExample(t, zos.FailureData, append([]string{header, header + jobLogDate + test.log}, test.edits...)...)
 		if got := summarize(g.Failures()); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}

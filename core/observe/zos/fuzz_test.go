@@ -17,9 +17,9 @@ type constantQuerier struct {
 	calls map[mq.Query]int
 }
 
-func (p *constantQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	p.calls[q]++
-	return mq.Response{Body: p.body, At: zostest.Now}, nil
+func (c *constantQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	c.calls[q]++
+	return mq.Response{Body: c.body, At: zostest.Now}, nil
 }
 
 var fuzzTarget = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}

@@ -32,7 +32,7 @@ type Group struct {
 	History       []Sample     // samples from earlier runs, oldest first
 
 	// Findings holds the findings about missing or invalid data.
-	Open/*rename:Open:Findings*/ []finding.Finding
+	Findings []finding.Finding
 	// Unanswered lists the queries that got no response, formatted for reports.
 	Unanswered []string
 }
@@ -97,7 +97,7 @@ const (
 )
 
 // Has reports whether w includes any of the kinds.
-func (w DataKinds) Has(kinds DataKinds) bool { return w&kinds != 0 }
+func (k DataKinds) Has(kinds DataKinds) bool { return k&kinds != 0 }
 
 // Number is an optional integer. The zero value means unknown.
 type Number struct {

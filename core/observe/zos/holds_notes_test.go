@@ -35,13 +35,13 @@ func TestHolds(t *testing.T) {
 				t.Errorf("holds %q, want %q", got, test.want)
 			}
 			found := finding.Code("")
-			for _, f := range g.Open {
+			for _, f := range g.Findings {
 				if strings.Contains(f.Text, "HOLD") || strings.Contains(f.Text, "hold") {
 					found = f.Code
 				}
 			}
 			if found != test.code {
-				t.Errorf("findings %v, want %q", g.Open, test.code)
+				t.Errorf("findings %v, want %q", g.Findings, test.code)
 			}
 		})
 	}

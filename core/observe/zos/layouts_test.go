@@ -99,12 +99,12 @@ func TestFailedDisplay(t *testing.T) {
 	} {
 		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"+body), zos.Backups)
 		if len(g.Structures) > 0 || !hasFinding(g, finding.ResponseInvalid, "ended abnormally") {
-			t.Errorf("%s: %v %v", name, g.Structures, g.Open)
+			t.Errorf("%s: %v %v", name, g.Structures, g.Findings)
 		}
 	}
 	// An empty result is a valid response.
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"), zos.Backups)
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		if strings.Contains(f.Text, "TYPE(BACKUP)") {
 			t.Errorf("unexpected finding for an empty result: %+v", f)
 		}
@@ -245,7 +245,7 @@ structure     size  Total In use  Saved   Empty  saved    free  rate
 _APPSTR1      256K    100      0     98       2    12%      45    0%
 End of SMDS buffer usage report
 `
-	want := zos.SpaceUsage{Known: true, Messages: zos.KnownNumber(1523), Total: zos.KnownNumber(200), Data: zos.KnownNumber(198), Used: zos.KnownNumber(150), Part: zos.KnownNumber(75)}
+	want := zos.SpaceUsage{Known: true, Messages: zos.KnownNumber(1523), Total: zos.KnownNumber(200), Data: zos.KnownNumber(198), Used: zos.KnownNumber(150), UsedPercent: zos.KnownNumber(75)}
 	for name, text := range map[string]string{
 		"published": report, "no underscore": strings.ReplaceAll(report, "_APPSTR1", " APPSTR1"), "capitals": strings.ToUpper(report),
 		"connect id": strings.ReplaceAll(report, "usage ...", "usage ... 417"),
@@ -253,7 +253,7 @@ End of SMDS buffer usage report
 		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n"+text), zos.DataSets)
 		d, ok := g.DataSet("APPSTR1", "QMA1")
 		if !ok {
-			t.Errorf("%s: no data set; %v", name, g.Open)
+			t.Errorf("%s: no data set; %v", name, g.Findings)
 			continue
 		}
 		if diff := cmp.Diff(want, d.Usage); diff != "" {
@@ -265,7 +265,7 @@ End of SMDS buffer usage report
 	}
 	// If the member has no data set, its usage is unknown, not 0 percent.
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\nCSQE280I +QMA1 SMDS usage ...\nEnd of SMDS usage report\n"), zos.DataSets)
-	if d, ok := g.DataSet("APPSTR1", "QMA1"); ok && (d.Usage.Known || d.Usage.Part.Known) {
+	if d, ok := g.DataSet("APPSTR1", "QMA1"); ok && (d.Usage.Known || d.Usage.UsedPercent.Known) {
 		t.Errorf("usage without a data set: %+v", d.Usage)
 	}
 }

@@ -91,25 +91,25 @@ type LogCopy struct {
 // LogUsage is the report of DISPLAY USAGE TYPE(DATASET), which shows the oldest log
 // positions that a member needs.
 type LogUsage struct {
-	Known          bool     // the report, CSQI070I, was read
-	Restart        Position // for a restart as configured (CSQI024I)
-	RestartOffline Position // the same, including offline page sets (CSQI025I)
-	HasOffline     bool     // CSQI025I was printed
-	Unit           LogNeed  // oldest active unit of work
-	PageSets       LogNeed  // recovery of the current page sets; their backups may need older log
-	Structures     LRSNNeed // oldest current backup of any structure of the group
+	Known          bool       // the report, CSQI070I, was read
+	Restart        Position   // for a restart as configured (CSQI024I)
+	RestartOffline Position   // the same, including offline page sets (CSQI025I)
+	HasOffline     bool       // CSQI025I was printed
+	Unit           OldestRBA  // oldest active unit of work
+	PageSets       OldestRBA  // recovery of the current page sets; their backups may need older log
+	Structures     OldestLRSN // oldest current backup of any structure of the group
 }
 
 // OldestRBA is the oldest RBA that a member needs for one purpose, and the log data set
 // that holds it.
-type LogNeed /*rename:LogNeed:OldestRBA*/ struct {
+type OldestRBA struct {
 	From    Position
 	DataSet string
 	Printed bool // the row was present; a zero From means that no log is needed
 }
 
 // OldestLRSN is like OldestRBA for an LRSN, which applies to the logs of all members.
-type LRSNNeed /*rename:LRSNNeed:OldestLRSN*/ struct {
+type OldestLRSN struct {
 	From    bsds.LRSN
 	DataSet string
 	Printed bool

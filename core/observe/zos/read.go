@@ -150,8 +150,8 @@ func (r *reader) finish() Group {
 }
 
 func (r *reader) addFinding(code finding.Code, format string, args ...any) {
-	if f := finding.ForTarget(r.target.Name, code, format, args...); !slices.Contains(r.group.Open, f) {
-		r.group.Open = append(r.group.Open, f)
+	if f := finding.ForTarget(r.target.Name, code, format, args...); !slices.Contains(r.group.Findings, f) {
+		r.group.Findings = append(r.group.Findings, f)
 	}
 }
 

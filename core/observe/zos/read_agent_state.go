@@ -107,9 +107,9 @@ func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections 
 			return
 		}
 		r := newReader(ctx, querier, mq.Target{Name: g.Name})
-		r.group.Open = g.Open
+		r.group.Findings = g.Findings
 		r.samples(mq.SamplesQuery(selections...))(yield)
-		g.Open = r.group.Open
+		g.Findings = r.group.Findings
 	}
 }
 

@@ -82,7 +82,7 @@ func (r *reader) readDataSetConnections() {
 					d.Connections = make([]DataSetConnection, 0, len(r.members))
 				}
 				d.Connections = append(d.Connections, DataSetConnection{
-					Viewer:    r.intern(member),
+					Member:    r.intern(member),
 					OpenMode:  r.intern(strings.ToUpper(attrText(o, "OPENMODE"))),
 					Status:    r.intern(strings.ToUpper(attrText(o, "STATUS"))),
 					Available: r.intern(strings.ToUpper(attrText(o, "AVAIL"))),
@@ -92,7 +92,7 @@ func (r *reader) readDataSetConnections() {
 		}
 	}
 	for _, d := range r.dataSets {
-		slices.SortFunc(d.Connections, func(a, b DataSetConnection) int { return strings.Compare(a.Viewer, b.Viewer) })
+		slices.SortFunc(d.Connections, func(a, b DataSetConnection) int { return strings.Compare(a.Member, b.Member) })
 	}
 }
 
@@ -126,12 +126,12 @@ func (r *reader) parseSpaceUsage(owner string, message mqsc.Message) {
 		}
 		cell := func(heading ...string) Number { return parseNumber(table.Get(row, heading...)) }
 		d.Usage = SpaceUsage{
-			Known:    true,
-			Messages: cell("MESSAGES"),
-			Total:    cell("TOTAL", "BLOCKS"),
-			Data:     cell("TOTAL", "DATA"),
-			Used:     cell("USED", "DATA"),
-			Part:     cell("USED", "PART"),
+			Known:       true,
+			Messages:    cell("MESSAGES"),
+			Total:       cell("TOTAL", "BLOCKS"),
+			Data:        cell("TOTAL", "DATA"),
+			Used:        cell("USED", "DATA"),
+			UsedPercent: cell("USED", "PART"),
 		}
 	}
 }

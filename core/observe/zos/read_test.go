@@ -121,7 +121,7 @@ func TestBackupStatusLayouts(t *testing.T) {
 			g := readGroup(t, []byte(">>> QSG QSG6 zos\n>>> MEMBER M60A QSG6 active\n>>> MQSC M60A: DISPLAY CFSTATUS(*) TYPE(BACKUP)\n"+body), zos.Backups)
 			s, ok := g.Structure("APLC4")
 			if !ok {
-				t.Fatalf("no structure; %v", g.Open)
+				t.Fatalf("no structure; %v", g.Findings)
 			}
 			end, err := mq.ParseTimestamp("2005-06-01 15.56.15")
 			if err != nil {
@@ -191,7 +191,7 @@ func TestNegativeLowestFree(t *testing.T) {
 				head+row+"End of SMDS buffer usage report\n"), zos.DataSets)
 			d, ok := g.DataSet("APPSTR1", "QMA1")
 			if !ok {
-				t.Fatalf("no data set; %v", g.Open)
+				t.Fatalf("no data set; %v", g.Findings)
 			}
 			want := zos.BufferUsage{
 				Known: true, BlockBytes: zos.KnownNumber(256 << 10), Total: zos.KnownNumber(100), InUse: zos.KnownNumber(0), Saved: zos.KnownNumber(1), Empty: zos.KnownNumber(99), ReadsSaved: zos.KnownNumber(0),
@@ -276,12 +276,12 @@ func TestCommandServer(t *testing.T) {
 		t.Error(diff)
 	}
 	if !hasFinding(g, finding.NotChecked, "MQSC QMBK: DISPLAY LOG") {
-		t.Errorf("no finding about the missing response from QMBK: %v", g.Open)
+		t.Errorf("no finding about the missing response from QMBK: %v", g.Findings)
 	}
 }
 
 func hasFinding(g zos.Group, code finding.Code, text string) bool {
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		if f.Code == code && strings.Contains(f.Text, text) {
 			return true
 		}
@@ -314,7 +314,7 @@ func TestExample(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := readGroup(t, text, zos.Everything)
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		t.Errorf("%s: %s", f.Code, f.Text)
 	}
 	var backedUp []string
@@ -327,7 +327,7 @@ func TestExample(t *testing.T) {
 		t.Errorf("backed up: %s of %d structures", got, len(g.Structures))
 	}
 	d, _ := g.DataSet("APPSTR1", "QMA1")
-	if d.Usage.Part != zos.KnownNumber(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
+	if d.Usage.UsedPercent != zos.KnownNumber(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
 		t.Errorf("the data set of QMA1: %+v", d)
 	}
 	d, _ = g.DataSet("APPSTR1", "QMBK")

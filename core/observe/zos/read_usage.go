@@ -94,11 +94,11 @@ func parseUsageRows(report mqsc.Message) (LogUsage, error) {
 		seen[row.Kind] = use
 		switch row.Kind {
 		case mqsc.OldestUnit:
-			u.Unit = LogNeed{parsePosition(use.From), use.DataSet, true}
+			u.Unit = OldestRBA{parsePosition(use.From), use.DataSet, true}
 		case mqsc.OldestPageSet:
-			u.PageSets = LogNeed{parsePosition(use.From), use.DataSet, true}
+			u.PageSets = OldestRBA{parsePosition(use.From), use.DataSet, true}
 		case mqsc.OldestStructure:
-			u.Structures = LRSNNeed{parseLRSN(use.From), use.DataSet, true}
+			u.Structures = OldestLRSN{parseLRSN(use.From), use.DataSet, true}
 		}
 	}
 	return u, nil

@@ -145,12 +145,12 @@ func (s Structure) Expands(d DataSet) Flag {
 
 // SpaceUsage is the owner's row of CSQE280I (DISPLAY USAGE TYPE(SMDS)).
 type SpaceUsage struct {
-	Known    bool
-	Messages Number // offloaded messages
-	Total    Number // logical blocks, including the space map
-	Data     Number // logical blocks, excluding the space map
-	Used     Number // blocks that hold messages
-	Part/*rename:Part:UsedPercent*/ Number
+	Known       bool
+	Messages    Number // offloaded messages
+	Total       Number // logical blocks, including the space map
+	Data        Number // logical blocks, excluding the space map
+	Used        Number // blocks that hold messages
+	UsedPercent Number
 }
 
 // BufferUsage is the owner's row of CSQE285I. It covers the current statistics interval.
@@ -169,11 +169,11 @@ type BufferUsage struct {
 // DataSetConnection is a member's connection to a data set (DISPLAY SMDSCONN). Each
 // member reports only its own connections.
 type DataSetConnection struct {
-	Viewer/*rename:Viewer:Member*/ string // the connected member
-	OpenMode                              string // NONE, READONLY, UPDATE, RECOVERY
-	Status                                string // CLOSED, OPEN, ALLOCFAIL, ...
-	Available                             string // NORMAL, ERROR, STOPPED
-	Expansion                             string // NORMAL, FAILED, MAXIMUM
+	Member    string // the connected member
+	OpenMode  string // NONE, READONLY, UPDATE, RECOVERY
+	Status    string // CLOSED, OPEN, ALLOCFAIL, ...
+	Available string // NORMAL, ERROR, STOPPED
+	Expansion string // NORMAL, FAILED, MAXIMUM
 }
 
 // dataSetName substitutes the owner for the single asterisk in a DSGROUP name (see DEFINE

@@ -33,7 +33,7 @@ func cfStatus(kind, attributes string) string {
 // invalidResponseText returns the texts of the findings about invalid responses.
 func invalidResponseText(g zos.Group) string {
 	var all []string
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		if f.Code == finding.ResponseInvalid {
 			all = append(all, f.Text)
 		}
@@ -202,10 +202,10 @@ func TestListingWithCode12(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(g.Open, func(f finding.Finding) bool {
+	if !slices.ContainsFunc(g.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.ResponseInvalid && strings.Contains(f.Text, "code 12")
 	}) {
-		t.Errorf("findings %v", g.Open)
+		t.Errorf("findings %v", g.Findings)
 	}
 	for _, m := range g.Members {
 		if len(m.Searched) > 0 {
@@ -235,7 +235,7 @@ func TestInvalidResponses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := readGroup(t, groupTranscript(test.blocks), test.wanted)
 			if !hasFinding(g, finding.ResponseInvalid, test.text) {
-				t.Errorf("no finding with %q: %v", test.text, g.Open)
+				t.Errorf("no finding with %q: %v", test.text, g.Findings)
 			}
 		})
 	}
@@ -247,7 +247,7 @@ func TestTruncatedReports(t *testing.T) {
 		"End of ARCHIVE report", "End of queue managers report", "Full logs to offload - 0 of 4",
 	} {
 		g := editedExample(t, zos.DataSets|zos.Logs|zos.Archives, last+"\n", "")
-		if got := summarize(g.Open); got != "warning report-incomplete" {
+		if got := summarize(g.Findings); got != "warning report-incomplete" {
 			t.Errorf("without %q: %s", last, got)
 		}
 	}

@@ -19,10 +19,10 @@ func newDiskEngine(b *testing.B, segmentSize int64) (*fakePlatform, Options, *En
 
 func newDiskEngineWith(b *testing.B, segmentSize int64, configure func(*Options)) (*fakePlatform, Options, *Engine) {
 	b.Helper()
-	d := fsys.At(b.TempDir())
+	d := fsys.Dir(b.TempDir())
 	must(b, d.MkdirAll("log"))
 	platform := newFakePlatform(d, segmentSize)
-	opts := Options{Disk: d, Folder: "qm"}
+	opts := Options{Disk: d, Dir: "qm"}
 	configure(&opts)
 	e, err := Create(context.Background(), platform, opts, testID)
 	must(b, err)
@@ -213,7 +213,7 @@ func BenchmarkRestartMulti(b *testing.B) {
 		total = 64 << 20
 	}
 	platform, opts, e := newDiskEngineWith(b, 16<<20, func(o *Options) {
-		o.Costs, o.Part, o.ImagePart, o.Detail = &multiCosts, 15_700, 260_000, true
+		o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
 	})
 	fillLog(b, e, total)
 	replayed := float64(e.Status().End)
@@ -235,13 +235,13 @@ func BenchmarkRestartMulti(b *testing.B) {
 // BenchmarkEntries reads a log in the Multiplatforms format as a dump does.
 func BenchmarkEntries(b *testing.B) {
 	platform, opts, e := newDiskEngineWith(b, 16<<20, func(o *Options) {
-		o.Costs, o.Part, o.ImagePart, o.Detail = &multiCosts, 15_700, 260_000, true
+		o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
 	})
 	fillLog(b, e, 64<<20)
 	must(b, e.Force(context.Background(), 0))
 	bytes := float64(e.Status().End)
 	must(b, e.Crash())
-	open := wal.From(opts.Disk)
+	open := wal.FileOpener(opts.Disk)
 	var speeds []float64
 	for b.Loop() {
 		start := time.Now()

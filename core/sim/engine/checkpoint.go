@@ -18,14 +18,14 @@ const partBytes = 8 << 10
 // Checkpoint hardens all committed changes and advances the restart point. It blocks
 // other calls. After an error the previous checkpoint remains valid and the call can be
 // retried.
-func (e *Engine) Checkpoint(ctx context.Context) (Marks, error) {
+func (e *Engine) Checkpoint(ctx context.Context) (RecoveryPoints, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
-		return Marks{}, err
+		return RecoveryPoints{}, err
 	}
 	if err := e.checkpoint(ctx); err != nil {
-		return Marks{}, fmt.Errorf("taking a checkpoint: %w", err)
+		return RecoveryPoints{}, fmt.Errorf("taking a checkpoint: %w", err)
 	}
 	return e.recoveryPoints(), nil
 }
@@ -67,13 +67,13 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 	if err := e.removeStaleFiles(); err != nil {
 		return err
 	}
-	e.platform.Checkpointed(e.recoveryPoints())
+	e.platform.CheckpointCompleted(e.recoveryPoints())
 	return nil
 }
 
 // hardenAll updates the files of all undamaged objects up to a log position. An object
 // whose file is missing or modified is marked as damaged.
-func (e *Engine) hardenAll(ctx context.Context, upTo Mark) error {
+func (e *Engine) hardenAll(ctx context.Context, upTo LogPoint) error {
 	for _, o := range e.orderedObjects() {
 		if o.damaged || !o.dirty {
 			continue
@@ -118,7 +118,7 @@ func (e *Engine) removeStaleFiles() error {
 		}
 	}
 	e.needsCleanup = false
-	return errors.Join(e.store.remove(e.store.files.Control()+fsys.NewSuffix), e.store.remove(suspendedName+fsys.NewSuffix))
+	return errors.Join(e.store.remove(e.store.files.Control()+fsys.TempSuffix), e.store.remove(suspendedName+fsys.TempSuffix))
 }
 
 func (e *Engine) objectEntries() []objectEntry {
@@ -201,7 +201,7 @@ type checkpointTable struct {
 type objectEntry struct {
 	id       uint64
 	ref      Ref
-	media    Mark
+	media    LogPoint
 	hardened wal.LSN // minimum hardened LSN of its file; 0 if it was damaged
 	// noImage means that no log is retained for the object. It is stored only in the
 	// control file.
@@ -211,7 +211,7 @@ type objectEntry struct {
 // openUnit is a unit of work that was open or prepared at a checkpoint.
 type openUnit struct {
 	id    uint64
-	first Mark
+	first LogPoint
 	// Logged only with Options.Detail.
 	last     wal.LSN
 	prepared bool

@@ -15,9 +15,9 @@ import (
 // read the log. It is replaced after each checkpoint.
 type control struct {
 	id      wal.ID
-	begin   Mark    // start of the last complete checkpoint
-	restart Mark    // where a restart starts reading
-	durable wal.LSN // the log was forced at least up to here
+	begin   LogPoint // start of the last complete checkpoint
+	restart LogPoint // where a restart starts reading
+	durable wal.LSN  // the log was forced at least up to here
 
 	// objects is set if the log does not list the objects, for example because a
 	// fixed-size checkpoint record has no space for them.

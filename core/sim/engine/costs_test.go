@@ -12,7 +12,7 @@ import (
 func newMultiFixture(t *testing.T, segmentSize int64) *fixture {
 	t.Helper()
 	return newFixtureWith(t, segmentSize, func(o *Options) {
-		o.Costs, o.Part, o.ImagePart, o.Detail, o.Files = &multiCosts, 15_700, 260_000, true, multiLayout{}
+		o.Costs, o.PartSize, o.ImagePartSize, o.Detail, o.Files = &multiCosts, 15_700, 260_000, true, multiLayout{}
 	})
 }
 

@@ -22,7 +22,7 @@ func appendTime(b []byte, t time.Time) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(t.UnixNano()))
 }
 
-func appendLogPoint(b []byte, m Mark) []byte {
+func appendLogPoint(b []byte, m LogPoint) []byte {
 	return appendTime(binary.AppendUvarint(b, uint64(m.LSN)), m.Time)
 }
 
@@ -179,9 +179,9 @@ func (d *decoder) id() (id wal.ID) {
 	return id
 }
 
-func (d *decoder) logPoint() Mark {
+func (d *decoder) logPoint() LogPoint {
 	lsn := wal.LSN(d.number())
-	return Mark{LSN: lsn, Time: d.time()}
+	return LogPoint{LSN: lsn, Time: d.time()}
 }
 
 func (d *decoder) ref() Ref {

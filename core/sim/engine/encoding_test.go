@@ -11,7 +11,7 @@ var testTime = time.Date(2026, 5, 28, 2, 0, 0, 1, time.UTC)
 
 // sampleRecords returns at least one record of every kind.
 func sampleRecords() []record {
-	point := Mark{LSN: 4096, Time: testTime}
+	point := LogPoint{LSN: 4096, Time: testTime}
 	message := Message{Sequence: 9, Persistent: true, Put: testTime, Body: []byte("body")}
 	urgent := message
 	urgent.Priority = 9

@@ -18,7 +18,7 @@ import (
 // is canceled first, the change remains in memory and becomes durable with the next
 // force, unless a crash comes first.
 type Engine struct {
-	platform Owner
+	platform Platform
 	opts     Options
 	store    store
 	id       wal.ID
@@ -44,7 +44,7 @@ type Engine struct {
 	scratch             []byte
 }
 
-func newEngine(platform Owner, opts Options, id wal.ID) *Engine {
+func newEngine(platform Platform, opts Options, id wal.ID) *Engine {
 	return &Engine{
 		platform: platform, opts: opts, id: id,
 		store:   newStore(opts),
@@ -55,7 +55,7 @@ func newEngine(platform Owner, opts Options, id wal.ID) *Engine {
 
 // Create creates and starts a queue manager without objects. The platform's segment list
 // must be empty. The log ID must be random and never reused.
-func Create(ctx context.Context, platform Owner, opts Options, id wal.ID) (*Engine, error) {
+func Create(ctx context.Context, platform Platform, opts Options, id wal.ID) (*Engine, error) {
 	e := newEngine(platform, opts, id)
 	if err := e.store.createDirs(); err != nil {
 		return nil, fmt.Errorf("creating queue manager: %w", err)
@@ -63,7 +63,7 @@ func Create(ctx context.Context, platform Owner, opts Options, id wal.ID) (*Engi
 	if err := e.store.checkUnused(); err != nil {
 		return nil, err
 	}
-	first, err := platform.Next(ctx)
+	first, err := platform.NextSegment(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("creating queue manager: allocating first log segment: %w", err)
 	}
@@ -130,7 +130,7 @@ func (e *Engine) End(ctx context.Context) error {
 
 // Status describes the log and its recovery points.
 type Status struct {
-	Marks Marks
+	Marks RecoveryPoints
 	// Records is the number of records written since the last checkpoint.
 	Records uint64
 	// Segment is the current segment and Used the number of record bytes in it.
@@ -154,7 +154,7 @@ func (e *Engine) Status() Status {
 
 // RecordCounts returns the number of records written since the last checkpoint and since
 // the start. It is cheaper than [Engine.Status].
-func (e *Engine) Written /*rename:Written:RecordCounts*/ () (sinceCheckpoint, sinceStart uint64) {
+func (e *Engine) RecordCounts() (sinceCheckpoint, sinceStart uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	records := e.log.Counts().Records
@@ -168,8 +168,8 @@ func (e *Engine) Position() wal.LSN {
 	return e.log.End()
 }
 
-func (e *Engine) recoveryPoints() Marks {
-	m := Marks{Checkpoint: e.control.begin, Restart: e.control.restart, Media: e.control.begin}
+func (e *Engine) recoveryPoints() RecoveryPoints {
+	m := RecoveryPoints{Checkpoint: e.control.begin, Restart: e.control.restart, Media: e.control.begin}
 	for _, o := range e.objects {
 		if e.retainsLog(o) {
 			m.Media = m.Media.older(o.media)

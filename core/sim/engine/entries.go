@@ -129,26 +129,26 @@ type entryDecoder struct {
 	units   []EntryUnit
 }
 
-func (s *entryDecoder) decode(rec *wal.Record) error {
-	s.decoder.rest, s.decoder.err = rec.Payload, nil
-	r, err := s.decoder.record()
+func (d *entryDecoder) decode(rec *wal.Record) error {
+	d.decoder.rest, d.decoder.err = rec.Payload, nil
+	r, err := d.decoder.record()
 	if err != nil {
 		return fmt.Errorf("log record at %s: %w", rec.LSN, err)
 	}
-	s.entry = Entry{
+	d.entry = Entry{
 		LSN: rec.LSN, Prev: r.prev, Bytes: int64(rec.Next - rec.LSN), Kind: entryKinds[r.kind], Time: r.time,
 		Unit: r.unit, XID: r.xid, Object: r.object, Ref: r.ref, Sequence: r.message.Sequence, Priority: r.message.Priority,
 		Body: r.message.Body, Attributes: r.attrs, Begin: r.begin, Key: r.key, Value: r.value,
 	}
 	switch r.kind {
 	case recDefine:
-		s.entry.Object = uint64(rec.LSN)
+		d.entry.Object = uint64(rec.LSN)
 	case recCheckpointPart:
-		s.units = s.units[:0]
+		d.units = d.units[:0]
 		for _, u := range r.table.units {
-			s.units = append(s.units, EntryUnit{ID: u.id, XID: u.xid, First: u.first.LSN, Last: u.last, Prepared: u.prepared})
+			d.units = append(d.units, EntryUnit{ID: u.id, XID: u.xid, First: u.first.LSN, Last: u.last, Prepared: u.prepared})
 		}
-		s.entry.Units = s.units
+		d.entry.Units = d.units
 	}
 	return nil
 }

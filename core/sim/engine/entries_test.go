@@ -21,7 +21,7 @@ func TestEntryBytesSum(t *testing.T) {
 		v.crash()
 		var positions []wal.LSN
 		var sizes []int64
-		for entry, err := range Entries(t.Context(), wal.From(v.disk), v.platform.segments, 0, 0) {
+		for entry, err := range Entries(t.Context(), wal.FileOpener(v.disk), v.platform.segments, 0, 0) {
 			v.must(err)
 			positions, sizes = append(positions, entry.LSN), append(sizes, entry.Bytes)
 		}
@@ -39,7 +39,7 @@ func TestEntryBytesSum(t *testing.T) {
 			return
 		}
 		var rangeSum int64
-		for entry, err := range Entries(t.Context(), wal.From(v.disk), v.platform.segments, positions[i], positions[j]) {
+		for entry, err := range Entries(t.Context(), wal.FileOpener(v.disk), v.platform.segments, positions[i], positions[j]) {
 			v.must(err)
 			rangeSum += entry.Bytes
 		}
@@ -63,9 +63,9 @@ func TestEntries(t *testing.T) {
 	f.must(u.Prepare(ctx, []byte("xid")))
 	_, err = f.engine.Checkpoint(ctx)
 	f.must(err)
-	f.must(f.engine.Keep(ctx, "xid", []byte("participants")))
+	f.must(f.engine.SetValue(ctx, "xid", []byte("participants")))
 	f.must(u.Commit(ctx))
-	f.must(f.engine.Drop(ctx, "xid"))
+	f.must(f.engine.DeleteValue(ctx, "xid"))
 	open := f.begin()
 	f.unitPut(open, "A", "b")
 	f.must(open.Backout(ctx))
@@ -78,7 +78,7 @@ func TestEntries(t *testing.T) {
 	var got []string
 	var entries []Entry
 	checkpointUnit := ""
-	for e, err := range Entries(ctx, wal.From(f.disk), f.platform.segments, from, 0) {
+	for e, err := range Entries(ctx, wal.FileOpener(f.disk), f.platform.segments, from, 0) {
 		f.must(err)
 		if e.Kind == EntryCheckpointTable && len(e.Units) > 0 {
 			checkpointUnit = fmt.Sprint(e.Units[0].ID, string(e.Units[0].XID), e.Units[0].Prepared, e.Units[0].Last > e.Units[0].First)
@@ -157,7 +157,7 @@ func TestEntriesFromInsideRecord(t *testing.T) {
 	f.put("A", strings.Repeat("a", 1000))
 	end := f.engine.Status().End
 	f.must(f.engine.End(t.Context()))
-	for e, err := range Entries(t.Context(), wal.From(f.disk), f.platform.segments, end-wal.Align, 0) {
+	for e, err := range Entries(t.Context(), wal.FileOpener(f.disk), f.platform.segments, end-wal.Align, 0) {
 		if err == nil {
 			t.Errorf("unexpected entry: %+v", e)
 		}

@@ -62,8 +62,8 @@ type Purpose string
 
 // Values of [Purpose]. "rebuild" is the name of media recovery in error messages.
 const (
-	ForRestart                                               Purpose = "restart"
-	ForRebuild/*rename:ForRebuild:ForMediaRecovery*/ Purpose = "rebuild"
+	ForRestart       Purpose = "restart"
+	ForMediaRecovery Purpose = "rebuild"
 )
 
 // LogError reports that a restart, media recovery or resume failed because the log is
@@ -77,7 +77,7 @@ type LogError struct {
 	Object Ref
 	// From is where reading started: the restart point or the object's media recovery
 	// point. A resume reports [ForRestart] and the restart point.
-	From Mark
+	From LogPoint
 	// Segment and Offset locate the failure. If the log no longer reaches back to From,
 	// Segment is the oldest listed segment.
 	Segment string
@@ -98,9 +98,9 @@ func (e *LogError) Error() string {
 // Unwrap returns the cause, which wraps fs.ErrNotExist if a segment is missing.
 func (e *LogError) Unwrap() error { return e.Err }
 
-func newLogError(purpose Purpose, object Ref, from Mark, err error) *LogError {
+func newLogError(purpose Purpose, object Ref, from LogPoint, err error) *LogError {
 	e := &LogError{Purpose: purpose, Object: object, From: from, Err: err}
-	var d *wal.Damage
+	var d *wal.DamageError
 	if errors.As(err, &d) {
 		e.Segment, e.Offset, e.At = d.Segment, d.Offset, d.LSN
 	}

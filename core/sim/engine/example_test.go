@@ -18,27 +18,29 @@ type examplePlatform struct {
 	list []wal.Segment
 }
 
-func (l *examplePlatform) Now() time.Time { return time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC) }
+func (p *examplePlatform) Now() time.Time { return time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC) }
 
-func (l *examplePlatform) Segments() []wal.Segment { return l.list }
+func (p *examplePlatform) Segments() []wal.Segment { return p.list }
 
-func (l *examplePlatform) Open(name string) (wal.Source, error) { return l.disk.Open(name) }
+func (p *examplePlatform) Open(name string) (wal.Source, error) { return p.disk.Open(name) }
 
-func (l *examplePlatform) Next(context.Context) (wal.Layout, error) {
-	if n := len(l.list); n == 0 || l.list[n-1].Start != 0 {
-		l.list = append(l.list, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
+func (p *examplePlatform) NextSegment(context.Context) (wal.Layout, error) {
+	if n := len(p.list); n == 0 || p.list[n-1].Start != 0 {
+		p.list = append(p.list, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
 	}
-	return wal.Layout{Name: l.list[len(l.list)-1].Name, Size: 64 << 10}, nil
+	return wal.Layout{Name: p.list[len(p.list)-1].Name, Size: 64 << 10}, nil
 }
 
-func (l *examplePlatform) Begun(s wal.Segment, _ uint64) error {
-	l.list[len(l.list)-1] = s
+func (p *examplePlatform) SegmentStarted(s wal.Segment, _ uint64) error {
+	p.list[len(p.list)-1] = s
 	return nil
 }
 
-func (l *examplePlatform) Checkpointed(m engine.Marks) { fmt.Println("restart point", m.Restart.LSN) }
+func (p *examplePlatform) CheckpointCompleted(m engine.RecoveryPoints) {
+	fmt.Println("restart point", m.Restart.LSN)
+}
 
-func (l *examplePlatform) Imaged(object engine.Ref, m engine.Marks) {
+func (p *examplePlatform) ImageRecorded(object engine.Ref, m engine.RecoveryPoints) {
 	fmt.Println("image of", object, "media recovery point", m.Media.LSN)
 }
 
@@ -50,9 +52,9 @@ func Example() {
 			panic(err)
 		}
 	}
-	d := crashtest.New() // use fsys.At(dir) for a real disk
+	d := crashtest.New() // use fsys.Dir(dir) for a real disk
 	platform := &examplePlatform{disk: d}
-	opts := engine.Options{Disk: d, Folder: "qmgr"}
+	opts := engine.Options{Disk: d, Dir: "qmgr"}
 
 	e, err := engine.Create(ctx, platform, opts, wal.ID{1, 2, 3})
 	check(err)

@@ -67,7 +67,7 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 	checkFiles("started", "qm/queue-A.obj")
 	f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 	checkFiles("damaged")
-	_, err = f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
+	_, err = f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 	f.must(err)
 	f.must(f.engine.End(t.Context()))
 	checkFiles("ended", "qm/queue-A.obj")
@@ -99,7 +99,7 @@ func TestEachFileDeleted(t *testing.T) {
 			continue
 		}
 		for _, ref := range report.Damaged {
-			if recovered, err := f.engine.Rebuild(t.Context(), ref); !recovered || err != nil {
+			if recovered, err := f.engine.RecoverObject(t.Context(), ref); !recovered || err != nil {
 				t.Errorf("without %s: %s: recovered %v, %v", name, ref, recovered, err)
 			}
 		}
@@ -169,9 +169,9 @@ func TestFileNames(t *testing.T) {
 func newDiskFixture(t *testing.T) (f *fixture, root string) {
 	t.Helper()
 	root = t.TempDir()
-	d := fsys.At(root)
+	d := fsys.Dir(root)
 	f = &fixture{t: t, platform: newFakePlatform(d, 256<<10)}
-	f.opts = Options{Disk: d, Folder: "var/qmgrs/QM1", Files: multiLayout{}, Costs: &multiCosts, Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
+	f.opts = Options{Disk: d, Dir: "var/qmgrs/QM1", Files: multiLayout{}, Costs: &multiCosts, Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	f.must(d.MkdirAll("log"))
 	e, err := Create(t.Context(), f.platform, f.opts, testID)
 	f.must(err)
@@ -198,7 +198,7 @@ func listTree(t *testing.T, root string) []string {
 
 func (f *fixture) wantTree(root string, want ...string) {
 	f.t.Helper()
-	shared := multiLayout{}.Folders()
+	shared := multiLayout{}.Dirs()
 	want = slices.Sorted(slices.Values(append(want, shared...)))
 	if got := slices.Sorted(slices.Values(listTree(f.t, root))); !slices.Equal(got, want) {
 		f.t.Errorf("files %q, want %q", got, want)
@@ -239,7 +239,7 @@ func TestDirMissing(t *testing.T) {
 	f, root := newDiskFixture(t)
 	f.define("A")
 	f.must(f.engine.End(t.Context()))
-	for _, dir := range (multiLayout{}).Folders() {
+	for _, dir := range (multiLayout{}).Dirs() {
 		movedTo := root + ".away"
 		f.must(os.Rename(filepath.Join(root, dir), movedTo))
 		_, err := f.start()
@@ -256,7 +256,7 @@ func TestDirMissing(t *testing.T) {
 	control, err := os.ReadFile(filepath.Join(root, "checkpoint.fil"))
 	f.must(err)
 	f.must(os.RemoveAll(root))
-	for _, dir := range (multiLayout{}).Folders() {
+	for _, dir := range (multiLayout{}).Dirs() {
 		f.must(os.MkdirAll(filepath.Join(root, dir), 0o700))
 	}
 	var file *FileError
@@ -268,7 +268,7 @@ func TestDirMissing(t *testing.T) {
 	if f.must(err); !slices.Equal(report.Damaged, []Ref{{Queue, "A"}}) {
 		t.Errorf("start report: %+v", report)
 	}
-	recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
+	recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 	if !recovered || err != nil {
 		t.Errorf("recovered %v, %v", recovered, err)
 	}
@@ -335,7 +335,7 @@ func TestQueueDirRemoved(t *testing.T) {
 	if o, err := f.engine.Object(a); err != nil || !o.Damaged {
 		t.Errorf("queue A after the checkpoint: %+v, %v", o, err)
 	}
-	recovered, err := f.engine.Rebuild(t.Context(), a)
+	recovered, err := f.engine.RecoverObject(t.Context(), a)
 	if !recovered || err != nil {
 		t.Errorf("recovered %v, %v", recovered, err)
 	}
@@ -352,8 +352,8 @@ func TestQueueDirRemoved(t *testing.T) {
 func TestLifecycleOnRealDisk(t *testing.T) {
 	for _, noSync := range []bool{false, true} {
 		ctx := t.Context()
-		d := fsys.At(t.TempDir())
-		f := &fixture{t: t, platform: newFakePlatform(d, 64<<10), opts: Options{Disk: d, Folder: "qm", NoSync: noSync}}
+		d := fsys.Dir(t.TempDir())
+		f := &fixture{t: t, platform: newFakePlatform(d, 64<<10), opts: Options{Disk: d, Dir: "qm", NoSync: noSync}}
 		f.must(d.MkdirAll("log"))
 		var err error
 		f.engine, err = Create(ctx, f.platform, f.opts, testID)
@@ -375,7 +375,7 @@ func TestLifecycleOnRealDisk(t *testing.T) {
 		f.must(f.engine.Crash())
 		_, err = f.start()
 		f.must(err)
-		_, err = f.engine.Rebuild(ctx, Ref{Queue, "A"})
+		_, err = f.engine.RecoverObject(ctx, Ref{Queue, "A"})
 		f.must(err)
 		f.must(f.engine.End(ctx))
 		_, err = f.start()

@@ -25,7 +25,7 @@ type fakePlatform struct {
 	segmentCount  int
 	now           time.Time
 	opened        []string // segments opened for reading, in order
-	published     Marks
+	published     RecoveryPoints
 	images        []Ref
 	noNextSegment bool
 	grow          int64             // growth increment of new segments
@@ -56,12 +56,12 @@ func (p *fakePlatform) Open(name string) (wal.Source, error) {
 	return p.disk.Open(name)
 }
 
-func (p *fakePlatform) Next(context.Context) (wal.Layout, error) {
+func (p *fakePlatform) NextSegment(context.Context) (wal.Layout, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := len(p.segments); n == 0 || p.segments[n-1].Start != 0 {
 		if p.noNextSegment {
-			return wal.Layout{}, fmt.Errorf("journal QMTEST/AMQAJRN: %w", ErrStay)
+			return wal.Layout{}, fmt.Errorf("journal QMTEST/AMQAJRN: %w", ErrNoNextSegment)
 		}
 		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", p.segmentCount)})
 		p.segmentCount++
@@ -69,7 +69,7 @@ func (p *fakePlatform) Next(context.Context) (wal.Layout, error) {
 	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: p.segmentSize, Grow: p.grow}, nil
 }
 
-func (p *fakePlatform) Begun(segment wal.Segment, records uint64) error {
+func (p *fakePlatform) SegmentStarted(segment wal.Segment, records uint64) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	last := &p.segments[len(p.segments)-1]
@@ -84,9 +84,9 @@ func (p *fakePlatform) Begun(segment wal.Segment, records uint64) error {
 	return nil
 }
 
-func (p *fakePlatform) Checkpointed(m Marks) { p.published = m }
+func (p *fakePlatform) CheckpointCompleted(m RecoveryPoints) { p.published = m }
 
-func (p *fakePlatform) Imaged(object Ref, m Marks) {
+func (p *fakePlatform) ImageRecorded(object Ref, m RecoveryPoints) {
 	p.published = m
 	p.images = append(p.images, object)
 }
@@ -109,7 +109,7 @@ func newFixtureWith(t *testing.T, segmentSize int64, configure func(*Options)) *
 	t.Helper()
 	d := crashtest.New()
 	f := &fixture{t: t, disk: d, platform: newFakePlatform(d, segmentSize)}
-	f.opts = Options{Disk: d, Folder: "qm", Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
+	f.opts = Options{Disk: d, Dir: "qm", Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	configure(&f.opts)
 	e, err := Create(t.Context(), f.platform, f.opts, testID)
 	f.must(err)
@@ -130,7 +130,7 @@ func (f *fixture) crash() {
 	_ = f.engine.Crash() // its files are already invalid
 }
 
-func (f *fixture) start() (Restarted, error) {
+func (f *fixture) start() (RestartReport, error) {
 	f.platform.opened = nil
 	e, report, err := Start(f.t.Context(), f.platform, f.opts)
 	if err == nil {
@@ -139,7 +139,7 @@ func (f *fixture) start() (Restarted, error) {
 	return report, err
 }
 
-func (f *fixture) restart() Restarted {
+func (f *fixture) restart() RestartReport {
 	f.t.Helper()
 	f.crash()
 	report, err := f.start()
@@ -236,7 +236,7 @@ func (multiLayout) Object(r Ref) string {
 
 func (multiLayout) Control() string { return "checkpoint.fil" }
 
-func (multiLayout) Folders() []string {
+func (multiLayout) Dirs() []string {
 	return []string{"queues", "channel", "queue-manager", "errors"}
 }
 

@@ -60,7 +60,7 @@ func FuzzBatch(f *testing.F) {
 			}
 			return
 		}
-		o := newObject(0, Ref{}, nil, Mark{})
+		o := newObject(0, Ref{}, nil, LogPoint{})
 		if err := o.applyBatch(&p); err != nil && !errors.Is(err, ErrFormat) {
 			t.Fatal(err)
 		}
@@ -68,10 +68,10 @@ func FuzzBatch(f *testing.F) {
 }
 
 func FuzzControl(f *testing.F) {
-	c := control{id: testID, begin: Mark{LSN: 96, Time: testTime}, restart: Mark{LSN: 48, Time: testTime}, durable: 480}
+	c := control{id: testID, begin: LogPoint{LSN: 96, Time: testTime}, restart: LogPoint{LSN: 48, Time: testTime}, durable: 480}
 	f.Add(c.encode())
 	f.Add(c.encode()[:20])
-	c.objects = []objectEntry{{id: 48, ref: Ref{Queue, "A"}, media: Mark{LSN: 48, Time: testTime}, hardened: 96, noImage: true}}
+	c.objects = []objectEntry{{id: 48, ref: Ref{Queue, "A"}, media: LogPoint{LSN: 48, Time: testTime}, hardened: 96, noImage: true}}
 	c.values, c.deleted = map[string][]byte{"a": []byte("1"), "b": {}}, []Ref{{Queue, "B"}}
 	f.Add(c.encode())
 	f.Add([]byte(controlMagic))
@@ -87,11 +87,11 @@ func FuzzControl(f *testing.F) {
 }
 
 func sampleSuspensions() []*suspension {
-	point := Mark{LSN: 48, Time: testTime}
-	c := control{id: testID, begin: Mark{LSN: 96, Time: testTime}, restart: point, durable: 480}
+	point := LogPoint{LSN: 48, Time: testTime}
+	c := control{id: testID, begin: LogPoint{LSN: 96, Time: testTime}, restart: point, durable: 480}
 	a := newObject(48, Ref{Queue, "A"}, map[string]string{"GET": "ENABLED"}, point)
 	a.nextSequence, a.attrsDirty, a.file = 7, true, fileState{hardened: 96, size: 100, sum: 1 << 31}
-	b := newObject(96, Ref{Queue, "B"}, nil, Mark{LSN: 96, Time: testTime})
+	b := newObject(96, Ref{Queue, "B"}, nil, LogPoint{LSN: 96, Time: testTime})
 	b.markDamaged()
 	return []*suspension{
 		{control: c, values: map[string][]byte{"a": []byte("1")}, deleted: []Ref{{Queue, "B"}}, records: 1, end: 480, lastLSN: 464, segment: wal.Segment{Name: "S0", Start: 48}, nextUnitID: 3},

@@ -83,7 +83,7 @@ func (h *history) startAndCheck(candidates ...model) {
 
 // checkOpenedSegments checks that a start without media recovery opened exactly the
 // segments from the restart point on.
-func (h *history) checkOpenedSegments(report Restarted, listed []wal.Segment) {
+func (h *history) checkOpenedSegments(report RestartReport, listed []wal.Segment) {
 	h.rt.Helper()
 	if len(report.Rebuilt) > 0 {
 		return
@@ -107,12 +107,12 @@ func (h *history) maybeEndSegment() {
 	if rapid.IntRange(0, 4).Draw(h.rt, "segment ended") > 0 || h.platform.segments[len(h.platform.segments)-1].Start == 0 {
 		return
 	}
-	if _, err := h.platform.Next(h.t.Context()); err != nil {
+	if _, err := h.platform.NextSegment(h.t.Context()); err != nil {
 		h.fail("%v", err)
 	}
 }
 
-func (h *history) checkRestarted(report Restarted, candidates []model) {
+func (h *history) checkRestarted(report RestartReport, candidates []model) {
 	h.rt.Helper()
 	for _, q := range modelQueues {
 		o, err := h.engine.Object(Ref{Queue, q})

@@ -176,7 +176,7 @@ func (h *history) diffModel() string {
 		return diff
 	}
 	values := map[string]string{}
-	for key, value := range h.engine.Kept() {
+	for key, value := range h.engine.Values() {
 		values[key] = string(value)
 	}
 	if !maps.Equal(values, h.model.values) {
@@ -253,7 +253,7 @@ func (h *history) recoverObject() {
 	name := h.drawQueue()
 	recovered := false
 	h.withPowerFailure(h.model.clone(), func() (err error) {
-		recovered, err = h.engine.Rebuild(h.t.Context(), Ref{Queue, name})
+		recovered, err = h.engine.RecoverObject(h.t.Context(), Ref{Queue, name})
 		if recovered && err == nil {
 			h.damaged[name] = false
 		}
@@ -310,8 +310,8 @@ func drawFixture(t *testing.T, rt *rapid.T) *fixture {
 	}
 	return newFixtureWith(t, size, func(o *Options) {
 		if parts {
-			o.Part = rapid.IntRange(500, 3000).Draw(rt, "part")
-			o.ImagePart = rapid.SampledFrom([]int{0, 5000}).Draw(rt, "part of an image")
+			o.PartSize = rapid.IntRange(500, 3000).Draw(rt, "part")
+			o.ImagePartSize = rapid.SampledFrom([]int{0, 5000}).Draw(rt, "part of an image")
 		}
 		if rapid.Bool().Draw(rt, "costs") {
 			o.Costs = &multiCosts
@@ -371,10 +371,10 @@ func (h *history) changeValue() {
 	h.withPowerFailure(after, func() error {
 		if drop {
 			delete(after.values, key)
-			return h.engine.Drop(h.t.Context(), key)
+			return h.engine.DeleteValue(h.t.Context(), key)
 		}
 		after.values[key] = value
-		return h.engine.Keep(h.t.Context(), key, []byte(value))
+		return h.engine.SetValue(h.t.Context(), key, []byte(value))
 	})
 }
 

@@ -23,7 +23,7 @@ func (e *Engine) Image(ctx context.Context, objects ...Ref) error {
 // images taken before an Alter makes the objects recoverable; see
 // [Engine.ImageBeforeAlter].
 func (e *Engine) recordImages(ctx context.Context, objects []Ref, early bool) error {
-	begins := make([]Mark, 0, len(objects))
+	begins := make([]LogPoint, 0, len(objects))
 	var imageErr error
 	for _, ref := range objects {
 		begin, err := e.writeImage(ctx, ref)
@@ -44,24 +44,24 @@ func (e *Engine) recordImages(ctx context.Context, objects []Ref, early bool) er
 		o.media, o.hasEarlyImage = begin, o.hasEarlyImage || early
 	}
 	for _, ref := range objects[:len(begins)] {
-		e.platform.Imaged(ref, e.recoveryPoints())
+		e.platform.ImageRecorded(ref, e.recoveryPoints())
 	}
 	return imageErr
 }
 
 // writeImage logs one image and returns the position of its first record.
-func (e *Engine) writeImage(ctx context.Context, ref Ref) (Mark, error) {
+func (e *Engine) writeImage(ctx context.Context, ref Ref) (LogPoint, error) {
 	o, err := e.lookupUndamaged(ref)
 	if err != nil {
-		return Mark{}, err
+		return LogPoint{}, err
 	}
 	begin, err := e.write(ctx, &record{kind: recImage, object: o.id, ref: o.ref, attrs: o.attrs, next: o.nextSequence})
 	if err != nil {
-		return Mark{}, err
+		return LogPoint{}, err
 	}
 	for part := range e.imageParts(o) {
 		if _, err := e.write(ctx, &record{kind: recImagePart, object: o.id, ops: part}); err != nil {
-			return Mark{}, err
+			return LogPoint{}, err
 		}
 	}
 	_, err = e.write(ctx, &record{kind: recImageEnd, begin: begin.LSN})
@@ -70,10 +70,10 @@ func (e *Engine) writeImage(ctx context.Context, ref Ref) (Mark, error) {
 
 func (e *Engine) imagePartSize() int {
 	switch {
-	case e.opts.ImagePart > 0:
-		return e.opts.ImagePart
-	case e.opts.Part > 0:
-		return e.opts.Part
+	case e.opts.ImagePartSize > 0:
+		return e.opts.ImagePartSize
+	case e.opts.PartSize > 0:
+		return e.opts.PartSize
 	}
 	return partBytes
 }
@@ -109,7 +109,7 @@ func (e *Engine) splitImageOps(o *object) func(yield func(op) bool) {
 	return func(yield func(op) bool) {
 		for change := range e.imageOps(o) {
 			body := change.message.Body
-			if e.opts.Part > 0 && len(body) > limit {
+			if e.opts.PartSize > 0 && len(body) > limit {
 				change.total, change.message.Body = len(body), body[:limit]
 			}
 			if !yield(change) {

@@ -9,7 +9,7 @@ import (
 // ImageBytes is an upper bound, also with split and uncommitted messages.
 func TestImageBytes(t *testing.T) {
 	for _, part := range []int{0, 1000} {
-		f := newFixtureWith(t, 64<<10, func(o *Options) { o.Part = part })
+		f := newFixtureWith(t, 64<<10, func(o *Options) { o.PartSize = part })
 		f.define("A")
 		for _, n := range []int{0, 1, 900, 5_000} {
 			f.put("A", strings.Repeat("x", n))

@@ -11,7 +11,7 @@ import (
 
 func (e *Engine) notifySegmentStarted() error {
 	segment, _ := e.log.Current()
-	if err := e.platform.Begun(segment, e.log.Counts().Records); err != nil {
+	if err := e.platform.SegmentStarted(segment, e.log.Counts().Records); err != nil {
 		return fmt.Errorf("recording start of segment %s: %w", segment.Name, err)
 	}
 	return nil
@@ -19,29 +19,29 @@ func (e *Engine) notifySegmentStarted() error {
 
 // write logs r, splitting a long message and rotating as needed, and returns the position
 // of r itself. A failed write has no effect on the queue manager's state.
-func (e *Engine) write(ctx context.Context, r *record) (Mark, error) {
+func (e *Engine) write(ctx context.Context, r *record) (LogPoint, error) {
 	u := e.units[r.unit]
 	if u != nil && e.opts.Detail {
 		if err := e.logUnitBegin(ctx, u); err != nil {
-			return Mark{}, err
+			return LogPoint{}, err
 		}
 	}
 	rest := e.splitLongPut(r)
 	point, err := e.appendRecord(ctx, u, r)
 	for len(rest) > 0 && err == nil {
-		n := min(len(rest), e.opts.Part)
+		n := min(len(rest), e.opts.PartSize)
 		part := &record{kind: recPutPart, unit: r.unit, object: r.object, message: Message{Sequence: r.message.Sequence, Body: rest[:n]}}
 		_, err = e.appendRecord(ctx, u, part)
 		rest = rest[n:]
 	}
 	if err != nil {
-		return Mark{}, err
+		return LogPoint{}, err
 	}
 	if u != nil && e.opts.Detail && r.kind == recBackout {
 		// A restart does not need this record, so running out of log space is not an
 		// error.
 		if _, err := e.appendRecord(ctx, u, &record{kind: recEndUnit, unit: u.id}); err != nil && e.log.Err() != nil {
-			return Mark{}, err
+			return LogPoint{}, err
 		}
 	}
 	return point, nil
@@ -60,18 +60,18 @@ func (e *Engine) logUnitBegin(ctx context.Context, u *Unit) error {
 // of the body.
 func (e *Engine) splitLongPut(r *record) []byte {
 	body := r.message.Body
-	if r.kind != recPut || e.opts.Part <= 0 || len(body) <= e.opts.Part {
+	if r.kind != recPut || e.opts.PartSize <= 0 || len(body) <= e.opts.PartSize {
 		return nil
 	}
-	r.kind, r.total, r.message.Body = recPutLong, len(body), body[:e.opts.Part]
-	return body[e.opts.Part:]
+	r.kind, r.total, r.message.Body = recPutLong, len(body), body[:e.opts.PartSize]
+	return body[e.opts.PartSize:]
 }
 
 // appendRecord appends a single record to the log.
-func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (Mark, error) {
+func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (LogPoint, error) {
 	r.time = e.now()
 	if err := e.rotateIfDue(ctx); err != nil {
-		return Mark{}, err
+		return LogPoint{}, err
 	}
 	if e.opts.Detail {
 		e.addDetail(u, r)
@@ -79,18 +79,18 @@ func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (Mark, er
 	r.padded = e.opts.Costs != nil
 	e.scratch = r.encode(e.scratch[:0])
 	bytes := e.opts.Costs.recordSize(r, len(e.scratch))
-	lsn, err := e.log.AppendFilled(e.scratch, bytes)
+	lsn, err := e.log.AppendPadded(e.scratch, bytes)
 	if errors.Is(err, wal.ErrFull) {
 		if err := e.rotate(ctx); err != nil {
-			return Mark{}, err
+			return LogPoint{}, err
 		}
-		lsn, err = e.log.AppendFilled(e.scratch, bytes)
+		lsn, err = e.log.AppendPadded(e.scratch, bytes)
 	}
 	if err != nil {
-		return Mark{}, fmt.Errorf("writing %d bytes to the log: %w", max(bytes, len(e.scratch)), err)
+		return LogPoint{}, fmt.Errorf("writing %d bytes to the log: %w", max(bytes, len(e.scratch)), err)
 	}
 	e.lastLSN = lsn
-	point := Mark{LSN: lsn, Time: r.time}
+	point := LogPoint{LSN: lsn, Time: r.time}
 	if u != nil {
 		u.trackRecord(point)
 	}
@@ -131,14 +131,14 @@ func (e *Engine) rotateIfDue(ctx context.Context) error {
 	if _, used := e.log.Current(); e.opts.Threshold == 0 || used < e.opts.Threshold {
 		return nil
 	}
-	if err := e.rotate(ctx); !errors.Is(err, ErrStay) {
+	if err := e.rotate(ctx); !errors.Is(err, ErrNoNextSegment) {
 		return err
 	}
 	return nil
 }
 
 func (e *Engine) rotate(ctx context.Context) error {
-	next, err := e.platform.Next(ctx)
+	next, err := e.platform.NextSegment(ctx)
 	if err != nil {
 		return fmt.Errorf("allocating next log segment: %w", err)
 	}
@@ -162,7 +162,7 @@ func (e *Engine) Rotate(ctx context.Context) error {
 
 // updateDurably calls update and then waits, without holding the lock, until the record
 // is durable.
-func (e *Engine) updateDurably(ctx context.Context, prepare func() (*record, error), apply func(Mark)) error {
+func (e *Engine) updateDurably(ctx context.Context, prepare func() (*record, error), apply func(LogPoint)) error {
 	lsn, err := e.update(ctx, prepare, apply)
 	if err != nil || lsn == 0 {
 		return err
@@ -173,7 +173,7 @@ func (e *Engine) updateDurably(ctx context.Context, prepare func() (*record, err
 // update, holding the lock, logs the record that prepare returns and calls apply to
 // change the in-memory state. After an error nothing has changed. It returns the LSN to
 // force, or zero if prepare returned no record.
-func (e *Engine) update(ctx context.Context, prepare func() (*record, error), apply func(Mark)) (wal.LSN, error) {
+func (e *Engine) update(ctx context.Context, prepare func() (*record, error), apply func(LogPoint)) (wal.LSN, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
@@ -183,7 +183,7 @@ func (e *Engine) update(ctx context.Context, prepare func() (*record, error), ap
 	if err != nil {
 		return 0, err
 	}
-	var point Mark
+	var point LogPoint
 	var last wal.LSN
 	if r != nil {
 		if point, err = e.write(ctx, r); err != nil {

@@ -15,7 +15,7 @@ func (f *fixture) recordsPerSegment() map[string]uint64 {
 	for _, seg := range f.platform.segments {
 		all[seg.Name] = 0
 	}
-	r, err := wal.NewReader(wal.From(f.disk), f.platform.segments, wal.ReadOptions{ID: testID})
+	r, err := wal.NewReader(wal.FileOpener(f.disk), f.platform.segments, wal.ReadOptions{ID: testID})
 	f.must(err)
 	for {
 		rec, err := r.Next()
@@ -60,7 +60,7 @@ func TestNoNextSegment(t *testing.T) {
 	if n := len(f.platform.segments); n != 2 {
 		t.Fatalf("%d segments", n)
 	}
-	if err := f.engine.Rotate(t.Context()); !errors.Is(err, ErrStay) {
+	if err := f.engine.Rotate(t.Context()); !errors.Is(err, ErrNoNextSegment) {
 		t.Errorf("Rotate without a next segment: %v", err)
 	}
 	f.platform.noNextSegment, f.platform.grow, f.engine.opts.Threshold = false, 0, 0
@@ -72,7 +72,7 @@ func TestNoNextSegment(t *testing.T) {
 		_, err = f.engine.Put(t.Context(), "A", Message{Persistent: true, Body: make([]byte, 6000)})
 	}
 	accepted--
-	if !errors.Is(err, ErrStay) || errors.Is(err, ErrStopped) {
+	if !errors.Is(err, ErrNoNextSegment) || errors.Is(err, ErrStopped) {
 		t.Fatalf("put to a full segment: %v", err)
 	}
 	f.platform.noNextSegment = false
@@ -97,7 +97,7 @@ func TestSegmentEndedWhileStopped(t *testing.T) {
 		f.must(stop(f))
 		before := f.recordsPerSegment()
 		old := f.platform.segments[0].Name
-		next, err := f.platform.Next(t.Context())
+		next, err := f.platform.NextSegment(t.Context())
 		f.must(err)
 		if name == "suspended" {
 			f.must(f.resume())
@@ -129,9 +129,9 @@ func TestCommitAsync(t *testing.T) {
 	commitAsync := func(body string) wal.LSN {
 		u := f.begin()
 		f.unitPut(u, "A", body)
-		at, err := u.CommitLater(t.Context())
+		at, err := u.CommitAsync(t.Context())
 		f.must(err)
-		if _, err := u.CommitLater(t.Context()); !errors.Is(err, ErrEnded) {
+		if _, err := u.CommitAsync(t.Context()); !errors.Is(err, ErrEnded) {
 			t.Errorf("committed twice: %v", err)
 		}
 		return at
@@ -150,7 +150,7 @@ func TestCommitAsync(t *testing.T) {
 	f.must(f.engine.Force(t.Context(), 0))
 	nonPersistent := f.begin()
 	f.putNonPersistent(nonPersistent, "A", "m")
-	if at, err := nonPersistent.CommitLater(t.Context()); at != 0 || err != nil {
+	if at, err := nonPersistent.CommitAsync(t.Context()); at != 0 || err != nil {
 		t.Errorf("non-persistent commit returned LSN %s, %v", at, err)
 	}
 	f.restart()

@@ -67,7 +67,7 @@ func (v *versionedHistory) endUnitAsync() {
 	var err error
 	switch action := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare"}).Draw(v.rt, "end"); {
 	case action == "commit":
-		_, err = u.CommitLater(v.t.Context())
+		_, err = u.CommitAsync(v.t.Context())
 		v.model.end(id, true)
 	case action == "back out":
 		err = u.Backout(v.t.Context())
@@ -88,7 +88,7 @@ func (v *versionedHistory) runUnitAsync() {
 	body := rapid.StringN(0, 900, 900).Draw(v.rt, "body")
 	v.unitPut(u, name, body)
 	v.model.queues[name] = append(v.model.queues[name], modelMessage{body: body, persistent: true, putBy: u.ID()})
-	_, err = u.CommitLater(v.t.Context())
+	_, err = u.CommitAsync(v.t.Context())
 	v.must(err)
 	v.model.end(u.ID(), true)
 }
@@ -144,7 +144,7 @@ type recordLocation struct {
 
 func (f *fixture) recordLocations() []recordLocation {
 	f.t.Helper()
-	r, err := wal.NewReader(wal.From(f.disk), f.platform.segments, wal.ReadOptions{ID: testID})
+	r, err := wal.NewReader(wal.FileOpener(f.disk), f.platform.segments, wal.ReadOptions{ID: testID})
 	f.must(err)
 	var all []recordLocation
 	for {

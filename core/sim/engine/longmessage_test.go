@@ -23,7 +23,7 @@ func longBody(n int) string {
 func newSplittingFixture(t *testing.T, configure func(*Options)) *fixture {
 	t.Helper()
 	return newFixtureWith(t, 8<<10, func(o *Options) {
-		o.Part = 3000
+		o.PartSize = 3000
 		configure(o)
 	})
 }
@@ -33,7 +33,7 @@ func TestLongMessages(t *testing.T) {
 	for _, configure := range []func(*Options){
 		func(*Options) {},
 		func(o *Options) { o.Costs, o.Detail = &multiCosts, true },
-		func(o *Options) { o.ImagePart, o.Detail = 7000, true },
+		func(o *Options) { o.ImagePartSize, o.Detail = 7000, true },
 	} {
 		f := newSplittingFixture(t, configure)
 		f.define("A", "B")
@@ -57,7 +57,7 @@ func TestLongMessages(t *testing.T) {
 		check("read from the file")
 		for _, action := range []string{"recovered from the definition", "rebuilt from an image"} {
 			f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
-			recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
+			recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 			if !recovered || err != nil {
 				t.Fatalf("%s: %v, %v", action, recovered, err)
 			}
@@ -152,7 +152,7 @@ func TestSplitPutLogFull(t *testing.T) {
 		f.restart()
 		f.wantMessages("A", longBody(5000))
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
-		recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
+		recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 		if !recovered || err != nil {
 			t.Fatalf("recovered %v, %v", recovered, err)
 		}

@@ -17,7 +17,7 @@ func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 			return nil, fmt.Errorf("damaging: %w", err)
 		}
 		return &record{kind: recDamage, object: o.id}, nil
-	}, func(Mark) { o.markDamaged() })
+	}, func(LogPoint) { o.markDamaged() })
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 // subsequent log, including uncommitted changes but not non-persistent messages. It
 // returns false if the object is not damaged. If part of the log is missing, it returns a
 // *[LogError] and the object stays damaged.
-func (e *Engine) Rebuild /*rename:Rebuild:RecoverObject*/ (ctx context.Context, ref Ref) (bool, error) {
+func (e *Engine) RecoverObject(ctx context.Context, ref Ref) (bool, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
@@ -83,7 +83,7 @@ func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LS
 			return state.object.redo(at, p)
 		},
 	}
-	errInfo := LogError{Purpose: ForRebuild, Object: damaged.ref, From: damaged.media}
+	errInfo := LogError{Purpose: ForMediaRecovery, Object: damaged.ref, From: damaged.media}
 	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, state.process); err != nil {
 		return nil, err
 	}
@@ -111,74 +111,74 @@ func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LS
 // definition to the end of the log.
 type mediaReplay struct {
 	id            uint64
-	media         Mark
+	media         LogPoint
 	object        *object // nil before the first record
 	imageComplete bool
 	pendingPut    *op // split message whose remaining parts have not been read
 	tracker       unitTracker
 }
 
-func (b *mediaReplay) process(at wal.LSN, payload []byte) error {
+func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 	r, err := decodeRecord(payload)
 	if err != nil {
 		return err
 	}
-	point := Mark{LSN: at, Time: r.time}
+	point := LogPoint{LSN: at, Time: r.time}
 	switch {
-	case b.object == nil:
-		return b.begin(point, &r)
-	case !b.imageComplete:
-		return b.readImageRecord(&r)
+	case m.object == nil:
+		return m.begin(point, &r)
+	case !m.imageComplete:
+		return m.readImageRecord(&r)
 	case r.kind.isUnitRecord():
-		return b.tracker.process(point, &r)
-	case r.object == b.id && r.kind == recAlter:
-		b.object.alter(r.attrs)
-	case r.object == b.id && r.kind == recClear:
-		b.object.clear()
+		return m.tracker.process(point, &r)
+	case r.object == m.id && r.kind == recAlter:
+		m.object.alter(r.attrs)
+	case r.object == m.id && r.kind == recClear:
+		m.object.clear()
 	}
 	return nil
 }
 
 // begin processes the record at the media recovery point.
-func (b *mediaReplay) begin(at Mark, r *record) error {
+func (m *mediaReplay) begin(at LogPoint, r *record) error {
 	switch {
-	case r.kind == recDefine && uint64(at.LSN) == b.id:
-		b.imageComplete = true
-	case r.kind == recImage && r.object == b.id:
+	case r.kind == recDefine && uint64(at.LSN) == m.id:
+		m.imageComplete = true
+	case r.kind == recImage && r.object == m.id:
 	default:
 		return fmt.Errorf("%w: expected the object's image or definition", ErrFormat)
 	}
-	b.object = newObject(b.id, r.ref, r.attrs, b.media)
-	b.object.nextSequence = max(1, r.next)
+	m.object = newObject(m.id, r.ref, r.attrs, m.media)
+	m.object.nextSequence = max(1, r.next)
 	return nil
 }
 
 // readImageRecord processes a record of the image. The records of an image are
 // contiguous.
-func (b *mediaReplay) readImageRecord(r *record) error {
+func (m *mediaReplay) readImageRecord(r *record) error {
 	switch {
-	case r.kind == recImageEnd && r.begin == b.media.LSN && b.pendingPut == nil:
-		b.imageComplete = true
+	case r.kind == recImageEnd && r.begin == m.media.LSN && m.pendingPut == nil:
+		m.imageComplete = true
 		return nil
-	case r.kind != recImagePart || r.object != b.id:
+	case r.kind != recImagePart || r.object != m.id:
 		return fmt.Errorf("%w: the image is interrupted", ErrFormat)
 	}
 	for i := range r.ops {
-		change, err := b.reassemble(&r.ops[i])
+		change, err := m.reassemble(&r.ops[i])
 		if err != nil {
 			return err
 		}
 		if change == nil {
 			continue
 		}
-		change.object = b.id
+		change.object = m.id
 		if change.unit == 0 {
-			if err := b.object.redo(b.media.LSN, change); err != nil {
+			if err := m.object.redo(m.media.LSN, change); err != nil {
 				return err
 			}
 			continue
 		}
-		u := b.tracker.unit(change.unit, b.media)
+		u := m.tracker.unit(change.unit, m.media)
 		u.ops = append(u.ops, *change)
 	}
 	return nil
@@ -186,24 +186,24 @@ func (b *mediaReplay) readImageRecord(r *record) error {
 
 // reassemble joins the parts of a split message. It returns nil until the message is
 // complete.
-func (b *mediaReplay) reassemble(change *op) (*op, error) {
+func (m *mediaReplay) reassemble(change *op) (*op, error) {
 	switch {
-	case change.continuation != (b.pendingPut != nil):
+	case change.continuation != (m.pendingPut != nil):
 		return nil, fmt.Errorf("%w: incomplete message in image", ErrFormat)
 	case change.continuation:
-		b.pendingPut.message.Body = append(b.pendingPut.message.Body, change.message.Body...)
+		m.pendingPut.message.Body = append(m.pendingPut.message.Body, change.message.Body...)
 	case change.total > 0:
-		b.pendingPut = change
+		m.pendingPut = change
 	default:
 		return change, nil
 	}
-	put := b.pendingPut
+	put := m.pendingPut
 	switch have := len(put.message.Body); {
 	case have > put.total:
 		return nil, fmt.Errorf("%w: a message of the image is too long", ErrFormat)
 	case have < put.total:
 		return nil, nil
 	}
-	b.pendingPut, put.total = nil, 0
+	m.pendingPut, put.total = nil, 0
 	return put, nil
 }

@@ -48,7 +48,7 @@ type Object struct {
 	Ref        Ref
 	Attributes map[string]string // nil if damaged
 	// Media is the object's media recovery point.
-	Media   Mark
+	Media   LogPoint
 	Damaged bool
 	// Recoverable reports whether media recovery is enabled ([Options.Recoverable]).
 	Recoverable bool
@@ -77,7 +77,7 @@ type object struct {
 	id      uint64 // LSN of its define record
 	ref     Ref
 	attrs   map[string]string
-	media   Mark
+	media   LogPoint
 	damaged bool
 	// dirty means that the file lacks committed changes.
 	dirty bool
@@ -100,7 +100,7 @@ type object struct {
 	hasEarlyImage bool
 }
 
-func newObject(id uint64, ref Ref, attrs map[string]string, media Mark) *object {
+func newObject(id uint64, ref Ref, attrs map[string]string, media LogPoint) *object {
 	return &object{id: id, ref: ref, attrs: attrs, media: media, dirty: true, queue: queue{nextSequence: 1}}
 }
 
@@ -145,7 +145,7 @@ func (e *Engine) Define(ctx context.Context, ref Ref, attributes map[string]stri
 			return nil, fmt.Errorf("defining %s: %w", ref, ErrExists)
 		}
 		return &record{kind: recDefine, ref: ref, attrs: attrs}, nil
-	}, func(at Mark) {
+	}, func(at LogPoint) {
 		o := newObject(uint64(at.LSN), ref, attrs, at)
 		e.addObject(o)
 		o.noImage = !e.recoveryEnabled(o)
@@ -167,7 +167,7 @@ func (e *Engine) Delete(ctx context.Context, ref Ref, purge bool) error {
 			return nil, fmt.Errorf("deleting %s: %w", ref, ErrNotEmpty)
 		}
 		return &record{kind: recDelete, object: o.id}, nil
-	}, func(Mark) { e.removeObject(o) })
+	}, func(LogPoint) { e.removeObject(o) })
 }
 
 // Clear removes every message from a queue.
@@ -181,7 +181,7 @@ func (e *Engine) Clear(ctx context.Context, name string) error {
 			return nil, fmt.Errorf("clearing %s: %w", o.ref, ErrInUse)
 		}
 		return &record{kind: recClear, object: o.id}, nil
-	}, func(Mark) {
+	}, func(LogPoint) {
 		o.clear()
 		o.dirty = true
 	})

@@ -54,18 +54,18 @@ type batch struct {
 	added         []Message
 }
 
-func (p *batch) encode(b []byte) []byte {
-	b = appendNumbers(b, uint64(p.hardened), p.id, p.nextSequence)
-	if p.hasDefinition {
-		b = appendAttributes(appendRef(append(b, 1), p.ref), p.attrs)
+func (ba *batch) encode(b []byte) []byte {
+	b = appendNumbers(b, uint64(ba.hardened), ba.id, ba.nextSequence)
+	if ba.hasDefinition {
+		b = appendAttributes(appendRef(append(b, 1), ba.ref), ba.attrs)
 	} else {
 		b = append(b, 0)
 	}
-	b = appendNumbers(b, uint64(len(p.removed)))
-	b = appendNumbers(b, p.removed...)
-	b = appendNumbers(b, uint64(len(p.added)))
-	for i := range p.added {
-		b = appendFileMessage(b, &p.added[i])
+	b = appendNumbers(b, uint64(len(ba.removed)))
+	b = appendNumbers(b, ba.removed...)
+	b = appendNumbers(b, uint64(len(ba.added)))
+	for i := range ba.added {
+		b = appendFileMessage(b, &ba.added[i])
 	}
 	return b
 }
@@ -103,7 +103,7 @@ func readObject(content []byte) (*object, error) {
 	if len(content) < len(fileMagic) || string(content[:len(fileMagic)]) != fileMagic {
 		return nil, fmt.Errorf("%w: not an object file", ErrFormat)
 	}
-	o := newObject(0, Ref{}, nil, Mark{})
+	o := newObject(0, Ref{}, nil, LogPoint{})
 	o.file.size = int64(len(fileMagic))
 	for {
 		payload, sum, ok := nextBatch(content[o.file.size:], o.file.sum)

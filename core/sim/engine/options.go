@@ -10,9 +10,9 @@ type Options struct {
 	// Disk holds the log segments and Dir.
 	Disk fsys.FS
 	// Dir is the directory for the object files and the control file.
-	Folder/*rename:Folder:Dir*/ string
+	Dir string
 	// Files names the files in Dir. If nil, all are stored directly in Dir.
-	Files Files
+	Files FileLayout
 	// Threshold is the segment size in bytes that triggers a rotation. It is not a hard
 	// limit. If zero, the log rotates when a segment is full.
 	Threshold int64
@@ -20,10 +20,10 @@ type Options struct {
 	Costs *Costs
 	// PartSize is the maximum number of message bytes in one log record. Longer messages
 	// are split and may span segments. If zero, messages are never split.
-	Part/*rename:Part:PartSize*/ int
+	PartSize int
 	// ImagePartSize is the maximum number of bytes in one image record. It defaults to
 	// PartSize or, if that is zero, to 8 KiB or one message.
-	ImagePart/*rename:ImagePart:ImagePartSize*/ int
+	ImagePartSize int
 	// Detail logs data that only dumps need: queue names in puts and gets, the previous
 	// record of the unit of work, and records for the begin of a unit of work and the end
 	// of a backout.
@@ -65,7 +65,7 @@ type Costs struct {
 	// Checkpoint is per checkpoint; CheckpointUnit is added for each active unit of work.
 	Checkpoint, CheckpointUnit int
 	// Part is the overhead of each part of a split message, including the first.
-	// ImagePart is the overhead of each part of an image.
+	// ImagePartSize is the overhead of each part of an image.
 	Part, ImagePart int
 }
 

@@ -10,12 +10,12 @@ import (
 
 // ErrNoNextSegment is wrapped by [Platform.NextSegment] when no new segment is currently
 // available.
-var ErrStay = /*rename:ErrStay:ErrNoNextSegment*/ errors.New("the platform has no next log segment now")
+var ErrNoNextSegment = errors.New("the platform has no next log segment now")
 
 // Platform is implemented by each simulated system. It names and lists the log segments
 // and publishes the recovery points. Its methods run with the engine locked and must not
 // call the engine.
-type Owner /*rename:Owner:Platform*/ interface {
+type Platform interface {
 	// Now returns the queue manager's time, in any zone. It may go backwards.
 	Now() time.Time
 	// Segments lists the log segments, oldest first. The last has a zero Start if it is
@@ -30,44 +30,44 @@ type Owner /*rename:Owner:Platform*/ interface {
 	// If the error wraps [ErrNoNextSegment] and the rotation was triggered by the
 	// threshold, the engine continues in the current segment. [Engine.Rotate] and writes
 	// to a full segment return the error.
-	Next /*rename:Next:NextSegment*/ (ctx context.Context) (wal.Layout, error)
+	NextSegment(ctx context.Context) (wal.Layout, error)
 	// SegmentStarted reports the start position of the last listed segment. records is
 	// the number of records written to earlier segments since Create, Start or Resume. A
 	// start that finds the position missing from the list calls it again with zero
 	// records. An error is returned to the caller that caused the rotation but does not
 	// undo it.
-	Begun /*rename:Begun:SegmentStarted*/ (s wal.Segment, records uint64) error
+	SegmentStarted(s wal.Segment, records uint64) error
 	// CheckpointCompleted is called when a checkpoint is durable.
-	Checkpointed /*rename:Checkpointed:CheckpointCompleted*/ (m Marks)
+	CheckpointCompleted(m RecoveryPoints)
 	// ImageRecorded is called when a media image is durable.
-	Imaged /*rename:Imaged:ImageRecorded*/ (object Ref, m Marks)
+	ImageRecorded(object Ref, m RecoveryPoints)
 }
 
 // LogPoint is the position and time of a log record.
-type Mark /*rename:Mark:LogPoint*/ struct {
+type LogPoint struct {
 	LSN wal.LSN
 	// Time is the platform's time, in UTC with nanosecond precision.
 	Time time.Time
 }
 
 // older returns the point with the lower LSN.
-func (m Mark) older(other Mark) Mark {
-	if other.LSN < m.LSN {
+func (p LogPoint) older(other LogPoint) LogPoint {
+	if other.LSN < p.LSN {
 		return other
 	}
-	return m
+	return p
 }
 
 // RecoveryPoints are the positions from which the log is still required.
-type Marks /*rename:Marks:RecoveryPoints*/ struct {
+type RecoveryPoints struct {
 	// Checkpoint is the start of the last complete checkpoint.
-	Checkpoint Mark
+	Checkpoint LogPoint
 	// Restart is where the next restart starts reading: the older of Checkpoint and the
 	// first record of the oldest unit of work that was active then. Only a checkpoint
 	// moves it, because until then committed changes are in no object file.
-	Restart Mark
+	Restart LogPoint
 	// Media is the oldest media recovery point of any object, or Checkpoint if that is
 	// older. Media recovery reads nothing before it. An object's media recovery point is
 	// the start of its last complete image or, without one, its definition.
-	Media Mark
+	Media LogPoint
 }

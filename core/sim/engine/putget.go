@@ -82,7 +82,7 @@ func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uin
 			return nil, nil // non-persistent messages are not logged
 		}
 		return &record{kind: recPut, unit: u.idOrZero(), object: o.id, message: m}, nil
-	}, func(Mark) {
+	}, func(LogPoint) {
 		o.add(&message{Message: m, putBy: u})
 		o.dirty = o.dirty || m.Persistent
 		u.addOp(op{object: o.id, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
@@ -110,7 +110,7 @@ func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.L
 			return nil, nil // non-persistent messages are not logged
 		}
 		return &record{kind: recGet, unit: u.idOrZero(), object: o.id, message: Message{Sequence: m.Sequence, Priority: m.Priority}}, nil
-	}, func(Mark) {
+	}, func(LogPoint) {
 		o.dirty = o.dirty || m.Persistent
 		if u == nil {
 			o.remove(m)
@@ -162,7 +162,7 @@ type Rules struct {
 	Persistent bool
 	// FIFO delivers messages in arrival order by assigning the queue's priority to every
 	// put.
-	Arrival/*rename:Arrival:FIFO*/ bool
+	FIFO bool
 }
 
 var noLimits = Rules{MaxDepth: -1, MaxLength: -1, MaxChanges: -1}
@@ -188,7 +188,7 @@ func (e *Engine) checkPut(u *Unit, o *object, m *Message) error {
 	if m.AsQueue {
 		m.Persistent = queue.Persistent
 	}
-	if m.Priority == PriorityAsQueue || queue.Arrival {
+	if m.Priority == PriorityAsQueue || queue.FIFO {
 		m.Priority = queue.Priority
 	}
 	length := len(m.Body)
@@ -220,7 +220,7 @@ func (r *Rules) checkUnitLimit(u *Unit) error {
 }
 
 // IsPersistent reports whether m would be persistent on a queue.
-func (e *Engine) Persists /*rename:Persists:IsPersistent*/ (queue string, m Message) bool {
+func (e *Engine) IsPersistent(queue string, m Message) bool {
 	if !m.AsQueue {
 		return m.Persistent
 	}

@@ -22,7 +22,7 @@ func newRulesFixture(t *testing.T) *fixture {
 		o.Manager = managerRef
 		o.Rules = func(_ Ref, a map[string]string) Rules {
 			return Rules{
-				NoPut: a["put"] == "no", NoGet: a["get"] == "no", Arrival: a["order"] == "fifo", Persistent: a["persistent"] == "yes",
+				NoPut: a["put"] == "no", NoGet: a["get"] == "no", FIFO: a["order"] == "fifo", Persistent: a["persistent"] == "yes",
 				Priority: max(0, number(a["priority"])), MaxDepth: number(a["depth"]), MaxLength: number(a["length"]), MaxChanges: number(a["changes"]),
 			}
 		}
@@ -110,7 +110,7 @@ func TestQueueDefaults(t *testing.T) {
 	f.restart() // they were persistent
 	f.wantMessages("Q", "high", "as queue", "low")
 	f.must(f.engine.Alter(t.Context(), q, map[string]string{"order": "fifo", "priority": "3"}))
-	if f.engine.Persists("Q", Message{AsQueue: true}) || !f.engine.Persists("Q", Message{Persistent: true}) {
+	if f.engine.IsPersistent("Q", Message{AsQueue: true}) || !f.engine.IsPersistent("Q", Message{Persistent: true}) {
 		t.Error("IsPersistent returned the wrong result")
 	}
 	put("first", 0)
@@ -138,7 +138,7 @@ func (f *fixture) putPriority(u *Unit, queue string, priority int, body string, 
 // Delivery is by priority, then age, also after a restart, media recovery, suspension or
 // backout.
 func TestPriority(t *testing.T) {
-	f := newFixtureWith(t, 64<<10, func(o *Options) { o.Part, o.Detail = 1000, true })
+	f := newFixtureWith(t, 64<<10, func(o *Options) { o.PartSize, o.Detail = 1000, true })
 	f.define("A")
 	for i, p := range []int{0, 9, 4, 9, 0, 5} {
 		f.putPriority(nil, "A", p, fmt.Sprint(p, "-", i), true)
@@ -169,7 +169,7 @@ func TestPriority(t *testing.T) {
 	f.wantMessages("A", persistent...)
 	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
 	f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
-	_, err = f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
+	_, err = f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 	f.must(err)
 	f.wantMessages("A", persistent...)
 	for _, p := range []int{-2, 10} {

@@ -112,7 +112,7 @@ func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) er
 
 // NewlyRecoverable returns the objects that an Alter with these attributes would make
 // recoverable. Each of them needs a media image.
-func (e *Engine) Becoming /*rename:Becoming:NewlyRecoverable*/ (ref Ref, attributes map[string]string) []Object {
+func (e *Engine) NewlyRecoverable(ref Ref, attributes map[string]string) []Object {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	o := e.objects[ref]
@@ -154,7 +154,7 @@ func (e *Engine) newlyRecoverable(o *object, attrs map[string]string) []*object 
 // recoverable. This lets the caller take checkpoints in between if the log cannot hold
 // all images at once. The log is retained for these images until the next Alter,
 // [Engine.DiscardEarlyImages] or shutdown.
-func (e *Engine) ImageAhead /*rename:ImageAhead:ImageBeforeAlter*/ (ctx context.Context, objects ...Ref) error {
+func (e *Engine) ImageBeforeAlter(ctx context.Context, objects ...Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
@@ -165,7 +165,7 @@ func (e *Engine) ImageAhead /*rename:ImageAhead:ImageBeforeAlter*/ (ctx context.
 
 // DiscardEarlyImages releases the log retained by [Engine.ImageBeforeAlter] when the
 // Alter will not happen.
-func (e *Engine) Forgo /*rename:Forgo:DiscardEarlyImages*/ () {
+func (e *Engine) DiscardEarlyImages() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.releaseUnneededImages()

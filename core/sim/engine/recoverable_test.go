@@ -42,7 +42,7 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		if len(report.BackedOut) != 1 || len(report.InDoubt) != 1 || report.InDoubt[0].Changes != 1 {
 			t.Errorf("%s: %+v", name, report)
 		}
-		if recovered, err := f.engine.Rebuild(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
+		if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("%s: recovered %v, %v", name, recovered, err)
 		}
 		u, err := f.engine.Unit(prepared.ID())
@@ -115,7 +115,7 @@ func TestRecoverableByAttributes(t *testing.T) {
 			f.platform.segments = f.platform.segments[1:]
 		}
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
-		recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "A"})
+		recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 		if !recovered || err != nil {
 			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		}
@@ -148,11 +148,11 @@ func TestNotRecoverableIsRemembered(t *testing.T) {
 		if f.must(err); f.engine.Status().Marks.Media != o.Media {
 			t.Errorf("media recovery point %+v, that of %s is %+v", f.engine.Status().Marks.Media, yes, o.Media)
 		}
-		if _, err := f.engine.Rebuild(t.Context(), no); !errors.Is(err, ErrNotRecoverable) {
+		if _, err := f.engine.RecoverObject(t.Context(), no); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
 	}
-	recovered, err := f.engine.Rebuild(t.Context(), yes)
+	recovered, err := f.engine.RecoverObject(t.Context(), yes)
 	if !recovered || err != nil {
 		t.Errorf("recovered %v, %v", recovered, err)
 	}
@@ -172,7 +172,7 @@ func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 		f.must(f.engine.Suspend(t.Context()))
 		f.must(f.resume())
 	}
-	if recovered, err := f.engine.Rebuild(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
+	if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
 		t.Errorf("recovered %v, %v", recovered, err)
 	}
 }
@@ -198,7 +198,7 @@ var (
 )
 
 // prune removes the segments that no recovery point needs.
-func (f *fixture) prune(points Marks) {
+func (f *fixture) prune(points RecoveryPoints) {
 	f.t.Helper()
 	for len(f.platform.segments) > 1 && f.platform.segments[1].Start <= min(points.Media.LSN, points.Restart.LSN) {
 		f.removeFile(f.platform.segments[0].Name)
@@ -239,7 +239,7 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 		}
 		o, err := f.engine.Object(a)
 		f.must(err)
-		recovered, err := f.engine.Rebuild(t.Context(), a)
+		recovered, err := f.engine.RecoverObject(t.Context(), a)
 		switch {
 		case o.Recoverable && (!recovered || err != nil):
 			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
@@ -252,7 +252,7 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 		}
 		f.must(f.engine.Alter(t.Context(), managerRef, imagesOn))
 		f.must(f.engine.Damage(t.Context(), b))
-		if recovered, err := f.engine.Rebuild(t.Context(), b); !recovered || err != nil {
+		if recovered, err := f.engine.RecoverObject(t.Context(), b); !recovered || err != nil {
 			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		}
 		f.wantMessages("B", long, "2")
@@ -266,15 +266,15 @@ func TestImageBeforeAlter(t *testing.T) {
 	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
 	f.define("A", "FILL")
 	f.put("A", "1")
-	newlyRecoverable := f.engine.Becoming(managerRef, imagesOn)
+	newlyRecoverable := f.engine.NewlyRecoverable(managerRef, imagesOn)
 	names := []string{}
 	for _, o := range newlyRecoverable {
 		names = append(names, o.Ref.Name)
 	}
-	if !slices.Equal(names, []string{"A", "FILL"}) || f.engine.Becoming(a, imagesOff) != nil {
+	if !slices.Equal(names, []string{"A", "FILL"}) || f.engine.NewlyRecoverable(a, imagesOff) != nil {
 		t.Fatalf("newly recoverable objects: %q", names)
 	}
-	f.must(f.engine.ImageAhead(t.Context(), a))
+	f.must(f.engine.ImageBeforeAlter(t.Context(), a))
 	for range 6 {
 		f.put("FILL", strings.Repeat("f", 6000))
 		points, err := f.engine.Checkpoint(t.Context())
@@ -290,15 +290,15 @@ func TestImageBeforeAlter(t *testing.T) {
 		t.Errorf("media recovery point %s, that of A %s, %v", points.Media.LSN, o.Media.LSN, err)
 	}
 	f.must(f.engine.Damage(t.Context(), a))
-	recovered, err := f.engine.Rebuild(t.Context(), a)
+	recovered, err := f.engine.RecoverObject(t.Context(), a)
 	if !recovered || err != nil {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
 	f.wantMessages("A", "1")
 
 	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
-	f.must(f.engine.ImageAhead(t.Context(), a))
-	f.engine.Forgo()
+	f.must(f.engine.ImageBeforeAlter(t.Context(), a))
+	f.engine.DiscardEarlyImages()
 	o, err := f.engine.Object(a)
 	f.must(err)
 	f.must(f.engine.Image(t.Context(), managerRef))
@@ -322,7 +322,7 @@ func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 	f.must(f.engine.Alter(t.Context(), managerRef, maps.Clone(imagesOn)))
 	for _, reopen := range []func(){func() {}, func() { f.restart() }, func() { f.must(f.engine.Suspend(t.Context())); f.must(f.resume()) }} {
 		reopen()
-		if _, err := f.engine.Rebuild(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
+		if _, err := f.engine.RecoverObject(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
 		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {

@@ -159,7 +159,7 @@ func TestMediaRecovery(t *testing.T) {
 		t.Fatalf("get from a damaged queue: %v", err)
 	}
 	for _, want := range []bool{true, false} {
-		if recovered, err := f.engine.Rebuild(t.Context(), a); err != nil || recovered != want {
+		if recovered, err := f.engine.RecoverObject(t.Context(), a); err != nil || recovered != want {
 			t.Fatalf("recovered %v, %v", recovered, err)
 		}
 	}
@@ -182,14 +182,14 @@ func TestMediaRecoveryDiskFull(t *testing.T) {
 	f.put("A", "1")
 	f.must(f.engine.Damage(t.Context(), a))
 	f.disk.Limit(1)
-	if recovered, err := f.engine.Rebuild(t.Context(), a); recovered || !errors.Is(err, syscall.ENOSPC) {
+	if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, syscall.ENOSPC) {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
 	if o, err := f.engine.Object(a); err != nil || !o.Damaged {
 		t.Errorf("queue A after the failed recovery: %+v, %v", o, err)
 	}
 	f.disk.Limit(0)
-	if recovered, err := f.engine.Rebuild(t.Context(), a); !recovered || err != nil {
+	if recovered, err := f.engine.RecoverObject(t.Context(), a); !recovered || err != nil {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
 	f.wantMessages("A", "1")
@@ -215,13 +215,13 @@ func TestImageSegmentMissing(t *testing.T) {
 	if !slices.Equal(report.Damaged, []Ref{a}) {
 		t.Errorf("damaged after the restart: %v", report.Damaged)
 	}
-	_, err = f.engine.Rebuild(t.Context(), a)
+	_, err = f.engine.RecoverObject(t.Context(), a)
 	var missing *LogError
-	if !errors.As(err, &missing) || missing.Purpose != ForRebuild || missing.Object != a || missing.Segment != required || missing.From != image.Media {
+	if !errors.As(err, &missing) || missing.Purpose != ForMediaRecovery || missing.Object != a || missing.Segment != required || missing.From != image.Media {
 		t.Fatalf("recovered without its image: %v", err)
 	}
 	restore()
-	if recovered, err := f.engine.Rebuild(t.Context(), a); !recovered || err != nil {
+	if recovered, err := f.engine.RecoverObject(t.Context(), a); !recovered || err != nil {
 		t.Fatalf("recovered %v, %v", recovered, err)
 	}
 	if n := len(f.bodies("A")); n != 6 {
@@ -258,7 +258,7 @@ func TestUnneededSegmentsDeleted(t *testing.T) {
 	for _, queue := range []string{"A", "B"} {
 		before := f.bodies(queue)
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, queue}))
-		if recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, queue}); !recovered || err != nil {
+		if recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, queue}); !recovered || err != nil {
 			t.Errorf("%s: recovered %v, %v", queue, recovered, err)
 		}
 		f.wantMessages(queue, before...)
@@ -287,7 +287,7 @@ func TestStartRecoversRequiredObjects(t *testing.T) {
 		restore := f.removeFile(f.segmentAt(o.Media.LSN))
 		_, err = f.start()
 		var missing *LogError
-		if !errors.As(err, &missing) || missing.Purpose != ForRebuild || missing.Object != ref {
+		if !errors.As(err, &missing) || missing.Purpose != ForMediaRecovery || missing.Object != ref {
 			t.Fatalf("started without %s: %v", ref, err)
 		}
 		restore()
@@ -321,7 +321,7 @@ func TestLogShorterThanObjectFile(t *testing.T) {
 	f.disk.Put("qm/control", control)
 	_, err = f.start()
 	var logErr *LogError
-	var damage *wal.Damage
+	var damage *wal.DamageError
 	if !errors.As(err, &logErr) || !errors.As(err, &damage) || logErr.Segment == "" {
 		t.Fatalf("start: %v, want a LogError that names the segment", err)
 	}

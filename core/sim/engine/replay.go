@@ -27,7 +27,7 @@ type replay struct {
 	loaded       bool // the checkpoint was complete and the objects are loaded
 
 	image      uint64 // the object whose image is being read; 0: none
-	imageStart Mark
+	imageStart LogPoint
 }
 
 func newReplay(s *store, c control) *replay {
@@ -37,80 +37,80 @@ func newReplay(s *store, c control) *replay {
 	return p
 }
 
-func (p *replay) process(at wal.LSN, payload []byte) error {
-	p.decoder.rest, p.decoder.err = payload, nil
-	r, err := p.decoder.record()
+func (re *replay) process(at wal.LSN, payload []byte) error {
+	re.decoder.rest, re.decoder.err = payload, nil
+	r, err := re.decoder.record()
 	if err != nil {
 		return err
 	}
-	p.records++
-	point := Mark{LSN: at, Time: r.time}
+	re.records++
+	point := LogPoint{LSN: at, Time: r.time}
 	if r.kind.isUnitRecord() {
-		return p.tracker.process(point, &r)
+		return re.tracker.process(point, &r)
 	}
 	switch r.kind {
 	case recCheckpoint, recCheckpointPart, recCheckpointEnd:
-		return p.checkpoint(at, &r)
+		return re.checkpoint(at, &r)
 	case recImage:
-		p.image, p.imageStart = r.object, point
+		re.image, re.imageStart = r.object, point
 	case recImageEnd:
-		if o := p.objects[p.image]; o != nil && p.imageStart.LSN == r.begin {
-			o.media, o.noImage = p.imageStart, false
+		if o := re.objects[re.image]; o != nil && re.imageStart.LSN == r.begin {
+			o.media, o.noImage = re.imageStart, false
 		}
-		p.image = 0
+		re.image = 0
 	case recDefine:
-		if p.loaded {
-			return p.define(point, &r)
+		if re.loaded {
+			return re.define(point, &r)
 		}
 	case recDelete:
-		if o := p.objects[r.object]; o != nil {
-			p.deleted = append(p.deleted, o.ref)
-			delete(p.objects, r.object)
+		if o := re.objects[r.object]; o != nil {
+			re.deleted = append(re.deleted, o.ref)
+			delete(re.objects, r.object)
 		}
 	case recAlter, recClear, recDamage:
-		p.applyObjectChange(at, &r)
+		re.applyObjectChange(at, &r)
 	case recSetValue, recDeleteValue:
-		p.applyValue(at, &r)
+		re.applyValue(at, &r)
 	}
 	return nil
 }
 
 // applyValue applies a change to a stored value made after the checkpoint.
-func (p *replay) applyValue(at wal.LSN, r *record) {
+func (re *replay) applyValue(at wal.LSN, r *record) {
 	switch {
-	case at < p.control.begin.LSN:
+	case at < re.control.begin.LSN:
 	case r.kind == recSetValue:
-		p.values[r.key] = r.value
+		re.values[r.key] = r.value
 	default:
-		delete(p.values, r.key)
+		delete(re.values, r.key)
 	}
 }
 
 // checkpoint collects the records of the checkpoint named in the control file.
-func (p *replay) checkpoint(at wal.LSN, r *record) error {
+func (re *replay) checkpoint(at wal.LSN, r *record) error {
 	switch r.kind {
 	case recCheckpoint:
-		p.inCheckpoint = at == p.control.begin.LSN
-		p.tracker.nextUnitID = max(p.tracker.nextUnitID, r.next)
+		re.inCheckpoint = at == re.control.begin.LSN
+		re.tracker.nextUnitID = max(re.tracker.nextUnitID, r.next)
 	case recCheckpointPart:
-		if p.inCheckpoint {
-			p.table.objects = append(p.table.objects, r.table.objects...)
-			p.table.units = append(p.table.units, r.table.units...)
+		if re.inCheckpoint {
+			re.table.objects = append(re.table.objects, r.table.objects...)
+			re.table.units = append(re.table.units, r.table.units...)
 		}
 	case recCheckpointEnd:
-		if r.begin == p.control.begin.LSN {
-			p.inCheckpoint = false
-			return p.load()
+		if r.begin == re.control.begin.LSN {
+			re.inCheckpoint = false
+			return re.load()
 		}
 	}
 	return nil
 }
 
 // load reads the files of the objects listed in the checkpoint.
-func (p *replay) load() error {
-	p.loaded = true
-	for _, entry := range p.table.objects {
-		o, err := p.store.load(entry.ref)
+func (re *replay) load() error {
+	re.loaded = true
+	for _, entry := range re.table.objects {
+		o, err := re.store.load(entry.ref)
 		if err != nil && !isFileDamage(err) {
 			return err
 		}
@@ -118,7 +118,7 @@ func (p *replay) load() error {
 		// recovered, which leaves a newer file.
 		minHardened := entry.hardened
 		if minHardened == 0 {
-			minHardened = p.control.begin.LSN + 1
+			minHardened = re.control.begin.LSN + 1
 		}
 		if err != nil || o.id != entry.id || o.file.hardened < minHardened {
 			o = newObject(entry.id, entry.ref, nil, entry.media)
@@ -127,29 +127,29 @@ func (p *replay) load() error {
 			o.markForRewrite()
 		}
 		o.media, o.noImage = entry.media, entry.noImage
-		p.objects[o.id] = o
+		re.objects[o.id] = o
 	}
-	return p.checkUnits()
+	return re.checkUnits()
 }
 
 // checkUnits verifies that the log and the checkpoint list the same units of work.
-func (p *replay) checkUnits() error {
-	for _, u := range p.table.units {
-		if got := p.tracker.units[u.id]; got == nil || got.first.LSN != u.first.LSN {
+func (re *replay) checkUnits() error {
+	for _, u := range re.table.units {
+		if got := re.tracker.units[u.id]; got == nil || got.first.LSN != u.first.LSN {
 			return fmt.Errorf("%w: unit of work %d of the checkpoint does not begin at %s", ErrFormat, u.id, u.first.LSN)
 		}
 	}
-	if len(p.table.units) != len(p.tracker.units) {
-		return fmt.Errorf("%w: the checkpoint lists %d units of work, the log has %d", ErrFormat, len(p.table.units), len(p.tracker.units))
+	if len(re.table.units) != len(re.tracker.units) {
+		return fmt.Errorf("%w: the checkpoint lists %d units of work, the log has %d", ErrFormat, len(re.table.units), len(re.tracker.units))
 	}
 	return nil
 }
 
 // define adds an object defined after the checkpoint. It has a file if a later checkpoint
 // or media recovery wrote one.
-func (p *replay) define(at Mark, r *record) error {
+func (re *replay) define(at LogPoint, r *record) error {
 	id := uint64(at.LSN)
-	o, err := p.store.load(r.ref)
+	o, err := re.store.load(r.ref)
 	switch {
 	case err != nil && !isFileDamage(err):
 		return err
@@ -161,13 +161,13 @@ func (p *replay) define(at Mark, r *record) error {
 		o.markForRewrite()
 	}
 	o.media = at
-	p.objects[id] = o
+	re.objects[id] = o
 	return nil
 }
 
 // applyObjectChange redoes an alter, clear or damage record.
-func (p *replay) applyObjectChange(at wal.LSN, r *record) {
-	o := p.objects[r.object]
+func (re *replay) applyObjectChange(at wal.LSN, r *record) {
+	o := re.objects[r.object]
 	if o != nil && o.damaged && r.kind == recAlter {
 		o.lastAttrs = r.attrs
 	}
@@ -187,8 +187,8 @@ func (p *replay) applyObjectChange(at wal.LSN, r *record) {
 
 // redo applies a committed change. If the file and the log disagree, the object is
 // damaged: the log is trusted because every record is checksummed.
-func (p *replay) redo(at wal.LSN, change *op) error {
-	o := p.objects[change.object]
+func (re *replay) redo(at wal.LSN, change *op) error {
+	o := re.objects[change.object]
 	if o == nil {
 		return nil // deleted later, or objects are not loaded yet
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // RestartReport describes the recovery performed by [Start].
-type Restarted /*rename:Restarted:RestartReport*/ struct {
-	From    Mark    // where reading started
-	End     wal.LSN // end of the log before the start
-	Records uint64  // number of records read
+type RestartReport struct {
+	From    LogPoint // where reading started
+	End     wal.LSN  // end of the log before the start
+	Records uint64   // number of records read
 	// Undone is the number of those records that belong to unfinished units of work.
 	// Recovery processes them a second time.
 	Undone uint64
@@ -39,7 +39,7 @@ type Restarted /*rename:Restarted:RestartReport*/ struct {
 //
 // A *[LogError] or *[FileError] identifies what is missing. Nothing is written until the
 // log has been read completely, so the call can be retried.
-func Start(ctx context.Context, platform Owner, opts Options) (*Engine, Restarted, error) {
+func Start(ctx context.Context, platform Platform, opts Options) (*Engine, RestartReport, error) {
 	e := newEngine(platform, opts, wal.ID{})
 	report, tail, err := e.recover(ctx)
 	if err == nil {
@@ -59,21 +59,21 @@ func Start(ctx context.Context, platform Owner, opts Options) (*Engine, Restarte
 }
 
 // recover rebuilds the in-memory state from the log. It writes nothing.
-func (e *Engine) recover(ctx context.Context) (Restarted, wal.Tail, error) {
+func (e *Engine) recover(ctx context.Context) (RestartReport, wal.Tail, error) {
 	if err := e.store.checkDirs(); err != nil {
-		return Restarted{}, wal.Tail{}, err
+		return RestartReport{}, wal.Tail{}, err
 	}
 	c, err := e.store.loadControl()
 	if err != nil {
-		return Restarted{}, wal.Tail{}, err
+		return RestartReport{}, wal.Tail{}, err
 	}
-	report := Restarted{From: c.restart}
+	report := RestartReport{From: c.restart}
 	replayed, tail, err := e.replay(ctx, c)
 	if err != nil {
 		return report, tail, err
 	}
-	report.End, report.Torn, report.Unstarted, report.Records = tail.LSN, tail.Torn, tail.Unbegun, replayed.records
-	e.nextUnitID, e.rotationPending = max(1, replayed.tracker.nextUnitID), tail.Unbegun != ""
+	report.End, report.Torn, report.Unstarted, report.Records = tail.LSN, tail.Torn, tail.Unstarted, replayed.records
+	e.nextUnitID, e.rotationPending = max(1, replayed.tracker.nextUnitID), tail.Unstarted != ""
 	e.values, e.deleted, e.needsCleanup = replayed.values, replayed.deleted, true
 	active := replayed.tracker.active()
 	for _, logged := range active {
@@ -103,7 +103,7 @@ func (e *Engine) replay(ctx context.Context, c control) (*replay, wal.Tail, erro
 	}
 	for _, o := range e.orderedObjects() {
 		if o.file.hardened > tail.LSN {
-			truncated := &wal.Damage{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
+			truncated := &wal.DamageError{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
 				Reason: fmt.Sprintf("the log ends, and the file of %s was hardened up to %s", o.ref, o.file.hardened)}
 			return nil, tail, newLogError(ForRestart, Ref{}, c.restart, truncated)
 		}
@@ -134,7 +134,7 @@ func (e *Engine) restoreUnits(active []*logUnit) {
 
 // recoverRequiredObjects recovers the damaged objects that the start needs and completes
 // the report.
-func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report *Restarted) error {
+func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report *RestartReport) error {
 	for _, o := range e.orderedObjects() {
 		if !o.damaged {
 			continue

@@ -21,7 +21,7 @@ import (
 // [Start]. The error wraps [ErrNotSuspended] if there is no complete suspension. A
 // *[LogError] or *[FileError] identifies what is missing; the call can be retried once it
 // is restored.
-func Resume(ctx context.Context, platform Owner, opts Options) (*Engine, error) {
+func Resume(ctx context.Context, platform Platform, opts Options) (*Engine, error) {
 	e := newEngine(platform, opts, wal.ID{})
 	if err := e.resume(ctx); err != nil {
 		return nil, fmt.Errorf("resuming the queue manager: %w", err)
@@ -66,7 +66,7 @@ func (e *Engine) restore(ctx context.Context, state *suspension) (wal.Tail, erro
 		return tail, err
 	}
 	e.id, e.control, e.recordsBeforeResume = state.control.id, state.control, state.records
-	e.nextUnitID, e.lastLSN, e.rotationPending = state.nextUnitID, state.lastLSN, tail.Unbegun != ""
+	e.nextUnitID, e.lastLSN, e.rotationPending = state.nextUnitID, state.lastLSN, tail.Unstarted != ""
 	e.values, e.deleted = state.values, state.deleted
 	for _, u := range state.units {
 		u.engine = e
@@ -94,7 +94,7 @@ func (e *Engine) findEnd(state *suspension) (wal.Tail, error) {
 	listed := e.platform.Segments()
 	i := slices.IndexFunc(listed, func(seg wal.Segment) bool { return seg.Name == state.segment.Name })
 	if i < 0 {
-		missing := &wal.Damage{Segment: state.segment.Name, LSN: state.end, Reason: "it is not listed", Err: fs.ErrNotExist}
+		missing := &wal.DamageError{Segment: state.segment.Name, LSN: state.end, Reason: "it is not listed", Err: fs.ErrNotExist}
 		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, missing)
 	}
 	chain := append([]wal.Segment{state.segment}, listed[i+1:]...)

@@ -48,7 +48,7 @@ func TestResumeOpensOneSegment(t *testing.T) {
 		f.must(f.engine.Suspend(t.Context()))
 		want := []string{f.platform.segments[2].Name}
 		if ended {
-			_, err := f.platform.Next(t.Context())
+			_, err := f.platform.NextSegment(t.Context())
 			f.must(err)
 			want = append(want, f.platform.segments[3].Name)
 		}
@@ -132,7 +132,7 @@ func TestRestartPointMovesPastLostSegment(t *testing.T) {
 	f.wantMessages("A", "2", "3", "4", "4+", "4+")
 	f.wantMessages("B", "5", "6", "7")
 	var logErr *LogError
-	if _, err := f.engine.Rebuild(t.Context(), Ref{Queue, "D"}); !errors.As(err, &logErr) || logErr.Purpose != ForRebuild {
+	if _, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "D"}); !errors.As(err, &logErr) || logErr.Purpose != ForMediaRecovery {
 		t.Errorf("recovered without its log: %v", err)
 	}
 }
@@ -332,7 +332,7 @@ func TestFileLostWhileSuspended(t *testing.T) {
 			_, err := f.engine.Checkpoint(t.Context())
 			f.must(err)
 			f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
-			_, err = f.engine.Rebuild(t.Context(), Ref{Queue, "A"}) // its file is newer than the checkpoint
+			_, err = f.engine.RecoverObject(t.Context(), Ref{Queue, "A"}) // its file is newer than the checkpoint
 			f.must(err)
 			units := f.engine.Units()
 			f.must(f.engine.Suspend(t.Context()))
@@ -343,7 +343,7 @@ func TestFileLostWhileSuspended(t *testing.T) {
 					t.Errorf("want every object but A damaged, got %+v", o)
 				}
 			}
-			recovered, err := f.engine.Rebuild(t.Context(), Ref{Queue, "B"})
+			recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "B"})
 			if !recovered || err != nil {
 				t.Fatalf("recovered %v, %v", recovered, err)
 			}

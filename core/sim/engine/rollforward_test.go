@@ -42,7 +42,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 	ctx := t.Context()
 	for _, configure := range []func(*Options){
 		func(*Options) {},
-		func(o *Options) { o.Costs, o.Part, o.Detail = &multiCosts, 3000, true },
+		func(o *Options) { o.Costs, o.PartSize, o.Detail = &multiCosts, 3000, true },
 	} {
 		f := newFixtureWith(t, 16<<10, configure)
 		f.define("A", "OLD", "AGAIN")
@@ -51,7 +51,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 		prepared := f.begin()
 		f.unitPut(prepared, "A", "in doubt")
 		f.must(prepared.Prepare(ctx, []byte("xid")))
-		f.must(f.engine.Keep(ctx, "first", []byte("1")))
+		f.must(f.engine.SetValue(ctx, "first", []byte("1")))
 		var backups []dataBackup
 		takeBackup := func() {
 			f.must(f.engine.End(ctx))
@@ -71,8 +71,8 @@ func TestRollForwardFromBackup(t *testing.T) {
 		_, err := f.engine.Get(ctx, "A")
 		f.must(err)
 		f.must(f.engine.Alter(ctx, Ref{Queue, "NEW"}, map[string]string{"DESCR": "altered"}))
-		f.must(f.engine.Drop(ctx, "first"))
-		f.must(f.engine.Keep(ctx, "second", []byte("2")))
+		f.must(f.engine.DeleteValue(ctx, "first"))
+		f.must(f.engine.SetValue(ctx, "second", []byte("2")))
 		takeBackup()
 		prepared, err = f.engine.Unit(prepared.ID())
 		f.must(err)
@@ -102,7 +102,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 			if o, err := f.engine.Object(Ref{Queue, "NEW"}); err != nil || o.Attributes["DESCR"] != "altered" {
 				t.Errorf("backup %d: %+v, %v", i, o, err)
 			}
-			if values := f.engine.Kept(); len(values) != 1 || string(values["second"]) != "2" {
+			if values := f.engine.Values(); len(values) != 1 || string(values["second"]) != "2" {
 				t.Errorf("backup %d: values %q", i, values)
 			}
 			f.must(f.engine.End(ctx))

@@ -17,14 +17,14 @@ import (
 type store struct {
 	disk   fsys.FS
 	dir    string
-	files  Files
+	files  FileLayout
 	noSync bool
 	// unsynced holds the subdirectories that need a sync.
 	unsynced map[string]bool
 }
 
 func newStore(opts Options) store {
-	s := store{disk: opts.Disk, dir: opts.Folder, files: opts.Files, noSync: opts.NoSync, unsynced: map[string]bool{}}
+	s := store{disk: opts.Disk, dir: opts.Dir, files: opts.Files, noSync: opts.NoSync, unsynced: map[string]bool{}}
 	if s.files == nil {
 		s.files = flatLayout{}
 	}
@@ -180,7 +180,7 @@ func (s *store) removeUnknownFiles(wanted map[string]bool) error {
 }
 
 func isTempFile(name string) bool {
-	return strings.HasSuffix(name, fsys.NewSuffix) || strings.HasSuffix(name, memorySuffix)
+	return strings.HasSuffix(name, fsys.TempSuffix) || strings.HasSuffix(name, memorySuffix)
 }
 
 // removeObjectFiles removes the file of a deleted object, its temporary files and its
@@ -199,19 +199,19 @@ func (s *store) removeObjectFiles(ref Ref) error {
 
 // removeTempFiles removes the files that a crash may leave next to name.
 func (s *store) removeTempFiles(name string) error {
-	return errors.Join(s.remove(name+fsys.NewSuffix), s.remove(name+memorySuffix), s.remove(name+memorySuffix+fsys.NewSuffix))
+	return errors.Join(s.remove(name+fsys.TempSuffix), s.remove(name+memorySuffix), s.remove(name+memorySuffix+fsys.TempSuffix))
 }
 
 // FileLayout names the files of a queue manager. Names are slash-separated and relative
 // to [Options.Dir].
-type Files /*rename:Files:FileLayout*/ interface {
+type FileLayout interface {
 	// Object returns the name of an object's file, which must be unique among existing
 	// objects. If the file has a directory of its own, the engine creates and removes it.
 	Object(ref Ref) string
 	// Control returns the name of the control file.
 	Control() string
 	// Dirs returns the directories that must exist at startup. [Create] creates them.
-	Folders /*rename:Folders:Dirs*/ () []string
+	Dirs() []string
 }
 
 // flatLayout is the default layout, with all files in one directory.
@@ -221,7 +221,7 @@ const objectSuffix = ".obj"
 
 func (flatLayout) Control() string { return controlName }
 
-func (flatLayout) Folders() []string { return nil }
+func (flatLayout) Dirs() []string { return nil }
 
 // Object returns a portable file name. Lower-case letters are hex-encoded for
 // case-insensitive file systems.
@@ -245,7 +245,7 @@ func (s *store) objectFileName(ref Ref) string { return s.files.Object(ref) }
 func (s *store) memoryFileName(ref Ref) string { return s.files.Object(ref) + memorySuffix }
 
 func (s *store) createDirs() error {
-	for _, dir := range append([]string{"."}, s.files.Folders()...) {
+	for _, dir := range append([]string{"."}, s.files.Dirs()...) {
 		if err := s.disk.MkdirAll(s.path(dir)); err != nil {
 			return err
 		}
@@ -255,7 +255,7 @@ func (s *store) createDirs() error {
 
 // checkDirs returns an error if a required directory is missing.
 func (s *store) checkDirs() error {
-	for _, dir := range s.files.Folders() {
+	for _, dir := range s.files.Dirs() {
 		if _, err := s.disk.List(s.path(dir)); err != nil {
 			return &FileError{Name: s.path(dir), Err: err}
 		}
@@ -270,7 +270,7 @@ func (s *store) privateDir(name string) string {
 	if dir == "." {
 		return ""
 	}
-	for _, shared := range s.files.Folders() {
+	for _, shared := range s.files.Dirs() {
 		if path.Clean(shared) == dir {
 			return ""
 		}

@@ -90,10 +90,10 @@ func (s *store) removeMemoryFiles(state *suspension) {
 	for _, o := range state.objects {
 		if o.hasMemoryFile {
 			_ = s.remove(s.memoryFileName(o.ref))
-			_ = s.remove(s.memoryFileName(o.ref) + fsys.NewSuffix)
+			_ = s.remove(s.memoryFileName(o.ref) + fsys.TempSuffix)
 		}
 	}
-	_ = s.remove(suspendedName + fsys.NewSuffix)
+	_ = s.remove(suspendedName + fsys.TempSuffix)
 }
 
 // suspension is the content of the file "suspended": the engine's state without the
@@ -192,7 +192,7 @@ func (d *decoder) savedObject() savedObject {
 func (d *decoder) unit() *Unit {
 	u := &Unit{id: d.number(), first: d.logPoint(), last: d.logPoint()}
 	if u.first.LSN == 0 {
-		u.first, u.last = Mark{}, Mark{} // the zero time does not round-trip through UnixNano
+		u.first, u.last = LogPoint{}, LogPoint{} // the zero time does not round-trip through UnixNano
 	}
 	if u.state = unitState(d.byte()); u.state > unitBackedOut {
 		d.fail("invalid unit of work state")

@@ -16,7 +16,7 @@ import (
 
 // snapshot is the state that a suspension must preserve.
 type snapshot struct {
-	Marks   Marks
+	Marks   RecoveryPoints
 	Records uint64
 	Units   []UnitInfo
 	Objects []Object

@@ -13,8 +13,8 @@ import (
 type Unit struct {
 	engine *Engine
 	id     uint64
-	first  Mark // first log record; zero if nothing was logged
-	last   Mark
+	first  LogPoint // first log record; zero if nothing was logged
+	last   LogPoint
 	ops    []op // without bodies
 	xid    []byte
 	state  unitState
@@ -51,9 +51,9 @@ func (e *Engine) BeginGlobal(xid []byte) (*Unit, error) { return e.beginWith(byt
 
 // UnitInfo describes an open or prepared unit of work.
 type UnitInfo struct {
-	ID       uint64 // unique in the log
-	First    Mark   // first log record; zero if nothing was logged
-	Last     Mark   // its last record
+	ID       uint64   // unique in the log
+	First    LogPoint // first log record; zero if nothing was logged
+	Last     LogPoint // its last record
 	Prepared bool
 	XID      []byte // as passed to Prepare or BeginGlobal
 	Changes  int    // puts and gets
@@ -103,7 +103,7 @@ func (u *Unit) checkState(states ...unitState) error {
 }
 
 // trackRecord updates the first and last log record of u.
-func (u *Unit) trackRecord(at Mark) {
+func (u *Unit) trackRecord(at LogPoint) {
 	if u.first.LSN == 0 {
 		u.first = at
 	}
@@ -119,14 +119,14 @@ func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 			return nil, fmt.Errorf("preparing: %w", err)
 		}
 		return &record{kind: recPrepare, unit: u.id, xid: xid}, nil
-	}, func(Mark) {
+	}, func(LogPoint) {
 		u.state, u.xid = unitPrepared, bytes.Clone(xid)
 	})
 }
 
 // Commit commits the unit of work and waits until its persistent changes are durable.
 func (u *Unit) Commit(ctx context.Context) error {
-	return u.engine.updateDurably(ctx, u.commitRecord, func(Mark) { u.finish(true) })
+	return u.engine.updateDurably(ctx, u.commitRecord, func(LogPoint) { u.finish(true) })
 }
 
 func (u *Unit) commitRecord() (*record, error) {
@@ -140,8 +140,8 @@ func (u *Unit) commitRecord() (*record, error) {
 // CommitAsync commits without waiting for the disk. The commit is durable once
 // [Engine.Force] has returned for the returned LSN, which is zero if nothing was logged.
 // Until then it survives a crash completely or not at all.
-func (u *Unit) CommitLater /*rename:CommitLater:CommitAsync*/ (ctx context.Context) (wal.LSN, error) {
-	return u.engine.update(ctx, u.commitRecord, func(Mark) { u.finish(true) })
+func (u *Unit) CommitAsync(ctx context.Context) (wal.LSN, error) {
+	return u.engine.update(ctx, u.commitRecord, func(LogPoint) { u.finish(true) })
 }
 
 // Backout removes the messages put and restores the messages got. It waits for the disk
@@ -165,7 +165,7 @@ func (u *Unit) backOut(ctx context.Context) (wal.LSN, bool, error) {
 		}
 		force = u.state == unitPrepared
 		return u.endRecord(recBackout), nil
-	}, func(Mark) { u.finish(false) })
+	}, func(LogPoint) { u.finish(false) })
 	return at, force, err
 }
 
@@ -240,7 +240,7 @@ func (e *Engine) BackOut(ctx context.Context, unit uint64) error {
 			return nil, fmt.Errorf("backing out unit of work %d: %w", unit, ErrEnded)
 		}
 		return u.endRecord(recBackout), nil
-	}, func(Mark) {
+	}, func(LogPoint) {
 		u.finish(false)
 		u.state = unitBackedOut
 		e.backedOut[unit] = u

@@ -146,7 +146,7 @@ func TestBackOut(t *testing.T) {
 			case "commit":
 				err = u.Commit(ctx)
 			case "commit later":
-				_, err = u.CommitLater(ctx)
+				_, err = u.CommitAsync(ctx)
 			case "backout":
 				f.must(u.Backout(ctx))
 				err = ErrBackedOut
@@ -205,7 +205,7 @@ func TestBackOutReleasesRestartPoint(t *testing.T) {
 // application learns the outcome.
 func TestBackOutWhileWorking(t *testing.T) {
 	ctx := t.Context()
-	f := newFixtureWith(t, 1<<20, func(o *Options) { o.Detail, o.Part = true, 1000 })
+	f := newFixtureWith(t, 1<<20, func(o *Options) { o.Detail, o.PartSize = true, 1000 })
 	f.define("A")
 	const puts = 10
 	commits := 0

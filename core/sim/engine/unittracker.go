@@ -11,8 +11,8 @@ import (
 // logUnit is a unit of work reconstructed from the log.
 type logUnit struct {
 	id       uint64
-	first    Mark
-	last     Mark
+	first    LogPoint
+	last     LogPoint
 	ops      []op // including message bodies
 	prepared bool
 	xid      []byte
@@ -37,63 +37,63 @@ type unitTracker struct {
 type longPut struct {
 	record
 
-	at Mark
+	at LogPoint
 }
 
 // process handles a record of a unit of work, or a put or get outside one.
-func (w *unitTracker) process(at Mark, r *record) error {
-	err := w.dispatch(at, r)
-	if u := w.units[r.unit]; u != nil {
+func (t *unitTracker) process(at LogPoint, r *record) error {
+	err := t.dispatch(at, r)
+	if u := t.units[r.unit]; u != nil {
 		u.records++
 	}
 	return err
 }
 
-func (w *unitTracker) dispatch(at Mark, r *record) error {
-	w.nextUnitID = max(w.nextUnitID, r.unit+1)
+func (t *unitTracker) dispatch(at LogPoint, r *record) error {
+	t.nextUnitID = max(t.nextUnitID, r.unit+1)
 	switch r.kind {
 	case recPut, recGet:
-		return w.putOrGet(at, r)
+		return t.putOrGet(at, r)
 	case recPutLong:
-		if w.pendingPut = nil; w.wanted(r.object) {
-			w.pendingPut = &longPut{*r, at}
+		if t.pendingPut = nil; t.wanted(r.object) {
+			t.pendingPut = &longPut{*r, at}
 		}
 		if r.unit != 0 {
-			w.unit(r.unit, at)
+			t.unit(r.unit, at)
 		}
 	case recPutPart:
 		if r.unit != 0 {
-			w.unit(r.unit, at)
+			t.unit(r.unit, at)
 		}
-		return w.appendPart(r)
+		return t.appendPart(r)
 	case recBegin:
-		w.unit(r.unit, at).xid = r.xid
+		t.unit(r.unit, at).xid = r.xid
 	case recPrepare:
-		u := w.unit(r.unit, at)
+		u := t.unit(r.unit, at)
 		u.prepared, u.xid = true, r.xid
 	case recCommit:
-		return w.commit(at.LSN, r.unit)
+		return t.commit(at.LSN, r.unit)
 	case recBackout:
-		delete(w.units, r.unit)
+		delete(t.units, r.unit)
 	}
 	return nil
 }
 
-func (w *unitTracker) putOrGet(at Mark, r *record) error {
+func (t *unitTracker) putOrGet(at LogPoint, r *record) error {
 	p := op{unit: r.unit, object: r.object, get: r.kind == recGet, message: r.message}
 	if r.unit == 0 {
-		return w.redo(at.LSN, &p)
+		return t.redo(at.LSN, &p)
 	}
-	u := w.unit(r.unit, at)
-	if w.wanted(r.object) {
+	u := t.unit(r.unit, at)
+	if t.wanted(r.object) {
 		u.ops = append(u.ops, p)
 	}
 	return nil
 }
 
 // appendPart adds a part to the pending put and processes the put once it is complete.
-func (w *unitTracker) appendPart(r *record) error {
-	p := w.pendingPut
+func (t *unitTracker) appendPart(r *record) error {
+	p := t.pendingPut
 	if p == nil {
 		return nil // the object is not tracked
 	}
@@ -107,30 +107,30 @@ func (w *unitTracker) appendPart(r *record) error {
 	case have > p.total:
 		return fmt.Errorf("%w: message is longer than its declared length", ErrFormat)
 	}
-	w.pendingPut = nil
-	return w.putOrGet(p.at, &p.record)
+	t.pendingPut = nil
+	return t.putOrGet(p.at, &p.record)
 }
 
 // unit returns the unit of work with an ID, adding it if it is new, and records at as its
 // latest log record.
-func (w *unitTracker) unit(id uint64, at Mark) *logUnit {
-	u := w.units[id]
+func (t *unitTracker) unit(id uint64, at LogPoint) *logUnit {
+	u := t.units[id]
 	if u == nil {
 		u = &logUnit{id: id, first: at}
-		w.units[id] = u
+		t.units[id] = u
 	}
-	u.last = Mark{LSN: max(u.last.LSN, at.LSN), Time: at.Time}
+	u.last = LogPoint{LSN: max(u.last.LSN, at.LSN), Time: at.Time}
 	return u
 }
 
-func (w *unitTracker) commit(at wal.LSN, id uint64) error {
-	u := w.units[id]
+func (t *unitTracker) commit(at wal.LSN, id uint64) error {
+	u := t.units[id]
 	if u == nil {
 		return nil // its changes precede the range being read
 	}
-	delete(w.units, id)
+	delete(t.units, id)
 	for i := range u.ops {
-		if err := w.redo(at, &u.ops[i]); err != nil {
+		if err := t.redo(at, &u.ops[i]); err != nil {
 			return err
 		}
 	}
@@ -138,9 +138,9 @@ func (w *unitTracker) commit(at wal.LSN, id uint64) error {
 }
 
 // active returns the unfinished units of work sorted by ID.
-func (w *unitTracker) active() []*logUnit {
-	all := make([]*logUnit, 0, len(w.units))
-	for _, u := range w.units {
+func (t *unitTracker) active() []*logUnit {
+	all := make([]*logUnit, 0, len(t.units))
+	for _, u := range t.units {
 		all = append(all, u)
 	}
 	slices.SortFunc(all, func(a, b *logUnit) int { return cmp.Compare(a.id, b.id) })

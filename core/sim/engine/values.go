@@ -11,31 +11,31 @@ import (
 func (e *Engine) Note(ctx context.Context, kind string, text []byte) error {
 	_, err := e.update(ctx, func() (*record, error) {
 		return &record{kind: recNote, key: kind, value: text}, nil
-	}, func(Mark) {})
+	}, func(LogPoint) {})
 	return err
 }
 
 // SetValue durably stores a value under a key, replacing any previous value. It is meant
 // for the state of a transaction coordinator.
-func (e *Engine) Keep /*rename:Keep:SetValue*/ (ctx context.Context, key string, value []byte) error {
+func (e *Engine) SetValue(ctx context.Context, key string, value []byte) error {
 	value = bytes.Clone(value)
 	return e.updateDurably(ctx, func() (*record, error) {
 		return &record{kind: recSetValue, key: key, value: value}, nil
-	}, func(Mark) { e.values[key] = value })
+	}, func(LogPoint) { e.values[key] = value })
 }
 
 // DeleteValue durably deletes a stored value. It does nothing if the key does not exist.
-func (e *Engine) Drop /*rename:Drop:DeleteValue*/ (ctx context.Context, key string) error {
+func (e *Engine) DeleteValue(ctx context.Context, key string) error {
 	return e.updateDurably(ctx, func() (*record, error) {
 		if _, ok := e.values[key]; !ok {
 			return nil, nil
 		}
 		return &record{kind: recDeleteValue, key: key}, nil
-	}, func(Mark) { delete(e.values, key) })
+	}, func(LogPoint) { delete(e.values, key) })
 }
 
 // Values returns a copy of the stored values.
-func (e *Engine) Kept /*rename:Kept:Values*/ () map[string][]byte {
+func (e *Engine) Values() map[string][]byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	values := maps.Clone(e.values)

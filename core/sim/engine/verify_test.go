@@ -42,7 +42,7 @@ func TestVerify(t *testing.T) {
 			if crash {
 				f.restart()
 			}
-			recovered, err := f.engine.Rebuild(t.Context(), a)
+			recovered, err := f.engine.RecoverObject(t.Context(), a)
 			if !recovered || err != nil {
 				t.Errorf("%s: recovered %v, %v", name, recovered, err)
 			}
@@ -123,7 +123,7 @@ func TestPowerFailureWhileDetectingDamage(t *testing.T) {
 		if report := f.restart(); !slices.Equal(report.Damaged, []Ref{a}) {
 			t.Fatalf("%d operations, %v: %+v", opsLeft, checkpointErr, report)
 		}
-		recovered, err := f.engine.Rebuild(t.Context(), a)
+		recovered, err := f.engine.RecoverObject(t.Context(), a)
 		if !recovered || err != nil {
 			t.Fatalf("%d operations: recovered %v, %v", opsLeft, recovered, err)
 		}

@@ -47,7 +47,7 @@ type orderTest struct {
 	do    func(f *fixture) error
 	// check examines the restarted queue manager. published holds the recovery points
 	// last reported to the platform; succeeded is whether do returned nil.
-	check func(f *fixture, report Restarted, published Marks, succeeded bool) error
+	check func(f *fixture, report RestartReport, published RecoveryPoints, succeeded bool) error
 }
 
 // run interrupts the operation before each step. The queue manager must then start, and
@@ -92,7 +92,7 @@ func (f *fixture) commitAsync(body string, queues ...string) {
 	for _, queue := range queues {
 		f.unitPut(u, queue, body)
 	}
-	_, err := u.CommitLater(f.t.Context())
+	_, err := u.CommitAsync(f.t.Context())
 	f.must(err)
 }
 
@@ -134,7 +134,7 @@ func TestCheckpointWriteOrder(t *testing.T) {
 			f.commitAsync("late", queues...)
 		},
 		do: func(f *fixture) error { _, err := f.engine.Checkpoint(f.t.Context()); return err },
-		check: func(f *fixture, report Restarted, published Marks, succeeded bool) error {
+		check: func(f *fixture, report RestartReport, published RecoveryPoints, succeeded bool) error {
 			if len(report.Damaged)+len(report.Rebuilt) > 0 {
 				return fmt.Errorf("damaged: %+v", report)
 			}
@@ -178,7 +178,7 @@ func TestImageWriteOrder(t *testing.T) {
 			}
 			return nil
 		},
-		check: func(f *fixture, _ Restarted, published Marks, succeeded bool) error {
+		check: func(f *fixture, _ RestartReport, published RecoveryPoints, succeeded bool) error {
 			for _, ref := range []Ref{a, b} {
 				o, err := f.engine.Object(ref)
 				if err != nil {
@@ -207,22 +207,22 @@ func TestMediaRecoveryWriteOrder(t *testing.T) {
 			u := f.begin()
 			f.unitPut(u, "A", "late")
 			f.must(f.engine.Damage(f.t.Context(), a))
-			_, err := u.CommitLater(f.t.Context())
+			_, err := u.CommitAsync(f.t.Context())
 			f.must(err)
 			f.commitAsync("behind", "B")
 		},
 		do: func(f *fixture) error {
-			recovered, err := f.engine.Rebuild(f.t.Context(), a)
+			recovered, err := f.engine.RecoverObject(f.t.Context(), a)
 			if err == nil && !recovered {
 				err = errors.New("nothing was recovered")
 			}
 			return err
 		},
-		check: func(f *fixture, report Restarted, _ Marks, succeeded bool) error {
+		check: func(f *fixture, report RestartReport, _ RecoveryPoints, succeeded bool) error {
 			if succeeded && len(report.Damaged)+len(report.Rebuilt) > 0 {
 				return fmt.Errorf("the recovered object is damaged: %+v", report)
 			}
-			if _, err := f.engine.Rebuild(f.t.Context(), a); err != nil {
+			if _, err := f.engine.RecoverObject(f.t.Context(), a); err != nil {
 				return err
 			}
 			return f.checkQueue("A", []string{"A1"}, "late", succeeded)

@@ -41,7 +41,7 @@ func (m *Machine) canSearch(user, library string) bool {
 // for a delete with CPF2182 or CPF2189. Missing objects are left for the command to
 // report.
 func (m *Machine) authorize(user string, reqs ...requirement) error {
-	if m.sys.Special(user, "*ALLOBJ") {
+	if m.sys.HasSpecial(user, "*ALLOBJ") {
 		return nil
 	}
 	for _, req := range reqs {
@@ -67,7 +67,7 @@ func (m *Machine) authorize(user string, reqs ...requirement) error {
 // checkSpecial fails with CPF222E unless the user has all the special authorities.
 func (c *call) checkSpecial(authorities ...string) error {
 	for _, authority := range authorities {
-		if !c.sys.Special(c.job.User, authority) {
+		if !c.sys.HasSpecial(c.job.User, authority) {
 			return escape("CPF222E", os400.ID{}, authority)
 		}
 	}
@@ -80,7 +80,7 @@ func (c *call) authorizeCommand(cmd *command) error {
 	if _, err := c.sys.Profile(c.job.User); err != nil {
 		return err
 	}
-	if c.sys.Special(c.job.User, "*ALLOBJ") && c.sys.Special(c.job.User, "*SECADM") {
+	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") && c.sys.HasSpecial(c.job.User, "*SECADM") {
 		return nil
 	}
 	object := commandObject(cmd.name)
@@ -105,7 +105,7 @@ func (c *call) authorizeCommand(cmd *command) error {
 // setOwner grants the creator of an object *ALL authority to it. Ownership is not
 // otherwise modelled.
 func (c *call) setOwner(kind string, id os400.ID) error {
-	if c.sys.Special(c.job.User, "*ALLOBJ") {
+	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") {
 		return nil
 	}
 	return c.sys.Grant(os400.Object{ID: id, Type: kind}, c.job.User, os400.AutAll)
@@ -180,7 +180,7 @@ func (m *Machine) access(user string, o os400.Object) os400.Authority {
 
 // isMQAdmin reports whether user may run adminCommands.
 func (m *Machine) isMQAdmin(user string) bool {
-	return m.sys.InGroup(user, mqGroup) || m.sys.Special(user, "*ALLOBJ")
+	return m.sys.InGroup(user, mqGroup) || m.sys.HasSpecial(user, "*ALLOBJ")
 }
 
 // checkExists fails with CPF9801, or CPF9810 for a library, if o does not exist.
@@ -309,7 +309,7 @@ func changeJournalAuthority(c *call) []requirement {
 // replaces the last two.
 func restoreAuthority(c *call) []requirement {
 	reqs := []requirement{requireAuthority("FILE", c.args.object("SAVF", defaultLib), os400.AutUse)}
-	if c.sys.Special(c.job.User, "*SAVSYS") {
+	if c.sys.HasSpecial(c.job.User, "*SAVSYS") {
 		return reqs
 	}
 	library := c.args.text("RSTLIB")
@@ -347,7 +347,7 @@ func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 			return err
 		}
 	}
-	if c.sys.Special(c.job.User, "*ALLOBJ") {
+	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") {
 		return nil
 	}
 	reqs := c.machine.viewReceiverAuthority(id)
@@ -362,14 +362,14 @@ func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 // requires *OBJEXIST to each object and *EXECUTE to the library, or *SAVSYS. For a user
 // who may save everything, names is returned unexpanded.
 func (c *call) authorizeSave(library string, names []string) (allowed []string, denied []string, err error) {
-	if c.sys.Special(c.job.User, "*ALLOBJ") || c.sys.Special(c.job.User, "*SAVSYS") {
+	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") || c.sys.HasSpecial(c.job.User, "*SAVSYS") {
 		return names, nil, nil
 	}
 	if err := c.machine.authorize(c.job.User, requirement{object: libraryObject(library), authority: os400.Execute}); err != nil {
 		return nil, nil, err
 	}
 	for _, o := range c.machine.objectsIn(library, c.selectedTypes()) {
-		if !slices.ContainsFunc(names, func(pattern string) bool { return os400.Generic(pattern, o.Name) }) {
+		if !slices.ContainsFunc(names, func(pattern string) bool { return os400.MatchGeneric(pattern, o.Name) }) {
 			continue
 		}
 		if c.machine.access(c.job.User, o).Has(os400.ObjExist) {

@@ -36,7 +36,7 @@ type call struct {
 
 // send sends a message from package msgtable to the job.
 func (c *call) send(kind MessageKind, id string, args ...any) {
-	template := msgtable.Of(id)
+	template := msgtable.Lookup(id)
 	c.result.Messages = append(c.result.Messages, JobMessage{ID: id, Text: template.Fill(args...), Kind: kind})
 }
 
@@ -57,24 +57,24 @@ func (c *call) sendDiagnostic(e *os400.Error) {
 var commandLibraries = map[string]bool{"": true, "QSYS": true, "QMQM": true, "*LIBL": true}
 
 // Run runs one CL command in job, which CHGJOB modifies. It returns an *os400.Error for
-// an escape message and an *os400.Waiting if the job waits for a reply; in both cases the
+// an escape message and an *os400.WaitError if the job waits for a reply; in both cases the
 // Result holds the messages and output so far. Any other error is a failure of the
 // simulator.
 //
 // As on a real system, a failed command may have partial effects: a generic DLTJRNRCV
 // does not restore the receivers it has already deleted.
 func (m *Machine) Run(ctx context.Context, job *os400.Job, text string) (Result, error) {
-	result, err := m.RunLater(ctx, job, text)
-	if forceErr := m.sys.Force(); forceErr != nil && err == nil {
+	result, err := m.RunUnsynced(ctx, job, text)
+	if forceErr := m.sys.Sync(); forceErr != nil && err == nil {
 		err = forceErr
 	}
 	return result, err
 }
 
-// RunUnforced is like Run, for batches of commands: deletions by DLTJRNRCV are durable,
+// RunUnsynced is like Run, for batches of commands: deletions by DLTJRNRCV are durable,
 // and their storage is freed, only after [os400.System.Sync] succeeds. Any other command
 // is durable at once, and makes earlier deletions durable too.
-func (m *Machine) RunLater /*rename:RunLater:RunUnforced*/ (ctx context.Context, job *os400.Job, text string) (Result, error) {
+func (m *Machine) RunUnsynced(ctx context.Context, job *os400.Job, text string) (Result, error) {
 	var result Result
 	c := &call{machine: m, sys: m.sys, job: job, result: &result}
 	cmd, err := c.parse(text)
@@ -87,7 +87,7 @@ func (m *Machine) RunLater /*rename:RunLater:RunUnforced*/ (ctx context.Context,
 	}
 	if err != nil {
 		var escaped *os400.Error
-		var waiting *os400.Waiting
+		var waiting *os400.WaitError
 		switch {
 		case errors.As(err, &waiting):
 			return result, waiting
@@ -214,7 +214,7 @@ type JobMessage struct {
 }
 
 // String formats the message as the PASE system utility does.
-func (n JobMessage) String() string { return n.ID + ": " + n.Text }
+func (m JobMessage) String() string { return m.ID + ": " + m.Text }
 
 // Result holds the messages, in order, and the printed output of a command, even if it
 // failed.
@@ -236,7 +236,7 @@ func (r Result) String() string {
 // escape returns an escape message of CL or MQ. [os400.Escape] returns those of the
 // operating system.
 func escape(id string, object os400.ID, args ...any) *os400.Error {
-	return &os400.Error{ID: id, Text: msgtable.Of(id).Fill(args...), Object: object}
+	return &os400.Error{ID: id, Text: msgtable.Lookup(id).Fill(args...), Object: object}
 }
 
 // mqErrors maps queue manager errors to escape messages. The message data is the name of

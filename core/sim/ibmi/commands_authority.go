@@ -41,7 +41,7 @@ func (c *call) objects() ([]os400.Object, error) {
 	}
 	var found []os400.Object
 	for _, r := range c.sys.ReceiversIn(id.Library) {
-		if os400.Generic(id.Name, r.Name) {
+		if os400.MatchGeneric(id.Name, r.Name) {
 			found = append(found, os400.Object{ID: r.ID, Type: kind})
 		}
 	}
@@ -240,7 +240,7 @@ func showProfile(_ context.Context, c *call) error {
 		return err
 	}
 	object := os400.Object{ID: os400.ID{Library: systemLib, Name: name}, Type: "USRPRF"}
-	if name != c.job.User && !c.sys.Special(c.job.User, "*SECADM") && !c.machine.access(c.job.User, object).Has(os400.Read) {
+	if name != c.job.User && !c.sys.HasSpecial(c.job.User, "*SECADM") && !c.machine.access(c.job.User, object).Has(os400.Read) {
 		return os400.Escape("CPF2217", os400.ID{Name: name})
 	}
 	c.print("Display User Profile - Basic",

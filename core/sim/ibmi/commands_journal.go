@@ -95,7 +95,7 @@ func deleteJournal(_ context.Context, c *call) error {
 		return err
 	}
 	c.complete("CPC2191", id, "JRN")
-	return c.sys.Forget(os400.Object{ID: id, Type: "JRN"})
+	return c.sys.ClearGrants(os400.Object{ID: id, Type: "JRN"})
 }
 
 // changeJournal implements CHGJRN.
@@ -244,7 +244,7 @@ func deleteReceivers(ctx context.Context, c *call) error {
 }
 
 // deleteReceiver deletes one receiver without forcing the deletion to disk; see
-// [Machine.RunUnforced].
+// [Machine.RunUnsynced].
 func (c *call) deleteReceiver(ctx context.Context, id os400.ID, options os400.DeleteOptions) error {
 	if err := c.authorizeDelete(id, options); err != nil {
 		return err

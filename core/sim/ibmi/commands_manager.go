@@ -175,7 +175,7 @@ func startManager(ctx context.Context, c *call) error {
 	return nil
 }
 
-func (c *call) reportRestart(manager string, restart *engine.Restarted) {
+func (c *call) reportRestart(manager string, restart *engine.RestartReport) {
 	if n := len(restart.BackedOut); n > 0 {
 		c.send(Info, "SIM0012", unitsOfWork(n), manager)
 	}
@@ -429,5 +429,5 @@ func listQueues(_ context.Context, c *call) error {
 // matchName reports whether name matches pattern: *ALL, a prefix followed by an asterisk,
 // or an exact name.
 func matchName(pattern, name string) bool {
-	return pattern == "*" || os400.Generic(pattern, name)
+	return pattern == "*" || os400.MatchGeneric(pattern, name)
 }

@@ -50,7 +50,7 @@ func deleteSaveFile(_ context.Context, c *call) error {
 		return err
 	}
 	c.complete("CPC2191", id, "FILE")
-	return c.sys.Forget(os400.Object{ID: id, Type: "FILE"})
+	return c.sys.ClearGrants(os400.Object{ID: id, Type: "FILE"})
 }
 
 // saveFile returns the save file of SAVOBJ or RSTOBJ. Tapes and other devices are not

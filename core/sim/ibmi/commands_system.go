@@ -111,7 +111,7 @@ func restartSystem(ctx context.Context, c *call) error {
 // crash crashes a queue manager and reports how many non-persistent messages were lost,
 // which cannot be determined afterwards.
 func (c *call) crash(ctx context.Context, manager *qmgr.Manager) error {
-	lost := manager.MemoryOnly()
+	lost := manager.CountNonPersistent()
 	if err := manager.Crash(ctx); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func endJob(_ context.Context, c *call) error {
 // jobs returns the names of the jobs that wait for a reply or lock a receiver.
 func (c *call) jobs() []string {
 	var names []string
-	for _, w := range c.sys.Waiting() {
+	for _, w := range c.sys.WaitingJobs() {
 		names = append(names, w.Job.Name)
 	}
 	for _, r := range c.machine.receivers() {

@@ -3,7 +3,7 @@
 //
 // [Machine.Run] runs one CL command. The files commands_*.go define the commands, their
 // parameters and defaults. A command produces a [Result], an *os400.Error for an escape
-// message, or an *os400.Waiting if the job waits for a reply.
+// message, or an *os400.WaitError if the job waits for a reply.
 //
 // [Machine.Query] serves the queries of package observe: SQL services as CSV, MQSC
 // displays in runmqsc layout, user spaces, stream files, free space in the ASP, and CL

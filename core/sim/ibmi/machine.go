@@ -20,7 +20,7 @@ type Machine struct {
 	managers []*qmgr.Manager // in the order of mqs.ini
 	// NameInUse, if not nil, reports whether a queue manager on another system has the
 	// name. Set it before using the Machine.
-	Taken/*rename:Taken:NameInUse*/ func(name string) bool
+	NameInUse func(name string) bool
 }
 
 // Open opens the queue managers listed in the system's mqs.ini. It writes nothing;
@@ -78,7 +78,7 @@ func (m *Machine) Default() (*qmgr.Manager, error) {
 func (m *Machine) Create(ctx context.Context, spec qmgr.Spec) (*qmgr.Manager, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if slices.ContainsFunc(m.managers, func(other *qmgr.Manager) bool { return other.Name() == spec.Name }) || m.Taken != nil && m.Taken(spec.Name) {
+	if slices.ContainsFunc(m.managers, func(other *qmgr.Manager) bool { return other.Name() == spec.Name }) || m.NameInUse != nil && m.NameInUse(spec.Name) {
 		return nil, escape("AMQ8110", os400.ID{Name: spec.Name}, spec.Name)
 	}
 	manager, err := qmgr.Create(ctx, m.sys, spec)

@@ -67,10 +67,10 @@ func (v userView) queryMQSC(q mq.Query) ([]byte, error) {
 		return nil, err
 	}
 	if !v.isMQAdmin(v.user) {
-		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8135E: " + msgtable.Of("AMQ8135").Text + "\n")}
+		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8135E: " + msgtable.Lookup("AMQ8135").Text + "\n")}
 	}
 	if !isRunning(manager) {
-		template := msgtable.Of("AMQ8146")
+		template := msgtable.Lookup("AMQ8146")
 		return nil, &mq.QueryError{Query: q, Body: []byte("AMQ8146E: " + template.Fill(manager.Name()) + "\n")}
 	}
 	command, err := mqsc.ParseCommand(q.Text)

@@ -21,11 +21,11 @@ import (
 // agent serves itself.
 type agentQuerier struct{ *Machine }
 
-func (h agentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (a agentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
 		return mq.Response{}, nil
 	}
-	return h.Machine.Query(ctx, q)
+	return a.Machine.Query(ctx, q)
 }
 
 func targetFor(m *qmgr.Manager) mq.Target {

@@ -21,7 +21,7 @@ const defaultUser = "QMQM"
 
 // Query calls [Machine.QueryAs] as QMQM, which has all authorities.
 func (m *Machine) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	return m.AskAs(ctx, defaultUser, q)
+	return m.QueryAs(ctx, defaultUser, q)
 }
 
 // QueryAs runs a read-only query against a queue manager as the given user. As on a real
@@ -30,7 +30,7 @@ func (m *Machine) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 // It returns *mq.RefusedError if the query is not a display, *mq.NoResponseError for an
 // unsupported language or unknown queue manager, and *mq.QueryError with the message text
 // if the system reports an error.
-func (m *Machine) AskAs /*rename:AskAs:QueryAs*/ (ctx context.Context, user string, q mq.Query) (mq.Response, error) {
+func (m *Machine) QueryAs(ctx context.Context, user string, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, fmt.Errorf("running query %s: %w", q, err)
 	}
@@ -102,7 +102,7 @@ func queryError(q mq.Query, err error) error {
 	case errors.As(err, new(*mq.NoResponseError)), errors.As(err, new(*mq.QueryError)):
 		return err
 	case errors.Is(err, fs.ErrNotExist) && q.Language == mq.File:
-		template := msgtable.Of("CPFA0A9")
+		template := msgtable.Lookup("CPFA0A9")
 		return &mq.QueryError{Query: q, Body: []byte("CPFA0A9: " + template.Fill(q.Text) + "\n")}
 	case errors.As(err, &escaped):
 		return &mq.QueryError{Query: q, Body: []byte(escaped.ID + ": " + escaped.Text + "\n")}
@@ -114,7 +114,7 @@ func queryError(q mq.Query, err error) error {
 // queryCL runs a display command in its own job. Messages sent before an escape message
 // are appended to the error text, as the PASE system utility does.
 func (v userView) queryCL(ctx context.Context, text string) ([]byte, error) {
-	result, err := v.RunLater(ctx, &os400.Job{Name: "000000/" + v.user + "/MQHKASK", User: v.user}, text)
+	result, err := v.RunUnsynced(ctx, &os400.Job{Name: "000000/" + v.user + "/MQHKASK", User: v.user}, text)
 	var escaped *os400.Error
 	if errors.As(err, &escaped) && len(result.Messages) > 0 {
 		combined := *escaped
@@ -154,7 +154,7 @@ func (v userView) visibleJournals() []os400.Journal {
 
 func (v userView) visibleReceivers() []os400.Receiver {
 	all := v.receivers()
-	if v.sys.Special(v.user, "*ALLOBJ") {
+	if v.sys.HasSpecial(v.user, "*ALLOBJ") {
 		return all
 	}
 	return slices.DeleteFunc(all, func(r os400.Receiver) bool { return !v.isAuthorized(v.viewReceiverAuthority(r.ID)...) })

@@ -72,17 +72,17 @@ var (
 )
 
 // run runs the script and returns it with the actual output.
-func (fx *script) run(text string) string {
+func (s *script) run(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
 		switch {
 		case strings.HasPrefix(line, "> "):
-			out.WriteString(line + "\n" + fx.runCommand(line[2:]))
+			out.WriteString(line + "\n" + s.runCommand(line[2:]))
 		case strings.HasPrefix(line, "? "):
-			out.WriteString(line + "\n" + fx.runQuery(line[2:]))
+			out.WriteString(line + "\n" + s.runQuery(line[2:]))
 		case strings.HasPrefix(line, "$ "):
-			fx.step(strings.Fields(line[2:]))
+			s.step(strings.Fields(line[2:]))
 			out.WriteString(line + "\n")
 		case line == "" || line[0] == '#':
 			out.WriteString(line + "\n")
@@ -91,12 +91,12 @@ func (fx *script) run(text string) string {
 	return out.String()
 }
 
-func (fx *script) runCommand(text string) string {
-	fx.usedCommands[strings.ToUpper(firstWord.FindString(text))] = true
-	result, err := fx.machine.Run(fx.ctx, fx.job, text)
-	fx.clock.advance(2 * time.Second)
+func (s *script) runCommand(text string) string {
+	s.usedCommands[strings.ToUpper(firstWord.FindString(text))] = true
+	result, err := s.machine.Run(s.ctx, s.job, text)
+	s.clock.advance(2 * time.Second)
 	out := strings.ReplaceAll(result.String(), "\n", "\n  ")
-	var waiting *os400.Waiting
+	var waiting *os400.WaitError
 	var escaped *os400.Error
 	switch {
 	case errors.As(err, &waiting):
@@ -104,19 +104,19 @@ func (fx *script) runCommand(text string) string {
 	case errors.As(err, &escaped):
 		out += "! " + escaped.ID + ": " + escaped.Text
 	case err != nil:
-		fx.t.Errorf("%s: no escape message: %v", text, err)
+		s.t.Errorf("%s: no escape message: %v", text, err)
 	}
 	for _, msg := range result.Messages {
 		if msg.Text == "" || strings.Contains(msg.Text, "&") {
-			fx.t.Errorf("%s: message %s has the text %q", text, msg.ID, msg.Text)
+			s.t.Errorf("%s: message %s has the text %q", text, msg.ID, msg.Text)
 		}
 	}
 	return indent(out)
 }
 
-func (fx *script) runQuery(text string) string {
+func (s *script) runQuery(text string) string {
 	language, rest, _ := strings.Cut(text, " ")
-	resp, err := fx.machine.AskAs(fx.ctx, fx.job.User, mq.Query{Language: mq.Language(language), QueueManager: fx.manager.Name(), Text: rest})
+	resp, err := s.machine.QueryAs(s.ctx, s.job.User, mq.Query{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
 	if err != nil {
 		return indent("! " + err.Error())
 	}
@@ -133,51 +133,51 @@ func indent(text string) string {
 }
 
 // step performs a "$" action.
-func (fx *script) step(fields []string) {
-	fx.t.Helper()
-	sys := fx.machine.System()
+func (s *script) step(fields []string) {
+	s.t.Helper()
+	sys := s.machine.System()
 	var err error
 	switch args := fields[1:]; fields[0] {
 	case "manager": // NAME: create and start a queue manager with small receivers
-		fx.manager = fx.fixture.startManager(args[0])
+		s.manager = s.fixture.startManager(args[0])
 	case "use": // NAME: select the current queue manager
-		fx.manager, err = fx.machine.Manager(args[0])
+		s.manager, err = s.machine.Manager(args[0])
 	case "fill": // QUEUE RECEIVERS
 		n, _ := strconv.Atoi(args[1])
-		fx.fillReceivers(fx.manager, args[0], n)
+		s.fillReceivers(s.manager, args[0], n)
 	case "put": // QUEUE
-		_, err = fx.manager.Put(fx.ctx, args[0], engine.Message{Persistent: true, Body: []byte("order")})
+		_, err = s.manager.Put(s.ctx, args[0], engine.Message{Persistent: true, Body: []byte("order")})
 	case "begin": // APPLICATION QUEUE: a unit of work with a put
 		var unit *qmgr.Unit
-		unit, err = fx.manager.Begin(args[0])
-		fx.must(err)
-		fx.units = append(fx.units, unit)
-		_, err = unit.Put(fx.ctx, args[1], engine.Message{Persistent: true, Body: []byte("order")})
+		unit, err = s.manager.Begin(args[0])
+		s.must(err)
+		s.units = append(s.units, unit)
+		_, err = unit.Put(s.ctx, args[1], engine.Message{Persistent: true, Body: []byte("order")})
 	case "prepare": // the newest unit of work
-		err = fx.units[len(fx.units)-1].Prepare(fx.ctx, []byte("XID"))
+		err = s.units[len(s.units)-1].Prepare(s.ctx, []byte("XID"))
 	case "volatile": // QUEUE: a message that is not persistent
-		_, err = fx.manager.Put(fx.ctx, args[0], engine.Message{Body: []byte("order")})
+		_, err = s.manager.Put(s.ctx, args[0], engine.Message{Body: []byte("order")})
 	case "crash":
-		err = fx.manager.Crash(fx.ctx)
+		err = s.manager.Crash(s.ctx)
 	case "damage": // QUEUE, *MQM or *CTLG
-		err = fx.manager.Damage(fx.ctx, args[0])
+		err = s.manager.Damage(s.ctx, args[0])
 	case "lock": // RECEIVER
-		err = sys.Lock(os400.ID{Library: fx.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
+		err = sys.Lock(os400.ID{Library: s.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
 	case "unlock":
-		err = sys.Unlock(os400.ID{Library: fx.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
+		err = sys.Unlock(os400.ID{Library: s.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
 	case "lose": // RECEIVER
-		err = sys.Remove(os400.ID{Library: fx.manager.Library(), Name: args[0]})
+		err = sys.Remove(os400.ID{Library: s.manager.Library(), Name: args[0]})
 	case "pass": // DURATION
 		var d time.Duration
 		d, err = time.ParseDuration(args[0])
-		fx.must(err)
-		fx.runFor(d)
+		s.must(err)
+		s.runFor(d)
 	case "job":
-		fx.job = &os400.Job{Name: fmt.Sprintf("%06d/QMQM/%s", len(args[0]), args[0]), User: "QMQM"}
+		s.job = &os400.Job{Name: fmt.Sprintf("%06d/QMQM/%s", len(args[0]), args[0]), User: "QMQM"}
 	case "user": // NAME: run the following commands as this user
-		fx.job = &os400.Job{Name: "000003/" + args[0] + "/NIGHTLY", User: args[0]}
+		s.job = &os400.Job{Name: "000003/" + args[0] + "/NIGHTLY", User: args[0]}
 	default:
-		fx.t.Fatalf("no step %q", fields)
+		s.t.Fatalf("no step %q", fields)
 	}
-	fx.must(err)
+	s.must(err)
 }

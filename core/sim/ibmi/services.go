@@ -310,7 +310,7 @@ func replyInfo() service {
 func jobInfo() service {
 	type row = os400.WaitingJob
 	return newService(
-		func(v userView) ([]row, error) { return v.sys.Waiting(), nil },
+		func(v userView) ([]row, error) { return v.sys.WaitingJobs(), nil },
 		column[row]{"JOB_NAME", func(r row) string { return r.Job.Name }},
 		column[row]{"AUTHORIZATION_NAME", func(r row) string { return r.Job.User }},
 		column[row]{"JOB_STATUS", func(row) string { return "MSGW" }},
@@ -376,7 +376,7 @@ func spaceInfo() service {
 // privilege is one user's authority to an object.
 type privilege struct {
 	object os400.Object
-	os400.Granted
+	os400.Grant
 }
 
 // authorityName returns the OBJECT_AUTHORITY value: a predefined authority or USER
@@ -429,13 +429,13 @@ func (m *Machine) commandsAndLibraries() []os400.Object {
 
 // privileges returns the explicit grants on o, plus the default authorities that they do
 // not override.
-func (m *Machine) privileges(o os400.Object) []os400.Granted {
+func (m *Machine) privileges(o os400.Object) []os400.Grant {
 	all := m.sys.Grants(o)
 	defaults := m.defaultAuthorities(o)
 	for _, user := range []string{mqGroup, publicUser} {
-		overridden := slices.ContainsFunc(all, func(g os400.Granted) bool { return g.User == user })
+		overridden := slices.ContainsFunc(all, func(g os400.Grant) bool { return g.User == user })
 		if a, ok := defaults[user]; ok && !overridden {
-			all = append(all, os400.Granted{User: user, Authority: a})
+			all = append(all, os400.Grant{User: user, Authority: a})
 		}
 	}
 	return all

@@ -43,58 +43,58 @@ func (h *Host) setBackupState(m *qmgr.Manager, state string) error {
 //
 // Unlike a real backup queue manager, it does not apply the log to its data until it
 // starts, so all copied extents must be kept. The state after takeover is the same.
-func (c *invocation) runBackupManager(m *qmgr.Manager) int {
-	state, err := c.backupState(m)
+func (i *invocation) runBackupManager(m *qmgr.Manager) int {
+	state, err := i.backupState(m)
 	switch {
 	case err != nil:
-		return c.reportError(err)
+		return i.reportError(err)
 	case m.State() == qmgr.Running:
-		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
-	case c.flags.has("a"):
-		return c.activate(m, state)
+		return i.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
+	case i.flags.has("a"):
+		return i.activate(m, state)
 	case state == stateActivated:
-		fmt.Fprintf(&c.stderr, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
+		fmt.Fprintf(&i.stderr, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
 		return exitUnexpected
 	}
 	settings := m.LogSettings()
 	if settings.Kind != extents.Linear || settings.Management == extents.Automatic {
-		fmt.Fprintln(&c.stderr, "A backup queue manager requires a linear log without automatic log management.")
+		fmt.Fprintln(&i.stderr, "A backup queue manager requires a linear log without automatic log management.")
 		return exitUnexpected
 	}
-	records, err := c.countLogRecords(m, settings)
+	records, err := i.countLogRecords(m, settings)
 	if err != nil {
-		defer fmt.Fprintf(&c.stderr, "   %v\n", err)
-		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+		defer fmt.Fprintf(&i.stderr, "   %v\n", err)
+		return i.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	}
-	if err := c.setBackupState(m, stateBackup); err != nil {
-		return c.reportError(err)
+	if err := i.setBackupState(m, stateBackup); err != nil {
+		return i.reportError(err)
 	}
-	c.printMessage("AMQ7229", amqerr.Inserts{A1: records, C1: m.Name()})
-	c.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
+	i.printMessage("AMQ7229", amqerr.Inserts{A1: records, C1: m.Name()})
+	i.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
 	return exitOK
 }
 
 // activate implements strmqm -a.
-func (c *invocation) activate(m *qmgr.Manager, state string) int {
+func (i *invocation) activate(m *qmgr.Manager, state string) int {
 	if state != stateBackup {
-		fmt.Fprintf(&c.stderr, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
+		fmt.Fprintf(&i.stderr, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
 		return exitUnexpected
 	}
-	if err := c.setBackupState(m, stateActivated); err != nil {
-		return c.reportError(err)
+	if err := i.setBackupState(m, stateActivated); err != nil {
+		return i.reportError(err)
 	}
-	c.printLine("Queue manager '%s' activated.", m.Name())
+	i.printLine("Queue manager '%s' activated.", m.Name())
 	return exitOK
 }
 
 // countLogRecords reads the log from the restart point to its end, as a restart would.
-func (c *invocation) countLogRecords(m *qmgr.Manager, settings extents.Settings) (records int64, err error) {
-	log, err := extents.Open(fsys.ReadOnly(c.disk), m.LogDir(), settings)
+func (i *invocation) countLogRecords(m *qmgr.Manager, settings extents.Settings) (records int64, err error) {
+	log, err := extents.Open(fsys.ReadOnly(i.disk), m.LogDir(), settings)
 	if err != nil {
 		return 0, err
 	}
-	restart, _ := log.Marks()
-	for _, err := range engine.Entries(c.ctx, log.Open, log.Segments(), restart, 0) {
+	restart, _ := log.RecoveryPoints()
+	for _, err := range engine.Entries(i.ctx, log.Open, log.Segments(), restart, 0) {
 		if err != nil {
 			return records, err
 		}

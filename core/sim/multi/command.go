@@ -134,91 +134,91 @@ func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 }
 
 // usageError prints a message and the usage text, and returns the exit code.
-func (c *invocation) usageError(format string, args ...any) int {
-	fmt.Fprintf(&c.stderr, format+"\nUsage: %s\n", append(args, c.usage)...)
-	return c.usageCode
+func (i *invocation) usageError(format string, args ...any) int {
+	fmt.Fprintf(&i.stderr, format+"\nUsage: %s\n", append(args, i.usage)...)
+	return i.usageCode
 }
 
 // fail prints an AMQ message to standard error and returns code.
-func (c *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
-	fmt.Fprintln(&c.stderr, amqerr.Say(c.level, id, inserts))
+func (i *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
+	fmt.Fprintln(&i.stderr, amqerr.Format(i.level, id, inserts))
 	return code
 }
 
 // printMessage prints an AMQ message without its ID, as control commands do on success.
-func (c *invocation) printMessage(id string, inserts amqerr.Inserts) {
-	fmt.Fprintln(&c.stdout, amqerr.FormatWithoutID(c.level, id, inserts))
+func (i *invocation) printMessage(id string, inserts amqerr.Inserts) {
+	fmt.Fprintln(&i.stdout, amqerr.FormatWithoutID(i.level, id, inserts))
 }
 
-func (c *invocation) printLine(format string, args ...any) {
-	fmt.Fprintf(&c.stdout, format+"\n", args...)
+func (i *invocation) printLine(format string, args ...any) {
+	fmt.Fprintf(&i.stdout, format+"\n", args...)
 }
 
-func (c *invocation) product() string { return c.level.Product() }
+func (i *invocation) product() string { return i.level.Product() }
 
 // reportError prints an error that has no command-specific message and returns the exit
 // code.
-func (c *invocation) reportError(err error) int {
-	if code, known := c.reportCommonError(err); known {
+func (i *invocation) reportError(err error) int {
+	if code, known := i.reportCommonError(err); known {
 		return code
 	}
 	var mqErr *qmgr.Error
 	if errors.As(err, &mqErr) && amqerr.Known(mqErr.ID) {
-		fmt.Fprintln(&c.stderr, amqerr.Say(c.level, mqErr.ID, mqErr.Inserts))
+		fmt.Fprintln(&i.stderr, amqerr.Format(i.level, mqErr.ID, mqErr.Inserts))
 		return exitUnexpected
 	}
-	fmt.Fprintln(&c.stderr, amqerr.Say(c.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
+	fmt.Fprintln(&i.stderr, amqerr.Format(i.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
 	return exitUnexpected
 }
 
 // reportCommonError reports err if all commands treat it alike.
-func (c *invocation) reportCommonError(err error) (code int, known bool) {
+func (i *invocation) reportCommonError(err error) (code int, known bool) {
 	switch {
 	case errors.Is(err, qmgr.ErrNotRunning):
-		return c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{}), true
+		return i.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{}), true
 	case errors.Is(err, qmgr.ErrRunning):
-		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
+		return i.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
 	case errors.Is(err, qmgr.ErrAccess):
-		fmt.Fprintln(&c.stderr, err) // names the file
-		return c.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
+		fmt.Fprintln(&i.stderr, err) // names the file
+		return i.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
 	case errors.Is(err, fsys.ErrReadOnly):
-		fmt.Fprintln(&c.stderr, err)
-		return c.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
+		fmt.Fprintln(&i.stderr, err)
+		return i.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
 	case isDiskOrLogFull(err):
-		return c.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
+		return i.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
 	}
 	return 0, false
 }
 
 // queueManager returns the named queue manager, or the default one if name is empty. If
 // it does not exist, queueManager prints message id and returns nil and code.
-func (c *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int) {
+func (i *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int) {
 	if name == "" {
-		ini, err := c.readIni()
+		ini, err := i.readIni()
 		if err != nil {
-			fmt.Fprintln(&c.stderr, err)
+			fmt.Fprintln(&i.stderr, err)
 			return nil, exitUnexpected
 		}
 		if name = ini.defaultManager(); name == "" {
-			return nil, c.fail(exitNameError, "AMQ7069", amqerr.Inserts{})
+			return nil, i.fail(exitNameError, "AMQ7069", amqerr.Inserts{})
 		}
 	}
-	if m := c.Manager(name); m != nil {
+	if m := i.Manager(name); m != nil {
 		return m, exitOK
 	}
-	if unreadable := c.findUnreadable(name); unreadable != nil {
-		return nil, c.reportUnreadable(unreadable)
+	if unreadable := i.findUnreadable(name); unreadable != nil {
+		return nil, i.reportUnreadable(unreadable)
 	}
-	return nil, c.fail(code, id, amqerr.Inserts{C1: name})
+	return nil, i.fail(code, id, amqerr.Inserts{C1: name})
 }
 
 // optionalOperand returns the operand, if any. It returns false if there are several.
-func (c *invocation) optionalOperand() (string, bool) {
-	switch len(c.operands) {
+func (i *invocation) optionalOperand() (string, bool) {
+	switch len(i.operands) {
 	case 0:
 		return "", true
 	case 1:
-		return c.operands[0], true
+		return i.operands[0], true
 	}
 	return "", false
 }

@@ -326,11 +326,11 @@ type flakyResource struct {
 	unavailable bool
 }
 
-func (a *flakyResource) Commit(ctx context.Context, xid []byte) error {
-	if a.unavailable {
+func (r *flakyResource) Commit(ctx context.Context, xid []byte) error {
+	if r.unavailable {
 		return errors.New("resource manager unavailable")
 	}
-	return a.Ledger.Commit(ctx, xid)
+	return r.Ledger.Commit(ctx, xid)
 }
 
 // A transaction whose outcome has not reached a resource manager is listed, across
@@ -344,7 +344,7 @@ func TestTransactionsOfResourceManagers(t *testing.T) {
 	withBank := func(unavailable bool, fn func(*Host, *qmgr.Manager, *flakyResource)) {
 		t.Helper()
 		host.withHost(func(h *Host) {
-			ledger, err := xarm.Open(fsys.At(host.root), "bank.json", "BANK")
+			ledger, err := xarm.Open(fsys.Dir(host.root), "bank.json", "BANK")
 			host.must(err)
 			bank := &flakyResource{ledger, unavailable}
 			host.must(h.Manager("QM1").Connect(t.Context(), bank))

@@ -117,14 +117,14 @@ func crtmqm(c *invocation) int {
 var managerFlags = map[string]string{"c": "DESCR", "d": "DEFXMITQ", "h": "MAXHANDS", "t": "TRIGINT", "x": "MAXUMSGS"}
 
 // managerAttributes validates and returns the attributes set by flags.
-func (c *invocation) managerAttributes() (map[string]string, error) {
+func (i *invocation) managerAttributes() (map[string]string, error) {
 	attributes := map[string]string{}
 	for flag, name := range managerFlags {
-		attr, known := objects.Of(objects.QueueManager).Attribute(c.level, name)
-		if !c.flags.has(flag) || !known {
+		attr, known := objects.ClassOf(objects.QueueManager).Attribute(i.level, name)
+		if !i.flags.has(flag) || !known {
 			continue
 		}
-		value, err := attr.Check([]string{c.flags.value(flag)})
+		value, err := attr.Check([]string{i.flags.value(flag)})
 		if err != nil {
 			return nil, fmt.Errorf("-%s: %w", flag, err)
 		}
@@ -134,40 +134,40 @@ func (c *invocation) managerAttributes() (map[string]string, error) {
 }
 
 // parseParentDirs parses -md and -ld.
-func (c *invocation) parseParentDirs() (dirs parentDirs, err error) {
+func (i *invocation) parseParentDirs() (dirs parentDirs, err error) {
 	for flag, field := range map[string]*string{"md": &dirs.data, "ld": &dirs.log} {
-		if err == nil && c.flags.has(flag) {
-			*field, err = c.diskName(c.flags.value(flag))
+		if err == nil && i.flags.has(flag) {
+			*field, err = i.diskName(i.flags.value(flag))
 		}
 	}
 	return dirs, err
 }
 
-func (c *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
-	m, err := c.create(c.ctx, spec, parents)
+func (i *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
+	m, err := i.create(i.ctx, spec, parents)
 	switch {
-	case errors.Is(err, qmgr.ErrName):
-		return c.fail(exitNameError, "AMQ7048", amqerr.Inserts{C1: spec.Name})
+	case errors.Is(err, qmgr.ErrInvalidName):
+		return i.fail(exitNameError, "AMQ7048", amqerr.Inserts{C1: spec.Name})
 	case errors.Is(err, qmgr.ErrExists), errors.Is(err, ErrNameInUse):
-		return c.fail(exitExists, "AMQ8110", amqerr.Inserts{C1: spec.Name})
+		return i.fail(exitExists, "AMQ8110", amqerr.Inserts{C1: spec.Name})
 	case errors.Is(err, extents.ErrSettings):
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&i.stderr, err)
 		return exitBadLogSize
 	case err != nil:
-		return c.reportError(err)
+		return i.reportError(err)
 	}
-	c.printMessage("AMQ8001", amqerr.Inserts{C1: m.Name()})
-	c.printLine("Directory '%s' created.", m.DataPath())
-	c.printLine("The queue manager is associated with installation '%s'.", installation)
-	c.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
-	c.printLine("Default objects statistics : %d created. 0 replaced. 0 failed.", len(objects.System(c.level)))
-	c.printLine("Completing setup.")
-	c.printLine("Setup completed.")
-	if !c.flags.has("q") {
+	i.printMessage("AMQ8001", amqerr.Inserts{C1: m.Name()})
+	i.printLine("Directory '%s' created.", m.DataPath())
+	i.printLine("The queue manager is associated with installation '%s'.", installation)
+	i.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
+	i.printLine("Default objects statistics : %d created. 0 replaced. 0 failed.", len(objects.System(i.level)))
+	i.printLine("Completing setup.")
+	i.printLine("Setup completed.")
+	if !i.flags.has("q") {
 		return exitOK
 	}
-	if err := c.setDefault(m.Name()); err != nil {
-		fmt.Fprintln(&c.stderr, err)
+	if err := i.setDefault(m.Name()); err != nil {
+		fmt.Fprintln(&i.stderr, err)
 		return exitBadDefault
 	}
 	return exitOK

@@ -113,8 +113,8 @@ func dspmq(c *invocation) int {
 	return exitOK
 }
 
-func (c *invocation) printUnavailable(name string) {
-	c.printLine("%-58sSTATUS(Status not available)", "QMNAME("+name+") ")
+func (i *invocation) printUnavailable(name string) {
+	i.printLine("%-58sSTATUS(Status not available)", "QMNAME("+name+") ")
 }
 
 // dspmqinf shows a queue manager's mqs.ini entry, as a stanza or as an addmqinf command.
@@ -165,7 +165,7 @@ var versionFields = []struct {
 	{"Primary", func(*invocation) string { return "Yes" }},
 	{"InstPath", func(c *invocation) string { return c.installationPath() }},
 	{"DataPath", func(c *invocation) string { return c.DataRoot() }},
-	{"MaxCmdLevel", func(c *invocation) string { return strconv.Itoa(c.level.Command()) }},
+	{"MaxCmdLevel", func(c *invocation) string { return strconv.Itoa(c.level.CommandLevel()) }},
 }
 
 // dspmqver shows the installation.
@@ -214,7 +214,7 @@ func dspmqfls(c *invocation) int {
 	}
 	c.printLine("\n%s Display MQ Files\n", c.product())
 	for _, f := range found {
-		c.printLine("%-11s%s", strings.ToUpper(objects.WordOf(f.Ref.Kind)), f.Ref.Name)
+		c.printLine("%-11s%s", strings.ToUpper(objects.TypeName(f.Ref.Kind)), f.Ref.Name)
 		c.printLine("           %s\n", c.absPath(path.Join(m.DataDir(), f.Name)))
 	}
 	return exitOK

@@ -40,7 +40,7 @@ func newTestHost(t *testing.T, settings Settings) *testHost {
 }
 
 func (host *testHost) options() Options {
-	return Options{Disk: fsys.NoSync(fsys.At(host.root)), Root: host.root, Now: host.tick, NoSync: true}
+	return Options{Disk: fsys.NoSync(fsys.Dir(host.root)), Root: host.root, Now: host.tick, NoSync: true}
 }
 
 // tick advances the clock by a millisecond and returns the time.

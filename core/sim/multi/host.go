@@ -60,12 +60,12 @@ type Host struct {
 	unreadable []unreadableManager
 	// NameInUse, if not nil, reports whether a queue manager on another host has the
 	// name. Set it before using the host.
-	Taken/*rename:Taken:NameInUse*/ func(name string) bool
+	NameInUse func(name string) bool
 }
 
 // Modes are the permissions of IBM MQ's files and directories: only user and group mqm
 // have access, and new files inherit the directory's group.
-var Modes = fsys.Modes{File: 0o660, Folder: fs.ModeSetgid | 0o770}
+var Modes = fsys.Modes{File: 0o660, Dir: fs.ModeSetgid | 0o770}
 
 // ErrNameInUse means that a queue manager on another host has the name.
 var ErrNameInUse = errors.New("name is used by a queue manager on another host")
@@ -152,7 +152,7 @@ func newHost(opts Options, state hostState) *Host {
 // so that state can be saved when the file system is full.
 func (h *Host) withQuota(d fsys.FS) *quota.Disk {
 	limited := quota.New(d, dataDir, h.state.FileSystem)
-	limited.Exclude(qmgr.OwnFile)
+	limited.Exclude(qmgr.IsSimulatorFile)
 	return limited
 }
 
@@ -214,7 +214,7 @@ func (h *Host) create(ctx context.Context, spec qmgr.Spec, parents parentDirs) (
 	switch {
 	case h.Manager(spec.Name) != nil || h.findUnreadable(spec.Name) != nil:
 		return nil, fmt.Errorf("creating queue manager %s: %w", spec.Name, qmgr.ErrExists)
-	case h.Taken != nil && h.Taken(spec.Name):
+	case h.NameInUse != nil && h.NameInUse(spec.Name):
 		return nil, fmt.Errorf("creating queue manager %s: %w", spec.Name, ErrNameInUse)
 	}
 	ini, err := h.readIni()
@@ -237,14 +237,14 @@ func (h *Host) create(ctx context.Context, spec qmgr.Spec, parents parentDirs) (
 }
 
 // DiskSpace returns the size and free bytes of the file system, if it is limited.
-func (h *Host) Room /*rename:Room:DiskSpace*/ () (size, free int64, limited bool) {
+func (h *Host) DiskSpace() (size, free int64, limited bool) {
 	size, used, limited := h.disk.Space(dataDir)
 	return size, max(0, size-used), limited
 }
 
 // SetFreeSpace resizes the file system so that free bytes remain. A negative value
 // removes the limit.
-func (h *Host) Limit /*rename:Limit:SetFreeSpace*/ (free int64) error {
+func (h *Host) SetFreeSpace(free int64) error {
 	size := int64(0)
 	if free >= 0 {
 		size = max(1, h.disk.Used()+free)

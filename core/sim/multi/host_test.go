@@ -98,14 +98,14 @@ func TestLogSettingsAppliedAtRestart(t *testing.T) {
 // The size limit of the file system persists between commands.
 func TestFileSystemFull(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
-	host.withHost(func(h *Host) { host.must(h.Limit(300 << 10)) })
+	host.withHost(func(h *Host) { host.must(h.SetFreeSpace(300 << 10)) })
 	full := false
 	host.withHost(func(h *Host) {
 		for n := 0; n < 100 && !full; n++ {
 			_, err := h.Manager("QM1").Put(t.Context(), "Q", engine.Message{Persistent: true, Body: make([]byte, 10_000)})
 			full = err != nil
 		}
-		if size, free, limited := h.Room(); !limited || size == 0 || free > 300<<10 {
+		if size, free, limited := h.DiskSpace(); !limited || size == 0 || free > 300<<10 {
 			t.Errorf("unexpected size %d, free %d, limited %v", size, free, limited)
 		}
 	})
@@ -117,7 +117,7 @@ func TestFileSystemFull(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(host.root, "var/mqm/qmgrs/QM2")); !os.IsNotExist(err) {
 		t.Errorf("QM2 was partly created: %v", err)
 	}
-	host.withHost(func(h *Host) { host.must(h.Limit(-1)) })
+	host.withHost(func(h *Host) { host.must(h.SetFreeSpace(-1)) })
 	host.put("Q", "goes on")
 	host.mustRun("crtmqm", "-lf", "64", "QM2")
 }
@@ -126,7 +126,7 @@ func TestFileSystemFull(t *testing.T) {
 func TestNameInUse(t *testing.T) {
 	host := newTestHost(t, Settings{})
 	host.withHost(func(h *Host) {
-		h.Taken = func(name string) bool { return name == "ORDERS" }
+		h.NameInUse = func(name string) bool { return name == "ORDERS" }
 		if result := h.Run(t.Context(), []string{"crtmqm", "ORDERS"}, nil); result.Code != exitExists || !bytes.Contains(result.Err, []byte("AMQ8110")) {
 			t.Errorf("unexpected exit code %d, stderr %s", result.Code, result.Err)
 		}

@@ -16,43 +16,43 @@ type killedFS struct {
 	remaining *int
 }
 
-func (d killedFS) countChange() error {
-	if *d.remaining--; *d.remaining < 0 {
+func (k killedFS) countChange() error {
+	if *k.remaining--; *k.remaining < 0 {
 		return errKilled
 	}
 	return nil
 }
 
-func (d killedFS) Create(name string) (fsys.File, error) {
-	if err := d.countChange(); err != nil {
+func (k killedFS) Create(name string) (fsys.File, error) {
+	if err := k.countChange(); err != nil {
 		return nil, err
 	}
-	return d.wrapFile(d.FS.Create(name))
+	return k.wrapFile(k.FS.Create(name))
 }
 
-func (d killedFS) OpenWrite(name string) (fsys.File, error) { return d.wrapFile(d.FS.OpenWrite(name)) }
+func (k killedFS) OpenWrite(name string) (fsys.File, error) { return k.wrapFile(k.FS.OpenWrite(name)) }
 
-func (d killedFS) wrapFile(f fsys.File, err error) (fsys.File, error) {
+func (k killedFS) wrapFile(f fsys.File, err error) (fsys.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return killedFile{f, d}, nil
+	return killedFile{f, k}, nil
 }
 
-func (d killedFS) Rename(from, to string) error {
-	return errors.Join(d.countChange(), d.ifAlive(func() error { return d.FS.Rename(from, to) }))
+func (k killedFS) Rename(from, to string) error {
+	return errors.Join(k.countChange(), k.ifAlive(func() error { return k.FS.Rename(from, to) }))
 }
 
-func (d killedFS) Remove(name string) error {
-	return errors.Join(d.countChange(), d.ifAlive(func() error { return d.FS.Remove(name) }))
+func (k killedFS) Remove(name string) error {
+	return errors.Join(k.countChange(), k.ifAlive(func() error { return k.FS.Remove(name) }))
 }
 
-func (d killedFS) MkdirAll(name string) error {
-	return errors.Join(d.countChange(), d.ifAlive(func() error { return d.FS.MkdirAll(name) }))
+func (k killedFS) MkdirAll(name string) error {
+	return errors.Join(k.countChange(), k.ifAlive(func() error { return k.FS.MkdirAll(name) }))
 }
 
-func (d killedFS) ifAlive(do func() error) error {
-	if *d.remaining < 0 {
+func (k killedFS) ifAlive(do func() error) error {
+	if *k.remaining < 0 {
 		return errKilled
 	}
 	return do()

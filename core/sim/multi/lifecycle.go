@@ -80,77 +80,77 @@ func strmqm(c *invocation) int {
 
 // checkCanStart rejects a quiescing queue manager and a backup queue manager that has not
 // been activated.
-func (c *invocation) checkCanStart(m *qmgr.Manager) int {
-	if m.State() == qmgr.Running && slices.Contains(c.state.Quiescing, m.Name()) {
-		fmt.Fprintf(&c.stderr, "%s queue manager '%s' is ending.\n", c.product(), m.Name())
+func (i *invocation) checkCanStart(m *qmgr.Manager) int {
+	if m.State() == qmgr.Running && slices.Contains(i.state.Quiescing, m.Name()) {
+		fmt.Fprintf(&i.stderr, "%s queue manager '%s' is ending.\n", i.product(), m.Name())
 		return exitStopping
 	}
-	if state, err := c.backupState(m); err != nil || state == stateBackup {
-		fmt.Fprintf(&c.stderr, "Queue manager '%s' is a backup queue manager that was not activated (strmqm -a).\n", m.Name())
+	if state, err := i.backupState(m); err != nil || state == stateBackup {
+		fmt.Fprintf(&i.stderr, "Queue manager '%s' is a backup queue manager that was not activated (strmqm -a).\n", m.Name())
 		return exitUnexpected
 	}
 	return exitOK
 }
 
-func (c *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.Restarted) {
+func (i *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.RestartReport) {
 	units := len(restarted.BackedOut) + len(restarted.InDoubt)
-	c.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
-	c.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
-	c.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.Undone), C1: m.Name()})
-	c.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
+	i.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
+	i.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
+	i.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.Undone), C1: m.Name()})
+	i.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
 	if units > 0 {
-		c.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})
+		i.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})
 	}
 }
 
 // recreateDefaultObjects implements strmqm -c: it creates or replaces the default objects
 // and ends the queue manager.
-func (c *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
-	c.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
+func (i *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
+	i.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
 	created, replaced, failed := 0, 0, 0
-	for _, def := range objects.System(c.level) {
+	for _, def := range objects.System(i.level) {
 		count := &replaced
 		o, err := m.Object(def.Ref)
 		switch {
 		case errors.Is(err, engine.ErrNoObject):
-			count, err = &created, m.DefineObject(c.ctx, def.Ref, def.Attributes)
+			count, err = &created, m.DefineObject(i.ctx, def.Ref, def.Attributes)
 		case err == nil && o.Damaged:
-			if err = m.DeleteObject(c.ctx, def.Ref, true); err == nil {
-				err = m.DefineObject(c.ctx, def.Ref, def.Attributes)
+			if err = m.DeleteObject(i.ctx, def.Ref, true); err == nil {
+				err = m.DefineObject(i.ctx, def.Ref, def.Attributes)
 			}
 		case err == nil:
-			err = m.AlterObject(c.ctx, def.Ref, def.Attributes)
+			err = m.AlterObject(i.ctx, def.Ref, def.Attributes)
 		}
 		if err != nil {
-			fmt.Fprintf(&c.stderr, "%s: %v\n", def.Ref, err)
+			fmt.Fprintf(&i.stderr, "%s: %v\n", def.Ref, err)
 			count = &failed
 		}
 		*count++
 	}
-	c.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, failed)
-	if err := m.End(c.ctx, qmgr.EndOptions{Immediate: true}); err != nil {
-		return c.reportError(err)
+	i.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, failed)
+	if err := m.End(i.ctx, qmgr.EndOptions{Immediate: true}); err != nil {
+		return i.reportError(err)
 	}
-	c.printMessage("AMQ8004", amqerr.Inserts{C1: m.Name()})
+	i.printMessage("AMQ8004", amqerr.Inserts{C1: m.Name()})
 	return exitOK
 }
 
 // reportStartError prints why a queue manager did not start and returns the exit code.
-func (c *invocation) reportStartError(m *qmgr.Manager, err error) int {
+func (i *invocation) reportStartError(m *qmgr.Manager, err error) int {
 	var mqErr *qmgr.Error
 	var missing *engine.FileError
 	switch {
 	case errors.As(err, &mqErr) && (mqErr.ID == "AMQ7017" || mqErr.ID == "AMQ6767"):
-		defer fmt.Fprintf(&c.stderr, "   %v\n", mqErr.Err) // names the file
-		return c.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
+		defer fmt.Fprintf(&i.stderr, "   %v\n", mqErr.Err) // names the file
+		return i.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
 	case errors.As(err, &missing):
-		return c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: c.absPath(path.Join(m.DataDir(), missing.Name))})
+		return i.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: i.absPath(path.Join(m.DataDir(), missing.Name))})
 	case errors.Is(err, engine.ErrNotRecoverable), errors.Is(err, engine.ErrDamaged):
-		return c.fail(exitObjectDamaged, "AMQ7084", amqerr.Inserts{C1: m.Name(), C2: "qmgr"})
+		return i.fail(exitObjectDamaged, "AMQ7084", amqerr.Inserts{C1: m.Name(), C2: "qmgr"})
 	case errors.Is(err, fs.ErrNotExist): // qm.ini
-		return c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: m.DataPath()})
+		return i.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: m.DataPath()})
 	}
-	return c.reportError(err)
+	return i.reportError(err)
 }
 
 // endmqm ends a queue manager. In a controlled shutdown the queue manager quiesces until
@@ -180,7 +180,7 @@ func endmqm(c *invocation) int {
 	}
 	err := m.End(c.ctx, opts)
 	switch {
-	case errors.Is(err, qmgr.ErrUnits):
+	case errors.Is(err, qmgr.ErrOpenUnits):
 		return c.startQuiescing(m, wait)
 	case err != nil:
 		return c.reportError(err)
@@ -196,12 +196,12 @@ func endmqm(c *invocation) int {
 
 // startQuiescing marks m to end when its units of work are complete. A command cannot
 // wait for that, because simulated time stands still while it runs.
-func (c *invocation) startQuiescing(m *qmgr.Manager, wait bool) int {
-	if err := c.setQuiescing(m.Name(), true); err != nil {
-		return c.reportError(err)
+func (i *invocation) startQuiescing(m *qmgr.Manager, wait bool) int {
+	if err := i.setQuiescing(m.Name(), true); err != nil {
+		return i.reportError(err)
 	}
 	if wait {
-		fmt.Fprintf(&c.stderr, "%s queue manager '%s' is still ending: units of work are open.\n", c.product(), m.Name())
+		fmt.Fprintf(&i.stderr, "%s queue manager '%s' is still ending: units of work are open.\n", i.product(), m.Name())
 		return exitStopping
 	}
 	return exitOK
@@ -214,7 +214,7 @@ func (h *Host) endQuiesced(ctx context.Context) error {
 		m := h.Manager(name)
 		if m != nil && m.Engine() != nil {
 			err := m.End(ctx, qmgr.EndOptions{})
-			if errors.Is(err, qmgr.ErrUnits) {
+			if errors.Is(err, qmgr.ErrOpenUnits) {
 				continue
 			}
 			errs = errors.Join(errs, err)

@@ -19,18 +19,18 @@ var mediaCommands = map[string]command{
 }
 
 // parseSelection parses -t and the object name.
-func (c *invocation) parseSelection() (qmgr.Selection, error) {
-	selection := qmgr.Selection{Type: strings.ToLower(c.flags.value("t"))}
+func (i *invocation) parseSelection() (qmgr.Selection, error) {
+	selection := qmgr.Selection{Type: strings.ToLower(i.flags.value("t"))}
 	var ok bool
-	if selection.Name, ok = c.optionalOperand(); !ok {
+	if selection.Name, ok = i.optionalOperand(); !ok {
 		// The shell expands an unquoted * to a list of files.
-		return selection, fmt.Errorf("expected one object name, got %d: put '*' in quotes", len(c.operands))
+		return selection, fmt.Errorf("expected one object name, got %d: put '*' in quotes", len(i.operands))
 	}
-	kinds, known := objects.ByWord(selection.Type)
+	kinds, known := objects.ByTypeName(selection.Type)
 	switch {
 	case !known:
-		return selection, fmt.Errorf("invalid -t %s: unknown object type", c.flags.value("t"))
-	case selection.Name == "" && (len(kinds) > 1 || !objects.Once(kinds[0])):
+		return selection, fmt.Errorf("invalid -t %s: unknown object type", i.flags.value("t"))
+	case selection.Name == "" && (len(kinds) > 1 || !objects.IsSingleton(kinds[0])):
 		return selection, errors.New("missing object name")
 	}
 	return selection, nil
@@ -38,12 +38,12 @@ func (c *invocation) parseSelection() (qmgr.Selection, error) {
 
 // parseMediaArgs returns the running queue manager and the selected objects for rcdmqimg
 // and rcrmqobj.
-func (c *invocation) parseMediaArgs() (m *qmgr.Manager, selection qmgr.Selection, code int) {
-	selection, err := c.parseSelection()
+func (i *invocation) parseMediaArgs() (m *qmgr.Manager, selection qmgr.Selection, code int) {
+	selection, err := i.parseSelection()
 	if err != nil {
-		return nil, selection, c.usageError("%v", err)
+		return nil, selection, i.usageError("%v", err)
 	}
-	m, code = c.runningManager()
+	m, code = i.runningManager()
 	return m, selection, code
 }
 
@@ -64,7 +64,7 @@ func rcdmqimg(c *invocation) int {
 	switch {
 	case err != nil:
 		return c.reportMediaError(selection, err)
-	case code == exitOK && !slices.ContainsFunc(results, func(i qmgr.Imaged) bool { return i.Outcome == qmgr.Recorded }):
+	case code == exitOK && !slices.ContainsFunc(results, func(i qmgr.ImageResult) bool { return i.Outcome == qmgr.Recorded }):
 		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case c.flags.has("l"):
 		c.printOldestExtents(m)
@@ -74,10 +74,10 @@ func rcdmqimg(c *invocation) int {
 
 // printOldestExtents implements -l. The checkpoint has also written these messages to the
 // error log.
-func (c *invocation) printOldestExtents(m *qmgr.Manager) {
+func (i *invocation) printOldestExtents(m *qmgr.Manager) {
 	status := m.Status()
-	fmt.Fprintln(&c.info, amqerr.Say(c.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
-	fmt.Fprintln(&c.info, amqerr.Say(c.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
+	fmt.Fprintln(&i.info, amqerr.Format(i.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
+	fmt.Fprintln(&i.info, amqerr.Format(i.level, "AMQ7468", amqerr.Inserts{C1: m.Name(), C2: status.MediaLog}))
 }
 
 // rcrmqobj re-creates damaged objects from their media images.
@@ -97,7 +97,7 @@ func rcrmqobj(c *invocation) int {
 		if errors.As(err, &mqErr) {
 			c.fail(exitNoMediaImage, mqErr.ID, mqErr.Inserts)
 		}
-		return c.fail(exitNoMediaImage, "AMQ7042", amqerr.Inserts{C1: logErr.Object.Name, C2: objects.WordOf(logErr.Object.Kind)})
+		return c.fail(exitNoMediaImage, "AMQ7042", amqerr.Inserts{C1: logErr.Object.Name, C2: objects.TypeName(logErr.Object.Kind)})
 	case err != nil:
 		return c.reportMediaError(selection, err)
 	case len(results) == 0:
@@ -114,29 +114,29 @@ var outcomes = map[qmgr.Outcome]struct {
 }{
 	qmgr.Recorded:       {"AMQ7086", exitOK},
 	qmgr.Recreated:      {"AMQ7081", exitOK},
-	qmgr.Sound:          {"AMQ7082", exitNothingProcessed},
+	qmgr.NotDamaged:     {"AMQ7082", exitNothingProcessed},
 	qmgr.NotRecoverable: {"AMQ7042", exitNotRecoverable},
-	qmgr.IsDamaged:      {"AMQ7084", exitObjectDamaged},
+	qmgr.Damaged:        {"AMQ7084", exitObjectDamaged},
 	qmgr.NoImage:        {"AMQ7042", exitNoMediaImage},
 	qmgr.Busy:           {"AMQ7088", exitObjectInUse},
 	qmgr.Temporary:      {"AMQ7087", exitTemporaryObject},
 }
 
 // reportOutcome prints the result for an object and returns its exit code.
-func (c *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
+func (i *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
 	report, known := outcomes[outcome]
 	if !known {
-		return c.reportError(fmt.Errorf("%s: %s", ref, outcome))
+		return i.reportError(fmt.Errorf("%s: %s", ref, outcome))
 	}
-	inserts := amqerr.Inserts{C1: ref.Name, C2: objects.WordOf(ref.Kind)}
+	inserts := amqerr.Inserts{C1: ref.Name, C2: objects.TypeName(ref.Kind)}
 	switch {
 	case report.code == exitOK:
-		c.printMessage(report.id, inserts)
+		i.printMessage(report.id, inserts)
 		return exitOK
 	case outcome == qmgr.NoImage: // reported by the caller, with the error
 		return exitOK
 	}
-	return c.fail(report.code, report.id, inserts)
+	return i.fail(report.code, report.id, inserts)
 }
 
 // worseCode returns the more severe exit code. Damage outranks other failures.
@@ -149,19 +149,19 @@ func worseCode(a, b int) int {
 
 // reportMediaError reports an error that stopped rcdmqimg or rcrmqobj and returns the
 // exit code.
-func (c *invocation) reportMediaError(selection qmgr.Selection, err error) int {
+func (i *invocation) reportMediaError(selection qmgr.Selection, err error) int {
 	var mqErr *qmgr.Error
 	switch {
 	case errors.Is(err, qmgr.ErrLogType):
-		return c.fail(exitNoMediaRecovery, "AMQ7044", amqerr.Inserts{})
+		return i.fail(exitNoMediaRecovery, "AMQ7044", amqerr.Inserts{})
 	case errors.Is(err, engine.ErrNoObject) && strings.HasSuffix(selection.Name, "*"):
-		return c.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
+		return i.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case errors.Is(err, engine.ErrNoObject):
-		return c.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: selection.Name, C2: selection.Type})
+		return i.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: selection.Name, C2: selection.Type})
 	case errors.Is(err, syscall.ENOSPC):
-		return c.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{})
+		return i.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{})
 	case isDiskOrLogFull(err), errors.As(err, &mqErr) && mqErr.Reason == qmgr.ResourceProblem:
-		return c.fail(exitResourceProblem, "AMQ7083", amqerr.Inserts{})
+		return i.fail(exitResourceProblem, "AMQ7083", amqerr.Inserts{})
 	}
-	return c.reportError(err)
+	return i.reportError(err)
 }

@@ -75,11 +75,11 @@ func migmqlog(c *invocation) int {
 
 // migrationDir returns the directory of the new log. With -ld, it has the same base name
 // as the data directory.
-func (c *invocation) migrationDir(m *qmgr.Manager) (string, error) {
-	if !c.flags.has("ld") {
+func (i *invocation) migrationDir(m *qmgr.Manager) (string, error) {
+	if !i.flags.has("ld") {
 		return m.LogDir(), nil
 	}
-	dir, err := c.diskName(c.flags.value("ld"))
+	dir, err := i.diskName(i.flags.value("ld"))
 	if err != nil {
 		return "", err
 	}
@@ -87,28 +87,28 @@ func (c *invocation) migrationDir(m *qmgr.Manager) (string, error) {
 }
 
 // finishMigration reports the result of a migration and reopens the queue manager.
-func (c *invocation) finishMigration(m *qmgr.Manager, err error) int {
+func (i *invocation) finishMigration(m *qmgr.Manager, err error) int {
 	var controlErr *extents.ControlError
 	switch {
 	case errors.As(err, &controlErr), errors.Is(err, extents.ErrForeign):
-		fmt.Fprintln(&c.stderr, err)
-		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+		fmt.Fprintln(&i.stderr, err)
+		return i.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, fs.ErrNotExist): // an extent
-		fmt.Fprintln(&c.stderr, err)
-		return c.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+		fmt.Fprintln(&i.stderr, err)
+		return i.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, extents.ErrFull), errors.Is(err, extents.ErrSettings):
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&i.stderr, err)
 		return exitBadLogSize
 	case errors.Is(err, fs.ErrExist):
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&i.stderr, err)
 		return exitBadLogLocation
 	case err != nil:
-		return c.reportError(err)
+		return i.reportError(err)
 	}
-	if err := c.Reopen(m.Name()); err != nil {
-		return c.reportError(err)
+	if err := i.Reopen(m.Name()); err != nil {
+		return i.reportError(err)
 	}
-	c.printLine("The log of queue manager '%s' was migrated.", m.Name())
+	i.printLine("The log of queue manager '%s' was migrated.", m.Name())
 	return exitOK
 }
 

@@ -75,7 +75,7 @@ func runScript(c *invocation) int {
 func dumpLog(c *invocation) int {
 	opts := dmpmqlog.Options{
 		Base: c.flags.has("b"), Extent: c.flags.value("n"), Zone: c.opts.Now().Location(), Data: true,
-		FormatMessage: func(id string) string { return amqerr.Say(c.level, id, amqerr.Inserts{}) + "\n" },
+		FormatMessage: func(id string) string { return amqerr.Format(c.level, id, amqerr.Inserts{}) + "\n" },
 	}
 	var err error
 	for flag, field := range map[string]*wal.LSN{"s": &opts.Start, "e": &opts.End} {
@@ -99,7 +99,7 @@ func dumpLog(c *invocation) int {
 		return c.failDump(exitLogNotAvailable, "AMQ7017")
 	}
 	set := log.Settings()
-	restart, _ := log.Marks()
+	restart, _ := log.RecoveryPoints()
 	source := dmpmqlog.Source{
 		Segments: log.Segments(), Open: log.Open, Head: restart, Circular: set.Kind == extents.Circular,
 		Primary: set.Primary, Secondary: set.Secondary, FilePages: set.FilePages,
@@ -109,45 +109,45 @@ func dumpLog(c *invocation) int {
 
 // findLog returns the log to dump: the directory given with -f, or the log of a stopped
 // queue manager.
-func (c *invocation) findLog() (dir string, settings extents.Settings, code int) {
-	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
+func (i *invocation) findLog() (dir string, settings extents.Settings, code int) {
+	m, code := i.queueManager(i.flags.value("m"), "AMQ7048", exitNameError)
 	if m == nil {
-		return "", settings, c.failDump(code, "")
+		return "", settings, i.failDump(code, "")
 	}
-	if !c.flags.has("f") {
+	if !i.flags.has("f") {
 		if m.State() == qmgr.Running {
-			return "", settings, c.failDump(exitRunning, "AMQ7005")
+			return "", settings, i.failDump(exitRunning, "AMQ7005")
 		}
 		return m.LogDir(), m.LogSettings(), exitOK
 	}
-	dir, err := c.diskName(c.flags.value("f"))
+	dir, err := i.diskName(i.flags.value("f"))
 	if err != nil {
-		fmt.Fprintln(&c.stderr, err)
-		return "", settings, c.failDump(exitBadLogLocation, "")
+		fmt.Fprintln(&i.stderr, err)
+		return "", settings, i.failDump(exitBadLogLocation, "")
 	}
 	return strings.TrimSuffix(dir, "/"+extents.ActiveName), m.LogSettings(), exitOK
 }
 
 // failDump prints the messages of a failed dump and returns code.
-func (c *invocation) failDump(code int, id string) int {
-	c.printLine("%s", amqerr.Say(c.level, "AMQ7701", amqerr.Inserts{}))
+func (i *invocation) failDump(code int, id string) int {
+	i.printLine("%s", amqerr.Format(i.level, "AMQ7701", amqerr.Inserts{}))
 	if id != "" {
-		c.fail(code, id, amqerr.Inserts{})
+		i.fail(code, id, amqerr.Inserts{})
 	}
-	c.printLine("%s", amqerr.Say(c.level, "AMQ7716", amqerr.Inserts{}))
+	i.printLine("%s", amqerr.Format(i.level, "AMQ7716", amqerr.Inserts{}))
 	return code
 }
 
-func (c *invocation) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
-	var w io.Writer = &c.stdout
-	err := dmpmqlog.Dump(c.ctx, w, source, opts)
+func (i *invocation) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
+	var w io.Writer = &i.stdout
+	err := dmpmqlog.Dump(i.ctx, w, source, opts)
 	switch {
 	case err == nil:
 		return exitOK
 	case errors.Is(err, dmpmqlog.ErrOptions), errors.Is(err, dmpmqlog.ErrCircular), errors.Is(err, dmpmqlog.ErrExtent), errors.Is(err, dmpmqlog.ErrStart):
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&i.stderr, err)
 		return exitBadArguments
 	}
-	fmt.Fprintln(&c.stderr, err)
+	fmt.Fprintln(&i.stderr, err)
 	return exitUnexpected
 }

@@ -23,21 +23,21 @@ import (
 // and reads its files.
 type hostQuerier struct{ *testHost }
 
-func (a hostQuerier) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
+func (q hostQuerier) Query(ctx context.Context, query mq.Query) (mq.Response, error) {
 	if query.Language.ServedByAgent() {
 		return mq.Response{}, nil
 	}
-	body, err := a.respond(ctx, query)
+	body, err := q.respond(ctx, query)
 	if errors.Is(err, fs.ErrNotExist) {
 		return mq.Response{}, &mq.NoResponseError{Query: query}
 	}
 	if err != nil {
 		return mq.Response{}, &mq.QueryError{Query: query, Body: []byte(err.Error())}
 	}
-	return mq.Response{Body: body, At: a.now}, nil
+	return mq.Response{Body: body, At: q.now}, nil
 }
 
-func (a hostQuerier) respond(_ context.Context, query mq.Query) ([]byte, error) {
+func (q hostQuerier) respond(_ context.Context, query mq.Query) ([]byte, error) {
 	argv, stdin := []string{"runmqsc", query.QueueManager}, query.Text+"\nend\n"
 	switch query.Language {
 	case mq.MQSC:
@@ -48,13 +48,13 @@ func (a hostQuerier) respond(_ context.Context, query mq.Query) ([]byte, error) 
 		}
 		argv, stdin = args, ""
 	case mq.File:
-		return os.ReadFile(strings.Replace(query.Text, "/var/mqm/mqs.ini", a.root+"/var/mqm/mqs.ini", 1))
+		return os.ReadFile(strings.Replace(query.Text, "/var/mqm/mqs.ini", q.root+"/var/mqm/mqs.ini", 1))
 	case mq.LogDir:
 		return listDir(query.Text)
 	default:
 		return nil, fs.ErrNotExist
 	}
-	result := a.run(stdin, argv...)
+	result := q.run(stdin, argv...)
 	// Exit code 10 means that runmqsc ran but an MQSC command failed.
 	if result.Code != 0 && result.Code != 10 {
 		return nil, fmt.Errorf("exit code %d: %s%s", result.Code, result.Out, result.Err)

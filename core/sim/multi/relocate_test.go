@@ -87,15 +87,15 @@ func TestMovedHostWithUnreadableManager(t *testing.T) {
 			host.must(os.Rename(oldRoot, host.root))
 			h, err := Open(host.options())
 			host.must(err)
-			if len(h.Managers()) != 1 || h.Manager("QM1") == nil || h.Lost()["QM2"] == nil {
-				t.Errorf("%s: managers %v, unreadable %v", label, h.Managers(), h.Lost())
+			if len(h.Managers()) != 1 || h.Manager("QM1") == nil || h.Unreadable()["QM2"] == nil {
+				t.Errorf("%s: managers %v, unreadable %v", label, h.Managers(), h.Unreadable())
 			}
 		}
 		host.must(os.WriteFile(iniPath(), []byte(content), 0o600))
 		h, err := Open(host.options())
 		host.must(err)
 		if reopened := h.Manager("QM2"); reopened == nil || reopened.LogPath() != host.root+"/var/mqm/log/QM2/active/" {
-			t.Errorf("%s: still unreadable after restore: %v", label, h.Lost())
+			t.Errorf("%s: still unreadable after restore: %v", label, h.Unreadable())
 		}
 		host.mustRun("strmqm", "QM2")
 		host.wantMessages("Q", "kept")

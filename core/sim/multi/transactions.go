@@ -25,13 +25,13 @@ var transactionCommands = map[string]command{
 
 // runningManager returns the queue manager named by -m if it is running, or else nil and
 // an exit code.
-func (c *invocation) runningManager() (*qmgr.Manager, int) {
-	manager, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
+func (i *invocation) runningManager() (*qmgr.Manager, int) {
+	manager, code := i.queueManager(i.flags.value("m"), "AMQ7048", exitNameError)
 	if manager == nil {
 		return nil, code
 	}
 	if manager.State() != qmgr.Running {
-		return nil, c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
+		return nil, i.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
 	}
 	return manager, exitOK
 }
@@ -54,7 +54,7 @@ func dspmqtrn(c *invocation) int {
 	}
 	shown := 0
 	for _, t := range manager.Transactions() {
-		if all || t.Prepared && (t.Ours && internal || !t.Ours && external) {
+		if all || t.Prepared && (t.Internal && internal || !t.Internal && external) {
 			shown++
 			c.printTransaction(t)
 		}
@@ -73,29 +73,29 @@ func dspmqtrn(c *invocation) int {
 	return exitOK
 }
 
-func (c *invocation) printTransaction(t qmgr.Transaction) {
+func (i *invocation) printTransaction(t qmgr.Transaction) {
 	state := "ACTIVE"
 	if t.Prepared {
 		state = "PREPARED"
 	}
-	c.printLine("%s", amqerr.Say(c.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
-	c.printLine("   Status(%s) ApplTag(%s)", state, t.Application)
+	i.printLine("%s", amqerr.Format(i.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
+	i.printLine("   Status(%s) ApplTag(%s)", state, t.Application)
 	if !t.Started.IsZero() {
-		c.printLine("   Started(%s) UOWLog(%s)", t.Started.Format("2006-01-02 15.04.05"), t.UOWLog)
+		i.printLine("   Started(%s) UOWLog(%s)", t.Started.Format("2006-01-02 15.04.05"), t.UOWLog)
 	}
 	if len(t.XID) > 0 {
-		c.printLine("   XID(%X)", t.XID)
+		i.printLine("   XID(%X)", t.XID)
 	}
 }
 
 // printUndelivered prints transactions that the queue manager (resource manager 0) has
 // committed while other resource managers are still prepared.
-func (c *invocation) printUndelivered(all []qmgr.Undelivered) {
+func (i *invocation) printUndelivered(all []qmgr.Undelivered) {
 	for _, u := range all {
-		c.printLine("XID(%X)", u.XID)
-		c.printLine("%s", amqerr.Say(c.level, "AMQ7107", amqerr.Inserts{A1: 0}))
+		i.printLine("XID(%X)", u.XID)
+		i.printLine("%s", amqerr.Format(i.level, "AMQ7107", amqerr.Inserts{A1: 0}))
 		for _, result := range u.Resources {
-			c.printLine("%s RMName(%s)", amqerr.Say(c.level, "AMQ7104", amqerr.Inserts{A1: int64(result.RMID)}), result.Name)
+			i.printLine("%s RMName(%s)", amqerr.Format(i.level, "AMQ7104", amqerr.Inserts{A1: int64(result.RMID)}), result.Name)
 		}
 	}
 }
@@ -149,17 +149,17 @@ func rsvmqtrn(c *invocation) int {
 }
 
 // resolveAll retries delivering outcomes to the resource managers.
-func (c *invocation) resolveAll(manager *qmgr.Manager) int {
-	err := manager.ResolveOurs(c.ctx)
+func (i *invocation) resolveAll(manager *qmgr.Manager) int {
+	err := manager.ResolveInternal(i.ctx)
 	var pending []qmgr.Undelivered
 	if err == nil {
 		pending, err = manager.Undelivered()
 	}
 	switch {
 	case err != nil:
-		return c.reportError(err)
+		return i.reportError(err)
 	case len(pending) > 0:
-		fmt.Fprintf(&c.stderr, "%d transactions could not be resolved.\n", len(pending))
+		fmt.Fprintf(&i.stderr, "%d transactions could not be resolved.\n", len(pending))
 		return exitUnresolved
 	}
 	return exitOK

@@ -28,7 +28,7 @@ func (h *Host) findUnreadable(name string) *unreadableManager {
 
 // Unreadable returns the queue managers in mqs.ini whose files cannot be read, with the
 // errors. After restoring the files, call [Host.Reopen].
-func (h *Host) Lost /*rename:Lost:Unreadable*/ () map[string]error {
+func (h *Host) Unreadable() map[string]error {
 	errs := map[string]error{}
 	for _, unreadable := range h.unreadable {
 		errs[unreadable.name] = unreadable.err
@@ -65,24 +65,24 @@ func (h *Host) Reopen(name string) error {
 
 var errNoManager = errors.New("no such queue manager on this host")
 
-func (c *invocation) reportUnreadable(unreadable *unreadableManager) int {
-	code := c.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: c.absPath(unreadable.dir)})
-	fmt.Fprintf(&c.stderr, "   %v\n", unreadable.err)
+func (i *invocation) reportUnreadable(unreadable *unreadableManager) int {
+	code := i.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: i.absPath(unreadable.dir)})
+	fmt.Fprintf(&i.stderr, "   %v\n", unreadable.err)
 	return code
 }
 
 // deleteUnreadable deletes the stanza and remaining data of an unreadable queue manager.
 // Its log is left behind, because its location is unknown.
-func (c *invocation) deleteUnreadable(unreadable *unreadableManager) int {
-	err := c.removeFromIni(unreadable.name)
+func (i *invocation) deleteUnreadable(unreadable *unreadableManager) int {
+	err := i.removeFromIni(unreadable.name)
 	if err == nil {
-		err = c.removeTree(unreadable.dir)
+		err = i.removeTree(unreadable.dir)
 	}
 	if err != nil {
-		return c.reportError(err)
+		return i.reportError(err)
 	}
-	fmt.Fprintf(&c.stderr, "The log location of queue manager '%s' is unknown; check %s.\n", unreadable.name, c.absPath(path.Join(dataDir, "log")))
-	c.printMessage("AMQ8002", amqerr.Inserts{C1: unreadable.name})
-	c.unreadable = slices.DeleteFunc(c.unreadable, func(other unreadableManager) bool { return other.name == unreadable.name })
+	fmt.Fprintf(&i.stderr, "The log location of queue manager '%s' is unknown; check %s.\n", unreadable.name, i.absPath(path.Join(dataDir, "log")))
+	i.printMessage("AMQ8002", amqerr.Inserts{C1: unreadable.name})
+	i.unreadable = slices.DeleteFunc(i.unreadable, func(other unreadableManager) bool { return other.name == unreadable.name })
 	return exitOK
 }

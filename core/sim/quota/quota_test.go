@@ -43,7 +43,7 @@ func checkUsed(t *testing.T, d *quota.Disk, want int64) {
 
 // disks returns the real file system and an in-memory one that does not list directories.
 func disks(t *testing.T) map[string]fsys.FS {
-	return map[string]fsys.FS{"real": fsys.At(t.TempDir()), "memory": crashtest.New()}
+	return map[string]fsys.FS{"real": fsys.Dir(t.TempDir()), "memory": crashtest.New()}
 }
 
 func TestFull(t *testing.T) {
@@ -94,7 +94,7 @@ func TestFull(t *testing.T) {
 // Files that are removed directly from the underlying disk free their space.
 func TestExternalRemovalFreesSpace(t *testing.T) {
 	root := t.TempDir()
-	d := quota.New(fsys.At(root), ".", 100)
+	d := quota.New(fsys.Dir(root), ".", 100)
 	must(t, errors.Join(d.MkdirAll("x"), write(d, "x/a", 100)))
 	must(t, os.Remove(filepath.Join(root, "x", "a")))
 	must(t, write(d, "x/b", 100))
@@ -122,7 +122,7 @@ func TestSpaceOfTwoFileSystems(t *testing.T) {
 
 // Excluded files are neither counted nor rejected.
 func TestExclude(t *testing.T) {
-	d := quota.New(fsys.At(t.TempDir()), "var", 100)
+	d := quota.New(fsys.Dir(t.TempDir()), "var", 100)
 	d.Exclude(func(name string) bool { return filepath.Ext(name) == ".sim" })
 	must(t, errors.Join(d.MkdirAll("var/x"), write(d, "var/x/a", 60), write(d, "var/x/b.sim", 5000)))
 	checkUsed(t, d, 60)

@@ -26,21 +26,21 @@ func (p *platform) Segments() []wal.Segment { return p.segments }
 
 func (p *platform) Open(name string) (wal.Source, error) { return p.disk.Open(name) }
 
-func (p *platform) Next(context.Context) (wal.Layout, error) {
+func (p *platform) NextSegment(context.Context) (wal.Layout, error) {
 	if n := len(p.segments); n == 0 || p.segments[n-1].Start != 0 {
 		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
 	}
 	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: 256 << 10}, nil
 }
 
-func (p *platform) Begun(s wal.Segment, _ uint64) error {
+func (p *platform) SegmentStarted(s wal.Segment, _ uint64) error {
 	p.segments[len(p.segments)-1] = s
 	return nil
 }
 
-func (p *platform) Checkpointed(engine.Marks) {}
+func (p *platform) CheckpointCompleted(engine.RecoveryPoints) {}
 
-func (p *platform) Imaged(engine.Ref, engine.Marks) {}
+func (p *platform) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
 func (p *platform) setClock(now time.Time) error {
 	p.now = now
@@ -99,7 +99,7 @@ func (u unit) Put(ctx context.Context, queue string, msg engine.Message) error {
 }
 
 func (u unit) CommitLater(ctx context.Context) error {
-	_, err := u.Unit.CommitLater(ctx)
+	_, err := u.Unit.CommitAsync(ctx)
 	return err
 }
 
@@ -114,13 +114,13 @@ func Example() {
 	}
 	monday := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	p := &platform{disk: crashtest.New(), now: monday}
-	opts := engine.Options{Disk: p.disk, Folder: "qmgr"}
+	opts := engine.Options{Disk: p.disk, Dir: "qmgr"}
 	e, err := engine.Create(ctx, p, opts, wal.ID{1, 2, 3})
 	check(err)
 
-	profile, err := workload.Named("quiet")
+	profile, err := workload.BundledProfile("quiet")
 	check(err)
-	profile.Long = workload.Long{PerDay: 40, MeanDuration: workload.Span(5 * time.Hour)}
+	profile.Long = workload.LongUnits{PerDay: 40, MeanDuration: workload.Duration(5 * time.Hour)}
 	s := workload.New(profile, 42, monday)
 	first, err := s.Run(ctx, manager{e, p}, monday.Add(15*time.Hour), p.setClock)
 	check(err)

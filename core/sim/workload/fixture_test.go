@@ -18,7 +18,7 @@ func berlin(tb testing.TB) *time.Location {
 
 func mustProfile(tb testing.TB, name string) Profile {
 	tb.Helper()
-	p, err := Named(name)
+	p, err := BundledProfile(name)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -42,8 +42,8 @@ func eventfulProfile(tb testing.TB) Profile {
 	profile := mustProfile(tb, "office")
 	profile.Messages = Messages{Persistent: 3000, NonPersistent: 1000}
 	profile.NoSyncpoint, profile.Backouts = 0.1, 0.1
-	profile.Queues = append(profile.Queues, Queue{Name: "ARCHIVE", Share: 1, Stays: Span(time.Hour), Keep: 700})
-	profile.Long = Long{PerDay: 40, MeanDuration: Span(30 * time.Minute), InDoubt: 0.5, MeanInDoubt: Span(2 * time.Hour)}
-	profile.Bursts = Bursts{PerDay: 10, Factor: 5, MeanDuration: Span(10 * time.Minute)}
+	profile.Queues = append(profile.Queues, Queue{Name: "ARCHIVE", Share: 1, MeanWait: Duration(time.Hour), MinDepth: 700})
+	profile.Long = LongUnits{PerDay: 40, MeanDuration: Duration(30 * time.Minute), InDoubt: 0.5, MeanInDoubt: Duration(2 * time.Hour)}
+	profile.Bursts = Bursts{PerDay: 10, Factor: 5, MeanDuration: Duration(10 * time.Minute)}
 	return profile
 }

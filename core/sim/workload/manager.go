@@ -28,7 +28,7 @@ type QueueManager interface {
 	// begun. If it has ended, for example in a restart, the error wraps
 	// [engine.ErrEnded].
 	Unit(number uint64) (Unit, error)
-	// Force makes the commits of [Unit.CommitLater] durable.
+	// Force makes the commits of [Unit.CommitAsync] durable.
 	Force(ctx context.Context) error
 }
 

@@ -32,7 +32,7 @@ type Profile struct {
 	// Sizes is the distribution of body sizes in bytes.
 	Sizes Distribution `json:"sizes"`
 	// UnitSize is the distribution of persistent messages per unit of work.
-	Unit/*rename:Unit:UnitSize*/ Distribution `json:"unit"`
+	UnitSize Distribution `json:"unit"`
 	// NoSyncpoint is the fraction of persistent puts done outside a unit of work. Each
 	// forces the log, as does its get. Nonpersistent messages are always put outside a
 	// unit of work.
@@ -42,7 +42,7 @@ type Profile struct {
 	// Queues lists the queues used. There must be at least one.
 	Queues []Queue `json:"queues"`
 	// Long configures long-running units of work.
-	Long Long `json:"long"`
+	Long LongUnits `json:"long"`
 	// Bursts configures periods of heavy traffic.
 	Bursts Bursts `json:"bursts"`
 }
@@ -61,26 +61,26 @@ type Queue struct {
 	// Share is the queue's relative share of the units of work.
 	Share float64 `json:"share"`
 	// MeanWait is the mean time that a message spends on the queue.
-	Stays/*rename:Stays:MeanWait*/ Span `json:"stays"`
+	MeanWait Duration `json:"stays"`
 	// MinDepth is a depth below which applications do not get messages, as with an
 	// archive queue or a slow consumer. The queue is filled to this depth with persistent
 	// messages at the start.
-	Keep/*rename:Keep:MinDepth*/ int `json:"keep,omitempty"`
+	MinDepth int `json:"keep,omitempty"`
 }
 
 // LongUnits configures long-running units of work, which hold back the restart point.
 // They follow the same hourly weights as other work, and put a normal batch of messages
 // when they begin and another when they end.
-type Long /*rename:Long:LongUnits*/ struct {
+type LongUnits struct {
 	// PerDay is how many begin on a working day, on average.
 	PerDay float64 `json:"per_day"`
 	// MeanDuration is the mean time that one stays open. Durations vary uniformly by up
 	// to 50%.
-	MeanDuration Span `json:"lasts"`
+	MeanDuration Duration `json:"lasts"`
 	// InDoubt is the fraction that is then prepared and waits for its coordinator.
 	InDoubt float64 `json:"in_doubt"`
 	// MeanInDoubt is the mean time spent in doubt. It varies like MeanDuration.
-	MeanInDoubt Span `json:"prepared"`
+	MeanInDoubt Duration `json:"prepared"`
 }
 
 // Bursts configures periods of heavy traffic. They follow the same hourly weights as
@@ -91,7 +91,7 @@ type Bursts struct {
 	// Factor multiplies the message rate during a burst, by 1 to 1000.
 	Factor float64 `json:"times"`
 	// MeanDuration is the mean length of a burst. Lengths vary uniformly by up to 50%.
-	MeanDuration Span `json:"lasts"`
+	MeanDuration Duration `json:"lasts"`
 }
 
 // ErrNoProfile is returned for a name that is not a bundled profile.
@@ -117,7 +117,7 @@ func Profiles() []string {
 
 // BundledProfile returns a bundled profile. If there is none of that name, the error
 // wraps [ErrNoProfile].
-func Named /*rename:Named:BundledProfile*/ (name string) (Profile, error) {
+func BundledProfile(name string) (Profile, error) {
 	content, err := bundled.ReadFile("profiles/" + name + ".json")
 	if err != nil {
 		return Profile{}, fmt.Errorf("%w %q; choose one of %s", ErrNoProfile, name, strings.Join(Profiles(), ", "))
@@ -144,28 +144,28 @@ func Parse(content []byte) (Profile, error) {
 }
 
 // Duration is a time.Duration that is written in JSON as a string such as "1h30m".
-type Span /*rename:Span:Duration*/ time.Duration
+type Duration time.Duration
 
 // MarshalText implements encoding.TextMarshaler.
-func (d Span) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
 // UnmarshalText accepts the syntax of [time.ParseDuration].
-func (s *Span) UnmarshalText(text []byte) error {
+func (d *Duration) UnmarshalText(text []byte) error {
 	parsed, err := time.ParseDuration(string(text))
 	if err != nil {
 		return fmt.Errorf("invalid duration %q: use a value such as 90s or 1h30m", text)
 	}
-	*s = Span(parsed)
+	*d = Duration(parsed)
 	return nil
 }
 
 // jitter draws a duration uniformly from 0.5 to 1.5 times d.
-func (d Span) jitter(rng *rand.Rand) time.Duration {
+func (d Duration) jitter(rng *rand.Rand) time.Duration {
 	return time.Duration((0.5 + rng.Float64()) * float64(d))
 }
 
 // exponential draws an exponentially distributed duration with mean d.
-func (d Span) exponential(rng *rand.Rand) time.Duration {
+func (d Duration) exponential(rng *rand.Rand) time.Duration {
 	return time.Duration(rng.ExpFloat64() * float64(d))
 }
 
@@ -183,34 +183,34 @@ type Distribution struct {
 const sigmas = 3
 
 // valueAt returns the value z standard deviations from Typical.
-func (s Distribution) valueAt(z float64) int {
-	end := s.Max
+func (d Distribution) valueAt(z float64) int {
+	end := d.Max
 	if z < 0 {
-		end = s.Min
+		end = d.Min
 	}
-	if end == s.Typical {
+	if end == d.Typical {
 		return end
 	}
-	ratio := math.Log(float64(end) / float64(s.Typical))
-	n := int(math.Round(float64(s.Typical) * math.Exp(ratio*math.Abs(z)/sigmas)))
-	return min(max(n, s.Min), s.Max)
+	ratio := math.Log(float64(end) / float64(d.Typical))
+	n := int(math.Round(float64(d.Typical) * math.Exp(ratio*math.Abs(z)/sigmas)))
+	return min(max(n, d.Min), d.Max)
 }
 
-func (s Distribution) draw(rng *rand.Rand) int {
-	if s.Min == s.Max {
-		return s.Min
+func (d Distribution) draw(rng *rand.Rand) int {
+	if d.Min == d.Max {
+		return d.Min
 	}
-	return s.valueAt(rng.NormFloat64())
+	return d.valueAt(rng.NormFloat64())
 }
 
 // mean approximates the mean to within a few tenths of a percent. It is used to convert
 // message rates to unit-of-work rates.
-func (s Distribution) mean() float64 {
+func (d Distribution) mean() float64 {
 	const points = 2000
 	sum := 0
 	for i := range points {
 		p := (float64(i) + 0.5) / points
-		sum += s.valueAt(math.Sqrt2 * math.Erfinv(2*p-1))
+		sum += d.valueAt(math.Sqrt2 * math.Erfinv(2*p-1))
 	}
 	return float64(sum) / points
 }
@@ -222,7 +222,7 @@ const (
 	maxBody            = 4 << 20 // MAXMSGL of a new queue and queue manager
 	maxUnit            = 3000    // a get may cover three such units, and MAXUMSGS is 10000
 	maxMinDepth        = 1_000_000
-	maxDuration        = Span(366 * 24 * time.Hour)
+	maxDuration        = Duration(366 * 24 * time.Hour)
 	maxQueues          = 1000
 	maxQueueNameLength = 48 // MQ_OBJECT_NAME_LENGTH
 )
@@ -239,7 +239,7 @@ func (p Profile) Validate() error {
 	check.hours(p.Hours)
 	check.number("weekend", p.Weekend, 0, 10)
 	check.distribution("sizes", p.Sizes, len(Marker), maxBody)
-	check.distribution("unit", p.Unit, 1, maxUnit)
+	check.distribution("unit", p.UnitSize, 1, maxUnit)
 	check.number("alone", p.NoSyncpoint, 0, 1)
 	check.number("backouts", p.Backouts, 0, 1)
 	check.queues(p.Queues)
@@ -258,63 +258,63 @@ func (p Profile) Validate() error {
 // validator collects the problems of a profile. Each method checks one field.
 type validator []error
 
-func (c *validator) add(field, format string, values ...any) {
-	*c = append(*c, fmt.Errorf(field+": "+format, values...))
+func (v *validator) add(field, format string, values ...any) {
+	*v = append(*v, fmt.Errorf(field+": "+format, values...))
 }
 
 // number checks that n is in range, which NaN never is.
-func (c *validator) number(field string, n, low, high float64) bool {
+func (v *validator) number(field string, n, low, high float64) bool {
 	if n >= low && n <= high {
 		return true
 	}
-	c.add(field, "%v is out of range %v to %v", n, low, high)
+	v.add(field, "%v is out of range %v to %v", n, low, high)
 	return false
 }
 
 // duration checks that d is in range, and nonzero if it is required.
-func (c *validator) duration(field string, d Span, required bool) {
+func (v *validator) duration(field string, d Duration, required bool) {
 	switch {
 	case d < 0 || d > maxDuration:
-		c.add(field, "%v is out of range 0s to %v", time.Duration(d), time.Duration(maxDuration))
+		v.add(field, "%v is out of range 0s to %v", time.Duration(d), time.Duration(maxDuration))
 	case required && d == 0:
-		c.add(field, "is missing")
+		v.add(field, "is missing")
 	}
 }
 
-func (c *validator) distribution(field string, dist Distribution, low, high int) {
+func (v *validator) distribution(field string, dist Distribution, low, high int) {
 	if dist.Min < low || dist.Max > high {
-		c.add(field, "%d to %d is not within %d to %d", dist.Min, dist.Max, low, high)
+		v.add(field, "%d to %d is not within %d to %d", dist.Min, dist.Max, low, high)
 	}
 	if dist.Typical < dist.Min || dist.Typical > dist.Max {
-		c.add(field+".typical", "%d is not between min %d and max %d", dist.Typical, dist.Min, dist.Max)
+		v.add(field+".typical", "%d is not between min %d and max %d", dist.Typical, dist.Min, dist.Max)
 	}
 }
 
 // weights checks that at least one weight is positive.
-func (c *validator) weights(field string, sum float64) {
+func (v *validator) weights(field string, sum float64) {
 	if sum == 0 {
-		c.add(field, "at least one weight must be positive")
+		v.add(field, "at least one weight must be positive")
 	}
 }
 
-func (c *validator) hours(weights []float64) {
+func (v *validator) hours(weights []float64) {
 	if len(weights) != 24 {
-		c.add("hours", "got %d weights, want 24", len(weights))
+		v.add("hours", "got %d weights, want 24", len(weights))
 		return
 	}
 	sum := 0.0
 	for i, w := range weights {
-		if !c.number(fmt.Sprintf("hours[%d]", i), w, 0, maxWeight) {
+		if !v.number(fmt.Sprintf("hours[%d]", i), w, 0, maxWeight) {
 			w = math.Inf(1)
 		}
 		sum += w
 	}
-	c.weights("hours", sum)
+	v.weights("hours", sum)
 }
 
-func (c *validator) queues(all []Queue) {
+func (v *validator) queues(all []Queue) {
 	if len(all) == 0 || len(all) > maxQueues {
-		c.add("queues", "got %d queues, want 1 to %d", len(all), maxQueues)
+		v.add("queues", "got %d queues, want 1 to %d", len(all), maxQueues)
 		return
 	}
 	sum := 0.0
@@ -322,22 +322,22 @@ func (c *validator) queues(all []Queue) {
 	for i, q := range all {
 		field := fmt.Sprintf("queues[%d]", i)
 		if first, ok := seen[q.Name]; ok {
-			c.add(field+".name", "%q is already used by queues[%d]", q.Name, first)
+			v.add(field+".name", "%q is already used by queues[%d]", q.Name, first)
 		}
 		seen[q.Name] = i
-		c.queue(field, q)
+		v.queue(field, q)
 		sum += q.Share
 	}
-	c.weights("queues", sum)
+	v.weights("queues", sum)
 }
 
-func (c *validator) queue(field string, q Queue) {
+func (v *validator) queue(field string, q Queue) {
 	if !isValidQueueName(q.Name) {
-		c.add(field+".name", "invalid queue name %q: use 1 to %d letters, digits, and . / _ %%", q.Name, maxQueueNameLength)
+		v.add(field+".name", "invalid queue name %q: use 1 to %d letters, digits, and . / _ %%", q.Name, maxQueueNameLength)
 	}
-	c.number(field+".share", q.Share, 0, maxWeight)
-	c.duration(field+".stays", q.Stays, false)
-	c.number(field+".keep", float64(q.Keep), 0, maxMinDepth)
+	v.number(field+".share", q.Share, 0, maxWeight)
+	v.duration(field+".stays", q.MeanWait, false)
+	v.number(field+".keep", float64(q.MinDepth), 0, maxMinDepth)
 }
 
 // isValidQueueName follows the IBM topic "Rules for naming IBM MQ objects".

@@ -34,7 +34,7 @@ func TestBundledProfiles(t *testing.T) {
 			t.Error(diff)
 		}
 	}
-	_, err := Named("noisy")
+	_, err := BundledProfile("noisy")
 	if !errors.Is(err, ErrNoProfile) || !strings.Contains(err.Error(), "night-batch") {
 		t.Error(err)
 	}
@@ -45,7 +45,7 @@ func TestBundledProfileValues(t *testing.T) {
 	if busy.Messages.Persistent != 100_000 {
 		t.Errorf("busy: messages per day %v, want 100000 persistent", busy.Messages)
 	}
-	if deep.Queues[0].Keep != 20_000 {
+	if deep.Queues[0].MinDepth != 20_000 {
 		t.Errorf("deep: queues %+v, want a minimum depth of 20000", deep.Queues)
 	}
 	peak := slices.Max(office.Hours)
@@ -72,7 +72,7 @@ func TestValidate(t *testing.T) {
 		{func(p *Profile) { p.Weekend = 11 }, "weekend: 11 is out of range 0 to 10"},
 		{func(p *Profile) { p.Sizes.Min = 16 }, "sizes: 16 to 20000 is not within 17 to 4194304"},
 		{func(p *Profile) { p.Sizes.Typical = 50 }, "sizes.typical: 50 is not between min 60 and max 20000"},
-		{func(p *Profile) { p.Unit.Max = 3001 }, "unit: 1 to 3001 is not within 1 to 3000"},
+		{func(p *Profile) { p.UnitSize.Max = 3001 }, "unit: 1 to 3001 is not within 1 to 3000"},
 		{func(p *Profile) { p.NoSyncpoint = 1.5 }, "alone: 1.5 is out of range 0 to 1"},
 		{func(p *Profile) { p.Backouts = -0.5 }, "backouts: -0.5 is out of range 0 to 1"},
 		{func(p *Profile) { p.Queues = nil }, "queues: got 0 queues, want 1 to 1000"},
@@ -80,16 +80,16 @@ func TestValidate(t *testing.T) {
 		{func(p *Profile) { p.Queues[2].Name = "ORDERS.IN" }, `queues[2].name: "ORDERS.IN" is already used by queues[0]`},
 		{func(p *Profile) { p.Queues[0].Share = -1 }, "queues[0].share: -1 is out of range 0 to 1e+09"},
 		{func(p *Profile) { p.Queues = []Queue{{Name: "A"}} }, "queues: at least one weight must be positive"},
-		{func(p *Profile) { p.Queues[0].Stays = -1 }, "queues[0].stays: -1ns is out of range 0s to 8784h0m0s"},
-		{func(p *Profile) { p.Queues[0].Keep = 1_000_001 }, "queues[0].keep: 1.000001e+06 is out of range 0 to 1e+06"},
+		{func(p *Profile) { p.Queues[0].MeanWait = -1 }, "queues[0].stays: -1ns is out of range 0s to 8784h0m0s"},
+		{func(p *Profile) { p.Queues[0].MinDepth = 1_000_001 }, "queues[0].keep: 1.000001e+06 is out of range 0 to 1e+06"},
 		{func(p *Profile) { p.Long.PerDay = -1 }, "long.per_day: -1 is out of range 0 to 1e+08"},
 		{func(p *Profile) { p.Long.MeanDuration = 0 }, "long.lasts: is missing"},
 		{func(p *Profile) { p.Long.InDoubt = 2 }, "long.in_doubt: 2 is out of range 0 to 1"},
 		{func(p *Profile) { p.Long.MeanInDoubt = 0 }, "long.prepared: is missing"},
 		{func(p *Profile) { p.Bursts.PerDay = -1 }, "bursts.per_day: -1 is out of range 0 to 1e+08"},
 		{func(p *Profile) { p.Bursts.Factor = 0.5 }, "bursts.times: 0.5 is out of range 1 to 1000"},
-		{func(p *Profile) { p.Bursts.MeanDuration = Span(9000 * time.Hour) }, "bursts.lasts: 9000h0m0s is out of range 0s to 8784h0m0s"},
-		{func(p *Profile) { p.Long, p.Bursts = Long{}, Bursts{} }, ""},
+		{func(p *Profile) { p.Bursts.MeanDuration = Duration(9000 * time.Hour) }, "bursts.lasts: 9000h0m0s is out of range 0s to 8784h0m0s"},
+		{func(p *Profile) { p.Long, p.Bursts = LongUnits{}, Bursts{} }, ""},
 		{func(p *Profile) { p.Weekend, p.NoSyncpoint = -1, 2 }, "weekend: -1 is out of range 0 to 10\nalone: 2 is out of range 0 to 1"},
 	}
 	for _, c := range cases {

@@ -18,7 +18,7 @@ func (r *runner) putPersistent(ctx context.Context) error {
 		}
 		return err
 	}
-	n := r.state.Profile.Unit.draw(r.rng)
+	n := r.state.Profile.UnitSize.draw(r.rng)
 	committed, err := r.runUnit(ctx, appPut, queueIndex, func(u Unit) (bool, error) { return r.putAll(ctx, u, queueIndex, n) })
 	if committed {
 		r.report.Units.Put++
@@ -83,13 +83,13 @@ func (r *runner) countPut(m *engine.Message) {
 
 // scheduleGet schedules a get of count messages after a random wait.
 func (r *runner) scheduleGet(queueIndex, count int, noSyncpoint bool) {
-	at := r.now.add(r.state.Profile.Queues[queueIndex].Stays.exponential(r.rng))
+	at := r.now.add(r.state.Profile.Queues[queueIndex].MeanWait.exponential(r.rng))
 	r.state.Due.push(scheduledGet{At: at, Order: r.state.nextOrder(), Queue: queueIndex, Count: count, NoSyncpoint: noSyncpoint})
 }
 
 // runGet performs a scheduled get and works off part of the queue's backlog.
 func (r *runner) runGet(ctx context.Context, due scheduledGet) error {
-	n := due.Count + min(r.state.Backlog[due.Queue], r.state.Profile.Unit.Max)
+	n := due.Count + min(r.state.Backlog[due.Queue], r.state.Profile.UnitSize.Max)
 	n, err := r.limitGets(ctx, due.Queue, n)
 	switch {
 	case err != nil:
@@ -122,14 +122,14 @@ func (r *runner) runGet(ctx context.Context, due scheduledGet) error {
 // limitGets reduces n so that the queue stays at or above its minimum depth.
 func (r *runner) limitGets(ctx context.Context, queueIndex, n int) (int, error) {
 	queue := &r.state.Profile.Queues[queueIndex]
-	if queue.Keep == 0 {
+	if queue.MinDepth == 0 {
 		return n, nil
 	}
 	depth, err := r.qm.Depth(queue.Name)
 	if err != nil {
 		return 0, r.recordFailure(ctx, "depth", queue.Name, err)
 	}
-	return min(n, max(0, depth-queue.Keep)), nil
+	return min(n, max(0, depth-queue.MinDepth)), nil
 }
 
 // getNoSyncpoint gets one message outside a unit of work.

@@ -28,7 +28,7 @@ type rateModel struct {
 
 func newRateModel(p *Profile) *rateModel {
 	m := &rateModel{profile: p}
-	messagesPerArrival := p.NoSyncpoint + (1-p.NoSyncpoint)*p.Unit.mean()
+	messagesPerArrival := p.NoSyncpoint + (1-p.NoSyncpoint)*p.UnitSize.mean()
 	m.perDay = [numStreams]float64{p.Messages.Persistent / messagesPerArrival, p.Messages.NonPersistent, p.Long.PerDay, p.Bursts.PerDay}
 	sum := 0.0
 	for _, w := range p.Hours {

@@ -12,7 +12,7 @@ import (
 
 // messagesOnly removes long units of work, bursts and backouts from p.
 func messagesOnly(p Profile) Profile {
-	p.Long, p.Bursts, p.Backouts = Long{}, Bursts{}, 0
+	p.Long, p.Bursts, p.Backouts = LongUnits{}, Bursts{}, 0
 	return p
 }
 
@@ -37,7 +37,7 @@ func checkNear(t *testing.T, label any, got, want, tolerance float64) {
 func TestHourlyWeights(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "office"))
 	p.Messages = Messages{Persistent: 60000, NonPersistent: 20000}
-	p.Unit = Distribution{1, 3, 20}
+	p.UnitSize = Distribution{1, 3, 20}
 	p.Hours[12] = 0
 	monday := time.Date(2026, 6, 1, 0, 0, 0, 0, berlin(t))
 	const days = 5
@@ -109,7 +109,7 @@ func TestDaylightSaving(t *testing.T) {
 
 func TestBursts(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "busy"))
-	p.Bursts = Bursts{PerDay: 24, Factor: 20, MeanDuration: Span(10 * time.Minute)}
+	p.Bursts = Bursts{PerDay: 24, Factor: 20, MeanDuration: Duration(10 * time.Minute)}
 	for i := range p.Hours {
 		p.Hours[i] = 1
 	}

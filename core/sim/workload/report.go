@@ -49,7 +49,7 @@ type Failure struct {
 	Queue string `json:"queue,omitempty"`
 	Count int    `json:"count"`
 	// FirstError is the text of the first error.
-	First/*rename:First:FirstError*/ string `json:"first"`
+	FirstError string `json:"first"`
 }
 
 func (r *Report) addFailure(f Failure) {

@@ -167,6 +167,6 @@ func (r *runner) recordFailure(ctx context.Context, operation, queue string, err
 	if errors.Is(err, engine.ErrStopped) || ctx.Err() != nil {
 		return fmt.Errorf("%s on queue %q: %w", operation, queue, err)
 	}
-	r.report.addFailure(Failure{Operation: operation, Queue: queue, Count: 1, First: err.Error()})
+	r.report.addFailure(Failure{Operation: operation, Queue: queue, Count: 1, FirstError: err.Error()})
 	return nil
 }

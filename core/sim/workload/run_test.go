@@ -67,7 +67,7 @@ func TestEveryPutSchedulesGet(t *testing.T) {
 
 func TestLongUnits(t *testing.T) {
 	profile := messagesOnly(mustProfile(t, "quiet"))
-	profile.Long = Long{PerDay: 24, MeanDuration: Span(4 * time.Hour), InDoubt: 0.5, MeanInDoubt: Span(6 * time.Hour)}
+	profile.Long = LongUnits{PerDay: 24, MeanDuration: Duration(4 * time.Hour), InDoubt: 0.5, MeanInDoubt: Duration(6 * time.Hour)}
 	manager := newFakeManager(t, time.UTC)
 	state := New(profile, 1, monday)
 	var all Report
@@ -112,7 +112,7 @@ func TestFailures(t *testing.T) {
 				return nil
 			}
 			report := mustRun(t, state, manager, monday.AddDate(0, 0, 1))
-			if len(report.Failures) == 0 || !strings.Contains(report.Failures[0].First, full.Error()) {
+			if len(report.Failures) == 0 || !strings.Contains(report.Failures[0].FirstError, full.Error()) {
 				t.Fatalf("report lacks the injected failure: %+v", report)
 			}
 			for _, f := range report.Failures {

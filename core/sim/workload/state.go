@@ -121,29 +121,29 @@ const (
 )
 
 // nextEvent returns the time and kind of the next event. Overdue events are due at once.
-func (p *savedState) nextEvent() (timestamp, eventKind) {
-	at, kind := p.NextRedraw, eventRedraw
+func (s *savedState) nextEvent() (timestamp, eventKind) {
+	at, kind := s.NextRedraw, eventRedraw
 	consider := func(candidate timestamp, candidateKind eventKind) {
 		if candidate != 0 && candidate < at {
 			at, kind = candidate, candidateKind
 		}
 	}
-	consider(p.BurstEnd, eventBurstEnd)
-	if len(p.Due) > 0 {
-		consider(p.Due[0].At, eventGet)
+	consider(s.BurstEnd, eventBurstEnd)
+	if len(s.Due) > 0 {
+		consider(s.Due[0].At, eventGet)
 	}
-	if len(p.Long) > 0 {
-		consider(p.Long[0].At, eventLongUnit)
+	if len(s.Long) > 0 {
+		consider(s.Long[0].At, eventLongUnit)
 	}
-	for i, arrival := range p.Streams {
+	for i, arrival := range s.Streams {
 		consider(arrival, eventArrival+eventKind(i))
 	}
-	return max(at, timestampOf(p.Until)), kind
+	return max(at, timestampOf(s.Until)), kind
 }
 
-func (p *savedState) nextOrder() uint64 {
-	p.Order++
-	return p.Order
+func (s *savedState) nextOrder() uint64 {
+	s.Order++
+	return s.Order
 }
 
 // ErrState is returned for an invalid saved state.
@@ -193,43 +193,43 @@ func (s *State) UnmarshalJSON(content []byte) error {
 }
 
 // check validates the invariants that Run relies on.
-func (p *savedState) check() error {
-	if err := p.Profile.Validate(); err != nil {
+func (s *savedState) check() error {
+	if err := s.Profile.Validate(); err != nil {
 		return fmt.Errorf("profile: %w", err)
 	}
-	until := timestampOf(p.Until)
-	if p.From.Year() < 1970 || p.Until.Year() > 9999 || p.Until.Before(p.From) {
-		return fmt.Errorf("invalid time range from %s until %s", p.From, p.Until)
+	until := timestampOf(s.Until)
+	if s.From.Year() < 1970 || s.Until.Year() > 9999 || s.Until.Before(s.From) {
+		return fmt.Errorf("invalid time range from %s until %s", s.From, s.Until)
 	}
-	if p.NextRedraw < until || p.NextRedraw > until+minute {
-		return fmt.Errorf("border: %d is not within a minute of %d", p.NextRedraw, until)
+	if s.NextRedraw < until || s.NextRedraw > until+minute {
+		return fmt.Errorf("border: %d is not within a minute of %d", s.NextRedraw, until)
 	}
-	for _, ts := range append(p.Streams[:], p.BurstEnd) {
+	for _, ts := range append(s.Streams[:], s.BurstEnd) {
 		if ts < 0 {
 			return fmt.Errorf("timestamp %d is before 1970", ts)
 		}
 	}
-	return p.checkScheduled()
+	return s.checkScheduled()
 }
 
 // checkScheduled validates the scheduled gets and long units of work.
-func (p *savedState) checkScheduled() error {
-	if len(p.Backlog) != len(p.Profile.Queues) {
-		return fmt.Errorf("behind: %d numbers for %d queues", len(p.Backlog), len(p.Profile.Queues))
+func (s *savedState) checkScheduled() error {
+	if len(s.Backlog) != len(s.Profile.Queues) {
+		return fmt.Errorf("behind: %d numbers for %d queues", len(s.Backlog), len(s.Profile.Queues))
 	}
-	for i, n := range p.Backlog {
+	for i, n := range s.Backlog {
 		if n < 0 {
 			return fmt.Errorf("behind[%d]: %d is negative", i, n)
 		}
 	}
-	for i, due := range p.Due {
-		if due.At < 0 || due.Queue < 0 || due.Queue >= len(p.Backlog) || due.Count < 1 || due.Count > 2*maxUnit {
+	for i, due := range s.Due {
+		if due.At < 0 || due.Queue < 0 || due.Queue >= len(s.Backlog) || due.Count < 1 || due.Count > 2*maxUnit {
 			return fmt.Errorf("due[%d]: at %d, queue %d, count %d", i, due.At, due.Queue, due.Count)
 		}
 	}
-	for i, long := range p.Long {
+	for i, long := range s.Long {
 		known := long.Phase == longOpen || long.Phase == longPrepared || long.Phase == longStuck
-		if long.At < 0 || long.Queue < 0 || long.Queue >= len(p.Backlog) || long.Count < 0 || long.Count > 2*maxUnit || !known {
+		if long.At < 0 || long.Queue < 0 || long.Queue >= len(s.Backlog) || long.Count < 0 || long.Count > 2*maxUnit || !known {
 			return fmt.Errorf("long[%d]: at %d, queue %d, count %d, phase %q", i, long.At, long.Queue, long.Count, long.Phase)
 		}
 		if long.InDoubt < 0 || long.InDoubt > 2*maxDuration {
@@ -249,17 +249,17 @@ type scheduledGet struct {
 	NoSyncpoint bool `json:"alone,omitempty"`
 }
 
-func (d scheduledGet) compare(other scheduledGet) int {
-	return cmp.Or(cmp.Compare(d.At, other.At), cmp.Compare(d.Order, other.Order))
+func (g scheduledGet) compare(other scheduledGet) int {
+	return cmp.Or(cmp.Compare(g.At, other.At), cmp.Compare(g.Order, other.Order))
 }
 
 // getHeap is a min-heap ordered by time. It does not use container/heap, which allocates
 // for each element.
 type getHeap []scheduledGet
 
-func (a *getHeap) push(get scheduledGet) {
-	*a = append(*a, get)
-	h := *a
+func (g *getHeap) push(get scheduledGet) {
+	*g = append(*g, get)
+	h := *g
 	i := len(h) - 1
 	for i > 0 {
 		parent := (i - 1) / 2
@@ -273,11 +273,11 @@ func (a *getHeap) push(get scheduledGet) {
 }
 
 // pop removes and returns the earliest get. The heap must not be empty.
-func (a *getHeap) pop() scheduledGet {
-	h := *a
+func (g *getHeap) pop() scheduledGet {
+	h := *g
 	first, last := h[0], h[len(h)-1]
 	h = h[:len(h)-1]
-	*a = h
+	*g = h
 	if len(h) == 0 {
 		return first
 	}

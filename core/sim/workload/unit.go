@@ -109,15 +109,15 @@ const fillBatchSize = 500
 // fillQueue fills a queue to its minimum depth, stopping at the first failure.
 func (r *runner) fillQueue(ctx context.Context, queueIndex int) error {
 	queue := &r.state.Profile.Queues[queueIndex]
-	if queue.Keep == 0 {
+	if queue.MinDepth == 0 {
 		return nil
 	}
 	depth, err := r.qm.Depth(queue.Name)
 	if err != nil {
 		return r.recordFailure(ctx, "depth", queue.Name, err)
 	}
-	for depth < queue.Keep {
-		n := min(fillBatchSize, queue.Keep-depth)
+	for depth < queue.MinDepth {
+		n := min(fillBatchSize, queue.MinDepth-depth)
 		u, err := r.qm.Begin(appLoad)
 		if err != nil {
 			return r.recordFailure(ctx, "begin", queue.Name, err)
@@ -145,7 +145,7 @@ type longUnit struct {
 	Count int       `json:"count"` // messages put so far
 	Phase phase     `json:"phase"`
 	// InDoubt is how long it stays prepared, or 0 to commit without preparing.
-	InDoubt Span `json:"in_doubt,omitempty"`
+	InDoubt Duration `json:"in_doubt,omitempty"`
 }
 
 type phase string
@@ -176,10 +176,10 @@ func (r *runner) beginLong(ctx context.Context) error {
 	}
 	profile := &r.state.Profile
 	queueIndex := r.rates.pickQueue(r.rng)
-	n := profile.Unit.draw(r.rng)
+	n := profile.UnitSize.draw(r.rng)
 	long := longUnit{Queue: queueIndex, Count: n, Phase: longOpen, At: r.now.add(profile.Long.MeanDuration.jitter(r.rng))}
 	if r.rng.Float64() < profile.Long.InDoubt {
-		long.InDoubt = Span(profile.Long.MeanInDoubt.jitter(r.rng))
+		long.InDoubt = Duration(profile.Long.MeanInDoubt.jitter(r.rng))
 	}
 	u, err := r.qm.Begin(appLong)
 	if err != nil {
@@ -233,7 +233,7 @@ func (r *runner) retryLong(ctx context.Context, long longUnit, operation string,
 // putLastBatch puts the last messages of a long unit of work and then prepares or ends
 // it. If a put fails, it backs out.
 func (r *runner) putLastBatch(ctx context.Context, u Unit, long longUnit) error {
-	n := r.state.Profile.Unit.draw(r.rng)
+	n := r.state.Profile.UnitSize.draw(r.rng)
 	ok, err := r.putAll(ctx, u, long.Queue, n)
 	if err != nil {
 		r.scheduleLong(long)

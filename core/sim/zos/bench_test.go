@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-func (r *fixture) logBytes(members ...string) (n int64) {
-	for _, m := range r.Status().Members {
+func (f *fixture) logBytes(members ...string) (n int64) {
+	for _, m := range f.Status().Members {
 		if len(members) == 0 || slices.Contains(members, m.Name) {
 			n += int64(m.LogBytes)
 		}
@@ -25,14 +25,14 @@ func (r *fixture) logBytes(members ...string) (n int64) {
 }
 
 // recover fails structures, recovers them in one command and returns the log bytes read.
-func (r *fixture) recover(names ...string) int64 {
-	r.t.Helper()
+func (f *fixture) recover(names ...string) int64 {
+	f.t.Helper()
 	for _, name := range names {
-		r.check(r.FailStructure(name))
+		f.check(f.FailStructure(name))
 	}
-	before := r.Status().RecoveryBytes
-	r.mustRun("QM01", "RECOVER CFSTRUCT("+strings.Join(names, ",")+")")
-	return r.Status().RecoveryBytes - before
+	before := f.Status().RecoveryBytes
+	f.mustRun("QM01", "RECOVER CFSTRUCT("+strings.Join(names, ",")+")")
+	return f.Status().RecoveryBytes - before
 }
 
 type exchanger interface {
@@ -60,13 +60,13 @@ func exchange(tb testing.TB, u exchanger, queue string, put func(engine.Message)
 }
 
 // fill writes at least total bytes to the members' logs.
-func (r *fixture) fill(total int64, queues ...string) {
-	r.t.Helper()
-	for i, end := 0, r.logBytes()+total; r.logBytes() < end; i++ {
-		u, err := r.Connect(r.Spec.Name).Begin("BENCH")
-		r.check(err)
+func (f *fixture) fill(total int64, queues ...string) {
+	f.t.Helper()
+	for i, end := 0, f.logBytes()+total; f.logBytes() < end; i++ {
+		u, err := f.Connect(f.Spec.Name).Begin("BENCH")
+		f.check(err)
 		queue := queues[i%len(queues)]
-		exchange(r.t, u, queue, func(msg engine.Message) error { return u.Put(r.t.Context(), queue, msg) })
+		exchange(f.t, u, queue, func(msg engine.Message) error { return u.Put(f.t.Context(), queue, msg) })
 	}
 }
 
@@ -108,26 +108,26 @@ func BenchmarkRecoverEightStructures(b *testing.B) {
 	}
 }
 
-// segmentList is a minimal [engine.Owner].
+// segmentList is a minimal [engine.Platform].
 type segmentList struct {
 	disk     fsys.FS
 	size     int64
 	segments []wal.Segment
 }
 
-func (l *segmentList) Now() time.Time                       { return time.Unix(1e9, 0) }
-func (l *segmentList) Segments() []wal.Segment              { return l.segments }
-func (l *segmentList) Open(name string) (wal.Source, error) { return l.disk.Open(name) }
-func (l *segmentList) Checkpointed(engine.Marks)            {}
-func (l *segmentList) Imaged(engine.Ref, engine.Marks)      {}
+func (l *segmentList) Now() time.Time                                  { return time.Unix(1e9, 0) }
+func (l *segmentList) Segments() []wal.Segment                         { return l.segments }
+func (l *segmentList) Open(name string) (wal.Source, error)            { return l.disk.Open(name) }
+func (l *segmentList) CheckpointCompleted(engine.RecoveryPoints)       {}
+func (l *segmentList) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
-func (l *segmentList) Next(context.Context) (wal.Layout, error) {
+func (l *segmentList) NextSegment(context.Context) (wal.Layout, error) {
 	name := fmt.Sprint("log", len(l.segments))
 	l.segments = append(l.segments, wal.Segment{Name: name})
 	return wal.Layout{Name: name, Size: l.size}, nil
 }
 
-func (l *segmentList) Begun(s wal.Segment, _ uint64) error {
+func (l *segmentList) SegmentStarted(s wal.Segment, _ uint64) error {
 	l.segments[len(l.segments)-1] = s
 	return nil
 }
@@ -141,8 +141,8 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	r := newFixture(b, spec)
 	r.fill(total, "Q")
 
-	owner := &segmentList{disk: fsys.NoSync(fsys.At(b.TempDir())), size: segment}
-	opts := engine.Options{Disk: owner.disk, Folder: "qm"}
+	owner := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segment}
+	opts := engine.Options{Disk: owner.disk, Dir: "qm"}
 	e, err := engine.Create(b.Context(), owner, opts, wal.ID{1})
 	r.check(err)
 	r.check(e.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "Q"}, nil))
@@ -200,7 +200,7 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 				}
 				r := newFixture(b, spec)
 				r.put("QSG1", 200, 100_000)
-				profile, err := workload.Named("office")
+				profile, err := workload.BundledProfile("office")
 				r.check(err)
 				office, before := workload.New(profile, 1, r.clock), r.logBytes("QM01", "QM02")
 				setClock := func(t time.Time) error { r.clock = t; return r.Tick() }

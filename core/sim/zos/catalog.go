@@ -74,19 +74,19 @@ func (g *Group) archiveEntry(name string) (idcams.NonVSAM, bool) {
 	return entry, err == nil
 }
 
-func (d *smds) cluster() idcams.Cluster {
-	size := catalogNumber(d.Tracks * trackSize)
+func (s *smds) cluster() idcams.Cluster {
+	size := catalogNumber(s.Tracks * trackSize)
 	c := idcams.Cluster{
-		Name: d.name(), Data: d.name() + ".DATA", Catalog: catalogName, Linear: idcams.Yes, Extended: idcams.Yes, Addressable: idcams.Yes,
-		Creation: d.structure.group.wallClock(d.structure.group.Created).Time, Expiration: idcams.Expiration{Known: true},
+		Name: s.name(), Data: s.name() + ".DATA", Catalog: catalogName, Linear: idcams.Yes, Extended: idcams.Yes, Addressable: idcams.Yes,
+		Creation: s.structure.group.wallClock(s.structure.group.Created).Time, Expiration: idcams.Expiration{Known: true},
 		Classes:   idcams.Classes{Storage: "SCMQ", Management: "MCMQ", Data: "DCEXT"},
-		SpaceType: "TRACK", Primary: catalogNumber(d.Primary), Secondary: catalogNumber(d.Secondary), Extents: catalogNumber(int64(d.extentCount())),
+		SpaceType: "TRACK", Primary: catalogNumber(s.Primary), Secondary: catalogNumber(s.Secondary), Extents: catalogNumber(int64(s.extentCount())),
 		CISize: catalogNumber(pageSize), Allocated: size, Used: size, ShareRegions: 2, ShareSystems: 3,
 	}
-	if d.ConstraintRemoval {
+	if s.ConstraintRemoval {
 		c.Classes.Data = "DCECR"
 	}
-	for i, extents := range d.Extents {
+	for i, extents := range s.Extents {
 		v := idcams.Volume{Serial: fmt.Sprintf("MQS%03d", i+1), Device: device3390, Flag: "PRIME", Extents: catalogNumber(int64(extents)), Allocated: size, Used: size}
 		if extents == 0 {
 			v.Serial, v.Flag, v.Allocated, v.Used = "*", "CANDIDATE", catalogNumber(0), catalogNumber(0)

@@ -17,8 +17,8 @@ func TestProductionParsersReadEveryResponse(t *testing.T) {
 	r.backUp()
 	r.mustRun("QM02", "ARCHIVE LOG")
 	g := r.observe()
-	if len(g.Open) > 0 || len(g.Unanswered) > 0 || len(g.Failures()) > 0 {
-		t.Fatalf("findings %v, missing %v, failures %v", g.Open, g.Unanswered, g.Failures())
+	if len(g.Findings) > 0 || len(g.Unanswered) > 0 || len(g.Failures()) > 0 {
+		t.Fatalf("findings %v, missing %v, failures %v", g.Findings, g.Unanswered, g.Failures())
 	}
 	for i, want := range r.Status().Members {
 		m := g.Members[i]

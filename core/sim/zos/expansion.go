@@ -78,65 +78,65 @@ func (a *Allocation) extend() error {
 	return nil
 }
 
-func (d *smds) expands() bool { return d.DSExpand == "YES" || d.DSExpand == "" && d.structure.DSExpand }
+func (s *smds) expands() bool { return s.DSExpand == "YES" || s.DSExpand == "" && s.structure.DSExpand }
 
 // startExpansion starts an expansion if the data set is 90% full.
-func (d *smds) startExpansion() {
-	if d.percentUsed() < expansionPercent || !d.owner().active() || !d.availableTo(d.owner()) {
+func (s *smds) startExpansion() {
+	if s.percentUsed() < expansionPercent || !s.owner().active() || !s.availableTo(s.owner()) {
 		return
 	}
-	if !d.WarnedAlmost {
-		d.report("CSQE213I", "%s data set %s is now %d%% full", d.id(), d.name(), d.percentUsed())
+	if !s.WarnedAlmost {
+		s.report("CSQE213I", "%s data set %s is now %d%% full", s.id(), s.name(), s.percentUsed())
 	}
-	d.WarnedAlmost = true
-	if d.expands() && d.ExpansionDue.IsZero() {
-		pages := d.increment() * trackSize / pageSize
-		d.ExpansionDue = d.structure.group.now().Add(expansionOverhead + time.Duration(pages/formatPagesPerSecond)*time.Second)
+	s.WarnedAlmost = true
+	if s.expands() && s.ExpansionDue.IsZero() {
+		pages := s.increment() * trackSize / pageSize
+		s.ExpansionDue = s.structure.group.now().Add(expansionOverhead + time.Duration(pages/formatPagesPerSecond)*time.Second)
 	}
 }
 
 // tick completes an expansion that is due and starts the next one.
-func (d *smds) tick() error {
-	now := d.structure.group.now()
-	d.Buffers.expire(now)
-	if !d.ExpansionDue.IsZero() && !now.Before(d.ExpansionDue) {
-		d.ExpansionDue = time.Time{}
-		if err := d.expand(); err != nil {
+func (s *smds) tick() error {
+	now := s.structure.group.now()
+	s.Buffers.expire(now)
+	if !s.ExpansionDue.IsZero() && !now.Before(s.ExpansionDue) {
+		s.ExpansionDue = time.Time{}
+		if err := s.expand(); err != nil {
 			return err
 		}
 	}
-	if d.percentUsed() < expansionPercent {
-		d.WarnedAlmost, d.WarnedFull = false, false
+	if s.percentUsed() < expansionPercent {
+		s.WarnedAlmost, s.WarnedFull = false, false
 	}
-	d.startExpansion()
+	s.startExpansion()
 	return nil
 }
 
-func (d *smds) expand() error {
-	g, before := d.structure.group, d.Tracks
-	if !d.availableTo(d.owner()) || !d.expands() {
+func (s *smds) expand() error {
+	g, before := s.structure.group, s.Tracks
+	if !s.availableTo(s.owner()) || !s.expands() {
 		return nil
 	}
-	if err := d.extend(); err != nil {
+	if err := s.extend(); err != nil {
 		if errors.Is(err, errExtentLimit) {
-			d.ExpansionError = "MAXIMUM"
-			d.report("CSQE215I", "Further expansion of %s data set %s is not possible because the maximum number of extents have been allocated", d.id(), d.name())
+			s.ExpansionError = "MAXIMUM"
+			s.report("CSQE215I", "Further expansion of %s data set %s is not possible because the maximum number of extents have been allocated", s.id(), s.name())
 		} else {
-			d.ExpansionError = "FAILED"
-			d.report("CSQE218E", "Expansion of %s data set %s was unsuccessful", d.id(), d.name())
+			s.ExpansionError = "FAILED"
+			s.report("CSQE218E", "Expansion of %s data set %s was unsuccessful", s.id(), s.name())
 		}
-		d.DSExpand = "NO"
-		d.report("CSQE244I", "%s now has DSEXPAND(NO)", d.id())
+		s.DSExpand = "NO"
+		s.report("CSQE244I", "%s now has DSEXPAND(NO)", s.id())
 		return g.save()
 	}
-	d.refs = append(d.refs, make([]int32, int(d.Tracks*trackSize/d.structure.DSBlock)-len(d.refs))...)
+	s.refs = append(s.refs, make([]int32, int(s.Tracks*trackSize/s.structure.DSBlock)-len(s.refs))...)
 	// Save the catalog first: recovery needs space for every committed message.
-	if err := errors.Join(g.save(), d.open()); err != nil {
+	if err := errors.Join(g.save(), s.open()); err != nil {
 		return err
 	}
-	d.dirty = true
+	s.dirty = true
 	const pagesPerTrack = trackSize / pageSize
-	d.report("CSQE217I", "Expansion of %s data set %s was successful, %d pages added, total pages %d",
-		d.id(), d.name(), (d.Tracks-before)*pagesPerTrack, d.Tracks*pagesPerTrack)
-	return d.file.Truncate(d.Tracks * trackSize)
+	s.report("CSQE217I", "Expansion of %s data set %s was successful, %d pages added, total pages %d",
+		s.id(), s.name(), (s.Tracks-before)*pagesPerTrack, s.Tracks*pagesPerTrack)
+	return s.file.Truncate(s.Tracks * trackSize)
 }

@@ -40,134 +40,134 @@ func newFixture(tb testing.TB, spec Spec) *fixture {
 	return r
 }
 
-func (r *fixture) options() Options {
-	return Options{Disk: fsys.NoSync(fsys.At(r.dir)), Now: func() time.Time { return r.clock }}
+func (f *fixture) options() Options {
+	return Options{Disk: fsys.NoSync(fsys.Dir(f.dir)), Now: func() time.Time { return f.clock }}
 }
 
-func (r *fixture) check(err error) {
-	r.t.Helper()
+func (f *fixture) check(err error) {
+	f.t.Helper()
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
 // reopenAfter suspends the group, calls fn and resumes the group, as between two
 // simulator commands.
-func (r *fixture) reopenAfter(fn func()) {
-	r.t.Helper()
-	r.check(r.Suspend())
+func (f *fixture) reopenAfter(fn func()) {
+	f.t.Helper()
+	f.check(f.Suspend())
 	fn()
 	var err error
-	r.Group, err = Open(r.options())
-	r.check(err)
-	r.check(r.Resume())
+	f.Group, err = Open(f.options())
+	f.check(err)
+	f.check(f.Resume())
 }
 
-func (r *fixture) advance(minutes int) {
-	r.t.Helper()
+func (f *fixture) advance(minutes int) {
+	f.t.Helper()
 	for range minutes {
-		r.clock = r.clock.Add(time.Minute)
-		r.check(r.Tick())
+		f.clock = f.clock.Add(time.Minute)
+		f.check(f.Tick())
 	}
 }
 
-func (r *fixture) command(ok bool, name, text string, want ...string) {
-	r.t.Helper()
-	result, err := r.Console(name, text)
-	r.check(err)
+func (f *fixture) command(ok bool, name, text string, want ...string) {
+	f.t.Helper()
+	result, err := f.Console(name, text)
+	f.check(err)
 	got := strings.Join(result.Lines, "\n")
 	if result.OK != ok {
-		r.t.Fatalf("%s: OK is %v:\n%s", text, result.OK, got)
+		f.t.Fatalf("%s: OK is %v:\n%s", text, result.OK, got)
 	}
-	r.wantContains(got, want...)
+	f.wantContains(got, want...)
 }
 
-func (r *fixture) mustRun(name, text string, want ...string) {
-	r.t.Helper()
-	r.command(true, name, text, want...)
+func (f *fixture) mustRun(name, text string, want ...string) {
+	f.t.Helper()
+	f.command(true, name, text, want...)
 }
 
-func (r *fixture) expectFailure(name, text string, want ...string) {
-	r.t.Helper()
-	r.command(false, name, text, want...)
+func (f *fixture) expectFailure(name, text string, want ...string) {
+	f.t.Helper()
+	f.command(false, name, text, want...)
 }
 
-func (r *fixture) wantContains(got string, want ...string) {
-	r.t.Helper()
+func (f *fixture) wantContains(got string, want ...string) {
+	f.t.Helper()
 	for _, w := range want {
 		if !strings.Contains(got, w) {
-			r.t.Fatalf("%q is missing from:\n%s", w, got)
+			f.t.Fatalf("%q is missing from:\n%s", w, got)
 		}
 	}
 }
 
-func (r *fixture) wantSyslog(member string, want ...string) {
-	r.t.Helper()
-	resp, err := r.Query(r.t.Context(), mq.Query{Language: mq.Syslog, QueueManager: member})
-	r.check(err)
-	r.wantContains(string(resp.Body), want...)
+func (f *fixture) wantSyslog(member string, want ...string) {
+	f.t.Helper()
+	resp, err := f.Query(f.t.Context(), mq.Query{Language: mq.Syslog, QueueManager: member})
+	f.check(err)
+	f.wantContains(string(resp.Body), want...)
 }
 
-func (r *fixture) tryPut(member, queue string, size int) error {
-	return r.Connect(member).Put(r.t.Context(), queue, engine.Message{Persistent: true, Body: bytes.Repeat([]byte{'m'}, size)})
+func (f *fixture) tryPut(member, queue string, size int) error {
+	return f.Connect(member).Put(f.t.Context(), queue, engine.Message{Persistent: true, Body: bytes.Repeat([]byte{'m'}, size)})
 }
 
-func (r *fixture) put(member string, count, size int) {
-	r.t.Helper()
+func (f *fixture) put(member string, count, size int) {
+	f.t.Helper()
 	for range count {
-		r.check(r.tryPut(member, "Q", size))
+		f.check(f.tryPut(member, "Q", size))
 	}
 }
 
 // wantDepth reads every message on Q and checks their number.
-func (r *fixture) wantDepth(want int) {
-	r.t.Helper()
-	messages, err := r.Connect(r.Spec.Name).Browse("Q")
-	if r.check(err); len(messages) != want {
-		r.t.Fatalf("Q has %d messages, want %d", len(messages), want)
+func (f *fixture) wantDepth(want int) {
+	f.t.Helper()
+	messages, err := f.Connect(f.Spec.Name).Browse("Q")
+	if f.check(err); len(messages) != want {
+		f.t.Fatalf("Q has %d messages, want %d", len(messages), want)
 	}
 }
 
-func (r *fixture) backUp() {
-	r.t.Helper()
-	r.advance(1)
-	r.mustRun("QMBK", "BACKUP CFSTRUCT(*)")
-	r.advance(1)
+func (f *fixture) backUp() {
+	f.t.Helper()
+	f.advance(1)
+	f.mustRun("QMBK", "BACKUP CFSTRUCT(*)")
+	f.advance(1)
 }
 
 // file returns the only file on DASD that matches a pattern.
-func (r *fixture) file(pattern string) string {
-	r.t.Helper()
-	found, err := filepath.Glob(filepath.Join(r.dir, dasdDir, pattern))
-	if r.check(err); len(found) != 1 {
-		r.t.Fatalf("%s matches %v", pattern, found)
+func (f *fixture) file(pattern string) string {
+	f.t.Helper()
+	found, err := filepath.Glob(filepath.Join(f.dir, dasdDir, pattern))
+	if f.check(err); len(found) != 1 {
+		f.t.Fatalf("%s matches %v", pattern, found)
 	}
 	return found[0]
 }
 
 // saveCopy returns a function that restores the present content of a data set.
-func (r *fixture) saveCopy(pattern string) (restore func()) {
-	r.t.Helper()
-	name := r.file(pattern)
+func (f *fixture) saveCopy(pattern string) (restore func()) {
+	f.t.Helper()
+	name := f.file(pattern)
 	content, err := os.ReadFile(name)
-	r.check(err)
-	return func() { r.check(os.WriteFile(name, content, 0o600)) }
+	f.check(err)
+	return func() { f.check(os.WriteFile(name, content, 0o600)) }
 }
 
 // observe reads the group through the production parsers.
-func (r *fixture) observe() facts.Group {
-	r.t.Helper()
-	g, err := facts.Read(r.t.Context(), r.Group, r.Target(), facts.Everything&^(facts.Allocations|facts.Notes|facts.Holds|facts.History))
-	r.check(err)
+func (f *fixture) observe() facts.Group {
+	f.t.Helper()
+	g, err := facts.Read(f.t.Context(), f.Group, f.Target(), facts.Everything&^(facts.Allocations|facts.Notes|facts.Holds|facts.History))
+	f.check(err)
 	return g
 }
 
-func (r *fixture) smds(owner string) facts.DataSet {
-	r.t.Helper()
-	g := r.observe()
+func (f *fixture) smds(owner string) facts.DataSet {
+	f.t.Helper()
+	g := f.observe()
 	d, found := g.DataSet(DefaultStructure, owner)
 	if !found {
-		r.t.Fatalf("no SMDS of %s in %+v", owner, g.DataSets)
+		f.t.Fatalf("no SMDS of %s in %+v", owner, g.DataSets)
 	}
 	return *d
 }

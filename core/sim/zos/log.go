@@ -272,7 +272,7 @@ func (l *memberLog) truncate() error {
 // and offloads.
 func (l *memberLog) switchLog(size int64) error {
 	if padding := size - l.used(); padding > 0 {
-		if _, err := l.writer.AppendFilled([]byte{0}, int(padding)); err != nil {
+		if _, err := l.writer.AppendPadded([]byte{0}, int(padding)); err != nil {
 			return err
 		}
 		l.EndRBA = uint64(l.writer.End()) - lsnBase

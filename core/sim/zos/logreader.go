@@ -77,7 +77,7 @@ func (r *logReader) nextFragment() (wal.Record, error) {
 			return fragment, nil
 		case errors.Is(err, fs.ErrNotExist):
 			r.failures = append(r.failures, dataSet+" not found")
-		case errors.As(err, new(*wal.Damage)) || !errors.Is(err, io.EOF):
+		case errors.As(err, new(*wal.DamageError)) || !errors.Is(err, io.EOF):
 			r.failures = append(r.failures, dataSet+" damaged")
 		default:
 			r.ranges, r.failures = r.ranges[1:], nil

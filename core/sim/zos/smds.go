@@ -65,186 +65,186 @@ func newSMDS(s *structure, owner string) *smds {
 	return d
 }
 
-func (d *smds) name() string     { return d.structure.dataSetName(d.Owner) }
-func (d *smds) owner() *member   { return d.structure.group.member(d.Owner) }
-func (d *smds) blockSize() int   { return int(d.structure.DSBlock) }
-func (d *smds) dataBlocks() int  { return len(d.refs) - controlBlocks }
-func (d *smds) failed() bool     { return !d.FailedAt.IsZero() }
-func (d *smds) percentUsed() int { return d.usedBlocks * 100 / d.dataBlocks() }
+func (s *smds) name() string     { return s.structure.dataSetName(s.Owner) }
+func (s *smds) owner() *member   { return s.structure.group.member(s.Owner) }
+func (s *smds) blockSize() int   { return int(s.structure.DSBlock) }
+func (s *smds) dataBlocks() int  { return len(s.refs) - controlBlocks }
+func (s *smds) failed() bool     { return !s.FailedAt.IsZero() }
+func (s *smds) percentUsed() int { return s.usedBlocks * 100 / s.dataBlocks() }
 
 // id names the data set in messages.
-func (d *smds) id() string { return fmt.Sprintf("SMDS(%s) CFSTRUCT(%s)", d.Owner, d.structure.Name) }
+func (s *smds) id() string { return fmt.Sprintf("SMDS(%s) CFSTRUCT(%s)", s.Owner, s.structure.Name) }
 
-func (d *smds) connectedTo(m *member) bool { return !d.Stopped[m.Name] }
-func (d *smds) availableTo(m *member) bool { return d.connectedTo(m) && !d.Disabled && !d.failed() }
+func (s *smds) connectedTo(m *member) bool { return !s.Stopped[m.Name] }
+func (s *smds) availableTo(m *member) bool { return s.connectedTo(m) && !s.Disabled && !s.failed() }
 
-func (d *smds) header() []byte {
-	return fmt.Appendf(nil, "CSQESMDS %s %s %016X\n", d.structure.group.Spec.Name, d.id(), d.Stamp)
+func (s *smds) header() []byte {
+	return fmt.Appendf(nil, "CSQESMDS %s %s %016X\n", s.structure.group.Spec.Name, s.id(), s.Stamp)
 }
 
 // format replaces the data set with an empty one of the same size.
-func (d *smds) format() error {
-	if err := d.close(); err != nil {
+func (s *smds) format() error {
+	if err := s.close(); err != nil {
 		return err
 	}
-	g := d.structure.group
-	d.Stamp, d.FailedAt = g.nextLRSN(), time.Time{}
-	return errors.Join(allocate(g.disk, d.name(), d.header(), d.Tracks*trackSize), g.disk.SyncDir(dasdDir))
+	g := s.structure.group
+	s.Stamp, s.FailedAt = g.nextLRSN(), time.Time{}
+	return errors.Join(allocate(g.disk, s.name(), s.header(), s.Tracks*trackSize), g.disk.SyncDir(dasdDir))
 }
 
-func (d *smds) open() (err error) {
-	if d.file == nil {
-		d.file, err = d.structure.group.disk.OpenWrite(onDASD(d.name()))
+func (s *smds) open() (err error) {
+	if s.file == nil {
+		s.file, err = s.structure.group.disk.OpenWrite(onDASD(s.name()))
 	}
 	return err
 }
 
-func (d *smds) close() error {
-	if d.file == nil {
+func (s *smds) close() error {
+	if s.file == nil {
 		return nil
 	}
 	var err error
-	if d.dirty {
-		d.Stamp = d.structure.group.nextLRSN()
-		_, err = d.file.WriteAt(d.header(), 0)
-		err = errors.Join(err, d.file.Sync())
+	if s.dirty {
+		s.Stamp = s.structure.group.nextLRSN()
+		_, err = s.file.WriteAt(s.header(), 0)
+		err = errors.Join(err, s.file.Sync())
 	}
-	err = errors.Join(err, d.file.Close())
-	d.file, d.dirty = nil, false
+	err = errors.Join(err, s.file.Close())
+	s.file, s.dirty = nil, false
 	return err
 }
 
 // verify fails the data set if its header does not match the structure.
-func (d *smds) verify() {
-	if d.failed() || d.Disabled || d.structure.failed() {
+func (s *smds) verify() {
+	if s.failed() || s.Disabled || s.structure.failed() {
 		return
 	}
-	header := make([]byte, len(d.header()))
-	err := d.open()
+	header := make([]byte, len(s.header()))
+	err := s.open()
 	if err == nil {
-		_, err = d.file.ReadAt(header, 0)
+		_, err = s.file.ReadAt(header, 0)
 	}
-	if err != nil || !bytes.Equal(header, d.header()) {
-		d.report("CSQE232E", "%s data set %s cannot be used because the identification information in the header record is incorrect", d.id(), d.name())
-		d.fail()
+	if err != nil || !bytes.Equal(header, s.header()) {
+		s.report("CSQE232E", "%s data set %s cannot be used because the identification information in the header record is incorrect", s.id(), s.name())
+		s.fail()
 	}
 }
 
-func (d *smds) fail() {
-	d.FailedAt = d.structure.group.now()
-	d.report("CSQE241I", "%s now has STATUS(FAILED)", d.id())
+func (s *smds) fail() {
+	s.FailedAt = s.structure.group.now()
+	s.report("CSQE241I", "%s now has STATUS(FAILED)", s.id())
 }
 
 // report issues a message on the owner, or on a peer while the owner is down.
-func (d *smds) report(id, format string, args ...any) {
-	m := d.owner()
-	if peer := d.structure.group.anyMember(); !m.active() && peer != nil {
+func (s *smds) report(id, format string, args ...any) {
+	m := s.owner()
+	if peer := s.structure.group.anyMember(); !m.active() && peer != nil {
 		m = peer
 	}
 	m.issue(id, format, args...)
 }
 
 // checkSpace returns an error if the owner cannot write length bytes for a queue.
-func (d *smds) checkSpace(q *queue, length int) error {
-	if !d.availableTo(d.owner()) {
+func (s *smds) checkSpace(q *queue, length int) error {
+	if !s.availableTo(s.owner()) {
 		return ErrSMDSUnavailable
 	}
-	if c, ok := d.Cursors[q.Name]; ok {
-		length -= d.blockSize() - c.Offset
+	if c, ok := s.Cursors[q.Name]; ok {
+		length -= s.blockSize() - c.Offset
 	}
-	if length <= (d.dataBlocks()-d.usedBlocks)*d.blockSize() {
+	if length <= (s.dataBlocks()-s.usedBlocks)*s.blockSize() {
 		return nil
 	}
-	if !d.WarnedFull {
-		d.report("CSQE239I", "%s data set %s has become full so new large messages can no longer be stored in it", d.id(), d.name())
+	if !s.WarnedFull {
+		s.report("CSQE239I", "%s data set %s has become full so new large messages can no longer be stored in it", s.id(), s.name())
 	}
-	d.WarnedFull = true
-	d.startExpansion()
-	return fmt.Errorf("%s is full: %w", d.id(), ErrMediumFull)
+	s.WarnedFull = true
+	s.startExpansion()
+	return fmt.Errorf("%s is full: %w", s.id(), ErrMediumFull)
 }
 
 // write stores a body and sets the location of msg. The blocks count as used
 // once the message is enqueued.
-func (d *smds) write(q *queue, msg *message, body []byte) error {
-	if err := d.open(); err != nil {
+func (s *smds) write(q *queue, msg *message, body []byte) error {
+	if err := s.open(); err != nil {
 		return err
 	}
-	d.dirty = true
-	c, partial := d.Cursors[q.Name]
+	s.dirty = true
+	c, partial := s.Cursors[q.Name]
 	loc := location{Offset: c.Offset, CRC: crc32.ChecksumIEEE(body)}
-	free := max(d.lowestFree, controlBlocks)
+	free := max(s.lowestFree, controlBlocks)
 	for ; len(body) > 0; partial = false {
 		if !partial {
-			for free < len(d.refs) && d.refs[free] > 0 {
+			for free < len(s.refs) && s.refs[free] > 0 {
 				free++
 			}
-			if free == len(d.refs) {
+			if free == len(s.refs) {
 				return ErrMediumFull
 			}
 			c = cursor{Block: free}
 			free++
 		}
-		n := min(len(body), d.blockSize()-c.Offset)
-		if _, err := d.file.WriteAt(body[:n], int64(c.Block)*d.structure.DSBlock+int64(c.Offset)); err != nil {
+		n := min(len(body), s.blockSize()-c.Offset)
+		if _, err := s.file.WriteAt(body[:n], int64(c.Block)*s.structure.DSBlock+int64(c.Offset)); err != nil {
 			return err
 		}
-		d.Buffers.request(d, c.Block, false)
+		s.Buffers.request(s, c.Block, false)
 		loc.Blocks, body = append(loc.Blocks, c.Block), body[n:]
 		c.Offset += (n + pageSize - 1) / pageSize * pageSize
 	}
-	msg.Location, d.lowestFree = loc, free
-	if d.Cursors == nil {
-		d.Cursors = map[string]cursor{}
+	msg.Location, s.lowestFree = loc, free
+	if s.Cursors == nil {
+		s.Cursors = map[string]cursor{}
 	}
-	if d.Cursors[q.Name] = c; c.Offset == d.blockSize() {
-		delete(d.Cursors, q.Name)
+	if s.Cursors[q.Name] = c; c.Offset == s.blockSize() {
+		delete(s.Cursors, q.Name)
 	}
 	return nil
 }
 
-func (d *smds) read(reader *member, msg *message) ([]byte, error) {
-	if !d.availableTo(reader) {
+func (s *smds) read(reader *member, msg *message) ([]byte, error) {
+	if !s.availableTo(reader) {
 		return nil, ErrSMDSUnavailable
 	}
 	body := make([]byte, msg.Length)
 	rest, offset := body, msg.Location.Offset
-	err := d.open()
+	err := s.open()
 	for i := 0; err == nil && i < len(msg.Location.Blocks); i++ {
-		block, n := msg.Location.Blocks[i], min(len(rest), d.blockSize()-offset)
-		_, err = d.file.ReadAt(rest[:n], int64(block)*d.structure.DSBlock+int64(offset))
+		block, n := msg.Location.Blocks[i], min(len(rest), s.blockSize()-offset)
+		_, err = s.file.ReadAt(rest[:n], int64(block)*s.structure.DSBlock+int64(offset))
 		rest, offset = rest[n:], 0
-		if reader.Name == d.Owner {
-			d.Buffers.request(d, block, true)
+		if reader.Name == s.Owner {
+			s.Buffers.request(s, block, true)
 		}
 	}
 	if err != nil || crc32.ChecksumIEEE(body) != msg.Location.CRC {
-		reader.issue("CSQI034E", "Block of the message data for entry ID %012X in CFSTRUCT(%s) does not match the data in SMDS(%s)", msg.ID, d.structure.Name, d.Owner)
-		d.fail()
+		reader.issue("CSQI034E", "Block of the message data for entry ID %012X in CFSTRUCT(%s) does not match the data in SMDS(%s)", msg.ID, s.structure.Name, s.Owner)
+		s.fail()
 		return nil, ErrSMDSUnavailable
 	}
 	return body, nil
 }
 
 // account marks the blocks of a message as used (delta 1) or releases them (-1).
-func (d *smds) account(msg *message, delta int) {
-	d.messages += delta
+func (s *smds) account(msg *message, delta int) {
+	s.messages += delta
 	for _, block := range msg.Location.Blocks {
-		if d.refs[block] == 0 {
-			d.usedBlocks++
+		if s.refs[block] == 0 {
+			s.usedBlocks++
 		}
-		if d.refs[block] += int32(delta); d.refs[block] == 0 {
-			d.usedBlocks--
-			d.lowestFree = min(d.lowestFree, block)
-			maps.DeleteFunc(d.Cursors, func(_ string, c cursor) bool { return c.Block == block })
+		if s.refs[block] += int32(delta); s.refs[block] == 0 {
+			s.usedBlocks--
+			s.lowestFree = min(s.lowestFree, block)
+			maps.DeleteFunc(s.Cursors, func(_ string, c cursor) bool { return c.Block == block })
 		}
 	}
 }
 
-func (d *smds) bufferCount() int {
-	if d.DSBufs > 0 {
-		return d.DSBufs
+func (s *smds) bufferCount() int {
+	if s.DSBufs > 0 {
+		return s.DSBufs
 	}
-	return d.structure.DSBufs
+	return s.structure.DSBufs
 }
 
 const (

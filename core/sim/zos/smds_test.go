@@ -15,7 +15,7 @@ func TestExpansionTakesTime(t *testing.T) {
 	r := newFixture(t, smallSpec())
 	r.put("QM01", 19, oneBlock)
 	r.advance(5)
-	if d := r.smds("QM01"); d.Usage.Part.Value != 86 || d.Catalog.Extents.Value != 1 {
+	if d := r.smds("QM01"); d.Usage.UsedPercent.Value != 86 || d.Catalog.Extents.Value != 1 {
 		t.Fatalf("below 90%%: %+v with %v extents", d.Usage, d.Catalog.Extents)
 	}
 	r.put("QM01", 3, oneBlock)

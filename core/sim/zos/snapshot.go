@@ -131,8 +131,8 @@ func (l *memberLog) usage() facts.LogUsage {
 		}
 		return ranges[0].dataSets[0]
 	}
-	need := func(rba uint64) facts.LogNeed {
-		return facts.LogNeed{Printed: true, From: rbaOf(rba), DataSet: firstDataSet(l.rangesFromRBA(rba))}
+	need := func(rba uint64) facts.OldestRBA {
+		return facts.OldestRBA{Printed: true, From: rbaOf(rba), DataSet: firstDataSet(l.rangesFromRBA(rba))}
 	}
 	u := facts.LogUsage{Known: true, Restart: rbaOf(l.RestartRBA), RestartOffline: rbaOf(l.RestartRBA), HasOffline: true, PageSets: need(l.RestartRBA)}
 	if rba, ok := l.oldestUnitRBA(); ok {
@@ -146,7 +146,7 @@ func (l *memberLog) usage() facts.LogUsage {
 	}
 	if len(oldest) > 0 {
 		lrsn := slices.Min(oldest)
-		u.Structures = facts.LRSNNeed{Printed: true, From: lrsnOf(lrsn), DataSet: firstDataSet(l.rangesFromLRSN(lrsn))}
+		u.Structures = facts.OldestLRSN{Printed: true, From: lrsnOf(lrsn), DataSet: firstDataSet(l.rangesFromLRSN(lrsn))}
 	}
 	return u
 }
@@ -214,57 +214,57 @@ func (s *structure) offloadUse() string {
 	return "NONE"
 }
 
-func (d *smds) snapshot() facts.DataSet {
-	p, buffers := &d.Buffers, d.bufferCount()
+func (s *smds) snapshot() facts.DataSet {
+	p, buffers := &s.Buffers, s.bufferCount()
 	saved, lowestFree := min(len(p.Saved), buffers), buffers
 	if p.Requests > 0 {
 		lowestFree = p.LowestFree
 	}
 	f := facts.DataSet{
-		Structure: d.structure.Name, Owner: d.Owner, Status: facts.Active, Access: "ENABLED",
-		DSBufs: facts.Number{Value: int64(d.DSBufs), Known: d.DSBufs > 0},
+		Structure: s.structure.Name, Owner: s.Owner, Status: facts.Active, Access: "ENABLED",
+		DSBufs: facts.Number{Value: int64(s.DSBufs), Known: s.DSBufs > 0},
 		Usage: facts.SpaceUsage{
-			Known: d.availableTo(d.owner()), Messages: numberOf(d.messages), Total: numberOf(len(d.refs)), Data: numberOf(d.dataBlocks()),
-			Used: numberOf(d.usedBlocks), Part: numberOf(d.percentUsed()),
+			Known: s.availableTo(s.owner()), Messages: numberOf(s.messages), Total: numberOf(len(s.refs)), Data: numberOf(s.dataBlocks()),
+			Used: numberOf(s.usedBlocks), UsedPercent: numberOf(s.percentUsed()),
 		},
 		Buffers: facts.BufferUsage{
-			Known: true, BlockBytes: facts.KnownNumber(d.structure.DSBlock), Total: numberOf(buffers), InUse: numberOf(0), Saved: numberOf(saved), Empty: numberOf(buffers - saved),
+			Known: true, BlockBytes: facts.KnownNumber(s.structure.DSBlock), Total: numberOf(buffers), InUse: numberOf(0), Saved: numberOf(saved), Empty: numberOf(buffers - saved),
 			ReadsSaved: numberOf(p.ReadsSaved * 100 / max(p.Reads, 1)), LowestFree: numberOf(lowestFree),
 			WaitRate: numberOf((p.Waits*100 + max(p.Requests, 1) - 1) / max(p.Requests, 1)), // rounded up, so that any wait shows
 		},
 	}
-	if d.DSExpand != "" {
-		f.DSExpand = flagOf(d.DSExpand == "YES")
+	if s.DSExpand != "" {
+		f.DSExpand = flagOf(s.DSExpand == "YES")
 	}
-	if d.failed() {
+	if s.failed() {
 		f.Status, f.Access = facts.Failed, "SUSPENDED"
 	}
-	if d.Disabled {
+	if s.Disabled {
 		f.Access = "DISABLED"
 	}
-	for _, m := range d.structure.group.Members {
-		f.Connections = append(f.Connections, d.connection(m))
+	for _, m := range s.structure.group.Members {
+		f.Connections = append(f.Connections, s.connection(m))
 	}
 	return f
 }
 
-func (d *smds) connection(m *member) facts.DataSetConnection {
-	c := facts.DataSetConnection{Viewer: m.Name, OpenMode: "NONE", Status: "CLOSED", Available: "NORMAL", Expansion: "NORMAL"}
+func (s *smds) connection(m *member) facts.DataSetConnection {
+	c := facts.DataSetConnection{Member: m.Name, OpenMode: "NONE", Status: "CLOSED", Available: "NORMAL", Expansion: "NORMAL"}
 	switch {
-	case !d.connectedTo(m):
+	case !s.connectedTo(m):
 		c.Available = "STOPPED"
-	case d.Disabled:
+	case s.Disabled:
 		c.Status = "NOTENABLED"
-	case d.failed():
+	case s.failed():
 		c.Status, c.Available = "DATAFAIL", "ERROR"
-	case d.structure.failed():
-	case m.Name == d.Owner:
+	case s.structure.failed():
+	case m.Name == s.Owner:
 		c.OpenMode, c.Status = "UPDATE", "OPEN"
 	default:
 		c.OpenMode, c.Status = "READONLY", "OPEN"
 	}
-	if m.Name == d.Owner && d.ExpansionError != "" {
-		c.Expansion = d.ExpansionError
+	if m.Name == s.Owner && s.ExpansionError != "" {
+		c.Expansion = s.ExpansionError
 	}
 	return c
 }

@@ -144,7 +144,7 @@ func (d *directory) setState(state string) error {
 	if err != nil {
 		return fmt.Errorf("writing the demo's marker file: %w", err)
 	}
-	if err := fsys.Replace(fsys.At(d.dir), markerFile, append(content, '\n')); err != nil {
+	if err := fsys.Replace(fsys.Dir(d.dir), markerFile, append(content, '\n')); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the demo's marker file: %w", err))
 	}
 	return nil

@@ -66,13 +66,13 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 			return err
 		}
 	}
-	profile, err := workload.Named("deep")
+	profile, err := workload.BundledProfile("deep")
 	if err != nil {
 		return err
 	}
 	profile.Messages = workload.Messages{Persistent: 1200, NonPersistent: 100}
-	profile.Queues[0].Keep = 500
-	profile.Long = workload.Long{} // the walkthrough shows open units of work
+	profile.Queues[0].MinDepth = 500
+	profile.Long = workload.LongUnits{} // the walkthrough shows open units of work
 	err = s.updateEstate(ctx, func(e *sim.Estate) error {
 		for i, name := range []string{ibmiManager, linuxManager} {
 			if err := e.SetWorkload(name, profile, s.seed+uint64(i)); err != nil {
@@ -194,14 +194,14 @@ func describeRun(record record.Record) string {
 		kept = t.ReadBack.Segments
 	}
 	switch {
-	case totals.Deleted == 0:
+	case totals.CompletedDeletes == 0:
 		return "nothing is eligible for deletion yet"
 	case mq.Platform(t.Platform) == mq.ZOS:
-		return fmt.Sprintf("deleted %s (%s) that no recovery needs", formatCount(totals.Deleted, "archive log"), mebibytes(totals.Freed))
-	case totals.Saved == totals.Deleted:
-		return fmt.Sprintf("saved and deleted %s (%s); kept %d", formatCount(totals.Deleted, noun), mebibytes(totals.Freed), kept)
+		return fmt.Sprintf("deleted %s (%s) that no recovery needs", formatCount(totals.CompletedDeletes, "archive log"), mebibytes(totals.BytesFreed))
+	case totals.Archived == totals.CompletedDeletes:
+		return fmt.Sprintf("saved and deleted %s (%s); kept %d", formatCount(totals.CompletedDeletes, noun), mebibytes(totals.BytesFreed), kept)
 	default:
-		return fmt.Sprintf("deleted %s (%s); kept %d", formatCount(totals.Deleted, noun), mebibytes(totals.Freed), kept)
+		return fmt.Sprintf("deleted %s (%s); kept %d", formatCount(totals.CompletedDeletes, noun), mebibytes(totals.BytesFreed), kept)
 	}
 }
 

@@ -33,7 +33,7 @@ func (s *session) initGroup(flags ...string) []string {
 
 // readGroup reads the messages on the shared queues of the demo's workload.
 func (snap *snapshot) readGroup(group *simzos.Group, name string) error {
-	profile, err := workload.Named(demoGroupProfile)
+	profile, err := workload.BundledProfile(demoGroupProfile)
 	if err != nil {
 		return err
 	}
@@ -53,14 +53,14 @@ func (snap *snapshot) readGroup(group *simzos.Group, name string) error {
 // startGroupWorkload starts a workload of large messages whose backlog grows by
 // 2 MB on the first day and levels off at about 10 MB.
 func startGroupWorkload(e *sim.Estate, seed uint64) error {
-	profile, err := workload.Named(demoGroupProfile)
+	profile, err := workload.BundledProfile(demoGroupProfile)
 	if err != nil {
 		return err
 	}
 	profile.Messages.Persistent = 100
 	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
-	profile.Queues[1].Stays = workload.Span(120 * time.Hour)
-	profile.Sizes.Max, profile.Unit.Max = 90_000, 1
+	profile.Queues[1].MeanWait = workload.Duration(120 * time.Hour)
+	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1
 	return e.SetWorkload(demoGroup, profile, seed)
 }
 

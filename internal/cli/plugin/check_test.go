@@ -129,10 +129,10 @@ func (faultyPlugin) Describe() plugins.Description {
 	}
 }
 
-func (s faultyPlugin) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
+func (p faultyPlugin) Plan(ctx context.Context, request plugins.Request, h plugins.Host) (plugins.Plan, error) {
 	_, err := h.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: request.Target.Name, Text: "DISPLAY QMSTATUS ALL"})
 	plan := plugins.Plan{Objects: []plugins.Object{{Kind: "queue", Name: "A"}, {Kind: "queue", Name: "B"}}}
-	switch s {
+	switch p {
 	case "prints":
 		fmt.Println("got here")
 	case "writes to descriptor 1":

@@ -88,30 +88,30 @@ func (a *app) pluginNew(ctx context.Context, opts scaffold) error {
 }
 
 // complete validates the arguments and fills in defaults.
-func (n *scaffold) complete() error {
-	if problem := plugins.CheckName(n.Name); problem != "" {
+func (s *scaffold) complete() error {
+	if problem := plugins.CheckName(s.Name); problem != "" {
 		return cliutil.Usagef("%s", problem)
 	}
-	if slices.Contains(n.build.Builtins.Names(), n.Name) {
-		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", n.Name)
+	if slices.Contains(s.build.Builtins.Names(), s.Name) {
+		return cliutil.Usagef("%s is the name of a built-in plugin; choose another name", s.Name)
 	}
-	if n.dir == "" {
-		n.dir = "mqhk-plugin-" + n.Name
+	if s.dir == "" {
+		s.dir = "mqhk-plugin-" + s.Name
 	}
-	if n.Module == "" {
-		n.Module = "example.com/mqhk-plugin-" + n.Name
+	if s.Module == "" {
+		s.Module = "example.com/mqhk-plugin-" + s.Name
 	}
-	if err := module.CheckPath(n.Module); err != nil {
+	if err := module.CheckPath(s.Module); err != nil {
 		return cliutil.Usagef("--module: %v", err)
 	}
-	if n.replace == "" {
+	if s.replace == "" {
 		return nil
 	}
-	replace, err := filepath.Abs(n.replace)
+	replace, err := filepath.Abs(s.replace)
 	if err != nil {
 		return cliutil.Usagef("--replace: %v", err)
 	}
-	n.replace = filepath.ToSlash(replace)
+	s.replace = filepath.ToSlash(replace)
 	if _, err := os.Stat(filepath.Join(replace, "go.mod")); err != nil {
 		return cliutil.Usagef("--replace: not a checkout of mqhk: %v", err)
 	}
@@ -119,37 +119,37 @@ func (n *scaffold) complete() error {
 }
 
 // files returns the contents of the new module, keyed by path.
-func (n *scaffold) files() (map[string][]byte, error) {
+func (s *scaffold) files() (map[string][]byte, error) {
 	files := make(map[string][]byte, len(templatePaths)+2)
 	for name, path := range templatePaths {
 		text, err := templates.ReadFile("template/" + name + ".tmpl")
 		if err != nil {
 			return nil, fmt.Errorf("reading the plugin template: %w", err)
 		}
-		path, err := n.render(path)
+		path, err := s.render(path)
 		if err != nil {
 			return nil, err
 		}
-		content, err := n.render(string(text))
+		content, err := s.render(string(text))
 		if err != nil {
 			return nil, err
 		}
 		files[string(path)] = content
 	}
 	var err error
-	files["go.mod"], files["go.sum"], err = n.modFiles()
+	files["go.mod"], files["go.sum"], err = s.modFiles()
 	return files, err
 }
 
 // render executes a template. The delimiters are [[ and ]], because Go source contains {{
 // and }}.
-func (n *scaffold) render(text string) ([]byte, error) {
+func (s *scaffold) render(text string) ([]byte, error) {
 	tmpl, err := template.New("").Delims("[[", "]]").Parse(text)
 	if err != nil {
 		return nil, fmt.Errorf("parsing the plugin template: %w", err)
 	}
 	var b bytes.Buffer
-	err = tmpl.Execute(&b, n)
+	err = tmpl.Execute(&b, s)
 	return b.Bytes(), err
 }
 
@@ -187,21 +187,21 @@ func createFile(path string, content []byte) error {
 }
 
 // nextSteps returns the commands that build and try the new plugin.
-func (n *scaffold) nextSteps() string {
-	binary := "bin/mqhk-plugin-" + n.Name
+func (s *scaffold) nextSteps() string {
+	binary := "bin/mqhk-plugin-" + s.Name
 	lines := [][]string{
-		{"cd", n.dir},
+		{"cd", s.dir},
 		{"go", "test", "./..."},
 		{"go", "build", "-o", binary, "."},
 		{"mqhk", "plugin", "check", binary, "--transcript", "testdata/queues.mqt"},
-		{"mqhk", "plugin", "lock", n.Name},
-		{"mqhk", "plan", "--policy", n.Name, "--transcript", "testdata/queues.mqt"},
+		{"mqhk", "plugin", "lock", s.Name},
+		{"mqhk", "plan", "--policy", s.Name, "--transcript", "testdata/queues.mqt"},
 	}
-	if n.replace == "" {
+	if s.replace == "" {
 		lines = slices.Insert(lines, 1, []string{"go", "mod", "tidy"})
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "Created plugin %s in %s. Next steps:\n\n", n.Name, n.dir)
+	fmt.Fprintf(&b, "Created plugin %s in %s. Next steps:\n\n", s.Name, s.dir)
 	for _, args := range lines {
 		if line, ok := shell.Line(args...); ok {
 			fmt.Fprintf(&b, "  %s\n", line)
@@ -248,20 +248,20 @@ func releasedVersion(release string) string {
 
 // modFiles returns go.mod and go.sum for a new plugin, with the dependency versions that
 // mqhk was built with.
-func (n *scaffold) modFiles() (mod, sum []byte, err error) {
+func (s *scaffold) modFiles() (mod, sum []byte, err error) {
 	mqhkMod, err := modfile.Parse("go.mod", versions.GoMod, nil)
 	if err != nil {
 		return nil, nil, fmt.Errorf("parsing the go.mod of mqhk: %w", err)
 	}
-	version := releasedVersion(n.build.Release)
-	if n.replace == "" && version == "" {
+	version := releasedVersion(s.build.Release)
+	if s.replace == "" && version == "" {
 		return nil, nil, cliutil.Usagef("this mqhk is a development build with no released module version; specify its checkout with --replace DIR")
 	}
-	if n.replace != "" {
+	if s.replace != "" {
 		version = placeholderVersion
 	}
 	file := new(modfile.File)
-	if err := file.AddModuleStmt(n.Module); err != nil {
+	if err := file.AddModuleStmt(s.Module); err != nil {
 		return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 	}
 	if err := file.AddGoStmt(mqhkMod.Go.Version); err != nil {
@@ -274,8 +274,8 @@ func (n *scaffold) modFiles() (mod, sum []byte, err error) {
 		}
 	}
 	file.SetRequireSeparateIndirect(requires)
-	if n.replace != "" {
-		if err := file.AddReplace(mqhkMod.Module.Mod.Path, "", n.replace, ""); err != nil {
+	if s.replace != "" {
+		if err := file.AddReplace(mqhkMod.Module.Mod.Path, "", s.replace, ""); err != nil {
 			return nil, nil, fmt.Errorf("writing go.mod: %w", err)
 		}
 	}

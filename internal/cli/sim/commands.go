@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-func (s *app) mqscCommand() *cobra.Command {
+func (a *app) mqscCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "mqsc QUEUE-MANAGER [COMMAND]...",
 		Short: "Issue MQSC commands on a Multiplatforms or z/OS queue manager",
@@ -42,13 +42,13 @@ On z/OS it prints the replies and messages that the console would show.`,
 				}
 			}
 			argv := []string{"runmqsc", args[0]}
-			return s.runControl(cmd.Context(), argv, script, func(e *sim.Estate) (sim.Ended, error) {
+			return a.runControl(cmd.Context(), argv, script, func(e *sim.Estate) (sim.CommandResult, error) {
 				if e.Group(args[0]) != nil {
 					return e.Console(cmd.Context(), args[0], script)
 				}
-				site, err := e.Site(args[0])
+				site, err := e.HostOf(args[0])
 				if err != nil {
-					return sim.Ended{}, err
+					return sim.CommandResult{}, err
 				}
 				return site.Run(cmd.Context(), argv, script)
 			})
@@ -56,7 +56,7 @@ On z/OS it prints the replies and messages that the console would show.`,
 	}
 }
 
-func (s *app) controlCommand() *cobra.Command {
+func (a *app) controlCommand() *cobra.Command {
 	var system string
 	cmd := &cobra.Command{
 		Use:   "control -- COMMAND [ARGUMENT]...",
@@ -77,13 +77,13 @@ Use --system for a command that names no queue manager.`,
 					return cliutil.Failed(fmt.Errorf("reading the commands: %w", err))
 				}
 			}
-			return s.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.Ended, error) {
-				site, err := e.SiteOf(args)
+			return a.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.CommandResult, error) {
+				site, err := e.HostForCommand(args)
 				if system != "" {
-					site, err = e.SiteNamed(system)
+					site, err = e.HostByName(system)
 				}
 				if err != nil {
-					return sim.Ended{}, err
+					return sim.CommandResult{}, err
 				}
 				return site.Run(cmd.Context(), args, script)
 			})
@@ -95,36 +95,36 @@ Use --system for a command that names no queue manager.`,
 
 // runControl runs a control command. A display-only command opens the estate read-only,
 // so it does not wait for other users of the estate.
-func (s *app) runControl(ctx context.Context, argv []string, stdin []byte, run func(*sim.Estate) (sim.Ended, error)) error {
-	withEstate := s.updateEstate
-	if sim.Shows(argv, stdin) {
-		withEstate = s.viewEstate
+func (a *app) runControl(ctx context.Context, argv []string, stdin []byte, run func(*sim.Estate) (sim.CommandResult, error)) error {
+	withEstate := a.updateEstate
+	if sim.IsDisplayCommand(argv, stdin) {
+		withEstate = a.viewEstate
 	}
 	return withEstate(ctx, func(e *sim.Estate) error {
 		result, err := run(e)
 		if err != nil {
 			return err
 		}
-		return s.forwardResult(result)
+		return a.forwardResult(result)
 	})
 }
 
 // forwardResult passes on a control command's exit code and its output. The output is not
 // escaped, because programs parse it.
-func (s *app) forwardResult(result sim.Ended) error {
-	if _, err := s.Stdout.Write(result.Out); err != nil {
+func (a *app) forwardResult(result sim.CommandResult) error {
+	if _, err := a.Stdout.Write(result.Stdout); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
 	}
-	if _, err := s.Stderr.Write(result.Err); err != nil {
+	if _, err := a.Stderr.Write(result.Stderr); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
 	}
-	if result.Code != 0 {
-		return cliutil.Exit(result.Code, nil)
+	if result.ExitCode != 0 {
+		return cliutil.Exit(result.ExitCode, nil)
 	}
 	return nil
 }
 
-func (s *app) clCommand() *cobra.Command {
+func (a *app) clCommand() *cobra.Command {
 	var file, user string
 	cmd := &cobra.Command{
 		Use:   "cl QUEUE-MANAGER [COMMAND]...",
@@ -147,7 +147,7 @@ job waiting (MSGW) until SNDRPY replies to it or ENDJOB ends the job.`,
 					return err
 				}
 			}
-			return s.updateEstate(cmd.Context(), func(e *sim.Estate) error { return s.runCL(cmd.Context(), e, args[0], user, commands) })
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error { return a.runCL(cmd.Context(), e, args[0], user, commands) })
 		},
 	}
 	cmd.Flags().StringVar(&user, "user", "", "user `PROFILE` that runs the job (default QMQM, which has all authorities)")
@@ -181,14 +181,14 @@ func readCLScript(stdin io.Reader, file string) ([]string, error) {
 	return commands, nil
 }
 
-func (s *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, commands []string) error {
-	job := e.JobOf(user)
+func (a *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, commands []string) error {
+	job := e.NewJobAs(user)
 	for _, text := range commands {
 		result, err := e.CL(ctx, manager, job, text)
-		if printErr := s.Print(formatCLResult(result)); printErr != nil {
+		if printErr := a.Print(formatCLResult(result)); printErr != nil {
 			return printErr
 		}
-		var waiting *os400.Waiting
+		var waiting *os400.WaitError
 		if errors.As(err, &waiting) {
 			return fmt.Errorf("job %s is waiting (MSGW): %w; reply with SNDRPY MSGKEY(%d) RPY(I or C)", job.Name, waiting, waiting.Key)
 		}
@@ -209,7 +209,7 @@ func formatCLResult(result ibmi.Result) string {
 	return b.String()
 }
 
-func (s *app) commandsCommand() *cobra.Command {
+func (a *app) commandsCommand() *cobra.Command {
 	var system, program string
 	cmd := &cobra.Command{
 		Use:   "commands DIR",
@@ -229,12 +229,12 @@ process is using the estate.`,
 					return cliutil.Failed(fmt.Errorf("locating the mqhk executable: %w", err))
 				}
 			}
-			return s.viewEstate(cmd.Context(), func(e *sim.Estate) error {
-				site, err := e.SiteNamed(system)
+			return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
+				site, err := e.HostByName(system)
 				if err != nil {
 					return err
 				}
-				return s.writeCommands(args[0], program, site)
+				return a.writeCommands(args[0], program, site)
 			})
 		},
 	}
@@ -244,14 +244,14 @@ process is using the estate.`,
 }
 
 // writeCommands writes the scripts and prints a connection block that uses them.
-func (s *app) writeCommands(dir, program string, site sim.Site) error {
+func (a *app) writeCommands(dir, program string, site sim.Host) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("writing the commands: %w", err)
 	}
 	for _, name := range sim.ControlCommands() {
-		line, ok := shell.Line(absPath(program), "--log-level", "error", "sim", "--estate", absPath(s.dir), "control", "--system", site.Name(), "--", name)
+		line, ok := shell.Line(absPath(program), "--log-level", "error", "sim", "--estate", absPath(a.dir), "control", "--system", site.Name(), "--", name)
 		if !ok {
-			return cliutil.Usagef("cannot use %q and %q in a script: a path contains unprintable characters", absPath(program), absPath(s.dir))
+			return cliutil.Usagef("cannot use %q and %q in a script: a path contains unprintable characters", absPath(program), absPath(a.dir))
 		}
 		err := writeScript(filepath.Join(dir, name), "#!/bin/sh\nexec "+line+" \"$@\"\n")
 		if errors.Is(err, fs.ErrExist) {
@@ -261,7 +261,7 @@ func (s *app) writeCommands(dir, program string, site sim.Site) error {
 			return fmt.Errorf("writing the commands: %w", err)
 		}
 	}
-	return s.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
+	return a.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
 		len(sim.ControlCommands()), dir, absPath(dir), site.DataRoot()))
 }
 

@@ -51,7 +51,7 @@ func (o *initOptions) byPlatform() map[mq.Platform]platformFlags {
 	return map[mq.Platform]platformFlags{mq.IBMi: &o.ibmi, mq.Multiplatforms: &o.multi, mq.ZOS: &o.zos}
 }
 
-func (s *app) initCommand() *cobra.Command {
+func (a *app) initCommand() *cobra.Command {
 	var opts initOptions
 	cmd := &cobra.Command{
 		Use:   "init QUEUE-MANAGER",
@@ -91,12 +91,12 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 				return cliutil.Usagef("--%s requires --platform %s", names[i], platform)
 			}
 		}
-		return s.runInit(cmd.Context(), opts)
+		return a.runInit(cmd.Context(), opts)
 	}
 	return cmd
 }
 
-func (s *app) runInit(ctx context.Context, opts initOptions) error {
+func (a *app) runInit(ctx context.Context, opts initOptions) error {
 	flags, ok := opts.byPlatform()[mq.Platform(opts.platform)]
 	if !ok {
 		return cliutil.Usagef("invalid --platform %q: use ibmi, multiplatforms or zos", opts.platform)
@@ -107,11 +107,11 @@ func (s *app) runInit(ctx context.Context, opts initOptions) error {
 	}
 	var file string
 	if opts.configure {
-		if file, err = s.newConfigPath(opts.name); err != nil {
+		if file, err = a.newConfigPath(opts.name); err != nil {
 			return err
 		}
 	}
-	estate, err := s.openOrCreate(ctx, opts)
+	estate, err := a.openOrCreate(ctx, opts)
 	if err != nil {
 		return withExitCode(err)
 	}
@@ -123,14 +123,14 @@ func (s *app) runInit(ctx context.Context, opts initOptions) error {
 	if err := errors.Join(addErr, estate.Close(ctx)); err != nil {
 		return withExitCode(err)
 	}
-	block := opts.configBlock(absPath(s.dir), zone)
+	block := opts.configBlock(absPath(a.dir), zone)
 	if file == "" {
-		return s.Print(fmt.Sprintf("Started %s in %s.\n\n%s", opts.name, s.dir, block))
+		return a.Print(fmt.Sprintf("Started %s in %s.\n\n%s", opts.name, a.dir, block))
 	}
 	if err := createConfigFile(file, block); err != nil {
 		return err
 	}
-	return s.Print(fmt.Sprintf("Started %s in %s. Its connection is in %s.\n", opts.name, s.dir, file))
+	return a.Print(fmt.Sprintf("Started %s in %s. Its connection is in %s.\n", opts.name, a.dir, file))
 }
 
 // configBlock returns the HCL block that connects to the queue manager.
@@ -147,8 +147,8 @@ func (o *initOptions) configBlock(estate, zone string) string {
 
 // newConfigPath returns the path for a queue manager's configuration file. It fails if
 // the file exists.
-func (s *app) newConfigPath(queueManager string) (string, error) {
-	dir := s.ConfigPath
+func (a *app) newConfigPath(queueManager string) (string, error) {
+	dir := a.ConfigPath
 	if dir == "" {
 		dir = "mqhk.d"
 	}
@@ -270,7 +270,7 @@ func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
 }
 
 func (f *multiFlags) isUsageError(err error) bool {
-	return errors.Is(err, multiqmgr.ErrName) || errors.Is(err, extents.ErrSettings) || errors.Is(err, sim.ErrUsage)
+	return errors.Is(err, multiqmgr.ErrInvalidName) || errors.Is(err, extents.ErrSettings) || errors.Is(err, sim.ErrUsage)
 }
 
 // zosFlags holds the z/OS flags of sim init.

@@ -35,18 +35,18 @@ one is missing. Only these commands advance the clock. See docs/simulator.md.`
 
 // updateEstate opens the estate for writing, calls fn and closes the estate, even if fn
 // fails.
-func (s *app) updateEstate(ctx context.Context, fn func(*sim.Estate) error) error {
+func (a *app) updateEstate(ctx context.Context, fn func(*sim.Estate) error) error {
 	cancelNotice := func() bool { return false }
-	if sim.InUse(s.dir) {
-		cancelNotice = time.AfterFunc(time.Second, func() { s.Log.Info("waiting: the estate is in use by another command", "estate", s.dir) }).Stop
+	if sim.InUse(a.dir) {
+		cancelNotice = time.AfterFunc(time.Second, func() { a.Log.Info("waiting: the estate is in use by another command", "estate", a.dir) }).Stop
 	}
-	estate, err := sim.Open(ctx, s.dir)
+	estate, err := sim.Open(ctx, a.dir)
 	cancelNotice()
 	if err != nil {
 		return withExitCode(err)
 	}
 	for _, problem := range estate.Problems() {
-		s.Log.Warn("problem in estate", "estate", s.dir, "err", problem)
+		a.Log.Warn("problem in estate", "estate", a.dir, "err", problem)
 	}
 	return withExitCode(errors.Join(fn(estate), estate.Close(ctx)))
 }
@@ -57,8 +57,8 @@ func Update(ctx context.Context, a *cliutil.App, dir string, update func(*sim.Es
 }
 
 // viewEstate calls fn with the estate opened read-only.
-func (s *app) viewEstate(ctx context.Context, fn func(*sim.Estate) error) error {
-	estate, err := sim.Look(ctx, s.dir)
+func (a *app) viewEstate(ctx context.Context, fn func(*sim.Estate) error) error {
+	estate, err := sim.OpenReadOnly(ctx, a.dir)
 	if err != nil {
 		return withExitCode(err)
 	}
@@ -77,10 +77,10 @@ func withExitCode(err error) error {
 	}
 }
 
-func (s *app) openOrCreate(ctx context.Context, opts initOptions) (*sim.Estate, error) {
-	estate, err := sim.Open(ctx, s.dir)
+func (a *app) openOrCreate(ctx context.Context, opts initOptions) (*sim.Estate, error) {
+	estate, err := sim.Open(ctx, a.dir)
 	if err == nil && opts.hasEstateFlags {
-		return nil, errors.Join(cliutil.Usagef("estate %s already exists; --zone, --start and --no-sync apply only to a new estate", s.dir), estate.Close(ctx))
+		return nil, errors.Join(cliutil.Usagef("estate %s already exists; --zone, --start and --no-sync apply only to a new estate", a.dir), estate.Close(ctx))
 	}
 	if !errors.Is(err, sim.ErrNoEstate) {
 		return estate, err
@@ -93,7 +93,7 @@ func (s *app) openOrCreate(ctx context.Context, opts initOptions) (*sim.Estate, 
 	if err != nil {
 		return nil, cliutil.Usagef("--start: %v", err)
 	}
-	estate, err = sim.Create(ctx, s.dir, sim.Settings{Zone: opts.zone, Start: start, NoSync: opts.noSync})
+	estate, err = sim.Create(ctx, a.dir, sim.Settings{Zone: opts.zone, Start: start, NoSync: opts.noSync})
 	if errors.Is(err, fs.ErrExist) {
 		return nil, cliutil.Usage(err)
 	}
@@ -107,6 +107,6 @@ func absPath(name string) string {
 	return name
 }
 
-func (s *app) logProgress(now time.Time) {
-	s.Log.Debug("clock advanced", "estate", s.dir, "now", now.Format(time.DateTime))
+func (a *app) logProgress(now time.Time) {
+	a.Log.Debug("clock advanced", "estate", a.dir, "now", now.Format(time.DateTime))
 }

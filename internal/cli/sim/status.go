@@ -8,23 +8,22 @@ import (
 	"text/tabwriter"
 	"time"
 
-	simzos "github.com/mqhk/mqhk/core/sim/zos"
-
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/core/sim"
+	simzos "github.com/mqhk/mqhk/core/sim/zos"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-func (s *app) statusCommand() *cobra.Command {
+func (a *app) statusCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "status",
 		Short: "Show the estate: clock, queue managers, their logs, recovery points",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return s.viewEstate(cmd.Context(), func(e *sim.Estate) error {
+			return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
 				status := e.Status()
-				return s.PrintResult(status, func() string { return formatStatus(status) })
+				return a.PrintResult(status, func() string { return formatStatus(status) })
 			})
 		},
 	}
@@ -34,7 +33,7 @@ const statusTimeLayout = "2006-01-02 15:04:05"
 
 func formatStatus(status sim.Status) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Simulated time: %s (%s), estate %s\n", status.Time.Format(statusTimeLayout), status.Zone, status.Folder)
+	fmt.Fprintf(&b, "Simulated time: %s (%s), estate %s\n", status.Time.Format(statusTimeLayout), status.Zone, status.Dir)
 	if status.NoSync {
 		b.WriteString("Writes are not synced to disk (--no-sync); a power failure may damage the estate.\n")
 	}
@@ -110,7 +109,7 @@ func writeLog(w io.Writer, m sim.ManagerStatus) {
 
 // writeQueues writes the queues and units of work. work is nil if the queue manager is
 // not running.
-func writeQueues(w io.Writer, work *sim.Work) {
+func writeQueues(w io.Writer, work *sim.WorkStatus) {
 	if work == nil {
 		fmt.Fprint(w, "queues\tunknown: the queue manager is not running\n")
 		return
@@ -126,7 +125,7 @@ func writeQueues(w io.Writer, work *sim.Work) {
 	fmt.Fprintln(w)
 }
 
-func formatPoint(p sim.Point) string {
+func formatPoint(p sim.RecoveryPoint) string {
 	switch {
 	case p.Time.IsZero():
 		return "not published yet"

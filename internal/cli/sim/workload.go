@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-func (s *app) advanceCommand() *cobra.Command {
+func (a *app) advanceCommand() *cobra.Command {
 	var until string
 	cmd := &cobra.Command{
 		Use:   "advance [DURATION]",
@@ -27,12 +27,12 @@ func (s *app) advanceCommand() *cobra.Command {
 			if (len(args) == 1) == (until != "") {
 				return cliutil.Usagef("specify either DURATION or --until")
 			}
-			return s.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
 				duration, err := parseAdvance(e, args, until)
 				if err != nil {
 					return err
 				}
-				return s.advance(cmd.Context(), e, duration)
+				return a.advance(cmd.Context(), e, duration)
 			})
 		},
 	}
@@ -78,17 +78,17 @@ func ParseLocalTime(text string, zone *time.Location) (time.Time, error) {
 
 // advanceResult is the output of sim advance.
 type advanceResult struct {
-	Time      time.Time    `json:"time"`
-	Workloads []sim.Worked `json:"worked"`
+	Time      time.Time            `json:"time"`
+	Workloads []sim.WorkloadResult `json:"worked"`
 }
 
-func (s *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration) error {
-	workloads, err := e.Advance(ctx, duration, s.logProgress)
+func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration) error {
+	workloads, err := e.Advance(ctx, duration, a.logProgress)
 	if err != nil {
 		return err
 	}
 	result := advanceResult{e.Now(), workloads}
-	return s.PrintResult(result, func() string {
+	return a.PrintResult(result, func() string {
 		var b strings.Builder
 		fmt.Fprintf(&b, "Simulated time: %s\n", result.Time.Format("2006-01-02 15:04:05 MST"))
 		for _, w := range workloads {
@@ -101,7 +101,7 @@ func (s *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration
 	})
 }
 
-func (s *app) workloadCommand() *cobra.Command {
+func (a *app) workloadCommand() *cobra.Command {
 	var seed uint64
 	cmd := &cobra.Command{
 		Use:   "workload [QUEUE-MANAGER PROFILE|stop]",
@@ -119,42 +119,42 @@ results. Without arguments it lists the profiles.`,
 		}),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return s.listProfiles()
+				return a.listProfiles()
 			}
-			return s.updateEstate(cmd.Context(), func(e *sim.Estate) error { return s.setWorkload(e, args[0], args[1], seed) })
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error { return a.setWorkload(e, args[0], args[1], seed) })
 		},
 	}
 	cmd.Flags().Uint64Var(&seed, "seed", 1, "random seed `NUMBER`")
 	return cmd
 }
 
-func (s *app) setWorkload(e *sim.Estate, manager, profile string, seed uint64) error {
+func (a *app) setWorkload(e *sim.Estate, manager, profile string, seed uint64) error {
 	if profile == "stop" {
 		if err := e.StopWorkload(manager); err != nil {
 			return err
 		}
-		return s.Print(fmt.Sprintf("Stopped the workload on %s.\n", manager))
+		return a.Print(fmt.Sprintf("Stopped the workload on %s.\n", manager))
 	}
-	p, err := workload.Named(profile)
+	p, err := workload.BundledProfile(profile)
 	if err != nil {
 		return cliutil.Usage(err)
 	}
 	if err := e.SetWorkload(manager, p, seed); err != nil {
 		return err
 	}
-	return s.Print(fmt.Sprintf("Workload %s runs on %s when the clock advances (seed %d).\n", profile, manager, seed))
+	return a.Print(fmt.Sprintf("Workload %s runs on %s when the clock advances (seed %d).\n", profile, manager, seed))
 }
 
-func (s *app) listProfiles() error {
+func (a *app) listProfiles() error {
 	var all []workload.Profile
 	for _, name := range workload.Profiles() {
-		p, err := workload.Named(name)
+		p, err := workload.BundledProfile(name)
 		if err != nil {
 			return cliutil.Failed(err)
 		}
 		all = append(all, p)
 	}
-	return s.PrintResult(all, func() string {
+	return a.PrintResult(all, func() string {
 		var b strings.Builder
 		w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		for _, p := range all {
@@ -177,12 +177,12 @@ func formatWorkload(r workload.Report) string {
 		fmt.Fprintf(&b, "; long-running units: %d started, %d ended, %d lost", r.LongBegun, r.LongEnded, r.LongLost)
 	}
 	for _, f := range r.Failures {
-		fmt.Fprintf(&b, "\n  %s of %s failed %d times, first with %s", f.Operation, f.Queue, f.Count, f.First)
+		fmt.Fprintf(&b, "\n  %s of %s failed %d times, first with %s", f.Operation, f.Queue, f.Count, f.FirstError)
 	}
 	return b.String()
 }
 
-func (s *app) faultCommand() *cobra.Command {
+func (a *app) faultCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "fault [QUEUE-MANAGER FAULT [ARGUMENT]...]",
 		Short: "Inject a fault, or list the available faults",
@@ -199,14 +199,14 @@ func (s *app) faultCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return s.listFaults()
+				return a.listFaults()
 			}
-			return s.updateEstate(cmd.Context(), func(e *sim.Estate) error {
-				description, err := e.Fault(cmd.Context(), args[0], args[1], args[2:]...)
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+				description, err := e.InjectFault(cmd.Context(), args[0], args[1], args[2:]...)
 				if err != nil {
 					return err
 				}
-				return s.Print(description + ".\n")
+				return a.Print(description + ".\n")
 			})
 		},
 	}
@@ -221,7 +221,7 @@ type faultInfo struct {
 	Doc      string      `json:"doc"`
 }
 
-func (s *app) listFaults() error {
+func (a *app) listFaults() error {
 	var list []faultInfo
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
@@ -236,5 +236,5 @@ func (s *app) listFaults() error {
 		}
 	}
 	_ = w.Flush() // cannot fail
-	return s.PrintResult(list, b.String)
+	return a.PrintResult(list, b.String)
 }

@@ -157,7 +157,7 @@ func (d *Disk) SyncDir(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch err := d.injectFault(Op{Kind: SyncDir, Name: dir}); {
-	case errors.Is(err, ErrNotDone):
+	case errors.Is(err, ErrSkipSync):
 		return nil
 	case err != nil:
 		return &fs.PathError{Op: "sync", Path: dir, Err: err}

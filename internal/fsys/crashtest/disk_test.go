@@ -193,7 +193,7 @@ func TestFaults(t *testing.T) {
 	must(t, err)
 	_, err = f.WriteAt([]byte("new"), 0)
 	must(t, err)
-	fault(d, Sync, ErrNotDone)
+	fault(d, Sync, ErrSkipSync)
 	must(t, f.Sync())
 	d.Crash()
 	checkContent(t, d, "a", "old")
@@ -211,7 +211,7 @@ func TestFaults(t *testing.T) {
 		}
 	}
 	checkContent(t, d, "a", "old")
-	fault(d, SyncDir, ErrNotDone)
+	fault(d, SyncDir, ErrSkipSync)
 	create(t, d, "lied", "")
 	must(t, d.SyncDir("."))
 	d.Crash()

@@ -28,7 +28,7 @@ type Op struct {
 
 // ErrSkipSync is returned by a fault function to make a file or directory sync report
 // success without doing anything.
-var ErrNotDone = /*rename:ErrNotDone:ErrSkipSync*/ errors.New("skip this sync")
+var ErrSkipSync = errors.New("skip this sync")
 
 // ErrPower is returned by a fault function to simulate a power failure.
 // Unlike other sync errors it does not discard unsynced data, so the following crash may

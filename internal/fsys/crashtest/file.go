@@ -153,7 +153,7 @@ func (f *file) Sync() error {
 	err := f.lockAndCheck(Op{Kind: Sync})
 	defer f.disk.mu.Unlock()
 	switch {
-	case errors.Is(err, ErrNotDone):
+	case errors.Is(err, ErrSkipSync):
 		return nil
 	case errors.Is(err, ErrCrashed), errors.Is(err, fs.ErrClosed), errors.Is(err, ErrPower):
 		return err

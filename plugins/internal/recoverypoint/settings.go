@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/humanize"
-
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 

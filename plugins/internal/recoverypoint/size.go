@@ -167,15 +167,15 @@ func newImageSpace(space observe.PoolSpace, percent int64) imageSpace {
 	return imageSpace{space, space.Size/100*percent + space.Size%100*percent/100}
 }
 
-func (r imageSpace) fits(size ImageSize) bool {
-	return r.Unlimited || size.Bytes <= r.Free-r.reserve
+func (s imageSpace) fits(size ImageSize) bool {
+	return s.Unlimited || size.Bytes <= s.Free-s.reserve
 }
 
-func (r imageSpace) String() string {
-	if r.Unlimited {
+func (s imageSpace) String() string {
+	if s.Unlimited {
 		return "the pool has no limit"
 	}
-	return fmt.Sprintf("%s free, of which %s is reserved", humanize.Bytes(r.Free), BytesRoundedUp(r.reserve))
+	return fmt.Sprintf("%s free, of which %s is reserved", humanize.Bytes(s.Free), BytesRoundedUp(s.reserve))
 }
 
 // BytesRoundedUp is like [humanize.Bytes] but rounds up, so that a space requirement

@@ -4,12 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/internal/humanize"
-
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 func TestQueueBound(t *testing.T) {

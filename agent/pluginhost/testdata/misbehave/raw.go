@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	goplugin "github.com/hashicorp/go-plugin"
-
 	"google.golang.org/grpc"
 
 	"github.com/mqhk/mqhk/plugins/serve"
@@ -28,9 +27,9 @@ type rawServer struct {
 	behaviour string
 }
 
-func (b *rawServer) Describe(context.Context, *wire.DescribeRequest) (*wire.DescribeReply, error) {
+func (r *rawServer) Describe(context.Context, *wire.DescribeRequest) (*wire.DescribeReply, error) {
 	reply := &wire.DescribeReply{Name: "misbehave", Version: "1.0.0", Languages: []string{"MQSC"}, HasPerform: true, HasConfirm: true, HasCheck: true}
-	switch b.behaviour {
+	switch r.behaviour {
 	case "an enormous description":
 		reply.Doc = strings.Repeat("x", 64<<20)
 	case "no name":
@@ -39,26 +38,26 @@ func (b *rawServer) Describe(context.Context, *wire.DescribeRequest) (*wire.Desc
 	return reply, nil
 }
 
-func (b *rawServer) Check(context.Context, *wire.CheckRequest) (*wire.CheckReply, error) {
+func (r *rawServer) Check(context.Context, *wire.CheckRequest) (*wire.CheckReply, error) {
 	return &wire.CheckReply{Diagnostics: []*wire.Diagnostic{{Text: strings.Repeat("x", 64<<20)}}}, nil
 }
 
 type stream = grpc.BidiStreamingServer[wire.FromHost, wire.FromPlugin]
 
-func (b *rawServer) Plan(s stream) error { return b.handle(s) }
+func (r *rawServer) Plan(s stream) error { return r.handle(s) }
 
-func (b *rawServer) Confirm(s stream) error { return b.handle(s) }
+func (r *rawServer) Confirm(s stream) error { return r.handle(s) }
 
-func (b *rawServer) Perform(s stream) error { return b.handle(s) }
+func (r *rawServer) Perform(s stream) error { return r.handle(s) }
 
-func (b *rawServer) handle(s stream) error {
+func (r *rawServer) handle(s stream) error {
 	if _, err := s.Recv(); err != nil {
 		return err
 	}
 	plan := func(part *wire.PlanPart) *wire.FromPlugin {
 		return &wire.FromPlugin{Message: &wire.FromPlugin_Plan{Plan: part}}
 	}
-	switch b.behaviour {
+	switch r.behaviour {
 	case "an enormous reply":
 		return s.Send(plan(&wire.PlanPart{Strings: []string{strings.Repeat("x", 64<<20)}, Last: true}))
 	case "an endless plan":

@@ -6,7 +6,6 @@ import (
 	"cmp"
 
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins"

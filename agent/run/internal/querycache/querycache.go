@@ -77,7 +77,7 @@ type View struct {
 func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	c := v.cache
 	if refused := checkReadOnly(q); refused != nil {
-		v.Refused(refused)
+		v.RecordRefusal(refused)
 		return mq.Response{}, refused
 	}
 	cached := v.next(ctx, q)
@@ -130,7 +130,7 @@ func checkReadOnly(q mq.Query) *mq.RefusedError {
 }
 
 // RecordRefusal records a query that was rejected without being sent.
-func (v *View) Refused /*rename:Refused:RecordRefusal*/ (r *mq.RefusedError) {
+func (v *View) RecordRefusal(r *mq.RefusedError) {
 	v.cache.mu.Lock()
 	defer v.cache.mu.Unlock()
 	v.refused = append(v.refused, r.Error())

@@ -165,5 +165,5 @@ func (l *memberLog) incarnation(g *zos.Group) string {
 	if !g.Standalone {
 		name += " of " + g.Name
 	}
-	return fmt.Sprintf("%s, BSDS %s version %d", name, l.logMap.Print.DataSet, l.logMap.Print.Version)
+	return fmt.Sprintf("%s, BSDS %s version %d", name, l.logMap.BSDS.DataSet, l.logMap.BSDS.Version)
 }

@@ -66,7 +66,7 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 	effective.KeepNewest *= bsds.Copies
 	effective.MaxDeletes, effective.MaxPercent = 0, 0
 
-	blocking := critical(extra, g.Open, g.Failures())
+	blocking := critical(extra, g.Findings, g.Failures())
 	for i := range f.Logs {
 		blocking = append(blocking, critical(f.Logs[i].Inventory.Findings)...)
 	}

@@ -165,16 +165,16 @@ func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAg
 	}
 	report.HighestWritten = rba(next - 1)
 	m.BSDS = report
-	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, report, min(maxRestartAge, 3), "restart")), PageSets: zos.LogNeed{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "page sets"))}}
+	m.Usage = zos.LogUsage{Known: true, Restart: rba(drawRBA(t, report, min(maxRestartAge, 3), "restart")), PageSets: zos.OldestRBA{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "page sets"))}}
 	if oneIn(t, 3, "offline") {
 		m.Usage.HasOffline, m.Usage.RestartOffline = true, rba(drawRBA(t, report, maxRestartAge, "offline"))
 	}
 	if oneIn(t, 3, "unit") {
-		m.Usage.Unit = zos.LogNeed{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "unit"))}
+		m.Usage.Unit = zos.OldestRBA{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "unit"))}
 	}
 	if oneIn(t, 3, "row") {
 		all := rangesOf(report)
-		m.Usage.Structures = zos.LRSNNeed{Printed: true, From: all[max(0, len(all)-1-upTo(t, maxUnitAge, "row's range"))].log.StartLRSN}
+		m.Usage.Structures = zos.OldestLRSN{Printed: true, From: all[max(0, len(all)-1-upTo(t, maxUnitAge, "row's range"))].log.StartLRSN}
 	}
 	return m
 }

@@ -71,7 +71,7 @@ func archiveName(member string, copyNum, k int) string {
 func newMember(name string, n int) zos.Member {
 	m := zos.Member{
 		Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1", "MQP." + name + ".ARC2"},
-		Usage: zos.LogUsage{Known: true, Restart: rbaIn(n - 1), PageSets: zos.LogNeed{From: rbaIn(n - 1), Printed: true}},
+		Usage: zos.LogUsage{Known: true, Restart: rbaIn(n - 1), PageSets: zos.OldestRBA{From: rbaIn(n - 1), Printed: true}},
 	}
 	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
 	for copyNum := range bsds.Copies {

@@ -37,10 +37,10 @@ func (r simulatedRecovery) succeeds(logs readableLogs) bool {
 }
 
 // canRead reports whether consecutive data sets cover the whole range.
-func (a readableLogs) canRead(read logRead) bool {
+func (l readableLogs) canRead(read logRead) bool {
 	for next := read.from; next <= read.to; {
 		end := next
-		for _, r := range a[read.member] {
+		for _, r := range l[read.member] {
 			if r[0] <= next && r[1] >= end {
 				end = r[1] + 1
 			}

@@ -44,9 +44,9 @@ func TestUsageRanges(t *testing.T) {
 		{name: "offline page sets are older", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = rbaIn(1), true }), kept: "QMA1 1, QMBK 5"},
 		{name: "offline page sets are not older", change: usage(func(u *zos.LogUsage) { u.Restart, u.RestartOffline, u.HasOffline = rbaIn(2), rbaIn(7), true }), kept: "QMA1 2, QMBK 5"},
 		{name: "invalid offline restart RBA", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
-		{name: "the oldest unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
-		{name: "no unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{From: rba(0), Printed: true} }), kept: "QMA1 5, QMBK 5"},
-		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.LogNeed{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
+		{name: "the oldest unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
+		{name: "no unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rba(0), Printed: true} }), kept: "QMA1 5, QMBK 5"},
+		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "current page sets", change: usage(func(u *zos.LogUsage) { u.PageSets.From = rbaIn(4) }), kept: "QMA1 4, QMBK 5"},
 		{name: "no DISPLAY USAGE response", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
 		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
@@ -142,6 +142,6 @@ func TestStandalone(t *testing.T) {
 	retentionCase{name: "needs no structure backup", change: makeStandalone, kept: "QMA1 5"}.run(t)
 	retentionCase{name: "is really a member of a group", change: func(g *zos.Group) {
 		makeStandalone(g)
-		g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnIn(10), Printed: true}
+		g.Members[0].Usage.Structures = zos.OldestLRSN{From: lrsnIn(10), Printed: true}
 	}, kept: "QMA1 -", findings: string(finding.ArchivesFrozen)}.run(t)
 }

@@ -146,7 +146,7 @@ func (l *memberLog) addActiveLogs(actives []*bsds.Log, active spans, next recove
 
 // bytesWritten returns the number of bytes written in the current range, or 0 if unknown.
 func (l *memberLog) bytesWritten(from, to recovery.Position) int64 {
-	end := l.logMap.Print.HighestWritten
+	end := l.logMap.BSDS.HighestWritten
 	if latest := l.member.Log.Latest; end.Before(latest) {
 		end = latest
 	}
@@ -204,7 +204,7 @@ type archiveLog struct {
 // archiveLogs returns the archive data sets of both copies in BSDS order. The BSDS has
 // one entry per volume.
 func (l *memberLog) archiveLogs() []archiveLog {
-	inventory := l.logMap.Print
+	inventory := l.logMap.BSDS
 	count := len(inventory.Archive[0]) + len(inventory.Archive[1])
 	archives := make([]archiveLog, 0, count)
 	indexByName := make(map[string]int, count)
@@ -291,22 +291,22 @@ func (l *memberLog) addArchive(archive *archiveLog) {
 
 // fingerprint returns the attributes that must be unchanged when the data set is deleted:
 // its range, creation time and volumes.
-func (p *archiveLog) fingerprint() string {
+func (l *archiveLog) fingerprint() string {
 	const capacity, hexadecimal = 80, 16
 	text := make([]byte, 0, capacity)
-	text = strconv.AppendUint(text, uint64(p.from), hexadecimal)
+	text = strconv.AppendUint(text, uint64(l.from), hexadecimal)
 	text = append(text, '-')
-	text = strconv.AppendUint(text, uint64(p.to), hexadecimal)
-	if !p.log.Created.IsZero() {
-		text = p.log.Created.AppendFormat(append(text, ' '), "2006-01-02T15:04")
+	text = strconv.AppendUint(text, uint64(l.to), hexadecimal)
+	if !l.log.Created.IsZero() {
+		text = l.log.Created.AppendFormat(append(text, ' '), "2006-01-02T15:04")
 	}
-	if p.entry != nil {
-		text = p.entry.Creation.AppendFormat(append(text, " catalogued "...), time.DateOnly)
-		for _, v := range p.entry.Volumes {
+	if l.entry != nil {
+		text = l.entry.Creation.AppendFormat(append(text, " catalogued "...), time.DateOnly)
+		for _, v := range l.entry.Volumes {
 			text = append(append(text, ' '), v.Serial...)
 		}
-	} else if p.log.Volume != "" {
-		text = append(append(text, ' '), p.log.Volume...)
+	} else if l.log.Volume != "" {
+		text = append(append(text, ' '), l.log.Volume...)
 	}
 	return string(text)
 }
@@ -323,8 +323,8 @@ func formatStartTime(log *bsds.Log) string {
 func (l *memberLog) activeLogs() []*bsds.Log {
 	var actives []*bsds.Log
 	for copyIndex := range bsds.Copies {
-		for i := range l.logMap.Print.Active[copyIndex] {
-			log := &l.logMap.Print.Active[copyIndex][i]
+		for i := range l.logMap.BSDS.Active[copyIndex] {
+			log := &l.logMap.BSDS.Active[copyIndex][i]
 			if log.Status == bsds.New || log.Start.Zero() && log.End.Zero() {
 				continue
 			}

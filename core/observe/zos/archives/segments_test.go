@@ -142,7 +142,7 @@ func TestSegments(t *testing.T) {
 	recentPageSets(g)
 	g.Notes[0].Position = rbaIn(4).String()
 	g.Structures = []zos.Structure{{Name: "APPL2", Defined: zos.Definition{Known: true, Level: zos.KnownNumber(5), Recover: zos.No}}}
-	g.Members[0].Usage = zos.LogUsage{Known: true, Restart: rbaIn(1), PageSets: zos.LogNeed{From: rbaIn(4), Printed: true}}
+	g.Members[0].Usage = zos.LogUsage{Known: true, Restart: rbaIn(1), PageSets: zos.OldestRBA{From: rbaIn(4), Printed: true}}
 	uncatalogue(g, "QMA1", 2, 1)
 	uncatalogueBoth(g, "QMA1", 3)
 	editArchive(g, 0, 0, func(log *bsds.Log) bool { log.End = rba(firstByte + 0x7ff); return true })

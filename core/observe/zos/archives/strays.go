@@ -39,8 +39,8 @@ func (b *builder) findStrays(logs []Log) {
 // eachArchive calls visit with the name of every archive log in the BSDS.
 func (l *memberLog) eachArchive(visit func(name string)) {
 	for c := range bsds.Copies {
-		for i := range l.logMap.Print.Archive[c] {
-			visit(strings.ToUpper(l.logMap.Print.Archive[c][i].DataSet))
+		for i := range l.logMap.BSDS.Archive[c] {
+			visit(strings.ToUpper(l.logMap.BSDS.Archive[c][i].DataSet))
 		}
 	}
 }

@@ -61,14 +61,14 @@ func TestFrozen(t *testing.T) {
 }
 
 func TestFrozenByGroupData(t *testing.T) {
-	usageLRSN := func(lrsn bsds.LRSN) zos.LRSNNeed { return zos.LRSNNeed{From: lrsn, Printed: true} }
+	usageLRSN := func(lrsn bsds.LRSN) zos.OldestLRSN { return zos.OldestLRSN{From: lrsn, Printed: true} }
 	wide, _ := bsds.NewLRSN(1<<40, bsds.Width8)
 	tests := []retentionCase{
 		{name: "a conditional restart is pending", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Restarts = []bsds.Restart{{Active: bsds.No}, {Active: bsds.Yes, EndLRSN: wide}}
 		}, findings: string(finding.ConditionalRestartPending)},
 		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.BSDSNotRead)},
-		{name: "an invalid response", change: func(g *zos.Group) { g.Open = append(g.Open, finding.New(finding.ResponseInvalid, "NOTE QMA1")) }, findings: string(finding.ResponseInvalid)},
+		{name: "an invalid response", change: func(g *zos.Group) { g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "NOTE QMA1")) }, findings: string(finding.ResponseInvalid)},
 		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(bsds.LRSN{}) }, findings: string(finding.RecoveryPointInvalid)},
 		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(wide) }, findings: string(finding.PositionsNotComparable)},
 	}
@@ -112,7 +112,7 @@ func TestStructures(t *testing.T) {
 	}
 	withUsageLRSN := func(member int, lrsn bsds.LRSN) func(*zos.Group) {
 		return withRecentPageSets(func(g *zos.Group) {
-			g.Members[member].Usage.Structures = zos.LRSNNeed{From: lrsn, Printed: true}
+			g.Members[member].Usage.Structures = zos.OldestLRSN{From: lrsn, Printed: true}
 		})
 	}
 	tests := []retentionCase{
@@ -215,7 +215,7 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 
 func TestRequiredRangeSources(t *testing.T) {
 	g := defaultGroup()
-	g.Members[0].Usage.Unit = zos.LogNeed{From: rbaIn(11), Printed: true}
+	g.Members[0].Usage.Unit = zos.OldestRBA{From: rbaIn(11), Printed: true}
 	want := []string{
 		"structure: CFSTATUS(APPL1) TYPE(BACKUP) BKUPSRBA 00000010A123 on QMBK, LRSN " + lrsnAt(10*rangeTime-10*time.Minute).String(),
 		"restart: CSQI024I 00000010B123",

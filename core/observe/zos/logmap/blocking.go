@@ -14,7 +14,7 @@ import (
 // log is deleted and no recovery is reported as possible.
 func BlockingFindings(g *zos.Group) []finding.Finding {
 	c := checker{group: g}
-	for _, f := range g.Open {
+	for _, f := range g.Findings {
 		if f.Severity == finding.Critical {
 			c.findings = append(c.findings, f)
 		}

@@ -31,7 +31,7 @@ const (
 // safe for concurrent use.
 type Map struct {
 	Member *zos.Member
-	Print/*rename:Print:BSDS*/ *bsds.Report
+	BSDS   *bsds.Report
 
 	entries  map[string]int // data set name to index in Member.Archives.NonVSAM
 	missing  map[string]bool
@@ -41,7 +41,7 @@ type Map struct {
 
 // New returns the map of a member whose BSDS was read.
 func New(member *zos.Member) *Map {
-	m := &Map{Member: member, Print: member.BSDS, entries: make(map[string]int, len(member.Archives.NonVSAM)), missing: map[string]bool{}}
+	m := &Map{Member: member, BSDS: member.BSDS, entries: make(map[string]int, len(member.Archives.NonVSAM)), missing: map[string]bool{}}
 	for i := range member.Archives.NonVSAM {
 		m.entries[strings.ToUpper(member.Archives.NonVSAM[i].Name)] = i
 	}
@@ -91,21 +91,21 @@ func Recreated(entry *idcams.NonVSAM, log *bsds.Log) bool {
 // Unwritten reports whether an RBA is beyond the end of the log. The BSDS alone cannot
 // tell: its range of the current active log includes the unused space.
 func (m *Map) Unwritten(rba bsds.RBA) bool {
-	return m.Member.Log.Latest.Before(rba) && (!m.Print.HighestWritten.Known() || m.Print.HighestWritten.Before(rba))
+	return m.Member.Log.Latest.Before(rba) && (!m.BSDS.HighestWritten.Known() || m.BSDS.HighestWritten.Before(rba))
 }
 
 // Filter returns the BSDS with only the log data sets for which keep returns true.
 func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Report {
-	filtered := *m.Print
+	filtered := *m.BSDS
 	for copyIndex := range bsds.Copies {
 		filtered.Active[copyIndex], filtered.Archive[copyIndex] = nil, nil
-		for i := range m.Print.Active[copyIndex] {
-			if log := &m.Print.Active[copyIndex][i]; keep(Active(log), log) {
+		for i := range m.BSDS.Active[copyIndex] {
+			if log := &m.BSDS.Active[copyIndex][i]; keep(Active(log), log) {
 				filtered.Active[copyIndex] = append(filtered.Active[copyIndex], *log)
 			}
 		}
-		for i := range m.Print.Archive[copyIndex] {
-			if log := &m.Print.Archive[copyIndex][i]; keep(m.Archive(log), log) {
+		for i := range m.BSDS.Archive[copyIndex] {
+			if log := &m.BSDS.Archive[copyIndex][i]; keep(m.Archive(log), log) {
 				filtered.Archive[copyIndex] = append(filtered.Archive[copyIndex], *log)
 			}
 		}
@@ -130,7 +130,7 @@ func (m *Map) Range(from, to bsds.RBA) Availability {
 	a := m.checkRange(from, to)
 	switch {
 	case !a.Range.From.Known():
-	case m.Print.Find(to) == bsds.Ahead:
+	case m.BSDS.Find(to) == bsds.Ahead:
 		a.State, a.Reason = Unknown, "it ends after the last log in the BSDS; run CSQJU004 again"
 	case m.Unwritten(to):
 		a.State, a.Reason = Unknown, fmt.Sprintf("it ends after the latest RBA of DISPLAY LOG, %s", m.Member.Log.Latest)
@@ -140,14 +140,14 @@ func (m *Map) Range(from, to bsds.RBA) Availability {
 
 // FromRBA checks the log from an RBA to its end.
 func (m *Map) FromRBA(from bsds.RBA) Availability {
-	end := m.Print.HighestWritten
-	if newest, _, ok := m.Print.Newest(); ok && (!end.Known() || end.Before(newest.Log.End)) {
+	end := m.BSDS.HighestWritten
+	if newest, _, ok := m.BSDS.Newest(); ok && (!end.Known() || end.Before(newest.Log.End)) {
 		end = newest.Log.End
 	}
 	if end.Width() == bsds.Width8 {
 		from = from.Wide() // converting a BSDS (CSQJUCNV) does not change RBAs
 	}
-	switch m.Print.Find(from) {
+	switch m.BSDS.Find(from) {
 	case bsds.Dropped:
 		return unavailable(Missing, "the BSDS begins later")
 	case bsds.UnknownLocation, bsds.Ahead:
@@ -157,14 +157,14 @@ func (m *Map) FromRBA(from bsds.RBA) Availability {
 		end = from
 	}
 	a := m.checkRange(from, end)
-	if latest := m.Member.Log.Latest; a.State == Readable && latest.Known() && (m.Print.Find(latest) == bsds.Ahead || latest.Width() != end.Width()) {
+	if latest := m.Member.Log.Latest; a.State == Readable && latest.Known() && (m.BSDS.Find(latest) == bsds.Ahead || latest.Width() != end.Width()) {
 		a.State, a.Reason = Unknown, fmt.Sprintf("the log extends to %s, but the BSDS listing ends earlier or has RBAs of another width", latest)
 	}
 	return a
 }
 
 func (m *Map) checkRange(from, to bsds.RBA) Availability {
-	cover, ok := m.Print.Cover(from, to)
+	cover, ok := m.BSDS.Cover(from, to)
 	if !ok {
 		return unavailable(Unknown, "the range cannot be compared with the BSDS")
 	}
@@ -188,7 +188,7 @@ func (m *Map) checkRange(from, to bsds.RBA) Availability {
 // dataSetsAt lists the data sets that contain an RBA.
 func (m *Map) dataSetsAt(rba bsds.RBA) string {
 	var names []string
-	for _, place := range m.Print.Containing(rba) {
+	for _, place := range m.BSDS.Containing(rba) {
 		names = append(names, place.Log.DataSet)
 	}
 	return strings.Join(names, " and ")

@@ -116,7 +116,7 @@ func (m *Map) EarliestStart(backup bsds.RBA) bsds.LRSN {
 // lrsnRange returns the widest LRSN range of the data sets that contain an RBA. High is
 // unknown for the current active log.
 func (m *Map) lrsnRange(rba bsds.RBA) (low, high bsds.LRSN) {
-	for _, place := range m.Print.Containing(rba) {
+	for _, place := range m.BSDS.Containing(rba) {
 		log := place.Log
 		if !isValidLRSN(log.StartLRSN) {
 			continue
@@ -163,7 +163,7 @@ var (
 // (IBM topic csq849a), or of a gap before that data set which may contain the LRSN.
 func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 	var oldest, first, newest *bsds.Log
-	for log := range m.Print.Logs {
+	for log := range m.BSDS.Logs {
 		if isValidLRSN(log.StartLRSN) && log.StartLRSN.Width() == lrsn.Width() && (oldest == nil || log.Start.Before(oldest.Start)) {
 			oldest = log
 		}
@@ -185,7 +185,7 @@ func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 		return first.Start, nil
 	}
 	var previous bsds.RBA
-	for log := range m.Print.Logs {
+	for log := range m.BSDS.Logs {
 		if log.End.Before(first.Start) && !log.End.Before(previous) {
 			previous = log.End
 		}
@@ -206,7 +206,7 @@ func (m *Map) FromLRSN(lrsn bsds.LRSN) Availability {
 		return unavailable(Unknown, "%v", err)
 	}
 	a := m.FromRBA(rba)
-	if low, _ := m.lrsnRange(rba); a.State == Missing && !low.Known() && len(m.Print.Containing(rba)) > 0 {
+	if low, _ := m.lrsnRange(rba); a.State == Missing && !low.Known() && len(m.BSDS.Containing(rba)) > 0 {
 		a.State = Unknown // the range starts at a data set without LRSNs, so it may be too long
 	}
 	return a

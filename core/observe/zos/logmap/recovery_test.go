@@ -46,7 +46,7 @@ func idleGroup() *zos.Group {
 	report := &bsds.Report{}
 	report.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
 	g := &zos.Group{Observed: timeAt(71), Members: []zos.Member{{Name: "QMBK", BSDS: report}}}
-	g.Members[0].Usage.Structures = zos.LRSNNeed{From: lrsnAt(50), Printed: true}
+	g.Members[0].Usage.Structures = zos.OldestLRSN{From: lrsnAt(50), Printed: true}
 	for name, hour := range map[string]float64{"OLD": 50, "NEW": 70} {
 		start, stamp := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
 		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: stamp}

@@ -43,7 +43,7 @@ type Variable struct {
 
 // Lookup returns the definition of a message. IDs are constants in the program, so it
 // panics if id is unknown.
-func Of /*rename:Of:Lookup*/ (id string) Message {
+func Lookup(id string) Message {
 	i, ok := slices.BinarySearchFunc(Table, id, func(m Message, id string) int { return strings.Compare(m.ID, id) })
 	if !ok {
 		panic("msgtable: unknown message ID " + id)
@@ -64,7 +64,7 @@ func fill(text string, values []any) string {
 
 // Format returns the text and substitution data for the named variable values. If old is
 // set, it uses the format of older releases where there is one.
-func (m Message) Say /*rename:Say:Format*/ (named map[string]string, old bool) (text, data string) {
+func (m Message) Format(named map[string]string, old bool) (text, data string) {
 	text, variables := m.Text, m.Variables
 	if old && m.OldText != "" {
 		text, variables = m.OldText, m.OldVariables

@@ -175,7 +175,7 @@ func (s *System) accessListOf(o Object) accessList {
 // object is shipped with, such as those of *PUBLIC and QMQMADM; they apply where nothing
 // was granted.
 func (s *System) Access(user string, o Object, defaults map[string]Authority) Authority {
-	if s.Special(user, "*ALLOBJ") {
+	if s.HasSpecial(user, "*ALLOBJ") {
 		return AutAll
 	}
 	list := s.accessListOf(o)
@@ -219,7 +219,7 @@ func (s *System) Revoke(o Object, user string, a Authority) error {
 
 // ClearGrants removes all private authorities to a deleted object, so that a new object
 // of the same name does not inherit them. It is not needed for receivers.
-func (s *System) Forget /*rename:Forget:ClearGrants*/ (o Object) error {
+func (s *System) ClearGrants(o Object) error {
 	return s.updateAccessList(o, func(accessList) accessList { return "" })
 }
 
@@ -263,19 +263,19 @@ func (s *System) updateAccessList(o Object, fn func(accessList) accessList) erro
 }
 
 // Grants returns the private authorities to an object, sorted by user.
-func (s *System) Grants(o Object) []Granted {
-	var all []Granted
+func (s *System) Grants(o Object) []Grant {
+	var all []Grant
 	list := s.accessListOf(o)
 	list.each(func(user, _ string) {
 		a, _ := list.lookup(user)
-		all = append(all, Granted{user, a})
+		all = append(all, Grant{user, a})
 	})
-	slices.SortFunc(all, func(a, b Granted) int { return compareIDs(ID{Name: a.User}, ID{Name: b.User}) })
+	slices.SortFunc(all, func(a, b Grant) int { return compareIDs(ID{Name: a.User}, ID{Name: b.User}) })
 	return all
 }
 
 // Grant is the private authority of one user, or *PUBLIC, to an object.
-type Granted /*rename:Granted:Grant*/ struct {
+type Grant struct {
 	User      string
 	Authority Authority
 }

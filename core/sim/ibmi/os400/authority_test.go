@@ -139,7 +139,7 @@ func TestGrantsPersist(t *testing.T) {
 			t.Errorf("%s has %s to %s, want %s", test.user, got, test.object, test.want)
 		}
 	}
-	if !s.Special("MQHK", "*SAVSYS") || s.Special("MQHK", "*ALLOBJ") || !s.InGroup("MQHK", "QMQMADM") {
+	if !s.HasSpecial("MQHK", "*SAVSYS") || s.HasSpecial("MQHK", "*ALLOBJ") || !s.InGroup("MQHK", "QMQMADM") {
 		t.Error("profile has the wrong special authorities or group")
 	}
 }

@@ -69,7 +69,7 @@ func (sc *crashScenario) restoreOldest() error {
 }
 
 func (sc *crashScenario) deleteWithInquiry() error {
-	var waitErr *Waiting
+	var waitErr *WaitError
 	err := sc.sys.DeleteReceiver(context.Background(), Job{Name: "J"}, receiverID("AMQA000000"), DeleteOptions{})
 	if !errors.As(err, &waitErr) {
 		return err

@@ -28,7 +28,7 @@ func (s *System) DeleteReceiver(ctx context.Context, job Job, id ID, opts Delete
 	if err := s.DeleteReceiverNoSync(ctx, job, id, opts); err != nil {
 		return err
 	}
-	return s.Force()
+	return s.Sync()
 }
 
 // DeleteReceiverNoSync is like DeleteReceiver but does not sync, so that many deletions
@@ -256,7 +256,7 @@ func (s *System) autoDelete(ctx context.Context, id ID) error {
 			if deleted == 0 {
 				return nil
 			}
-			return s.Force()
+			return s.Sync()
 		}
 		err := s.deleteReceiver(ctx, job, r.ID, DeleteOptions{IgnoreInquiry: true}, nil)
 		if err != nil {

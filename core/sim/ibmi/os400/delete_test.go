@@ -119,7 +119,7 @@ func TestJobInquiryReplySetting(t *testing.T) {
 			job := batchJob
 			job.Inquiries = test.replies
 			err := fx.sys.DeleteReceiver(t.Context(), job, receiverID("AMQA000000"), DeleteOptions{})
-			var waitErr *Waiting
+			var waitErr *WaitError
 			switch {
 			case test.want == "wait":
 				if !errors.As(err, &waitErr) || waitErr.Message != "CPA7025" || waitErr.Object != receiverID("AMQA000000") {
@@ -139,7 +139,7 @@ func TestJobInquiryReplySetting(t *testing.T) {
 // expected inquiry.
 func deleteUntilInquiry(fx *fixture, message string) uint64 {
 	fx.t.Helper()
-	var waitErr *Waiting
+	var waitErr *WaitError
 	if err := fx.delete("AMQA000000", DeleteOptions{}); !errors.As(err, &waitErr) || waitErr.Message != message {
 		fx.t.Fatalf("got %v, want a wait for %s", err, message)
 	}
@@ -154,7 +154,7 @@ func TestWaitingJob(t *testing.T) {
 			fx.writeReceivers(2)
 			key := deleteUntilInquiry(fx, "CPA7025")
 			fx.reopen()
-			if all := fx.sys.Waiting(); len(all) != 1 || all[0].Key != key || all[0].Job != batchJob || all[0].Receiver != receiverID("AMQA000000") {
+			if all := fx.sys.WaitingJobs(); len(all) != 1 || all[0].Key != key || all[0].Job != batchJob || all[0].Receiver != receiverID("AMQA000000") {
 				t.Fatalf("waiting jobs: %+v", all)
 			}
 			if r := fx.receiver("AMQA000000"); len(r.LockedBy) != 1 || r.LockedBy[0] != batchJob.Name {
@@ -170,7 +170,7 @@ func TestWaitingJob(t *testing.T) {
 			} else {
 				fx.must(fx.sys.Reply(t.Context(), key, reply))
 			}
-			if len(fx.sys.Waiting()) != 0 {
+			if len(fx.sys.WaitingJobs()) != 0 {
 				t.Error("job is still waiting")
 			}
 			fx.wantEscape(fx.sys.Reply(t.Context(), key, "I"), "CPF2420")
@@ -212,7 +212,7 @@ func TestInactiveRemote(t *testing.T) {
 		t.Error("oldest receiver is reported as fully replicated")
 	}
 	key := deleteUntilInquiry(fx, "CPA705E")
-	var waitErr *Waiting
+	var waitErr *WaitError
 	if err := fx.sys.Reply(t.Context(), key, "I"); !errors.As(err, &waitErr) || waitErr.Message != "CPA7025" {
 		t.Fatalf("got %v, want a wait for CPA7025", err)
 	}
@@ -238,7 +238,7 @@ func TestRemove(t *testing.T) {
 	fx.wantDirectory("000000:ONLINE 000002:ONLINE 000003:ATTACHED")
 	fx.wantEscape(fx.sys.Remove(receiverID("AMQA000003")), "CPF7022")
 	fx.wantEscape(fx.sys.Remove(receiverID("AMQA000001")), "CPF9801")
-	if _, ok := fx.sys.Holding(testJournal, fx.receiver("AMQA000000").End); ok {
+	if _, ok := fx.sys.ReceiverAt(testJournal, fx.receiver("AMQA000000").End); ok {
 		t.Error("found a receiver for a removed position")
 	}
 }
@@ -267,7 +267,7 @@ func TestAutomaticDeletionAndRemotes(t *testing.T) {
 	fx.must(fx.sys.SetRemote(testJournal, remote.ID, true, 3))
 	tick() // the remote catches up
 	fx.wantDirectory("000002:ATTACHED")
-	if len(fx.sys.Waiting()) != 0 {
+	if len(fx.sys.WaitingJobs()) != 0 {
 		t.Error("a job is waiting")
 	}
 }

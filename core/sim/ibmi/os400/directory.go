@@ -106,7 +106,7 @@ func (r *receiver) contains(pos wal.LSN) bool {
 // Unassociated and freed receivers are ignored. It does not query the writer, so a writer
 // may call it while holding its own locks; as a result, Last is not up to date for the
 // attached receiver.
-func (s *System) Holding /*rename:Holding:ReceiverAt*/ (id ID, pos wal.LSN) (Receiver, bool) {
+func (s *System) ReceiverAt(id ID, pos wal.LSN) (Receiver, bool) {
 	st := s.state()
 	j := st.journals[id]
 	for _, id := range slices.Backward(j.Directory) {

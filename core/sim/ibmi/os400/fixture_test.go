@@ -233,7 +233,7 @@ func (w *fakeWriter) resume(chain []wal.Segment) error {
 		return err
 	}
 	tail, _ := r.Tail()
-	w.needsRotate = tail.Unbegun != ""
+	w.needsRotate = tail.Unstarted != ""
 	if w.wal, err = wal.Resume(w.sys.Disk(), tail, wal.Options{}); err != nil {
 		return err
 	}

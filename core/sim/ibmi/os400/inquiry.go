@@ -14,7 +14,7 @@ import (
 
 // WaitError reports that a job is waiting for a reply (MSGW). The job holds a lock on the
 // receiver.
-type Waiting /*rename:Waiting:WaitError*/ struct {
+type WaitError struct {
 	Job     Job
 	Key     uint64 // key of the inquiry on QSYS/QSYSOPR
 	Message string // CPA7025 or CPA705E
@@ -22,7 +22,7 @@ type Waiting /*rename:Waiting:WaitError*/ struct {
 }
 
 // Error names the job and the inquiry.
-func (w *Waiting) Error() string {
+func (w *WaitError) Error() string {
 	return fmt.Sprintf("job %s is waiting for a reply to %s about receiver %s", w.Job.Name, w.Message, w.Object)
 }
 
@@ -43,7 +43,7 @@ func (s *System) inquire(req deleteRequest, message string, needed bool) error {
 	reply := ""
 	switch req.job.Inquiries {
 	case ReplyDefault:
-		reply = msgtable.Of(message).Reply
+		reply = msgtable.Lookup(message).Reply
 	case ReplyList:
 		reply = s.replyFromList(message)
 	}
@@ -61,7 +61,7 @@ func (s *System) replyFromList(message string) string {
 	for _, e := range s.state().Replies {
 		if e.Message == message || e.Message == "*ANY" {
 			if e.Reply == "*DFT" {
-				return msgtable.Of(message).Reply
+				return msgtable.Lookup(message).Reply
 			}
 			return e.Reply // *RQD is not a valid reply, so the job waits
 		}
@@ -94,11 +94,11 @@ func (s *System) waitForReply(req deleteRequest, messageID string) error {
 	if err != nil {
 		return err
 	}
-	return &Waiting{Job: req.job, Key: key, Message: messageID, Object: req.receiver}
+	return &WaitError{Job: req.job, Key: key, Message: messageID, Object: req.receiver}
 }
 
 // WaitingJobs returns the jobs in MSGW, longest waiting first.
-func (s *System) Waiting /*rename:Waiting:WaitingJobs*/ () []WaitingJob {
+func (s *System) WaitingJobs() []WaitingJob {
 	var all []WaitingJob
 	for _, w := range s.state().Jobs {
 		all = append(all, w.WaitingJob)
@@ -185,7 +185,7 @@ func (s *System) Reply(ctx context.Context, key uint64, text string) error {
 	if err := s.resumeDelete(ctx, w.Job, w.Receiver, w.Options, appended(w.Answered, w.Message)); err != nil {
 		return fmt.Errorf("resumed job %s: %w", w.Job.Name, err)
 	}
-	return s.Force()
+	return s.Sync()
 }
 
 // checkReply validates a reply. A job may still be waiting for an inquiry that was

@@ -53,7 +53,7 @@ func TestReplyCoversOneInquiry(t *testing.T) {
 	if err := replyWithRemoteBehind(t, true); !errors.As(err, &escape) || escape.ID != "CPF705E" {
 		t.Errorf("active remote: got %v, want CPF705E", err)
 	}
-	var waitErr *Waiting
+	var waitErr *WaitError
 	if err := replyWithRemoteBehind(t, false); !errors.As(err, &waitErr) || waitErr.Message != "CPA705E" {
 		t.Errorf("inactive remote: got %v, want a wait for CPA705E", err)
 	}
@@ -66,7 +66,7 @@ func TestInquiryIsNotRepeated(t *testing.T) {
 	fx.writeReceivers(2)
 	key := deleteUntilInquiry(fx, "CPA7025")
 	fx.must(fx.sys.SetRemote(testJournal, remote.ID, false, 1000))
-	var waitErr *Waiting
+	var waitErr *WaitError
 	if err := fx.sys.Reply(t.Context(), key, "I"); !errors.As(err, &waitErr) {
 		t.Fatalf("got %v, want a second inquiry", err)
 	}

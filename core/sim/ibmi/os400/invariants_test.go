@@ -12,7 +12,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/internal/fsys"
-
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -52,7 +51,7 @@ func (fx *fixture) checkInvariants() error {
 // checkReceiverAt compares System.ReceiverAt with the directory.
 func (fx *fixture) checkReceiverAt(all []Receiver) error {
 	for _, r := range all {
-		got, ok := fx.sys.Holding(testJournal, r.Start)
+		got, ok := fx.sys.ReceiverAt(testJournal, r.Start)
 		want := r.Associated && r.Status != Freed && r.Start != 0 && r.Start != r.End
 		if want && (!ok || got.ID != r.ID) {
 			return fmt.Errorf("first entry of %v was found in %v", r.ID, got.ID)
@@ -142,7 +141,7 @@ func TestRandomOperations(t *testing.T) {
 
 // A writer runs concurrently with queries, saves, deletions and messages.
 func TestConcurrentUse(t *testing.T) {
-	sys, err := Create(Options{Disk: fsys.At(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
+	sys, err := Create(Options{Disk: fsys.Dir(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
 	fx := &fixture{t: t, sys: sys}
 	fx.must(err)
 	fx.must(sys.CreateLibrary(library))
@@ -179,7 +178,7 @@ func TestConcurrentUse(t *testing.T) {
 	})
 	loopInBackground(func() error {
 		_, err := sys.Send(operatorQueue, Message{ID: "X"})
-		_, held := sys.Holding(testJournal, 16)
+		_, held := sys.ReceiverAt(testJournal, 16)
 		_, _ = sys.Storage(), held
 		return err
 	})

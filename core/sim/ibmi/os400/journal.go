@@ -399,7 +399,7 @@ func (s *System) switchAtIPL(j journal) error {
 
 // CheckSequence returns CPA7090 with reason 4 if the next entry would exceed the
 // journal's maximum sequence number.
-func (l *Log) Full /*rename:Full:CheckSequence*/ () error {
+func (l *Log) CheckSequence() error {
 	entries := l.writer.Entries()
 	st := l.sys.state()
 	j := st.journals[l.journal]

@@ -92,14 +92,14 @@ func TestAttachAndDetach(t *testing.T) {
 		t.Errorf("attached receiver: %+v", last)
 	}
 	for _, r := range all {
-		if got, ok := fx.sys.Holding(testJournal, r.Start); !ok || got.ID != r.ID {
+		if got, ok := fx.sys.ReceiverAt(testJournal, r.Start); !ok || got.ID != r.ID {
 			t.Errorf("found %s for the first entry of %s", got.ID, r.ID)
 		}
-		if got, ok := fx.sys.Holding(testJournal, r.End-wal.Align); r.End != 0 && (!ok || got.ID != r.ID) {
+		if got, ok := fx.sys.ReceiverAt(testJournal, r.End-wal.Align); r.End != 0 && (!ok || got.ID != r.ID) {
 			t.Errorf("found %s for the last entry of %s", got.ID, r.ID)
 		}
 	}
-	if _, ok := fx.sys.Holding(testJournal, 1); ok {
+	if _, ok := fx.sys.ReceiverAt(testJournal, 1); ok {
 		t.Error("found a receiver for a position before the first entry")
 	}
 }
@@ -263,18 +263,18 @@ func TestSequenceNumbers(t *testing.T) {
 	fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Reset: true}), "CPF7018")
 	fx.wantEscape(fx.sys.SetSequence(testJournal, 1), "CPF7018")
 	fx.must(fx.sys.SetSequence(testJournal, 2_147_483_135))
-	fx.must(fx.writer.log.Full())
+	fx.must(fx.writer.log.CheckSequence())
 	fx.must(fx.writer.put("a"))
-	fx.must(fx.writer.log.Full())
+	fx.must(fx.writer.log.CheckSequence())
 	fx.must(fx.writer.put("the last"))
-	fx.wantEscape(fx.writer.log.Full(), "CPA7090")
+	fx.wantEscape(fx.writer.log.CheckSequence(), "CPA7090")
 	fx.switchReceiver()
-	fx.wantEscape(fx.writer.log.Full(), "CPA7090")
+	fx.wantEscape(fx.writer.log.CheckSequence(), "CPA7090")
 	if fx.countMessages(operatorQueue, "CPI70E7") != 1 {
 		t.Error("CPI70E7 was not sent exactly once")
 	}
 	fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "*GEN", Reset: true}))
-	fx.must(fx.writer.log.Full())
+	fx.must(fx.writer.log.CheckSequence())
 }
 
 func TestIPL(t *testing.T) {

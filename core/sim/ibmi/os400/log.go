@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// ErrSuspended is wrapped by the error of [Log.Next] when no receiver can be attached.
+// ErrSuspended is wrapped by the error of [Log.NextSegment] when no receiver can be attached.
 // The writer continues in the current receiver.
 var ErrSuspended = errors.New("receiver changes are suspended")
 
@@ -38,7 +38,7 @@ type attachRequest struct {
 	reset bool
 }
 
-// receiverStart holds the arguments of a call to Log.Begun.
+// receiverStart holds the arguments of a call to Log.RecordStart.
 type receiverStart struct {
 	segment wal.Segment
 	records uint64
@@ -278,7 +278,7 @@ func (st *state) isPending(id ID) bool {
 	return false
 }
 
-// Begun records that the writer has started the receiver returned by [Log.Next]. records
+// Begun records that the writer has started the receiver returned by [Log.NextSegment]. records
 // is the number of records the writer had written before that, since it opened the
 // journal. The receiver becomes the attached one. Unless the change was requested with
 // CHGJRN, CPF7020 is sent to the journal's message queue.
@@ -447,5 +447,5 @@ func (s *System) inspect(name string) (wal.Segment, error) {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return wal.Segment{}, err
 	}
-	return wal.Inspect(wal.From(s.opts.Disk), name)
+	return wal.Inspect(wal.FileOpener(s.opts.Disk), name)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // crashBeforeBegun kills the writer after it has written to the next receiver but before
-// it calls Log.Begun.
+// it calls Log.RecordStart.
 func crashBeforeBegun(fx *fixture) {
 	fx.t.Helper()
 	w := fx.writer

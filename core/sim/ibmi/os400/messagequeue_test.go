@@ -86,7 +86,7 @@ func TestTornMessage(t *testing.T) {
 		fx.send("one")
 		fx.disk.Fault(func(op crashtest.Op) error {
 			if op.Kind == crashtest.Sync {
-				return crashtest.ErrNotDone
+				return crashtest.ErrSkipSync
 			}
 			return nil
 		})

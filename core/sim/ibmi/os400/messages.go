@@ -31,7 +31,7 @@ func Escape(id string, object ID, args ...any) *Error {
 			e.Err, args[i] = err, err.Error()
 		}
 	}
-	e.Text = msgtable.Of(id).Fill(substitutionVariables(object, args)...)
+	e.Text = msgtable.Lookup(id).Fill(substitutionVariables(object, args)...)
 	return e
 }
 
@@ -48,7 +48,7 @@ func substitutionVariables(object ID, args []any) []any {
 
 // newMessage builds a queue message from the message table.
 func newMessage(id string, object ID, args ...any) Message {
-	template := msgtable.Of(id)
+	template := msgtable.Lookup(id)
 	kind := Informational
 	if template.Reply != "" {
 		kind = Inquiry

@@ -13,7 +13,7 @@ import (
 
 func TestDefaultRepliesAreValid(t *testing.T) {
 	for id, allowed := range validReplies {
-		if reply := msgtable.Of(id).Reply; !slices.Contains(allowed, reply) {
+		if reply := msgtable.Lookup(id).Reply; !slices.Contains(allowed, reply) {
 			t.Errorf("%s does not accept its default reply %q", id, reply)
 		}
 	}

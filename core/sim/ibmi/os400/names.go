@@ -105,7 +105,7 @@ func (s *System) FileOf(id ID) string { return objectFile(id, "JRNRCV") }
 
 // MatchGeneric reports whether name matches pattern, which is *ALL, a generic name such
 // as AMQA*, or an exact name. A lone asterisk is not a generic name.
-func Generic /*rename:Generic:MatchGeneric*/ (pattern, name string) bool {
+func MatchGeneric(pattern, name string) bool {
 	if prefix, generic := strings.CutSuffix(pattern, "*"); generic && prefix != "" {
 		return strings.HasPrefix(name, prefix)
 	}

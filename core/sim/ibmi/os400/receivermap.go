@@ -34,19 +34,19 @@ func newReceiverMap(all []receiver) (m receiverMap, duplicate ID) {
 	return m, ID{}
 }
 
-func (c *receiverMap) clone() receiverMap { return receiverMap{pages: c.pages} }
+func (m *receiverMap) clone() receiverMap { return receiverMap{pages: m.pages} }
 
-func (c *receiverMap) count() (n int) {
-	for _, page := range c.pages {
+func (m *receiverMap) count() (n int) {
+	for _, page := range m.pages {
 		n += len(page)
 	}
 	return n
 }
 
 // all iterates over the receivers in ID order.
-func (c *receiverMap) all() iter.Seq[receiver] {
+func (m *receiverMap) all() iter.Seq[receiver] {
 	return func(yield func(receiver) bool) {
-		for _, page := range c.pages {
+		for _, page := range m.pages {
 			for _, r := range page {
 				if !yield(*r) {
 					return
@@ -57,44 +57,44 @@ func (c *receiverMap) all() iter.Seq[receiver] {
 }
 
 // seek returns the page and index at which id is stored or would be inserted.
-func (c *receiverMap) seek(id ID) (page, index int, found bool) {
-	page, found = slices.BinarySearchFunc(c.pages, id, func(p []*receiver, id ID) int { return compareIDs(p[0].ID, id) })
+func (m *receiverMap) seek(id ID) (page, index int, found bool) {
+	page, found = slices.BinarySearchFunc(m.pages, id, func(p []*receiver, id ID) int { return compareIDs(p[0].ID, id) })
 	if found || page == 0 {
 		return page, 0, found
 	}
 	page--
-	index, found = slices.BinarySearchFunc(c.pages[page], id, func(r *receiver, id ID) int { return compareIDs(r.ID, id) })
+	index, found = slices.BinarySearchFunc(m.pages[page], id, func(r *receiver, id ID) int { return compareIDs(r.ID, id) })
 	return page, index, found
 }
 
-func (c *receiverMap) find(id ID) (receiver, bool) {
-	page, index, found := c.seek(id)
+func (m *receiverMap) find(id ID) (receiver, bool) {
+	page, index, found := m.seek(id)
 	if !found {
 		return receiver{}, false
 	}
-	return *c.pages[page][index], true
+	return *m.pages[page][index], true
 }
 
-func (c *receiverMap) has(id ID) bool {
-	_, _, found := c.seek(id)
+func (m *receiverMap) has(id ID) bool {
+	_, _, found := m.seek(id)
 	return found
 }
 
 // get returns the receiver with the given ID, or the zero value.
-func (c *receiverMap) get(id ID) receiver {
-	r, _ := c.find(id)
+func (m *receiverMap) get(id ID) receiver {
+	r, _ := m.find(id)
 	return r
 }
 
 // put adds or replaces a receiver.
-func (c *receiverMap) put(r receiver) {
-	c.touched = append(c.touched, r.ID)
-	page, index, found := c.seek(r.ID)
-	if len(c.pages) == 0 {
-		c.pages = [][]*receiver{{&r}}
+func (m *receiverMap) put(r receiver) {
+	m.touched = append(m.touched, r.ID)
+	page, index, found := m.seek(r.ID)
+	if len(m.pages) == 0 {
+		m.pages = [][]*receiver{{&r}}
 		return
 	}
-	updated := slices.Clone(c.pages[page])
+	updated := slices.Clone(m.pages[page])
 	switch {
 	case found:
 		updated[index] = &r
@@ -102,29 +102,29 @@ func (c *receiverMap) put(r receiver) {
 		updated = slices.Insert(updated, index, &r)
 	}
 	if len(updated) <= maxPageLen {
-		c.replace(page, updated)
+		m.replace(page, updated)
 		return
 	}
 	half := len(updated) / 2
-	c.replace(page, updated[:half:half], updated[half:])
+	m.replace(page, updated[:half:half], updated[half:])
 }
 
 // remove removes a receiver if it is present.
-func (c *receiverMap) remove(id ID) {
-	page, index, found := c.seek(id)
+func (m *receiverMap) remove(id ID) {
+	page, index, found := m.seek(id)
 	if !found {
 		return
 	}
-	c.touched = append(c.touched, id)
-	updated := slices.Delete(slices.Clone(c.pages[page]), index, index+1)
+	m.touched = append(m.touched, id)
+	updated := slices.Delete(slices.Clone(m.pages[page]), index, index+1)
 	if len(updated) == 0 {
-		c.replace(page)
+		m.replace(page)
 		return
 	}
-	c.replace(page, updated)
+	m.replace(page, updated)
 }
 
 // replace substitutes zero or more pages for one page.
-func (c *receiverMap) replace(page int, replacements ...[]*receiver) {
-	c.pages = slices.Concat(c.pages[:page], replacements, c.pages[page+1:])
+func (m *receiverMap) replace(page int, replacements ...[]*receiver) {
+	m.pages = slices.Concat(m.pages[:page], replacements, m.pages[page+1:])
 }

@@ -85,26 +85,26 @@ type saver struct {
 
 // collect selects and opens the objects to save. It ignores remote journals and receivers
 // that were never attached.
-func (c *saver) collect(st *state, names []string, types ObjectTypes) {
+func (sa *saver) collect(st *state, names []string, types ObjectTypes) {
 	wanted := func(id ID) bool {
-		return id.Library == c.index.Library && slices.ContainsFunc(names, func(p string) bool { return Generic(p, id.Name) })
+		return id.Library == sa.index.Library && slices.ContainsFunc(names, func(p string) bool { return MatchGeneric(p, id.Name) })
 	}
 	for _, j := range sortedValues(st.journals) {
 		if types.Journals && !j.Remote && wanted(j.ID) {
 			last := st.receivers.get(j.Attached).Number
 			j.Remotes, j.Directory, j.Pending = nil, nil, pendingReceiver{}
-			c.index.Objects = append(c.index.Objects, saveEntry{Journal: &j, Last: last})
+			sa.index.Objects = append(sa.index.Objects, saveEntry{Journal: &j, Last: last})
 		}
 	}
 	for r := range st.receivers.all() {
 		if types.Receivers && r.Status != Empty && wanted(r.ID) {
-			c.add(r)
+			sa.add(r)
 		}
 	}
 }
 
-func (c *saver) add(r receiver) {
-	src, err := c.sys.openReceiver(c.sys.FileOf(r.ID))
+func (sa *saver) add(r receiver) {
+	src, err := sa.sys.openReceiver(sa.sys.FileOf(r.ID))
 	if errors.Is(err, fs.ErrNotExist) && r.Start == 0 && r.Status != Freed {
 		src, err = emptySource{}, nil // detached by a second IPL before it was started
 	}
@@ -113,11 +113,11 @@ func (c *saver) add(r receiver) {
 		size, err = src.Size()
 	}
 	if err != nil {
-		c.skipped = append(c.skipped, r.Name)
+		sa.skipped = append(sa.skipped, r.Name)
 		return
 	}
-	c.sources = append(c.sources, src)
-	c.index.Objects = append(c.index.Objects, saveEntry{Receiver: &r, Size: size})
+	sa.sources = append(sa.sources, src)
+	sa.index.Objects = append(sa.index.Objects, saveEntry{Receiver: &r, Size: size})
 }
 
 // emptySource is the content of a receiver that was never started and so has no file.
@@ -127,19 +127,19 @@ func (emptySource) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 func (emptySource) Size() (int64, error)              { return 0, nil }
 func (emptySource) Close() error                      { return nil }
 
-func (c *saver) close() {
-	for _, src := range c.sources {
+func (sa *saver) close() {
+	for _, src := range sa.sources {
 		_ = src.Close() // read-only
 	}
 }
 
 // write atomically and durably replaces the save file.
-func (c *saver) write(file ID) error {
-	s, name := c.sys, objectFile(file, "SAVF")
+func (sa *saver) write(file ID) error {
+	s, name := sa.sys, objectFile(file, "SAVF")
 	if err := s.removeFile(name + ".new"); err != nil {
 		return err
 	}
-	head, err := c.index.encode()
+	head, err := sa.index.encode()
 	if err != nil {
 		return err
 	}
@@ -149,10 +149,10 @@ func (c *saver) write(file ID) error {
 	}
 	_, err = f.WriteAt(head, 0)
 	offset := int64(len(head))
-	journals := len(c.index.Objects) - len(c.sources) // journals come first and have no data
-	for i := 0; i < len(c.sources) && err == nil; i++ {
-		size := c.index.Objects[journals+i].Size
-		err = copyTo(f, offset, io.NewSectionReader(c.sources[i], 0, size))
+	journals := len(sa.index.Objects) - len(sa.sources) // journals come first and have no data
+	for i := 0; i < len(sa.sources) && err == nil; i++ {
+		size := sa.index.Objects[journals+i].Size
+		err = copyTo(f, offset, io.NewSectionReader(sa.sources[i], 0, size))
 		offset += size
 	}
 	if err == nil {
@@ -168,8 +168,8 @@ func (c *saver) write(file ID) error {
 }
 
 // markSaved updates the status and save time of the saved receivers.
-func (c *saver) markSaved(st *state, opts SaveOptions) {
-	for _, object := range c.index.Objects {
+func (sa *saver) markSaved(st *state, opts SaveOptions) {
+	for _, object := range sa.index.Objects {
 		if object.Receiver == nil {
 			continue
 		}
@@ -180,18 +180,18 @@ func (c *saver) markSaved(st *state, opts SaveOptions) {
 		detached := object.Receiver.Status == Online || object.Receiver.Status == Saved
 		free := opts.Free && detached && len(st.locks[r.ID]) == 0
 		if opts.Free && detached && !free {
-			c.skipped = append(c.skipped, r.Name)
+			sa.skipped = append(sa.skipped, r.Name)
 		}
 		if opts.NoHistory && !free {
 			continue
 		}
-		r.Save = c.index.Time
+		r.Save = sa.index.Time
 		if detached {
 			r.Status = Saved
 		}
 		if free {
 			r.Status, r.Size = Freed, 0
-			st.Reclaim = append(st.Reclaim, c.sys.FileOf(r.ID))
+			st.Reclaim = append(st.Reclaim, sa.sys.FileOf(r.ID))
 		}
 		st.receivers.put(r)
 	}

@@ -77,7 +77,7 @@ func TestFreedStorage(t *testing.T) {
 	if _, err := fx.sys.CountEntries(r.ID); err == nil {
 		t.Error("counting a freed receiver succeeded")
 	}
-	if _, ok := fx.sys.Holding(testJournal, r.Start); ok || r.Size != 0 {
+	if _, ok := fx.sys.ReceiverAt(testJournal, r.Start); ok || r.Size != 0 {
 		t.Errorf("freed receiver still has data: %+v", r)
 	}
 	fx.reopen()
@@ -136,7 +136,7 @@ func TestRestoreOrder(t *testing.T) {
 		if fx.receiver("AMQA000001").Associated || !fx.receiver("AMQA000002").Associated {
 			t.Error("want only AMQA000002 to be associated")
 		}
-		if _, ok := fx.sys.Holding(testJournal, fx.receiver("AMQA000001").Start); ok {
+		if _, ok := fx.sys.ReceiverAt(testJournal, fx.receiver("AMQA000001").Start); ok {
 			t.Error("found an entry in an unassociated receiver")
 		}
 		if ids := fx.sys.Associable(testJournal); len(ids) != 2 || fx.receiver("AMQA000001").Associated {
@@ -200,11 +200,11 @@ func TestRestorePartialReceiver(t *testing.T) {
 	if n, _ := fx.sys.Associate(testJournal); n != 0 {
 		t.Error("partial receiver was associated")
 	}
-	if _, ok := fx.sys.Holding(testJournal, fx.receiver("AMQA000001").Start); ok {
+	if _, ok := fx.sys.ReceiverAt(testJournal, fx.receiver("AMQA000001").Start); ok {
 		t.Error("found an entry in a partial receiver")
 	}
 	deleteErr := fx.delete("AMQA000001", DeleteOptions{})
-	var waitErr *Waiting
+	var waitErr *WaitError
 	if !errors.As(deleteErr, &waitErr) {
 		t.Errorf("deleting a partial receiver: got %v, want an inquiry", deleteErr)
 	}

@@ -35,11 +35,11 @@ type saveEntry struct {
 	Size     int64     `json:",omitzero"` // bytes of data
 }
 
-func (o *saveEntry) name() string {
-	if o.Journal != nil {
-		return o.Journal.Name
+func (e *saveEntry) name() string {
+	if e.Journal != nil {
+		return e.Journal.Name
 	}
-	return o.Receiver.Name
+	return e.Receiver.Name
 }
 
 const (
@@ -213,7 +213,7 @@ func (f *saveFileReader) section(i int) *io.SectionReader {
 func (f *saveFileReader) find(names []string, types ObjectTypes) []int {
 	var journals, receivers []int
 	for i, entry := range f.Objects {
-		switch wanted := slices.ContainsFunc(names, func(p string) bool { return Generic(p, entry.name()) }); {
+		switch wanted := slices.ContainsFunc(names, func(p string) bool { return MatchGeneric(p, entry.name()) }); {
 		case wanted && types.Journals && entry.Journal != nil:
 			journals = append(journals, i)
 		case wanted && types.Receivers && entry.Receiver != nil:

@@ -210,7 +210,7 @@ func (s *System) principals(user string) []string {
 }
 
 // HasSpecial reports whether a user or its group has a special authority.
-func (s *System) Special /*rename:Special:HasSpecial*/ (user, word string) bool {
+func (s *System) HasSpecial(user, word string) bool {
 	return slices.ContainsFunc(s.principals(user), func(name string) bool {
 		p, err := s.Profile(name)
 		return err == nil && slices.Contains(p.Special, word)

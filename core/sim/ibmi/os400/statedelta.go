@@ -72,7 +72,7 @@ func diffJournals(old, current journal, isNew bool) *journalDelta {
 }
 
 // diffReceivers compares only the receivers touched since the clone.
-func (c *stateDelta) diffReceivers(old, current *state) {
+func (d *stateDelta) diffReceivers(old, current *state) {
 	touched := slices.Clone(current.receivers.touched)
 	slices.SortFunc(touched, compareIDs)
 	for _, id := range slices.Compact(touched) {
@@ -80,42 +80,42 @@ func (c *stateDelta) diffReceivers(old, current *state) {
 		r, has := current.receivers.find(id)
 		switch {
 		case has && (!had || r != before):
-			c.Receivers = append(c.Receivers, r)
+			d.Receivers = append(d.Receivers, r)
 		case had && !has:
-			c.DeletedReceivers = append(c.DeletedReceivers, id)
+			d.DeletedReceivers = append(d.DeletedReceivers, id)
 		}
 	}
 }
 
-func (c *stateDelta) diffLocks(old, current *state) {
+func (d *stateDelta) diffLocks(old, current *state) {
 	for id, jobs := range current.locks {
 		if !slices.Equal(old.locks[id], jobs) {
-			c.Locks = append(c.Locks, lock{id, jobs})
+			d.Locks = append(d.Locks, lock{id, jobs})
 		}
 	}
 	for id := range old.locks {
 		if _, held := current.locks[id]; !held {
-			c.Locks = append(c.Locks, lock{ID: id})
+			d.Locks = append(d.Locks, lock{ID: id})
 		}
 	}
-	slices.SortFunc(c.Locks, func(a, b lock) int { return compareIDs(a.ID, b.ID) })
+	slices.SortFunc(d.Locks, func(a, b lock) int { return compareIDs(a.ID, b.ID) })
 }
 
-func (c *stateDelta) isEmpty() bool {
-	return c.OtherFields == nil && c.Reclaim == nil && len(c.Journals)+len(c.DeletedJournals)+len(c.Receivers)+len(c.DeletedReceivers)+len(c.Locks) == 0
+func (d *stateDelta) isEmpty() bool {
+	return d.OtherFields == nil && d.Reclaim == nil && len(d.Journals)+len(d.DeletedJournals)+len(d.Receivers)+len(d.DeletedReceivers)+len(d.Locks) == 0
 }
 
 // apply applies the delta to st, which must not be shared.
-func (c *stateDelta) apply(st *state) (err error) {
-	if c.OtherFields != nil {
-		rest := *c.OtherFields
+func (d *stateDelta) apply(st *state) (err error) {
+	if d.OtherFields != nil {
+		rest := *d.OtherFields
 		rest.Reclaim, rest.journals, rest.receivers, rest.locks = st.Reclaim, st.journals, st.receivers, st.locks
 		*st = rest
 	}
-	if st.Reclaim, err = c.Reclaim.apply(st.Reclaim); err != nil {
+	if st.Reclaim, err = d.Reclaim.apply(st.Reclaim); err != nil {
 		return fmt.Errorf("list of files to reclaim: %w", err)
 	}
-	for _, changed := range c.Journals {
+	for _, changed := range d.Journals {
 		j := st.journals[changed.ID]
 		directory := j.Directory
 		if changed.Attributes != nil {
@@ -127,16 +127,16 @@ func (c *stateDelta) apply(st *state) (err error) {
 		}
 		st.journals[changed.ID] = j
 	}
-	for _, id := range c.DeletedJournals {
+	for _, id := range d.DeletedJournals {
 		delete(st.journals, id)
 	}
-	for _, r := range c.Receivers {
+	for _, r := range d.Receivers {
 		st.receivers.put(r)
 	}
-	for _, id := range c.DeletedReceivers {
+	for _, id := range d.DeletedReceivers {
 		st.receivers.remove(id)
 	}
-	for _, l := range c.Locks {
+	for _, l := range d.Locks {
 		delete(st.locks, l.ID)
 		if len(l.Jobs) > 0 {
 			st.locks[l.ID] = l.Jobs

@@ -57,7 +57,7 @@ func deleteInBatches(fx *fixture, n, batchSize int) (synced int, err error) {
 			return synced, err
 		}
 		if (i+1)%batchSize == 0 || i == n-1 {
-			if err := fx.sys.Force(); err != nil {
+			if err := fx.sys.Sync(); err != nil {
 				return synced, err
 			}
 			synced = i + 1

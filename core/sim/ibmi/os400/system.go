@@ -68,7 +68,7 @@ func create(opts Options, settings Settings) (*System, error) {
 	if s.store, err = createState(s.privilegedDisk(), st); err != nil {
 		return nil, err
 	}
-	return s, s.Force()
+	return s, s.Sync()
 }
 
 // Open opens a system without writing to the disk. If there is none, the error wraps
@@ -199,7 +199,7 @@ func (s *System) stageNext(fn func(*state) error) (*state, error) {
 
 // Sync makes the deletions of [System.DeleteReceiverNoSync] durable and frees their
 // storage. It can be retried after an error.
-func (s *System) Force /*rename:Force:Sync*/ () error {
+func (s *System) Sync() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.syncLocked(); err != nil {

@@ -14,7 +14,7 @@ import (
 func BenchmarkUnits(fx *testing.B) {
 	ctx := fx.Context()
 	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: fsys.At(fx.TempDir()), Now: c.tick}, os400.Settings{Name: "PAY1"})
+	sys, err := os400.Create(os400.Options{Disk: fsys.Dir(fx.TempDir()), Now: c.tick}, os400.Settings{Name: "PAY1"})
 	var m *Manager
 	if err == nil {
 		m, err = Create(ctx, sys, Spec{Name: "TEST"})

@@ -96,7 +96,7 @@ func (m *Manager) checkpointIfDue(ctx context.Context) error {
 	if name == "" {
 		return nil
 	}
-	if err := m.writer.log.Full(); err != nil {
+	if err := m.writer.log.CheckSequence(); err != nil {
 		return err
 	}
 	if name == onAutoChange {
@@ -112,7 +112,7 @@ func (m *Manager) checkpointIfDue(ctx context.Context) error {
 // dueEvent returns the event that is due, or "". Checkpoint thresholds count journal
 // records (IBM MQ, "Checkpoints on IBM MQ for IBM i").
 func (m *Manager) dueEvent() event {
-	records, _ := m.engine.Written()
+	records, _ := m.engine.RecordCounts()
 	if m.writer.checkpointDue.Load() {
 		return onAutoChange
 	}
@@ -133,18 +133,18 @@ func (m *Manager) dueEvent() event {
 // next call retries it.
 func (m *Manager) write(ctx context.Context, op string, fn func(*engine.Engine) error) error {
 	return m.withEngine(op, func(e *engine.Engine) error {
-		if err := m.toEscape(m.writer.log.Full()); err != nil {
+		if err := m.toEscape(m.writer.log.CheckSequence()); err != nil {
 			return err
 		}
 		recordsBefore := uint64(0)
 		wasFull := m.fullReported.Load()
 		if wasFull {
-			_, recordsBefore = e.Written()
+			_, recordsBefore = e.RecordCounts()
 		}
 		if err := m.toEscape(fn(e)); err != nil {
 			return err
 		}
-		if _, recordsAfter := e.Written(); wasFull && recordsAfter > recordsBefore {
+		if _, recordsAfter := e.RecordCounts(); wasFull && recordsAfter > recordsBefore {
 			m.fullReported.Store(false) // the journal accepts entries again
 		}
 		if m.checkpointMu.TryLock() {

@@ -168,7 +168,7 @@ func initialObjects(name string) []engine.Ref {
 func (m *Manager) engineOptions(writer *journalWriter) engine.Options {
 	return engine.Options{
 		Disk:      m.sys.Disk(),
-		Folder:    os400.Path(m.path("objects")),
+		Dir:       os400.Path(m.path("objects")),
 		Threshold: writer.log.Threshold(),
 		Essential: func(r engine.Ref) bool { return r.Kind == kindManager || r.Kind == kindCatalogue },
 		NoSync:    m.spec.NoSync,

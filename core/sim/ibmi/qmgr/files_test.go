@@ -22,7 +22,7 @@ func createOnDisk(t *testing.T, root string, suspend bool) {
 	t.Helper()
 	ctx := t.Context()
 	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: fsys.At(root), Now: c.tick}, os400.Settings{Name: "PAY1"})
+	sys, err := os400.Create(os400.Options{Disk: fsys.Dir(root), Now: c.tick}, os400.Settings{Name: "PAY1"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func TestRestartWithMissingFile(t *testing.T) {
 // restartIn starts the queue manager in root and counts its messages.
 func restartIn(t *testing.T, root string) (int, error) {
 	c := &fakeClock{now: time.Date(2026, 5, 29, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Open(os400.Options{Disk: fsys.At(root), Now: c.tick})
+	sys, err := os400.Open(os400.Options{Disk: fsys.Dir(root), Now: c.tick})
 	if err != nil {
 		return 0, err
 	}

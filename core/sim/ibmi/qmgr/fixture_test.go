@@ -52,16 +52,16 @@ type tracingFS struct {
 	opened []string
 }
 
-func (d *tracingFS) Open(name string) (fsys.File, error) {
-	d.mu.Lock()
-	if base, ok := strings.CutSuffix(path.Base(name), ".JRNRCV"); ok && !slices.Contains(d.opened, base) {
-		d.opened = append(d.opened, base)
+func (f *tracingFS) Open(name string) (fsys.File, error) {
+	f.mu.Lock()
+	if base, ok := strings.CutSuffix(path.Base(name), ".JRNRCV"); ok && !slices.Contains(f.opened, base) {
+		f.opened = append(f.opened, base)
 	}
-	d.mu.Unlock()
-	return d.FS.Open(name)
+	f.mu.Unlock()
+	return f.FS.Open(name)
 }
 
-func (d *tracingFS) reset() { d.mu.Lock(); d.opened = nil; d.mu.Unlock() }
+func (f *tracingFS) reset() { f.mu.Lock(); f.opened = nil; f.mu.Unlock() }
 
 // fixture is a system with one queue manager on a disk that can crash.
 type fixture struct {
@@ -114,7 +114,7 @@ func (fx *fixture) must(err error) {
 	}
 }
 
-func (fx *fixture) start() engine.Restarted {
+func (fx *fixture) start() engine.RestartReport {
 	fx.t.Helper()
 	restart, err := fx.manager.Start(fx.outerT.Context())
 	fx.must(err)
@@ -308,9 +308,9 @@ func (fx *fixture) recoverAllQueues() {
 }
 
 // receiverHolding returns the name of the receiver that contains mark.
-func (fx *fixture) receiverHolding(mark engine.Mark) string {
+func (fx *fixture) receiverHolding(mark engine.LogPoint) string {
 	fx.t.Helper()
-	r, ok := fx.sys.Holding(fx.manager.Journal(), mark.LSN)
+	r, ok := fx.sys.ReceiverAt(fx.manager.Journal(), mark.LSN)
 	if !ok {
 		fx.t.Fatalf("no receiver holds %s", mark.LSN)
 	}
@@ -319,7 +319,7 @@ func (fx *fixture) receiverHolding(mark engine.Mark) string {
 
 // marks returns the engine's actual recovery points, which may be newer than the
 // published ones.
-func (fx *fixture) marks() engine.Marks { return fx.manager.Engine().Status().Marks }
+func (fx *fixture) marks() engine.RecoveryPoints { return fx.manager.Engine().Status().Marks }
 
 // newAgedFixture returns a fixture with several receivers before the media recovery
 // point, and more between it and the startup recovery point.

@@ -29,8 +29,8 @@ type journalWriter struct {
 }
 
 var (
-	_ engine.Owner = (*journalWriter)(nil)
-	_ os400.Writer = (*journalWriter)(nil)
+	_ engine.Platform = (*journalWriter)(nil)
+	_ os400.Writer    = (*journalWriter)(nil)
 )
 
 // openJournal registers the queue manager as the journal's writer.
@@ -59,62 +59,62 @@ func (m *Manager) openJournal() (*journalWriter, error) {
 
 // attached returns the attached receiver and its entry count, which is accurate only
 // while the journal has no writer.
-func (o *journalWriter) attached() (os400.ID, uint64, error) {
-	j, err := o.sys.Journal(o.journal)
+func (w *journalWriter) attached() (os400.ID, uint64, error) {
+	j, err := w.sys.Journal(w.journal)
 	if err != nil {
 		return os400.ID{}, 0, err
 	}
-	r, err := o.sys.Receiver(j.Attached)
+	r, err := w.sys.Receiver(j.Attached)
 	return r.ID, r.Entries(), err
 }
 
 // Now returns the system time.
-func (o *journalWriter) Now() time.Time { return o.sys.Now() }
+func (w *journalWriter) Now() time.Time { return w.sys.Now() }
 
 // Segments lists the receivers that can be read.
-func (o *journalWriter) Segments() []wal.Segment { return o.log.Segments() }
+func (w *journalWriter) Segments() []wal.Segment { return w.log.Segments() }
 
 // Open opens a receiver.
-func (o *journalWriter) Open(name string) (wal.Source, error) { return o.log.Open(name) }
+func (w *journalWriter) Open(name string) (wal.Source, error) { return w.log.Open(name) }
 
-// Next attaches a new receiver. If the system has suspended receiver changes (CPI70E3),
+// NextSegment attaches a new receiver. If the system has suspended receiver changes (CPI70E3),
 // the log stays in the current receiver, which grows without limit.
-func (o *journalWriter) Next(ctx context.Context) (wal.Layout, error) {
-	o.manualChange = ctx.Value(manualChangeKey{}) != nil
-	layout, err := o.log.Next(ctx)
+func (w *journalWriter) NextSegment(ctx context.Context) (wal.Layout, error) {
+	w.manualChange = ctx.Value(manualChangeKey{}) != nil
+	layout, err := w.log.Next(ctx)
 	if errors.Is(err, os400.ErrSuspended) {
-		err = fmt.Errorf("%w: %w", engine.ErrStay, err)
+		err = fmt.Errorf("%w: %w", engine.ErrNoNextSegment, err)
 	}
 	return layout, err
 }
 
-// Begun records the position at which a receiver starts.
-func (o *journalWriter) Begun(s wal.Segment, records uint64) error {
-	if err := o.log.Begun(s, records); err != nil {
+// SegmentStarted records the position at which a receiver starts.
+func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
+	if err := w.log.Begun(s, records); err != nil {
 		return err
 	}
-	if s.Name == o.initialFile && records == 0 {
+	if s.Name == w.initialFile && records == 0 {
 		return nil // its start was lost in a crash; its entries are already counted
 	}
-	o.base.Store(int64(records))
-	if !o.manualChange {
-		o.checkpointDue.Store(true)
+	w.base.Store(int64(records))
+	if !w.manualChange {
+		w.checkpointDue.Store(true)
 	}
 	return nil
 }
 
-// Checkpointed does nothing: the recovery points are read when they are published.
-func (o *journalWriter) Checkpointed(engine.Marks) {}
+// CheckpointCompleted does nothing: the recovery points are read when they are published.
+func (w *journalWriter) CheckpointCompleted(engine.RecoveryPoints) {}
 
-// Imaged does nothing, for the same reason as Checkpointed.
-func (o *journalWriter) Imaged(engine.Ref, engine.Marks) {}
+// ImageRecorded does nothing, for the same reason as Checkpointed.
+func (w *journalWriter) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
 // manualChangeKey is the context key that marks a receiver change requested by CHGJRN.
 type manualChangeKey struct{}
 
 // Change switches to the next receiver for CHGJRN.
-func (o *journalWriter) Change(ctx context.Context) error {
-	e := o.engine.Load()
+func (w *journalWriter) Change(ctx context.Context) error {
+	e := w.engine.Load()
 	if e == nil {
 		return fmt.Errorf("changing receivers: %w", ErrNotRunning)
 	}
@@ -123,15 +123,15 @@ func (o *journalWriter) Change(ctx context.Context) error {
 
 // Entries returns the number of entries in the attached receiver. It must not be called
 // with the engine locked.
-func (o *journalWriter) Entries() uint64 {
+func (w *journalWriter) Entries() uint64 {
 	for {
-		base, e := o.base.Load(), o.engine.Load()
+		base, e := w.base.Load(), w.engine.Load()
 		if e == nil {
 			return uint64(max(0, -base))
 		}
-		_, written := e.Written()
+		_, written := e.RecordCounts()
 		records := int64(written)
-		if base == o.base.Load() && records >= base {
+		if base == w.base.Load() && records >= base {
 			return uint64(records - base)
 		}
 	}
@@ -140,25 +140,25 @@ func (o *journalWriter) Entries() uint64 {
 // checkWritable returns an error if the journal's sequence numbers are exhausted. A newly
 // attached, empty receiver may reset them, so in that case the check is left until the
 // receiver is begun.
-func (o *journalWriter) checkWritable() error {
-	segments := o.log.Segments()
+func (w *journalWriter) checkWritable() error {
+	segments := w.log.Segments()
 	if n := len(segments); n > 0 && segments[n-1].Start == 0 {
 		return nil
 	}
-	return o.log.Full()
+	return w.log.CheckSequence()
 }
 
 // close releases the journal after a clean end.
-func (o *journalWriter) close() error { return o.log.Close(o.Entries()) }
+func (w *journalWriter) close() error { return w.log.Close(w.Entries()) }
 
 // closeAfterCrash releases the journal after a crash. Unforced records never became
 // entries, so the entries are counted in the receiver itself.
-func (o *journalWriter) closeAfterCrash() error {
-	n := o.Entries()
-	if j, err := o.sys.Journal(o.journal); err == nil {
-		if counted, err := o.sys.CountEntries(j.Attached); err == nil {
+func (w *journalWriter) closeAfterCrash() error {
+	n := w.Entries()
+	if j, err := w.sys.Journal(w.journal); err == nil {
+		if counted, err := w.sys.CountEntries(j.Attached); err == nil {
 			n = counted
 		}
 	}
-	return o.log.Close(n)
+	return w.log.Close(n)
 }

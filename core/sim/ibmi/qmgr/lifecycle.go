@@ -20,11 +20,11 @@ var ErrOpenUnits = errors.New("units of work are open")
 // the *engine.LogError and is also sent to QMQMMSG; Start can be retried after restoring
 // the receivers. Any other missing file is an *engine.FileError. A running or suspended
 // queue manager returns [ErrRunning].
-func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
+func (m *Manager) Start(ctx context.Context) (engine.RestartReport, error) {
 	m.runMu.Lock()
 	defer m.runMu.Unlock()
 	if m.engine != nil || m.state().Suspended {
-		return engine.Restarted{}, fmt.Errorf("starting queue manager %s: %w", m.Name(), ErrRunning)
+		return engine.RestartReport{}, fmt.Errorf("starting queue manager %s: %w", m.Name(), ErrRunning)
 	}
 	restart, err := m.start(ctx)
 	if err != nil {
@@ -33,13 +33,13 @@ func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
 	return restart, nil
 }
 
-func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
+func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
 	writer, err := m.openJournal()
 	if err != nil {
-		return engine.Restarted{}, err
+		return engine.RestartReport{}, err
 	}
 	if err := writer.checkWritable(); err != nil {
-		return engine.Restarted{}, errors.Join(err, writer.log.Close(writer.Entries()))
+		return engine.RestartReport{}, errors.Join(err, writer.log.Close(writer.Entries()))
 	}
 	e, restart, err := engine.Start(ctx, writer, m.engineOptions(writer))
 	if err != nil {
@@ -54,7 +54,7 @@ func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
 }
 
 // finishStart completes a start once the engine is running.
-func (m *Manager) finishStart(ctx context.Context, writer *journalWriter, e *engine.Engine, restart engine.Restarted) error {
+func (m *Manager) finishStart(ctx context.Context, writer *journalWriter, e *engine.Engine, restart engine.RestartReport) error {
 	if err := m.sendForObjects("AMQ7461", restart.Rebuilt); err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 			}
 		}
 	}
-	if err := m.writer.log.Full(); err != nil {
+	if err := m.writer.log.CheckSequence(); err != nil {
 		return err
 	}
 	refs := objectsWithoutMessages(m.engine)

@@ -18,7 +18,7 @@ func TestEndOptions(t *testing.T) {
 	if err := fx.manager.End(t.Context(), EndOptions{}); !errors.Is(err, ErrOpenUnits) || fx.manager.Status().State != string(Running) {
 		t.Errorf("controlled end: %v, %s", err, fx.manager.Status().State)
 	}
-	imageMark := func(queue string) engine.Mark {
+	imageMark := func(queue string) engine.LogPoint {
 		o, err := fx.manager.Engine().Object(engine.Ref{Kind: engine.Queue, Name: queue})
 		fx.must(err)
 		return o.Media

@@ -75,7 +75,7 @@ func (m *Manager) Recreate(ctx context.Context, selection Selection) (int, error
 			return err
 		}
 		for _, o := range objects {
-			recovered, err := e.Rebuild(ctx, o.Ref)
+			recovered, err := e.RecoverObject(ctx, o.Ref)
 			if err != nil {
 				return fmt.Errorf("re-creating %s: %w", o.Ref, err)
 			}
@@ -151,7 +151,7 @@ func (s Selection) objects(e *engine.Engine) ([]engine.Object, error) {
 }
 
 func (s Selection) matches(name string) bool {
-	return s.Name == "*" || os400.Generic(s.Name, name)
+	return s.Name == "*" || os400.MatchGeneric(s.Name, name)
 }
 
 // managerObjects returns the objects whose images MQ records automatically (*CTLG and
@@ -222,7 +222,7 @@ func (m *Manager) Damage(ctx context.Context, object string) error {
 // CountNonPersistent returns the number of non-persistent messages, which [Manager.Crash]
 // would lose. Messages hidden by a unit of work are not counted. It returns 0 if the
 // queue manager is not in memory.
-func (m *Manager) MemoryOnly /*rename:MemoryOnly:CountNonPersistent*/ () int {
+func (m *Manager) CountNonPersistent() int {
 	n := 0
 	count := func(msg engine.Message) bool {
 		if !msg.Persistent {

@@ -32,7 +32,7 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 				restore := fx.saveAndRemove(receiver)
 				_, err = fx.manager.Start(t.Context())
 				logErr := fx.wantUnavailable(err, receiver, media)
-				if logErr.Object != managerObjectRef(object) || logErr.Purpose != engine.ForRebuild {
+				if logErr.Object != managerObjectRef(object) || logErr.Purpose != engine.ForMediaRecovery {
 					t.Errorf("log error names the wrong object or purpose: %+v", logErr)
 				}
 				restore()
@@ -78,15 +78,15 @@ func TestCountNonPersistent(t *testing.T) {
 	fx.put("A", textMessage("kept"))
 	fx.put("A", engine.Message{Body: []byte("1")})
 	fx.put("B", engine.Message{Body: []byte("2")})
-	if n := fx.manager.MemoryOnly(); n != 2 {
+	if n := fx.manager.CountNonPersistent(); n != 2 {
 		t.Errorf("%d non-persistent messages, want 2", n)
 	}
 	fx.must(fx.manager.Damage(t.Context(), "B"))
-	if n := fx.manager.MemoryOnly(); n != 1 {
+	if n := fx.manager.CountNonPersistent(); n != 1 {
 		t.Errorf("%d messages, one queue damaged", n)
 	}
 	fx.crash()
-	if n := fx.manager.MemoryOnly(); n != 0 {
+	if n := fx.manager.CountNonPersistent(); n != 0 {
 		t.Errorf("%d messages after the crash", n)
 	}
 	fx.start()

@@ -31,8 +31,8 @@ func (f messageFields) withTime(t time.Time) messageFields {
 // newMessage builds a message from package msgtable. If oldFormat is set, AMQ7460 and
 // AMQ7462 contain only the time.
 func newMessage(id string, values messageFields, oldFormat bool) os400.Message {
-	template := msgtable.Of(id)
-	text, data := template.Say(values, oldFormat)
+	template := msgtable.Lookup(id)
+	text, data := template.Format(values, oldFormat)
 	return os400.Message{
 		ID: id, Kind: os400.Informational, Severity: template.Severity,
 		Text: text, Help: template.Help, Tokens: data, Program: checkpointProgram, User: mqUser,

@@ -49,7 +49,7 @@ func (m *Manager) Points() Points {
 }
 
 // pointAt converts a log mark to a Point.
-func (m *Manager) pointAt(mark engine.Mark) Point {
+func (m *Manager) pointAt(mark engine.LogPoint) Point {
 	p := Point{Receiver: MissingReceiver, Library: m.spec.Library, Time: m.localTime(mark.Time).Truncate(time.Millisecond)}
 	if r, ok := m.receiverHolding(mark); ok {
 		p.Receiver, p.Library = r.Name, r.Library
@@ -58,8 +58,8 @@ func (m *Manager) pointAt(mark engine.Mark) Point {
 }
 
 // receiverHolding returns the receiver that contains the entry at mark.
-func (m *Manager) receiverHolding(mark engine.Mark) (os400.Receiver, bool) {
-	return m.sys.Holding(m.Journal(), mark.LSN)
+func (m *Manager) receiverHolding(mark engine.LogPoint) (os400.Receiver, bool) {
+	return m.sys.ReceiverAt(m.Journal(), mark.LSN)
 }
 
 // localTime returns t in the system's time zone.

@@ -13,7 +13,7 @@ import (
 
 // checkpointState is the last checkpoint and the number of publications.
 type checkpointState struct {
-	checkpoint engine.Mark
+	checkpoint engine.LogPoint
 	published  int
 }
 

@@ -55,7 +55,7 @@ func (m *Manager) currentTransactions() []Transaction {
 		if u.Prepared {
 			t.State = statePrepared
 		}
-		if u.First != (engine.Mark{}) {
+		if u.First != (engine.LogPoint{}) {
 			first := m.pointAt(u.First)
 			t.Started, t.Receiver = first.Time, first.Receiver
 		}
@@ -159,7 +159,7 @@ func (u *Unit) Commit(ctx context.Context) error {
 // a crash before that keeps all of them or none.
 func (u *Unit) CommitLater(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error {
-		_, err := u.unit.CommitLater(ctx)
+		_, err := u.unit.CommitAsync(ctx)
 		return err
 	})
 }
@@ -179,7 +179,7 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	})
 }
 
-// Force makes earlier calls of [Unit.CommitLater] durable.
+// Force makes earlier calls of [Unit.CommitAsync] durable.
 func (m *Manager) Force(ctx context.Context) error {
 	return m.withEngine("forcing the journal", func(e *engine.Engine) error { return m.toEscape(e.Force(ctx, 0)) })
 }

@@ -70,7 +70,7 @@ func TestFormat(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := Say(level, "AMQ8005", Inserts{}); got != want {
+		if got := Format(level, "AMQ8005", Inserts{}); got != want {
 			t.Errorf("%s: Format returned %s", release, got)
 		}
 	}
@@ -94,7 +94,7 @@ func TestLogMessageTexts(t *testing.T) {
 		{"AMQ7472", Inserts{C1: "QL.A", C2: "qlocal"}, "AMQ7472E: Object QL.A, type qlocal damaged."},
 		{"AMQ5782", Inserts{Percent: 14.49, A2: 512, C1: "/var/mqm/log"}, "AMQ5782I: The file system containing '/var/mqm/log' is 14.49% used, with 512 MB free."},
 	} {
-		if got := Say(level, test.id, test.inserts); got != test.want {
+		if got := Format(level, test.id, test.inserts); got != test.want {
 			t.Errorf("Format returned %+v", got)
 		}
 	}

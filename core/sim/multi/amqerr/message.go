@@ -56,7 +56,7 @@ func (i Inserts) commentInserts() [3]string { return [3]string{i.C1, i.C2, i.C3}
 
 // Lookup returns the template for id. It panics if there is none, because IDs are
 // constants in the program.
-func Of /*rename:Of:Lookup*/ (id string) Template {
+func Lookup(id string) Template {
 	i, ok := slices.BinarySearchFunc(Catalog, id, func(t Template, id string) int { return strings.Compare(t.ID, id) })
 	if !ok {
 		panic("message is not in the catalog: " + id)
@@ -83,20 +83,20 @@ func expand(text string, level mqversion.Level, inserts Inserts) string {
 
 // Format returns a message as a command of that release prints it, such as "AMQ8005I: IBM MQ
 // queue manager changed."
-func Say /*rename:Say:Format*/ (level mqversion.Level, id string, inserts Inserts) string {
-	t := Of(id)
+func Format(level mqversion.Level, id string, inserts Inserts) string {
+	t := Lookup(id)
 	return t.prefix(level) + expand(t.Text, level, inserts)
 }
 
 // FormatWithoutID returns only the text of a message, such as "Object QL.A, type qlocal
 // recreated."
 func FormatWithoutID(level mqversion.Level, id string, inserts Inserts) string {
-	return expand(Of(id).Text, level, inserts)
+	return expand(Lookup(id).Text, level, inserts)
 }
 
 // prefix returns the start of a message, such as "AMQ8005I: ".
 func (t Template) prefix(level mqversion.Level) string {
-	if level.Severity() {
+	if level.HasSeveritySuffix() {
 		return t.ID + string(rune(t.Severity)) + ": "
 	}
 	return t.ID + ": "

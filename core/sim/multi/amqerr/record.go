@@ -49,7 +49,7 @@ func sanitize(text string) string {
 
 // formatText returns the record for the text log.
 func (s Settings) formatText(m Message) []byte {
-	t := Of(m.ID)
+	t := Lookup(m.ID)
 	lines := s.header(m)
 	lines = append(lines, wrap(t.prefix(s.Release)+expand(t.Text, s.Release, m.Inserts))...)
 	lines = append(lines, "", "EXPLANATION:")
@@ -154,7 +154,7 @@ type jsonRecord struct {
 // formatJSON returns the one-line record for the JSON log. There, IDs have a severity
 // letter in every release.
 func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
-	t := Of(m.ID)
+	t := Lookup(m.ID)
 	id := t.ID + string(rune(t.Severity))
 	arith := m.arithInserts()
 	for i, value := range arith {

@@ -109,15 +109,15 @@ func checkOrder(tb testing.TB, log string, next int) int {
 
 // The default size is 2 MB before 9.0.4 and 32 MB since. Sizes out of range are rejected.
 func TestSizes(t *testing.T) {
-	if w := mustOpen(t, fsys.At(t.TempDir()), testSettings("7.5")); w.settings.Size != 2<<20 {
+	if w := mustOpen(t, fsys.Dir(t.TempDir()), testSettings("7.5")); w.settings.Size != 2<<20 {
 		t.Errorf("unexpected default size: %+v", w.settings.Size)
 	}
-	if w := mustOpen(t, fsys.At(t.TempDir()), testSettings("9.4")); w.settings.Size != 32<<20 {
+	if w := mustOpen(t, fsys.Dir(t.TempDir()), testSettings("9.4")); w.settings.Size != 32<<20 {
 		t.Errorf("unexpected default size: %+v", w.settings.Size)
 	}
 	s := testSettings("9.4")
 	for _, s.Size = range []int64{1, 32767, 2147483649, -1} {
-		if _, err := Open(fsys.At(t.TempDir()), errorDir, s); !errors.Is(err, ErrSize) {
+		if _, err := Open(fsys.Dir(t.TempDir()), errorDir, s); !errors.Is(err, ErrSize) {
 			t.Errorf("%d: unexpected error: %v", s.Size, err)
 		}
 	}
@@ -214,7 +214,7 @@ func TestCrashWhileRotating(t *testing.T) {
 }
 
 func TestDeletedLogIsRecreated(t *testing.T) {
-	d := fsys.At(t.TempDir())
+	d := fsys.Dir(t.TempDir())
 	w := mustOpen(t, d, testSettings("9.4"))
 	mustWrite(t, w, extentMessage("AMQ7467", "S0000001.LOG", testTime))
 	if err := d.Remove(errorDir + "/AMQERR01.LOG"); err != nil {

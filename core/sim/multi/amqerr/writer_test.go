@@ -61,7 +61,7 @@ func extentMessage(id, extent string, at time.Time) Message {
 
 // The 9.1 layout, byte for byte.
 func TestLayout91(t *testing.T) {
-	d := fsys.At(t.TempDir())
+	d := fsys.Dir(t.TempDir())
 	w := mustOpen(t, d, testSettings("9.1.0.0"))
 	m := extentMessage("AMQ7467", "S0000112.LOG", testTime)
 	m.origin, m.Process = origin{program: "amqzmuc0", line: 439}, 14223
@@ -97,7 +97,7 @@ func TestWrapping(t *testing.T) {
 		id, manager string
 		token       int
 	}{{"AMQ7467", "QM1", 1}, {"AMQ7467", "PROD.PAYMENTS.QM01", 3}, {"AMQ7468", "QM1", 4}, {"AMQ7468", "PROD.PAYMENTS.QM01", 4}} {
-		lines := wrap(Say(level, test.id, Inserts{C1: test.manager, C2: "S0000112.LOG"}))
+		lines := wrap(Format(level, test.id, Inserts{C1: test.manager, C2: "S0000112.LOG"}))
 		if len(lines) != 2 {
 			t.Errorf("%s %s: %q", test.id, test.manager, lines)
 			continue
@@ -166,8 +166,8 @@ func checkRecords(t interface {
 // from got.
 func expectedRecord(s Settings, m Message, got errlog.Record, layout errlog.Layout) errlog.Record {
 	m.normalize()
-	text := strings.Join(strings.Fields(Say(s.Release, m.ID, m.Inserts)), " ")
-	template := Of(m.ID)
+	text := strings.Join(strings.Fields(Format(s.Release, m.ID, m.Inserts)), " ")
+	template := Lookup(m.ID)
 	want := errlog.Record{
 		ID: m.ID, Severity: errlog.Severity(template.Severity), Time: m.At.UTC().Truncate(time.Millisecond), Clock: errlog.UTC,
 		QueueManager: "QM1", Host: "h1", Process: fmt.Sprint(m.Process), Program: m.origin.program, Version: s.Release.String(),
@@ -179,7 +179,7 @@ func expectedRecord(s Settings, m Message, got errlog.Record, layout errlog.Layo
 		return want
 	}
 	want.Date = m.At.Format("01/02/2006 03:04:05 PM")
-	if !s.Release.Severity() {
+	if !s.Release.HasSeveritySuffix() {
 		want.Severity = 0
 	}
 	recordLayout := layoutOf(s.Release)

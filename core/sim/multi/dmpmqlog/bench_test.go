@@ -15,13 +15,13 @@ import (
 // BenchmarkDump dumps 256 MiB of log from a real disk, without message data. Each unit of
 // work puts and gets 200 messages of 1000 bytes.
 func BenchmarkDump(b *testing.B) {
-	d := fsys.At(b.TempDir())
+	d := fsys.Dir(b.TempDir())
 	l, err := extents.Create(d, logDir, extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 40, FilePages: 4096})
 	if err != nil {
 		b.Fatal(err)
 	}
 	fx := &fixture{t: b, owner: &logOwner{l, b}}
-	opts := engine.Options{Disk: d, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
+	opts := engine.Options{Disk: d, Dir: "qm", Costs: &costs, PartSize: 15_700, ImagePartSize: 60_000, Detail: true}
 	fx.engine, err = engine.Create(b.Context(), fx.owner, opts, l.ID())
 	fx.must(err)
 	fx.must(fx.engine.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, nil))

@@ -21,7 +21,7 @@ const (
 	msgFailed   = "AMQ7716E: DMPMQLOG command has finished unsuccessfully.\n"
 )
 
-// Dump prints a log. It returns one of this package's errors, a *wal.Damage or a write
+// Dump prints a log. It returns one of this package's errors, a *wal.DamageError or a write
 // error. After an error, the partial output ends with a failure message.
 func Dump(ctx context.Context, w io.Writer, log Source, o Options) error {
 	p := newPrinter(w, &o)
@@ -76,7 +76,7 @@ func (p *printer) dump(ctx context.Context, log *Source) error {
 
 // classifyReadError distinguishes an invalid start LSN from a damaged log.
 func classifyReadError(err error, from wal.LSN, first bool) error {
-	var damage *wal.Damage
+	var damage *wal.DamageError
 	if first && errors.As(err, &damage) && damage.LSN == from && damage.Err == nil {
 		return fmt.Errorf("%w: %s: %w", ErrStart, logformat.LSN(from), err)
 	}

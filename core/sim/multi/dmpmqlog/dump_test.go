@@ -35,7 +35,7 @@ func newFixtureWithAllRecords(t *testing.T) *fixture {
 	_, err = u.Get(ctx, "QL.A")
 	fx.must(err)
 	fx.must(u.Commit(ctx))
-	fx.must(fx.engine.Keep(ctx, "participant 1", []byte(`{"Name":"DB2","SwitchFile":"db2swit","OpenString":"SAMPLE","CloseString":"NONE"}`)))
+	fx.must(fx.engine.SetValue(ctx, "participant 1", []byte(`{"Name":"DB2","SwitchFile":"db2swit","OpenString":"SAMPLE","CloseString":"NONE"}`)))
 	global, err := fx.engine.BeginGlobal([]byte{0xCA, 0xFE})
 	fx.must(err)
 	_, err = global.Put(ctx, "QL.A", engine.Message{Persistent: true, Body: []byte("global")})
@@ -43,9 +43,9 @@ func newFixtureWithAllRecords(t *testing.T) *fixture {
 	fx.must(global.Prepare(ctx, []byte{0xCA, 0xFE}))
 	_, err = fx.engine.Checkpoint(ctx)
 	fx.must(err)
-	fx.must(fx.engine.Keep(ctx, "prepared cafe", []byte(`[0,1]`)))
+	fx.must(fx.engine.SetValue(ctx, "prepared cafe", []byte(`[0,1]`)))
 	fx.must(global.Commit(ctx))
-	fx.must(fx.engine.Drop(ctx, "prepared cafe"))
+	fx.must(fx.engine.DeleteValue(ctx, "prepared cafe"))
 	backedOut, err := fx.engine.Begin()
 	fx.must(err)
 	_, err = backedOut.Get(ctx, "QL.A")
@@ -297,7 +297,7 @@ func TestDumpErrors(t *testing.T) {
 	// With an extent missing, the dump prints the earlier records and then fails.
 	linear.must(linear.disk.Remove(linearLog.Segments[2].Name))
 	text, err := dump(t, linearLog, Options{Extent: "0"})
-	var damage *wal.Damage
+	var damage *wal.DamageError
 	if !errors.As(err, &damage) || damage.Segment != linearLog.Segments[2].Name || !strings.HasSuffix(text, msgFailed) {
 		t.Errorf("unexpected error: %v", err)
 	}

@@ -27,12 +27,12 @@ type logOwner struct {
 	t testing.TB
 }
 
-func (*logOwner) Now() time.Time                        { return time.Date(2026, 5, 28, 2, 15, 30, 250e6, time.UTC) }
-func (o *logOwner) Begun(s wal.Segment, _ uint64) error { return o.Log.Begun(s) }
-func (*logOwner) Imaged(engine.Ref, engine.Marks)       {}
+func (*logOwner) Now() time.Time                                  { return time.Date(2026, 5, 28, 2, 15, 30, 250e6, time.UTC) }
+func (o *logOwner) SegmentStarted(s wal.Segment, _ uint64) error  { return o.Log.RecordStart(s) }
+func (*logOwner) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
-func (o *logOwner) Checkpointed(m engine.Marks) {
-	if _, err := o.Passed(m.Restart.LSN, m.Media.LSN); err != nil {
+func (o *logOwner) CheckpointCompleted(m engine.RecoveryPoints) {
+	if _, err := o.RecordCheckpoint(m.Restart.LSN, m.Media.LSN); err != nil {
 		o.t.Error(err)
 	}
 }
@@ -53,41 +53,41 @@ func newFixture(tb testing.TB, kind extents.Kind) *fixture {
 	l, err := extents.Create(fx.disk, logDir, extents.Settings{Kind: kind, Primary: 4, Secondary: 3, FilePages: 64})
 	fx.must(err)
 	fx.owner = &logOwner{l, tb}
-	opts := engine.Options{Disk: fx.disk, Folder: "qm", Costs: &costs, Part: 15_700, ImagePart: 60_000, Detail: true}
+	opts := engine.Options{Disk: fx.disk, Dir: "qm", Costs: &costs, PartSize: 15_700, ImagePartSize: 60_000, Detail: true}
 	fx.engine, err = engine.Create(tb.Context(), fx.owner, opts, l.ID())
 	fx.must(err)
 	fx.must(fx.engine.Define(tb.Context(), engine.Ref{Kind: engine.Queue, Name: "QL.A"}, map[string]string{"DESCR": "a queue", "GET": "ENABLED"}))
 	return fx
 }
 
-func (r *fixture) must(err error) {
-	r.t.Helper()
+func (f *fixture) must(err error) {
+	f.t.Helper()
 	if err != nil {
-		r.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
 // end ends the queue manager and returns its log.
-func (r *fixture) end() Source {
-	r.t.Helper()
-	r.must(r.engine.End(r.t.Context()))
-	return r.source()
+func (f *fixture) end() Source {
+	f.t.Helper()
+	f.must(f.engine.End(f.t.Context()))
+	return f.source()
 }
 
-func (r *fixture) source() Source {
-	restart, _ := r.owner.Marks()
-	s := r.owner.Settings()
+func (f *fixture) source() Source {
+	restart, _ := f.owner.RecoveryPoints()
+	s := f.owner.Settings()
 	return Source{
-		Segments: r.owner.Segments(), Open: r.owner.Open, Head: restart, Circular: s.Kind == extents.Circular,
+		Segments: f.owner.Segments(), Open: f.owner.Open, Head: restart, Circular: s.Kind == extents.Circular,
 		Primary: s.Primary, Secondary: s.Secondary, FilePages: s.FilePages,
 	}
 }
 
 // put puts a message outside a unit of work.
-func (r *fixture) put(bytes int) {
-	r.t.Helper()
-	_, err := r.engine.Put(r.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bytes)})
-	r.must(err)
+func (f *fixture) put(bytes int) {
+	f.t.Helper()
+	_, err := f.engine.Put(f.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bytes)})
+	f.must(err)
 }
 
 // mustDump returns the output of a successful dump.
@@ -119,13 +119,13 @@ type dumpedRecord struct {
 	text   string
 }
 
-func (p dumpedRecord) field(t *testing.T, name string) string {
+func (r dumpedRecord) field(t *testing.T, name string) string {
 	t.Helper()
-	if len(p.fields[name]) != 1 {
-		t.Errorf("%s at %s: %s is %q", p.kind, p.lsn, name, p.fields[name])
+	if len(r.fields[name]) != 1 {
+		t.Errorf("%s at %s: %s is %q", r.kind, r.lsn, name, r.fields[name])
 		return ""
 	}
-	return p.fields[name][0]
+	return r.fields[name][0]
 }
 
 var (

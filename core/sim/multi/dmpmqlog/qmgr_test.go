@@ -46,7 +46,7 @@ func TestQueueManagerLog(t *testing.T) {
 	must(m.End(ctx, qmgr.EndOptions{Immediate: true}))
 	l, err := extents.Open(fsys.ReadOnly(d), m.LogDir(), m.LogSettings())
 	must(err)
-	restart, _ := l.Marks()
+	restart, _ := l.RecoveryPoints()
 	log := Source{Segments: l.Segments(), Open: l.Open, Head: restart}
 	_, records := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
 	found := map[string][]dumpedRecord{}

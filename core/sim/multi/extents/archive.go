@@ -11,7 +11,7 @@ import (
 // MarkArchived implements SET LOG ARCHIVED. It accepts any extent except the current one,
 // in any order, even if it is still required or already marked. Extents that are no
 // longer required are released immediately, so the archive copy must be durable first.
-func (l *Log) Archived /*rename:Archived:MarkArchived*/ (name string) error {
+func (l *Log) MarkArchived(name string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	i, err := l.findArchivable(name)
@@ -26,7 +26,7 @@ func (l *Log) Archived /*rename:Archived:MarkArchived*/ (name string) error {
 
 // MarkArchivedUpTo implements RESET QMGR TYPE(ARCHLOG): it marks an extent and all older
 // ones as archived.
-func (l *Log) ArchivedUpTo /*rename:ArchivedUpTo:MarkArchivedUpTo*/ (name string) error {
+func (l *Log) MarkArchivedUpTo(name string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	i, err := l.findArchivable(name)

@@ -19,7 +19,7 @@ func TestReleaseWaitsForArchive(t *testing.T) {
 	}
 	markArchived := func(name string) {
 		t.Helper()
-		if err := fx.log.Archived(name); err != nil {
+		if err := fx.log.MarkArchived(name); err != nil {
 			t.Errorf("%s: unexpected error: %v", name, err)
 		}
 	}
@@ -50,12 +50,12 @@ func TestArchivedUpTo(t *testing.T) {
 	fx.fillExtents(t, 5)
 	_, err := fx.checkpoint(0, 0)
 	must(t, err)
-	must(t, fx.log.ArchivedUpTo("S0000002.LOG")) // up to and including
+	must(t, fx.log.MarkArchivedUpTo("S0000002.LOG")) // up to and including
 	fx.wantListed(t, "S0000003", "S0000004", "S0000005")
 	if s := fx.log.Status(fx.writer.End()); s.Archived != "S0000003.LOG" {
 		t.Errorf("ARCHLOG %s", s.Archived)
 	}
-	must(t, fx.log.ArchivedUpTo("S0000004.LOG"))
+	must(t, fx.log.MarkArchivedUpTo("S0000004.LOG"))
 	fx.wantListed(t, "S0000005")
 }
 
@@ -77,10 +77,10 @@ func TestMarkArchivedErrors(t *testing.T) {
 	} {
 		fx := newFixture(t, tc.settings)
 		fx.fillExtents(t, 2)
-		if err := fx.log.Archived(tc.name); !errors.Is(err, tc.want) {
+		if err := fx.log.MarkArchived(tc.name); !errors.Is(err, tc.want) {
 			t.Errorf("%s %s: archived %q: %v, want %v", tc.settings.Kind, tc.settings.Management, tc.name, err, tc.want)
 		}
-		if err := fx.log.ArchivedUpTo(tc.name); !errors.Is(err, tc.want) {
+		if err := fx.log.MarkArchivedUpTo(tc.name); !errors.Is(err, tc.want) {
 			t.Errorf("%s %s: archived up to %q: %v, want %v", tc.settings.Kind, tc.settings.Management, tc.name, err, tc.want)
 		}
 	}
@@ -90,10 +90,10 @@ func TestMarkArchivedErrors(t *testing.T) {
 func TestNextExtentCannotBeArchived(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 3, 2))
 	fx.fillExtents(t, 1)
-	_, err := fx.log.Next(t.Context())
+	_, err := fx.log.NextSegment(t.Context())
 	must(t, err)
 	for _, name := range []string{"S0000001.LOG", "S0000002.LOG"} {
-		if err := fx.log.Archived(name); !errors.Is(err, ErrCurrent) {
+		if err := fx.log.MarkArchived(name); !errors.Is(err, ErrCurrent) {
 			t.Errorf("%s: unexpected error: %v", name, err)
 		}
 	}
@@ -104,7 +104,7 @@ func TestNextExtentCannotBeArchived(t *testing.T) {
 func TestCrashDuringRelease(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 2, 6))
 	fx.fillExtents(t, 3)
-	must(t, fx.log.ArchivedUpTo("S0000001.LOG"))
+	must(t, fx.log.MarkArchivedUpTo("S0000001.LOG"))
 	fx.restart, fx.media = fx.lsnFromEnd(0), fx.lsnFromEnd(0)
 	l := fx.log
 	l.state.restart, l.state.media, l.hasCheckpoint = fx.restart, fx.media, true

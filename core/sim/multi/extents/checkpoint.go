@@ -16,7 +16,7 @@ const demandWindow = 3
 // and releases unneeded extents according to the log type and management. It returns the
 // file operations since the previous checkpoint. After an error all required extents are
 // intact, and the next call retries the rest.
-func (l *Log) Passed /*rename:Passed:RecordCheckpoint*/ (restart, media wal.LSN) (Pass, error) {
+func (l *Log) RecordCheckpoint(restart, media wal.LSN) (FileStats, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.demand = append([]int{l.extentsFrom(l.state.restart)}, l.demand[:min(len(l.demand), demandWindow-1)]...)
@@ -31,7 +31,7 @@ func (l *Log) Passed /*rename:Passed:RecordCheckpoint*/ (restart, media wal.LSN)
 		err = fmt.Errorf("after a checkpoint: %w", err)
 	}
 	stats := l.stats
-	l.stats, l.started = Pass{}, 0
+	l.stats, l.started = FileStats{}, 0
 	return stats, err
 }
 

@@ -17,7 +17,7 @@ func TestControlFileRoundTrip(t *testing.T) {
 	settings.Began = time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
 	fx := newFixture(t, settings)
 	fx.fillExtents(t, 4)
-	must(t, fx.log.ArchivedUpTo("S0000001.LOG"))
+	must(t, fx.log.MarkArchivedUpTo("S0000001.LOG"))
 	l, err := Open(fx.disk, logDir, settings)
 	must(t, err)
 	if !bytes.Equal(l.state.encode(), fx.log.state.encode()) {

@@ -17,7 +17,7 @@ func runWorkload(fx *fixture) error {
 		}
 		if fx.settings.Management == Archive {
 			if name := fx.listed()[0]; name != fx.log.Current() {
-				if err := fx.log.Archived(name); err != nil {
+				if err := fx.log.MarkArchived(name); err != nil {
 					return err
 				}
 			}

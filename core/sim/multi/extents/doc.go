@@ -17,7 +17,7 @@
 //     first so that no gap appears.
 //
 // For both types, the records that restart needs may span at most LogPrimaryFiles +
-// LogSecondaryFiles extents. Beyond that, [Log.Next] returns [ErrFull].
+// LogSecondaryFiles extents. Beyond that, [Log.NextSegment] returns [ErrFull].
 //
 // # Crash safety
 //

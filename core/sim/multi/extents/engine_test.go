@@ -23,11 +23,11 @@ type logOwner struct {
 	err error
 }
 
-func (*logOwner) Now() time.Time                        { return time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC) }
-func (o *logOwner) Begun(s wal.Segment, _ uint64) error { return o.Log.Begun(s) }
-func (*logOwner) Imaged(engine.Ref, engine.Marks)       {}
-func (o *logOwner) Checkpointed(m engine.Marks) {
-	_, err := o.Passed(m.Restart.LSN, m.Media.LSN)
+func (*logOwner) Now() time.Time                                  { return time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC) }
+func (o *logOwner) SegmentStarted(s wal.Segment, _ uint64) error  { return o.Log.RecordStart(s) }
+func (*logOwner) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
+func (o *logOwner) CheckpointCompleted(m engine.RecoveryPoints) {
+	_, err := o.RecordCheckpoint(m.Restart.LSN, m.Media.LSN)
 	o.err = errors.Join(o.err, err)
 }
 
@@ -46,7 +46,7 @@ type testManager struct {
 }
 
 func (m *testManager) options() engine.Options {
-	return engine.Options{Disk: m.disk, Folder: "var/mqm/qmgrs/QM1"}
+	return engine.Options{Disk: m.disk, Dir: "var/mqm/qmgrs/QM1"}
 }
 
 func must(t *testing.T, err error) {
@@ -90,8 +90,8 @@ func (m *testManager) checkQueue(t *testing.T) {
 
 func (m *testManager) checkpointIfNearlyFull(t *testing.T) {
 	t.Helper()
-	restart, _ := m.owner.Marks()
-	if m.owner.Room(restart, m.engine.Status().End) < 40<<10 {
+	restart, _ := m.owner.RecoveryPoints()
+	if m.owner.FreeSpace(restart, m.engine.Status().End) < 40<<10 {
 		_, err := m.engine.Checkpoint(t.Context())
 		must(t, err)
 	}
@@ -154,7 +154,7 @@ func TestQueueManagerOnExtents(t *testing.T) {
 			must(t, m.engine.End(t.Context()))
 			m.start(t)
 			must(t, m.owner.err)
-			if _, media := m.owner.Marks(); settings.Kind == extents.Linear && media == wal.First {
+			if _, media := m.owner.RecoveryPoints(); settings.Kind == extents.Linear && media == wal.First {
 				t.Error("the media recovery point never advanced")
 			}
 		})
@@ -175,7 +175,7 @@ func (m *testManager) housekeep(t *testing.T, rng *rand.Rand, step int) {
 		must(t, err)
 	case m.settings.Kind == extents.Linear && step%97 == 96:
 		must(t, m.engine.Damage(t.Context(), queue))
-		if _, err := m.engine.Rebuild(t.Context(), queue); err != nil {
+		if _, err := m.engine.RecoverObject(t.Context(), queue); err != nil {
 			t.Fatalf("step %d: %v", step, err)
 		}
 		m.checkQueue(t)
@@ -183,7 +183,7 @@ func (m *testManager) housekeep(t *testing.T, rng *rand.Rand, step int) {
 		segments := m.owner.Segments()
 		if len(segments) > 2 {
 			name := segments[rng.IntN(len(segments)-1)].Name
-			if err := m.owner.ArchivedUpTo(name[len(name)-12:]); !errors.Is(err, extents.ErrCurrent) {
+			if err := m.owner.MarkArchivedUpTo(name[len(name)-12:]); !errors.Is(err, extents.ErrCurrent) {
 				must(t, err)
 			}
 		}

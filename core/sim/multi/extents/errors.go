@@ -52,15 +52,15 @@ func (e *ControlError) Error() string { return fmt.Sprintf("log control file %s:
 
 // OccupiedError means that the log cannot continue because a foreign file has the name of
 // the next extent. It wraps [ErrOccupied].
-type TakenError /*rename:TakenError:OccupiedError*/ struct {
+type OccupiedError struct {
 	Name string // name of the file on the disk
 	Err  error
 }
 
-func (e *TakenError) Error() string { return e.Err.Error() }
+func (e *OccupiedError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the cause.
-func (e *TakenError) Unwrap() error { return e.Err }
+func (e *OccupiedError) Unwrap() error { return e.Err }
 
 // Unwrap returns the cause.
 func (e *ControlError) Unwrap() error { return e.Err }

@@ -25,7 +25,7 @@ type fileCounts struct {
 // restart point and the end of the log. It counts the rest of the current extent and the
 // further extents that the file limits and the file system allow. Space wasted at the end
 // of an extent is not subtracted.
-func (l *Log) Room /*rename:Room:FreeSpace*/ (restart, end wal.LSN) int64 {
+func (l *Log) FreeSpace(restart, end wal.LSN) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := len(l.state.extents)
@@ -45,7 +45,7 @@ func (l *Log) Room /*rename:Room:FreeSpace*/ (restart, end wal.LSN) int64 {
 
 // LimitedByDisk reports whether [Log.FreeSpace] is limited by the file system rather than
 // by the number of extents.
-func (l *Log) Limited /*rename:Limited:LimitedByDisk*/ (restart wal.LSN) bool {
+func (l *Log) LimitedByDisk(restart wal.LSN) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.state.extents) == 0 {
@@ -57,7 +57,7 @@ func (l *Log) Limited /*rename:Limited:LimitedByDisk*/ (restart wal.LSN) bool {
 
 // OccupiedErr returns an error that wraps [ErrOccupied] if foreign files limit
 // [Log.FreeSpace], or else nil.
-func (l *Log) Taken /*rename:Taken:OccupiedErr*/ () error {
+func (l *Log) OccupiedErr() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.state.extents) == 0 {

@@ -64,7 +64,7 @@ func createFixture(d fsys.FS, s Settings) (*fixture, error) {
 	if fx.log, err = Create(d, logDir, s); err != nil {
 		return fx, err
 	}
-	first, err := fx.log.Next(context.Background())
+	first, err := fx.log.NextSegment(context.Background())
 	if err != nil {
 		return fx, err
 	}
@@ -90,12 +90,12 @@ func newFixture(tb testing.TB, s Settings) *fixture {
 
 func (fx *fixture) recordStart() error {
 	s, _ := fx.writer.Current()
-	return fx.log.Begun(s)
+	return fx.log.RecordStart(s)
 }
 
 // rotate starts the next extent.
 func (fx *fixture) rotate() error {
-	next, err := fx.log.Next(context.Background())
+	next, err := fx.log.NextSegment(context.Background())
 	if err != nil {
 		return err
 	}
@@ -127,10 +127,10 @@ func (fx *fixture) writeRecord(n int) error {
 
 // checkpoint sets the restart and media recovery points to restartBack and mediaBack
 // records before the last one. The points never move back.
-func (fx *fixture) checkpoint(restartBack, mediaBack int) (Pass, error) {
+func (fx *fixture) checkpoint(restartBack, mediaBack int) (FileStats, error) {
 	fx.restart = max(fx.restart, fx.lsnFromEnd(restartBack))
 	fx.media = max(fx.media, fx.lsnFromEnd(mediaBack))
-	return fx.log.Passed(fx.restart, fx.media)
+	return fx.log.RecordCheckpoint(fx.restart, fx.media)
 }
 
 func (fx *fixture) lsnFromEnd(n int) wal.LSN { return fx.acked[max(0, len(fx.acked)-1-n)].lsn }

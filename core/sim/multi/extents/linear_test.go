@@ -81,7 +81,7 @@ func TestRequiredExtentRemovedWhileRunning(t *testing.T) {
 			_, err = fx.checkpoint(3, 3) // to S0000001
 			must(t, err)
 			must(t, fx.writer.Close())
-			var damage *wal.Damage
+			var damage *wal.DamageError
 			if err := fx.reopen(); !errors.As(err, &damage) || !errors.Is(err, fs.ErrNotExist) {
 				t.Fatalf("start without the extent: %v", err)
 			}
@@ -109,15 +109,15 @@ func TestAutomaticReuses(t *testing.T) {
 	fx.fillExtents(t, 4)
 	fx.wantFiles(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004")
 	fx.media = fx.restart // media recovery still needs all extents
-	stats, err := fx.log.Passed(fx.lsnFromEnd(0), fx.restart)
+	stats, err := fx.log.RecordCheckpoint(fx.lsnFromEnd(0), fx.restart)
 	must(t, err)
-	if want := (Pass{Created: 2, Reused: 2}); stats != want {
+	if want := (FileStats{Created: 2, Reused: 2}); stats != want {
 		t.Errorf("%+v, want %+v", stats, want)
 	}
 	fx.wantFiles(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004")
 	stats, err = fx.checkpoint(0, 0)
 	must(t, err)
-	if want := (Pass{Deleted: 2}); stats != want {
+	if want := (FileStats{Deleted: 2}); stats != want {
 		t.Errorf("%+v, want %+v", stats, want)
 	}
 	fx.wantFiles(t, "R0000000", "R0000001", "S0000004")
@@ -146,7 +146,7 @@ func TestNumbersWrap(t *testing.T) {
 				t.Errorf("CURRLOG %s, RECLOG %s", s.Current, s.Restart)
 			}
 			if management == Archive {
-				must(t, fx.log.ArchivedUpTo("S0000000.LOG"))
+				must(t, fx.log.MarkArchivedUpTo("S0000000.LOG"))
 				if s := fx.log.Status(fx.writer.End()); s.Archived != "S0000001.LOG" {
 					t.Errorf("ARCHLOG %s", s.Archived)
 				}
@@ -166,7 +166,7 @@ func TestNumbersWrap(t *testing.T) {
 			for range 4 {
 				fx.fillExtents(t, 2)
 				if management == Archive {
-					must(t, fx.log.ArchivedUpTo(fx.listed()[len(fx.listed())-2]))
+					must(t, fx.log.MarkArchivedUpTo(fx.listed()[len(fx.listed())-2]))
 				}
 				_, err := fx.checkpoint(1, 1)
 				must(t, err)
@@ -206,7 +206,7 @@ func TestFileSystemFull(t *testing.T) {
 	fx, err := createFixture(d, linearSettings(Automatic, 3, 4))
 	must(t, err)
 	fx.fillExtents(t, 3)
-	if free := fx.log.Room(fx.restart, fx.writer.End()); free != 4096-int64(fx.writer.End()-fx.log.Segments()[3].Start) {
+	if free := fx.log.FreeSpace(fx.restart, fx.writer.End()); free != 4096-int64(fx.writer.End()-fx.log.Segments()[3].Start) {
 		t.Errorf("%d bytes free", free)
 	}
 	err = fx.writeRecord(3000)

@@ -24,9 +24,9 @@ type Log struct {
 	mu            sync.Mutex
 	settings      Settings
 	state         controlState
-	hasCheckpoint bool // a checkpoint since Open has established the recovery points
-	stats         Pass // since the last checkpoint
-	started       int  // extents started since the last checkpoint
+	hasCheckpoint bool      // a checkpoint since Open has established the recovery points
+	stats         FileStats // since the last checkpoint
+	started       int       // extents started since the last checkpoint
 	counts        fileCounts
 	// demand is the number of extents that restart needed before each recent checkpoint,
 	// newest first.
@@ -34,7 +34,7 @@ type Log struct {
 }
 
 // FileStats counts the file operations between two checkpoints (AMQ7490).
-type Pass /*rename:Pass:FileStats*/ struct{ Created, Reused, Deleted int }
+type FileStats struct{ Created, Reused, Deleted int }
 
 // Create creates a log in dir, with its control file and all primary files. If a log
 // exists there, the error wraps fs.ErrExist.
@@ -142,10 +142,10 @@ func (l *Log) Segments() []wal.Segment {
 // Open opens an extent by its name on the disk.
 func (l *Log) Open(name string) (wal.Source, error) { return l.disk.Open(name) }
 
-// Next prepares the next extent, lists it durably and returns it. The error wraps
+// NextSegment prepares the next extent, lists it durably and returns it. The error wraps
 // [ErrFull] if restart needs all allowed extents, or syscall.ENOSPC if the file system is
 // full (AMQ6708). In both cases the log's records are unchanged.
-func (l *Log) Next(ctx context.Context) (wal.Layout, error) {
+func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	if err := ctx.Err(); err != nil {
 		return wal.Layout{}, context.Cause(ctx)
 	}
@@ -180,7 +180,7 @@ func (l *Log) prepareNext() (int, error) {
 }
 
 // RecordStart saves the first LSN of the last extent in the list.
-func (l *Log) Begun /*rename:Begun:RecordStart*/ (s wal.Segment) error {
+func (l *Log) RecordStart(s wal.Segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := len(l.state.extents)
@@ -207,9 +207,9 @@ func (l *Log) prepare(name string, reuse bool) error {
 // may hold old records of this log. Other programs can write to active/ too; their files
 // cause [ErrOccupied].
 func (l *Log) checkUsable(name string, reuse bool) error {
-	err := wal.Vacant(l.openNoFollow, l.layout(name, reuse), l.state.id)
+	err := wal.CheckUsable(l.openNoFollow, l.layout(name, reuse), l.state.id)
 	if errors.Is(err, ErrOccupied) {
-		return &TakenError{Name: l.path(name), Err: err}
+		return &OccupiedError{Name: l.path(name), Err: err}
 	}
 	return err
 }
@@ -224,7 +224,9 @@ func (l *Log) openNoFollow(name string) (wal.Source, error) {
 }
 
 // readHeader reads the header of a file in active/.
-func (l *Log) readHeader(name string) (wal.Head, error) { return wal.ReadHead(l.Open, l.path(name)) }
+func (l *Log) readHeader(name string) (wal.SegmentInfo, error) {
+	return wal.ReadSegmentInfo(l.Open, l.path(name))
+}
 
 // remove deletes a file. A missing file is not an error.
 func (l *Log) remove(name string) error {

@@ -65,7 +65,7 @@ func (l *Log) checkTargetEmpty() error {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != markerName+fsys.NewSuffix }); i >= 0 {
+		if i := slices.IndexFunc(names, func(n string) bool { return n != ActiveName && n != markerName+fsys.TempSuffix }); i >= 0 {
 			return fmt.Errorf("%w: %s", fs.ErrExist, path.Join(dir, names[i]))
 		}
 	}

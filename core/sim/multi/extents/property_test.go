@@ -86,9 +86,9 @@ func (m *stateMachine) archive(t *rapid.T) error {
 	name := rapid.SampledFrom(m.listed()).Draw(t, "archived")
 	var err error
 	if rapid.Bool().Draw(t, "include older") {
-		err = m.log.ArchivedUpTo(name)
+		err = m.log.MarkArchivedUpTo(name)
 	} else {
-		err = m.log.Archived(name)
+		err = m.log.MarkArchived(name)
 	}
 	if errors.Is(err, ErrCurrent) || errors.Is(err, ErrLogType) {
 		return nil
@@ -170,7 +170,7 @@ func (m *stateMachine) check(t *rapid.T) {
 		from = min(from, m.media)
 	}
 	_, err := m.read(from)
-	var damage *wal.Damage
+	var damage *wal.DamageError
 	if errors.As(err, &damage) && errors.Is(err, fs.ErrNotExist) && m.deleted[damage.Segment] != nil {
 		return
 	}

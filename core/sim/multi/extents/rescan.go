@@ -128,11 +128,11 @@ func (l *Log) rescanNewer() error {
 
 // headerOrZero returns the header of an extent, or a zero header if the extent is missing
 // or invalid.
-func (l *Log) headerOrZero(number int) (wal.Head, error) {
+func (l *Log) headerOrZero(number int) (wal.SegmentInfo, error) {
 	header, err := l.readHeader(mq.ExtentName(number))
-	var damage *wal.Damage
+	var damage *wal.DamageError
 	if errors.As(err, &damage) {
-		return wal.Head{}, nil
+		return wal.SegmentInfo{}, nil
 	}
 	return header, err
 }
@@ -205,7 +205,7 @@ func (l *Log) newestChain() ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	headers := map[uint64]wal.Head{} // by sequence number
+	headers := map[uint64]wal.SegmentInfo{} // by sequence number
 	numbers := map[uint64]int{}
 	newest := uint64(0)
 	for _, number := range existing {

@@ -133,7 +133,7 @@ func (l *Log) Oldest() string {
 }
 
 // RecoveryPoints returns the restart and media recovery LSNs of the last checkpoint.
-func (l *Log) Marks /*rename:Marks:RecoveryPoints*/ () (restart, media wal.LSN) {
+func (l *Log) RecoveryPoints() (restart, media wal.LSN) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.state.restart, l.state.media

@@ -76,13 +76,13 @@ func TestFreeSpace(t *testing.T) {
 			fx, err := createFixture(quota.New(crashtest.New(), logDir, size), tc.settings)
 			must(t, err)
 			rest := 4096 - int64(fx.writer.End()-wal.First)
-			if got := fx.log.Room(fx.restart, fx.writer.End()); got != tc.want*4096+rest {
+			if got := fx.log.FreeSpace(fx.restart, fx.writer.End()); got != tc.want*4096+rest {
 				t.Errorf("%d bytes free, want %d plus %d in the current extent", got, tc.want*4096, rest)
 			}
 			for range tc.want {
 				must(t, fx.rotate())
 			}
-			if got := fx.log.Room(fx.restart, fx.writer.End()); got != 4096 {
+			if got := fx.log.FreeSpace(fx.restart, fx.writer.End()); got != 4096 {
 				t.Errorf("%d bytes free in the last extent", got)
 			}
 			if err := fx.rotate(); err == nil || errors.Is(err, crashtest.ErrPower) {

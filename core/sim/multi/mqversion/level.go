@@ -45,7 +45,7 @@ func (l Level) AtLeast(version, release, modification int) bool {
 }
 
 // CommandLevel returns the value of CMDLEVEL, such as 932 for 9.3.2.
-func (l Level) Command /*rename:Command:CommandLevel*/ () int {
+func (l Level) CommandLevel() int {
 	return l.Version*100 + l.Release*10 + min(l.Modification, 9)
 }
 
@@ -64,4 +64,4 @@ func (l Level) Product() string {
 
 // HasSeveritySuffix reports whether message IDs end in a severity letter: AMQ8005I since
 // 9.0.4, AMQ8005 before.
-func (l Level) Severity /*rename:Severity:HasSeveritySuffix*/ () bool { return l.AtLeast(9, 0, 4) }
+func (l Level) HasSeveritySuffix() bool { return l.AtLeast(9, 0, 4) }

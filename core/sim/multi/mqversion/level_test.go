@@ -20,11 +20,11 @@ func TestParse(t *testing.T) {
 // A 9.4.2 queue manager reports CMDLEVEL(942) and VERSION(09040200).
 func TestFormats(t *testing.T) {
 	l := Level{9, 4, 2, 0}
-	if l.Command() != 942 || l.Digits() != "09040200" || l.String() != "9.4.2.0" || l.Product() != "IBM MQ" || !l.Severity() {
-		t.Errorf("unexpected command level %v, digits %v, version %v, product %v or severity suffix %v", l.Command(), l.Digits(), l, l.Product(), l.Severity())
+	if l.CommandLevel() != 942 || l.Digits() != "09040200" || l.String() != "9.4.2.0" || l.Product() != "IBM MQ" || !l.HasSeveritySuffix() {
+		t.Errorf("unexpected command level %v, digits %v, version %v, product %v or severity suffix %v", l.CommandLevel(), l.Digits(), l, l.Product(), l.HasSeveritySuffix())
 	}
-	if old := (Level{8, 0, 0, 15}); old.Product() != "WebSphere MQ" || old.Severity() || old.Command() != 800 {
-		t.Errorf("unexpected product %v, severity suffix %v or command level %v for 8.0", old.Product(), old.Severity(), old.Command())
+	if old := (Level{8, 0, 0, 15}); old.Product() != "WebSphere MQ" || old.HasSeveritySuffix() || old.CommandLevel() != 800 {
+		t.Errorf("unexpected product %v, severity suffix %v or command level %v for 8.0", old.Product(), old.HasSeveritySuffix(), old.CommandLevel())
 	}
 }
 

@@ -27,11 +27,11 @@ type Attribute struct {
 	Name string
 	// Negation is the negative keyword of a flag, such as NOSHARE.
 	Negation string
-	Form/*rename:Form:Type*/ ValueType
-	Words/*rename:Words:Keywords*/ []string
+	Type     ValueType
+	Keywords []string
 	// Min and Max bound a number. Length limits a string, or each string in a list.
-	Least /*rename:Least:Min*/, Most/*rename:Most:Max*/ int64
-	Length int
+	Min, Max int64
+	Length   int
 	// Default is the value in a new object. DefaultBySubtype overrides it for certain
 	// values of the class's selector.
 	Default          string
@@ -41,7 +41,7 @@ type Attribute struct {
 	// Since is the first release with the attribute. Zero means all.
 	Since mqversion.Level
 	// ReadOnly attributes cannot be set. DefineOnly attributes can be set only by DEFINE.
-	Fixed /*rename:Fixed:ReadOnly*/, Made/*rename:Made:DefineOnly*/ bool
+	ReadOnly, DefineOnly bool
 }
 
 func (a *Attribute) existsAt(level mqversion.Level) bool {
@@ -59,17 +59,17 @@ func (a *Attribute) defaultFor(subtype string) string {
 // value is treated as empty.
 func (a *Attribute) Check(values []string) (string, error) {
 	switch {
-	case a.Form == List:
+	case a.Type == List:
 		return a.checkList(values)
 	case len(values) == 0:
 		values = []string{""}
-	case len(values) > 1 && a.Form == Text && a.Length > 0:
+	case len(values) > 1 && a.Type == Text && a.Length > 0:
 		values = []string{strings.Join(values, ",")} // as in CONNAME
 	case len(values) > 1:
 		return "", fmt.Errorf("%s takes one value", a.Name)
 	}
 	value := strings.TrimRight(values[0], " ")
-	switch a.Form {
+	switch a.Type {
 	case Text:
 		if utf8.RuneCountInString(value) > a.Length {
 			return "", fmt.Errorf("%s takes at most %d characters", a.Name, a.Length)
@@ -77,11 +77,11 @@ func (a *Attribute) Check(values []string) (string, error) {
 		return value, nil
 	case Number:
 		n, err := strconv.ParseInt(value, 10, 64)
-		if err == nil && n >= a.Least && n <= a.Most {
+		if err == nil && n >= a.Min && n <= a.Max {
 			return strconv.FormatInt(n, 10), nil
 		}
 	}
-	if slices.Contains(a.Words, value) {
+	if slices.Contains(a.Keywords, value) {
 		return value, nil
 	}
 	return "", fmt.Errorf("%s: invalid value %q", a.Name, value)
@@ -99,15 +99,15 @@ func (a *Attribute) checkList(values []string) (string, error) {
 		}
 		valid = append(valid, value)
 	}
-	if len(valid) > int(a.Most) {
-		return "", fmt.Errorf("%s takes at most %d values", a.Name, a.Most)
+	if len(valid) > int(a.Max) {
+		return "", fmt.Errorf("%s takes at most %d values", a.Name, a.Max)
 	}
 	return strings.Join(valid, ","), nil
 }
 
 // text describes a string attribute of up to length characters.
 func text(name string, length int) Attribute {
-	return Attribute{Name: name, Form: Text, Length: length}
+	return Attribute{Name: name, Type: Text, Length: length}
 }
 
 // objectName describes an attribute that names an object.
@@ -115,12 +115,12 @@ func objectName(name string) Attribute { return text(name, 48) }
 
 // number describes an attribute that is a number in a range or one of the keywords.
 func number(name string, defaultValue, lowest, highest int64, keywords ...string) Attribute {
-	return Attribute{Name: name, Form: Number, Default: strconv.FormatInt(defaultValue, 10), Least: lowest, Most: highest, Words: keywords}
+	return Attribute{Name: name, Type: Number, Default: strconv.FormatInt(defaultValue, 10), Min: lowest, Max: highest, Keywords: keywords}
 }
 
 // enum describes an attribute that is one of the keywords. The first is the default.
 func enum(name string, keywords ...string) Attribute {
-	return Attribute{Name: name, Form: Enum, Default: keywords[0], Words: keywords}
+	return Attribute{Name: name, Type: Enum, Default: keywords[0], Keywords: keywords}
 }
 
 // flag describes a pair of keywords. The first is the default.
@@ -129,16 +129,16 @@ func flag(defaultValue, other string) Attribute {
 	if strings.HasPrefix(defaultValue, "NO") {
 		name, negation = other, defaultValue
 	}
-	return Attribute{Name: name, Negation: negation, Form: Flag, Default: defaultValue, Words: []string{name, negation}}
+	return Attribute{Name: name, Negation: negation, Type: Flag, Default: defaultValue, Keywords: []string{name, negation}}
 }
 
 func list(name string, length int, maxItems int64) Attribute {
-	return Attribute{Name: name, Form: List, Length: length, Most: maxItems}
+	return Attribute{Name: name, Type: List, Length: length, Max: maxItems}
 }
 
 // readOnly describes an attribute that only the queue manager sets.
 func readOnly(name, defaultValue string) Attribute {
-	return Attribute{Name: name, Form: Text, Default: defaultValue, Fixed: true}
+	return Attribute{Name: name, Type: Text, Default: defaultValue, ReadOnly: true}
 }
 
 func (a Attribute) withDefault(defaultValue string) Attribute {
@@ -169,6 +169,6 @@ func (a Attribute) since(version, release, modification int) Attribute {
 }
 
 func (a Attribute) defineOnly() Attribute {
-	a.Made = true
+	a.DefineOnly = true
 	return a
 }

@@ -31,6 +31,6 @@ var managerAttributes = []Attribute{
 	text("SSLKEYR", 256), number("SSLRKEYC", 0, 0, maxNumber), enum("STATACLS", "QMGR", "NONE", "LOW", "MEDIUM", "HIGH"),
 	enum("STATCHL", "OFF", "NONE", "LOW", "MEDIUM", "HIGH"), number("STATINT", 1800, 1, 604800), enum("STATMQI", "OFF", "ON"),
 	enum("STATQ", "OFF", "ON", "NONE"), enum("STRSTPEV", "ENABLED", "DISABLED"), text("SUITEB", 64).withDefault("NONE").since(7, 1, 0),
-	{Name: "SYNCPT", Form: Flag, Default: "SYNCPT", Words: []string{"SYNCPT"}, Fixed: true}, number("TREELIFE", 1800, 0, 604000),
+	{Name: "SYNCPT", Type: Flag, Default: "SYNCPT", Keywords: []string{"SYNCPT"}, ReadOnly: true}, number("TREELIFE", 1800, 0, 604000),
 	number("TRIGINT", maxNumber, 0, maxNumber), readOnly("VERSION", ""), readOnly("XRCAP", "NO").since(8, 0, 0),
 }

@@ -51,7 +51,7 @@ type Class struct {
 	// cannot have the same name.
 	Family string
 	// MaxNameLength is the maximum length of an object name.
-	Longest/*rename:Longest:MaxNameLength*/ int
+	MaxNameLength int
 	// Selector is the attribute, such as CHLTYPE, that determines which other attributes
 	// an object has.
 	Selector string
@@ -63,7 +63,7 @@ type Class struct {
 	HasImage bool
 	// DisplayID, CreatedID, ChangedID and DeletedID are the message IDs of the MQSC
 	// responses.
-	Shown /*rename:Shown:DisplayID*/, Created /*rename:Created:CreatedID*/, Changed /*rename:Changed:ChangedID*/, Deleted/*rename:Deleted:DeletedID*/ string
+	DisplayID, CreatedID, ChangedID, DeletedID string
 	// Attributes lists the attributes in the order that DISPLAY prints them after the
 	// heading and the selector.
 	Attributes []Attribute
@@ -71,7 +71,7 @@ type Class struct {
 
 // ClassOf returns the class of a kind. It panics if the kind has none, which is a
 // programming error.
-func Of /*rename:Of:ClassOf*/ (kind engine.Kind) *Class {
+func ClassOf(kind engine.Kind) *Class {
 	for i := range classes {
 		if classes[i].Kind == kind {
 			return &classes[i]
@@ -103,7 +103,7 @@ func ByKeyword(keyword string) (*Class, bool) {
 func FamilyOf(kind engine.Kind) []engine.Kind {
 	kinds := []engine.Kind{kind}
 	for i := range classes {
-		if c := &classes[i]; c.Kind != kind && c.Family == Of(kind).Family {
+		if c := &classes[i]; c.Kind != kind && c.Family == ClassOf(kind).Family {
 			kinds = append(kinds, c.Kind)
 		}
 	}
@@ -129,7 +129,7 @@ func (c *Class) Has(level mqversion.Level, a *Attribute, attributes map[string]s
 }
 
 // DisplayAttributes returns the attributes that an object has, in display order.
-func (c *Class) Showing /*rename:Showing:DisplayAttributes*/ (level mqversion.Level, attributes map[string]string) []*Attribute {
+func (c *Class) DisplayAttributes(level mqversion.Level, attributes map[string]string) []*Attribute {
 	var shown []*Attribute
 	for i := range c.Attributes {
 		if a := &c.Attributes[i]; c.Has(level, a, attributes) {
@@ -149,7 +149,7 @@ func (c *Class) Value(a *Attribute, attributes map[string]string) string {
 
 // WithoutDefaults returns a copy of attributes without those that have their default
 // value.
-func (c *Class) Differences /*rename:Differences:WithoutDefaults*/ (attributes map[string]string) map[string]string {
+func (c *Class) WithoutDefaults(attributes map[string]string) map[string]string {
 	result := make(map[string]string, len(attributes))
 	for name, value := range attributes {
 		i := slices.IndexFunc(c.Attributes, func(a Attribute) bool { return a.Name == name })
@@ -163,7 +163,7 @@ func (c *Class) Differences /*rename:Differences:WithoutDefaults*/ (attributes m
 // DefaultValue returns the default value of an attribute, or "" if the attribute is
 // unknown.
 func DefaultValue(kind engine.Kind, level mqversion.Level, name string) string {
-	if a, ok := Of(kind).Attribute(level, name); ok {
+	if a, ok := ClassOf(kind).Attribute(level, name); ok {
 		return a.defaultFor("")
 	}
 	return ""
@@ -173,84 +173,84 @@ func DefaultValue(kind engine.Kind, level mqversion.Level, name string) string {
 // the TypeOptions have not been verified against rcdmqimg and rcrmqobj.
 var classes = []Class{
 	{
-		Kind: Queue, MQSC: "QLOCAL", Synonyms: []string{"QL"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		Kind: Queue, MQSC: "QLOCAL", Synonyms: []string{"QL"}, Heading: "QUEUE", Family: "queue", MaxNameLength: 48, HasImage: true,
 		TypeName: "qlocal", TypeOptions: []string{"qlocal", "ql", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.LOCAL.QUEUE"},
-		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: localQueueAttributes,
+		DisplayID: "AMQ8409", CreatedID: "AMQ8006", ChangedID: "AMQ8008", DeletedID: "AMQ8007", Attributes: localQueueAttributes,
 	},
 	{
-		Kind: AliasQueue, MQSC: "QALIAS", Synonyms: []string{"QA"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		Kind: AliasQueue, MQSC: "QALIAS", Synonyms: []string{"QA"}, Heading: "QUEUE", Family: "queue", MaxNameLength: 48, HasImage: true,
 		TypeName: "qalias", TypeOptions: []string{"qalias", "qa", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.ALIAS.QUEUE"},
-		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: aliasQueueAttributes,
+		DisplayID: "AMQ8409", CreatedID: "AMQ8006", ChangedID: "AMQ8008", DeletedID: "AMQ8007", Attributes: aliasQueueAttributes,
 	},
 	{
-		Kind: RemoteQueue, MQSC: "QREMOTE", Synonyms: []string{"QR"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		Kind: RemoteQueue, MQSC: "QREMOTE", Synonyms: []string{"QR"}, Heading: "QUEUE", Family: "queue", MaxNameLength: 48, HasImage: true,
 		TypeName: "qremote", TypeOptions: []string{"qremote", "qr", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.REMOTE.QUEUE"},
-		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: remoteQueueAttributes,
+		DisplayID: "AMQ8409", CreatedID: "AMQ8006", ChangedID: "AMQ8008", DeletedID: "AMQ8007", Attributes: remoteQueueAttributes,
 	},
 	{
-		Kind: ModelQueue, MQSC: "QMODEL", Synonyms: []string{"QM"}, Heading: "QUEUE", Family: "queue", Longest: 48, HasImage: true,
+		Kind: ModelQueue, MQSC: "QMODEL", Synonyms: []string{"QM"}, Heading: "QUEUE", Family: "queue", MaxNameLength: 48, HasImage: true,
 		TypeName: "qmodel", TypeOptions: []string{"qmodel", "qm", "queue", "q"}, Default: map[string]string{"": "SYSTEM.DEFAULT.MODEL.QUEUE"},
-		Shown: "AMQ8409", Created: "AMQ8006", Changed: "AMQ8008", Deleted: "AMQ8007", Attributes: modelQueueAttributes,
+		DisplayID: "AMQ8409", CreatedID: "AMQ8006", ChangedID: "AMQ8008", DeletedID: "AMQ8007", Attributes: modelQueueAttributes,
 	},
 	{
-		Kind: Process, MQSC: "PROCESS", Synonyms: []string{"PRO"}, Heading: "PROCESS", Family: "process", Longest: 48, HasImage: true,
+		Kind: Process, MQSC: "PROCESS", Synonyms: []string{"PRO"}, Heading: "PROCESS", Family: "process", MaxNameLength: 48, HasImage: true,
 		TypeName: "process", TypeOptions: []string{"process", "prcs"}, Default: map[string]string{"": "SYSTEM.DEFAULT.PROCESS"},
-		Shown: "AMQ8407", Created: "AMQ8010", Changed: "AMQ8012", Deleted: "AMQ8011", Attributes: processAttributes,
+		DisplayID: "AMQ8407", CreatedID: "AMQ8010", ChangedID: "AMQ8012", DeletedID: "AMQ8011", Attributes: processAttributes,
 	},
 	{
-		Kind: Namelist, MQSC: "NAMELIST", Synonyms: []string{"NL"}, Heading: "NAMELIST", Family: "namelist", Longest: 48, HasImage: true,
+		Kind: Namelist, MQSC: "NAMELIST", Synonyms: []string{"NL"}, Heading: "NAMELIST", Family: "namelist", MaxNameLength: 48, HasImage: true,
 		TypeName: "namelist", TypeOptions: []string{"namelist", "nl"}, Default: map[string]string{"": "SYSTEM.DEFAULT.NAMELIST"},
-		Shown: "AMQ8550", Created: "AMQ8552", Changed: "AMQ8551", Deleted: "AMQ8553", Attributes: namelistAttributes,
+		DisplayID: "AMQ8550", CreatedID: "AMQ8552", ChangedID: "AMQ8551", DeletedID: "AMQ8553", Attributes: namelistAttributes,
 	},
 	{
-		Kind: Channel, MQSC: "CHANNEL", Synonyms: []string{"CHL"}, Heading: "CHANNEL", Family: "channel", Longest: 20,
+		Kind: Channel, MQSC: "CHANNEL", Synonyms: []string{"CHL"}, Heading: "CHANNEL", Family: "channel", MaxNameLength: 20,
 		TypeName: "channel", TypeOptions: []string{"channel", "chl"}, Selector: "CHLTYPE", Default: map[string]string{
 			"SDR": "SYSTEM.DEF.SENDER", "SVR": "SYSTEM.DEF.SERVER", "RCVR": "SYSTEM.DEF.RECEIVER", "RQSTR": "SYSTEM.DEF.REQUESTER",
 			"SVRCONN": "SYSTEM.DEF.SVRCONN", "CLUSSDR": "SYSTEM.DEF.CLUSSDR", "CLUSRCVR": "SYSTEM.DEF.CLUSRCVR", "AMQP": "SYSTEM.DEF.AMQP",
 		},
-		Shown: "AMQ8414", Created: "AMQ8014", Changed: "AMQ8016", Deleted: "AMQ8015", Attributes: channelAttributes,
+		DisplayID: "AMQ8414", CreatedID: "AMQ8014", ChangedID: "AMQ8016", DeletedID: "AMQ8015", Attributes: channelAttributes,
 	},
 	{
-		Kind: ClientChannel, MQSC: "CLNTCONN", Heading: "CHANNEL", Family: "client-channel", Longest: 20,
+		Kind: ClientChannel, MQSC: "CLNTCONN", Heading: "CHANNEL", Family: "client-channel", MaxNameLength: 20,
 		TypeName: "clntconn", TypeOptions: []string{"clntconn", "clcn"}, Default: map[string]string{"": "SYSTEM.DEF.CLNTCONN"},
-		Shown: "AMQ8414", Created: "AMQ8014", Changed: "AMQ8016", Deleted: "AMQ8015", Attributes: clientChannelAttributes,
+		DisplayID: "AMQ8414", CreatedID: "AMQ8014", ChangedID: "AMQ8016", DeletedID: "AMQ8015", Attributes: clientChannelAttributes,
 	},
 	{
-		Kind: Listener, MQSC: "LISTENER", Synonyms: []string{"LSTR"}, Heading: "LISTENER", Family: "listener", Longest: 48, HasImage: true,
+		Kind: Listener, MQSC: "LISTENER", Synonyms: []string{"LSTR"}, Heading: "LISTENER", Family: "listener", MaxNameLength: 48, HasImage: true,
 		TypeName: "listener", TypeOptions: []string{"listener", "lstr"}, Default: map[string]string{"": "SYSTEM.DEFAULT.LISTENER.TCP"},
-		Shown: "AMQ8630", Created: "AMQ8626", Changed: "AMQ8623", Deleted: "AMQ8624", Attributes: listenerAttributes,
+		DisplayID: "AMQ8630", CreatedID: "AMQ8626", ChangedID: "AMQ8623", DeletedID: "AMQ8624", Attributes: listenerAttributes,
 	},
 	{
-		Kind: Service, MQSC: "SERVICE", Heading: "SERVICE", Family: "service", Longest: 48, HasImage: true,
+		Kind: Service, MQSC: "SERVICE", Heading: "SERVICE", Family: "service", MaxNameLength: 48, HasImage: true,
 		TypeName: "service", TypeOptions: []string{"service", "srvc"}, Default: map[string]string{"": "SYSTEM.DEFAULT.SERVICE"},
-		Shown: "AMQ8629", Created: "AMQ8625", Changed: "AMQ8622", Deleted: "AMQ8621", Attributes: serviceAttributes,
+		DisplayID: "AMQ8629", CreatedID: "AMQ8625", ChangedID: "AMQ8622", DeletedID: "AMQ8621", Attributes: serviceAttributes,
 	},
 	{
-		Kind: Topic, MQSC: "TOPIC", Heading: "TOPIC", Family: "topic", Longest: 48, HasImage: true,
+		Kind: Topic, MQSC: "TOPIC", Heading: "TOPIC", Family: "topic", MaxNameLength: 48, HasImage: true,
 		TypeName: "topic", TypeOptions: []string{"topic", "top"}, Default: map[string]string{"": "SYSTEM.DEFAULT.TOPIC"},
-		Shown: "AMQ8633", Created: "AMQ8690", Changed: "AMQ8691", Deleted: "AMQ8692", Attributes: topicAttributes,
+		DisplayID: "AMQ8633", CreatedID: "AMQ8690", ChangedID: "AMQ8691", DeletedID: "AMQ8692", Attributes: topicAttributes,
 	},
 	{
-		Kind: Subscription, MQSC: "SUB", Heading: "SUB", Family: "subscription", Longest: 48,
+		Kind: Subscription, MQSC: "SUB", Heading: "SUB", Family: "subscription", MaxNameLength: 48,
 		TypeName: "sub", Default: map[string]string{"": "SYSTEM.DEFAULT.SUB"},
-		Shown: "AMQ8096", Created: "AMQ8094", Changed: "AMQ8095", Deleted: "AMQ8097", Attributes: subscriptionAttributes,
+		DisplayID: "AMQ8096", CreatedID: "AMQ8094", ChangedID: "AMQ8095", DeletedID: "AMQ8097", Attributes: subscriptionAttributes,
 	},
 	{
-		Kind: AuthInfo, MQSC: "AUTHINFO", Heading: "AUTHINFO", Family: "auth-info", Longest: 48, HasImage: true,
+		Kind: AuthInfo, MQSC: "AUTHINFO", Heading: "AUTHINFO", Family: "auth-info", MaxNameLength: 48, HasImage: true,
 		TypeName: "authinfo", TypeOptions: []string{"authinfo"}, Selector: "AUTHTYPE", Default: map[string]string{
 			"CRLLDAP": "SYSTEM.DEFAULT.AUTHINFO.CRLLDAP", "OCSP": "SYSTEM.DEFAULT.AUTHINFO.OCSP",
 			"IDPWOS": "SYSTEM.DEFAULT.AUTHINFO.IDPWOS", "IDPWLDAP": "SYSTEM.DEFAULT.AUTHINFO.IDPWLDAP",
 		},
-		Shown: "AMQ8566", Created: "AMQ8563", Changed: "AMQ8567", Deleted: "AMQ8564", Attributes: authInfoAttributes,
+		DisplayID: "AMQ8566", CreatedID: "AMQ8563", ChangedID: "AMQ8567", DeletedID: "AMQ8564", Attributes: authInfoAttributes,
 	},
 	{
-		Kind: CommInfo, MQSC: "COMMINFO", Heading: "COMMINFO", Family: "comm-info", Longest: 48, HasImage: true,
+		Kind: CommInfo, MQSC: "COMMINFO", Heading: "COMMINFO", Family: "comm-info", MaxNameLength: 48, HasImage: true,
 		TypeName: "comminfo", TypeOptions: []string{"comminfo"}, Default: map[string]string{"": "SYSTEM.DEFAULT.COMMINFO.MULTICAST"},
-		Shown: "AMQ8864", Created: "AMQ8861", Changed: "AMQ8862", Deleted: "AMQ8863", Attributes: commInfoAttributes,
+		DisplayID: "AMQ8864", CreatedID: "AMQ8861", ChangedID: "AMQ8862", DeletedID: "AMQ8863", Attributes: commInfoAttributes,
 	},
 	{
-		Kind: QueueManager, MQSC: "QMGR", Heading: "QMNAME", Family: "queue-manager", Longest: 48, HasImage: true,
+		Kind: QueueManager, MQSC: "QMGR", Heading: "QMNAME", Family: "queue-manager", MaxNameLength: 48, HasImage: true,
 		TypeName: "qmgr", TypeOptions: []string{"qmgr"},
-		Shown: "AMQ8408", Changed: "AMQ8005", Attributes: managerAttributes,
+		DisplayID: "AMQ8408", ChangedID: "AMQ8005", Attributes: managerAttributes,
 	},
 }

@@ -22,7 +22,7 @@ var (
 // every subtype exists.
 func TestTables(t *testing.T) {
 	for _, c := range Classes() {
-		for _, id := range []string{c.Shown, c.Created, c.Changed, c.Deleted} {
+		for _, id := range []string{c.DisplayID, c.CreatedID, c.ChangedID, c.DeletedID} {
 			if id == "" && c.Kind == QueueManager {
 				continue
 			}
@@ -38,7 +38,7 @@ func TestTables(t *testing.T) {
 			seen[a.Name] = true
 			for _, subtype := range append([]string{""}, a.Subtypes...) {
 				defaultValue := a.defaultFor(subtype)
-				if _, err := a.Check([]string{defaultValue}); err != nil && !a.Fixed {
+				if _, err := a.Check([]string{defaultValue}); err != nil && !a.ReadOnly {
 					t.Errorf("%s: default %s(%s): %v", c.Kind, a.Name, defaultValue, err)
 				}
 				if subtype != "" && c.Default[subtype] == "" {
@@ -63,8 +63,8 @@ func TestSystemObjects(t *testing.T) {
 		}
 		seen := map[engine.Ref]bool{}
 		for _, o := range all {
-			c := Of(o.Ref.Kind)
-			if seen[o.Ref] || !strings.HasPrefix(o.Ref.Name, "SYSTEM.") || len(o.Ref.Name) > c.Longest {
+			c := ClassOf(o.Ref.Kind)
+			if seen[o.Ref] || !strings.HasPrefix(o.Ref.Name, "SYSTEM.") || len(o.Ref.Name) > c.MaxNameLength {
 				t.Errorf("%s: duplicate or invalid object: %s", test.level, o.Ref)
 			}
 			seen[o.Ref] = true
@@ -107,10 +107,10 @@ func TestLocalQueueOrder(t *testing.T) {
 		CUSTOM DEFBIND DEFPRTY DEFPSIST DEFPRESP DEFREADA DEFSOPT DEFTYPE DESCR DISTL GET HARDENBO INITQ IPPROCS MAXDEPTH MAXMSGL MONQ
 		MSGDLVSQ TRIGGER NPMCLASS OPPROCS PROCESS PUT PROPCTL QDEPTHHI QDEPTHLO QDPHIEV QDPLOEV QDPMAXEV QSVCIEV QSVCINT RETINTVL SCOPE
 		SHARE STATQ TRIGDATA TRIGDPTH TRIGMPRI TRIGTYPE USAGE`)
-	if got := attributeNames(Of(Queue).Showing(mq75, nil)); !slices.Equal(got, want) {
+	if got := attributeNames(ClassOf(Queue).DisplayAttributes(mq75, nil)); !slices.Equal(got, want) {
 		t.Errorf("unexpected attribute names: %+v", got)
 	}
-	got := attributeNames(Of(Queue).Showing(mq94, nil))
+	got := attributeNames(ClassOf(Queue).DisplayAttributes(mq94, nil))
 	for _, name := range []string{"CAPEXPRY", "IMGRCOVQ", "MAXFSIZE", "STREAMQ", "STRMQOS"} {
 		if !slices.Contains(got, name) || slices.Contains(want, name) {
 			t.Errorf("new attribute missing in 9.4 or present in 7.5: %+v", name)
@@ -131,11 +131,11 @@ func TestChannelTypes(t *testing.T) {
 			PROPCTL RCVDATA RCVEXIT RESETSEQ SCYDATA SCYEXIT SENDDATA SENDEXIT SEQWRAP SHORTRTY SHORTTMR SSLCIPH SSLPEER STATCHL TPNAME TRPTYPE
 			USEDLQ USERID`,
 	} {
-		if got := attributeNames(Of(Channel).Showing(mq94, map[string]string{"CHLTYPE": kind})); !slices.Equal(got, strings.Fields(want)) {
+		if got := attributeNames(ClassOf(Channel).DisplayAttributes(mq94, map[string]string{"CHLTYPE": kind})); !slices.Equal(got, strings.Fields(want)) {
 			t.Errorf("%s: unexpected attribute names: %v", kind, got)
 		}
 	}
-	c := Of(Channel)
+	c := ClassOf(Channel)
 	discint, _ := c.Attribute(mq94, "DISCINT")
 	if server, sender := c.Value(discint, map[string]string{"CHLTYPE": "SVRCONN"}), c.Value(discint, map[string]string{"CHLTYPE": "SDR"}); server != "0" || sender != "6000" {
 		t.Errorf("unexpected DISCINT defaults: SVRCONN %v, SDR %v", server, sender)
@@ -151,7 +151,7 @@ func attributeNames(attributes []*Attribute) []string {
 }
 
 func TestCheck(t *testing.T) {
-	c := Of(Queue)
+	c := ClassOf(Queue)
 	for _, test := range []struct {
 		name    string
 		values  []string
@@ -172,14 +172,14 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s%q: %q, %v", test.name, test.values, got, err)
 		}
 	}
-	list, _ := Of(Namelist).Attribute(mq94, "NAMES")
+	list, _ := ClassOf(Namelist).Attribute(mq94, "NAMES")
 	if got, err := list.Check([]string{"A", " ", "B.C"}); err != nil || got != "A,B.C" {
 		t.Errorf("list.Check returned %v, error %v", got, err)
 	}
 	if _, err := list.Check([]string{strings.Repeat("x", 49)}); err == nil {
 		t.Error("a name of 49 characters was accepted")
 	}
-	conname, _ := Of(Channel).Attribute(mq94, "CONNAME")
+	conname, _ := ClassOf(Channel).Attribute(mq94, "CONNAME")
 	if got, err := conname.Check([]string{"A(1414)", "B(1415)"}); err != nil || got != "A(1414),B(1415)" {
 		t.Errorf("conname.Check returned %v, error %v", got, err)
 	}
@@ -198,13 +198,13 @@ func TestWithoutDefaults(t *testing.T) {
 			slices.Sort(types)
 			attributes[c.Selector] = rapid.SampledFrom(types).Draw(t, "type")
 		}
-		for _, a := range c.Showing(mq94, attributes) {
-			if a.Words != nil && !a.Fixed && rapid.Bool().Draw(t, "given") {
-				attributes[a.Name] = rapid.SampledFrom(a.Words).Draw(t, a.Name)
+		for _, a := range c.DisplayAttributes(mq94, attributes) {
+			if a.Keywords != nil && !a.ReadOnly && rapid.Bool().Draw(t, "given") {
+				attributes[a.Name] = rapid.SampledFrom(a.Keywords).Draw(t, a.Name)
 			}
 		}
-		stored := c.Differences(attributes)
-		for _, a := range c.Showing(mq94, attributes) {
+		stored := c.WithoutDefaults(attributes)
+		for _, a := range c.DisplayAttributes(mq94, attributes) {
 			if before, after := c.Value(a, attributes), c.Value(a, stored); before != after {
 				t.Fatalf("%s %s: %q, then %q", c.Kind, a.Name, before, after)
 			}
@@ -222,18 +222,18 @@ func TestByTypeName(t *testing.T) {
 		"nl": {Namelist}, "chl": {Channel}, "clcn": {ClientChannel}, "lstr": {Listener}, "srvc": {Service}, "top": {Topic}, "qmgr": {QueueManager},
 		"authinfo": {AuthInfo}, "comminfo": {CommInfo}, "syncfile": {SyncFile}, "clchltab": {ClientChannelTable}, "ctlg": {Catalogue}, "catalog": {Catalogue},
 	} {
-		if got, ok := ByWord(typeName); !ok || !slices.Equal(got, want) {
+		if got, ok := ByTypeName(typeName); !ok || !slices.Equal(got, want) {
 			t.Errorf("%s: ByTypeName returned %v", typeName, got)
 		}
 	}
-	if all, ok := ByWord("all"); !ok || len(all) != len(classes) {
+	if all, ok := ByTypeName("all"); !ok || len(all) != len(classes) {
 		t.Errorf("unexpected kinds for all: %+v", all)
 	}
-	if got, ok := ByWord("colour"); ok {
+	if got, ok := ByTypeName("colour"); ok {
 		t.Errorf("ByTypeName returned %+v", got)
 	}
-	if WordOf(Queue) != "qlocal" || WordOf(Catalogue) != "catalog" || WordOf(QueueManager) != "qmgr" {
-		t.Errorf("unexpected type names %v and %v", WordOf(Queue), WordOf(Catalogue))
+	if TypeName(Queue) != "qlocal" || TypeName(Catalogue) != "catalog" || TypeName(QueueManager) != "qmgr" {
+		t.Errorf("unexpected type names %v and %v", TypeName(Queue), TypeName(Catalogue))
 	}
 }
 
@@ -261,7 +261,7 @@ func TestMatchName(t *testing.T) {
 		pattern, name string
 		want          bool
 	}{{"*", "A", true}, {"A*", "A", true}, {"A.*", "A", false}, {"A", "A", true}, {"A", "AB", false}, {"", "A", false}} {
-		if Fits(test.pattern, test.name) != test.want {
+		if MatchName(test.pattern, test.name) != test.want {
 			t.Errorf("wrong result for case %+v", test)
 		}
 	}

@@ -15,7 +15,7 @@ var fileTypeNames = map[string]engine.Kind{
 // ByTypeName returns the kinds that a -t value of rcdmqimg or rcrmqobj selects, and
 // whether the value is valid. "all" and "*" select every kind, and "q" every kind of
 // queue.
-func ByWord /*rename:ByWord:ByTypeName*/ (typeName string) ([]engine.Kind, bool) {
+func ByTypeName(typeName string) ([]engine.Kind, bool) {
 	typeName = strings.ToLower(typeName)
 	if kind, ok := fileTypeNames[typeName]; ok {
 		return []engine.Kind{kind}, true
@@ -31,18 +31,18 @@ func ByWord /*rename:ByWord:ByTypeName*/ (typeName string) ([]engine.Kind, bool)
 
 // TypeName returns the name of a kind in messages such as "Media image for object QL.A,
 // type qlocal recorded."
-func WordOf /*rename:WordOf:TypeName*/ (kind engine.Kind) string {
+func TypeName(kind engine.Kind) string {
 	for typeName, other := range fileTypeNames {
 		if other == kind && typeName != "ctlg" {
 			return typeName
 		}
 	}
-	return Of(kind).TypeName
+	return ClassOf(kind).TypeName
 }
 
 // IsSingleton reports whether a queue manager has exactly one object of the kind.
 // Commands omit its name.
-func Once /*rename:Once:IsSingleton*/ (kind engine.Kind) bool {
+func IsSingleton(kind engine.Kind) bool {
 	switch kind {
 	case QueueManager, Catalogue, SyncFile, ClientChannelTable:
 		return true
@@ -60,7 +60,7 @@ func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 	case ClientChannelTable:
 		return false // derived from the channels, without an image
 	}
-	if c := Of(ref.Kind); !c.HasImage {
+	if c := ClassOf(ref.Kind); !c.HasImage {
 		return false
 	}
 	switch ref.Kind {
@@ -80,7 +80,7 @@ func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 
 // MatchName reports whether name matches pattern, in which a trailing "*" matches any
 // suffix.
-func Fits /*rename:Fits:MatchName*/ (pattern, name string) bool {
+func MatchName(pattern, name string) bool {
 	if stem, generic := strings.CutSuffix(pattern, "*"); generic {
 		return strings.HasPrefix(name, stem)
 	}

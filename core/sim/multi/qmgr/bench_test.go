@@ -13,7 +13,7 @@ func BenchmarkCommit(b *testing.B) {
 	for name, noSync := range map[string]bool{"forced": false, "no sync": true} {
 		b.Run(name, func(b *testing.B) {
 			root, c := b.TempDir(), newClock()
-			site := Site{Disk: fsys.At(root), Root: root, Now: c.read, NoSync: noSync}
+			site := Site{Disk: fsys.Dir(root), Root: root, Now: c.read, NoSync: noSync}
 			ctx := context.Background()
 			m, err := Create(ctx, site, Spec{Name: "QM1", Log: extents.Settings{Kind: extents.Linear, Management: extents.Automatic, FilePages: 4096}})
 			if err == nil {

@@ -150,8 +150,8 @@ func (m *Manager) managerRef() engine.Ref {
 
 func (m *Manager) engineOptions() engine.Options {
 	return engine.Options{
-		Disk: m.disk(), Folder: m.dataDir, Files: fileLayout{}, NoSync: m.site.NoSync,
-		Costs: &m.costs, Part: m.messagePartSize(), ImagePart: m.imagePartSize(), Detail: true,
+		Disk: m.disk(), Dir: m.dataDir, Files: fileLayout{}, NoSync: m.site.NoSync,
+		Costs: &m.costs, PartSize: m.messagePartSize(), ImagePartSize: m.imagePartSize(), Detail: true,
 		Essential:   func(r engine.Ref) bool { return r == m.managerRef() },
 		Recoverable: m.isRecoverable, Manager: m.managerRef(),
 		Rules: m.rules,

@@ -43,12 +43,12 @@ func (m *Manager) logDamage(ref engine.Ref) error { return m.logMessage("AMQ7472
 
 // objectInserts returns the inserts for a message about an object.
 func objectInserts(ref engine.Ref) Inserts {
-	return Inserts{C1: ref.Name, C2: objects.WordOf(ref.Kind)}
+	return Inserts{C1: ref.Name, C2: objects.TypeName(ref.Kind)}
 }
 
 // reportStartupDamage writes AMQ7472 for each object that the start found damaged, and
 // AMQ7081 for each one that it recreated.
-func (m *Manager) reportStartupDamage(e *engine.Engine, restarted engine.Restarted) error {
+func (m *Manager) reportStartupDamage(e *engine.Engine, restarted engine.RestartReport) error {
 	m.mu.Lock()
 	clear(m.damageReported)
 	m.mu.Unlock()

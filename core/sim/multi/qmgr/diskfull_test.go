@@ -17,7 +17,7 @@ import (
 func TestLogFileSystemFull(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm/log", 0)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm/log", 0)
 	fx.site.Disk = disk
 	fx.create(Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}})
 	t.Cleanup(fx.close)
@@ -70,7 +70,7 @@ func TestLogFileSystemFull(t *testing.T) {
 func TestFileSystemUsageMessages(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm", 100<<20)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 100<<20)
 	fx.site.Disk = disk
 	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	t.Cleanup(fx.close)
@@ -148,7 +148,7 @@ func TestLogFullWithFreeDiskSpace(t *testing.T) {
 func TestNoSpaceForErrorLog(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm", 0)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 0)
 	fx.site.Disk = disk
 	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	t.Cleanup(fx.close)
@@ -180,7 +180,7 @@ func TestNoSpaceForErrorLog(t *testing.T) {
 func TestEndOnFullFileSystem(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.At(fx.root)), "var/mqm", 0)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 0)
 	fx.site.Disk = disk
 	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	t.Cleanup(fx.close)

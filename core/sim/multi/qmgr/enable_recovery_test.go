@@ -168,7 +168,7 @@ func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 				if after.Recoverable {
 					want = Recreated
 				}
-				got, recreateErr := fx.manager.Recreate(fx.ctx, Selection{objects.WordOf(toggle.ref.Kind), toggle.ref.Name})
+				got, recreateErr := fx.manager.Recreate(fx.ctx, Selection{objects.TypeName(toggle.ref.Kind), toggle.ref.Name})
 				if recreateErr != nil || got[0].Outcome != want {
 					t.Fatalf("%d operations: %+v, %v", ops, got, recreateErr)
 				}

@@ -109,7 +109,7 @@ const defaultSuppressSeconds = 30
 func (s *messageService) allows(msg amqerr.Message) bool {
 	number := msg.ID[len("AMQ"):]
 	filter := mqini.MessageService{Stanza: s.Stanza, Exclude: s.Exclude, Severities: s.Severities}
-	if _, hidden := filter.Hides(msg.ID + string(rune(amqerr.Of(msg.ID).Severity))); hidden {
+	if _, hidden := filter.Hides(msg.ID + string(rune(amqerr.Lookup(msg.ID).Severity))); hidden {
 		return false
 	}
 	if !slices.Contains(s.Suppress, number) {
@@ -217,7 +217,7 @@ func (m *Manager) formatFDC(p probe, inserts Inserts, sequence int) string {
 		{"Probe Id", p.id}, {"Application Name", "MQM"}, {"Component", p.component}, {"Program Name", p.program},
 		{"Process", fmt.Sprint(m.pid(0))}, {"QueueManager", m.name},
 		{"Major Errorcode", p.majorCode}, {"Minor Errorcode", "OK"}, {"Probe Type", "MSG" + p.message}, {"Probe Severity", "2"},
-		{"Probe Description", amqerr.Say(m.level, p.message, inserts)}, {"FDCSequenceNumber", fmt.Sprint(sequence)},
+		{"Probe Description", amqerr.Format(m.level, p.message, inserts)}, {"FDCSequenceNumber", fmt.Sprint(sequence)},
 	} {
 		lines = append(lines, fmt.Sprintf("%-17s :- %s", field[0], field[1]))
 	}

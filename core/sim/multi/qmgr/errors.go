@@ -11,7 +11,7 @@ import (
 // Errors for invalid names and for requests made in the wrong state.
 var (
 	// ErrInvalidName reports an invalid queue manager name.
-	ErrName = /*rename:ErrName:ErrInvalidName*/ errors.New("not a valid queue manager name")
+	ErrInvalidName = errors.New("not a valid queue manager name")
 	// ErrExists reports that the queue manager already exists (AMQ8110).
 	ErrExists = errors.New("the queue manager already exists")
 	// ErrRunning reports that the queue manager is already running (AMQ5625).
@@ -22,7 +22,7 @@ var (
 	// ErrNotSuspended reports that there is nothing to resume.
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
 	// ErrOpenUnits reports that open units of work prevent a controlled end.
-	ErrUnits = /*rename:ErrUnits:ErrOpenUnits*/ errors.New("units of work are open")
+	ErrOpenUnits = errors.New("units of work are open")
 	// ErrNotInDoubt reports an attempt to resolve a unit of work that is not prepared.
 	ErrNotInDoubt = errors.New("the unit of work is not in doubt")
 	// ErrLogType reports that a command does not apply to this log type or log management

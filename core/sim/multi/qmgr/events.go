@@ -55,7 +55,7 @@ func (m *Manager) putLoggerEvent(ctx context.Context, e *engine.Engine) {
 		return
 	}
 	msg := engine.Message{AsQueue: true, Priority: engine.PriorityAsQueue, Body: encodeEvent(m.loggerEventParameters(e))}
-	if !e.Persists(loggerEventQueue, msg) {
+	if !e.IsPersistent(loggerEventQueue, msg) {
 		_, _ = e.Put(ctx, loggerEventQueue, msg)
 		return
 	}

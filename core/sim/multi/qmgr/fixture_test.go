@@ -136,7 +136,7 @@ func (fx *fixture) wantMessageID(err error, id string) {
 	}
 }
 
-func (fx *fixture) start() engine.Restarted {
+func (fx *fixture) start() engine.RestartReport {
 	fx.Helper()
 	restarted, err := fx.manager.Start(fx.ctx)
 	fx.must(err)
@@ -312,7 +312,7 @@ func failAfter(n int, count *int, completed *bool) func(crashtest.Op) error {
 
 // siteAt returns a site on real files below root.
 func siteAt(root string, c *clock, release string) Site {
-	return Site{Disk: fsys.NoSync(fsys.At(root)), Root: root, Now: c.read, NoSync: true, Stat: StatBelow(root), Host: "lnx1", Release: release}
+	return Site{Disk: fsys.NoSync(fsys.Dir(root)), Root: root, Now: c.read, NoSync: true, Stat: StatBelow(root), Host: "lnx1", Release: release}
 }
 
 // editINI edits the qm.ini of an ended queue manager.

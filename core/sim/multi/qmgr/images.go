@@ -18,8 +18,8 @@ import (
 // checkpoint, which publishes the recovery points. It returns an outcome for each object;
 // an object that cannot be recorded does not stop the others. The error is [ErrLogType]
 // for a circular log and [engine.ErrNoObject] if nothing matches.
-func (m *Manager) Image(ctx context.Context, selection Selection) ([]Imaged, error) {
-	var results []Imaged
+func (m *Manager) Image(ctx context.Context, selection Selection) ([]ImageResult, error) {
+	var results []ImageResult
 	err := m.withEngine("recording media images", func(e *engine.Engine) error {
 		if !m.isLinear() {
 			return &Error{ID: "AMQ7044", Err: ErrLogType}
@@ -47,15 +47,15 @@ func (m *Manager) Image(ctx context.Context, selection Selection) ([]Imaged, err
 func (m *Manager) isLinear() bool { return m.currentConfig().log.Kind == extents.Linear }
 
 // imageEach records an image of each object, stopping at the first error.
-func (m *Manager) imageEach(ctx context.Context, e *engine.Engine, found []engine.Object) ([]Imaged, error) {
-	var results []Imaged
+func (m *Manager) imageEach(ctx context.Context, e *engine.Engine, found []engine.Object) ([]ImageResult, error) {
+	var results []ImageResult
 	for _, object := range found {
 		outcome, err := m.imageOne(ctx, e, object)
 		if err != nil {
 			return results, err
 		}
 		if outcome != "" {
-			results = append(results, Imaged{Ref: object.Ref, Outcome: outcome})
+			results = append(results, ImageResult{Ref: object.Ref, Outcome: outcome})
 		}
 	}
 	return results, nil
@@ -65,7 +65,7 @@ func (m *Manager) imageEach(ctx context.Context, e *engine.Engine, found []engin
 // in the meantime.
 func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.Object) (Outcome, error) {
 	if object.Damaged {
-		return IsDamaged, nil
+		return Damaged, nil
 	}
 	if isTemporary(object.Attributes) {
 		return Temporary, nil
@@ -77,7 +77,7 @@ func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.
 	case err == nil:
 		return Recorded, nil
 	case errors.Is(err, engine.ErrDamaged):
-		return IsDamaged, nil
+		return Damaged, nil
 	case errors.Is(err, engine.ErrNotRecoverable):
 		return NotRecoverable, nil
 	case errors.Is(err, engine.ErrNoObject):
@@ -233,18 +233,18 @@ type Outcome string
 
 // Outcomes, with the corresponding message or rcdmqimg exit code.
 const (
-	Recorded                                      Outcome         = "recorded"
-	Recreated                                     Outcome         = "recreated"
-	Sound/*rename:Sound:NotDamaged*/ Outcome      = "not damaged" // AMQ7082
-	NotRecoverable                                Outcome         = "not media recoverable" // exit code 28
-	IsDamaged/*rename:IsDamaged:Damaged*/ Outcome = "damaged"     // exit code 132
-	NoImage                                       Outcome         = "media image missing" // exit code 66
-	Busy                                          Outcome         = "in use"              // exit code 136
-	Temporary                                     Outcome         = "temporary"           // exit code 135
+	Recorded       Outcome = "recorded"
+	Recreated      Outcome = "recreated"
+	NotDamaged     Outcome = "not damaged"           // AMQ7082
+	NotRecoverable Outcome = "not media recoverable" // exit code 28
+	Damaged        Outcome = "damaged"               // exit code 132
+	NoImage        Outcome = "media image missing"   // exit code 66
+	Busy           Outcome = "in use"                // exit code 136
+	Temporary      Outcome = "temporary"             // exit code 135
 )
 
 // ImageResult is the result of rcdmqimg for one object.
-type Imaged /*rename:Imaged:ImageResult*/ struct {
+type ImageResult struct {
 	Ref     engine.Ref
 	Outcome Outcome
 }
@@ -259,13 +259,13 @@ type RecreateResult struct {
 // find returns the selected objects in definition order, or [engine.ErrNoObject] if there
 // are none.
 func (s Selection) find(e *engine.Engine) ([]engine.Object, error) {
-	kinds, ok := objects.ByWord(s.Type)
+	kinds, ok := objects.ByTypeName(s.Type)
 	if !ok {
 		return nil, fmt.Errorf("%w: %q", ErrObjectType, s.Type)
 	}
 	if len(kinds) > 1 && slices.Contains(kinds, objects.QueueManager) {
 		// "all" selects only the kinds that have images, which excludes channels.
-		kinds = slices.DeleteFunc(kinds, func(kind engine.Kind) bool { return !objects.Of(kind).HasImage })
+		kinds = slices.DeleteFunc(kinds, func(kind engine.Kind) bool { return !objects.ClassOf(kind).HasImage })
 		kinds = append(kinds, objects.Catalogue, objects.SyncFile)
 	}
 	var found []engine.Object
@@ -283,10 +283,10 @@ func (s Selection) find(e *engine.Engine) ([]engine.Object, error) {
 // matchesName reports whether the name of ref is selected. The name is optional for
 // objects that exist once per queue manager.
 func (s Selection) matchesName(ref engine.Ref) bool {
-	if objects.Once(ref.Kind) && s.Name == "" {
+	if objects.IsSingleton(ref.Kind) && s.Name == "" {
 		return true
 	}
-	return objects.Fits(s.Name, ref.Name)
+	return objects.MatchName(s.Name, ref.Name)
 }
 
 // isGeneric reports whether the name ends in a wildcard.
@@ -339,21 +339,21 @@ func (m *Manager) recreateOne(ctx context.Context, e *engine.Engine, object engi
 		m.clearDamageReported(object.Ref)
 		result.Outcome, result.Err = Recreated, m.logMessage("AMQ7081", objectInserts(object.Ref))
 	case err == nil:
-		result.Outcome = Sound
+		result.Outcome = NotDamaged
 	case errors.Is(err, engine.ErrNotRecoverable):
 		result.Outcome, result.Err = NotRecoverable, err
 	case errors.As(err, &logErr):
 		mqErr := m.missingExtentError(logErr, fmt.Errorf("%w: %w", ErrNoImage, err))
 		result.Outcome, result.Err = NoImage, errors.Join(mqErr, m.logMessage(mqErr.ID, mqErr.Inserts))
 	default:
-		result.Outcome, result.Err = IsDamaged, err
+		result.Outcome, result.Err = Damaged, err
 	}
 	return result
 }
 
 func (m *Manager) recreateObject(ctx context.Context, e *engine.Engine, ref engine.Ref) (bool, error) {
 	if !isDerived(ref.Kind) {
-		return e.Rebuild(ctx, ref)
+		return e.RecoverObject(ctx, ref)
 	}
 	if err := e.Delete(ctx, ref, false); err != nil {
 		return false, err

@@ -72,7 +72,7 @@ func TestImageOutcomes(t *testing.T) {
 		want      Outcome
 	}{
 		{Selection{"queue", "Q"}, Recorded},
-		{Selection{"q", "BROKEN"}, IsDamaged},
+		{Selection{"q", "BROKEN"}, Damaged},
 		{Selection{"ql", "OUT"}, NotRecoverable},
 		{Selection{"channel", "C"}, NotRecoverable},
 		{Selection{"queue", "DYN"}, Temporary},
@@ -95,7 +95,7 @@ func TestImageOutcomes(t *testing.T) {
 	if err != nil || got[0].Outcome != NotRecoverable {
 		t.Errorf("Recreate returned %+v, error %v", got, err)
 	}
-	if got, err := fx.manager.Recreate(fx.ctx, Selection{"queue", "Q"}); err != nil || got[0].Outcome != Sound {
+	if got, err := fx.manager.Recreate(fx.ctx, Selection{"queue", "Q"}); err != nil || got[0].Outcome != NotDamaged {
 		t.Errorf("Recreate returned %+v, error %v", got, err)
 	}
 
@@ -104,7 +104,7 @@ func TestImageOutcomes(t *testing.T) {
 		other.start()
 		for _, ref := range []engine.Ref{syncFile, channelTable} {
 			other.must(other.manager.Damage(other.ctx, ref))
-			got, err := other.manager.Recreate(other.ctx, Selection{objects.WordOf(ref.Kind), ""})
+			got, err := other.manager.Recreate(other.ctx, Selection{objects.TypeName(ref.Kind), ""})
 			if err != nil || len(got) != 1 || got[0].Outcome != Recreated {
 				t.Errorf("%s: Recreate returned %+v, error %v", ref, got, err)
 			}
@@ -131,7 +131,7 @@ func TestImagesAtEnd(t *testing.T) {
 		fx.must(fx.manager.DefineObject(fx.ctx, engine.Ref{Kind: kind, Name: "X." + strings.ToUpper(strings.ReplaceAll(string(kind), "-", "."))}, nil))
 	}
 	fx.advanceLog(1)
-	before := map[engine.Ref]engine.Mark{}
+	before := map[engine.Ref]engine.LogPoint{}
 	for _, o := range fx.manager.Objects() {
 		before[o.Ref] = o.Media
 	}

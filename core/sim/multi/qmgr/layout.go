@@ -17,7 +17,7 @@ import (
 // structure on AIX and Linux systems".
 type fileLayout struct{}
 
-var _ engine.Files = fileLayout{}
+var _ engine.FileLayout = fileLayout{}
 
 // checkpointFile records where in the log restart begins. It is part of the data
 // directory, so a restored data backup can be rolled forward with newer logs.
@@ -82,8 +82,8 @@ func (fileLayout) Object(ref engine.Ref) string {
 // Control returns the name of the checkpoint file.
 func (fileLayout) Control() string { return checkpointFile }
 
-// Folders returns the directories that must exist.
-func (fileLayout) Folders() []string {
+// Dirs returns the directories that must exist.
+func (fileLayout) Dirs() []string {
 	dirs := append([]string{}, otherDirs...)
 	seen := map[string]bool{}
 	for _, kind := range kindsWithDirs {
@@ -107,12 +107,12 @@ const maxNameLength = 48
 // checkName accepts the names that crtmqm does: 1 to 48 letters, digits and . / _ %.
 func checkName(name string) error {
 	if name == "" || len(name) > maxNameLength {
-		return fmt.Errorf("%w: %q", ErrName, name)
+		return fmt.Errorf("%w: %q", ErrInvalidName, name)
 	}
 	for _, c := range []byte(name) {
 		letter := c|0x20 >= 'a' && c|0x20 <= 'z'
 		if !letter && !strings.ContainsRune("0123456789./_%", rune(c)) {
-			return fmt.Errorf("%w: %q", ErrName, name)
+			return fmt.Errorf("%w: %q", ErrInvalidName, name)
 		}
 	}
 	return nil
@@ -148,7 +148,7 @@ type ObjectFile struct {
 // lists the files on disk, always including that of the queue manager object. It returns
 // [ErrObjectType] for an unknown type.
 func (m *Manager) ObjectFiles(selection Selection) ([]ObjectFile, error) {
-	kinds, ok := objects.ByWord(selection.Type)
+	kinds, ok := objects.ByTypeName(selection.Type)
 	if !ok {
 		return nil, fmt.Errorf("%w: %q", ErrObjectType, selection.Type)
 	}

@@ -61,7 +61,7 @@ func TestCreateDirectoryCollision(t *testing.T) {
 	_, err = Create(fx.ctx, fx.site, Spec{Name: "QM1", DataDir: "var/mqm/qmgrs/QM1", Log: smallLog(extents.Linear, extents.Manual)})
 	fx.wantError(err, ErrExists)
 	_, err = Create(fx.ctx, fx.site, Spec{Name: "NOT GOOD", Log: smallLog(extents.Linear, extents.Manual)})
-	fx.wantError(err, ErrName)
+	fx.wantError(err, ErrInvalidName)
 	other, err := Create(fx.ctx, fx.site, Spec{Name: "QM2", DataDir: "data/two", LogDir: "logs/two", Log: smallLog(extents.Linear, extents.Manual)})
 	fx.must(err)
 	_, err = other.Start(fx.ctx)
@@ -92,7 +92,7 @@ func TestFileLayout(t *testing.T) {
 			t.Errorf("%s: object file = %s", ref, got)
 		}
 	}
-	dirs := strings.Join(fileLayout{}.Folders(), " ") + " "
+	dirs := strings.Join(fileLayout{}.Dirs(), " ") + " "
 	for _, c := range objects.Classes() {
 		dir, _, _ := strings.Cut((fileLayout{}).Object(engine.Ref{Kind: c.Kind, Name: "X"}), "/")
 		if !strings.Contains(dirs, dir+" ") {

@@ -19,11 +19,11 @@ import (
 // an [*Error] with ID AMQ7017; it succeeds once the extents are restored. It returns an
 // [*engine.FileError] for a missing file or directory, [ErrAccess] for a wrong owner or
 // mode, and [ErrRunning] if the queue manager is running or suspended.
-func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
+func (m *Manager) Start(ctx context.Context) (engine.RestartReport, error) {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
 	if m.engine != nil || m.currentState().Suspended {
-		return engine.Restarted{}, fmt.Errorf("starting queue manager %s: %w", m.name, ErrRunning)
+		return engine.RestartReport{}, fmt.Errorf("starting queue manager %s: %w", m.name, ErrRunning)
 	}
 	restarted, err := m.start(ctx)
 	if err != nil {
@@ -32,12 +32,12 @@ func (m *Manager) Start(ctx context.Context) (engine.Restarted, error) {
 	return restarted, nil
 }
 
-func (m *Manager) start(ctx context.Context) (engine.Restarted, error) {
+func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
 	if err := m.reloadConfig(); err != nil {
-		return engine.Restarted{}, err
+		return engine.RestartReport{}, err
 	}
 	if err := m.checkAccess(); err != nil {
-		return engine.Restarted{}, err
+		return engine.RestartReport{}, err
 	}
 	owner, e, restarted, err := m.startEngine(ctx)
 	if err != nil {
@@ -58,7 +58,7 @@ const maxExtraExtents = 16
 // can resolve the unit. So if less than the reserve is free, startEngine retries with one
 // more extent than qm.ini allows. This is specific to the simulator; MQ has other
 // mechanisms, such as the soft log.
-func (m *Manager) startEngine(ctx context.Context) (owner *logOwner, e *engine.Engine, firstAttempt engine.Restarted, err error) {
+func (m *Manager) startEngine(ctx context.Context) (owner *logOwner, e *engine.Engine, firstAttempt engine.RestartReport, err error) {
 	maxExtra := maxExtraExtents
 	for extra := 0; ; extra++ {
 		if owner, err = m.openLog(extra); extra > 0 && errors.Is(err, extents.ErrSettings) {
@@ -69,7 +69,7 @@ func (m *Manager) startEngine(ctx context.Context) (owner *logOwner, e *engine.E
 			return nil, nil, firstAttempt, err
 		}
 		owner.quiet = true
-		var restarted engine.Restarted
+		var restarted engine.RestartReport
 		e, restarted, err = engine.Start(ctx, owner, m.engineOptions())
 		if extra == 0 || e == nil {
 			firstAttempt = restarted // later attempts have nothing left to recover
@@ -107,7 +107,7 @@ func (m *Manager) reportStartFailure(err error) error {
 	var controlErr *extents.ControlError
 	var mqErr *Error
 	switch {
-	case errors.As(err, &logErr) && logErr.Purpose == engine.ForRebuild:
+	case errors.As(err, &logErr) && logErr.Purpose == engine.ForMediaRecovery:
 		mqErr = m.missingExtentError(logErr, err)
 	case errors.As(err, &logErr), errors.As(err, &controlErr), errors.Is(err, extents.ErrForeign):
 		mqErr = &Error{ID: "AMQ7017", Err: err}
@@ -131,7 +131,7 @@ func (m *Manager) missingExtentError(logErr *engine.LogError, err error) *Error 
 }
 
 // finishStart completes a start once the engine is running.
-func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.Engine, restarted engine.Restarted) error {
+func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.Engine, restarted engine.RestartReport) error {
 	m.engine, m.logOwner = e, owner
 	m.mustEnd.Store(false)
 	m.operations.Store(0)
@@ -177,7 +177,7 @@ const (
 )
 
 // logReplay writes the messages that describe restart recovery.
-func (m *Manager) logReplay(owner *logOwner, restarted engine.Restarted) error {
+func (m *Manager) logReplay(owner *logOwner, restarted engine.RestartReport) error {
 	from := owner.pointAt(restarted.From)
 	units := len(restarted.BackedOut) + len(restarted.InDoubt)
 	return errors.Join(
@@ -254,7 +254,7 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 func checkNoOpenUnits(e *engine.Engine) error {
 	for _, u := range e.Units() {
 		if !u.Prepared && u.Changes > 0 {
-			return fmt.Errorf("unit of work %d: %w", u.ID, ErrUnits)
+			return fmt.Errorf("unit of work %d: %w", u.ID, ErrOpenUnits)
 		}
 	}
 	return nil

@@ -76,7 +76,7 @@ func TestEndModes(t *testing.T) {
 		fx.must(err)
 		_, err = u.Put(fx.ctx, "Q", persistent("uncommitted"))
 		fx.must(err)
-		fx.wantError(fx.manager.End(fx.ctx, EndOptions{}), ErrUnits)
+		fx.wantError(fx.manager.End(fx.ctx, EndOptions{}), ErrOpenUnits)
 		if fx.manager.State() != Running {
 			t.Errorf("unexpected state: %+v", fx.manager.State())
 		}

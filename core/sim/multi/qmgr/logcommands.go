@@ -14,7 +14,7 @@ import (
 // because its ID is not documented. Errors come from package extents.
 func (m *Manager) SetArchived(name string) error {
 	return m.withEngine("SET LOG", func(*engine.Engine) error {
-		return m.wrapLogTypeError(m.logOwner.log.Archived(name))
+		return m.wrapLogTypeError(m.logOwner.log.MarkArchived(name))
 	})
 }
 
@@ -22,7 +22,7 @@ func (m *Manager) SetArchived(name string) error {
 // TYPE(ARCHLOG) ARCHIVED(name).
 func (m *Manager) ArchiveUpTo(name string) error {
 	return m.withEngine("RESET QMGR TYPE(ARCHLOG)", func(*engine.Engine) error {
-		return m.wrapLogTypeError(m.logOwner.log.ArchivedUpTo(name))
+		return m.wrapLogTypeError(m.logOwner.log.MarkArchivedUpTo(name))
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// logOwner implements [engine.Owner]: it gives the engine access to the extents and
+// logOwner implements [engine.Platform]: it gives the engine access to the extents and
 // publishes the recovery points. Its methods may be called with the engine locked, so
 // they must not call the engine.
 type logOwner struct {
@@ -35,12 +35,12 @@ type logOwner struct {
 
 	mu          sync.Mutex
 	points      recoveryPoints
-	extentStats extents.Pass // result of the last checkpoint
-	checkpoints int64        // since the start
-	deferredErr error        // from callbacks that cannot return an error
+	extentStats extents.FileStats // result of the last checkpoint
+	checkpoints int64             // since the start
+	deferredErr error             // from callbacks that cannot return an error
 }
 
-var _ engine.Owner = (*logOwner)(nil)
+var _ engine.Platform = (*logOwner)(nil)
 
 // openLog opens the log with the settings in qm.ini plus extra secondary extents. The log
 // type and extent size are fixed at creation, whatever qm.ini says now.
@@ -72,21 +72,23 @@ func (owner *logOwner) Segments() []wal.Segment { return owner.log.Segments() }
 // Open opens an extent.
 func (owner *logOwner) Open(name string) (wal.Source, error) { return owner.log.Open(name) }
 
-// Next returns the next extent.
-func (owner *logOwner) Next(ctx context.Context) (wal.Layout, error) { return owner.log.Next(ctx) }
-
-// Begun records where an extent begins.
-func (owner *logOwner) Begun(s wal.Segment, _ uint64) error {
-	owner.extentStarted.Store(true)
-	owner.eventPending.Store(true)
-	return owner.log.Begun(s)
+// NextSegment returns the next extent.
+func (owner *logOwner) NextSegment(ctx context.Context) (wal.Layout, error) {
+	return owner.log.NextSegment(ctx)
 }
 
-// Checkpointed releases the extents that recovery no longer needs, then writes AMQ7467,
+// SegmentStarted records where an extent begins.
+func (owner *logOwner) SegmentStarted(s wal.Segment, _ uint64) error {
+	owner.extentStarted.Store(true)
+	owner.eventPending.Store(true)
+	return owner.log.RecordStart(s)
+}
+
+// CheckpointCompleted releases the extents that recovery no longer needs, then writes AMQ7467,
 // AMQ7468 and AMQ7490, in that order.
-func (owner *logOwner) Checkpointed(marks engine.Marks) {
+func (owner *logOwner) CheckpointCompleted(marks engine.RecoveryPoints) {
 	owner.restartLSN.Store(uint64(marks.Restart.LSN))
-	stats, err := owner.log.Passed(marks.Restart.LSN, marks.Media.LSN)
+	stats, err := owner.log.RecordCheckpoint(marks.Restart.LSN, marks.Media.LSN)
 	points := recoveryPoints{Restart: owner.pointAt(marks.Restart), Media: owner.pointAt(marks.Media), Published: owner.Now()}
 	owner.mu.Lock()
 	owner.points, owner.extentStats = points, stats
@@ -99,9 +101,9 @@ func (owner *logOwner) Checkpointed(marks engine.Marks) {
 	owner.deferError(err)
 }
 
-// Imaged does nothing: the new media recovery point is published by the checkpoint that
+// ImageRecorded does nothing: the new media recovery point is published by the checkpoint that
 // follows the images.
-func (owner *logOwner) Imaged(engine.Ref, engine.Marks) {}
+func (owner *logOwner) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
 // publish writes the recovery points to the error log. It writes nothing for a circular
 // log, whose extents are all needed.
@@ -126,7 +128,7 @@ func (owner *logOwner) publish() error {
 // pointAt returns the recovery point for a mark. If the log no longer reaches back to the
 // mark, it names the oldest extent, because a blank could be mistaken for "no extent is
 // needed".
-func (owner *logOwner) pointAt(mark engine.Mark) recoveryPoint {
+func (owner *logOwner) pointAt(mark engine.LogPoint) recoveryPoint {
 	p := recoveryPoint{LSN: mark.LSN, Time: mark.Time}
 	if name, ok := owner.log.Extent(mark.LSN); ok {
 		p.Extent = name

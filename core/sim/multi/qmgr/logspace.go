@@ -23,10 +23,10 @@ type logSpace struct {
 	rejectionLogged bool // the same for AMQ6709, or AMQ6767 for the next extent
 }
 
-func (r *logSpace) reset() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.reserved, r.fullLogged, r.rejectionLogged = 0, false, false
+func (s *logSpace) reset() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.reserved, s.fullLogged, s.rejectionLogged = 0, false, false
 }
 
 // releaseSpace releases a reservation.
@@ -79,13 +79,13 @@ func (m *Manager) availableSpace(e *engine.Engine) int64 {
 
 // freeSpace returns the bytes that can still be written to the log.
 func (owner *logOwner) freeSpace(e *engine.Engine) int64 {
-	return owner.log.Room(wal.LSN(owner.restartLSN.Load()), e.Position())
+	return owner.log.FreeSpace(wal.LSN(owner.restartLSN.Load()), e.Position())
 }
 
 // isDiskLimited reports whether the file system, not the number of extents, limits the
 // log.
 func (owner *logOwner) isDiskLimited() bool {
-	return owner.log.Limited(wal.LSN(owner.restartLSN.Load()))
+	return owner.log.LimitedByDisk(wal.LSN(owner.restartLSN.Load()))
 }
 
 // logCapacity returns the record capacity of all primary and secondary extents.
@@ -135,7 +135,7 @@ func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, size int64
 		return m.logFullError(extents.ErrFull)
 	}
 	if m.logOwner.isDiskLimited() && !m.checkpointWouldFree(e) {
-		if taken := m.logOwner.log.Taken(); taken != nil {
+		if taken := m.logOwner.log.OccupiedErr(); taken != nil {
 			return m.logFullError(taken)
 		}
 		return m.logFullError(fmt.Errorf("the log file system is full: %w", syscall.ENOSPC))
@@ -221,7 +221,7 @@ func isLogFull(err error) bool {
 // AMQ6708 if the file system is full, AMQ6767 if a foreign file has the name of the next
 // extent, and AMQ7463 otherwise.
 func (m *Manager) logFullError(err error) error {
-	var taken *extents.TakenError
+	var taken *extents.OccupiedError
 	if errors.As(err, &taken) {
 		return m.extentNameTakenError(taken, err)
 	}
@@ -235,7 +235,7 @@ func (m *Manager) logFullError(err error) error {
 // extentNameTakenError returns the error for a foreign file that has the name of the next
 // extent, and logs it once. MQ's behaviour is not documented; the simulator treats it
 // like a full file system.
-func (m *Manager) extentNameTakenError(taken *extents.TakenError, err error) error {
+func (m *Manager) extentNameTakenError(taken *extents.OccupiedError, err error) error {
 	inserts := Inserts{C1: m.site.Path(taken.Name), C2: m.name}
 	mqErr := &Error{ID: "AMQ6767", Reason: ResourceProblem, Inserts: inserts, Err: err}
 	if !m.markRejectionLogged() {

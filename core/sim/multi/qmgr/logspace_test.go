@@ -130,7 +130,7 @@ func TestLogFullWithPreparedUnit(t *testing.T) {
 				}
 			}
 			fx.must(fx.manager.Checkpoint(fx.ctx))
-			if transactions := fx.manager.Transactions(); len(transactions) != 1 || !transactions[0].Prepared || transactions[0].Application != "XAAPP" || transactions[0].Ours {
+			if transactions := fx.manager.Transactions(); len(transactions) != 1 || !transactions[0].Prepared || transactions[0].Application != "XAAPP" || transactions[0].Internal {
 				t.Errorf("unexpected transactions: %+v", transactions)
 			}
 			fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, true))
@@ -320,7 +320,7 @@ func TestImagesLargerThanLog(t *testing.T) {
 	}
 	results, err := fx.manager.Image(fx.ctx, Selection{Type: "queue", Name: "Q*"})
 	fx.must(err)
-	if len(results) != 4 || slices.ContainsFunc(results, func(i Imaged) bool { return i.Outcome != Recorded }) {
+	if len(results) != 4 || slices.ContainsFunc(results, func(i ImageResult) bool { return i.Outcome != Recorded }) {
 		t.Errorf("unexpected results: %+v", results)
 	}
 	loggedBefore := len(fx.loggedIDs(0))

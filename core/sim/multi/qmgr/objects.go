@@ -105,7 +105,7 @@ func (m *Manager) Depth(queue string) (int, error) {
 func (m *Manager) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
 	err := m.withLogSpace(ctx, "putting", m.putCost(msg), func(e *engine.Engine) (err error) {
-		persistent := e.Persists(queue, msg)
+		persistent := e.IsPersistent(queue, msg)
 		sequence, err = e.Put(ctx, queue, msg)
 		m.countOperation(err, persistent)
 		return err
@@ -145,7 +145,7 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 	err := m.withEngine("altering "+ref.String(), func(e *engine.Engine) error {
 		err := m.imageNewlyRecoverable(ctx, e, ref, attributes)
 		if err != nil {
-			e.Forgo()
+			e.DiscardEarlyImages()
 		}
 		return err
 	})
@@ -156,7 +156,7 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 	size := attributesCost(m.costs.Alter, attributes) + m.channelTableCost(ref, attributes)
 	return m.withLogSpace(ctx, "altering "+ref.String(), size, func(e *engine.Engine) error {
 		if err := e.Alter(ctx, ref, attributes); err != nil {
-			e.Forgo()
+			e.DiscardEarlyImages()
 			return err
 		}
 		wereEnabled := m.loggerEventsEnabled()
@@ -170,8 +170,8 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 // imageNewlyRecoverable records an image of each object that the new attributes make
 // recoverable. It skips objects that were damaged or deleted in the meantime.
 func (m *Manager) imageNewlyRecoverable(ctx context.Context, e *engine.Engine, ref engine.Ref, attributes map[string]string) error {
-	for _, object := range e.Becoming(ref, attributes) {
-		err := m.recordImage(ctx, e, object, e.ImageAhead)
+	for _, object := range e.NewlyRecoverable(ref, attributes) {
+		err := m.recordImage(ctx, e, object, e.ImageBeforeAlter)
 		if err != nil && !errors.Is(err, engine.ErrDamaged) && !errors.Is(err, engine.ErrNoObject) {
 			return m.translateError(e, err)
 		}
@@ -213,7 +213,7 @@ func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rul
 		return engine.Rules{
 			NoPut: value("PUT") == "DISABLED", NoGet: value("GET") == "DISABLED",
 			MaxDepth: number("MAXDEPTH"), MaxLength: number("MAXMSGL"), MaxChanges: -1,
-			Priority: max(0, number("DEFPRTY")), Persistent: value("DEFPSIST") == "YES", Arrival: value("MSGDLVSQ") == "FIFO",
+			Priority: max(0, number("DEFPRTY")), Persistent: value("DEFPSIST") == "YES", FIFO: value("MSGDLVSQ") == "FIFO",
 		}
 	case objects.QueueManager:
 		return engine.Rules{MaxDepth: -1, MaxLength: number("MAXMSGL"), MaxChanges: number("MAXUMSGS")}

@@ -152,7 +152,7 @@ func (m *Manager) replaceFile(name string, content []byte) error {
 
 // IsSimulatorFile reports whether a file in the data directory holds simulator state and
 // would not exist on a real queue manager.
-func OwnFile /*rename:OwnFile:IsSimulatorFile*/ (name string) bool {
-	base := strings.TrimSuffix(path.Base(name), fsys.NewSuffix)
+func IsSimulatorFile(name string) bool {
+	base := strings.TrimSuffix(path.Base(name), fsys.TempSuffix)
 	return base == stateFile || base == "suspended" || strings.HasPrefix(base, "sim-") || strings.HasSuffix(base, ".mem")
 }

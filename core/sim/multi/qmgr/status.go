@@ -97,10 +97,10 @@ type Transaction struct {
 	XID         []byte
 	// Internal is set if the queue manager itself is the coordinator. Externally
 	// coordinated units are resolved with rsvmqtrn.
-	Ours/*rename:Ours:Internal*/ bool
-	Started time.Time
-	UOWLog  string
-	Changes int
+	Internal bool
+	Started  time.Time
+	UOWLog   string
+	Changes  int
 }
 
 // recoveryPoint is a log position with its extent and time.
@@ -216,7 +216,7 @@ func (m *Manager) Transactions() []Transaction {
 		}
 		transactions = append(transactions, Transaction{
 			Number: u.ID, Prepared: u.Prepared, Application: snap.Applications[u.ID], XID: u.XID,
-			Ours: m.isOwnXID(u.XID), Started: m.localTime(u.First.Time), UOWLog: snap.Extents[u.First.LSN], Changes: u.Changes,
+			Internal: m.isOwnXID(u.XID), Started: m.localTime(u.First.Time), UOWLog: snap.Extents[u.First.LSN], Changes: u.Changes,
 		})
 	}
 	return transactions

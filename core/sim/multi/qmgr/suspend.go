@@ -105,7 +105,7 @@ func (m *Manager) resume(ctx context.Context) error {
 }
 
 // restore restores the recovery points that were published before a suspension.
-func (owner *logOwner) restore(snap *snapshot, marks engine.Marks) {
+func (owner *logOwner) restore(snap *snapshot, marks engine.RecoveryPoints) {
 	owner.mu.Lock()
 	defer owner.mu.Unlock()
 	if snap != nil {

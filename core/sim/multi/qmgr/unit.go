@@ -64,7 +64,7 @@ func (u *Unit) Number() uint64 { return u.unit.ID() }
 func (u *Unit) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
 	err := u.manager.withLogSpace(ctx, "putting", u.manager.putCost(msg), func(e *engine.Engine) (err error) {
-		persistent := e.Persists(queue, msg)
+		persistent := e.IsPersistent(queue, msg)
 		sequence, err = u.unit.Put(ctx, queue, msg)
 		u.manager.countOperation(err, persistent)
 		return err
@@ -117,7 +117,7 @@ func (u *Unit) CommitLater(ctx context.Context) error {
 		return u.manager.commitGlobal(ctx, u)
 	}
 	return u.end(ctx, "committing", func() error {
-		_, err := u.unit.CommitLater(ctx)
+		_, err := u.unit.CommitAsync(ctx)
 		return err
 	})
 }
@@ -142,7 +142,7 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	})
 }
 
-// Force makes the changes committed by [Unit.CommitLater] durable.
+// Force makes the changes committed by [Unit.CommitAsync] durable.
 func (m *Manager) Force(ctx context.Context) error {
 	return m.withEngine("forcing the log", func(e *engine.Engine) error { return m.translateError(e, e.Force(ctx, 0)) })
 }

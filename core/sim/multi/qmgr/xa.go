@@ -132,7 +132,7 @@ func (m *Manager) registerParticipants(ctx context.Context, resources []string) 
 			if err != nil {
 				return fmt.Errorf("writing participants: %w", err)
 			}
-			if err := e.Keep(ctx, fmt.Sprint(keyParticipant, id), value); err != nil {
+			if err := e.SetValue(ctx, fmt.Sprint(keyParticipant, id), value); err != nil {
 				return fmt.Errorf("writing participants: %w", err)
 			}
 			ids[r.Name] = id
@@ -145,7 +145,7 @@ func (m *Manager) registerParticipants(ctx context.Context, resources []string) 
 // part.
 func participants(e *engine.Engine) (map[string]int, error) {
 	ids := map[string]int{}
-	for key, value := range e.Kept() {
+	for key, value := range e.Values() {
 		text, ok := strings.CutPrefix(key, keyParticipant)
 		if !ok {
 			continue
@@ -217,7 +217,7 @@ func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) 
 	if err != nil {
 		return fmt.Errorf("preparing: %w", err)
 	}
-	return e.Keep(ctx, keyPrepared+hex.EncodeToString(u.global.XID), value)
+	return e.SetValue(ctx, keyPrepared+hex.EncodeToString(u.global.XID), value)
 }
 
 // commitResources performs the second phase on the resource managers. If one is
@@ -237,7 +237,7 @@ func (m *Manager) commitResources(ctx context.Context, e *engine.Engine, xid []b
 	if !allCommitted {
 		return nil
 	}
-	return e.Drop(ctx, keyPrepared+hex.EncodeToString(xid))
+	return e.DeleteValue(ctx, keyPrepared+hex.EncodeToString(xid))
 }
 
 // backOutGlobal backs out the queue manager and all resource managers.
@@ -314,7 +314,7 @@ func decisions(e *engine.Engine) (map[string][]string, error) {
 		nameByRMID[id] = name
 	}
 	decided := map[string][]string{}
-	for key, value := range e.Kept() {
+	for key, value := range e.Values() {
 		text, ok := strings.CutPrefix(key, keyPrepared)
 		if !ok {
 			continue
@@ -390,7 +390,7 @@ func (m *Manager) inProgress(xid []byte) bool {
 
 // ResolveInternal resolves the internally coordinated in-doubt transactions with the
 // resource managers that are available: rsvmqtrn -a.
-func (m *Manager) ResolveOurs /*rename:ResolveOurs:ResolveInternal*/ (ctx context.Context) error {
+func (m *Manager) ResolveInternal(ctx context.Context) error {
 	return m.withLogSpace(ctx, "resolving transactions", 0, func(e *engine.Engine) error { return m.resolveInternal(ctx, e) })
 }
 

@@ -80,7 +80,7 @@ func (fx *xaFixture) wantTransfers(want int) {
 	if pending := fx.manager.Transactions(); pending != nil {
 		fx.Fatalf("the queue manager has open transactions %+v", pending)
 	}
-	for key := range fx.manager.Engine().Kept() {
+	for key := range fx.manager.Engine().Values() {
 		if strings.HasPrefix(key, keyPrepared) {
 			fx.Fatalf("decision %s was not dropped", key)
 		}
@@ -242,7 +242,7 @@ func TestExternalCoordinator(t *testing.T) {
 		t.Errorf("RECLOG %s, CURRLOG %s", status.RecLog, status.CurrLog)
 	}
 	pending := fx.manager.Transactions()
-	if len(pending) != 1 || pending[0].Ours || string(pending[0].XID) != "CICS 1" || pending[0].Application != "CICS" {
+	if len(pending) != 1 || pending[0].Internal || string(pending[0].XID) != "CICS 1" || pending[0].Application != "CICS" {
 		t.Fatalf("unexpected transactions: %+v", pending)
 	}
 	fx.must(fx.manager.Resolve(fx.ctx, pending[0].Number, true))
@@ -264,18 +264,18 @@ type failingLedger struct {
 	failCommit, failPrepare bool
 }
 
-func (a *failingLedger) Prepare(ctx context.Context, xid []byte) error {
-	if a.failPrepare {
+func (l *failingLedger) Prepare(ctx context.Context, xid []byte) error {
+	if l.failPrepare {
 		return fmt.Errorf("preparing: %w", errCrashed)
 	}
-	return a.Ledger.Prepare(ctx, xid)
+	return l.Ledger.Prepare(ctx, xid)
 }
 
-func (a *failingLedger) Commit(ctx context.Context, xid []byte) error {
-	if a.failCommit {
+func (l *failingLedger) Commit(ctx context.Context, xid []byte) error {
+	if l.failCommit {
 		return fmt.Errorf("committing: %w", errCrashed)
 	}
-	return a.Ledger.Commit(ctx, xid)
+	return l.Ledger.Commit(ctx, xid)
 }
 
 // A global unit of work can commit in a full log, because the reserve covers all its

@@ -25,32 +25,32 @@ type definition struct {
 
 // define implements DEFINE. Omitted attributes come from the LIKE object, or else from
 // the default object.
-func (p *executor) define(command mqsc.Command) (string, error) {
-	def, err := p.parseDefinition(command, true)
+func (e *executor) define(command mqsc.Command) (string, error) {
+	def, err := e.parseDefinition(command, true)
 	if err != nil {
 		return "", err
 	}
-	attributes, err := p.baseAttributes(def)
+	attributes, err := e.baseAttributes(def)
 	if err != nil {
 		return "", err
 	}
 	maps.Copy(attributes, def.attributes)
-	now := p.manager.Now()
+	now := e.manager.Now()
 	for _, name := range []string{"ALT", "CR"} {
-		if _, has := def.class.Attribute(p.level, name+"DATE"); has {
+		if _, has := def.class.Attribute(e.level, name+"DATE"); has {
 			attributes[name+"DATE"], attributes[name+"TIME"] = now.Format(dateLayout), now.Format(timeLayout)
 		}
 	}
 	ref := engine.Ref{Kind: def.class.Kind, Name: def.name}
-	if err := p.createOrReplace(def, ref, def.class.Differences(attributes)); err != nil {
+	if err := e.createOrReplace(def, ref, def.class.WithoutDefaults(attributes)); err != nil {
 		return "", err
 	}
-	return p.formatMessage(def.class.Created, amqerr.Inserts{}), nil
+	return e.formatMessage(def.class.CreatedID, amqerr.Inserts{}), nil
 }
 
-func (p *executor) createOrReplace(def definition, ref engine.Ref, attributes map[string]string) error {
+func (e *executor) createOrReplace(def definition, ref engine.Ref, attributes map[string]string) error {
 	for _, kind := range objects.FamilyOf(ref.Kind) {
-		existing, err := p.manager.Object(engine.Ref{Kind: kind, Name: ref.Name})
+		existing, err := e.manager.Object(engine.Ref{Kind: kind, Name: ref.Name})
 		switch {
 		case errors.Is(err, engine.ErrNoObject):
 			continue
@@ -58,34 +58,34 @@ func (p *executor) createOrReplace(def definition, ref engine.Ref, attributes ma
 			return err
 		case kind != ref.Kind || !def.replace:
 			return fmt.Errorf("%s: %w", existing.Ref, engine.ErrExists)
-		case p.isDamaged(existing):
+		case e.isDamaged(existing):
 			return fmt.Errorf("%s: %w", existing.Ref, engine.ErrDamaged)
 		case existing.Attributes[def.class.Selector] != attributes[def.class.Selector]:
-			return &commandError{p.formatMessage("AMQ8151", amqerr.Inserts{})}
+			return &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
 		}
-		return p.manager.AlterObject(p.ctx, ref, attributes)
+		return e.manager.AlterObject(e.ctx, ref, attributes)
 	}
-	return p.manager.DefineObject(p.ctx, ref, attributes)
+	return e.manager.DefineObject(e.ctx, ref, attributes)
 }
 
 // baseAttributes returns the attributes that a new object inherits.
-func (p *executor) baseAttributes(def definition) (map[string]string, error) {
+func (e *executor) baseAttributes(def definition) (map[string]string, error) {
 	name := def.like
 	if name == "" {
 		name = def.class.Default[def.attributes[def.class.Selector]]
 	}
-	o, err := p.manager.Object(engine.Ref{Kind: def.class.Kind, Name: name})
+	o, err := e.manager.Object(engine.Ref{Kind: def.class.Kind, Name: name})
 	switch {
 	case errors.Is(err, engine.ErrNoObject) && def.like == "":
 		return map[string]string{}, nil // the default object was deleted; use the built-in defaults
 	case errors.Is(err, engine.ErrNoObject):
-		return nil, &commandError{p.formatMessage("AMQ8147", amqerr.Inserts{C1: name})}
+		return nil, &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: name})}
 	case err != nil:
 		return nil, err
-	case p.isDamaged(o):
-		return nil, &commandError{p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(def.class.Heading, name)}
+	case e.isDamaged(o):
+		return nil, &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(def.class.Heading, name)}
 	case def.class.Selector != "" && o.Attributes[def.class.Selector] != def.attributes[def.class.Selector]:
-		return nil, &commandError{p.formatMessage("AMQ8151", amqerr.Inserts{})}
+		return nil, &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
 	}
 	attributes := maps.Clone(o.Attributes)
 	if attributes == nil {
@@ -95,39 +95,39 @@ func (p *executor) baseAttributes(def definition) (map[string]string, error) {
 }
 
 // alter implements ALTER.
-func (p *executor) alter(command mqsc.Command) (string, error) {
+func (e *executor) alter(command mqsc.Command) (string, error) {
 	if command.Object() == "QMGR" {
-		return p.alterManager(command)
+		return e.alterManager(command)
 	}
-	def, err := p.parseDefinition(command, false)
+	def, err := e.parseDefinition(command, false)
 	if err != nil {
 		return "", err
 	}
-	o, err := p.manager.Object(engine.Ref{Kind: def.class.Kind, Name: def.name})
+	o, err := e.manager.Object(engine.Ref{Kind: def.class.Kind, Name: def.name})
 	switch {
 	case err != nil:
 		return "", err
-	case p.isDamaged(o):
+	case e.isDamaged(o):
 		return "", fmt.Errorf("%s: %w", o.Ref, engine.ErrDamaged)
 	case def.class.Selector != "" && def.attributes[def.class.Selector] != o.Attributes[def.class.Selector]:
-		return "", &commandError{p.formatMessage("AMQ8151", amqerr.Inserts{})}
+		return "", &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
 	}
 	attributes := maps.Clone(o.Attributes)
 	if attributes == nil {
 		attributes = map[string]string{}
 	}
 	maps.Copy(attributes, def.attributes)
-	now := p.manager.Now()
+	now := e.manager.Now()
 	attributes["ALTDATE"], attributes["ALTTIME"] = now.Format(dateLayout), now.Format(timeLayout)
-	if err := p.manager.AlterObject(p.ctx, o.Ref, def.class.Differences(attributes)); err != nil {
+	if err := e.manager.AlterObject(e.ctx, o.Ref, def.class.WithoutDefaults(attributes)); err != nil {
 		return "", err
 	}
-	return p.formatMessage(def.class.Changed, amqerr.Inserts{}), nil
+	return e.formatMessage(def.class.ChangedID, amqerr.Inserts{}), nil
 }
 
 // alterManager implements ALTER QMGR.
-func (p *executor) alterManager(command mqsc.Command) (string, error) {
-	class := objects.Of(objects.QueueManager)
+func (e *executor) alterManager(command mqsc.Command) (string, error) {
+	class := objects.ClassOf(objects.QueueManager)
 	if command.Params[0].Values != nil {
 		return "", &syntaxError{0}
 	}
@@ -136,29 +136,29 @@ func (p *executor) alterManager(command mqsc.Command) (string, error) {
 		if param.Keyword == "FORCE" && param.Values == nil {
 			continue
 		}
-		if !p.parseAttribute(class, changes, param, false) {
+		if !e.parseAttribute(class, changes, param, false) {
 			return "", &syntaxError{i + 1}
 		}
 	}
-	attributes := p.manager.Attributes()
+	attributes := e.manager.Attributes()
 	switch {
 	case attributes == nil:
-		return "", fmt.Errorf("queue manager %s: %w", p.manager.Name(), engine.ErrDamaged)
-	case changes["LOGGEREV"] == "ENABLED" && p.manager.Status().Log.Kind == extents.Circular:
+		return "", fmt.Errorf("queue manager %s: %w", e.manager.Name(), engine.ErrDamaged)
+	case changes["LOGGEREV"] == "ENABLED" && e.manager.Status().Log.Kind == extents.Circular:
 		// Logger events require a linear log.
-		return "", &commandError{p.formatMessage("AMQ8518", amqerr.Inserts{})}
+		return "", &commandError{e.formatMessage("AMQ8518", amqerr.Inserts{})}
 	}
 	maps.Copy(attributes, changes)
-	now := p.manager.Now()
+	now := e.manager.Now()
 	attributes["ALTDATE"], attributes["ALTTIME"] = now.Format(dateLayout), now.Format(timeLayout)
-	if err := p.manager.AlterManager(p.ctx, class.Differences(attributes)); err != nil {
+	if err := e.manager.AlterManager(e.ctx, class.WithoutDefaults(attributes)); err != nil {
 		return "", err
 	}
-	return p.formatMessage(class.Changed, amqerr.Inserts{}), nil
+	return e.formatMessage(class.ChangedID, amqerr.Inserts{}), nil
 }
 
 // parseDefinition parses a DEFINE or ALTER command for an object.
-func (p *executor) parseDefinition(command mqsc.Command, isDefine bool) (definition, error) {
+func (e *executor) parseDefinition(command mqsc.Command, isDefine bool) (definition, error) {
 	class, ok := classByKeyword(command.Object())
 	if !ok {
 		return definition{}, &syntaxError{0}
@@ -166,10 +166,10 @@ func (p *executor) parseDefinition(command mqsc.Command, isDefine bool) (definit
 	def := definition{class: class, name: command.Name(), attributes: map[string]string{}}
 	if def.class.Kind == objects.Channel {
 		if kind, index, present := paramValue(command, "CHLTYPE"); present && kind == "CLNTCONN" {
-			def.class, def.typeIndex = objects.Of(objects.ClientChannel), index
+			def.class, def.typeIndex = objects.ClassOf(objects.ClientChannel), index
 		}
 	}
-	if len(command.Params[0].Values) != 1 || !isValidName(def.name, def.class.Longest) {
+	if len(command.Params[0].Values) != 1 || !isValidName(def.name, def.class.MaxNameLength) {
 		return def, &syntaxError{0}
 	}
 	if index := def.parseType(command); index >= 0 {
@@ -180,7 +180,7 @@ func (p *executor) parseDefinition(command mqsc.Command, isDefine bool) (definit
 		case i+1 == def.typeIndex:
 		case isDefine && def.parseOption(param):
 		case !isDefine && param.Values == nil && (param.Keyword == "FORCE" || param.Keyword == "NOFORCE"):
-		case p.parseAttribute(def.class, def.attributes, param, isDefine):
+		case e.parseAttribute(def.class, def.attributes, param, isDefine):
 		default:
 			return def, &syntaxError{i + 1}
 		}
@@ -222,12 +222,12 @@ func (d *definition) parseOption(param mqsc.Param) bool {
 
 // parseAttribute adds param to attributes and reports whether it is a valid, settable
 // attribute.
-func (p *executor) parseAttribute(class *objects.Class, attributes map[string]string, param mqsc.Param, isDefine bool) bool {
-	attr, ok := class.Attribute(p.level, param.Keyword)
-	if !ok || attr.Fixed || attr.Made && !isDefine || !class.Has(p.level, attr, attributes) {
+func (e *executor) parseAttribute(class *objects.Class, attributes map[string]string, param mqsc.Param, isDefine bool) bool {
+	attr, ok := class.Attribute(e.level, param.Keyword)
+	if !ok || attr.ReadOnly || attr.DefineOnly && !isDefine || !class.Has(e.level, attr, attributes) {
 		return false
 	}
-	if attr.Form == objects.Flag {
+	if attr.Type == objects.Flag {
 		attributes[attr.Name] = param.Keyword
 		return param.Values == nil
 	}
@@ -256,7 +256,7 @@ func isValidName(name string, maxLen int) bool {
 
 // deleteObject implements DELETE. A non-empty queue requires PURGE. Damaged objects can
 // be deleted.
-func (p *executor) deleteObject(command mqsc.Command) (string, error) {
+func (e *executor) deleteObject(command mqsc.Command) (string, error) {
 	class, ok := classByKeyword(command.Object())
 	if !ok || len(command.Params[0].Values) != 1 || command.Name() == "" {
 		return "", &syntaxError{0}
@@ -267,7 +267,7 @@ func (p *executor) deleteObject(command mqsc.Command) (string, error) {
 		case param.Values == nil && class.Kind == objects.Queue && (param.Keyword == "PURGE" || param.Keyword == "NOPURGE"):
 			purge = param.Keyword == "PURGE"
 		case hasOneValue && param.Keyword == "CHLTABLE" && class.Heading == "CHANNEL" && param.Values[0] == "CLNTTAB":
-			class = objects.Of(objects.ClientChannel)
+			class = objects.ClassOf(objects.ClientChannel)
 		case hasOneValue && param.Keyword == "CHLTABLE" && class.Heading == "CHANNEL" && param.Values[0] == "QMGRTBL":
 		case hasOneValue && (param.Keyword == "IGNSTATE" || param.Keyword == "AUTHREC") && (param.Values[0] == "YES" || param.Values[0] == "NO"):
 		default:
@@ -275,25 +275,25 @@ func (p *executor) deleteObject(command mqsc.Command) (string, error) {
 		}
 	}
 	ref := engine.Ref{Kind: class.Kind, Name: command.Name()}
-	if _, err := p.manager.Object(ref); err != nil {
+	if _, err := e.manager.Object(ref); err != nil {
 		return "", err
 	}
-	if err := p.manager.DeleteObject(p.ctx, ref, purge); err != nil {
+	if err := e.manager.DeleteObject(e.ctx, ref, purge); err != nil {
 		return "", err
 	}
-	return p.formatMessage(class.Deleted, amqerr.Inserts{}), nil
+	return e.formatMessage(class.DeletedID, amqerr.Inserts{}), nil
 }
 
 // clearQueue implements CLEAR QLOCAL.
-func (p *executor) clearQueue(command mqsc.Command) (string, error) {
+func (e *executor) clearQueue(command mqsc.Command) (string, error) {
 	if object := command.Object(); object != "QLOCAL" && object != "QL" || len(command.Params[0].Values) != 1 || command.Name() == "" {
 		return "", &syntaxError{0}
 	}
 	if len(command.Params) > 1 {
 		return "", &syntaxError{1}
 	}
-	if err := p.manager.ClearQueue(p.ctx, command.Name()); err != nil {
+	if err := e.manager.ClearQueue(e.ctx, command.Name()); err != nil {
 		return "", err
 	}
-	return p.formatMessage("AMQ8022", amqerr.Inserts{}), nil
+	return e.formatMessage("AMQ8022", amqerr.Inserts{}), nil
 }

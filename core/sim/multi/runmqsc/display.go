@@ -12,29 +12,29 @@ import (
 )
 
 // display implements DISPLAY. DISPLAY LOG exists only on z/OS.
-func (p *executor) display(command mqsc.Command) (string, error) {
+func (e *executor) display(command mqsc.Command) (string, error) {
 	switch object := command.Object(); object {
 	case "QMSTATUS":
-		return p.displayStatus(command)
+		return e.displayStatus(command)
 	case "QMGR":
-		return p.displayManager(command)
+		return e.displayManager(command)
 	case "CONN":
-		return p.displayConnections(command)
+		return e.displayConnections(command)
 	case "QSTATUS", "QS":
-		return p.displayQueueStatus(command)
+		return e.displayQueueStatus(command)
 	case "CHSTATUS", "CHS":
 		// Simulated channels never run.
-		return "", &commandError{p.formatMessage("AMQ8420", amqerr.Inserts{})}
+		return "", &commandError{e.formatMessage("AMQ8420", amqerr.Inserts{})}
 	case "QUEUE", "Q":
-		return p.displayObjects(command, classesOf(objects.FamilyOf(objects.Queue)...))
+		return e.displayObjects(command, classesOf(objects.FamilyOf(objects.Queue)...))
 	case "CHANNEL", "CHL":
-		return p.displayObjects(command, classesOf(objects.Channel, objects.ClientChannel))
+		return e.displayObjects(command, classesOf(objects.Channel, objects.ClientChannel))
 	default:
 		class, ok := classByKeyword(object)
 		if !ok {
 			return "", &syntaxError{0}
 		}
-		return p.displayObjects(command, []*objects.Class{class})
+		return e.displayObjects(command, []*objects.Class{class})
 	}
 }
 

@@ -57,8 +57,8 @@ var connectionAttributes = []attribute[connection]{
 
 // displayConnections implements DISPLAY CONN(name) TYPE(CONN), which shows the unit of
 // work that holds back the restart point.
-func (p *executor) displayConnections(command mqsc.Command) (string, error) {
-	attributes := availableAt(p.level, connectionAttributes)
+func (e *executor) displayConnections(command mqsc.Command) (string, error) {
+	attributes := availableAt(e.level, connectionAttributes)
 	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(attributes), options: []string{"TYPE"}}.parse(command)
 	if err != nil {
 		return "", err
@@ -66,18 +66,18 @@ func (p *executor) displayConnections(command mqsc.Command) (string, error) {
 	if kind, index, present := paramValue(command, "TYPE"); present && kind != "CONN" && kind != "ALL" && kind != "*" {
 		return "", &syntaxError{index}
 	}
-	matches := func(c connection) bool { return objects.Fits(q.name, c.ID) }
-	shown := formatMatching(p, q, "AMQ8276", attributes, p.connections(), matches, "CONN", "EXTCONN", "TYPE")
+	matches := func(c connection) bool { return objects.MatchName(q.name, c.ID) }
+	shown := formatMatching(e, q, "AMQ8276", attributes, e.connections(), matches, "CONN", "EXTCONN", "TYPE")
 	if shown == "" {
-		return "", &commandError{p.formatMessage("AMQ8461", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{e.formatMessage("AMQ8461", amqerr.Inserts{C1: q.name})}
 	}
 	return shown, nil
 }
 
 // connections returns the system and application connections.
-func (p *executor) connections() []connection {
+func (e *executor) connections() []connection {
 	var all []connection
-	name := p.manager.Name()
+	name := e.manager.Name()
 	sum := crc32.ChecksumIEEE([]byte(name))
 	for i, system := range systemConnections {
 		all = append(all, connection{manager: name, isSystem: true, Connection: qmgr.Connection{
@@ -85,7 +85,7 @@ func (p *executor) connections() []connection {
 			PID: int(2000 + sum%20000 + uint32(i)), TID: 1,
 		}})
 	}
-	for _, c := range p.manager.Connections() {
+	for _, c := range e.manager.Connections() {
 		all = append(all, connection{Connection: c, manager: name})
 	}
 	return all
@@ -138,8 +138,8 @@ var queueStatusAttributes = []attribute[qmgr.QueueStatus]{
 
 // displayQueueStatus implements DISPLAY QSTATUS(name). A generic name skips damaged
 // queues; naming one causes AMQ8149.
-func (p *executor) displayQueueStatus(command mqsc.Command) (string, error) {
-	attributes := availableAt(p.level, queueStatusAttributes)
+func (e *executor) displayQueueStatus(command mqsc.Command) (string, error) {
+	attributes := availableAt(e.level, queueStatusAttributes)
 	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(attributes), options: []string{"TYPE"}}.parse(command)
 	if err != nil {
 		return "", err
@@ -147,15 +147,15 @@ func (p *executor) displayQueueStatus(command mqsc.Command) (string, error) {
 	if kind, index, present := paramValue(command, "TYPE"); present && kind != "QUEUE" {
 		return "", &syntaxError{index}
 	}
-	for _, s := range p.manager.QueueStatus() {
+	for _, s := range e.manager.QueueStatus() {
 		if s.Name == q.name && s.Damaged {
-			return "", &commandError{p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QUEUE", q.name)}
+			return "", &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QUEUE", q.name)}
 		}
 	}
-	matches := func(s qmgr.QueueStatus) bool { return !s.Damaged && objects.Fits(q.name, s.Name) }
-	shown := formatMatching(p, q, "AMQ8450", attributes, p.manager.QueueStatus(), matches, "QUEUE", "TYPE", "CURDEPTH")
+	matches := func(s qmgr.QueueStatus) bool { return !s.Damaged && objects.MatchName(q.name, s.Name) }
+	shown := formatMatching(e, q, "AMQ8450", attributes, e.manager.QueueStatus(), matches, "QUEUE", "TYPE", "CURDEPTH")
 	if shown == "" {
-		return "", &commandError{p.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
 	}
 	return shown, nil
 }

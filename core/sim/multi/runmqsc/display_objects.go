@@ -16,7 +16,7 @@ import (
 func classesOf(kinds ...engine.Kind) []*objects.Class {
 	all := make([]*objects.Class, len(kinds))
 	for i, kind := range kinds {
-		all[i] = objects.Of(kind)
+		all[i] = objects.ClassOf(kind)
 	}
 	return all
 }
@@ -28,11 +28,11 @@ var typeKeywords = map[string][]string{
 }
 
 // displayObjects implements DISPLAY QUEUE, QLOCAL, CHANNEL and so on.
-func (p *executor) displayObjects(command mqsc.Command, classes []*objects.Class) (string, error) {
+func (e *executor) displayObjects(command mqsc.Command, classes []*objects.Class) (string, error) {
 	heading := classes[0].Heading
 	isAttribute := func(name string) bool {
 		return name == heading || slices.ContainsFunc(classes, func(c *objects.Class) bool {
-			a, ok := c.Attribute(p.level, name)
+			a, ok := c.Attribute(e.level, name)
 			return ok && a.Name == name
 		})
 	}
@@ -40,33 +40,33 @@ func (p *executor) displayObjects(command mqsc.Command, classes []*objects.Class
 	if err != nil {
 		return "", err
 	}
-	if index, ok := p.checkTypes(command, heading); !ok {
+	if index, ok := e.checkTypes(command, heading); !ok {
 		return "", &syntaxError{index}
 	}
 	var b, damaged strings.Builder
-	for _, o := range p.matchingObjects(q, classes) {
-		if p.isDamaged(o) {
-			damaged.WriteString(p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
+	for _, o := range e.matchingObjects(q, classes) {
+		if e.isDamaged(o) {
+			damaged.WriteString(e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
 			continue
 		}
-		class := objects.Of(o.Ref.Kind)
-		objectCells := p.cells(class, o)
+		class := objects.ClassOf(o.Ref.Kind)
+		objectCells := e.cells(class, o)
 		if q.matchesWhere(objectCells) && q.matchesType(objectCells) {
-			b.WriteString(p.formatMessage(class.Shown, amqerr.Inserts{}) + q.format(objectCells, append([]string{heading}, typeKeywords[heading]...)...))
+			b.WriteString(e.formatMessage(class.DisplayID, amqerr.Inserts{}) + q.format(objectCells, append([]string{heading}, typeKeywords[heading]...)...))
 		}
 	}
 	switch {
 	case damaged.Len() > 0:
 		return b.String(), &commandError{damaged.String()}
 	case b.Len() == 0:
-		return "", &commandError{p.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
+		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
 	}
 	return b.String(), nil
 }
 
 // checkTypes reports whether the values of TYPE, CHLTYPE and so on are valid. If not, it
 // returns the index of the invalid parameter.
-func (p *executor) checkTypes(command mqsc.Command, heading string) (index int, ok bool) {
+func (e *executor) checkTypes(command mqsc.Command, heading string) (index int, ok bool) {
 	for _, keyword := range typeKeywords[heading] {
 		value, index, present := paramValue(command, keyword)
 		if present && command.Params[index].Values != nil && !slices.Contains(typeValues(heading), value) {
@@ -100,10 +100,10 @@ func (q query) matchesType(objectCells []cell) bool {
 }
 
 // matchingObjects returns the objects that match the query's name, sorted by name.
-func (p *executor) matchingObjects(q query, classes []*objects.Class) []engine.Object {
+func (e *executor) matchingObjects(q query, classes []*objects.Class) []engine.Object {
 	var found []engine.Object
-	for _, o := range p.manager.Objects() {
-		if slices.ContainsFunc(classes, func(c *objects.Class) bool { return c.Kind == o.Ref.Kind }) && objects.Fits(q.name, o.Ref.Name) {
+	for _, o := range e.manager.Objects() {
+		if slices.ContainsFunc(classes, func(c *objects.Class) bool { return c.Kind == o.Ref.Kind }) && objects.MatchName(q.name, o.Ref.Name) {
 			found = append(found, o)
 		}
 	}
@@ -116,13 +116,13 @@ func (p *executor) matchingObjects(q query, classes []*objects.Class) []engine.O
 // isDamaged reports whether an object is damaged. It reads the object's file, because
 // DISPLAY QUEUE is IBM's documented way to detect damage. A queue manager that is open
 // only for inspection reads no files.
-func (p *executor) isDamaged(o engine.Object) bool {
-	return o.Damaged || errors.Is(p.manager.Verify(p.ctx, o.Ref), engine.ErrDamaged)
+func (e *executor) isDamaged(o engine.Object) bool {
+	return o.Damaged || errors.Is(e.manager.Verify(e.ctx, o.Ref), engine.ErrDamaged)
 }
 
 // cells returns an object's attributes in display order: name, type if any, then the rest
 // in class order.
-func (p *executor) cells(class *objects.Class, o engine.Object) []cell {
+func (e *executor) cells(class *objects.Class, o engine.Object) []cell {
 	all := []cell{{name: class.Heading, value: o.Ref.Name}}
 	switch {
 	case class.Heading == "QUEUE":
@@ -134,19 +134,19 @@ func (p *executor) cells(class *objects.Class, o engine.Object) []cell {
 	case class.Kind == objects.Topic:
 		all = append(all, cell{name: "TYPE", value: "LOCAL"})
 	}
-	for _, a := range class.Showing(p.level, o.Attributes) {
-		value, computed := p.computedValue(a.Name, o)
+	for _, a := range class.DisplayAttributes(e.level, o.Attributes) {
+		value, computed := e.computedValue(a.Name, o)
 		if !computed {
 			value = class.Value(a, o.Attributes)
 		}
-		all = append(all, cell{name: a.Name, value: value, bare: a.Form == objects.Flag, list: a.Form == objects.List})
+		all = append(all, cell{name: a.Name, value: value, bare: a.Type == objects.Flag, list: a.Type == objects.List})
 	}
 	return all
 }
 
 // computedValue returns the value of an attribute that is not stored. SYSTEM objects get
 // the creation time of the queue manager.
-func (p *executor) computedValue(name string, o engine.Object) (string, bool) {
+func (e *executor) computedValue(name string, o engine.Object) (string, bool) {
 	switch name {
 	case "CURDEPTH":
 		return strconv.Itoa(o.Current), true
@@ -157,51 +157,51 @@ func (p *executor) computedValue(name string, o engine.Object) (string, bool) {
 		return strconv.Itoa(strings.Count(o.Attributes["NAMES"], ",") + 1), true
 	case "ALTDATE", "ALTTIME", "CRDATE", "CRTIME":
 		if o.Attributes[name] == "" && strings.HasPrefix(o.Ref.Name, "SYSTEM.") {
-			return p.managerAttributes()["CR"+strings.TrimPrefix(strings.TrimPrefix(name, "ALT"), "CR")], true
+			return e.managerAttributes()["CR"+strings.TrimPrefix(strings.TrimPrefix(name, "ALT"), "CR")], true
 		}
 	}
 	return "", false
 }
 
 // displayManager implements DISPLAY QMGR.
-func (p *executor) displayManager(command mqsc.Command) (string, error) {
-	class := objects.Of(objects.QueueManager)
+func (e *executor) displayManager(command mqsc.Command) (string, error) {
+	class := objects.ClassOf(objects.QueueManager)
 	isAttribute := func(name string) bool {
-		a, ok := class.Attribute(p.level, name)
+		a, ok := class.Attribute(e.level, name)
 		return ok && a.Name == name || name == class.Heading
 	}
 	q, err := displaySyntax{isAttribute: isAttribute, noWhere: true}.parse(command)
 	if err != nil {
 		return "", err
 	}
-	attributes := p.managerAttributes()
+	attributes := e.managerAttributes()
 	if attributes == nil {
-		return "", &commandError{p.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", p.manager.Name())}
+		return "", &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", e.manager.Name())}
 	}
-	all := []cell{{name: class.Heading, value: p.manager.Name()}}
-	for _, a := range class.Showing(p.level, attributes) {
+	all := []cell{{name: class.Heading, value: e.manager.Name()}}
+	for _, a := range class.DisplayAttributes(e.level, attributes) {
 		value := class.Value(a, attributes)
 		if value == "" {
-			value = p.managerDefault(a.Name)
+			value = e.managerDefault(a.Name)
 		}
-		all = append(all, cell{name: a.Name, value: value, bare: a.Form == objects.Flag})
+		all = append(all, cell{name: a.Name, value: value, bare: a.Type == objects.Flag})
 	}
-	return p.formatMessage(class.Shown, amqerr.Inserts{}) + q.format(all, class.Heading), nil
+	return e.formatMessage(class.DisplayID, amqerr.Inserts{}) + q.format(all, class.Heading), nil
 }
 
 // managerDefault returns the value of an unset queue manager attribute.
-func (p *executor) managerDefault(name string) string {
+func (e *executor) managerDefault(name string) string {
 	switch name {
 	case "CMDLEVEL":
-		return strconv.Itoa(p.level.Command())
+		return strconv.Itoa(e.level.CommandLevel())
 	case "VERSION":
-		return p.level.Digits()
+		return e.level.Digits()
 	case "CERTLABL":
-		return "ibmwebspheremq" + strings.ToLower(p.manager.Name())
+		return "ibmwebspheremq" + strings.ToLower(e.manager.Name())
 	case "SSLKEYR":
-		return p.manager.Status().DataPath + "/ssl/key"
+		return e.manager.Status().DataPath + "/ssl/key"
 	case "ALTDATE", "ALTTIME":
-		return p.managerAttributes()["CR"+strings.TrimPrefix(name, "ALT")]
+		return e.managerAttributes()["CR"+strings.TrimPrefix(name, "ALT")]
 	}
 	return ""
 }

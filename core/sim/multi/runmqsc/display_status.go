@@ -75,8 +75,8 @@ var statusAttributes = []attribute[qmgr.Status]{
 
 // displayStatus implements DISPLAY QMSTATUS. Values that do not apply are printed blank,
 // as in MEDIALOG( ).
-func (p *executor) displayStatus(command mqsc.Command) (string, error) {
-	attributes := availableAt(p.level, statusAttributes)
+func (e *executor) displayStatus(command mqsc.Command) (string, error) {
+	attributes := availableAt(e.level, statusAttributes)
 	isAttribute := hasAttribute(attributes)
 	group := make([]string, 0, len(logGroup))
 	for _, name := range logGroup {
@@ -95,7 +95,7 @@ func (p *executor) displayStatus(command mqsc.Command) (string, error) {
 	if kind, index, _ := paramValue(command, "TYPE"); q.options["TYPE"] != "" && kind != "QMGR" {
 		return "", &syntaxError{index}
 	}
-	return p.formatMessage("AMQ8705", amqerr.Inserts{}) + q.format(cells(attributes, p.manager.Status()), "QMNAME", "TYPE", "STATUS"), nil
+	return e.formatMessage("AMQ8705", amqerr.Inserts{}) + q.format(cells(attributes, e.manager.Status()), "QMNAME", "TYPE", "STATUS"), nil
 }
 
 // MQSC date and time formats.

@@ -59,19 +59,19 @@ func (s *session) formatError(command mqsc.Command, err error) string {
 	}
 	inserts := amqerr.Inserts{C1: name}
 	if errors.Is(err, engine.ErrDamaged) {
-		return amqerr.Say(s.level, "AMQ8149", inserts) + "\n" + damagedLine(command.Object(), name)
+		return amqerr.Format(s.level, "AMQ8149", inserts) + "\n" + damagedLine(command.Object(), name)
 	}
 	for _, msg := range errorMessages {
 		if errors.Is(err, msg.err) {
-			return amqerr.Say(s.level, msg.id, inserts) + "\n"
+			return amqerr.Format(s.level, msg.id, inserts) + "\n"
 		}
 	}
 	reason := qmgr.Reason(err)
 	if reason == 0 {
-		return amqerr.Say(s.level, "AMQ8404", inserts) + "\n   " + strings.ReplaceAll(err.Error(), "\n", " ") + "\n"
+		return amqerr.Format(s.level, "AMQ8404", inserts) + "\n   " + strings.ReplaceAll(err.Error(), "\n", " ") + "\n"
 	}
 	inserts.C1 = fmt.Sprintf("%X", reason)
-	return amqerr.Say(s.level, "AMQ8101", inserts) + "\n"
+	return amqerr.Format(s.level, "AMQ8101", inserts) + "\n"
 }
 
 // nameSelectors are the MQCA_* selectors of object names. The line after AMQ8149 shows

@@ -20,45 +20,45 @@ type executor struct {
 	managerAttrs map[string]string // cache for [executor.managerAttributes]
 }
 
-func (p *executor) managerAttributes() map[string]string {
-	if p.managerAttrs == nil {
-		p.managerAttrs = p.manager.Attributes()
+func (e *executor) managerAttributes() map[string]string {
+	if e.managerAttrs == nil {
+		e.managerAttrs = e.manager.Attributes()
 	}
-	return p.managerAttrs
+	return e.managerAttrs
 }
 
 // execute runs a command and returns its reply. The error is a *syntaxError, a
 // *commandError or an error of the queue manager.
-func (p *executor) execute(command mqsc.Command) (string, error) {
+func (e *executor) execute(command mqsc.Command) (string, error) {
 	if len(command.Params) == 0 {
 		return "", &syntaxError{-1}
 	}
 	switch command.Verb {
 	case "DISPLAY", "DIS":
-		return p.display(command)
+		return e.display(command)
 	case "DEFINE", "DEF":
-		return p.define(command)
+		return e.define(command)
 	case "ALTER", "ALT":
-		return p.alter(command)
+		return e.alter(command)
 	case "DELETE", "DEL":
-		return p.deleteObject(command)
+		return e.deleteObject(command)
 	case "CLEAR":
-		return p.clearQueue(command)
+		return e.clearQueue(command)
 	case "SET":
-		return p.set(command)
+		return e.set(command)
 	case "RESET":
-		return p.reset(command)
+		return e.reset(command)
 	case "PING":
-		return p.ping(command)
+		return e.ping(command)
 	case "REFRESH", "REF":
-		return p.refresh(command)
+		return e.refresh(command)
 	}
 	return "", &syntaxError{-1}
 }
 
 // formatMessage returns a formatted message with a newline.
-func (p *executor) formatMessage(id string, inserts amqerr.Inserts) string {
-	return amqerr.Say(p.level, id, inserts) + "\n"
+func (e *executor) formatMessage(id string, inserts amqerr.Inserts) string {
+	return amqerr.Format(e.level, id, inserts) + "\n"
 }
 
 // classByKeyword returns the object class for an MQSC keyword. CLNTCONN and QMGR are
@@ -99,11 +99,11 @@ func paramValue(command mqsc.Command, keyword string) (value string, index int, 
 // set implements SET LOG ARCHIVED(name), available from 9.0.2. The real success message
 // is unknown, so it uses that of ALTER QMGR, as reset does. SET AUTHREC and SET CHLAUTH
 // are rejected.
-func (p *executor) set(command mqsc.Command) (string, error) {
+func (e *executor) set(command mqsc.Command) (string, error) {
 	if kind := command.Object(); kind == "AUTHREC" || kind == "CHLAUTH" {
-		return "", p.unsupportedError("does not support authority records")
+		return "", e.unsupportedError("does not support authority records")
 	}
-	if command.Object() != "LOG" || command.Params[0].Values != nil || !p.level.AtLeast(9, 0, 2) {
+	if command.Object() != "LOG" || command.Params[0].Values != nil || !e.level.AtLeast(9, 0, 2) {
 		return "", &syntaxError{0}
 	}
 	if err := checkKeywords(command, "ARCHIVED"); err != nil {
@@ -113,19 +113,19 @@ func (p *executor) set(command mqsc.Command) (string, error) {
 	if !present || name == "" {
 		return "", &syntaxError{max(index, 0)}
 	}
-	if err := p.manager.SetArchived(name); err != nil {
+	if err := e.manager.SetArchived(name); err != nil {
 		return "", err
 	}
-	return p.formatMessage("AMQ8005", amqerr.Inserts{}), nil
+	return e.formatMessage("AMQ8005", amqerr.Inserts{}), nil
 }
 
 // unsupportedError returns the error for a feature that is not simulated.
-func (p *executor) unsupportedError(reason string) error {
-	return &commandError{p.formatMessage("AMQ8404", amqerr.Inserts{}) + "   The simulated queue manager " + reason + ".\n"}
+func (e *executor) unsupportedError(reason string) error {
+	return &commandError{e.formatMessage("AMQ8404", amqerr.Inserts{}) + "   The simulated queue manager " + reason + ".\n"}
 }
 
 // reset implements RESET QMGR.
-func (p *executor) reset(command mqsc.Command) (string, error) {
+func (e *executor) reset(command mqsc.Command) (string, error) {
 	if command.Object() != "QMGR" || command.Params[0].Values != nil {
 		return "", &syntaxError{0}
 	}
@@ -137,31 +137,31 @@ func (p *executor) reset(command mqsc.Command) (string, error) {
 	switch {
 	case kind == "ADVANCELOG":
 		if err = checkKeywords(command, "TYPE"); err == nil {
-			err = p.manager.AdvanceLog(p.ctx)
+			err = e.manager.AdvanceLog(e.ctx)
 		}
 	case kind == "STATISTICS":
 		// A real queue manager ends the statistics interval and writes its messages.
 		if err = checkKeywords(command, "TYPE"); err == nil {
-			err = p.unsupportedError("does not collect statistics")
+			err = e.unsupportedError("does not collect statistics")
 		}
 	case kind == "PUBSUB":
 		if err = checkKeywords(command, "TYPE", "CHILD", "PARENT"); err == nil {
-			err = p.unsupportedError("does not support publish/subscribe hierarchies")
+			err = e.unsupportedError("does not support publish/subscribe hierarchies")
 		}
-	case kind == "ARCHLOG" && p.level.AtLeast(9, 0, 2):
-		err = p.archiveLog(command)
-	case kind == "REDUCELOG" && p.level.AtLeast(9, 0, 2):
-		err = p.reduceLog(command)
+	case kind == "ARCHLOG" && e.level.AtLeast(9, 0, 2):
+		err = e.archiveLog(command)
+	case kind == "REDUCELOG" && e.level.AtLeast(9, 0, 2):
+		err = e.reduceLog(command)
 	default:
 		return "", &syntaxError{index}
 	}
 	if err != nil {
 		return "", err
 	}
-	return p.formatMessage("AMQ8005", amqerr.Inserts{}), nil
+	return e.formatMessage("AMQ8005", amqerr.Inserts{}), nil
 }
 
-func (p *executor) archiveLog(command mqsc.Command) error {
+func (e *executor) archiveLog(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "ARCHIVED"); err != nil {
 		return err
 	}
@@ -169,10 +169,10 @@ func (p *executor) archiveLog(command mqsc.Command) error {
 	if !present || name == "" {
 		return &syntaxError{max(index, 1)}
 	}
-	return p.manager.ArchiveUpTo(name)
+	return e.manager.ArchiveUpTo(name)
 }
 
-func (p *executor) reduceLog(command mqsc.Command) error {
+func (e *executor) reduceLog(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "REDUCE"); err != nil {
 		return err
 	}
@@ -191,19 +191,19 @@ func (p *executor) reduceLog(command mqsc.Command) error {
 		}
 		amount = extents.Reduction(n)
 	}
-	_, err := p.manager.ReduceLog(p.ctx, amount)
+	_, err := e.manager.ReduceLog(e.ctx, amount)
 	return err
 }
 
-func (p *executor) ping(command mqsc.Command) (string, error) {
+func (e *executor) ping(command mqsc.Command) (string, error) {
 	if command.Object() != "QMGR" || command.Params[0].Values != nil || len(command.Params) > 1 {
 		return "", &syntaxError{min(1, len(command.Params)-1)}
 	}
-	return p.formatMessage("AMQ8415", amqerr.Inserts{}), nil
+	return e.formatMessage("AMQ8415", amqerr.Inserts{}), nil
 }
 
 // refresh implements REFRESH SECURITY, which only checks its syntax.
-func (p *executor) refresh(command mqsc.Command) (string, error) {
+func (e *executor) refresh(command mqsc.Command) (string, error) {
 	if command.Object() != "SECURITY" {
 		return "", &syntaxError{0}
 	}
@@ -214,5 +214,5 @@ func (p *executor) refresh(command mqsc.Command) (string, error) {
 	if kind, index, present := paramValue(command, "TYPE"); present && !slices.Contains(kinds, kind) {
 		return "", &syntaxError{index}
 	}
-	return p.formatMessage("AMQ8560", amqerr.Inserts{}), nil
+	return e.formatMessage("AMQ8560", amqerr.Inserts{}), nil
 }

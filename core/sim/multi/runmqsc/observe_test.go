@@ -18,12 +18,12 @@ import (
 // simQuerier responds to the agent's queries with runmqsc and the files of a simManager.
 type simQuerier struct{ *simManager }
 
-func (a simQuerier) Query(_ context.Context, query mq.Query) (mq.Response, error) {
-	response := mq.Response{At: a.now}
+func (q simQuerier) Query(_ context.Context, query mq.Query) (mq.Response, error) {
+	response := mq.Response{At: q.now}
 	var err error
 	switch {
 	case query.Language == mq.MQSC:
-		out, code := Options{}.Run(a.Context(), a.manager, "QM1", []byte(query.Text+"\nend\n"))
+		out, code := Options{}.Run(q.Context(), q.manager, "QM1", []byte(query.Text+"\nend\n"))
 		if response.Body = out; code != ExitOK {
 			return mq.Response{}, &mq.QueryError{Query: query, Body: out}
 		}
@@ -32,7 +32,7 @@ func (a simQuerier) Query(_ context.Context, query mq.Query) (mq.Response, error
 		response.Body = []byte("QMNAME(QM1)                                               STATUS(Running)\n    INSTANCE(h1) MODE(Active)\n")
 		return response, nil
 	case query.Language == mq.File && query.Text == "/var/mqm/mqs.ini":
-		response.Body = []byte("QueueManager:\n   Name=QM1\n   Prefix=" + a.root + "/var/mqm\n   Directory=QM1\n   InstallationName=Installation1\n")
+		response.Body = []byte("QueueManager:\n   Name=QM1\n   Prefix=" + q.root + "/var/mqm\n   Directory=QM1\n   InstallationName=Installation1\n")
 		return response, nil
 	case query.Language == mq.File:
 		if response.Body, err = os.ReadFile(query.Text); err == nil {

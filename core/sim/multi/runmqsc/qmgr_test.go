@@ -30,7 +30,7 @@ func newSimManager(t *testing.T, release string, log extents.Settings) *simManag
 	t.Helper()
 	sim := &simManager{T: t, root: t.TempDir(), now: testTime}
 	sim.site = qmgr.Site{
-		Disk: fsys.NoSync(fsys.At(sim.root)), Root: sim.root, NoSync: true, Host: "h1", Release: release,
+		Disk: fsys.NoSync(fsys.Dir(sim.root)), Root: sim.root, NoSync: true, Host: "h1", Release: release,
 		Now: func() time.Time { sim.now = sim.now.Add(time.Millisecond); return sim.now },
 	}
 	m, err := qmgr.Create(t.Context(), sim.site, qmgr.Spec{Name: "QM1", Log: log, DeadQ: "SYSTEM.DEAD.LETTER.QUEUE"})

@@ -27,7 +27,7 @@ func TestRoundTrip(t *testing.T) {
 		fake := newFakeManager("9.4.2")
 		command, want := drawDefine(rt, class, kind)
 		reply := runAndParse(rt, fake, definePrefix(class, kind, "A")+command)
-		if len(reply.Messages) != 1 || !reply.Messages[0].Is(class.Created) {
+		if len(reply.Messages) != 1 || !reply.Messages[0].Is(class.CreatedID) {
 			rt.Fatalf("%s: unexpected messages: %v", command, reply.Messages)
 		}
 		show := "DISPLAY " + class.MQSC
@@ -45,14 +45,14 @@ func TestRoundTrip(t *testing.T) {
 			}
 			delete(want, a.Name)
 			attribute, ok := class.Attribute(defaultLevel, a.Name)
-			if ok && !attribute.Fixed {
+			if ok && !attribute.ReadOnly {
 				redefinition += " " + formatParam(attribute, a)
 			}
 		}
 		if len(want) > 0 {
 			rt.Fatalf("not shown: %v", want)
 		}
-		if reply := runAndParse(rt, fake, definePrefix(class, kind, "B")+redefinition); !reply.Messages[0].Is(class.Created) {
+		if reply := runAndParse(rt, fake, definePrefix(class, kind, "B")+redefinition); !reply.Messages[0].Is(class.CreatedID) {
 			rt.Fatalf("%s: unexpected messages: %v", redefinition, reply.Messages)
 		}
 		first, _ := fake.Object(engine.Ref{Kind: class.Kind, Name: "A"})
@@ -79,25 +79,25 @@ func definePrefix(class *objects.Class, kind, name string) string {
 func drawDefine(rt *rapid.T, class *objects.Class, kind string) (string, map[string]string) {
 	command, want := "", map[string]string{}
 	textGen := rapid.StringMatching(`[!-'*-~äß€ ]{0,32}(\([a-z ]{0,9}\))?`)
-	for _, a := range class.Showing(defaultLevel, map[string]string{class.Selector: kind}) {
-		if a.Fixed || !rapid.Bool().Draw(rt, a.Name) {
+	for _, a := range class.DisplayAttributes(defaultLevel, map[string]string{class.Selector: kind}) {
+		if a.ReadOnly || !rapid.Bool().Draw(rt, a.Name) {
 			continue
 		}
 		value := ""
 		switch {
-		case a.Form == objects.Flag:
-			word := rapid.SampledFrom(a.Words).Draw(rt, "word")
+		case a.Type == objects.Flag:
+			word := rapid.SampledFrom(a.Keywords).Draw(rt, "word")
 			want[word] = ""
 			command += " " + word
 			continue
-		case a.Words != nil:
-			value = rapid.SampledFrom(a.Words).Draw(rt, "value")
-		case a.Form == objects.Number:
+		case a.Keywords != nil:
+			value = rapid.SampledFrom(a.Keywords).Draw(rt, "value")
+		case a.Type == objects.Number:
 			value = rapid.SampledFrom([]string{"20", "7"}).Draw(rt, "value")
-			if a.Least > 7 || a.Most < 20 {
+			if a.Min > 7 || a.Max < 20 {
 				continue
 			}
-		case a.Form == objects.List:
+		case a.Type == objects.List:
 			want[a.Name] = "A       ,B" // as two lines
 			command += " " + a.Name + "(A,B)"
 			continue
@@ -124,7 +124,7 @@ func formatParam(attribute *objects.Attribute, a mqsc.Attribute) string {
 	switch {
 	case a.Bare:
 		return a.Name
-	case attribute.Form == objects.List:
+	case attribute.Type == objects.List:
 		return a.Name + "(" + strings.Join(strings.Fields(strings.ReplaceAll(a.Value, ",", " ")), ",") + ")"
 	}
 	return a.Name + "(" + mqsc.Quote(a.Value) + ")"

@@ -96,7 +96,7 @@ func (s *session) printBanner(name string) {
 }
 
 func (s *session) printMessage(id string, inserts amqerr.Inserts) {
-	s.out.WriteString(amqerr.Say(s.level, id, inserts) + "\n")
+	s.out.WriteString(amqerr.Format(s.level, id, inserts) + "\n")
 }
 
 // run runs the commands up to the end of the script or an END command.

@@ -169,7 +169,7 @@ func (r request) smds() ([]string, *rejection) {
 
 func (r request) smdsconn() ([]string, *rejection) {
 	return r.dataSetObjects([]string{"OPENMODE", "STATUS", "AVAIL", "EXPANDST"}, func(d *zos.DataSet) []string {
-		i := slices.IndexFunc(d.Connections, func(c zos.DataSetConnection) bool { return c.Viewer == r.member.Name })
+		i := slices.IndexFunc(d.Connections, func(c zos.DataSetConnection) bool { return c.Member == r.member.Name })
 		if i < 0 {
 			return nil
 		}

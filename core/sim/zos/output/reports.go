@@ -156,7 +156,7 @@ func (r request) smdsUsage() []string {
 		}
 		if u := d.Usage; u.Known {
 			space = append(space, row("_%-12s %8s %7s %10s %10s %5s",
-				d.Structure, number(u.Messages), number(u.Total), number(u.Data), number(u.Used), percent(u.Part)))
+				d.Structure, number(u.Messages), number(u.Total), number(u.Data), number(u.Used), percent(u.UsedPercent)))
 		}
 		if b := d.Buffers; b.Known {
 			buffers = append(buffers, row("_%-12s %4s %6s %6s %6s %7s %6s %7s %5s", d.Structure, kilobytes(b.BlockBytes), number(b.Total),

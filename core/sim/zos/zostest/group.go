@@ -97,7 +97,7 @@ func simulate(size Size) (zos.Group, error) {
 		spec.Members = append(spec.Members, memberName(i))
 	}
 	s := scenario{now: Now.Add(-time.Duration(size.Archives+1) * time.Hour)}
-	s.group, err = simzos.Create(simzos.Options{Disk: fsys.NoSync(fsys.At(dir)), Now: func() time.Time { return s.now }}, spec)
+	s.group, err = simzos.Create(simzos.Options{Disk: fsys.NoSync(fsys.Dir(dir)), Now: func() time.Time { return s.now }}, spec)
 	if err != nil {
 		return zos.Group{}, err
 	}
@@ -105,8 +105,8 @@ func simulate(size Size) (zos.Group, error) {
 	s.run(spec, size)
 	const wanted = zos.Everything &^ (zos.Applications | zos.Allocations | zos.Notes | zos.Holds | zos.History)
 	g, err := zos.Read(context.Background(), s.group, s.group.Target(), wanted)
-	if len(g.Open) > 0 {
-		err = fmt.Errorf("unexpected findings: %v", g.Open)
+	if len(g.Findings) > 0 {
+		err = fmt.Errorf("unexpected findings: %v", g.Findings)
 	}
 	return g, errors.Join(s.err, err)
 }

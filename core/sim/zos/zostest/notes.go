@@ -47,7 +47,7 @@ func addHistory(g *zos.Group, days int) {
 			part := 0.3 + float64(i%5)/10 + 0.1*math.Sin(2*math.Pi*float64(hours)/24) + noise.Float64()/50
 			used := zos.KnownNumber(int64(part * float64(d.Usage.Data.Value)))
 			if hours == 0 {
-				d.Usage.Used, d.Usage.Part = used, zos.KnownNumber(used.Value*100/d.Usage.Data.Value)
+				d.Usage.Used, d.Usage.UsedPercent = used, zos.KnownNumber(used.Value*100/d.Usage.Data.Value)
 			} else {
 				g.History = append(g.History, zos.Sample{At: at, Kind: zos.UsedBlocks, Structure: d.Structure, Owner: d.Owner, Value: used})
 			}

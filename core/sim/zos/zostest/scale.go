@@ -52,7 +52,7 @@ func addMember(g *zos.Group, name string) {
 		if d.Owner == name { // the copy already has the owner's connection
 			viewer = first
 		}
-		d.Connections = append(d.Connections, zos.DataSetConnection{Viewer: viewer, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
+		d.Connections = append(d.Connections, zos.DataSetConnection{Member: viewer, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
 	}
 }
 

@@ -51,15 +51,15 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 // point in its current extent, using that run's restart recovery point as the log's
 // position at the time. If no run saw it move, all extents count.
 func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
-	since, known := recoverypoint.UnchangedSince(p.facts.Seen, media)
+	since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media)
 	if !known || !p.hasMoved(media) {
 		return len(p.facts.Extents)
 	}
-	i := slices.IndexFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
+	i := slices.IndexFunc(p.facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Restart && !s.At.Before(since) })
 	if i < 0 {
 		return len(p.facts.Extents)
 	}
-	from, okFrom := extentNumber(p.facts.Seen[i].Segment)
+	from, okFrom := extentNumber(p.facts.PastPoints[i].Segment)
 	to, okTo := extentNumber(p.facts.Log.Current)
 	if !okFrom || !okTo {
 		return len(p.facts.Extents)

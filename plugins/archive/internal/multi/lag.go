@@ -8,13 +8,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/humanize"
-
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
@@ -63,7 +62,7 @@ func (p planner) hasCurrentExtent() bool {
 // recovery point reached it.
 func (p planner) checkLag(ctx context.Context, required recovery.RequiredRange, behind int) (string, bool) {
 	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", required.Kind, humanize.Count(behind, terms.Segment), required.Name, required.Source)
-	since, hasHistory := recoverypoint.UnchangedSince(p.facts.Seen, required)
+	since, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, required)
 	neverMoved := required.Kind == recovery.Media && behind > 0 && !p.hasMoved(required)
 	var created time.Time
 	if neverMoved {
@@ -105,7 +104,7 @@ func (p planner) restartPrecedesMedia() bool {
 
 // hasMoved reports whether an earlier run saw the recovery point in another extent.
 func (p planner) hasMoved(required recovery.RequiredRange) bool {
-	return slices.ContainsFunc(p.facts.Seen, func(s observe.PastPoint) bool { return s.Kind == required.Kind && s.Segment != required.Name })
+	return slices.ContainsFunc(p.facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == required.Kind && s.Segment != required.Name })
 }
 
 // age returns the time from at to the observation, or 0 if the observation time is

@@ -18,8 +18,8 @@ import (
 // cannedQuerier maps prefixes of query text to responses.
 type cannedQuerier map[string]string
 
-func (a cannedQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
-	for text, body := range a {
+func (c cannedQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error) {
+	for text, body := range c {
 		if strings.HasPrefix(q.Text, text) {
 			return mq.Response{Body: []byte(body)}, nil
 		}
@@ -83,7 +83,7 @@ func TestCheckLag(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			facts := newLog(100, recovery.Online, recovery.Online, recovery.Current)
-			facts.Seen, facts.Inventory.Observed = test.seen, now
+			facts.PastPoints, facts.Inventory.Observed = test.seen, now
 			p := newTestPlanner(facts, newRequest(t, nil))
 			p.request.Target.Zone = "UTC"
 			p.host = plantest.NewHost(cannedQuerier{"DISPLAY QMGR QMID": test.qmid})

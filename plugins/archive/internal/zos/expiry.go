@@ -7,12 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/internal/humanize"
-
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // rangeExpiry estimates when a required range stops being needed.
@@ -64,10 +63,10 @@ func (p *planner) estimateExpiries(log *archives.Log) rangeExpiries {
 
 // lastCovering returns the range that ends last among those covering a position. An
 // unknown end counts as latest. It returns false if no range covers the position.
-func (list rangeExpiries) lastCovering(to recovery.Position) (rangeExpiry, bool) {
+func (r rangeExpiries) lastCovering(to recovery.Position) (rangeExpiry, bool) {
 	var last rangeExpiry
 	found := false
-	for _, e := range list {
+	for _, e := range r {
 		switch {
 		case e.required.From > to:
 			return last, found

@@ -54,7 +54,7 @@ func TestDeletionBlocked(t *testing.T) {
 		"no note at all":           {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
 		"no usage of one member":   {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.RecoveryPointMissing},
 		"a response is missing": {func(g *observezos.Group) {
-			g.Open = append(g.Open, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
+			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
 		}, finding.ResponseInvalid},
 		"a needed range is lost": {func(g *observezos.Group) {
 			uncatalogue(g, map[string]bool{dataSetName(1, 24): true, dataSetName(2, 24): true, dataSetName(1, 20): true, dataSetName(2, 20): true})

@@ -24,7 +24,7 @@ type inventoryLifetime struct {
 	hasBackup    bool
 }
 
-func (s inventoryLifetime) isKnown() bool { return s.Capacity.Known && s.RateKnown }
+func (l inventoryLifetime) isKnown() bool { return l.Capacity.Known && l.RateKnown }
 
 func (p *planner) inventoryLifetimeOf(member string) inventoryLifetime {
 	var s inventoryLifetime
@@ -85,26 +85,26 @@ func (p *planner) inventoryFindings(member string, s inventoryLifetime) []findin
 }
 
 // missingData explains why the lifetime cannot be estimated.
-func (s inventoryLifetime) missingData() string {
-	if !s.Capacity.Known {
+func (l inventoryLifetime) missingData() string {
+	if !l.Capacity.Known {
 		return "DISPLAY LOG did not return MAXARCH"
 	}
 	return "the BSDS was not read or has no timestamps"
 }
 
-func (s inventoryLifetime) formatRate() string {
-	return fmt.Sprintf("%s archive logs a day (%s from the site's ARCHIVE LOG commands)", perDay(s.PerHour), perDay(s.siteSwitches))
+func (l inventoryLifetime) formatRate() string {
+	return fmt.Sprintf("%s archive logs a day (%s from the site's ARCHIVE LOG commands)", perDay(l.PerHour), perDay(l.siteSwitches))
 }
 
 // perDay formats an hourly rate as a daily one, which stays readable for a quiet member.
 func perDay(perHour float64) string { return fmt.Sprintf("%.4g", perHour*24) }
 
-func (s inventoryLifetime) formatLifetime() string {
+func (l inventoryLifetime) formatLifetime() string {
 	switch {
-	case !s.isKnown():
-		return "unknown: " + s.missingData()
-	case s.isUnlimited:
+	case !l.isKnown():
+		return "unknown: " + l.missingData()
+	case l.isUnlimited:
 		return "no archive logs are written"
 	}
-	return cmp.Or(recoverypoint.FormatAge(s.lifetime), "0s")
+	return cmp.Or(recoverypoint.FormatAge(l.lifetime), "0s")
 }

@@ -19,12 +19,12 @@ import (
 // treated as a group with one member and no structures.
 func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the logs of "+request.Target.Name)
-	group, err := observezos.Read(ctx, host, request.Target, archives.RequiredData|observezos.FailureFacts)
+	group, err := observezos.Read(ctx, host, request.Target, archives.RequiredData|observezos.FailureData)
 	if err != nil {
 		return plugins.Plan{}, err
 	}
 	facts := archives.Build(&group, backupRules(request))
-	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Frozen), "open", len(group.Open))
+	host.Log().Debug("group read", "members", len(group.Members), "logs", len(facts.Logs), "frozen", len(facts.Frozen), "open", len(group.Findings))
 	plan := buildPlan(&group, facts, request)
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
@@ -76,7 +76,7 @@ func (p *planner) collectFindings() {
 			}
 		}
 	}
-	addNew(p.group.Open)
+	addNew(p.group.Findings)
 	addNew(p.group.Failures())
 	addNew(p.facts.Frozen)
 	for i := range p.facts.Logs {

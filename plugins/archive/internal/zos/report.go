@@ -102,9 +102,9 @@ func (p *planner) verdict(pruned tally) string {
 // attributeMap holds the attributes of a report object. Empty values are omitted.
 type attributeMap map[string]string
 
-func (f attributeMap) add(name, value string) {
+func (m attributeMap) add(name, value string) {
 	if value != "" {
-		f[name] = value
+		m[name] = value
 	}
 }
 
