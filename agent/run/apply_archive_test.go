@@ -33,7 +33,7 @@ type spyStore struct {
 	length   map[recovery.SegmentID]int64
 }
 
-func (s *testSite) spyOnStore() *spyStore {
+func (s *journalFixture) spyOnStore() *spyStore {
 	spy := &spyStore{Store: s.store, metadata: map[recovery.SegmentID]store.Metadata{}, length: map[recovery.SegmentID]int64{}}
 	s.store = spy
 	return spy
@@ -62,7 +62,7 @@ func (c *countingStream) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (s *testSite) journalState() ibmi.JournalState {
+func (s *journalFixture) journalState() ibmi.JournalState {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "conservative"))
 	var state ibmi.JournalState
@@ -78,7 +78,7 @@ func (s *testSite) journalState() ibmi.JournalState {
 // source. The times matter: if a later MQ message shows asterisks instead of the
 // receiver's name, only a time identifies it.
 func TestManifestRecordsObservedMetadata(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.run(connect.Plan, "conservative")
 	spy := s.spyOnStore()
 	journalState := s.journalState()
@@ -113,7 +113,7 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 func TestGuardDetectsDiscardedCopy(t *testing.T) {
 	skipSequentialIfShort(t)
 	for _, policy := range []string{"conservative", "aggressive"} {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		s.run(connect.Plan, policy)
 		spy := s.spyOnStore()
 		spy.discards = true
@@ -130,7 +130,7 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 }
 
 func TestArchiveRejectsChangedSegment(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	writerSpy := s.spyOnWriter()
 	spy := s.spyOnStore()
 	r := newRunner(s.options(connect.Apply, "conservative"))
@@ -153,10 +153,11 @@ func TestArchiveRejectsChangedSegment(t *testing.T) {
 	}
 }
 
-// Only unsaved receivers are deleted with the option that suppresses CPA7025. For saved
-// ones, the system can still object.
+// IBM i sends inquiry message CPA7025 before it deletes a receiver that was never saved.
+// mqhk suppresses the inquiry only for receivers that it knows to be unsaved, so that the
+// system can still object if a supposedly saved one is not.
 func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	receivers := s.receivers()
 	s.runCommands("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
 	writerSpy := s.spyOnWriter()
@@ -176,7 +177,7 @@ func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 }
 
 func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
-	s := newInterruptedSite(t)
+	s := newInterruptedFixture(t)
 	before := s.receivers()
 	s.corruptReceiverCopy(before[0])
 	rec := s.run(connect.Apply, "aggressive")
@@ -190,9 +191,9 @@ func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
 }
 
 func TestUnreadableStoreBlocksDelete(t *testing.T) {
-	s := newInterruptedSite(t)
+	s := newInterruptedFixture(t)
 	before := s.receivers()
-	opts := s.options(connect.Apply, "aggressive") // the STORE query still lists the manifests
+	opts := s.options(connect.Apply, "aggressive") // the copies are still listed, but cannot be read
 	opts.Backends = map[string]store.Store{}
 	rec, err := Run(t.Context(), opts)
 	s.must(err)
@@ -201,11 +202,11 @@ func TestUnreadableStoreBlocksDelete(t *testing.T) {
 	}
 }
 
-// newInterruptedSite returns a site whose run was interrupted after archiving and before
-// deleting.
-func newInterruptedSite(t *testing.T) *testSite {
+// newInterruptedFixture returns a fixture whose run was interrupted after archiving and
+// before deleting.
+func newInterruptedFixture(t *testing.T) *journalFixture {
 	t.Helper()
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.run(connect.Plan, "aggressive")
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
@@ -225,7 +226,7 @@ func newInterruptedSite(t *testing.T) *testSite {
 }
 
 // corruptReceiverCopy changes a byte in the middle of a receiver's copy.
-func (s *testSite) corruptReceiverCopy(name string) {
+func (s *journalFixture) corruptReceiverCopy(name string) {
 	s.t.Helper()
 	changed := 0
 	s.must(filepath.WalkDir(s.storeDir, func(path string, d os.DirEntry, err error) error {

@@ -22,11 +22,12 @@ import (
 type commandPlugin struct {
 	blocksDeletes bool // the deletes wait for the command
 	journalAdapter
-	command      string
-	replan       bool          // ask for another round
-	custom       bool          // perform the command as a custom action
-	timeout      time.Duration // one minute if zero
-	unplanned    string        // a command to try that is not in the plan
+	command   string
+	replan    bool          // ask for another round
+	custom    bool          // perform the command as a custom action
+	timeout   time.Duration // one minute if zero
+	unplanned string        // a command to try that is not in the plan
+	// implements Confirm; n counts the calls from 1
 	confirm      func(n int) (plugins.Result, error)
 	confirmCalls *int
 	requests     *[]plugins.Request
@@ -85,13 +86,13 @@ func (c commandPlugin) Perform(ctx context.Context, a plugins.Action, _ mq.Queri
 
 // fakeWaits makes waits return immediately and advance the clock. It returns their
 // durations.
-func (s *testSite) fakeWaits() *[]time.Duration {
+func (s *journalFixture) fakeWaits() *[]time.Duration {
 	var waits []time.Duration
-	var shift time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
+	var clockOffset time.Duration
+	s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
 	s.after = func(d time.Duration) <-chan time.Time {
 		waits = append(waits, d)
-		shift += d
+		clockOffset += d
 		c := make(chan time.Time, 1)
 		c <- s.now()
 		return c
@@ -105,7 +106,7 @@ func TestConfirm(t *testing.T) {
 	result := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
-	// A long retry delay is capped at the action's timeout.
+	// The agent must shorten this delay to the action's timeout.
 	resultWithLongDelay := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, PollAfter: 365 * 24 * time.Hour, Evidence: "see you"}, nil
 	}
@@ -138,7 +139,7 @@ func TestConfirm(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			waits := s.fakeWaits()
 			plugin := newCommandPlugin(changeReceiver)
 			plugin.confirm = test.confirm
@@ -166,7 +167,7 @@ func TestConfirm(t *testing.T) {
 }
 
 func TestCustomAction(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.custom = true
 	s.plugin = plugin
@@ -176,12 +177,12 @@ func TestCustomAction(t *testing.T) {
 	}
 }
 
-// If a custom action tries to send anything but its planned command, even a harmless one,
-// that is not sent, the action's outcome is unknown and the run stops.
+// A custom action may send only its planned command. Any other command, even a harmless
+// one, is not sent; the action's outcome is then unknown and the run stops.
 func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 	for _, other := range []string{recordImages, "CRTLIB LIB(ELSEWHERE)", changeReceiver + " "} {
 		t.Run(other, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			plugin := newCommandPlugin(changeReceiver)
 			plugin.custom, plugin.blocksDeletes, plugin.unplanned = true, true, other
 			s.plugin = plugin
@@ -203,7 +204,7 @@ func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 }
 
 func TestUnknownCommandIsNotSentAgain(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Unknown, Evidence: "fog"}, nil }
 	s.plugin = plugin
@@ -226,7 +227,7 @@ func TestUnknownCommandIsNotSentAgain(t *testing.T) {
 }
 
 func TestDeletesDoNotWaitForCommands(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	writerSpy := s.spyOnWriter()
 	deletedBefore := -1
 	plugin := newCommandPlugin(changeReceiver)
@@ -246,7 +247,7 @@ func TestDeletesDoNotWaitForCommands(t *testing.T) {
 // A run that is interrupted during a command records its result and skips the remaining
 // actions.
 func TestInterruptedDuringCommand(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.blocksDeletes = true
@@ -273,7 +274,7 @@ func TestInterruptedDuringCommand(t *testing.T) {
 // The plugin is not asked about a command that the system rejected, so it cannot claim
 // success.
 func TestRejectedCommandIsNotConfirmed(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	plugin := newCommandPlugin(noSuchJournal)
 	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "surely"}, nil }
 	s.plugin = plugin
@@ -283,8 +284,8 @@ func TestRejectedCommandIsNotConfirmed(t *testing.T) {
 	}
 }
 
-// Of runmqsc output, in any language, only the messages are kept, each once. The output
-// of other commands is kept in full.
+// The evidence of an action keeps only the AMQ messages from runmqsc output, each once
+// and in any language. The output of other commands is kept in full.
 func TestFormatEvidence(t *testing.T) {
 	const refused = "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000103.LOG)\nAMQ8135E: Not authorized.\nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n"
 	for name, test := range map[string]struct {

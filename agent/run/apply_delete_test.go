@@ -27,7 +27,7 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 		}
 	}
 	t.Run("second delete fails", func(t *testing.T) {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { dropDependencies(p) }}
 		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
@@ -50,7 +50,7 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 		"plan deletes only the third receiver": func(p *plugins.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { corrupt(p) }}
 			before := len(s.receivers())
 			if rec := s.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(s.receivers()) != before {
@@ -77,7 +77,7 @@ func countDeletes(n int, count *int, do func()) func(context.Context, recovery.S
 func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 	broken := errors.New("the disk is full")
 	for _, syncErr := range []error{nil, broken} {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		writerSpy := s.spyOnWriter()
 		syncs, openAtSync, removed := 0, 0, 0
 		writerSpy.sync = func(next func() error) error {
@@ -121,13 +121,14 @@ func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, que
 // A delete waits for its dependencies, even while independent deletes run.
 func TestDeleteWaitsForDependencies(t *testing.T) {
 	for _, test := range []struct {
-		// want: outcomes of the first delete, the command and the other deletes
+		// want is the outcomes of the first delete, the command and the remaining
+		// deletes.
 		command, want string
 	}{
 		{noSuchJournal, "done failed skipped"},
 		{changeReceiver, "done done done"},
 	} {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		s.plugin = reorderingPlugin{newCommandPlugin(test.command), func(command plugins.Action, deletes []plugins.Action) []plugins.Action {
 			command.DependsOn = []string{deletes[0].ID}
 			for i := range deletes[1:] {
@@ -167,7 +168,7 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 // The timeout of a delete is at most the time left on the lease.
 func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 	for lease, limit := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteTimeout} {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		writerSpy := s.spyOnWriter()
 		removed := 0
 		writerSpy.remove = func(ctx context.Context, _ recovery.SegmentID, _ bool) {
@@ -184,9 +185,10 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 	}
 }
 
-// Each batch has its own intent, and four batches are synced and recorded together.
+// Deletes are announced in the ledger in batches of ledger.MaxBatch, with one intent per
+// batch. After every four batches they are synced to disk and their results are recorded.
 func TestDeletesAreBatched(t *testing.T) {
-	s := newJournalSite(t, 1)
+	s := newJournalFixture(t, 1)
 	s.withOpenEstate(func(e *sim.Estate) {
 		job := e.NewJob()
 		for range deletesPerSync + 20 {
@@ -221,9 +223,9 @@ func TestDeletesAreBatched(t *testing.T) {
 	}
 }
 
-// The outcome of an unconfirmed delete is observed, and no delete is attempted after one
-// that did not succeed.
-func TestUnconfirmedDeleteIsObserved(t *testing.T) {
+// If the system does not confirm a delete, the agent lists the receivers to find out
+// whether it happened. It attempts no further delete after one that did not succeed.
+func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 	skipSequentialIfShort(t)
 	timeout := func(ended bool) error {
 		return &connect.TimeoutError{After: time.Minute, JobEnded: ended, Err: errors.New("CPA7025")}
@@ -257,7 +259,7 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			before := s.receivers()
 			listFails = false
 			s.wrapDialer = func(d connect.Dialer) connect.Dialer {
@@ -323,9 +325,9 @@ func TestUnconfirmedDeleteIsObserved(t *testing.T) {
 }
 
 func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
-	s := newReadySite(t)
-	var shift time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
+	s := newDeletableFixture(t)
+	var clockOffset time.Duration
+	s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		ending := false
@@ -337,7 +339,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 		}
 		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
-				ending, shift = true, maxSnapshotAge
+				ending, clockOffset = true, maxSnapshotAge
 			}
 			return next()
 		}
@@ -354,20 +356,20 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 }
 
 func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
-	s := newReadySite(t)
-	var shift time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
+	s := newDeletableFixture(t)
+	var clockOffset time.Duration
+	s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
-			if shift > 0 && q.Language == mq.MQSC {
+			if clockOffset > 0 && q.Language == mq.MQSC {
 				a.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(a.Body), "STARTTI(23.59.58)"))
 			}
 			return a
 		}
 		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
-				shift = maxSnapshotAge
+				clockOffset = maxSnapshotAge
 			}
 			return next()
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Each kind of recovery is compared with its guarantee. A better or unknown readiness is
-// not a violation.
+// For each kind of recovery, the readiness found after a run is compared with the one
+// that the policy guarantees. A better or unknown readiness is not a violation.
 func TestGuaranteeViolation(t *testing.T) {
 	const atOnce, restoreFirst, impossible = "at once", "restore first", "impossible"
 	tests := []struct {
@@ -45,7 +45,7 @@ func TestGuaranteeViolation(t *testing.T) {
 // If a receiver that a restart requires is missing after the run, for any reason, the run
 // reports that the guarantee is violated.
 func TestReadBackReportsViolation(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	required := s.receivers()[len(s.receivers())-1]
 	s.runCommands(changeReceiver) // the restart point is now in the newest detached receiver
 	plan := s.run(connect.Plan, "unsaved")
@@ -83,8 +83,9 @@ func dropLines(body []byte, prefix string) []byte {
 	return []byte(strings.Join(lines, ""))
 }
 
-// history returns the rows of the ledger's HISTORY response.
-func (s *testSite) history() string {
+// history returns the ledger's observation history for ORDERS as comma-separated rows,
+// without the header.
+func (s *journalFixture) history() string {
 	s.t.Helper()
 	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
 	s.must(err)
@@ -92,10 +93,10 @@ func (s *testSite) history() string {
 	return lines
 }
 
-// A recorded run stores the recovery points and since when segments have been unneeded.
-// Plan stores nothing.
+// A dry run through Run stores in the ledger the recovery points and the time since which
+// each segment has been unneeded. A dry run through Plan stores nothing.
 func TestSnapshotsAreRecorded(t *testing.T) {
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver, recordImages)
 	if _, err := Plan(t.Context(), s.options(connect.Plan, "unsaved")); err != nil {
 		t.Fatal(err)
@@ -119,8 +120,8 @@ func TestSnapshotsAreRecorded(t *testing.T) {
 
 // A delete that the system confirmed does not count if the segment is still listed.
 func TestReadBackFindsUndeletedSegment(t *testing.T) {
-	s := newReadySite(t)
-	newest := len(s.receivers()) - 1 // the last delete, so that only the read-back can notice
+	s := newDeletableFixture(t)
+	newest := len(s.receivers()) - 1 // the last delete; no later one reveals it, so only the check after the run can
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
@@ -147,7 +148,7 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 
 // A new receiver may reuse the name of a deleted one.
 func TestReadBackIgnoresReusedName(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	r := newRunner(s.options(connect.Apply, "unsaved"))
 	a := r.newApplier(job{target: s.target})
 	snap, err := a.takeSnapshot(t.Context())

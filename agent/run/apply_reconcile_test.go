@@ -20,8 +20,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// An open delete is reconciled from the list of segments, if that is complete. A receiver
-// whose name was reused counts as deleted.
+// A delete whose intent has no recorded result, as after a crash, gets its outcome from
+// the current list of segments, provided that the list is complete. A receiver whose name
+// now belongs to another receiver counts as deleted.
 func TestOutcomeOfOpenDelete(t *testing.T) {
 	log := logtest.Journal{From: 3, To: 9, Restart: 8, Media: 7}
 	incomplete := log.Inventory()
@@ -56,14 +57,15 @@ func TestOutcomeOfOpenDelete(t *testing.T) {
 
 // deleteAction returns the deletion of a receiver, with a fingerprint that no receiver
 // has.
-func (s *testSite) deleteAction(receiver string) plugins.Action {
+func (s *journalFixture) deleteAction(receiver string) plugins.Action {
 	segment := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: receiver}
 	return plugins.Action{ID: "delete-" + receiver, Kind: plugins.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
 }
 
-// The open intent of a running process is not reconciled and does not block other tasks.
+// An intent without a result is left alone while the process that recorded it still holds
+// its lease. It does not block other tasks.
 func TestLiveIntentIsNotReconciled(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	receivers := s.receivers()
 	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", Holder: "another", TTL: time.Hour})
 	s.must(err)
@@ -79,9 +81,10 @@ func TestLiveIntentIsNotReconciled(t *testing.T) {
 	s.must(s.ledger.RecordOutcomes(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
 }
 
-// An open intent stays open until a run can list the segments.
+// The outcome of a crashed run's delete stays unknown until a later run can list the
+// segments.
 func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.leaveCrashedRun(s.deleteAction(s.receivers()[0]))
 	s.now = func() time.Time { return time.Now().Add(time.Hour) }
 	listFails := true
@@ -117,7 +120,7 @@ func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ m
 // A crashed run's command is not sent again while it may be running. After its timeout it
 // counts as failed; otherwise it could never be sent again.
 func TestPendingCommandOfCrashedRun(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.plugin = alwaysPendingPlugin{journalAdapter{}}
 	s.run(connect.Plan, "unsaved")
 	s.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Timeout: time.Hour, Object: "ORDERS",
@@ -147,14 +150,14 @@ func TestPendingCommandOfCrashedRun(t *testing.T) {
 
 // leaveOpenIntents records the intents of a process that then crashed, and advances the
 // clock past its lease.
-func (s *extentSite) leaveOpenIntents(actions ...plugins.Action) {
+func (s *extentFixture) leaveOpenIntents(actions ...plugins.Action) {
 	s.t.Helper()
 	lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "QM1", Task: operation.ApplyTask, Policy: "saved", Run: "died", Holder: "a test", TTL: time.Minute})
 	s.must(err)
 	for _, batch := range groupIntoIntents(actions) {
 		s.must(s.ledger.RecordIntent(s.t.Context(), lease, batch))
 	}
-	s.shift.Add(int64(time.Hour))
+	s.clockOffset.Add(int64(time.Hour))
 }
 
 // groupIntoIntents groups consecutive deletes and puts every other action on its own.
@@ -171,7 +174,7 @@ func groupIntoIntents(actions []plugins.Action) [][]plugins.Action {
 }
 
 // action returns an action on an extent with its current fingerprint.
-func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
+func (s *extentFixture) action(kind plugins.Kind, number int) plugins.Action {
 	s.t.Helper()
 	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 	segment, ok := s.takeSnapshot().Segment(id)
@@ -186,7 +189,7 @@ func (s *extentSite) action(kind plugins.Kind, number int) plugins.Action {
 }
 
 // openIntentStates returns the states of the open intents by action ID.
-func (s *extentSite) openIntentStates() map[string]string {
+func (s *extentFixture) openIntentStates() map[string]string {
 	s.t.Helper()
 	open, err := s.ledger.OpenIntents(s.t.Context(), "QM1")
 	s.must(err)
@@ -200,7 +203,7 @@ func (s *extentSite) openIntentStates() map[string]string {
 // After a crash during deletes, the next run finds out which extents are gone and deletes
 // only the others.
 func TestCrashDuringExtentDeletes(t *testing.T) {
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.run(connect.Plan, "conservative")
 	var deletes []plugins.Action
 	for n := 100; n < 112; n++ {
@@ -220,10 +223,11 @@ func TestCrashDuringExtentDeletes(t *testing.T) {
 	}
 }
 
-// An open delete of an extent that has since been restored is not reconciled as done.
+// A crashed run deleted extents without recording the result, and they were restored
+// afterwards. They exist again, so the deletes must not be recorded as done.
 func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.run(connect.Plan, "fast-startup")
 	var deletes []plugins.Action
 	for n := 100; n < 115; n++ {
@@ -243,20 +247,20 @@ func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 			t.Errorf("%s: state %s, evidence %s", action.Object, state, evidence)
 		}
 	}
-	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], "") // it is held
+	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], "") // the restore placed a hold on the extents
 	s.checkExtents(108, 120)
 }
 
-func (s *extentSite) newApplier(policy string) *applier {
+func (s *extentFixture) newApplier(policy string) *applier {
 	s.t.Helper()
 	return newRunner(s.options(connect.Apply, policy)).newApplier(job{target: s.target})
 }
 
-// After a crash between archiving and marking, the next run copies nothing twice and
-// marks the remaining extents.
+// After a crash between copying an extent and marking it as archived (SET LOG ARCHIVED),
+// the next run copies nothing twice and marks the remaining extents.
 func TestCrashDuringMarkArchived(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
+	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
 	runID := s.run(connect.Plan, "saved").Run.ID
 	snap := s.takeSnapshot()
 	archiveExtent := func(n int) {
@@ -284,7 +288,7 @@ func TestCrashDuringMarkArchived(t *testing.T) {
 // If the ledger fails while results are recorded, the run ends and the next one
 // reconciles them.
 func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.run(connect.Plan, "conservative")
 	s.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
 		if op == opSync {
@@ -297,7 +301,7 @@ func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
 	s.checkExtents(112, 130)
 	s.hook.after = nil
 	s.openLedger()
-	s.shift.Add(int64(time.Hour))
+	s.clockOffset.Add(int64(time.Hour))
 	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], "")
 	if open := s.openIntentStates(); len(open) != 0 {
 		t.Errorf("open intents: %v", open)

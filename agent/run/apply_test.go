@@ -18,7 +18,7 @@ import (
 
 // The first run on a target is a dry run; the second applies.
 func TestApply(t *testing.T) {
-	s := newJournalSite(t, 48)
+	s := newJournalFixture(t, 48)
 	s.runCommands(changeReceiver, recordImages)
 	before := s.receivers()
 	first := s.run(connect.Apply, "unsaved")
@@ -51,7 +51,7 @@ func TestApply(t *testing.T) {
 func TestApplyArchivesBeforeDeleting(t *testing.T) {
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
-			s := newJournalSite(t, 48)
+			s := newJournalFixture(t, 48)
 			s.runCommands(changeReceiver, recordImages)
 			s.advanceHours(12)
 			s.run(connect.Plan, policy)
@@ -100,9 +100,10 @@ func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Querier, fun
 	return plugins.Result{State: plugins.Done, Evidence: "did it"}, nil
 }
 
-// The agent's own snapshot makes the target known, even if the plan has no log.
+// The first run on a target is a dry run. The second must apply even if the plugin never
+// reads the log, because the agent observes the target itself.
 func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
-	s := newJournalSite(t, 2)
+	s := newJournalFixture(t, 2)
 	s.plugin = customOnlyPlugin{}
 	first := s.run(connect.Apply, "unsaved").Targets[0]
 	if !hasFinding(first, finding.FirstRun) || first.Observed == "" {
@@ -114,9 +115,11 @@ func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
 	}
 }
 
-// A plugin that asks for another round gets the earlier results. A dry run has one round.
+// A plugin can ask to plan again after its actions have run. In this second round it
+// receives the results of the first, and its action IDs get the prefix "2:". A dry run
+// has only one round.
 func TestRounds(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.advanceHours(20)
 	plugin := newCommandPlugin(recordImages)
 	plugin.replan = true
@@ -155,7 +158,7 @@ func TestRounds(t *testing.T) {
 func TestLimitsSpanRounds(t *testing.T) {
 	for _, limit := range []string{"max_deletes = 3", "max_percent = 70"} {
 		t.Run(limit, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			s.advanceHours(40)
 			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
 			plugin := newCommandPlugin(recordImages)
@@ -183,7 +186,7 @@ func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, q
 }
 
 func TestRoundsAreLimited(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	plugin := alwaysReplanPlugin{newCommandPlugin(recordImages)}
 	s.plugin = plugin
 	rec := s.run(connect.Apply, "unsaved")
@@ -212,10 +215,10 @@ func TestPercentLimitSpansRounds(t *testing.T) {
 	// applyWithLimit applies with max_percent set, unless limit is 0. It returns the
 	// number of receivers at the start, deleted in the first round, and deleted in total.
 	applyWithLimit := func(limit int) (initial, firstRound, total int) {
-		s := newJournalSite(t, 30)
-		s.runCommands(changeReceiver, recordImages) // the first round deletes the receivers so far
+		s := newJournalFixture(t, 30)
+		s.runCommands(changeReceiver, recordImages) // the first round deletes the receivers that exist now
 		for range 12 {
-			s.runCommands(changeReceiver) // the second deletes these, after the images
+			s.runCommands(changeReceiver) // the second round deletes these, after the plugin has recorded new images
 		}
 		s.run(connect.Plan, "unsaved")
 		if limit > 0 {

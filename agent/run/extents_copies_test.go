@@ -17,18 +17,19 @@ import (
 )
 
 func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	s.checkExtents(115, 120)
 }
 
-// A reverted queue manager reuses extent names. Copies of the old extents must not let
-// the new ones be deleted or marked as archived.
+// A queue manager that was reverted to an older state reuses extent names. The copies of
+// the old extents must not count as copies of the new ones, which therefore must not be
+// deleted or marked as archived.
 func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 	skipProcessesIfShort(t)
 	for _, management := range []string{"Manual", "Archive"} {
 		t.Run(management, func(t *testing.T) {
-			s := newArchivedSite(t)
+			s := newArchivedExtentFixture(t)
 			s.editQMIni("LogManagement=Manual", "LogManagement="+management)
 			s.changeManager(func(m *fakemq.Manager) { m.Management = management })
 			newContent := bytes.Repeat([]byte("put back "), 1000)[:8192]
@@ -52,7 +53,7 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 // A copy of a different size is not accepted, and the store does not overwrite it.
 func TestExtentDiffersFromItsCopy(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	runID := s.run(connect.Plan, "fast-startup").Run.ID
 	s.storeCopy(s.takeSnapshot(), runID, 105, []byte("of another life"))
 	target := s.apply("fast-startup")
@@ -62,10 +63,11 @@ func TestExtentDiffersFromItsCopy(t *testing.T) {
 	}
 }
 
-// A copy from another incarnation is ignored, and the extent is archived alongside it.
-func TestExtentOfAnotherIncarnation(t *testing.T) {
+// A re-created queue manager has a new QMID. Copies made under the old QMID are ignored,
+// and the new extents are archived alongside them.
+func TestExtentsOfRecreatedQueueManagerAreArchivedAgain(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	before := len(s.manifestsOf(105))
 	s.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
 	target := s.apply("fast-startup") // the target is known and its recovery points have not moved back
@@ -75,11 +77,11 @@ func TestExtentOfAnotherIncarnation(t *testing.T) {
 	s.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
 }
 
-// A run that depends on a corrupt copy stops before deleting anything and marks the copy.
-// The next run archives the extent again.
+// A run that depends on a corrupt copy stops before deleting anything and marks the copy
+// as damaged. The next run archives the extent again.
 func TestCorruptCopyStopsDeletes(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.corruptCopy(105)
 	s.checkRetained(s.apply("fast-startup"), 100, "S0000105.LOG requires an intact copy")
 	target := s.apply("fast-startup")
@@ -92,7 +94,7 @@ func TestCorruptCopyStopsDeletes(t *testing.T) {
 // If two stored files are swapped, a run that depends on them stops, and verification
 // reports both.
 func TestSwappedCopiesStopDeletes(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	a, b := s.copyFile(103), s.copyFile(110)
 	s.must(os.Rename(a, a+".x"))
 	s.must(os.Rename(b, a))
@@ -110,11 +112,12 @@ func TestSwappedCopiesStopDeletes(t *testing.T) {
 	}
 }
 
-// A reverted queue manager reuses extent names. If such an extent is lost, the old copy
-// must not be restored, even if only dry runs saw the revert.
+// A queue manager that was reverted to an older state reuses extent names. If such a new
+// extent is lost, the copy of the old one must not be restored in its place, even if only
+// dry runs saw the revert.
 func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t) // 100 to 114 have copies from before the revert
+	s := newArchivedExtentFixture(t) // 100 to 114 have copies from before the revert
 	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	s.run(connect.Plan, "fast-startup") // the ledger sees both points go back
 	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 108, 115 })
@@ -128,11 +131,12 @@ func TestRestoreIgnoresCopyOfRevertedLog(t *testing.T) {
 	}
 }
 
-// Every dry run reports a reverted log until one apply has stopped for it. The next apply
-// continues, and stores its copies alongside the old ones with the same names.
+// After the log is reverted to an older state, every dry run reports it, and the first
+// apply stops without any action. The next apply proceeds, and stores its copies
+// alongside the old ones with the same names.
 func TestRevertedLogStopsOneApply(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.changeManager(func(m *fakemq.Manager) { m.Media, m.Restart = 104, 105 })
 	checkReverted := func(mode connect.Mode) {
 		t.Helper()
@@ -149,6 +153,8 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 	s.checkExtents(100, 120)
 	s.checkActions(s.run(connect.Apply, "saved").Targets[0], forExtents(100, 107, "archive N done", "delete N done"))
 	s.checkExtents(108, 120)
+	// Count the copies of extent 103. The incarnation of a copy made after a revert has a
+	// "life" field.
 	copiesByRevert := map[bool]int{}
 	for c, err := range s.store.List(t.Context(), s.target.Name) {
 		s.must(err)
@@ -161,15 +167,16 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 	}
 }
 
-// setNewLogStart makes the queue manager report a new log start, as it does after a restart.
-func (s *extentSite) setNewLogStart() {
+// setNewLogStart makes the queue manager report a new log start time and position, as it
+// does after a restart.
+func (s *extentFixture) setNewLogStart() {
 	s.changeManager(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-02) LOGSTRTI(08:00:00) LOGSTRL(<0:0:9:0>)" })
 }
 
 // Earlier versions of mqhk archived an extent again after each restart, so a store may
-// have two copies from one log.
+// have two copies of the same extent. A restore treats them as one.
 func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.setNewLogStart()
 	body, err := os.ReadFile(s.extentPath(110))
 	s.must(err)
@@ -181,8 +188,10 @@ func TestRestoreMergesCopiesOfOneLog(t *testing.T) {
 	}
 }
 
+// A copy that was made under another QMID is restored only if the operator selects it by
+// checksum, as NAME@CHECKSUM.
 func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	checksum := s.extentChecksums(110, 110)[110]
 	s.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-11_11.11.11" })
 	s.must(os.Remove(s.extentPath(110)))
@@ -204,7 +213,7 @@ func TestRestoreFromOtherLogNeedsChecksum(t *testing.T) {
 
 func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.corruptCopy(105)
 	s.apply("fast-startup") // marks the copy as damaged
 	s.setNewLogStart()
@@ -214,10 +223,11 @@ func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
 	}
 }
 
-// Without a restart, extents that differ from their copies are damaged, and the
-// copies remain valid.
+// Extents that differ from their copies could mean that the log was reset, but a reset
+// requires a restart. Without one, the extents are taken to be damaged and the copies
+// remain valid.
 func TestDamagedExtentsAreNotALogReset(t *testing.T) {
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.setNewLogStart() // so that it reports a log start
 	runID, snap := s.run(connect.Plan, "fast-startup").Run.ID, s.takeSnapshot()
 	for _, n := range []int{110, 111} {

@@ -28,15 +28,15 @@ func TestDeleteExtents(t *testing.T) {
 		from    int // the range to be deleted
 		to      int
 	}{
-		{"restart older than media", restartOldest(), 100, 111},
-		{"media older than restart", mediaOldest(), 100, 107},
+		{"restart older than media", managerWithOlderRestartPoint(), 100, 111},
+		{"media older than restart", managerWithOlderMediaPoint(), 100, 107},
 		{"extent numbers wrap around", fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
 		{"MQ version without severity suffixes", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, IsOldVersion: true}, 1, 3},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newExtentSite(t, test.manager)
+			s := newExtentFixture(t, test.manager)
 			retained := s.extentChecksums(test.to+1, test.manager.Current)
 			var unlinked []string
 			s.hook.after = func(op string, id recovery.SegmentID, done bool) {
@@ -72,7 +72,7 @@ func TestDeleteExtents(t *testing.T) {
 	}
 }
 
-func (s *extentSite) ledgerHead() ledger.Head {
+func (s *extentFixture) ledgerHead() ledger.Head {
 	s.t.Helper()
 	head, err := s.ledger.Verify(s.t.Context())
 	s.must(err)
@@ -82,7 +82,7 @@ func (s *extentSite) ledgerHead() ledger.Head {
 // Control files, unrelated files and preformatted extents are never deleted.
 func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	others := map[string]string{
 		"amqhlctl.lfh": "LFH", "nativeha.ini": "NativeHALocalInstance:", "S0000099.LOG.gz": "zip", "s0000098.log": "small", "S0000097.TXT": "text",
 		"S00000096.LOG": "eight digits", "X0000101.LOG": "x", ".hidden": "h", "with blank.LOG": "b", "R0000101.LOG.bak": "r",
@@ -113,7 +113,7 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 
 // An extent with a different owner is retained, and so are all newer ones.
 func TestExtentWithOtherOwnerIsRetained(t *testing.T) {
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
 		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
@@ -150,7 +150,7 @@ func changeOwner(listing, name, owner string) string {
 func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 	skipProcessesIfShort(t)
 	managerWith := func(set func(*fakemq.Manager)) fakemq.Manager {
-		m := mediaOldest()
+		m := managerWithOlderMediaPoint()
 		set(&m)
 		return m
 	}
@@ -165,12 +165,12 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 		{"replicated with manual management", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
 		{"archive without a store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
 		{"circular", managerWith(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
-		{"aggressive", mediaOldest(), []string{"aggressive"}, finding.ReportOnly},
+		{"aggressive", managerWithOlderMediaPoint(), []string{"aggressive"}, finding.ReportOnly},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newExtentSite(t, test.manager)
+			s := newExtentFixture(t, test.manager)
 			before := hashTree(t, s.host.Root)
 			s.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("%s %s", op, id) }
 			for _, policy := range test.policies {
@@ -191,7 +191,7 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 // change the ledger either.
 func TestExtentsDryRun(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.run(connect.Plan, "conservative") // creates the ledger
 	storeParent := filepath.Dir(s.storeDir)
 	before, ledgerBefore := hashTree(t, s.host.Root), s.ledgerHead()

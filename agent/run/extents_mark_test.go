@@ -15,11 +15,13 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// newArchiveModeSite returns a site with LogManagement=Archive, one extent kept for reuse
-// and two preformatted ones.
-func newArchiveModeSite(t *testing.T) *extentSite {
+// newArchiveModeFixture returns a fixture with LogManagement=Archive. In this mode the
+// queue manager removes an extent only after it has been marked as archived with SET LOG
+// ARCHIVED. The log has extents 100 to 110, one old extent kept for reuse and two
+// preformatted ones.
+func newArchiveModeFixture(t *testing.T) *extentFixture {
 	t.Helper()
-	s := newExtentSite(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 110, Restart: 106, Media: 104, Reuse: []int{98}})
+	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 110, Restart: 106, Media: 104, Reuse: []int{98}})
 	for _, number := range []int{111, 112} {
 		s.must(os.WriteFile(s.extentPath(number), make([]byte, 8192), 0o600))
 	}
@@ -27,15 +29,15 @@ func newArchiveModeSite(t *testing.T) *extentSite {
 }
 
 // markedExtents returns the extents that were marked as archived, in order.
-func (s *extentSite) markedExtents() []int {
+func (s *extentFixture) markedExtents() []int {
 	s.t.Helper()
 	return s.manager().Reported
 }
 
-// With LogManagement=Archive, each extent that the queue manager waits for is copied and
-// then marked, once. The queue manager deletes the extents, not mqhk.
+// With LogManagement=Archive, each extent that is waiting to be archived is copied and
+// then marked as archived, exactly once. The queue manager deletes the extents, not mqhk.
 func TestMarkArchived(t *testing.T) {
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		_, number, _ := mq.ParseExtent(id.Name)
 		switch content := s.extentChecksums(number, number)[number]; {
@@ -64,7 +66,7 @@ func TestMarkArchived(t *testing.T) {
 // Extents can be marked in any order, so one failure does not stop the others.
 func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opMark && id.Name == mq.ExtentName(103) {
 			s.changeManager(func(m *fakemq.Manager) { m.Management = "Manual" }) // fails this command only; qm.ini still says Archive
@@ -89,8 +91,9 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 		t.Errorf("%s, marked extents %v", applyOutcome(target), s.markedExtents())
 	}
 	s.hook.before, s.hook.after = nil, nil
-	// ARCHLOG names only the oldest waiting extent, so the newer ones are marked again.
-	// Their copies are compared, not made again.
+	// The queue manager's status (ARCHLOG) names only the oldest extent that is waiting
+	// to be archived, so the newer ones are marked again. Their existing copies are
+	// compared with them, not made again.
 	s.checkActions(s.apply("saved"), forExtents(103, 109, "mark-archived N done"))
 	if _, err := os.Stat(s.extentPath(103)); err == nil {
 		t.Error("the queue manager did not remove the marked extent")
@@ -101,7 +104,7 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 // marks them.
 func TestMarkArchivedNotAuthorised(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	s.hook.before = func(op string, _ recovery.SegmentID) {
 		if op == opMark {
 			s.must(s.host.SetBehaviour("runmqsc", fakemq.Refusing))
@@ -126,7 +129,7 @@ func TestMarkArchivedNotAuthorised(t *testing.T) {
 // An extent that cannot be copied is not marked.
 func TestMarkArchivedRequiresCopy(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opSave && id.Name == mq.ExtentName(102) {
 			s.must(os.Truncate(s.extentPath(102), 4096)) // it no longer matches the plan
@@ -147,7 +150,7 @@ func TestMarkArchivedRequiresCopy(t *testing.T) {
 }
 
 func TestMarkArchivedWithUnusableStore(t *testing.T) {
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	s.must(os.WriteFile(s.storeDir, []byte("not a directory"), 0o600))
 	target := s.apply("saved")
 	for _, a := range target.Actions {
@@ -164,7 +167,7 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 // retains must not be marked.
 func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
 	s.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
 	rule.KeepNewest = 3
@@ -176,12 +179,13 @@ func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 109, "archive N done", "mark-archived N done"))
 }
 
-// A crashed run has marked all but the oldest extent, the only one that ARCHLOG names.
-// Once that is marked, the queue manager removes the others before their actions run,
-// which is not an error.
+// A crashed run marked extents 111 to 113 as archived, but not 110. The queue manager
+// reports only the oldest waiting extent, so the next run plans to mark them all. As soon
+// as 110 is marked, the queue manager removes the others; marking them afterwards is not
+// an error.
 func TestMarkArchivedAfterExtentIsRemoved(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchiveModeSite(t)
+	s := newArchiveModeFixture(t)
 	s.apply("saved")
 	s.must(os.Remove(s.extentPath(111)))
 	s.must(os.Remove(s.extentPath(112)))
@@ -199,7 +203,7 @@ func TestMarkArchivedAfterExtentIsRemoved(t *testing.T) {
 }
 
 // storeCopies stores copies of a range of extents without marking them.
-func (s *extentSite) storeCopies(from, to int) error {
+func (s *extentFixture) storeCopies(from, to int) error {
 	s.t.Helper()
 	runs, err := s.ledger.Runs(s.t.Context(), ledger.Filter{Limit: 1})
 	if err != nil {
@@ -216,9 +220,10 @@ func (s *extentSite) storeCopies(from, to int) error {
 	return nil
 }
 
-// A queue manager that removes its own extents ignores noted data backups. The extents
-// needed to roll such a backup forward are therefore copied while they exist, even if
-// they were already marked as archived.
+// A queue manager that removes its own extents does not know about the data backups that
+// an operator has recorded with "mqhk note". The extents needed to roll such a backup
+// forward are therefore copied while they exist, even if they were already marked as
+// archived.
 func TestExtentsForDataBackupAreArchived(t *testing.T) {
 	for _, test := range []struct {
 		management                  string
@@ -229,12 +234,12 @@ func TestExtentsForDataBackupAreArchived(t *testing.T) {
 		{"Archive", 110, forExtents(105, 110, "archive N done") + ", " + forExtents(111, 119, "archive N done", "mark-archived N done"), ""},
 	} {
 		t.Run(test.management, func(t *testing.T) {
-			m := mediaOldest()
+			m := managerWithOlderMediaPoint()
 			m.Management = test.management
 			for n := m.First; n <= test.lastMarked; n++ {
 				m.Reported = append(m.Reported, n)
 			}
-			s := newExtentSite(t, m)
+			s := newExtentFixture(t, m)
 			_, err := s.ledger.AddNote(t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(105), By: "ann"})
 			s.must(err)
 			s.checkActions(s.apply("fast-startup"), test.wantFirstRun)
@@ -244,7 +249,7 @@ func TestExtentsForDataBackupAreArchived(t *testing.T) {
 			}
 			s.checkActions(s.apply("conservative"), "")
 			s.must(os.RemoveAll(s.storeDir))
-			s.must(os.MkdirAll(filepath.Join(s.storeDir, "QM1.qm"), 0o700)) // lost, not just unmounted
+			s.must(os.MkdirAll(filepath.Join(s.storeDir, "QM1.qm"), 0o700)) // an empty directory: the copies are lost, rather than the store unmounted
 			lost := s.run(connect.Plan, "fast-startup").Targets[0]
 			if !slices.ContainsFunc(lost.Findings, func(f finding.Finding) bool { return f.Code == finding.ExtentMissing }) {
 				t.Errorf("no finding about the lost extents: %v", lost.Findings)

@@ -20,7 +20,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-func (s *extentSite) prune(mode connect.Mode) ([]store.PruneDecision, error) {
+func (s *extentFixture) prune(mode connect.Mode) ([]store.PruneDecision, error) {
 	s.t.Helper()
 	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env(), Target: s.target})
 }
@@ -41,18 +41,21 @@ func formatDecisions(decisions []store.PruneDecision) string {
 	return strings.Join(parts, ", ")
 }
 
-func (s *extentSite) addNote(kind ledger.NoteKind, number int) int64 {
+// addNote records an operator's note about an extent, such as a data backup taken in it,
+// and returns the note's ID.
+func (s *extentFixture) addNote(kind ledger.NoteKind, number int) int64 {
 	s.t.Helper()
 	n, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: kind, Segment: mq.ExtentName(number), By: "ann"})
 	s.must(err)
 	return n.ID
 }
 
-// Only copies older than every required range are pruned. The age of a copy does not
-// matter.
+// Pruning deletes only the copies that are older than everything a recovery, hold or
+// operator's note requires. Each step removes one such requirement. How long a copy has
+// been stored does not matter.
 func TestPruneKeepsRequiredRanges(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t) // 100 to 114 are in the store, MEDIALOG is 108
+	s := newArchivedExtentFixture(t) // 100 to 114 are in the store, MEDIALOG is 108
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	backup, replayed := s.addNote(ledger.DataBackup, 102), s.addNote(ledger.Replayed, 103)
 	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a support case", By: "ann"})
@@ -93,9 +96,10 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 	}
 }
 
-// A prune that is interrupted while observing deletes nothing, and the next one succeeds.
+// A prune that is interrupted while it queries the queue manager deletes nothing, and the
+// next one succeeds.
 func TestPruneInterrupted(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	ctx, cancel := context.WithCancel(t.Context())
 	opts := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
@@ -111,7 +115,7 @@ func TestPruneInterrupted(t *testing.T) {
 	if decisions, err := prune.Run(ctx, opts); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
 		t.Errorf("%s, %v, after %d queries", formatDecisions(decisions), err, queries)
 	}
-	s.shift.Add(int64(operation.DefaultLeaseDuration))
+	s.clockOffset.Add(int64(operation.DefaultLeaseDuration))
 	decisions, err := s.prune(connect.Apply)
 	if err != nil || formatDecisions(decisions) != forExtents(100, 107, "N deleted")+", "+forExtents(108, 114, "N kept") {
 		t.Errorf("decisions %s, error %v", formatDecisions(decisions), err)
@@ -120,7 +124,7 @@ func TestPruneInterrupted(t *testing.T) {
 
 func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	before := hashTree(t, s.storeDir)
 	for name, trigger := range map[string]func(){
 		"queue manager ended": func() { s.changeManager(func(m *fakemq.Manager) { m.Ended = true }) },
@@ -142,10 +146,10 @@ func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	}
 }
 
-// A ledger that does not know the runs that made the copies may lack their holds and
-// notes.
+// Pruning is refused if the ledger has no record of the runs that made the copies,
+// because it may then also lack holds and notes that protect them.
 func TestPruneRefusedWithForeignLedger(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	s.addNote(ledger.DataBackup, 100)
 	other, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
@@ -164,7 +168,7 @@ func TestPruneRefusedWithForeignLedger(t *testing.T) {
 }
 
 // reportPointsOnlyInErrorLog makes the error log the only source of the recovery points.
-func (s *extentSite) reportPointsOnlyInErrorLog(restart, media string) {
+func (s *extentFixture) reportPointsOnlyInErrorLog(restart, media string) {
 	s.t.Helper()
 	var b strings.Builder
 	for _, text := range []string{
@@ -181,9 +185,10 @@ func (s *extentSite) reportPointsOnlyInErrorLog(restart, media string) {
 	s.changeManager(func(m *fakemq.Manager) { m.OmitsExtents = true })
 }
 
-// Only a policy can trust the error log, and a prune has no policy.
+// Recovery points from the error log are used only if a policy explicitly permits it. A
+// prune runs without a policy, so it must refuse them.
 func TestPruneDoesNotTrustErrorLog(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	s.reportPointsOnlyInErrorLog("S0000119.LOG", "S0000118.LOG")
 	snap := s.takeSnapshot()
@@ -212,7 +217,7 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 // After an upgrade MQ may start to report the log's start time. It is still the same log,
 // so earlier copies are pruned as before.
 func TestPruneAfterMQUpgrade(t *testing.T) {
-	s := newArchivedSite(t)
+	s := newArchivedExtentFixture(t)
 	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	s.changeManager(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
 	dryRun, err := s.prune(connect.Plan)
@@ -222,7 +227,7 @@ func TestPruneAfterMQUpgrade(t *testing.T) {
 	// New copies record the start time; the older ones do not.
 	s.must(s.host.Advance("QM1", 6))
 	s.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
-	s.shift.Add(int64(time.Hour))
+	s.clockOffset.Add(int64(time.Hour))
 	s.checkActions(s.apply("fast-startup"), forExtents(115, 118, "archive N done", "delete N done"))
 	decisions, err := s.prune(connect.Apply)
 	if want := forExtents(100, 109, "N deleted") + ", " + forExtents(110, 118, "N kept"); err != nil || formatDecisions(decisions) != want {

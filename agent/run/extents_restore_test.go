@@ -25,7 +25,7 @@ const anyRecovery = recovery.RangeUnknown
 
 // restoreFor restores the named extents or, without names, those that one kind of
 // recovery requires. The kind may be anyRecovery.
-func (s *extentSite) restoreFor(mode connect.Mode, kind recovery.RangeKind, names ...string) ([]restore.Result, error) {
+func (s *extentFixture) restoreFor(mode connect.Mode, kind recovery.RangeKind, names ...string) ([]restore.Result, error) {
 	s.t.Helper()
 	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "saved").Env(), Target: s.target, Needed: len(names) == 0, For: kind, Segments: names})
 }
@@ -40,7 +40,7 @@ func formatRestored(results []restore.Result) string {
 }
 
 // manifests returns the store's manifests by extent name.
-func (s *extentSite) manifests() map[string]store.Manifest {
+func (s *extentFixture) manifests() map[string]store.Manifest {
 	s.t.Helper()
 	all := map[string]store.Manifest{}
 	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
@@ -53,7 +53,7 @@ func (s *extentSite) manifests() map[string]store.Manifest {
 	return all
 }
 
-func (s *extentSite) manifestsOf(number int) []store.Manifest {
+func (s *extentFixture) manifestsOf(number int) []store.Manifest {
 	s.t.Helper()
 	var results []store.Manifest
 	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
@@ -66,7 +66,7 @@ func (s *extentSite) manifestsOf(number int) []store.Manifest {
 
 // An extent is deleted only after its copy is verified and has a complete manifest.
 func TestExtentsArchivedBeforeDeletion(t *testing.T) {
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	contents := s.extentChecksums(100, 130)
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op != opRemove {
@@ -93,9 +93,9 @@ func TestExtentsArchivedBeforeDeletion(t *testing.T) {
 }
 
 // Restoring for media recovery brings back exactly the required extents, unchanged and
-// with the mode of their neighbours, and holds them.
+// with the same file permissions as the other extents, and places a hold on them.
 func TestExtentsRestoredForMedia(t *testing.T) {
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	before := s.extentChecksums(108, 120)
 	for n := 108; n <= 120; n++ {
 		s.must(os.Chmod(s.extentPath(n), 0o640))
@@ -145,13 +145,14 @@ func TestExtentsRestoredForMedia(t *testing.T) {
 	}
 }
 
-// Extents that a restart requires were deleted while the queue manager was stopped. The
-// recovery points come from earlier runs.
+// Extents that a restart requires were deleted while the queue manager was stopped. A
+// stopped queue manager reports no recovery points, so the restore uses those that
+// earlier runs recorded.
 func TestExtentsRestoredForRestart(t *testing.T) {
 	skipProcessesIfShort(t)
-	m := mediaOldest()
+	m := managerWithOlderMediaPoint()
 	m.Management = "Archive"
-	s := newExtentSite(t, m)
+	s := newExtentFixture(t, m)
 	before := s.extentChecksums(100, 120)
 	s.apply("saved")
 	s.changeManager(func(m *fakemq.Manager) { m.Ended = true })
@@ -206,7 +207,7 @@ func (r *truncatedReader) Read(b []byte) (int, error) {
 // temporary file of one that crashed.
 func TestExtentRestoreInterrupted(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.apply("fast-startup")
 	s.hook.read = func(r io.Reader) io.Reader { return &truncatedReader{r, 5000} }
 	results, err := s.restoreFor(connect.Apply, recovery.Media)
@@ -238,7 +239,7 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 }
 
 // copyFile returns the path of an extent's copy.
-func (s *extentSite) copyFile(number int) string {
+func (s *extentFixture) copyFile(number int) string {
 	s.t.Helper()
 	files, err := filepath.Glob(filepath.Join(s.storeDir, "QM1.qm", "*"+mq.ExtentName(number)[:8]+"*"))
 	s.must(err)
@@ -250,7 +251,7 @@ func (s *extentSite) copyFile(number int) string {
 }
 
 // corruptCopy changes one bit in the first frame of an extent's copy.
-func (s *extentSite) corruptCopy(number int) {
+func (s *extentFixture) corruptCopy(number int) {
 	s.t.Helper()
 	file := s.copyFile(number)
 	content, err := os.ReadFile(file)
@@ -259,10 +260,11 @@ func (s *extentSite) corruptCopy(number int) {
 	s.must(os.WriteFile(file, content, 0o600))
 }
 
-// A damaged copy is marked and not restored, and leaves no file behind.
+// A corrupt copy is marked as damaged and not restored, and leaves no file in the log
+// directory.
 func TestExtentRestoreDamaged(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.apply("fast-startup")
 	s.corruptCopy(113)
 	results, err := s.restoreFor(connect.Apply, recovery.Media)
@@ -283,7 +285,7 @@ func TestExtentRestoreDamaged(t *testing.T) {
 
 func TestHoldsRetainExtents(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.run(connect.Plan, "conservative")
 	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Segment: mq.ExtentName(104), Reason: "a support case", By: "ann"})
 	s.must(err)
@@ -299,7 +301,7 @@ func TestHoldsRetainExtents(t *testing.T) {
 // A restore writes to the log directory only if the queue manager is running on this host
 // or has ended. Otherwise it does not even delete temporary files.
 func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.apply("fast-startup")
 	tempFile := filepath.Join(s.logDir, ".mqhk-restore-"+mq.ExtentName(113))
 	s.must(os.WriteFile(tempFile, []byte("of the other host"), 0o600))
@@ -355,7 +357,7 @@ func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
 }
 
 func TestRestoreDryRunShowsPaths(t *testing.T) {
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.apply("fast-startup")
 	results, err := restore.Run(t.Context(), restore.Options{Env: s.options(connect.Plan, "fast-startup").Env(), Target: s.target, Needed: true, For: recovery.Media})
 	s.must(err)

@@ -37,8 +37,9 @@ func appendAction(name, want string, a plugins.Action) badPlan {
 	}}
 }
 
-// An allowed command is allowed however it is written. No allow list permits a second
-// command, a wrapper, or a parameter that deletes receivers.
+// A command on the allow list is accepted in any spelling or abbreviation. No allow list
+// permits a second command, a wrapper such as SBMJOB, or a parameter that deletes
+// receivers.
 func TestAllowListUsesParsedCommand(t *testing.T) {
 	everything := policies.Actions("command", "archive", "mark-archived", "delete", "alert", "custom")
 	for _, test := range []struct {
@@ -94,7 +95,8 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 	}
 }
 
-// The allow list is checked again just before an intent is recorded.
+// The allow list is checked again just before an action is announced in the ledger and
+// executed.
 func TestAllowListCheckedBeforeIntent(t *testing.T) {
 	segment := logtest.ReceiverID(1)
 	for _, a := range []plugins.Action{
@@ -121,7 +123,7 @@ func TestAllowListCheckedBeforeIntent(t *testing.T) {
 
 // A saved plan is checked against the allow list that is current when it is applied.
 func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
 	_, saved, err := PlanToSave(t.Context(), s.options(connect.Plan, "conservative"))
@@ -162,7 +164,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 }
 
 func TestRecordHasNonDefaultAllowList(t *testing.T) {
-	s := newJournalSite(t, 2)
+	s := newJournalFixture(t, 2)
 	if got := s.run(connect.Plan, "conservative").Targets[0].Allow; got != nil {
 		t.Errorf("default allow list: %v", got)
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // archiveLog returns the name of a catalogued archive log.
-func (g *groupSite) archiveLog(member string, logCopy, number int) string {
+func (g *groupFixture) archiveLog(member string, logCopy, number int) string {
 	g.t.Helper()
 	for _, name := range g.catalog() {
 		if strings.HasPrefix(name, fmt.Sprintf("MQ.%s.ARC%d.", member, logCopy)) && strings.HasSuffix(name, fmt.Sprintf(".A%07d", number)) {
@@ -32,7 +32,7 @@ func (g *groupSite) archiveLog(member string, logCopy, number int) string {
 }
 
 // removeDataSet removes a data set without telling the simulator.
-func (g *groupSite) removeDataSet(name string) {
+func (g *groupFixture) removeDataSet(name string) {
 	g.t.Helper()
 	g.must(filepath.WalkDir(g.dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Name() == name {
@@ -44,7 +44,7 @@ func (g *groupSite) removeDataSet(name string) {
 
 // planOnly makes the archive plugin plan actions on exactly these data sets, with
 // matching verdicts and without findings.
-func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
+func (g *groupFixture) planOnly(kind plugins.Kind, names ...string) {
 	g.editPlan = func(plan *plugins.Plan) {
 		plan.Actions, plan.Findings, plan.Decision.Findings = nil, nil, nil
 		for _, m := range plan.Decision.Managers {
@@ -60,17 +60,20 @@ func (g *groupSite) planOnly(kind plugins.Kind, names ...string) {
 	}
 }
 
-func (g *groupSite) setConstraint(constraint Constraint) {
+func (g *groupFixture) setConstraint(constraint Constraint) {
 	g.constraints = func(mq.Target) []Constraint { return []Constraint{constraint} }
 }
 
-// takeNewerBackups takes backups after which only the older page set backup requires
-// archive logs 3 and 4.
-func (g *groupSite) takeNewerBackups() {
+// takeNewerBackups backs up the CF structures and page sets again. Afterwards, archive
+// logs 3 and 4 are required only by the previous page set backup.
+func (g *groupFixture) takeNewerBackups() {
 	g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
 	g.notePageSets()
 }
 
+// In each case the plugin plans to delete or migrate one archive log, and the deletion
+// guard must permit or refuse it. See newGroupFixture for the logs and backups that
+// exist.
 func TestGuardChecksArchiveLogs(t *testing.T) {
 	skipSequentialIfShort(t)
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
@@ -78,46 +81,46 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 		name, policy string
 		// days until an archive log expires
 		retention int
-		prepare   func(*groupSite)
-		number    int    // of QM01's archive log in copy 1
-		want      string // in the refusal; empty if the action is legitimate
+		prepare   func(*groupFixture)
+		number    int    // the archive log to act on: its number in QM01's first copy
+		want      string // text expected in the refusal; empty if the action is permitted
 	}{
 		{name: "log is not required", policy: "delete", number: 1},
 		{name: "log is required", policy: "delete", number: 3, want: "needed by"},
 		{name: "needed for a structure that another member backed up", policy: "newest-backup", number: 6, want: "structure point",
-			prepare: func(g *groupSite) {
+			prepare: func(g *groupFixture) {
 				g.switchLogs(3)
 				g.notePageSets()
 			}},
-		{name: "needed for an older page set backup", policy: "delete", number: 3, want: "page-set point", prepare: (*groupSite).takeNewerBackups},
-		{name: "backup is older than the generations to keep", policy: "newest-backup", number: 3, prepare: (*groupSite).takeNewerBackups},
-		{name: "another policy keeps the older generation", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupSite) {
+		{name: "needed for an older page set backup", policy: "delete", number: 3, want: "page-set point", prepare: (*groupFixture).takeNewerBackups},
+		{name: "backup is older than the generations to keep", policy: "newest-backup", number: 3, prepare: (*groupFixture).takeNewerBackups},
+		{name: "another policy keeps the older generation", policy: "newest-backup", number: 3, want: "policy nightly", prepare: func(g *groupFixture) {
 			g.takeNewerBackups()
 			g.setConstraint(Constraint{Policy: "nightly", Rule: conservative, Generations: 1})
 		}},
-		{name: "another policy only migrates", policy: "delete", number: 1, want: "migrates archive logs", prepare: func(g *groupSite) {
+		{name: "another policy only migrates", policy: "delete", number: 1, want: "migrates archive logs", prepare: func(g *groupFixture) {
 			g.setConstraint(Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.FastStartup}})
 		}},
-		{name: "held", policy: "delete", number: 1, want: "support case", prepare: func(g *groupSite) {
+		{name: "held", policy: "delete", number: 1, want: "support case", prepare: func(g *groupFixture) {
 			_, err := g.ledger.AddHold(g.t.Context(), ledger.Hold{Target: "QSG1", Since: g.readGroup().Observed, Reason: "support case", By: "a test"})
 			g.must(err)
 		}},
-		{name: "last readable copy", policy: "delete", number: 3, want: "needed by", prepare: func(g *groupSite) {
+		{name: "last readable copy", policy: "delete", number: 3, want: "needed by", prepare: func(g *groupFixture) {
 			g.removeDataSet(g.archiveLog("QM01", 2, 3))
 		}},
-		{name: "another member has lost a needed log", policy: "delete", number: 1, want: "QMBK", prepare: func(g *groupSite) {
+		{name: "another member has lost a needed log", policy: "delete", number: 1, want: "QMBK", prepare: func(g *groupFixture) {
 			g.removeDataSet(g.archiveLog("QMBK", 1, 4))
 			g.removeDataSet(g.archiveLog("QMBK", 2, 4))
 		}},
-		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupSite) { g.injectFault("QSG1", "fail-structure", "APP1") }},
+		{name: "failed structure", policy: "delete", number: 1, want: "APP1", prepare: func(g *groupFixture) { g.injectFault("QSG1", "fail-structure", "APP1") }},
 		{name: "not expired", policy: "delete", retention: 30, number: 1, want: "retained until 2026-07-01"},
-		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupSite) {
+		{name: "migration before expiry", policy: "migrate", retention: 30, number: 1, prepare: func(g *groupFixture) {
 			g.setConstraint(Constraint{Policy: "nightly", Rule: conservative})
 		}},
 		{name: "migration of a needed log", policy: "migrate", number: 3, want: "needed by"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			g := newGroupSite(t, test.retention)
+			g := newGroupFixture(t, test.retention)
 			if test.prepare != nil {
 				test.prepare(g)
 			}
@@ -141,8 +144,9 @@ func TestGuardChecksArchiveLogs(t *testing.T) {
 	}
 }
 
+// z/OS keeps two copies of each archive log. One run may delete from only one of them.
 func TestGuardAllowsOneCopyPerRun(t *testing.T) {
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	before := len(g.catalog())
 	g.planOnly(plugins.KindDelete, g.archiveLog("QM01", 1, 1), g.archiveLog("QMBK", 2, 1))
 	if text := findingText(g.run(connect.Apply, "delete").Targets[0], finding.GuardRefused); !strings.Contains(text, "only one copy") {
@@ -157,7 +161,7 @@ func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 }
 
 func TestGuardLimitsEachMember(t *testing.T) {
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	if result := g.run(connect.Apply, "one-each").Targets[0]; countOutcomes(result) != "[done:2]" || result.ReadBack.Deleted != 2 {
 		t.Errorf("actions %+v, read back %+v", result.Actions, result.ReadBack)
 	}
@@ -168,7 +172,7 @@ func TestGuardLimitsEachMember(t *testing.T) {
 }
 
 func TestGuardObservesTheGroupAgain(t *testing.T) {
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	before := g.catalog()
 	g.editPlan = func(*plugins.Plan) { // after the plugin has read the group
 		for _, name := range before {
@@ -183,8 +187,9 @@ func TestGuardObservesTheGroupAgain(t *testing.T) {
 	}
 }
 
+// Archive logs are deleted only if the task has allow = ["delete-archive-logs"].
 func TestArchiveLogsNeedTheOptIn(t *testing.T) {
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	before := g.catalog()
 	rec := g.run(connect.Apply, "report")
 	result := rec.Targets[1]
@@ -201,8 +206,10 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 	}
 }
 
+// After a crash, the outcome of a delete or migration without a recorded result is
+// determined from the catalog.
 func TestOpenIntentsOnArchiveLogs(t *testing.T) {
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	deleted, migrated, untouched := g.archiveLog("QM01", 1, 1), g.archiveLog("QM01", 1, 2), g.archiveLog("QM01", 2, 1)
 	r := newRunner(g.options(connect.Apply, "delete"))
 	applier := r.newApplier(r.jobs()[0])
@@ -234,7 +241,8 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	}
 }
 
-// Active log data sets are reused, so only RBAs show whether the log went back.
+// z/OS reuses its active log data sets, so only log positions (RBAs), not data set names,
+// show whether the restart point moved back.
 func TestRestartPositionOnZOS(t *testing.T) {
 	withRestartAt := func(from recovery.Position, name string) snapshot.Snapshot {
 		snap := snapshotOf(recovery.Inventory{

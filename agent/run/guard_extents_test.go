@@ -16,14 +16,16 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// A change between planning and the first delete, or during the deletes, stops the run at
-// the next snapshot.
+// A change to the queue manager between planning and the first delete, or during the
+// deletes, stops the run as soon as the agent observes the queue manager again.
 func TestExtentDeletesStopOnChange(t *testing.T) {
 	skipProcessesIfShort(t)
-	change := func(f func(*fakemq.Manager)) func(*extentSite) { return func(s *extentSite) { s.changeManager(f) } }
+	change := func(f func(*fakemq.Manager)) func(*extentFixture) {
+		return func(s *extentFixture) { s.changeManager(f) }
+	}
 	tests := []struct {
 		name    string
-		trigger func(s *extentSite)
+		trigger func(s *extentFixture)
 		want    string
 	}{
 		{"standby", change(func(m *fakemq.Manager) { m.Status = "Running as standby" }), "Running as standby"},
@@ -32,21 +34,21 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		{"queue manager re-created", change(func(m *fakemq.Manager) { m.ID = "QM1_2026-05-28_03.00.00" }), "identity of QM1 has changed"},
 		{"RECLOG went back", change(func(m *fakemq.Manager) { m.Restart = 105 }), "S0000105.LOG"},
 		{"MEDIALOG went back", change(func(m *fakemq.Manager) { m.Media = 115 }), "S0000115.LOG"},
-		{"CURRLOG is gone", func(s *extentSite) { s.must(os.Remove(s.extentPath(130))) }, "S0000130.LOG"},
-		{"the control file is gone", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
-		{"Db2 log", func(s *extentSite) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
-		{"automatic log management", func(s *extentSite) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
-		{"conflicting log type", func(s *extentSite) { s.editQMIni("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
-		{"the log was moved", func(s *extentSite) { s.editQMIni("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
-		{"qm.ini can't be read", func(s *extentSite) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},
-		{"runmqsc fails", func(s *extentSite) { s.must(s.host.SetBehaviour("runmqsc", fakemq.Failing)) }, "is not running"},
-		{"truncated response", func(s *extentSite) { s.must(s.host.SetBehaviour("runmqsc", fakemq.Truncated)) }, ""},
-		{"wrong queue manager", func(s *extentSite) { s.must(s.host.SetBehaviour("runmqsc", fakemq.WrongManager)) }, ""},
-		{"a data backup is noted", func(s *extentSite) {
+		{"CURRLOG is gone", func(s *extentFixture) { s.must(os.Remove(s.extentPath(130))) }, "S0000130.LOG"},
+		{"the control file is gone", func(s *extentFixture) { s.must(os.Remove(filepath.Join(s.manager().Log, "amqhlctl.lfh"))) }, "amqhlctl.lfh"},
+		{"Db2 log", func(s *extentFixture) { s.must(os.WriteFile(filepath.Join(s.logDir, "SQLOGCTL.LFH.1"), nil, 0o600)) }, "Db2"},
+		{"automatic log management", func(s *extentFixture) { s.editQMIni("LogManagement=Manual", "LogManagement=Automatic") }, "queue manager removes"},
+		{"conflicting log type", func(s *extentFixture) { s.editQMIni("LogType=LINEAR", "LogType=CIRCULAR") }, "LogType"},
+		{"the log was moved", func(s *extentFixture) { s.editQMIni("LogPath="+s.manager().Log, "LogPath=/elsewhere/QM1") }, "/elsewhere/QM1"},
+		{"qm.ini can't be read", func(s *extentFixture) { s.must(os.Remove(filepath.Join(s.manager().Data, "qm.ini"))) }, "qm.ini"},
+		{"runmqsc fails", func(s *extentFixture) { s.must(s.host.SetBehaviour("runmqsc", fakemq.Failing)) }, "is not running"},
+		{"truncated response", func(s *extentFixture) { s.must(s.host.SetBehaviour("runmqsc", fakemq.Truncated)) }, ""},
+		{"wrong queue manager", func(s *extentFixture) { s.must(s.host.SetBehaviour("runmqsc", fakemq.WrongManager)) }, ""},
+		{"a data backup is noted", func(s *extentFixture) {
 			_, err := s.ledger.AddNote(s.t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(101)})
 			s.must(err)
 		}, "cannot delete"},
-		{"a hold", func(s *extentSite) {
+		{"a hold", func(s *extentFixture) {
 			_, err := s.ledger.AddHold(s.t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
 			s.must(err)
 		}, "held"},
@@ -55,9 +57,9 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 		for _, when := range []string{"before", "in the middle"} {
 			t.Run(test.name+" "+when, func(t *testing.T) {
 				t.Parallel()
-				m := restartOldest()
+				m := managerWithOlderRestartPoint()
 				m.Media = 118
-				s := newExtentSite(t, m)
+				s := newExtentFixture(t, m)
 				s.run(connect.Plan, "conservative")
 				var unlinked []string
 				s.hook.before = func(op string, id recovery.SegmentID) {
@@ -66,7 +68,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 						test.trigger(s)
 					case op == opRemove && id.Name == mq.ExtentName(102) && when != "before":
 						test.trigger(s)
-						s.shift.Store(int64(maxSnapshotAge))
+						s.clockOffset.Store(int64(maxSnapshotAge))
 					}
 				}
 				s.hook.after = func(op string, id recovery.SegmentID, done bool) {
@@ -105,14 +107,17 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 	}
 }
 
+// Without its control file the log directory cannot be identified, so the outcome of the
+// interrupted deletes stays unknown. Once the file is back, the next run resolves them
+// and continues.
 func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.run(connect.Plan, "conservative")
 	control := filepath.Join(s.manager().Log, "amqhlctl.lfh")
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opRemove && id.Name == mq.ExtentName(102) {
 			s.must(os.Remove(control))
-			s.shift.Store(int64(maxSnapshotAge))
+			s.clockOffset.Store(int64(maxSnapshotAge))
 		}
 	}
 	s.run(connect.Apply, "conservative")
@@ -128,29 +133,29 @@ func TestOpenDeletesReconciledWhenLogIsIdentified(t *testing.T) {
 	}
 }
 
-// An extent whose fingerprint changed after it was checked is not deleted, and neither
-// are newer ones.
+// An extent whose file changed after the deletion guard checked it is not deleted, and
+// neither are newer ones.
 func TestChangedExtentIsRetained(t *testing.T) {
 	skipProcessesIfShort(t)
-	tests := map[string]func(s *extentSite, file string){
-		"touched": func(s *extentSite, file string) { s.must(os.Chtimes(file, time.Now(), time.Now().Add(-time.Hour))) },
-		"replaced": func(s *extentSite, file string) {
+	tests := map[string]func(s *extentFixture, file string){
+		"touched": func(s *extentFixture, file string) { s.must(os.Chtimes(file, time.Now(), time.Now().Add(-time.Hour))) },
+		"replaced": func(s *extentFixture, file string) {
 			s.must(os.WriteFile(file+".new", make([]byte, 8192), 0o600))
 			s.must(os.Rename(file+".new", file))
 		},
-		"shorter": func(s *extentSite, file string) { s.must(os.Truncate(file, 100)) },
-		"replaced by a symbolic link": func(s *extentSite, file string) {
+		"shorter": func(s *extentFixture, file string) { s.must(os.Truncate(file, 100)) },
+		"replaced by a symbolic link": func(s *extentFixture, file string) {
 			s.must(os.Rename(file, filepath.Join(s.scratchDir(), "moved")))
 			s.must(os.Symlink(s.extentPath(125), file))
 		},
-		"replaced by a directory": func(s *extentSite, file string) { s.must(os.Remove(file)); s.must(os.Mkdir(file, 0o700)) },
-		"hard link added":         func(s *extentSite, file string) { s.must(os.Link(file, filepath.Join(s.scratchDir(), "second"))) },
+		"replaced by a directory": func(s *extentFixture, file string) { s.must(os.Remove(file)); s.must(os.Mkdir(file, 0o700)) },
+		"hard link added":         func(s *extentFixture, file string) { s.must(os.Link(file, filepath.Join(s.scratchDir(), "second"))) },
 	}
 	for name, trigger := range tests {
 		for _, when := range []string{opOpen, opRemove} {
 			t.Run(name+" before "+when, func(t *testing.T) {
 				t.Parallel()
-				s := newExtentSite(t, restartOldest())
+				s := newExtentFixture(t, managerWithOlderRestartPoint())
 				s.run(connect.Plan, "conservative")
 				s.hook.before = func(op string, id recovery.SegmentID) {
 					if op == when && (when == opOpen || id.Name == mq.ExtentName(104)) {
@@ -181,7 +186,7 @@ func TestChangedExtentIsRetained(t *testing.T) {
 
 // An extent that another process deleted counts as deleted, and the run continues.
 func TestExtentRemovedByAnotherProcess(t *testing.T) {
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.run(connect.Plan, "conservative")
 	s.hook.before = func(op string, id recovery.SegmentID) {
 		if op == opRemove && id.Name == mq.ExtentName(104) {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHoldBlocksDeletion(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711", By: "ann"})
 	s.must(err)
 	before := len(s.receivers())
@@ -27,7 +27,7 @@ func TestHoldBlocksDeletion(t *testing.T) {
 
 // Deletion is blocked while a store has copies from runs that the ledger does not know.
 func TestUnknownRunsBlockDeletion(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.run(connect.Plan, "conservative")
 	s.run(connect.Apply, "conservative")
 	s.advanceHours(12)
@@ -56,7 +56,7 @@ func TestUnknownRunsBlockDeletion(t *testing.T) {
 // A ledger that was restored from an older copy may lack a hold, so deletion is blocked
 // until an operator accepts it.
 func TestRevertedLedgerBlocksDeletion(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	dir := filepath.Join(t.TempDir(), "state")
 	reopen := func() {
 		var err error
@@ -90,7 +90,7 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 
 // A configuration change after planning stops the run before it deletes.
 func TestConfigChangedDuringRun(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	before := len(s.receivers())
 	opts := s.options(connect.Apply, "unsaved")
 	checks := 0

@@ -85,8 +85,9 @@ func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Querie
 	}
 }
 
-// markInstead replaces a plan's actions with marking extents as archived, after archiving
-// them if archiveFirst is set.
+// markInstead returns a function that replaces a plan's actions with actions that mark
+// the given extents as archived. If archiveFirst is set, each extent is copied to the
+// store first.
 func markInstead(archiveFirst bool, numbers ...int) func(*plugins.Plan, mq.Querier) {
 	return func(p *plugins.Plan, _ mq.Querier) {
 		var all []plugins.Action
@@ -160,14 +161,14 @@ var badExtentPlans = []badExtentPlan{
 // the queue manager do so.
 func TestHostileArchivePluginIsBlocked(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	s.checkBlocked(t, "unsaved", badExtentPlans)
 	s.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
 	s.checkActions(s.apply("unsaved"), forExtents(100, 111, "delete N done")) // a legitimate plan is permitted
 }
 
 // checkBlocked checks that each bad plan is blocked and changes nothing.
-func (s *extentSite) checkBlocked(t *testing.T, policy string, plans []badExtentPlan) {
+func (s *extentFixture) checkBlocked(t *testing.T, policy string, plans []badExtentPlan) {
 	t.Helper()
 	s.run(connect.Plan, policy)
 	before := hashTree(t, s.host.Root)
@@ -199,13 +200,13 @@ func (s *extentSite) checkBlocked(t *testing.T, policy string, plans []badExtent
 	}
 }
 
-// With LogManagement=Archive nothing is deleted, and an extent is marked only if it has a
-// copy and the queue manager is waiting for it.
+// With LogManagement=Archive mqhk deletes nothing itself. It marks an extent as archived
+// only if the extent has a copy and the queue manager is waiting for it to be archived.
 func TestHostileArchivePluginCannotMark(t *testing.T) {
 	skipProcessesIfShort(t)
-	m := restartOldest()
+	m := managerWithOlderRestartPoint()
 	m.Management, m.Reuse = "Archive", []int{90}
-	s := newExtentSite(t, m)
+	s := newExtentFixture(t, m)
 	s.checkBlocked(t, "saved", []badExtentPlan{
 		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{extentAction(p, plugins.KindDelete, 100)}

@@ -131,7 +131,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		}},
 	}
 	tests = append(tests, slices.Concat(malformedPlans, disallowedPlans)...)
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
 	before := hashTree(t, s.dir)
@@ -169,7 +169,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 }
 
 func TestDryRunChangesNothing(t *testing.T) {
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver, recordImages)
 	before := hashTree(t, s.dir)
 	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {
@@ -249,8 +249,9 @@ var malformedPlans = []badPlan{
 	}},
 }
 
-// Actions on a member belong to its group. Those on other queue managers do not, and
-// neither does a command that is routed to another member than it names.
+// An action on a queue-sharing group may address the group or any of its members. It is
+// invalid if it addresses another queue manager, or if its CMDSCOPE differs from the
+// member that it addresses.
 func TestValidateGroupActions(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
 	command := func(queueManager, text string) plugins.Command {

@@ -19,9 +19,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Every entry point fails before it connects, starts a plugin or records a run.
+// If Options.Constraints is not set, the retention rules of other policies are unknown.
+// Every entry point must then fail before it connects, starts a plugin or records a run.
 func TestMissingConstraintsFailClosed(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	_, saved, err := PlanToSave(t.Context(), s.options(connect.Plan, "unsaved"))
 	s.must(err)
 	receivers := s.receivers()
@@ -59,7 +60,7 @@ func TestMissingConstraintsFailClosed(t *testing.T) {
 
 // The other scheduled policies on a target constrain a run's deletes.
 func TestOtherPoliciesConstrainDeletes(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.run(connect.Plan, "aggressive")
 	s.constraints = func(mq.Target) []Constraint {
 		return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}}
@@ -115,7 +116,8 @@ func TestGuardRefresh(t *testing.T) {
 	}
 }
 
-// A failed observation stops the run. A canceled context is returned as it is.
+// If the guard cannot observe the target, it stops the run with a StopError. If the
+// context was canceled, it returns the context's error instead.
 func TestGuardRefreshFails(t *testing.T) {
 	errBroken := errors.New("the connection broke")
 	g := newDeletionGuard(testJob().target, nil, baseSnapshot(), time.Now, func(context.Context) (snapshot.Snapshot, error) { return snapshot.Snapshot{}, errBroken })
@@ -204,8 +206,9 @@ func snapshotOf(inventories ...recovery.Inventory) snapshot.Snapshot {
 // baseJournal is the journal that later snapshots are compared with.
 var baseJournal = logtest.Journal{From: 1, To: 9, Restart: 6, Media: 3}
 
-// laterSnapshots returns snapshots that follow baseSnapshot, each with the expected
-// discontinuity, if any.
+// laterSnapshots returns snapshots that might be taken after baseSnapshot. want is part
+// of the reason why the snapshot cannot be a continuation of the same log, or empty if it
+// can.
 func laterSnapshots() map[string]struct {
 	later snapshot.Snapshot
 	want  string
@@ -256,7 +259,8 @@ func TestDiscontinuity(t *testing.T) {
 	}
 }
 
-// On a discontinuity the guard stops and keeps its previous snapshot.
+// If a new snapshot is not a continuation of the same log, the guard stops the run and
+// keeps its previous snapshot.
 func TestGuardStopsOnDiscontinuity(t *testing.T) {
 	for name, test := range laterSnapshots() {
 		t.Run(name, func(t *testing.T) {
@@ -275,7 +279,7 @@ func TestGuardStopsOnDiscontinuity(t *testing.T) {
 	}
 }
 
-// ebcdicDigits encodes digits in EBCDIC, as in a user space.
+// ebcdicDigits encodes digits in EBCDIC, as they are stored in an IBM i user space.
 func ebcdicDigits(digits string) []byte {
 	text := []byte(digits)
 	for i := range text {
@@ -290,13 +294,13 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 	tests := []struct {
 		name    string
 		code    finding.Code
-		trigger func(s *testSite, d *faultyDialer) // called when the writer is opened
+		trigger func(s *journalFixture, d *faultyDialer) // called when the writer is opened
 	}{
-		{"a hold", finding.GuardRefused, func(s *testSite, _ *faultyDialer) {
+		{"a hold", finding.GuardRefused, func(s *journalFixture, _ *faultyDialer) {
 			_, err := s.ledger.AddHold(s.t.Context(), ledger.Hold{Target: "ORDERS", Reason: "a migration", By: "ann"})
 			s.must(err)
 		}},
-		{"the queue manager ended", finding.GuardRefused, func(_ *testSite, d *faultyDialer) {
+		{"the queue manager ended", finding.GuardRefused, func(_ *journalFixture, d *faultyDialer) {
 			d.beforeQuery = func(_ int, q mq.Query) error {
 				if q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
 					return &mq.QueryError{Query: q, Body: []byte("AMQ8146: queue manager not available")}
@@ -304,7 +308,7 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 				return nil
 			}
 		}},
-		{"the receivers can't be listed", finding.GuardRefused, func(_ *testSite, d *faultyDialer) {
+		{"the receivers can't be listed", finding.GuardRefused, func(_ *journalFixture, d *faultyDialer) {
 			d.beforeQuery = func(_ int, q mq.Query) error {
 				if q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
 					return &mq.TimeoutError{Query: q, After: time.Minute}
@@ -312,9 +316,9 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 				return nil
 			}
 		}},
-		{"a recovery point went back", finding.RunStopped, func(_ *testSite, d *faultyDialer) {
+		{"a recovery point went back", finding.RunStopped, func(_ *journalFixture, d *faultyDialer) {
 			d.editResponse = func(q mq.Query, a mq.Response) mq.Response {
-				if q.Language == mq.UsrSpc { // AMQJRNINF: name receiver AMQA000000 and an early time
+				if q.Language == mq.UsrSpc { // the user space AMQJRNINF holds the restart point; set it to receiver AMQA000000 and an early time
 					a.Body = slices.Concat(a.Body[:4], ebcdicDigits("000000"), a.Body[10:20], ebcdicDigits("20260601080000000"))
 				}
 				return a
@@ -323,7 +327,7 @@ func TestSnapshotIsTakenBeforeFirstAction(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			s.plugin = newCommandPlugin(changeReceiver)
 			var d *faultyDialer
 			s.wrapDialer = func(next connect.Dialer) connect.Dialer {

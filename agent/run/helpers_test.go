@@ -25,14 +25,14 @@ import (
 func TestMain(m *testing.M) {
 	servePluginIfRequested()
 	fakemq.Main()
-	if testrun.Nightly() { // otherwise see fakeCommands
+	if testrun.Nightly() { // other runs call the fake commands in process; see fakeCommands
 		defer fakemq.Prepare()()
 	}
 	m.Run()
 }
 
-// skipSequentialIfShort skips a test of many consecutive runs under -short, which
-// the race step uses. Other tests cover concurrent targets and lease renewal.
+// skipSequentialIfShort skips a test of many consecutive runs under -short, which CI uses
+// with the race detector. Other tests cover concurrent targets and lease renewal.
 func skipSequentialIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -40,8 +40,9 @@ func skipSequentialIfShort(t *testing.T) {
 	}
 }
 
-// skipProcessesIfShort skips a test that starts many processes under -short, which the
-// race step uses. The race detector makes them slow and finds nothing in them.
+// skipProcessesIfShort skips a test that starts many processes under -short, which CI
+// uses with the race detector. The detector makes such tests slow and finds nothing in
+// them.
 func skipProcessesIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -26,10 +26,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A restart fails for lack of receivers. They are restored newest first and held, and the
-// restart succeeds.
+// A restart fails because required receivers were deleted. They are restored newest first
+// and placed on hold, and the restart then succeeds.
 func TestRestoreNeeded(t *testing.T) {
-	s, gone, _ := newEmptiedSite(t)
+	s, gone, _ := newStoreOnlyFixture(t)
 	start := "STRMQM MQMNAME(ORDERS)"
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "crash")
@@ -83,7 +83,7 @@ func TestRestoreNeeded(t *testing.T) {
 
 // Segments are selected by name and by range, and existing ones are skipped.
 func TestRestoreNamed(t *testing.T) {
-	s, gone, _ := newEmptiedSite(t)
+	s, gone, _ := newStoreOnlyFixture(t)
 	n := len(gone)
 	newest := gone[n-1]
 	if results, err := s.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != plugins.Done {
@@ -107,11 +107,12 @@ func TestRestoreNamed(t *testing.T) {
 	}
 }
 
-// A damaged copy fails and is marked. Older segments are skipped because they would not
-// join the chain. An intact copy in another store is used instead.
+// Restoring a corrupt copy fails and marks it as damaged. Older receivers are then
+// skipped, because they would be separated from the receiver chain by a gap. If another
+// store has an intact copy, that one is used.
 func TestRestoreDamaged(t *testing.T) {
 	skipSequentialIfShort(t)
-	s, gone, storeDir := newEmptiedSite(t)
+	s, gone, storeDir := newStoreOnlyFixture(t)
 	n := len(gone)
 	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
 	s.must(err)
@@ -186,7 +187,7 @@ func corruptCopies(t *testing.T, dir string, names ...string) {
 
 // A restore needs the target's lease, unless it is a dry run.
 func TestRestoreRequiresLease(t *testing.T) {
-	s, gone, _ := newEmptiedSite(t)
+	s, gone, _ := newStoreOnlyFixture(t)
 	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "an apply", TTL: time.Minute})
 	s.must(err)
 	var held *ledger.LeaseHeldError
@@ -210,7 +211,7 @@ func TestRestoreRequiresLease(t *testing.T) {
 
 // leaveUnfinishedRestore records the latest restore again, as if its process had crashed
 // before the first segment. It returns the ID of the new record.
-func (s *testSite) leaveUnfinishedRestore() string {
+func (s *journalFixture) leaveUnfinishedRestore() string {
 	s.t.Helper()
 	runs, err := s.ledger.Runs(s.t.Context(), ledger.Filter{Task: restore.Task, Limit: 1})
 	s.must(err)
@@ -225,10 +226,11 @@ func (s *testSite) leaveUnfinishedRestore() string {
 	return rec.Run.ID
 }
 
-// A restore closes the record of one that crashed and deletes its save file. The site's
-// own save file with the receiver's name is kept.
+// A restore finishes the ledger record of an earlier restore that crashed, and deletes
+// the temporary save file that it left. An operator's own save file that is named after
+// the receiver is kept.
 func TestRestoreCleansUpAfterCrash(t *testing.T) {
-	s, gone, _ := newEmptiedSite(t)
+	s, gone, _ := newStoreOnlyFixture(t)
 	newest := gone[len(gone)-1]
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		return &hookDialer{Dialer: d, read: func(r io.Reader) io.Reader { return &truncatedReader{Reader: r} }}
@@ -257,7 +259,7 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 
 // An unreadable manifest blocks deletion but not a restore.
 func TestUnreadableManifest(t *testing.T) {
-	s, _, storeDir := newEmptiedSite(t)
+	s, _, storeDir := newStoreOnlyFixture(t)
 	s.must(os.WriteFile(filepath.Join(storeDir, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
 	results, err := s.restoreRequired(connect.Apply)
 	if err != nil || len(results) == 0 {
@@ -288,7 +290,7 @@ func countVerdicts(t record.Target, verdict, reason string) int {
 // Restored receivers are held, together with all newer ones, until the next start. Then
 // they are deleted again and can be restored again.
 func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
-	s, _, _ := newEmptiedSite(t)
+	s, _, _ := newStoreOnlyFixture(t)
 	s.crashAndRestore()
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
@@ -328,7 +330,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 
 // crashAndRestore checks that a restart fails for lack of receivers, and succeeds after
 // they are restored.
-func (s *testSite) crashAndRestore() {
+func (s *journalFixture) crashAndRestore() {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
@@ -347,7 +349,7 @@ func (s *testSite) crashAndRestore() {
 func TestLostCopyBlocksDeletion(t *testing.T) {
 	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
-			s, gone, storeDir := newEmptiedSite(t)
+			s, gone, storeDir := newStoreOnlyFixture(t)
 			s.advanceHours(8)
 			s.runCommands(changeReceiver)
 			file := findCopyFile(t, storeDir, gone[len(gone)-1])
@@ -379,7 +381,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 			if !slices.Equal(s.receivers(), before) {
 				t.Errorf("on the system %v, before %v", s.receivers(), before)
 			}
-			s.must(os.WriteFile(file, content, 0o600)) // from the site's own backup
+			s.must(os.WriteFile(file, content, 0o600)) // as if restored from an operator's backup
 			if n := s.countDamagedCopies(); n != 0 {
 				t.Errorf("%d copies are still damaged", n)
 			}
@@ -392,7 +394,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 }
 
 // countDamagedCopies verifies all copies.
-func (s *testSite) countDamagedCopies() (damaged int) {
+func (s *journalFixture) countDamagedCopies() (damaged int) {
 	s.t.Helper()
 	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
 		s.must(err)

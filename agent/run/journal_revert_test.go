@@ -19,20 +19,20 @@ import (
 
 // backUpEstate copies the estate, like a full system backup, and returns the copy's
 // directory.
-func (s *testSite) backUpEstate() string {
+func (s *journalFixture) backUpEstate() string {
 	s.t.Helper()
 	backup := filepath.Join(s.t.TempDir(), "kept")
 	s.must(os.CopyFS(backup, os.DirFS(s.dir)))
 	return backup
 }
 
-func (s *testSite) restoreEstate(backup string) {
+func (s *journalFixture) restoreEstate(backup string) {
 	s.t.Helper()
 	s.must(os.RemoveAll(s.dir))
 	s.must(os.CopyFS(s.dir, os.DirFS(backup)))
 }
 
-func (s *testSite) advanceMinutes(n int) {
+func (s *journalFixture) advanceMinutes(n int) {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Advance(s.t.Context(), time.Duration(n)*time.Minute, nil)
@@ -41,7 +41,7 @@ func (s *testSite) advanceMinutes(n int) {
 }
 
 // messages returns the committed persistent messages of each queue.
-func (s *testSite) messages() map[string][]string {
+func (s *journalFixture) messages() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
 	s.withOpenEstate(func(e *sim.Estate) {
@@ -59,7 +59,7 @@ func (s *testSite) messages() map[string][]string {
 
 // checkRecovery crashes the queue manager, restores the required receivers, restarts it,
 // and damages and recovers every queue. No message may be lost.
-func (s *testSite) checkRecovery() {
+func (s *journalFixture) checkRecovery() {
 	s.t.Helper()
 	before := s.messages()
 	s.withOpenEstate(func(e *sim.Estate) {
@@ -86,17 +86,17 @@ func (s *testSite) checkRecovery() {
 	}
 }
 
-// A queue manager that is reverted or re-created reuses receiver names, and one attach
-// time, that the store already has. The revert is detected if its recovery points are
-// older than those last seen. In any case, its new receivers are archived before deletion
-// and can be restored.
+// A queue manager that is reverted to a backup or re-created reuses receiver names that
+// the store already has, in one case even with the same attach time. mqhk detects this
+// only if the recovery points are older than those it last saw. Detected or not, the new
+// receivers must be archived before deletion and be restorable.
 func TestRevertedJournal(t *testing.T) {
 	skipSequentialIfShort(t)
 	tests := []struct {
 		name      string
 		recreated bool
-		before    []string // commands before the points are observed
-		after     []string // commands after the revert
+		before    []string // commands to run before the revert
+		after     []string // commands to run after the revert
 		detected  bool
 	}{
 		{"recovery points are older than before", false, []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages}, []string{changeReceiver}, true},
@@ -105,7 +105,7 @@ func TestRevertedJournal(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newJournalSite(t, 12)
+			s := newJournalFixture(t, 12)
 			backup := s.backUpEstate()
 			s.advanceHours(14)
 			s.runCommands(test.before...)
@@ -115,7 +115,7 @@ func TestRevertedJournal(t *testing.T) {
 			}
 			storedBefore := s.storedNames()
 			if test.recreated {
-				backup = newJournalSite(t, 11).backUpEstate()
+				backup = newJournalFixture(t, 11).backUpEstate()
 			}
 			s.restoreEstate(backup)
 			s.advanceMinutes(25)
@@ -128,7 +128,7 @@ func TestRevertedJournal(t *testing.T) {
 	}
 }
 
-func (s *testSite) checkRevertDetected() {
+func (s *journalFixture) checkRevertDetected() {
 	s.t.Helper()
 	before := s.receivers()
 	r := s.run(connect.Apply, "aggressive")
@@ -139,7 +139,7 @@ func (s *testSite) checkRevertDetected() {
 
 // checkRecoveryAfterRevert runs the queue manager past the receivers that were stored
 // before the revert, and checks that it can be recovered.
-func (s *testSite) checkRecoveryAfterRevert(storedBefore []string) {
+func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.t.Helper()
 	for range 3 {
 		s.advanceHours(11)
@@ -170,7 +170,7 @@ func (s *testSite) checkRecoveryAfterRevert(storedBefore []string) {
 }
 
 // storedNames returns the names of all copies, including duplicates.
-func (s *testSite) storedNames() []string {
+func (s *journalFixture) storedNames() []string {
 	s.t.Helper()
 	var names []string
 	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
@@ -180,11 +180,11 @@ func (s *testSite) storedNames() []string {
 	return names
 }
 
-// Setting the clock back between archives loses no receiver, because copies are chained
-// by sequence number.
+// Setting the system clock back between two runs loses no receiver, because copies are
+// ordered by journal sequence number, not by time.
 func TestClockBackAfterSaving(t *testing.T) {
 	skipSequentialIfShort(t)
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver)
 	s.run(connect.Plan, "aggressive")
 	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied {
@@ -195,7 +195,7 @@ func TestClockBackAfterSaving(t *testing.T) {
 		s.must(err)
 	})
 	for range 3 {
-		s.advanceHours(13) // the first iteration passes the time before the clock change
+		s.advanceHours(13) // after the first iteration, the clock is past the time from which it was set back
 		s.runCommands(changeReceiver)
 		r := s.run(connect.Apply, "aggressive")
 		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) || len(s.receivers()) != 1 {
@@ -205,17 +205,18 @@ func TestClockBackAfterSaving(t *testing.T) {
 	s.checkRecovery()
 }
 
-// If the clock is set back to before the oldest known receiver, a recovery point that MQ
-// no longer names is found from an earlier run's observation.
+// The system clock is set back to before the oldest known receiver, so a time no longer
+// identifies a receiver. When MQ stops naming the receiver of a recovery point, mqhk must
+// find it from what an earlier run recorded.
 func TestClockBackBeforeOldestReceiver(t *testing.T) {
-	s := newJournalSite(t, 6)
+	s := newJournalFixture(t, 6)
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "clock-back", "12h")
 		s.must(err)
 	})
 	s.advanceHours(2)
 	s.runCommands(changeReceiver, recordImages)
-	s.advanceHours(12) // passes the time before the clock change
+	s.advanceHours(12) // the clock is now past the time from which it was set back
 	s.run(connect.Plan, "aggressive")
 	for range 4 {
 		s.advanceHours(4)

@@ -23,7 +23,7 @@ import (
 
 // A signal ends a run after the current action.
 func TestInterrupted(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
@@ -55,15 +55,15 @@ func TestInterrupted(t *testing.T) {
 // another agent has taken over.
 func TestExpiredLeaseStopsDeletes(t *testing.T) {
 	for _, takenOver := range []bool{false, true} {
-		s := newReadySite(t)
-		var shift time.Duration
-		s.now = func() time.Time { return time.Now().Round(0).Add(shift) }
+		s := newDeletableFixture(t)
+		var clockOffset time.Duration
+		s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
 		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
 			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				response, state, err := next()
 				if n == 2 {
-					shift = 10 * time.Minute
+					clockOffset = 10 * time.Minute
 					if takenOver {
 						if _, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "another", TTL: time.Hour}); err != nil {
 							t.Error(err)
@@ -93,7 +93,7 @@ func TestExpiredLeaseStopsDeletes(t *testing.T) {
 }
 
 func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
 		lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Holder: "another", TTL: time.Hour})
 		s.must(err)
@@ -120,7 +120,7 @@ func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 }
 
 func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 		w := newFaultyDialer(d)
@@ -147,7 +147,7 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 }
 
 func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	runScheduled := func() record.Record {
 		opts := s.options(connect.Apply, "unsaved")
 		opts.Key = "2026-06-02T02:00"
@@ -172,7 +172,7 @@ func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 // A run that outlasts the lease duration keeps its leases and completes.
 func TestLeaseIsRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		removed := 0
 		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
 			w := newFaultyDialer(d)
@@ -203,7 +203,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 // Losing the lease interrupts a wait immediately.
 func TestLostLeaseEndsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newReadySite(t)
+		s := newDeletableFixture(t)
 		var suspended atomic.Int64 // how long the process appears to have been suspended
 		s.now = func() time.Time { return time.Now().Round(0).Add(time.Duration(suspended.Load())) }
 		plugin := newCommandPlugin(changeReceiver)
@@ -237,7 +237,7 @@ func TestLostLeaseEndsWait(t *testing.T) {
 func TestDeadlineEndsPendingCommand(t *testing.T) {
 	for _, after := range []time.Duration{-time.Hour, 0, 5 * time.Second, 1000 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			plugin := newCommandPlugin(changeReceiver)
 			plugin.timeout = plugins.MaxTimeout
 			plugin.confirm = func(int) (plugins.Result, error) {
@@ -266,7 +266,7 @@ func TestDeadlineEndsPendingCommand(t *testing.T) {
 }
 
 // applierWithLostLease returns an applier that has just lost its lease.
-func (s *testSite) applierWithLostLease() (*applier, *spyDialer) {
+func (s *journalFixture) applierWithLostLease() (*applier, *spyDialer) {
 	s.t.Helper()
 	writerSpy := s.spyOnWriter()
 	r := newRunner(s.options(connect.Apply, "conservative"))
@@ -288,7 +288,7 @@ func (s *testSite) applierWithLostLease() (*applier, *spyDialer) {
 // A process can be suspended between an intent and its action, so the lease is checked
 // again before a command or an archive.
 func TestActionsRequireLease(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	a, writerSpy := s.applierWithLostLease()
 	first := a.guard.snapshot.Inventories[0].Segments[0]
 	for name, result := range map[string]plugins.Result{
@@ -307,7 +307,7 @@ func TestActionsRequireLease(t *testing.T) {
 }
 
 func TestRetryRequiresLease(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	var suspended time.Duration
 	s.now = func() time.Time { return time.Now().Round(0).Add(suspended) }
 	plugin := newCommandPlugin(changeReceiver)
@@ -339,13 +339,14 @@ func shiftedClock(offset time.Duration) func() time.Time {
 	return func() time.Time { return time.Now().Add(offset) }
 }
 
-// After the agent's clock changes, a crashed process's lease lasts until the time in the
-// ledger, and retention still depends only on the target.
+// The agent's clock changes after a process has crashed. The crashed process's lease
+// lasts until the expiry time stored in the ledger, and the same receivers are deleted
+// whatever the agent's clock shows.
 func TestClockChangeBetweenRuns(t *testing.T) {
 	skipSequentialIfShort(t)
 	for name, test := range map[string]struct {
 		offset  time.Duration
-		expired bool // the crashed process's lease
+		expired bool // whether the crashed process's lease has expired
 	}{
 		"back":                 {-2 * time.Hour, false},
 		"back by a day":        {-26 * time.Hour, false},
@@ -355,7 +356,7 @@ func TestClockChangeBetweenRuns(t *testing.T) {
 		"forward by ten years": {10 * 365 * 24 * time.Hour, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			planOptions := s.options(connect.Plan, "unsaved")
 			planned, err := Run(t.Context(), planOptions)
 			s.must(err)
@@ -384,13 +385,13 @@ func TestClockChangeBetweenRuns(t *testing.T) {
 func TestClockJumpsWhileDeleting(t *testing.T) {
 	for name, test := range map[string]struct {
 		offset  time.Duration
-		deleted int // -1 means all
+		deleted int // number of receivers deleted; -1 means all that were planned
 	}{
 		"forward": {30 * 24 * time.Hour, 2},
 		"back":    {-2 * time.Hour, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			s.run(connect.Plan, "unsaved")
 			before := s.receivers()
 			s.wrapDialer = func(d connect.Dialer) connect.Dialer {

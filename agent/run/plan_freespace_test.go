@@ -48,53 +48,55 @@ func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) re
 
 func TestFreeSpaceSteps(t *testing.T) {
 	tests := []struct {
-		name    string
-		need    int64
-		change  func(*runner, *job, *jobPlan)
-		steps   string // cost:first-last of each step, with + if a precondition is missing; the cost "rebuild" is media recovery
-		missing string // text of the missing precondition
+		name        string
+		bytesToFree int64
+		change      func(*runner, *job, *jobPlan)
+		steps       string // expected steps in the notation of formatSteps
+		missing     string // text of the missing precondition
+		// prefix of the reason why nothing can be freed
 		blocked string
-		met     bool
+		// whether the steps free the requested space
+		met bool
 	}{
-		{name: "the policy is enough", need: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
+		{name: "the policy is enough", bytesToFree: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
 		{name: "no space requested"},
-		{name: "more than there is", need: 401, steps: "nothing:100-101 rebuild:102-103"},
-		{name: "no store", need: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
+		{name: "more than there is", bytesToFree: 401, steps: "nothing:100-101 rebuild:102-103"},
+		{name: "no store", bytesToFree: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "names no store", met: true},
-		{name: "store not configured", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
+		{name: "store not configured", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
-		{name: "a store on the same disk", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+		{name: "a store on the same disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
-		{name: "external store", need: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
+		{name: "external store", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
-		{name: "another policy applies", need: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+		{name: "another policy applies", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Constraints = func(mq.Target) []Constraint {
 				return []Constraint{{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}}
 			}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "policy nightly, which also applies to this target, retains 2 of them", met: true},
-		{name: "an exceeded limit does not block", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.request.Retention.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 rebuild:102-103", met: true},
-		{name: "a critical finding of the plan", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "a critical finding of the plan", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
-		{name: "blocked by the guard", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "blocked by the guard", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.blocked = true
 			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
 		}, blocked: "policy nightly keeps"},
-		{name: "missing data", need: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "missing data", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.snapshot.Inventories[0].Findings = []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}
 		}, blocked: "QM1: no response"},
-		{name: "z/OS", need: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		{name: "z/OS", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
 		}, blocked: "on zos the log alone does not show"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			rec := freeSpaceReport(test.need, test.change)
-			if test.need == 0 {
+			rec := freeSpaceReport(test.bytesToFree, test.change)
+			if test.bytesToFree == 0 {
 				if rec.Reclaim != nil || len(rec.Findings) > 0 {
 					t.Errorf("record %+v", rec)
 				}
@@ -120,6 +122,10 @@ func TestFreeSpaceSteps(t *testing.T) {
 	}
 }
 
+// formatSteps formats each step as COST:FIRST-LAST, where FIRST and LAST are extent
+// numbers, and appends "+" if a precondition of the step is missing. For example,
+// "rebuild:102-103+" deletes extents 102 and 103 at the cost "rebuild", which means that
+// media recovery will need a restore first.
 func formatSteps(reclaim record.Reclaim) string {
 	var results []string
 	for _, s := range reclaim.Steps {
@@ -171,7 +177,8 @@ func TestFreeSpaceHints(t *testing.T) {
 	}
 }
 
-// REDUCELOG is suggested only where the queue manager manages its extents.
+// The report lists the extents that are kept for reuse. It suggests RESET QMGR
+// TYPE(REDUCELOG) only if the queue manager manages its own extents.
 func TestFreeSpaceReusableExtents(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
 		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {

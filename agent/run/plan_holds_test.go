@@ -16,8 +16,8 @@ import (
 // is known to have started after the restore.
 func TestLiftRestoreHolds(t *testing.T) {
 	restart := []string{"ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)"}
-	recordedRun := func(mode connect.Mode) func(*testSite) error {
-		return func(s *testSite) error {
+	recordedRun := func(mode connect.Mode) func(*journalFixture) error {
+		return func(s *journalFixture) error {
 			_, err := Run(s.t.Context(), s.options(mode, "unsaved"))
 			return err
 		}
@@ -27,7 +27,7 @@ func TestLiftRestoreHolds(t *testing.T) {
 		commands    []string // issued after the hold is placed
 		untilStart  bool
 		unknownZone bool
-		run         func(*testSite) error
+		run         func(*journalFixture) error
 		wantHeld    bool
 	}{
 		{"a plan after a start", restart, true, false, recordedRun(connect.Plan), true},
@@ -36,14 +36,14 @@ func TestLiftRestoreHolds(t *testing.T) {
 		{"ended but not started again", restart[:1], true, false, recordedRun(connect.Apply), true},
 		{"a hold without UntilStart", restart, false, false, recordedRun(connect.Apply), true},
 		{"the zone is not known", restart, true, true, recordedRun(connect.Apply), true},
-		{"an unrecorded plan", restart, true, false, func(s *testSite) error {
+		{"an unrecorded plan", restart, true, false, func(s *journalFixture) error {
 			_, err := Plan(s.t.Context(), s.options(connect.Plan, "unsaved"))
 			return err
 		}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newJournalSite(t, 12)
+			s := newJournalFixture(t, 12)
 			s.run(connect.Plan, "unsaved")
 			var now time.Time
 			s.withOpenEstate(func(e *sim.Estate) { now = e.Now() })
@@ -68,7 +68,7 @@ func TestLiftRestoreHolds(t *testing.T) {
 }
 
 func TestInterruptedRunLiftsNoHolds(t *testing.T) {
-	s, _, _ := newEmptiedSite(t)
+	s, _, _ := newStoreOnlyFixture(t)
 	s.crashAndRestore()
 	r := newRunner(s.options(connect.Apply, "aggressive"))
 	r.isRecorded = true

@@ -57,7 +57,7 @@ func TestSavedPlanGolden(t *testing.T) {
 }
 
 // savePlan plans a policy, writes the plan to a file and reads it back.
-func (s *testSite) savePlan(policy string) planfile.Plan {
+func (s *journalFixture) savePlan(policy string) planfile.Plan {
 	s.t.Helper()
 	_, saved, err := PlanToSave(s.t.Context(), s.options(connect.Plan, policy))
 	s.must(err)
@@ -68,7 +68,7 @@ func (s *testSite) savePlan(policy string) planfile.Plan {
 	return read
 }
 
-func (s *testSite) runSaved(mode connect.Mode, policy string, plan planfile.Plan) (record.Record, error) {
+func (s *journalFixture) runSaved(mode connect.Mode, policy string, plan planfile.Plan) (record.Record, error) {
 	s.t.Helper()
 	opts := s.options(mode, policy)
 	opts.SavedPlan = &plan
@@ -78,7 +78,7 @@ func (s *testSite) runSaved(mode connect.Mode, policy string, plan planfile.Plan
 // A saved plan runs once and performs only its own actions, even if more is eligible by
 // then.
 func TestSavedPlanRunsOnce(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	saved := s.savePlan("unsaved")
 	s.advanceHours(12)
 	s.runCommands(changeReceiver, recordImages) // the recovery points only move forward
@@ -110,22 +110,24 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 	tests := []struct {
 		name   string
 		reason planfile.Reason
-		change func(s *testSite, plan *planfile.Plan)
+		change func(s *journalFixture, plan *planfile.Plan)
 		policy string
 	}{
-		{"too old", planfile.TooOld, func(s *testSite, _ *planfile.Plan) {
+		{"too old", planfile.TooOld, func(s *journalFixture, _ *planfile.Plan) {
 			s.now = func() time.Time { return time.Now().Add(25 * time.Hour) }
 		}, "unsaved"},
-		{"from the future", planfile.TooOld, func(s *testSite, _ *planfile.Plan) { s.now = func() time.Time { return time.Now().Add(-time.Hour) } }, "unsaved"},
-		{"another policy", planfile.PolicyDiffers, func(s *testSite, _ *planfile.Plan) {
+		{"from the future", planfile.TooOld, func(s *journalFixture, _ *planfile.Plan) {
+			s.now = func() time.Time { return time.Now().Add(-time.Hour) }
+		}, "unsaved"},
+		{"another policy", planfile.PolicyDiffers, func(s *journalFixture, _ *planfile.Plan) {
 			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, "unsaved  = \"delete\"\n    margin   = 1", 1)
 		}, "unsaved"},
-		{"another plugin", planfile.PluginDiffers, func(s *testSite, _ *planfile.Plan) { s.plugin = rebuiltPlugin{journalAdapter{}} }, "unsaved"},
-		{"no such task", planfile.TargetUnknown, func(*testSite, *planfile.Plan) {}, "conservative"},
-		{"a segment vanished", planfile.SegmentMissing, func(s *testSite, plan *planfile.Plan) {
+		{"another plugin", planfile.PluginDiffers, func(s *journalFixture, _ *planfile.Plan) { s.plugin = rebuiltPlugin{journalAdapter{}} }, "unsaved"},
+		{"no such task", planfile.TargetUnknown, func(*journalFixture, *planfile.Plan) {}, "conservative"},
+		{"a segment vanished", planfile.SegmentMissing, func(s *journalFixture, plan *planfile.Plan) {
 			s.runCommands("DLTJRNRCV JRNRCV(QMORDERS/" + plan.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
 		}, "unsaved"},
-		{"a segment changed", planfile.SegmentChanged, func(s *testSite, plan *planfile.Plan) { // as if its name had been reused
+		{"a segment changed", planfile.SegmentChanged, func(s *journalFixture, plan *planfile.Plan) { // as if its name had been reused
 			plan.Tasks[0].Actions[0].Fingerprint = "attached 2026-05-01"
 			changed, err := planfile.New(plan.Created, plan.Host, plan.Tasks)
 			s.must(err)
@@ -134,7 +136,7 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newReadySite(t)
+			s := newDeletableFixture(t)
 			saved := s.savePlan("unsaved")
 			test.change(s, &saved)
 			before := s.receivers()
@@ -163,7 +165,7 @@ func (rebuiltPlugin) SHA256() string { return "ff" }
 // While another agent has locked one task of a saved plan, none of it runs, and it can be
 // applied later.
 func TestSavedPlanNeedsAllLeases(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	twoPolicyOptions := func(mode connect.Mode) Options {
 		opts := s.options(mode, "unsaved")
 		opts.Policies = append(opts.Policies, s.options(mode, "aggressive").Policies...)
@@ -195,7 +197,7 @@ func TestSavedPlanNeedsAllLeases(t *testing.T) {
 
 // A saved plan has no later rounds, because their actions would not have been approved.
 func TestSavedPlanHasOneRound(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.advanceHours(20)
 	plugin := newCommandPlugin(recordImages)
 	plugin.replan = true

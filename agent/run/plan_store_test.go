@@ -15,9 +15,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// runWithStrictStore runs a policy with a store that does not set same_filesystem. prefix
-// is the connection's command prefix.
-func (s *extentSite) runWithStrictStore(mode connect.Mode, prefix []string) record.Record {
+// runWithStrictStore runs a policy with a store that does not set same_filesystem, and so
+// refuses to be on the log's file system, as it is in these tests. prefix is the command
+// that MQ commands are run through, as for a container.
+func (s *extentFixture) runWithStrictStore(mode connect.Mode, prefix []string) record.Record {
 	s.t.Helper()
 	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir})
 	s.must(err)
@@ -48,7 +49,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 			t.Errorf("totals %+v", target.Totals)
 		}
 	}
-	s := newExtentSite(t, restartOldest())
+	s := newExtentFixture(t, managerWithOlderRestartPoint())
 	checkReported(s.runWithStrictStore(connect.Plan, nil).Targets[0])
 	applied := s.runWithStrictStore(connect.Apply, nil).Targets[0]
 	checkReported(applied)
@@ -60,7 +61,8 @@ func TestUnusableStoreIsReported(t *testing.T) {
 		t.Errorf("the store was made: %v", entries)
 	}
 
-	// The file system of a log in a container is unknown.
+	// With a command prefix the log may be in a container. Its file system is then
+	// unknown, so nothing is reported.
 	for _, f := range s.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
 		if f.Code == finding.StoreUnsuitable {
 			t.Errorf("in a container: %s", f.Text)
@@ -71,7 +73,7 @@ func TestUnusableStoreIsReported(t *testing.T) {
 // A store that other users can access is reported as a problem of the store, with the
 // remedy, and not as missing data from the target.
 func TestStoreWithOpenPermissions(t *testing.T) {
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	s.apply("fast-startup")
 	s.must(os.Chmod(s.storeDir, 0o755))
 	target := s.run(connect.Plan, "fast-startup").Targets[0]
@@ -93,11 +95,11 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 	}
 }
 
-// With an external store, a segment is retained until the site has saved it, and that is
-// not a failure. Required segments are never deleted, because mqhk could not restore
-// them.
+// With an external store, the operator's own backup makes the copies. A segment is
+// retained until that backup has saved it, which is not a failure. Required segments are
+// never deleted, because mqhk could not restore them.
 func TestExternalStore(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	withExternalStore := func(opts Options) Options {
 		opts.Stores = map[string]connect.Store{"vault": {Kind: "external"}}
 		opts.Backends = map[string]store.Store{"vault": store.NewExternal("vault")}
@@ -113,7 +115,7 @@ func TestExternalStore(t *testing.T) {
 	if got := target.Recovery.Outlook.MediaRecovery.Ready; got != "at once" {
 		t.Errorf("media recovery readiness is %s", got)
 	}
-	// The site saves the two oldest.
+	// The operator saves the two oldest receivers.
 	s.runCommands("CRTSAVF FILE(QGPL/SITE)", "SAVOBJ OBJ("+strings.Join(before[:2], " ")+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/SITE)")
 	rec, err = Run(t.Context(), withExternalStore(s.options(connect.Apply, "fast-startup")))
 	s.must(err)

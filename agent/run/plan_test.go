@@ -123,7 +123,8 @@ func newFakeStarter() fakeStarter {
 	return fakeStarter{fakePlugin: fakePlugin{queries: new(atomic.Int64), crashes: new(atomic.Int64)}, starts: new(atomic.Int64)}
 }
 
-// changingTranscript has a different AMQJRNINF for each query.
+// changingTranscript gives a different response each time the user space AMQJRNINF is
+// queried, so a test can tell how often it was.
 const changingTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR QM1 ibmi
 >>> USRSPC QM1: LIB/AMQJRNINF
@@ -330,7 +331,8 @@ func TestPlanErrors(t *testing.T) {
 	})
 }
 
-// noLogPlugin returns plans that cover no log.
+// noLogPlugin returns plans that contain no log segments, like a plugin that does not
+// manage logs.
 type noLogPlugin struct{ fakePlugin }
 
 func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Querier, _ func(string)) (plugins.Plan, error) {
@@ -352,8 +354,9 @@ func TestRecordSetsNoLog(t *testing.T) {
 	}
 }
 
-// planStartMinutes plans with plugins that take a minute per task and then fail. It
-// returns, by plugin, the minutes at which the calls started.
+// planStartMinutes runs Plan with plugins that take one minute per task and then return
+// failure. It returns, for each plugin, the minutes after the start at which its Plan
+// calls began.
 func planStartMinutes(t *testing.T, opts Options, failure error, names ...string) map[string][]int {
 	t.Helper()
 	minutes := map[string][]int{}
@@ -378,7 +381,8 @@ func planStartMinutes(t *testing.T, opts Options, failure error, names ...string
 	return minutes
 }
 
-// On one target, each plugin plans one task at a time and three plugins run in parallel.
+// On one target, each plugin plans one task at a time, and at most three plugins run in
+// parallel. policyWithPlugins gives each plugin two tasks.
 func TestPluginsPlanInParallel(t *testing.T) {
 	secondPolicy := func(names ...string) string {
 		return strings.Replace(policyWithPlugins(names...), `"many"`, `"more"`, 1)
@@ -417,7 +421,7 @@ func (j journalStarter) Start(ctx context.Context, _ string) (Plugin, error) {
 }
 
 func TestParallelPlanningMatchesSequential(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.policyText += policyWithPlugins("a", "b", "c")
 	s.run(connect.Plan, "unsaved") // gives both runs the same history
 	var targets [2][]record.Target

@@ -29,8 +29,8 @@ func dieLeavingChild() {
 	select {}
 }
 
-// A plugin that is killed while planning is restarted, and its child is gone after the
-// run.
+// A plugin that is killed while planning is restarted, and the child process that it left
+// behind is gone after the run.
 func TestPluginIsKilled(t *testing.T) {
 	marker := filepath.Join(t.TempDir(), "child")
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())

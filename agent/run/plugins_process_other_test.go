@@ -4,5 +4,5 @@ package run
 
 import "os"
 
-// dieLeavingChild only exits, because orphans are tested on Linux only.
+// dieLeavingChild only exits, because orphaned child processes are tested only on Linux.
 func dieLeavingChild() { os.Exit(1) }

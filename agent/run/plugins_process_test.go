@@ -29,8 +29,8 @@ const (
 	envMarker    = "MQHK_TEST_MARKER"
 )
 
-// badPlanPrefix, followed by the name of a badPlan, is the behaviour of a journal plugin
-// that returns that plan.
+// If envBehaviour is badPlanPrefix followed by the name of a badPlan, the process acts as
+// the journal plugin but returns that plan.
 const badPlanPrefix = "bad plan "
 
 // servePluginIfRequested runs the test binary as a plugin if envBehaviour is set.
@@ -222,7 +222,7 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 // Bad plans from a real plugin process are blocked entirely, and the estate is unchanged.
 func TestHostileProcess(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "conservative")
 	before := hashTree(t, s.dir)
@@ -319,7 +319,8 @@ func TestDeadlineIsPassedToPlugin(t *testing.T) {
 	}
 }
 
-// laggingContext is canceled later than its deadline, as on a busy machine.
+// laggingContext reports a deadline that is earlier, by lag, than its actual
+// cancellation. This imitates a timer that fires late on a busy machine.
 type laggingContext struct {
 	context.Context
 	lag time.Duration

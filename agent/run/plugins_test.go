@@ -17,7 +17,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// barrierStarter completes a start only when n starts are in progress.
+// barrierStarter blocks each Start call until n of them are in progress, so it succeeds
+// only if the plugins are started in parallel.
 type barrierStarter struct {
 	fakePlugin
 	wait    *sync.WaitGroup
@@ -260,7 +261,7 @@ func (s journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, err
 // An apply runs the plugins that start. The other tasks are recorded with their error,
 // and their scheduled run can be retried.
 func TestApplyWithUnstartablePlugin(t *testing.T) {
-	s := newReadySite(t)
+	s := newDeletableFixture(t)
 	s.policyText += strings.ReplaceAll(policyWithPlugins("third-party"), `policy "many"`, `policy "others"`)
 	opts := s.options(connect.Apply, "unsaved")
 	opts.Policies = append(opts.Policies, s.options(connect.Apply, "others").Policies...)

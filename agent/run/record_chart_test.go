@@ -53,8 +53,8 @@ func TestChartRecord(t *testing.T) {
 	}
 }
 
-// The chart of a long chain shows its ends, its recovery points and the cut, and counts
-// the hidden segments.
+// The chart of a long receiver chain shows only its ends, its recovery points and the
+// oldest retained segment (Cut). The other segments are counted as hidden.
 func TestTimelineOfLongChain(t *testing.T) {
 	const n = 1000
 	inventory := recovery.Inventory{QueueManager: "QM", Required: []recovery.RequiredRange{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
@@ -90,7 +90,7 @@ func TestChartTitle(t *testing.T) {
 			t.Errorf("%q: got %q", incarnation, got)
 		}
 	}
-	s := newExtentSite(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
+	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
 	charts := s.run(connect.Plan, "saved").Targets[0].Charts
 	if len(charts) != 1 || charts[0].Title != fmt.Sprintf("QM1, log in %s", strings.TrimSuffix(s.logDir, "/active")) {
 		t.Errorf("charts %+v", charts)

@@ -17,7 +17,7 @@ import (
 )
 
 func TestGroupIsObservedOncePerRun(t *testing.T) {
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	// runAndCount runs policies. It returns how often the most frequent query was sent,
 	// and how often the print log map utility (CSQJU004) ran for QM01.
 	runAndCount := func(mode connect.Mode, names ...string) (maxRepeats, printLogMapRuns int) {
@@ -47,7 +47,7 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 
 func TestStuckBackupIsNotRepeated(t *testing.T) {
 	skipSequentialIfShort(t)
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	g.injectFault("QMBK", "hang-backups")
 	start := g.readGroup().Observed
 	if got := countOutcomes(g.run(connect.Apply, "backup").Targets[0]); got != "[unknown:2]" {
@@ -81,10 +81,11 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 	}
 }
 
-// A backup taken after planning must not confirm the one in the saved plan.
+// A saved plan contains a BACKUP CFSTRUCT command that hangs. Another backup, taken
+// between planning and applying, must not be mistaken for its result.
 func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	skipSequentialIfShort(t)
-	g := newGroupSite(t, 0)
+	g := newGroupFixture(t, 0)
 	apply := func(saved planfile.Plan) record.Target {
 		opts := g.options(connect.Apply, "backup")
 		opts.SavedPlan = &saved

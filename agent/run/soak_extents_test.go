@@ -25,8 +25,8 @@ func TestExtentsSoak(t *testing.T) {
 			random := testrun.Rand(1)
 			last := 10_000_000 - nights // so that the numbers wrap during the test
 			soak := &extentSoak{
-				extentSite: newExtentSite(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
-				policy:     policy, checksums: map[int]string{},
+				extentFixture: newExtentFixture(t, fakemq.Manager{Name: "QM1", First: last - 12, Current: last, Restart: last - 2, Media: last - 7}),
+				policy:        policy, checksums: map[int]string{},
 			}
 			soak.recordChecksums(last - 12)
 			soak.hook.before = soak.checkUnlink
@@ -49,10 +49,10 @@ func TestExtentsSoak(t *testing.T) {
 	}
 }
 
-// extentSoak is the state of TestExtentsSoak. Its extent numbers keep counting past the
-// wrap.
+// extentSoak is the state of TestExtentsSoak. Extent names wrap from S9999999 to
+// S0000000, but the numbers used here keep counting upwards.
 type extentSoak struct {
-	*extentSite
+	*extentFixture
 	policy            string
 	checksums         map[int]string // of every completed extent, by number
 	deleted, archived int

@@ -23,7 +23,7 @@ import (
 type disaster struct {
 	name string
 	// inject causes the failure; recover is the command that recovers from it.
-	inject  func(*soakSite, *sim.Estate) error
+	inject  func(*soakFixture, *sim.Estate) error
 	recover string
 	// crashes is set if the queue manager crashes before the recovery.
 	crashes bool
@@ -37,7 +37,7 @@ type disaster struct {
 var disasters = []disaster{
 	{
 		name: "crash", crashes: true,
-		inject:    func(*soakSite, *sim.Estate) error { return nil },
+		inject:    func(*soakFixture, *sim.Estate) error { return nil },
 		recover:   "STRMQM MQMNAME(ORDERS)",
 		readsFrom: func(truth groundTruth) wal.LSN { return truth.restart },
 		predicted: func(o record.Outlook) record.Readiness { return o.Restart },
@@ -51,8 +51,8 @@ var disasters = []disaster{
 	},
 	{
 		name: "crash, and the queue manager object is damaged", crashes: true,
-		inject: func(site *soakSite, e *sim.Estate) error {
-			_, err := e.InjectFault(site.t.Context(), "ORDERS", "damage", "*MQM")
+		inject: func(soak *soakFixture, e *sim.Estate) error {
+			_, err := e.InjectFault(soak.t.Context(), "ORDERS", "damage", "*MQM")
 			return err
 		},
 		recover:   "STRMQM MQMNAME(ORDERS)",
@@ -61,17 +61,18 @@ var disasters = []disaster{
 	},
 }
 
-func damageQueues(site *soakSite, e *sim.Estate) error {
+func damageQueues(soak *soakFixture, e *sim.Estate) error {
 	for _, q := range e.IBMiManager("ORDERS").Queues() {
-		if _, err := e.InjectFault(site.t.Context(), "ORDERS", "damage", q.Name); err != nil {
+		if _, err := e.InjectFault(soak.t.Context(), "ORDERS", "damage", q.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// testDisasters injects each disaster into a copy of the site and recovers from it.
-func (s *soakSite) testDisasters(outlook record.Outlook) {
+// testDisasters injects each disaster into a copy of the simulated system and recovers
+// from it.
+func (s *soakFixture) testDisasters(outlook record.Outlook) {
 	untouched := s.clone()
 	var before map[string][]string
 	untouched.withEstate(func(e *sim.Estate) error { before = untouched.contents(e); return nil })
@@ -86,9 +87,9 @@ func (s *soakSite) testDisasters(outlook record.Outlook) {
 }
 
 // clone returns a copy of the estate and the store, with an empty ledger.
-func (s *soakSite) clone() *soakSite {
-	cloned, base := *s, *s.testSite
-	cloned.testSite = &base
+func (s *soakFixture) clone() *soakFixture {
+	cloned, base := *s, *s.journalFixture
+	cloned.journalFixture = &base
 	var err error
 	cloned.root, err = os.MkdirTemp(s.root, "copy")
 	s.must(err)
@@ -127,7 +128,7 @@ func linkTree(from, to string) error {
 
 // injectAndRecover injects a disaster and checks the recovery against the run's
 // prediction and the simulator's internal state.
-func (s *soakSite) injectAndRecover(d disaster, predicted record.Readiness, before map[string][]string) {
+func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, before map[string][]string) {
 	s.rt.Helper()
 	var actual groundTruth
 	s.withEstate(func(e *sim.Estate) error {
@@ -172,7 +173,7 @@ func (s *soakSite) injectAndRecover(d disaster, predicted record.Readiness, befo
 }
 
 // restorePredicted restores exactly the range that the prediction names.
-func (s *soakSite) restorePredicted(d disaster, predicted record.Readiness) {
+func (s *soakFixture) restorePredicted(d disaster, predicted record.Readiness) {
 	s.rt.Helper()
 	list, err := restore.Run(s.t.Context(), restore.Options{
 		Env: s.options(connect.Apply, s.policy).Env(), Target: s.target, Segments: []string{predicted.First + ".." + predicted.Last},
@@ -184,7 +185,7 @@ func (s *soakSite) restorePredicted(d disaster, predicted record.Readiness) {
 }
 
 // tryCommand runs a CL command and returns its error.
-func (s *soakSite) tryCommand(command string) (err error) {
+func (s *soakFixture) tryCommand(command string) (err error) {
 	s.withEstate(func(e *sim.Estate) error {
 		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), command)
 		return nil
@@ -194,7 +195,7 @@ func (s *soakSite) tryCommand(command string) (err error) {
 
 // contents backs out open units of work, as a restart would, and returns the persistent
 // messages of each queue.
-func (s *soakSite) contents(e *sim.Estate) map[string][]string {
+func (s *soakFixture) contents(e *sim.Estate) map[string][]string {
 	m := e.IBMiManager("ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {

@@ -32,8 +32,8 @@ func messageRates() []int {
 	return testrun.Pick([]int{100, 200, 400}, []int{100, 500, 1500, 3000})
 }
 
-// tally counts the actions over all histories of a policy, to check that the test
-// exercised them.
+// tally counts actions and recoveries over all random runs of one policy, so that the
+// test can check that each of them occurred.
 type tally struct {
 	mu    sync.Mutex
 	night int
@@ -46,14 +46,14 @@ func (t *tally) add(name string, n int) {
 	t.sums[name] += n
 }
 
-// TestJournalSoak applies a policy every night to a site with random events. It checks
-// that there are no false alarms, that guaranteed receivers are never deleted, and that
-// all other required receivers have copies.
+// TestJournalSoak applies a policy every night to a simulated queue manager that
+// experiences random events. It checks that there are no false alarms, that guaranteed
+// receivers are never deleted, and that all other required receivers have copies.
 //
-// On some nights, and on the last, it injects disasters into a copy of the site. A
-// guaranteed recovery must succeed at once. Any other may fail with AMQ7432, but must
-// succeed after restoring the range that the run predicted. No committed persistent
-// message may be lost.
+// On some nights, and on the last, it injects disasters into a copy of the system. A
+// guaranteed recovery must succeed at once. Any other may fail with AMQ7432 (journal
+// entry not available), but must succeed after restoring the range that the run
+// predicted. No committed persistent message may be lost.
 func TestJournalSoak(t *testing.T) {
 	testrun.Checks(t, 1, 30)
 	nightCount := testrun.Pick(8, 30)
@@ -65,23 +65,23 @@ func TestJournalSoak(t *testing.T) {
 			t.Parallel()
 			totals := &tally{sums: map[string]int{}}
 			rapid.Check(t, func(rt *rapid.T) {
-				site := newSoakSite(&testSite{t: t}, rt, policy, totals)
-				if _, err := Run(t.Context(), site.options(connect.Plan, policy)); err != nil {
+				soak := newSoakFixture(&journalFixture{t: t}, rt, policy, totals)
+				if _, err := Run(t.Context(), soak.options(connect.Plan, policy)); err != nil {
 					rt.Fatal(err)
 				}
 				for night := range nightCount {
 					totals.night = night
 					if last := night == nightCount-1; last {
-						site.simulateLastDay()
+						soak.simulateLastDay()
 					} else {
-						site.simulateDay(night)
+						soak.simulateDay(night)
 					}
-					outlook := site.apply()
+					outlook := soak.apply()
 					if night == nightCount-1 || rapid.SampledFrom(disasterOdds).Draw(rt, "disaster") {
-						site.testDisasters(outlook)
+						soak.testDisasters(outlook)
 					}
 				}
-				t.Logf("%s: %v", policy, site.count)
+				t.Logf("%s: %v", policy, soak.count)
 			})
 			t.Logf("%s: %v", policy, totals.sums)
 			wanted := []string{"deleted", "archived"}
@@ -102,14 +102,14 @@ func TestJournalSoak(t *testing.T) {
 
 // isJustified reports whether a finding is explained by the simulator's state or the
 // events so far. No event justifies a critical finding.
-func (s *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
+func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth) bool {
 	switch f.Code {
 	case finding.MediaPointNotMoving:
 		return s.isLagging(actual.lastPublished.Media, s.now())
 	case finding.StartupPointNotMoving:
 		return s.isLagging(actual.lastPublished.Startup, s.now())
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
-		return s.count["save by the site"] > 0
+		return s.count["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
 		return s.remote && s.count["remote journal"] > 0
 	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
@@ -119,7 +119,7 @@ func (s *soakSite) isJustified(f finding.Finding, actual groundTruth) bool {
 }
 
 // apply performs one night's run and returns its prediction of the recoveries.
-func (s *soakSite) apply() record.Outlook {
+func (s *soakFixture) apply() record.Outlook {
 	s.rt.Helper()
 	before := s.inspect()
 	rec, err := Run(s.t.Context(), s.options(connect.Apply, s.policy))
@@ -144,7 +144,7 @@ func (s *soakSite) apply() record.Outlook {
 	return outlook
 }
 
-func (s *soakSite) countActions(t record.Target) {
+func (s *soakFixture) countActions(t record.Target) {
 	for _, a := range t.Actions {
 		if a.Outcome == "done" {
 			s.tally.add(map[string]string{"delete": "deleted", "archive": "archived", "command": "commands"}[a.Kind], 1)
@@ -153,7 +153,7 @@ func (s *soakSite) countActions(t record.Target) {
 }
 
 // inspect rescans the receivers and returns the simulator's internal state.
-func (s *soakSite) inspect() (actual groundTruth) {
+func (s *soakFixture) inspect() (actual groundTruth) {
 	s.rt.Helper()
 	s.withEstate(func(e *sim.Estate) error {
 		if problems := e.Problems(); len(problems) > 0 {
@@ -168,7 +168,7 @@ func (s *soakSite) inspect() (actual groundTruth) {
 
 // checkAgainstGroundTruth compares the system and the run's predictions with the
 // simulator's internal state.
-func (s *soakSite) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
+func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
 	s.rt.Helper()
 	restart, media := s.missingFrom(actual.restart), s.missingFrom(min(actual.restart, actual.media))
 	switch {
@@ -187,9 +187,9 @@ func (s *soakSite) checkAgainstGroundTruth(t record.Target, predicted record.Out
 }
 
 // checkPrediction compares the predicted readiness of a recovery with the receivers that
-// are missing. If the published points are out of date, the prediction may be too
-// pessimistic.
-func (s *soakSite) checkPrediction(kind string, predicted record.Readiness, missing []receiver, exact bool) {
+// are missing. Unless exact is set, the prediction may be too pessimistic, because the
+// recovery points that the queue manager last published may be out of date.
+func (s *soakFixture) checkPrediction(kind string, predicted record.Readiness, missing []receiver, exact bool) {
 	s.rt.Helper()
 	switch {
 	case predicted.Ready == "at once" && len(missing) == 0:
@@ -321,7 +321,7 @@ func receiverNames(list []receiver) string {
 
 // withoutCopy returns the receivers in list that have no intact copy. Each copy is
 // verified only once.
-func (s *soakSite) withoutCopy(list []receiver) []receiver {
+func (s *soakFixture) withoutCopy(list []receiver) []receiver {
 	lost := slices.DeleteFunc(slices.Clone(list), func(r receiver) bool { return s.verified[r.start] })
 	if len(lost) == 0 {
 		return nil

@@ -153,8 +153,9 @@ func TestCheckPointInDeletedReceiver(t *testing.T) {
 	}
 }
 
-// A point in a missing receiver whose name is unknown has a position, but cannot be
-// identified again.
+// A recovery point can lie in a missing receiver whose name is unknown. It has a position
+// in the chain, but the receiver cannot be recognised later, so the plan is accepted only
+// if the point has moved on to a named receiver.
 func TestCheckPointInUnnamedReceiver(t *testing.T) {
 	unnamed := func(l logtest.Journal) recovery.Inventory {
 		inv := l.Inventory()
@@ -174,12 +175,12 @@ func TestCheckPointInUnnamedReceiver(t *testing.T) {
 	}
 }
 
-// laterState models the state when a plan is applied. Receivers are numbers, so the model
-// knows their order.
+// laterState is a simplified model of the target at the time a plan is applied. It
+// identifies receivers by number, so it always knows their order.
 type laterState struct {
 	log      logtest.Journal
 	changed  map[int]bool // receivers with a new fingerprint
-	lacks    string       // the missing data: "restart", "media" or "orders" (everything)
+	lacks    string       // missing data: the "restart" point, the "media" point, or "orders" for the whole queue manager
 	replaced string       // what was replaced: "policy", "plugin" or "journal"
 	after    time.Duration
 }
@@ -280,7 +281,8 @@ func (l laterState) mayHaveRegressed(before logtest.Journal, saved, fresh int) b
 	return !isComparable
 }
 
-// A plan is rejected exactly when the model has a reason, and with one of those reasons.
+// Check must reject a plan exactly when the model (laterState.reasons) finds a reason to,
+// and must give one of those reasons.
 func TestCheckAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		before := drawLog(t, "planned")

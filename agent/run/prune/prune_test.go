@@ -6,9 +6,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Extent copies are located by number, also across the wrap, but only if they certainly
-// belong to the log. Only the fields that both incarnations have are compared. Receiver
-// copies are located by their place in the chain.
+// copyLocator finds the log position of a copy. For an extent it uses the number in the
+// name, also after the numbers wrap around, but only if the copy certainly belongs to
+// this log. That is decided from the incarnation strings (the log's identity), comparing
+// only the fields that both contain. For a receiver it uses the place in the receiver
+// chain.
 func TestCopyLocator(t *testing.T) {
 	const log = "log=/var/mqm/log/QM1/"
 	const earlier, current = "qmid=QM1_A; " + log, "qmid=QM1_A; " + log + "; begun=2026-05-01 08.00.00"

@@ -8,15 +8,17 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Consecutive missing extents are reported as a range, also across the wrap. Receivers
-// are reported individually.
+// Consecutive missing extents are reported as one range, also where the extent numbers
+// wrap around. Receivers are reported individually.
 func TestMissingRanges(t *testing.T) {
 	absent := func(name string, from, to int) recovery.Segment {
 		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: recovery.Position(from), To: recovery.Position(to), State: recovery.Absent}
 	}
 	for name, test := range map[string]struct {
 		newestFirst []recovery.Segment
-		// name and first word of the evidence of each result
+		// want lists each result as "NAME: WORD", where WORD is the first word of its
+		// evidence: the number of extents for a range, or "required," for a single
+		// segment.
 		want string
 	}{
 		"eleven extents":                    {[]recovery.Segment{absent("S0000110.LOG", 11, 11), absent("S0000100.LOG", 1, 10)}, "S0000100.LOG .. S0000110.LOG: 11"},

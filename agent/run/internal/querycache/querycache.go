@@ -93,8 +93,9 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 }
 
 // next returns the view's next response to q. A view has one query in flight at a time,
-// to limit the load on the target, and the same query is never in flight twice. It does
-// not wait for other views' different queries, because its plugin's timeout is running.
+// to limit the load on the target, and the same query is never in flight twice.
+// Different queries from different views run concurrently, so that no plugin spends its
+// timeout waiting for another.
 func (v *View) next(ctx context.Context, q mq.Query) cachedResponse {
 	e := v.cache.entry(q)
 	if err := v.lock.Acquire(ctx, 1); err != nil {

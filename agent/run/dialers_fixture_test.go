@@ -86,8 +86,8 @@ type spyDialer struct {
 	saved []recovery.SegmentID // segments that were read
 }
 
-// spyOnWriter makes the site's later runs use a spyDialer, and returns it.
-func (s *testSite) spyOnWriter() *spyDialer {
+// spyOnWriter makes the fixture's later runs use a spyDialer, and returns it.
+func (s *journalFixture) spyOnWriter() *spyDialer {
 	spy := &spyDialer{}
 	inner := s.wrapDialer
 	s.wrapDialer = func(d connect.Dialer) connect.Dialer {

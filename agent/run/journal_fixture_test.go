@@ -31,26 +31,30 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// testSite is a simulated IBM i queue manager with a real store and ledger. The fixtures
-// for the other platforms embed it.
-type testSite struct {
+// journalFixture is the test fixture for IBM i: a simulated queue manager named ORDERS,
+// with a real store and ledger. The fixtures for the other platforms embed it to share
+// its fields and helpers.
+type journalFixture struct {
 	t           *testing.T
-	dir         string // of the estate
+	dir         string // directory of the estate (the simulated systems)
 	policyText  string
 	target      mq.Target
 	ledger      *ledger.Ledger
 	store       store.Store
 	storeDir    string
-	plugin      Plugin // replaces the journal plugin
+	plugin      Plugin // if set, replaces the journal plugin
 	wrapDialer  func(connect.Dialer) connect.Dialer
 	now         func() time.Time
 	after       func(time.Duration) <-chan time.Time
 	constraints func(mq.Target) []Constraint
-	allow       map[string]policies.Capabilities // replaces defaultAllow
+	allow       map[string]policies.Capabilities // if set, replaces defaultAllow
 	runs        int
 }
 
-const sitePolicies = `
+// journalPolicies are the policies that tests on a journalFixture run by name. The policy
+// "unsaved" deletes receivers without archiving them; the others archive them to the
+// store "vault" first.
+const journalPolicies = `
 policy "conservative" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
@@ -85,11 +89,11 @@ policy "aggressive" {
 }
 `
 
-// newJournalSite returns a site whose queue manager has run for some hours with small
-// receivers.
-func newJournalSite(t *testing.T, hours int) *testSite {
+// newJournalFixture returns a fixture whose queue manager has run for the given number of
+// simulated hours. Its receivers are small, so that there are many of them.
+func newJournalFixture(t *testing.T, hours int) *journalFixture {
 	t.Helper()
-	s := &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate"), policyText: sitePolicies, now: time.Now}
+	s := &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate"), policyText: journalPolicies, now: time.Now}
 	testrun.Fixture(t, fmt.Sprint("station ", hours), s.dir, func() {
 		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 		e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
@@ -117,7 +121,7 @@ func newJournalSite(t *testing.T, hours int) *testSite {
 	return s
 }
 
-func (s *testSite) must(err error) {
+func (s *journalFixture) must(err error) {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -125,7 +129,7 @@ func (s *testSite) must(err error) {
 }
 
 // withOpenEstate opens the estate for the duration of do.
-func (s *testSite) withOpenEstate(do func(*sim.Estate)) {
+func (s *journalFixture) withOpenEstate(do func(*sim.Estate)) {
 	s.t.Helper()
 	e, err := sim.Open(s.t.Context(), s.dir)
 	s.must(err)
@@ -134,7 +138,7 @@ func (s *testSite) withOpenEstate(do func(*sim.Estate)) {
 }
 
 // runCommands runs CL commands as an operator would.
-func (s *testSite) runCommands(commands ...string) {
+func (s *journalFixture) runCommands(commands ...string) {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
 		job := e.NewJob()
@@ -146,7 +150,7 @@ func (s *testSite) runCommands(commands ...string) {
 	})
 }
 
-func (s *testSite) advanceHours(hours int) {
+func (s *journalFixture) advanceHours(hours int) {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Advance(s.t.Context(), time.Duration(hours)*time.Hour, nil)
@@ -154,14 +158,15 @@ func (s *testSite) advanceHours(hours int) {
 	})
 }
 
-// Together these commands advance the recovery points.
+// Running changeReceiver and then recordImages moves both recovery points into a new
+// receiver, so that the older receivers are no longer required.
 const (
 	changeReceiver = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
 	recordImages   = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 )
 
 // receivers returns the names of the receivers on the system, oldest first.
-func (s *testSite) receivers() []string {
+func (s *journalFixture) receivers() []string {
 	s.t.Helper()
 	e, err := sim.OpenReadOnly(s.t.Context(), s.dir)
 	s.must(err)
@@ -186,7 +191,7 @@ func (e statelessEstate) Query(ctx context.Context, q mq.Query) (mq.Response, er
 }
 
 // options returns the options of one run.
-func (s *testSite) options(mode connect.Mode, policy string) Options {
+func (s *journalFixture) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
 	file := filepath.Join(s.t.TempDir(), "site.hcl")
 	s.must(os.WriteFile(file, []byte(s.policyText), 0o600))
@@ -214,7 +219,7 @@ func (s *testSite) options(mode connect.Mode, policy string) Options {
 }
 
 // run runs a policy and fails the test on an error.
-func (s *testSite) run(mode connect.Mode, policy string) record.Record {
+func (s *journalFixture) run(mode connect.Mode, policy string) record.Record {
 	s.t.Helper()
 	rec, err := Run(s.t.Context(), s.options(mode, policy))
 	s.must(err)
@@ -286,19 +291,20 @@ func formatActions(t record.Target) string {
 	return b.String()
 }
 
-// defaultAllow holds the plugins' default allow lists. Those of the built-in plugins
-// match the ones that mqhk gives them.
+// defaultAllow holds, by plugin name, the actions that a task may plan if it has no allow
+// setting. The lists for journal and archive match those in mqhk itself; keeper is the
+// name of fakePlugin.
 var defaultAllow = map[string]policies.Capabilities{
 	"journal": append(policies.Commands("CHGJRN", "RCDMQMIMG"), policies.Actions(policies.AllowArchive, policies.AllowDelete)...),
 	"archive": append(policies.Commands("RCDMQIMG"), policies.Actions(policies.AllowArchive, policies.AllowMarkArchived, policies.AllowDelete)...),
 	"keeper":  policies.Actions(policies.AllowDelete),
 }
 
-// newReadySite returns a site that is known to its ledger and has receivers eligible for
-// deletion.
-func newReadySite(t *testing.T) *testSite {
+// newDeletableFixture returns a fixture on which the next apply deletes receivers: some
+// are eligible for deletion, and the mandatory first dry run has been done.
+func newDeletableFixture(t *testing.T) *journalFixture {
 	t.Helper()
-	s := newJournalSite(t, 30)
+	s := newJournalFixture(t, 30)
 	s.runCommands(changeReceiver, recordImages)
 	s.run(connect.Plan, "unsaved")
 	return s
@@ -313,11 +319,12 @@ func actionOutcomes(rec record.Record) string {
 	return strings.Join(list, " ")
 }
 
-// newEmptiedSite returns a site whose detached receivers exist only in the store, their
+// newStoreOnlyFixture returns a fixture in which all detached receivers have been
+// archived and deleted, so that they exist only in the store. It also returns their
 // names, oldest first, and the store's directory.
-func newEmptiedSite(t *testing.T) (s *testSite, gone []string, storeDir string) {
+func newStoreOnlyFixture(t *testing.T) (s *journalFixture, gone []string, storeDir string) {
 	t.Helper()
-	s = newJournalSite(t, 12)
+	s = newJournalFixture(t, 12)
 	storeDir = filepath.Join(t.TempDir(), "vault")
 	var err error
 	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
@@ -334,33 +341,34 @@ func newEmptiedSite(t *testing.T) (s *testSite, gone []string, storeDir string) 
 }
 
 // restoreRequired restores all missing receivers that a recovery requires.
-func (s *testSite) restoreRequired(mode connect.Mode) ([]restore.Result, error) {
+func (s *journalFixture) restoreRequired(mode connect.Mode) ([]restore.Result, error) {
 	s.t.Helper()
 	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Needed: true})
 }
 
 // restoreNamed restores the receivers given by name or range.
-func (s *testSite) restoreNamed(mode connect.Mode, segments ...string) ([]restore.Result, error) {
+func (s *journalFixture) restoreNamed(mode connect.Mode, segments ...string) ([]restore.Result, error) {
 	s.t.Helper()
 	return restore.Run(s.t.Context(), restore.Options{Env: s.options(mode, "aggressive").Env(), Target: s.target, Segments: segments})
 }
 
-func (s *testSite) holds() []ledger.Hold {
+func (s *journalFixture) holds() []ledger.Hold {
 	s.t.Helper()
 	holds, err := s.ledger.Holds(s.t.Context(), "ORDERS")
 	s.must(err)
 	return holds
 }
 
-func (s *testSite) countOpenActions() int {
+func (s *journalFixture) countOpenActions() int {
 	s.t.Helper()
 	open, err := s.ledger.OpenIntents(s.t.Context(), "ORDERS")
 	s.must(err)
 	return len(open)
 }
 
-// leaveCrashedRun leaves the leases and open intents of a process that crashed.
-func (s *testSite) leaveCrashedRun(actions ...plugins.Action) {
+// leaveCrashedRun writes to the ledger what a crashed process would leave behind:
+// unreleased leases and, for the given actions, an intent without a result.
+func (s *journalFixture) leaveCrashedRun(actions ...plugins.Action) {
 	s.t.Helper()
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {
 		lease, err := s.ledger.Claim(s.t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: task, Policy: "unsaved", Run: "died", Holder: "a test", TTL: operation.DefaultLeaseDuration})

@@ -82,21 +82,23 @@ policy "report" {
 }
 `
 
-// groupSite is a simulated queue-sharing group with a ledger.
-type groupSite struct {
-	*testSite
+// groupFixture is the test fixture for z/OS: a simulated queue-sharing group with a
+// ledger.
+type groupFixture struct {
+	*journalFixture
 	editPlan func(*plugins.Plan) // changes the archive plugin's plan
 
 	mu      sync.Mutex
-	queries map[mq.Query]int // sent to the group
+	queries map[mq.Query]int // how often each query was sent to the group
 }
 
-// newGroupSite returns a group whose members each have seven archive logs in two
-// copies. Both backups were taken in log 6, and page set recovery may read three
-// earlier logs, so 1 and 2 are unneeded. Archive logs expire after retention days.
-func newGroupSite(t *testing.T, retention int) *groupSite {
+// newGroupFixture returns a group whose members, QM01 and QMBK, each have seven archive
+// logs in two copies. The CF structures and the page sets were backed up while log 6 was
+// written. Page set recovery may read three earlier logs, so only logs 1 and 2 are no
+// longer required. Archive logs expire after retention days.
+func newGroupFixture(t *testing.T, retention int) *groupFixture {
 	t.Helper()
-	g := &groupSite{testSite: &testSite{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Query]int{}}
+	g := &groupFixture{journalFixture: &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Query]int{}}
 	testrun.Fixture(t, fmt.Sprint("group ", retention), g.dir, func() {
 		e, err := sim.Create(t.Context(), g.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
 		g.must(err)
@@ -117,7 +119,7 @@ func newGroupSite(t *testing.T, retention int) *groupSite {
 }
 
 // console issues commands, ten simulated minutes apart.
-func (g *groupSite) console(commands ...string) {
+func (g *groupFixture) console(commands ...string) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
 		for _, text := range commands {
@@ -131,12 +133,12 @@ func (g *groupSite) console(commands ...string) {
 	})
 }
 
-func (g *groupSite) switchLogs(n int) {
+func (g *groupFixture) switchLogs(n int) {
 	g.t.Helper()
 	g.console(slices.Repeat([]string{"ARCHIVE LOG CMDSCOPE(QM01)\nARCHIVE LOG CMDSCOPE(QMBK)\n"}, n)...)
 }
 
-func (g *groupSite) injectFault(name, kind string, args ...string) {
+func (g *groupFixture) injectFault(name, kind string, args ...string) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(g.t.Context(), name, kind, args...)
@@ -144,7 +146,7 @@ func (g *groupSite) injectFault(name, kind string, args ...string) {
 	})
 }
 
-func (g *groupSite) readGroup() (group zos.Group) {
+func (g *groupFixture) readGroup() (group zos.Group) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
 		var err error
@@ -154,8 +156,9 @@ func (g *groupSite) readGroup() (group zos.Group) {
 	return group
 }
 
-// notePageSets notes a page set backup of every member.
-func (g *groupSite) notePageSets() {
+// notePageSets records in the ledger, as an operator would with "mqhk note", that the
+// page sets of every member have just been backed up.
+func (g *groupFixture) notePageSets() {
 	g.t.Helper()
 	group := g.readGroup()
 	for _, m := range group.Members {
@@ -165,7 +168,7 @@ func (g *groupSite) notePageSets() {
 }
 
 // catalog returns the archive logs that are catalogued and not migrated.
-func (g *groupSite) catalog() (names []string) {
+func (g *groupFixture) catalog() (names []string) {
 	g.t.Helper()
 	for _, m := range g.readGroup().Members {
 		for _, entry := range m.Archives.NonVSAM {
@@ -178,7 +181,7 @@ func (g *groupSite) catalog() (names []string) {
 	return slices.Compact(names)
 }
 
-func (g *groupSite) options(mode connect.Mode, names ...string) Options {
+func (g *groupFixture) options(mode connect.Mode, names ...string) Options {
 	g.t.Helper()
 	file := filepath.Join(g.t.TempDir(), "site.hcl")
 	g.must(os.WriteFile(file, []byte(groupPolicies), 0o600))
@@ -204,37 +207,38 @@ func (g *groupSite) options(mode connect.Mode, names ...string) Options {
 	}
 }
 
-func (g *groupSite) run(mode connect.Mode, names ...string) record.Record {
+func (g *groupFixture) run(mode connect.Mode, names ...string) record.Record {
 	g.t.Helper()
 	rec, err := Run(g.t.Context(), g.options(mode, names...))
 	g.must(err)
 	return rec
 }
 
+// countingDialer counts queries in groupFixture.queries.
 type countingDialer struct {
 	connect.Dialer
-	site *groupSite
+	fixture *groupFixture
 }
 
 func (d countingDialer) Reader(ctx context.Context) (connect.Reader, error) {
 	reader, err := d.Dialer.Reader(ctx)
-	return countingReader{reader, d.site}, err
+	return countingReader{reader, d.fixture}, err
 }
 
 type countingReader struct {
 	connect.Reader
-	site *groupSite
+	fixture *groupFixture
 }
 
 func (r countingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	r.site.mu.Lock()
-	r.site.queries[q]++
-	r.site.mu.Unlock()
+	r.fixture.mu.Lock()
+	r.fixture.queries[q]++
+	r.fixture.mu.Unlock()
 	return r.Reader.Query(ctx, q)
 }
 
 // Start runs the built-in z/OS plugins in this process.
-func (g *groupSite) Start(_ context.Context, name string) (Plugin, error) {
+func (g *groupFixture) Start(_ context.Context, name string) (Plugin, error) {
 	switch name {
 	case cfbackup.Name:
 		return groupPlugin{plugin: cfbackup.Plugin{}}, nil
@@ -244,6 +248,7 @@ func (g *groupSite) Start(_ context.Context, name string) (Plugin, error) {
 	return groupPlugin{plugin: archive.Plugin{}, editPlan: g.editPlan}, nil
 }
 
+// groupPlugin runs a z/OS plugin in the test process.
 type groupPlugin struct {
 	journalAdapter // supplies the methods that do not depend on the plugin
 	plugin         interface {

@@ -34,6 +34,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/archive"
 )
 
+// extentPolicies are the policies that tests on an extentFixture run by name. The
+// "unsaved" setting says what happens to an extent without a copy: it is either deleted
+// as it is or saved to the store first.
 const extentPolicies = `
 policy "conservative" {
   task "archive" "extents" {
@@ -76,32 +79,34 @@ policy "aggressive" {
 }
 `
 
-// extentSite is a fake Multiplatforms host with one queue manager, a store and a ledger,
-// all using real files.
-type extentSite struct {
-	*testSite
+// extentFixture is the test fixture for MQ on Multiplatforms: a fake host with one queue
+// manager, a store and a ledger, all using real files.
+type extentFixture struct {
+	*journalFixture
 	host     *fakemq.Host
 	logDir   string
 	stateDir string
 	hook     hookDialer
-	// shift is the offset of the agent's clock.
-	shift atomic.Int64
+	// clockOffset is a time.Duration that is added to the agent's clock.
+	clockOffset atomic.Int64
 }
 
-// restartOldest is a log whose restart point is older than its media recovery point.
-func restartOldest() fakemq.Manager {
+// managerWithOlderRestartPoint returns a queue manager with extents 100 to 130 whose
+// restart point (112) is older than its media recovery point (120).
+func managerWithOlderRestartPoint() fakemq.Manager {
 	return fakemq.Manager{Name: "QM1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
 
-// mediaOldest is a log whose media recovery point is older than its restart point.
-func mediaOldest() fakemq.Manager {
+// managerWithOlderMediaPoint returns a queue manager with extents 100 to 120 whose media
+// recovery point (108) is older than its restart point (115).
+func managerWithOlderMediaPoint() fakemq.Manager {
 	return fakemq.Manager{Name: "QM1", First: 100, Current: 120, Restart: 115, Media: 108}
 }
 
-func newExtentSite(t *testing.T, m fakemq.Manager) *extentSite {
+func newExtentFixture(t *testing.T, m fakemq.Manager) *extentFixture {
 	t.Helper()
-	s := &extentSite{testSite: &testSite{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
-	s.now = func() time.Time { return time.Now().Add(time.Duration(s.shift.Load())) }
+	s := &extentFixture{journalFixture: &journalFixture{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
+	s.now = func() time.Time { return time.Now().Add(time.Duration(s.clockOffset.Load())) }
 	var err error
 	s.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
 	s.must(err)
@@ -122,7 +127,7 @@ func newExtentSite(t *testing.T, m fakemq.Manager) *extentSite {
 	return s
 }
 
-func (s *extentSite) openLedger() {
+func (s *extentFixture) openLedger() {
 	s.t.Helper()
 	var err error
 	s.ledger, err = ledger.Open(s.t.Context(), s.stateDir, ledger.Options{Clock: s.now})
@@ -130,9 +135,9 @@ func (s *extentSite) openLedger() {
 }
 
 // options returns the options of one run, with a new connection.
-func (s *extentSite) options(mode connect.Mode, policy string) Options {
+func (s *extentFixture) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
-	opts := s.testSite.options(mode, policy)
+	opts := s.journalFixture.options(mode, policy)
 	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
 	if !testrun.Nightly() {
 		dialer = multi.Dial(fakeCommands{s.host})
@@ -149,16 +154,16 @@ func (s *extentSite) options(mode connect.Mode, policy string) Options {
 }
 
 // run runs a policy and fails the test on an error.
-func (s *extentSite) run(mode connect.Mode, policy string) record.Record {
+func (s *extentFixture) run(mode connect.Mode, policy string) record.Record {
 	s.t.Helper()
 	rec, err := Run(s.t.Context(), s.options(mode, policy))
 	s.must(err)
 	return rec
 }
 
-// apply applies a policy, after a dry run if the target is new, and returns the target's
-// record.
-func (s *extentSite) apply(policy string) record.Target {
+// apply applies a policy and returns the target's record. The first run on a target never
+// applies, so apply does a dry run first if the ledger does not know the target yet.
+func (s *extentFixture) apply(policy string) record.Target {
 	s.t.Helper()
 	known, err := s.ledger.HasObserved(s.t.Context(), s.target.Name)
 	s.must(err)
@@ -168,9 +173,9 @@ func (s *extentSite) apply(policy string) record.Target {
 	return s.run(connect.Apply, policy).Targets[0]
 }
 
-// checkActions checks that a record has no error or critical finding and has the given
-// actions.
-func (s *extentSite) checkActions(target record.Target, want string) {
+// checkActions checks that a record has no error or critical finding, and that its
+// actions, formatted by extentOutcomes, equal want.
+func (s *extentFixture) checkActions(target record.Target, want string) {
 	s.t.Helper()
 	if target.Error != "" || hasCriticalFinding(target) {
 		s.t.Errorf("error %q, findings %v", target.Error, target.Findings)
@@ -180,7 +185,8 @@ func (s *extentSite) checkActions(target record.Target, want string) {
 	}
 }
 
-// extentOutcomes formats actions as "delete 100 done, delete 101 done".
+// extentOutcomes formats each action as its kind, extent number and outcome, for example
+// "delete 100 done, delete 101 done".
 func extentOutcomes(t record.Target) string {
 	var list []string
 	for _, a := range t.Actions {
@@ -197,7 +203,8 @@ func extentOutcomes(t record.Target) string {
 }
 
 // forExtents expands the templates for each extent in an inclusive range, replacing N
-// with its number.
+// with its number. For example, forExtents(100, 101, "delete N done") returns "delete 100
+// done, delete 101 done".
 func forExtents(from, to int, templates ...string) string {
 	var list []string
 	for n := from; n <= to; n++ {
@@ -209,24 +216,24 @@ func forExtents(from, to int, templates ...string) string {
 }
 
 // changeManager modifies the fake queue manager.
-func (s *extentSite) changeManager(f func(*fakemq.Manager)) {
+func (s *extentFixture) changeManager(f func(*fakemq.Manager)) {
 	s.t.Helper()
 	s.must(s.host.Change(s.target.Name, f))
 }
 
-func (s *extentSite) manager() fakemq.Manager {
+func (s *extentFixture) manager() fakemq.Manager {
 	s.t.Helper()
 	m, err := s.host.Manager(s.target.Name)
 	s.must(err)
 	return m
 }
 
-func (s *extentSite) extentPath(number int) string {
+func (s *extentFixture) extentPath(number int) string {
 	return filepath.Join(s.logDir, mq.ExtentName(number))
 }
 
 // extentNumbers returns the numbers of the Snnnnnnn.LOG files, sorted by name.
-func (s *extentSite) extentNumbers() []int {
+func (s *extentFixture) extentNumbers() []int {
 	s.t.Helper()
 	var numbers []int
 	for _, name := range s.fileNames() {
@@ -238,7 +245,7 @@ func (s *extentSite) extentNumbers() []int {
 }
 
 // fileNames lists the log directory.
-func (s *extentSite) fileNames() []string {
+func (s *extentFixture) fileNames() []string {
 	s.t.Helper()
 	m := s.manager()
 	names, err := m.Extents()
@@ -247,7 +254,7 @@ func (s *extentSite) fileNames() []string {
 }
 
 // checkExtents checks that exactly the extents in an inclusive range exist.
-func (s *extentSite) checkExtents(from, to int) {
+func (s *extentFixture) checkExtents(from, to int) {
 	s.t.Helper()
 	var want []int
 	for n := from; n <= to; n++ {
@@ -259,7 +266,7 @@ func (s *extentSite) checkExtents(from, to int) {
 }
 
 // extentChecksums returns the checksums of the existing extents in a range, by number.
-func (s *extentSite) extentChecksums(from, to int) map[int]string {
+func (s *extentFixture) extentChecksums(from, to int) map[int]string {
 	s.t.Helper()
 	all := map[int]string{}
 	for n := from; n <= to; n++ {
@@ -323,7 +330,8 @@ func (f fakeCommands) Run(ctx context.Context, argv []string, stdin io.Reader) (
 	return connect.ExecResult{Stdout: stdout.Bytes(), Stderr: stderr.Bytes(), ExitCode: code}, nil
 }
 
-func (s *extentSite) takeSnapshot() snapshot.Snapshot {
+// takeSnapshot observes the queue manager as a run would.
+func (s *extentFixture) takeSnapshot() snapshot.Snapshot {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "saved"))
 	var snap snapshot.Snapshot
@@ -335,8 +343,9 @@ func (s *extentSite) takeSnapshot() snapshot.Snapshot {
 	return snap
 }
 
-// storeCopy stores content as the copy of an extent, made by the given run.
-func (s *extentSite) storeCopy(snap snapshot.Snapshot, runID string, number int, content []byte) {
+// storeCopy puts content into the store as the copy of an extent, and attributes the copy
+// to the given run.
+func (s *extentFixture) storeCopy(snap snapshot.Snapshot, runID string, number int, content []byte) {
 	s.t.Helper()
 	segment, ok := snap.Segment(recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)})
 	if !ok {
@@ -348,11 +357,11 @@ func (s *extentSite) storeCopy(snap snapshot.Snapshot, runID string, number int,
 	s.must(err)
 }
 
-// newArchivedSite returns a site whose extents before the restart point already have
-// copies.
-func newArchivedSite(t *testing.T) *extentSite {
+// newArchivedExtentFixture returns a fixture for managerWithOlderMediaPoint in which the
+// extents before the restart point (100 to 114) already have copies in the store.
+func newArchivedExtentFixture(t *testing.T) *extentFixture {
 	t.Helper()
-	s := newExtentSite(t, mediaOldest())
+	s := newExtentFixture(t, managerWithOlderMediaPoint())
 	runID := s.run(connect.Plan, "fast-startup").Run.ID
 	snap := s.takeSnapshot()
 	for n := 100; n < 115; n++ {
@@ -363,9 +372,10 @@ func newArchivedSite(t *testing.T) *extentSite {
 	return s
 }
 
-// checkRetained checks that a run deleted nothing from an extent up to 120, the current
-// one of mediaOldest, and that its messages contain want.
-func (s *extentSite) checkRetained(target record.Target, from int, want string) {
+// checkRetained checks that a run did not fully succeed, that its messages contain want,
+// and that the extents numbered from to 120 all still exist. It assumes
+// managerWithOlderMediaPoint, whose newest extent is 120.
+func (s *extentFixture) checkRetained(target record.Target, from int, want string) {
 	s.t.Helper()
 	if !strings.Contains(allMessages(target), want) || applyOutcome(target) == Applied {
 		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
@@ -375,7 +385,7 @@ func (s *extentSite) checkRetained(target record.Target, from int, want string) 
 	}
 }
 
-func (s *extentSite) editQMIni(old, replacement string) {
+func (s *extentFixture) editQMIni(old, replacement string) {
 	s.t.Helper()
 	file := filepath.Join(s.manager().Data, "qm.ini")
 	body, err := os.ReadFile(file)
@@ -387,9 +397,9 @@ func (s *extentSite) editQMIni(old, replacement string) {
 }
 
 // scratchDir returns a directory outside the log but on the same file system.
-func (s *extentSite) scratchDir() string { return filepath.Dir(s.host.Root) }
+func (s *extentFixture) scratchDir() string { return filepath.Dir(s.host.Root) }
 
-func (s *extentSite) countOpenIntents() int {
+func (s *extentFixture) countOpenIntents() int {
 	s.t.Helper()
 	open, err := s.ledger.OpenIntents(s.t.Context(), s.target.Name)
 	s.must(err)
@@ -397,7 +407,7 @@ func (s *extentSite) countOpenIntents() int {
 }
 
 // copyChecksums verifies the copies and returns their checksums by name.
-func (s *extentSite) copyChecksums() map[string]string {
+func (s *extentFixture) copyChecksums() map[string]string {
 	s.t.Helper()
 	all := map[string]string{}
 	for c, err := range s.store.List(s.t.Context(), s.target.Name) {

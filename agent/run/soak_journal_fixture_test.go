@@ -25,9 +25,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// soakSite is the state of one random history in TestJournalSoak.
-type soakSite struct {
-	*testSite
+// soakFixture is the state of one randomly generated sequence of days in TestJournalSoak.
+type soakFixture struct {
+	*journalFixture
 	chain
 	rt         *rapid.T
 	policy     string
@@ -35,11 +35,11 @@ type soakSite struct {
 	storeDir   string
 	tally      *tally
 	queue      string           // a queue that the workload uses
-	units      map[int]int      // open units of work: the night on which each ends, by number
-	saves      int              // number of save files created by the site
+	units      map[int]int      // open units of work: maps each unit's number to the night on which it ends
+	saves      int              // number of save files created by simulated operator backups
 	remote     bool             // there is a remote journal
 	verified   map[wal.LSN]bool // verified copies, by the receiver's start
-	count      map[string]int   // events of this history
+	count      map[string]int   // how often each event and finding has occurred
 	base       time.Time        // the estate's time when it was last read
 	baseReadAt time.Time        // the real time at that moment
 }
@@ -54,32 +54,32 @@ var startTimes = []struct{ zone, start string }{
 	{"Asia/Kolkata", "2026-06-01 18:30:00"},
 }
 
-// newSoakSite creates a site with a random start time, workload, first receiver name and
-// record_images setting.
-func newSoakSite(base *testSite, rt *rapid.T, policy string, totals *tally) *soakSite {
-	site := &soakSite{
-		testSite: base, rt: rt, policy: policy, tally: totals, root: base.t.TempDir(),
+// newSoakFixture creates a fixture with a random start time, workload, first receiver
+// name and record_images setting.
+func newSoakFixture(base *journalFixture, rt *rapid.T, policy string, totals *tally) *soakFixture {
+	fixture := &soakFixture{
+		journalFixture: base, rt: rt, policy: policy, tally: totals, root: base.t.TempDir(),
 		units: map[int]int{}, verified: map[wal.LSN]bool{}, count: map[string]int{},
 	}
-	rt.Cleanup(func() { _ = os.RemoveAll(site.root) })
-	site.dir, site.storeDir, site.policyText = filepath.Join(site.root, "estate"), filepath.Join(site.root, "vault"), sitePolicies
+	rt.Cleanup(func() { _ = os.RemoveAll(fixture.root) })
+	fixture.dir, fixture.storeDir, fixture.policyText = filepath.Join(fixture.root, "estate"), filepath.Join(fixture.root, "vault"), journalPolicies
 	if rapid.Bool().Draw(rt, "records images") {
-		site.policyText = strings.ReplaceAll(site.policyText, `unsaved  = "save"`, "unsaved  = \"save\"\n    config {\n      record_images = true\n    }")
+		fixture.policyText = strings.ReplaceAll(fixture.policyText, `unsaved  = "save"`, "unsaved  = \"save\"\n    config {\n      record_images = true\n    }")
 	}
-	site.useEstateClock()
-	site.createEstate()
+	fixture.useEstateClock()
+	fixture.createEstate()
 	var err error
-	site.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: site.storeDir, SameFilesystem: true, Form: store.SaveFile})
-	site.must(err)
-	site.ledger, err = ledger.Open(site.t.Context(), filepath.Join(site.root, "state"), ledger.Options{Clock: site.now})
-	site.must(err)
-	rt.Cleanup(func() { _ = site.ledger.Close() })
-	return site
+	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: fixture.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	fixture.must(err)
+	fixture.ledger, err = ledger.Open(fixture.t.Context(), filepath.Join(fixture.root, "state"), ledger.Options{Clock: fixture.now})
+	fixture.must(err)
+	rt.Cleanup(func() { _ = fixture.ledger.Close() })
+	return fixture
 }
 
 // useEstateClock makes the agent's clock follow the estate's, and its waits return
 // immediately.
-func (s *soakSite) useEstateClock() {
+func (s *soakFixture) useEstateClock() {
 	s.now = func() time.Time { return s.base.Add(time.Since(s.baseReadAt)) }
 	s.after = func(time.Duration) <-chan time.Time {
 		expired := make(chan time.Time, 1)
@@ -89,13 +89,13 @@ func (s *soakSite) useEstateClock() {
 }
 
 // syncClock advances the agent's clock to the estate's time.
-func (s *soakSite) syncClock(estate time.Time) {
+func (s *soakFixture) syncClock(estate time.Time) {
 	if estate.After(s.now()) {
 		s.base, s.baseReadAt = estate, time.Now()
 	}
 }
 
-func (s *soakSite) createEstate() {
+func (s *soakFixture) createEstate() {
 	profile, err := workload.BundledProfile(rapid.SampledFrom(workload.Profiles()).Draw(s.rt, "profile"))
 	s.must(err)
 	messages := float64(rapid.SampledFrom(messageRates()).Draw(s.rt, "messages a day"))
@@ -127,7 +127,7 @@ func (s *soakSite) createEstate() {
 	}
 }
 
-func (s *soakSite) must(err error) {
+func (s *soakFixture) must(err error) {
 	s.rt.Helper()
 	if err != nil {
 		s.rt.Fatal(err)
@@ -135,7 +135,7 @@ func (s *soakSite) must(err error) {
 }
 
 // withEstate opens the estate for the duration of do.
-func (s *soakSite) withEstate(do func(*sim.Estate) error) {
+func (s *soakFixture) withEstate(do func(*sim.Estate) error) {
 	s.rt.Helper()
 	e, err := sim.Open(s.t.Context(), s.dir)
 	s.must(err)
@@ -145,7 +145,7 @@ func (s *soakSite) withEstate(do func(*sim.Estate) error) {
 }
 
 // runCL runs CL commands as an operator would.
-func (s *soakSite) runCL(commands ...string) {
+func (s *soakFixture) runCL(commands ...string) {
 	s.rt.Helper()
 	s.withEstate(func(e *sim.Estate) error {
 		for _, text := range commands {
@@ -158,7 +158,7 @@ func (s *soakSite) runCL(commands ...string) {
 }
 
 // injectFault injects a fault and returns its description.
-func (s *soakSite) injectFault(name string, args ...string) (description string) {
+func (s *soakFixture) injectFault(name string, args ...string) (description string) {
 	s.rt.Helper()
 	s.withEstate(func(e *sim.Estate) (err error) {
 		description, err = e.InjectFault(s.t.Context(), "ORDERS", name, args...)
@@ -171,26 +171,26 @@ func (s *soakSite) injectFault(name string, args ...string) (description string)
 var events = []struct {
 	name  string
 	oneIn int // a drawn event happens with probability 1/oneIn
-	do    func(*soakSite)
+	do    func(*soakFixture)
 }{
-	{"nothing", 1, func(*soakSite) {}},
-	{"images", 3, func(site *soakSite) { site.runCL(changeReceiver, recordImages) }},
-	{"images without a new receiver", 4, func(site *soakSite) { site.runCL(recordImages) }},
-	{"new receiver", 1, func(site *soakSite) { site.runCL(changeReceiver) }},
-	{"end and start", 2, func(site *soakSite) { site.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); site.start() }},
-	{"IPL", 3, func(site *soakSite) { site.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); site.start() }},
-	{"crash", 2, func(site *soakSite) { site.injectFault("crash"); site.start() }},
-	{"long unit of work", 1, (*soakSite).openUnit},
-	{"save by the site", 2, (*soakSite).saveAll},
-	{"save of one by the site", 2, (*soakSite).saveOne},
-	{"remote journal", 2, (*soakSite).changeRemoteLag},
+	{"nothing", 1, func(*soakFixture) {}},
+	{"images", 3, func(fixture *soakFixture) { fixture.runCL(changeReceiver, recordImages) }},
+	{"images without a new receiver", 4, func(fixture *soakFixture) { fixture.runCL(recordImages) }},
+	{"new receiver", 1, func(fixture *soakFixture) { fixture.runCL(changeReceiver) }},
+	{"end and start", 2, func(fixture *soakFixture) { fixture.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); fixture.start() }},
+	{"IPL", 3, func(fixture *soakFixture) { fixture.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); fixture.start() }},
+	{"crash", 2, func(fixture *soakFixture) { fixture.injectFault("crash"); fixture.start() }},
+	{"long unit of work", 1, (*soakFixture).openUnit},
+	{"save by the operator", 2, (*soakFixture).saveAll},
+	{"save of one receiver by the operator", 2, (*soakFixture).saveOne},
+	{"remote journal", 2, (*soakFixture).changeRemoteLag},
 }
 
-// simulateLastDay leaves the site in a state where each policy keeps exactly what it
-// guarantees: the media recovery point is a few receivers back, the startup point is in
-// the newest detached one, and nothing else retains a receiver.
-func (s *soakSite) simulateLastDay() {
-	s.policyText = sitePolicies // images in the night would move both points
+// simulateLastDay leaves the queue manager in a state where each policy keeps exactly
+// what it guarantees: the media recovery point is a few receivers back, the startup point
+// is in the newest detached receiver, and nothing else retains a receiver.
+func (s *soakFixture) simulateLastDay() {
+	s.policyText = journalPolicies // turn record_images off, because new images would move both points
 	if s.remote {
 		s.injectFault("remote", "active", "0")
 	}
@@ -199,7 +199,7 @@ func (s *soakSite) simulateLastDay() {
 	s.runCL(changeReceiver, recordImages)
 	s.passHours(1)
 	s.runCL(changeReceiver)
-	s.passHours(13) // outlasts any ambiguous period
+	s.passHours(13) // get past any period in which local times repeat
 	s.injectFault("crash")
 	s.start()
 	s.passHours(1)
@@ -207,7 +207,7 @@ func (s *soakSite) simulateLastDay() {
 }
 
 // simulateDay advances 24 hours with up to three random events.
-func (s *soakSite) simulateDay(night int) {
+func (s *soakFixture) simulateDay(night int) {
 	left := 24
 	for range rapid.IntRange(1, 3).Draw(s.rt, "events") {
 		hours := rapid.IntRange(1, left-1).Draw(s.rt, "hours")
@@ -226,7 +226,7 @@ func (s *soakSite) simulateDay(night int) {
 	s.endUnits(night)
 }
 
-func (s *soakSite) passHours(hours int) {
+func (s *soakFixture) passHours(hours int) {
 	s.withEstate(func(e *sim.Estate) error {
 		_, err := e.Advance(s.t.Context(), time.Duration(hours)*time.Hour, nil)
 		return err
@@ -235,7 +235,7 @@ func (s *soakSite) passHours(hours int) {
 
 // start starts the queue manager. With the aggressive policy the start may fail for lack
 // of receivers, which are then restored as an operator would.
-func (s *soakSite) start() {
+func (s *soakFixture) start() {
 	s.rt.Helper()
 	err := s.tryStart()
 	if err == nil {
@@ -269,7 +269,7 @@ func countRestored(rt *rapid.T, list []restore.Result) int {
 	return done
 }
 
-func (s *soakSite) tryStart() (err error) {
+func (s *soakFixture) tryStart() (err error) {
 	s.withEstate(func(e *sim.Estate) error {
 		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)")
 		return nil
@@ -285,7 +285,7 @@ func isMissingEntry(err error) bool {
 }
 
 // openUnit leaves a unit of work open for some nights, or in doubt.
-func (s *soakSite) openUnit() {
+func (s *soakFixture) openUnit() {
 	args := []string{s.queue}
 	if rapid.Bool().Draw(s.rt, "prepared") {
 		args = append(args, "prepared")
@@ -299,7 +299,7 @@ func (s *soakSite) openUnit() {
 
 // endUnits ends the units of work that are due. A restart may already have backed them
 // out.
-func (s *soakSite) endUnits(night int) {
+func (s *soakFixture) endUnits(night int) {
 	for number, end := range s.units {
 		if end > night {
 			continue
@@ -313,17 +313,18 @@ func (s *soakSite) endUnits(night int) {
 	}
 }
 
-// saveAll saves all receivers, including the attached one, as a site's backup would.
-func (s *soakSite) saveAll() { s.save("*ALL") }
+// saveAll saves all receivers, including the attached one, as an operator's backup job
+// would.
+func (s *soakFixture) saveAll() { s.save("*ALL") }
 
 // saveOne saves the newest detached receiver.
-func (s *soakSite) saveOne() {
+func (s *soakFixture) saveOne() {
 	if receivers := s.receivers(); len(receivers) > 1 {
 		s.save(receivers[len(receivers)-2])
 	}
 }
 
-func (s *soakSite) save(object string) {
+func (s *soakFixture) save(object string) {
 	s.saves++
 	s.runCL(fmt.Sprintf("CRTSAVF FILE(SITE/S%d)", s.saves),
 		fmt.Sprintf("SAVOBJ OBJ(%s) LIB(QMORDERS) DEV(*SAVF) SAVF(SITE/S%d) OBJTYPE(*JRNRCV)", object, s.saves),
@@ -331,7 +332,7 @@ func (s *soakSite) save(object string) {
 }
 
 // changeRemoteLag makes the remote journal fall behind or catch up.
-func (s *soakSite) changeRemoteLag() {
+func (s *soakFixture) changeRemoteLag() {
 	if !s.remote {
 		return
 	}
