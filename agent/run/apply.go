@@ -25,7 +25,7 @@ const maxRounds = 3
 type applier struct {
 	*runner
 	job        job
-	pluginInfo *runningPlugin   // the initial process; its description also holds after a restart
+	pluginInfo *runningPlugin   // the plugin as first started; its description stays valid if it is restarted
 	lease      *operation.Lease // the target's ApplyTask lease
 	writer     connect.Writer
 	clock      connect.Clock // of a simulated target that is open for changes; otherwise nil

@@ -165,8 +165,9 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 var resultAlreadyMarked = plugins.Result{State: plugins.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
 
 // isMarked reports whether, in the latest snapshot, the queue manager no longer waits for
-// a segment to be archived. ARCHLOG names only the oldest waiting extent, so one that a
-// crashed run has marked shows up only after the older ones are marked.
+// a segment to be archived. The queue manager's status (ARCHLOG) names only the oldest
+// waiting extent. An extent that a crashed run has marked therefore appears to be waiting
+// until all older ones are marked.
 func (a *applier) isMarked(id recovery.SegmentID) bool {
 	if a.guard.snapshot.IncompleteReason() != "" || a.guard.snapshot.Foreign[id.Name] {
 		return false

@@ -41,8 +41,8 @@ func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugin
 const minPollInterval = time.Second
 
 // confirm polls the plugin for the outcome of an action until it is no longer pending or
-// the timeout expires. The target's own result stands if the target rejected the action
-// or the plugin cannot confirm.
+// the timeout expires. It returns result, the target's own response, if the target
+// rejected the action or the plugin cannot confirm actions.
 func (a *applier) confirm(ctx context.Context, action plugins.Action, result plugins.Result, timeout time.Duration) plugins.Result {
 	if result.State == plugins.Failed || !a.pluginInfo.Confirms() {
 		return finalResult(result)

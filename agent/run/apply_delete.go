@@ -188,7 +188,7 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 	return a.checkDeleteOutcome(ctx, segment, response, err), nil
 }
 
-// migrate has the system migrate one segment. An error ends the run.
+// migrate has DFSMShsm migrate one z/OS archive log. An error ends the run.
 func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
 	// One migration does not affect the verdict on another.
 	if limit, err := a.checkBeforeRemoval(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {

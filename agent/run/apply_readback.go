@@ -67,10 +67,10 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string
 	return ""
 }
 
-// reassess takes the place of readBack for a task that does not concern the log. If its
-// commands succeeded despite a critical finding, such as a structure without a backup, it
-// plans again so that the report shows whether the finding remains. The new plan's
-// actions are ignored.
+// reassess replaces readBack for a task that does not manage the log. If the plan had a
+// critical finding, such as a structure without a backup, and all its commands succeeded,
+// reassess plans again so that the report shows whether the finding remains. The new
+// plan's actions are ignored.
 func (a *applier) reassess(ctx context.Context) {
 	rec := a.record
 	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }

@@ -16,9 +16,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// reconcile determines the outcome of the intents that earlier runs left open. Nothing is
-// blindly repeated: an action that did not happen is planned again, and a command whose
-// outcome is unknown is not sent again.
+// reconcile determines the outcome of open intents: actions that earlier runs announced
+// in the ledger without recording a final result. Nothing is blindly repeated: an action
+// that did not happen is planned again, and a command whose outcome is unknown is not
+// sent again.
 func (a *applier) reconcile(ctx context.Context) error {
 	open, err := a.Ledger.OpenIntents(ctx, a.job.target.Name)
 	if err != nil {
@@ -145,7 +146,8 @@ func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Acti
 		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
 	}
 	timeout := cmp.Or(action.Timeout, commandTimeout)
-	// In this order, a command that ends between the two checks is confirmed.
+	// Check progress before confirming, so that a command that ends between the two
+	// checks is confirmed rather than reported as failed.
 	running, tracked := a.inProgress(ctx, action.Command)
 	result, err := a.confirmOnce(ctx, action, commandTimeout)
 	switch {

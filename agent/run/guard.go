@@ -24,7 +24,7 @@ import (
 type Constraint struct {
 	Policy      string
 	Rule        recovery.RetentionRule
-	Generations int // z/OS: page set backups that the site keeps; 0: all
+	Generations int // z/OS: the number of page set backups to keep recoverable; 0 means all
 }
 
 // ConstraintOf returns the retention that a task requires.
@@ -113,7 +113,8 @@ func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
 	g.noCopiesGuard = newGuard(withoutCopies, false /* limited */, false /* migrate */)
 }
 
-// migrates reports whether archive actions are migrations.
+// migrates reports whether an archive action on this platform migrates the segment off
+// disk (z/OS) instead of copying it to a store.
 func (g *deletionGuard) migrates() bool { return drivers.For(g.target).Info().Migrates }
 
 // dependsOnCopy reports whether a segment may be deleted only if a store has a copy.

@@ -262,8 +262,9 @@ func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 	return nil
 }
 
-// validateCommand returns why a command is invalid, or "". Only commands classified as
-// changes are valid; those that release log data are not, however they are wrapped.
+// validateCommand returns why a command is invalid, or "". Only commands of class
+// classify.Change are valid. A command that deletes log data, or lets the queue manager
+// delete it, is invalid however it is wrapped.
 func validateCommand(target mq.Target, c plugins.Command) string {
 	class, verb, err := classify.Classify(c.Language, c.Text)
 	switch {

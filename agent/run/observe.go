@@ -20,9 +20,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// AgentState answers the queries about the agent's own state: STORE from the stores'
-// manifests, and HOLD, NOTE and HISTORY from the ledger. Without a ledger or stores, the
-// responses have no rows.
+// AgentState answers the queries that plugins make about the agent's own state rather
+// than about a target. Queries for stored copies (mq.Store) are answered from the stores'
+// manifests; those for holds, operator notes and earlier observations are answered from
+// the ledger. Without a ledger or stores, the responses have no rows.
 type AgentState struct {
 	Ledger *ledger.Ledger // may be nil
 	Stores map[string]store.Store
@@ -105,9 +106,9 @@ func (a *applier) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 	return snap, errors.Join(err, observeErr)
 }
 
-// recordSnapshot stores a snapshot in the ledger for later runs. A reverted log must stop
-// one apply, so a dry run, whose report may never be read, records only that the log was
-// reverted.
+// recordSnapshot stores a snapshot in the ledger for later runs. If the log was reverted
+// to an older state, a dry run records only that fact and not the new state. The next
+// apply then still stops for it, even if the dry run's report was never read.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	if !r.isRecorded || j.info().ObserveOnDemand {
 		return nil

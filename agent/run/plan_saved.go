@@ -140,10 +140,11 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	return planned, nil
 }
 
-// refreshCommandItems gives saved commands the items of a fresh plan. The items hold the
-// state that a confirmation compares with; with saved ones, any backup taken since
-// planning would confirm this one. The saved plan is refused if the plugin no longer
-// plans one of its commands.
+// refreshCommandItems replaces the Items of saved commands with those from a fresh plan.
+// Items holds the state before the command, which the plugin compares with to confirm it.
+// With the saved values, any backup taken since planning would be mistaken for this
+// command's result. The saved plan is refused if the plugin no longer plans one of its
+// commands.
 func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
 	var fresh plugins.Plan
 	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {

@@ -105,12 +105,14 @@ func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
 	return segments, bytes
 }
 
-// externalStore is the kind of store that the site manages. mqhk copies nothing, and
-// retains a segment until the system reports it as saved.
+// externalStore is the kind of store whose copies are made by the operator's own backup
+// software. mqhk copies nothing, and retains a segment until the system reports it as
+// saved.
 const externalStore = "external"
 
 // holdForExternalStore removes from a plan the segments that it would archive, and the
-// actions that depend on them. They wait until the site has saved them.
+// actions that depend on them. These segments are retained until the operator's backup
+// has saved them.
 func holdForExternalStore(j job, plan *plugins.Plan) {
 	held := make(map[recovery.SegmentID]bool)
 	for m := range plan.Decision.Managers {

@@ -25,9 +25,9 @@ type LedgerCheck struct {
 	err  error
 }
 
-// Findings returns why the ledger cannot be trusted for a target: it may lack the site's
-// holds, notes and history. It skips a target whose holds and notes come from elsewhere,
-// such as a transcript.
+// Findings returns the reasons why the ledger cannot be trusted for a target, that is,
+// why it may lack holds, operator notes or history. It skips a target whose holds and
+// notes come from elsewhere, such as a transcript.
 func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
 	if !e.Gate.HasAgentState(target) {
 		return nil, nil
@@ -72,10 +72,11 @@ func describeUnknownRuns(runs []string) string {
 	return fmt.Sprintf("%d runs that are not in the ledger, including %s", len(runs), runs[0])
 }
 
-// UnknownRuns returns the runs that archived segments of a queue manager (of any, if
-// empty) and are not in the ledger, except those from before an operator accepted the
-// ledger. With a nil ledger, all runs are unknown. An unreadable store is skipped: the
-// STORE query fails for it, which blocks deletion.
+// UnknownRuns returns the IDs of the runs that made copies in the stores but are not in
+// the ledger. It ignores runs from before an operator accepted the ledger. An empty
+// queueManager selects all queue managers. With a nil ledger, all runs are unknown. An
+// unreadable store is skipped, because the query for its copies fails and that already
+// blocks deletion.
 func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, queueManager string) ([]string, error) {
 	lastCopyByRun, err := archivingRuns(ctx, backends, queueManager)
 	if err != nil || len(lastCopyByRun) == 0 {
@@ -130,9 +131,9 @@ func archivingRuns(ctx context.Context, backends map[string]store.Store, queueMa
 	return lastCopyByRun, nil
 }
 
-// CheckStore returns an error wrapping store.ErrMissing if the ledger shows that
-// segments of the queue manager (of any, if empty) were archived to the named
-// store and their directory is gone. A store that was never used need not exist.
+// CheckStore returns an error wrapping store.ErrMissing if the ledger shows that segments
+// were archived to the named store and their directory is gone. An empty queueManager
+// selects all queue managers. A store that was never used need not exist.
 func CheckStore(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, name, queueManager string) error {
 	catalog, ok := backends[name].(store.Catalog)
 	if !ok || l == nil || queueManager != "" && catalog.CheckExists(queueManager) == nil {

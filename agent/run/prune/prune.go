@@ -111,8 +111,8 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, 
 }
 
 // unreliablePointsReason returns why the recovery points are not reliable enough to
-// prune, or "". Points from the error log count only if a policy trusts it, and a prune
-// has no policy.
+// prune, or "". Points from the error log are used only if a policy explicitly permits
+// it, and a prune runs without a policy.
 func unreliablePointsReason(inv recovery.Inventory) string {
 	known := make(map[recovery.RangeKind]bool)
 	for _, required := range inv.Required {

@@ -67,8 +67,9 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 	return history
 }
 
-// restoreQuerier returns the readable manifests even if others are damaged: a
-// plan must not rely on such a store, but a restore uses what is left.
+// restoreQuerier tolerates a damaged store or ledger. If some manifests are unreadable,
+// it returns the others: a plan must not rely on such a store, but a restore uses
+// whatever copies remain.
 type restoreQuerier struct {
 	mq.Querier
 	history []byte // used if the ledger's history is empty or unreadable

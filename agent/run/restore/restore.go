@@ -54,7 +54,7 @@ type Result struct {
 	Segment    recovery.SegmentID
 	Last       recovery.SegmentID // set if the result covers a range of missing segments
 	Copy       recovery.Copy      // the source
-	Statements []string           // the commands; the save file is filled after the first
+	Statements []string           // the commands that restore it; on IBM i, mqhk fills the save file after the first
 	Path       string             // the file that mqhk writes, if any
 	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
 	// skipped if it is already on the system or a newer one failed.

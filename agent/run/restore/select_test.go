@@ -37,7 +37,9 @@ func (listOnlyStore) Open(context.Context, recovery.Copy) (io.ReadCloser, error)
 	return nil, errors.New("not implemented")
 }
 
-// parseCopy parses "NUMBER ATTACH DETACH FIRST LAST" as the copy of a receiver in LIB.
+// parseCopy parses "NUMBER ATTACH DETACH FIRST LAST" as the copy of a receiver in library
+// LIB. For example, "2 09:00 10:00 11 20" is receiver AMQA000002, attached from 09:00 to
+// 10:00, with journal entries 11 to 20.
 func parseCopy(spec string) recovery.Copy {
 	f := strings.Fields(spec)
 	return recovery.Copy{
@@ -56,12 +58,12 @@ func TestSelectByName(t *testing.T) {
 	all := sortStored(listStored(t.Context(), map[string]store.Store{"vault": copies}, "", "Q", slog.New(slog.DiscardHandler)), snap)
 	tests := []struct {
 		argument string
-		want     string // numbers and detach times, newest first
+		want     string // the selected receivers, newest first, each as "NUMBER to DETACH-TIME"
 		err      error
 	}{
 		{argument: "AMQA000002", want: "2 to 10:00"},
 		{argument: "LIB/AMQA000003", want: "3 to 04:00"},
-		{argument: "AMQA000001..AMQA000004", want: "4 to 05:00, 3 to 04:00, 2 to 10:00, 1 to 09:00"}, // by the chain, whatever the clock did
+		{argument: "AMQA000001..AMQA000004", want: "4 to 05:00, 3 to 04:00, 2 to 10:00, 1 to 09:00"}, // chain order applies although the clock was set back during receiver 3
 		{argument: "AMQA000006", want: "6 to 13:00"},
 		{argument: "AMQA000007", err: ErrAmbiguous},
 		{argument: "AMQA000007@2026-05-27T15:00:00", want: "7 to 15:00"},
@@ -108,7 +110,8 @@ func TestRangeAroundPresentSegment(t *testing.T) {
 	}
 }
 
-// Any arguments select only stored segments, newest first and without duplicates.
+// Whatever the arguments, selectByName returns only stored segments, newest first and
+// without duplicates.
 func FuzzSelectByName(f *testing.F) {
 	for _, seed := range []string{"AMQA000001", "LIB/AMQA000001..AMQA000003", "..", "../../etc/passwd", "AMQA000003..AMQA000001", "/", "OTHER/AMQA000002..LIB/AMQA000003", "AMQA000001@1970-01-01T00:00:00", "LIB/AMQA000002@.."} {
 		f.Add(seed, "AMQA000002")

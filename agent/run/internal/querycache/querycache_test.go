@@ -19,7 +19,8 @@ func (slowTarget) Query(context.Context, mq.Query) (mq.Response, error) {
 	return mq.Response{}, nil
 }
 
-// A second query is sent when the first has been in flight for ten seconds.
+// Each case sends a second query ten seconds after DISPLAY GROUP, which takes a minute.
+// text is the second query, limit is its timeout, and want is how long it takes.
 func TestConcurrentQueries(t *testing.T) {
 	for name, test := range map[string]struct {
 		sameView    bool
