@@ -37,7 +37,7 @@ type row struct {
 	Seq                     int64 // consecutive, starting at 1
 	At                      string
 	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
-	About                   int64  // Seq of the row that this one refers to, or 0
+	RefSeq                  int64  // Seq of the row that this one refers to, or 0; SQL column "about"
 	Body                    []byte
 	// hash of this row and the previous row's Sum; see digest
 	Sum []byte
@@ -58,7 +58,7 @@ func (r row) digest(previous []byte) []byte {
 	for _, text := range []string{r.At, r.Kind, r.Target, r.Task, r.Run} {
 		field([]byte(text))
 	}
-	field(binary.BigEndian.AppendUint64(nil, uint64(r.About)))
+	field(binary.BigEndian.AppendUint64(nil, uint64(r.RefSeq)))
 	field(r.Body)
 	return hash.Sum(nil)
 }
@@ -87,7 +87,7 @@ func (w *writeTx) appendRow(r row) (int64, error) {
 	}
 	r.Sum = r.digest(w.tip.Sum)
 	_, err := w.exec("INSERT INTO trail (seq, at, kind, target, task, run, about, body, sum) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
-		r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.About, r.Body, r.Sum)
+		r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, r.Body, r.Sum)
 	if err != nil {
 		return 0, fmt.Errorf("appending to the audit log: %w", err)
 	}
@@ -109,7 +109,7 @@ const rowColumns = "seq, at, kind, target, task, run, about, body, sum"
 
 func scanRow(rows *sql.Rows) (row, error) {
 	var r row
-	err := rows.Scan(&r.Seq, &r.At, &r.Kind, &r.Target, &r.Task, &r.Run, &r.About, &r.Body, &r.Sum)
+	err := rows.Scan(&r.Seq, &r.At, &r.Kind, &r.Target, &r.Task, &r.Run, &r.RefSeq, &r.Body, &r.Sum)
 	return r, err
 }
 

@@ -130,7 +130,7 @@ type liftBody struct {
 }
 
 func (w *writeTx) lift(target string, id int64, body liftBody) error {
-	_, err := w.appendJSON(row{Kind: kindLift, Target: target, About: id}, body)
+	_, err := w.appendJSON(row{Kind: kindLift, Target: target, RefSeq: id}, body)
 	return err
 }
 

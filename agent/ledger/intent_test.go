@@ -217,7 +217,7 @@ func TestStoredFormat(t *testing.T) {
 	var text strings.Builder
 	for _, r := range found {
 		body, _, _ := strings.Cut(string(r.Body), `,"was"`) // the old head differs in each ledger
-		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.About, body)
+		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
 	}
 	assertGolden(t, "stored.txt", text.String())
 }

@@ -150,7 +150,7 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 		if err := json.Unmarshal(r.Body, &body); err != nil {
 			return nil, fmt.Errorf("reading the ended notes of %s: audit log row %d: %w", target, r.Seq, err)
 		}
-		ends[r.About] = NoteEnd{r.timestamp(), body.By, body.Text}
+		ends[r.RefSeq] = NoteEnd{r.timestamp(), body.By, body.Text}
 	}
 	for i := range notes {
 		notes[i].Ended = ends[notes[i].ID]

@@ -100,7 +100,7 @@ func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 			return ErrRunFinished
 		}
 		run.beginSeq = existing.beginSeq
-		if run.finishSeq, err = w.appendRow(row{Kind: kindFinish, Run: id, About: existing.beginSeq, Body: body}); err != nil {
+		if run.finishSeq, err = w.appendRow(row{Kind: kindFinish, Run: id, RefSeq: existing.beginSeq, Body: body}); err != nil {
 			return err
 		}
 		if err := w.recordSamples(rec); err != nil {

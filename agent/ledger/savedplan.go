@@ -66,7 +66,7 @@ func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error)
 		if plan, err = decompress(saved.Body); err != nil {
 			return err
 		}
-		_, err = w.appendJSON(row{Kind: kindConsumePlan, Run: id, About: saved.Seq}, consumeBody{by})
+		_, err = w.appendJSON(row{Kind: kindConsumePlan, Run: id, RefSeq: saved.Seq}, consumeBody{by})
 		return err
 	})
 	if err != nil {

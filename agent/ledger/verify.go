@@ -41,7 +41,8 @@ func (e *IntegrityError) Error() string {
 // with a different owner, or keep the returned head in a ticket or another system's log.
 //
 // The tables of leases, scheduled runs and observations hold current state and are not
-// covered. Each claim, missed run and run record is also in the audit log.
+// covered. Each claim of a scheduled run, each missed run and each run record is also in
+// the audit log.
 func (l *Ledger) Verify(ctx context.Context) (Head, error) {
 	return l.verify(ctx, verifyOptions{head: true, indexes: true})
 }
@@ -101,6 +102,8 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if headErr != nil {
 		return fail(headErr, acceptAdvice)
 	}
+	// The tip is the last row actually in the audit log. The head file may name an earlier
+	// row, because it is not rewritten for every row. Return the tip, in the form of a Head.
 	return tip.head(), nil
 }
 
@@ -189,7 +192,7 @@ func (b *indexBuilder) add(r row) error {
 		if r.Kind == kindBegin {
 			run = run.unfinished(r.Seq)
 		} else {
-			run.beginSeq, run.finishSeq = r.About, r.Seq
+			run.beginSeq, run.finishSeq = r.RefSeq, r.Seq
 		}
 		b.runs[run.id], b.targets[run.id] = run, targets
 	case kindIntent:

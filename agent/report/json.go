@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// encodeJSON encodes a normalised record as indented JSON, without HTML escaping.
+// encodeJSON encodes a normalized record as indented JSON, without HTML escaping.
 func encodeJSON(rec record.Record) (string, error) {
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)
@@ -50,21 +50,21 @@ func isInvisible(r rune) bool {
 	return r != '\n' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r))
 }
 
-// Normalise replaces nil slices and maps in rec with empty ones, so that the JSON has []
+// Normalize replaces nil slices and maps in rec with empty ones, so that the JSON has []
 // and {} instead of null, and sets the schema if it is missing. It copies slices before
 // modifying them, so records that share them are not affected.
-func Normalise(rec *record.Record) {
+func Normalize(rec *record.Record) {
 	if rec.Schema == "" {
 		rec.Schema = record.Schema
 	}
 	rec.Run.Plugins = cloneNonNil(rec.Run.Plugins)
 	rec.Targets = cloneNonNil(rec.Targets)
 	for i := range rec.Targets {
-		normaliseTarget(&rec.Targets[i])
+		normalizeTarget(&rec.Targets[i])
 	}
 }
 
-func normaliseTarget(target *record.Target) {
+func normalizeTarget(target *record.Target) {
 	target.Recovery.Needs = cloneNonNil(target.Recovery.Needs)
 	target.Segments = cloneNonNil(target.Segments)
 	target.Findings = cloneNonNil(target.Findings)

@@ -15,7 +15,7 @@ import (
 func TestJSONRoundTrip(t *testing.T) {
 	for name, build := range goldenRecords {
 		want := build()
-		Normalise(&want)
+		Normalize(&want)
 		var got record.Record
 		if err := json.Unmarshal([]byte(render(t, build(), Options{Format: JSON})), &got); err != nil {
 			t.Fatalf("%s: %v", name, err)

@@ -62,7 +62,7 @@ func (o Options) width() int {
 
 // Write renders rec to w without modifying it.
 func Write(w io.Writer, rec record.Record, options Options) error {
-	Normalise(&rec)
+	Normalize(&rec)
 	var text string
 	switch options.Format {
 	case Text, "":

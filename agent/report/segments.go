@@ -96,6 +96,9 @@ func commonLibrary(target record.Target) string {
 	return library
 }
 
+// verdictTone returns the tone in which a verdict is shown. recovery.HoldBack means that
+// no recovery needs the segment but something else prevents its deletion, such as a minimum
+// age or a lagging remote journal. It does not imply an operator's hold in the ledger.
 func verdictTone(verdict string) tone {
 	switch recovery.ParseVerdictKind(verdict) {
 	case recovery.Delete, recovery.ArchiveDelete, recovery.HoldBack:
@@ -181,4 +184,13 @@ func formatRange(first, last string) string {
 		return first
 	}
 	return first + " .. " + last
+}
+
+// segmentSize formats the size of a segment. Segments are never empty, so 0 means that
+// the size is unknown or the segment is not on the system.
+func segmentSize(bytes int64) string {
+	if bytes == 0 {
+		return "-"
+	}
+	return humanize.Bytes(bytes)
 }

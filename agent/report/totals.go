@@ -42,7 +42,8 @@ func totalsTable(t record.Totals, noun string, noStore bool) table {
 
 // addReplanNote points out that the totals cover only the last plan if the run deleted
 // segments and then planned again after recording media images. Without the note, the
-// totals would seem to contradict the verification.
+// totals would seem to contradict the verification section (Target.ReadBack), which counts
+// all deletions of the run.
 func addReplanNote(d *document, targets []record.Target) {
 	if slices.ContainsFunc(targets, func(t record.Target) bool { return t.ReadBack != nil && t.ReadBack.Deleted > t.Totals.Delete }) {
 		d.addParagraph(plain("These totals cover only the last plan of this run. Earlier deletions are counted in the verification section."))
@@ -92,13 +93,4 @@ func exactSize(bytes int64) string {
 		return fmt.Sprintf("%d bytes", bytes)
 	}
 	return fmt.Sprintf("%s (%d bytes)", humanize.Bytes(bytes), bytes)
-}
-
-// segmentSize formats the size of a segment. Segments are never empty, so 0 means that
-// the size is unknown or the segment is not on the system.
-func segmentSize(bytes int64) string {
-	if bytes == 0 {
-		return "-"
-	}
-	return humanize.Bytes(bytes)
 }

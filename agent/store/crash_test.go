@@ -69,12 +69,12 @@ func TestPowerLostAtEveryOperation(t *testing.T) {
 			for after := 0; !finished; after++ {
 				for seed := range seeds {
 					files := crashtest.New()
-					put(t, newStoreOn(files, compress), receiver("AMQA000006"), testMetadata(), content)
+					put(t, newStoreOn(files, withCompressionIf(compress)), receiver("AMQA000006"), testMetadata(), content)
 					failPowerAfter(files, after)
-					_, err := newStoreOn(files, compress).Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
+					_, err := newStoreOn(files, withCompressionIf(compress)).Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 					finished = err == nil
 					crashDisk(files, seed)
-					repo := newStoreOn(files, compress)
+					repo := newStoreOn(files, withCompressionIf(compress))
 					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 2 {
 						t.Fatalf("after %d operations: %d copies, %v", after, n, err)
 					}
@@ -104,15 +104,15 @@ func TestPowerLostWhileReplacing(t *testing.T) {
 	for after := 0; !finished; after++ {
 		for seed := range 6 {
 			files := crashtest.New()
-			repo := newStoreOn(files, false)
+			repo := newStoreOn(files)
 			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content[1:])
 			damageOnDisk(t, files)
 			assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
 			failPowerAfter(files, after)
-			_, err := newStoreOn(files, false).Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
+			_, err := newStoreOn(files).Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 			finished = err == nil
 			crashDisk(files, seed)
-			repo = newStoreOn(files, false)
+			repo = newStoreOn(files)
 			if current := onlyCopy(t, repo); current.Verified {
 				assertCopiesIntact(t, repo, contents)
 			} else if finished {
@@ -147,13 +147,13 @@ func damageOnDisk(t *testing.T, files *crashtest.Disk) {
 func TestPowerLostWhileRecordingDamage(t *testing.T) {
 	for after := range 40 {
 		files := crashtest.New()
-		repo := newStoreOn(files, false)
+		repo := newStoreOn(files)
 		c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 		damageOnDisk(t, files)
 		failPowerAfter(files, after)
 		err := repo.Verify(t.Context(), c)
 		crashDisk(files, after)
-		if current := onlyCopy(t, newStoreOn(files, false)); current.Verified && errors.Is(err, ErrDamaged) && !errors.Is(err, errPower) {
+		if current := onlyCopy(t, newStoreOn(files)); current.Verified && errors.Is(err, ErrDamaged) && !errors.Is(err, errPower) {
 			t.Errorf("after %d operations: %v, and listed as verified", after, err)
 		}
 	}
@@ -163,10 +163,10 @@ func TestDiskFull(t *testing.T) {
 	content := randomBytes(7, 10_000)
 	for limit := int64(1); ; limit += 97 {
 		files := crashtest.New()
-		put(t, newStoreOn(files, false), receiver("AMQA000006"), testMetadata(), []byte("x"))
+		put(t, newStoreOn(files), receiver("AMQA000006"), testMetadata(), []byte("x"))
 		used := int64(1500)
 		files.Limit(used + limit)
-		repo := newStoreOn(files, false)
+		repo := newStoreOn(files)
 		_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 		contents := map[string][]byte{"AMQA000006": []byte("x"), "AMQA000007": content}
 		n := assertCopiesIntact(t, repo, contents)
@@ -186,7 +186,7 @@ func TestDiskFull(t *testing.T) {
 
 func withoutDiskLimit(files *crashtest.Disk) *Repository {
 	files.Limit(0)
-	return newStoreOn(files, false)
+	return newStoreOn(files)
 }
 
 // Put returns I/O errors, and Verify does not mistake a read error for damage.
@@ -194,13 +194,13 @@ func TestIOErrors(t *testing.T) {
 	errInjected := errors.New("broken")
 	for _, kind := range []crashtest.Kind{crashtest.Create, crashtest.Write, crashtest.Sync, crashtest.Read, crashtest.Rename, crashtest.SyncDir} {
 		files := crashtest.New()
-		repo := newStoreOn(files, false)
+		repo := newStoreOn(files)
 		injectFault(files, kind, errInjected)
 		_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("content"))
 		assertErrorIs(t, err, errInjected)
 	}
 	files := crashtest.New()
-	repo := newStoreOn(files, true)
+	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 	files.Fault(func(op crashtest.Op) error {
 		if op.Kind == crashtest.Read && !strings.HasSuffix(op.Name, manifestSuffix) {
@@ -273,7 +273,7 @@ func TestSilentWriteCorruption(t *testing.T) {
 				t.Run(file+" "+name, func(t *testing.T) {
 					disk := crashtest.New()
 					faulty := &corruptingFS{FS: disk, affects: affects, corrupt: corrupt}
-					repo := newStoreOn(faulty, compress)
+					repo := newStoreOn(faulty, withCompressionIf(compress))
 					content := randomBytes(9, 10_000)
 					_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 					assertErrorIs(t, err, ErrDamaged)

@@ -206,8 +206,8 @@ func TestSymlinksAreRejected(t *testing.T) {
 
 func TestReadOnlyStore(t *testing.T) {
 	files := crashtest.New()
-	c := put(t, newStoreOn(files, false), receiver("AMQA000007"), testMetadata(), []byte("content"))
-	repo := newStoreOn(fsys.ReadOnly(files), false)
+	c := put(t, newStoreOn(files), receiver("AMQA000007"), testMetadata(), []byte("content"))
+	repo := newStoreOn(fsys.ReadOnly(files))
 	_, err := repo.Put(t.Context(), receiver("AMQA000008"), testMetadata(), strings.NewReader("content"))
 	assertErrorIs(t, err, fsys.ErrReadOnly)
 	if err := repo.Verify(t.Context(), c); err != nil || onlyCopy(t, repo) != c {

@@ -28,7 +28,7 @@ func TestFrames(t *testing.T) {
 		} {
 			t.Run(fmt.Sprint(length, name), func(t *testing.T) {
 				files := crashtest.New()
-				repo, content := newStoreOn(files, true), randomBytes(1, length)
+				repo, content := newStoreOn(files, withCompression), randomBytes(1, length)
 				c, err := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{Bytes: int64(length)}, source(bytes.NewReader(content)))
 				if err != nil || c.Bytes != int64(length) || c.SHA256 != digestOf(content) {
 					t.Fatalf("Put returned %+v, %v", c, err)
@@ -134,7 +134,7 @@ func TestLegacySingleStream(t *testing.T) {
 func TestAnyFlippedBitIsDetected(t *testing.T) {
 	content := append(randomBytes(4, 5000), make([]byte, 3000)...)
 	files := crashtest.New()
-	repo := newStoreOn(files, true)
+	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, content)
 	m, err := repo.find(identityOf(c))
 	if err != nil {
@@ -164,7 +164,7 @@ func errorOf(_ []byte, err error) error { return err }
 
 func TestDamageErrorLocatesFrame(t *testing.T) {
 	files := crashtest.New()
-	repo := newStoreOn(files, true)
+	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(5, 4<<10))
 	m, err := repo.find(identityOf(c))
 	if err != nil {
@@ -187,7 +187,7 @@ func TestDamageErrorLocatesFrame(t *testing.T) {
 
 func TestFrameReadErrorIsNotDamage(t *testing.T) {
 	files, errInjected := crashtest.New(), errors.New("broken")
-	repo := newStoreOn(files, true)
+	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(6, 6<<10))
 	for reads := range 7 { // the table, and six frames
 		remaining := reads
@@ -227,7 +227,7 @@ func FuzzParseSeekTable(f *testing.F) {
 func FuzzFrames(f *testing.F) {
 	content := randomBytes(7, 2500)
 	files := crashtest.New()
-	repo := newStoreOn(files, true)
+	repo := newStoreOn(files, withCompression)
 	c := putCurrentFormat(f, repo, extent("S0000007.LOG"), Metadata{}, content)
 	m, err := repo.find(identityOf(c))
 	if err != nil {

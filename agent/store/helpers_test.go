@@ -83,6 +83,10 @@ func newStore(t *testing.T, change ...func(*Config)) *Repository {
 
 func withCompression(config *Config) { config.Compress = true }
 
+func withCompressionIf(compress bool) func(*Config) {
+	return func(config *Config) { config.Compress = compress }
+}
+
 // setFrameSize lets short content span many frames.
 func setFrameSize(repo *Repository, size int64) {
 	backend, _ := repo.backend.(fileBackend)
@@ -159,14 +163,18 @@ func editFile(t *testing.T, path string, change func([]byte) []byte) {
 
 // newStoreOn returns a repository on files. Each has its own lock, as if the previous
 // holder had exited.
-func newStoreOn(files fsys.FS, compress bool) *Repository {
+func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 	var mu sync.Mutex
 	lock := func(context.Context, string) (func() error, error) {
 		mu.Lock()
 		return func() error { mu.Unlock(); return nil }, nil
 	}
-	repo := newRepository(Config{Name: "vault", Path: "unused", Compress: compress, Now: clock, FullSpeed: true}, files, lock)
-	if compress {
+	config := Config{Name: "vault", Path: "unused", Now: clock, FullSpeed: true}
+	for _, option := range options {
+		option(&config)
+	}
+	repo := newRepository(config, files, lock)
+	if config.Compress {
 		setFrameSize(repo, 1<<10)
 	}
 	return repo

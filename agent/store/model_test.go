@@ -101,7 +101,7 @@ func (m *model) remove(t *rapid.T) {
 // crash discards unsynced writes, which must not affect the model.
 func (m *model) crash(t *rapid.T) {
 	crashDisk(m.files, rapid.IntRange(0, 1000).Draw(t, "seed"))
-	m.store = newStoreOn(m.files, m.compress)
+	m.store = newStoreOn(m.files, withCompressionIf(m.compress))
 }
 
 // check compares the list with the model.
@@ -138,7 +138,7 @@ func TestModel(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{files: crashtest.New(), copies: map[string]modelCopy{}, compress: rapid.Bool().Draw(t, "compress")}
-		m.store = newStoreOn(m.files, m.compress)
+		m.store = newStoreOn(m.files, withCompressionIf(m.compress))
 		t.Repeat(map[string]func(*rapid.T){"put": m.put, "damage": m.damage, "verify": m.verify, "remove": m.remove, "crash": m.crash, "": m.check})
 	})
 }

@@ -133,7 +133,7 @@ func TestFailedPutReleasesPool(t *testing.T) {
 		files.Limit(test.limit)
 		ctx, cancel := context.WithCancel(t.Context())
 		src := io.MultiReader(bytes.NewReader(content), readerFunc(func([]byte) (int, error) { return 0, test.atEOF(cancel) }))
-		repo := newStoreOn(files, true)
+		repo := newStoreOn(files, withCompression)
 		_, err := repo.Put(ctx, extent("S0000007.LOG"), Metadata{}, src)
 		if !errors.Is(err, test.want) {
 			t.Errorf("%s: %v", name, err)

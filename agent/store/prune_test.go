@@ -202,7 +202,7 @@ func TestPruneBlockedByDamagedManifest(t *testing.T) {
 
 func TestPruneStopsAtFirstFailure(t *testing.T) {
 	files := crashtest.New()
-	repo := newStoreOn(files, true)
+	repo := newStoreOn(files, withCompression)
 	for _, n := range []string{"1", "2", "3", "4"} {
 		put(t, repo, extent("S000000"+n+".LOG"), Metadata{First: n, Last: n, Incarnation: "1"}, []byte(n))
 	}

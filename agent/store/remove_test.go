@@ -75,14 +75,14 @@ func TestPowerLostWhileRemoving(t *testing.T) {
 			for after := 0; !finished; after++ {
 				for seed := range 6 {
 					files := crashtest.New()
-					repo := newStoreOn(files, compress)
+					repo := newStoreOn(files, withCompressionIf(compress))
 					put(t, repo, receiver("AMQA000006"), testMetadata(), content)
 					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 					failPowerAfter(files, after)
-					err := newStoreOn(files, compress).Remove(t.Context(), c)
+					err := newStoreOn(files, withCompressionIf(compress)).Remove(t.Context(), c)
 					finished = err == nil
 					crashDisk(files, seed)
-					repo = newStoreOn(files, compress)
+					repo = newStoreOn(files, withCompressionIf(compress))
 					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 1 {
 						t.Fatalf("after %d operations: %d copies, %v", after, n, err)
 					}
@@ -105,7 +105,7 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 	for after := 0; !finished; after++ {
 		for seed := range 6 {
 			files := crashtest.New()
-			repo := newStoreOn(files, false)
+			repo := newStoreOn(files)
 			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 			errInjected := errors.New("broken")
 			injectFault(files, crashtest.Remove, errInjected)
@@ -117,7 +117,7 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 			_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content)) // the same process
 			finished = err == nil
 			crashDisk(files, seed)
-			repo = newStoreOn(files, false)
+			repo = newStoreOn(files)
 			if n := assertCopiesIntact(t, repo, contents); finished && n != 1 {
 				t.Fatalf("after %d operations: Put succeeded, but the copy is not listed", after)
 			}

@@ -103,16 +103,16 @@ func newWriter(d fsys.FS, s *segment, end LSN, opts Options) *Writer {
 func (w *Writer) Append(payload []byte) (LSN, error) { return w.AppendPadded(payload, 0) }
 
 // AppendPadded is like Append but pads the payload with zeros so that the record uses at
-// least the given number of bytes, rounded up to [Align]. Readers see the padding as part
+// least minSize bytes, rounded up to [Align]. Readers see the padding as part
 // of the payload.
-func (w *Writer) AppendPadded(payload []byte, bytes int) (LSN, error) {
+func (w *Writer) AppendPadded(payload []byte, minSize int) (LSN, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for {
 		if w.err != nil {
 			return 0, w.err
 		}
-		n := max(len(payload), paddedPayloadLen(w.seg.head.offset(w.end()), bytes))
+		n := max(len(payload), paddedPayloadLen(w.seg.head.offset(w.end()), minSize))
 		size, err := w.seg.reserve(w.end(), n)
 		if err != nil {
 			return 0, err
@@ -313,11 +313,11 @@ func (w *Writer) fail(err error) {
 	if w.err == nil {
 		w.err = fmt.Errorf("%w: %w", ErrFailed, err)
 	}
-	w.wake()
+	w.abortNextSync()
 }
 
-// wake wakes the goroutines waiting for the next sync, which will not happen.
-func (w *Writer) wake() {
+// abortNextSync wakes the goroutines waiting for the next sync, which will not happen.
+func (w *Writer) abortNextSync() {
 	close(w.nextSync)
 	w.nextSync = make(chan struct{})
 }
@@ -385,7 +385,7 @@ func (w *Writer) Abandon() error {
 // closeFile requires the token and the lock.
 func (w *Writer) closeFile() error {
 	w.err = ErrClosed
-	w.wake()
+	w.abortNextSync()
 	return w.seg.file.Close()
 }
 

@@ -18,9 +18,9 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// agentSite is a configuration with an hourly task. The %d is the minute at which it
+// agentConfig is a configuration with an hourly task. The %d is the minute at which it
 // runs.
-const agentSite = `queue_manager "ORDERS" {
+const agentConfig = `queue_manager "ORDERS" {
   platform = "ibmi"
   connection "sim" {
     estate = "../estate"
@@ -54,7 +54,7 @@ func newAgentDir(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(home, "mqhk.d", "site.hcl"), fmt.Appendf(nil, agentSite, last.Minute()), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(home, "mqhk.d", "site.hcl"), fmt.Appendf(nil, agentConfig, last.Minute()), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	past := last.Add(-3 * time.Hour)
@@ -187,8 +187,9 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 	}
 }
 
-// Two agents start together on one ledger, and only one performs the missed run. The
-// other logs nothing about it if the run ended before it read the ledger.
+// Two agents start together on one ledger, and only one performs the missed run. The test
+// counts only completed runs, because the other agent logs no skipped run if it reads the
+// ledger after the run has ended.
 func TestTwoAgentsCatchUpOnce(t *testing.T) {
 	home := newAgentDir(t)
 	agents := startAgents(t, home, 2)

@@ -77,9 +77,9 @@ func percentile[T cmp.Ordered](all []T, percent int) T {
 func newFilledManager(b *testing.B) *qmgr.Manager {
 	b.Helper()
 	root, ctx := b.TempDir(), b.Context()
-	site := qmgr.Site{Disk: fsys.Dir(root), Root: root, Now: time.Now}
+	host := qmgr.Site{Disk: fsys.Dir(root), Root: root, Now: time.Now}
 	log := extents.Settings{Kind: extents.Linear, Management: extents.Manual, Primary: 10, Secondary: 10, FilePages: 4096}
-	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1", Log: log})
+	m, err := qmgr.Create(ctx, host, qmgr.Spec{Name: "QM1", Log: log})
 	if err == nil {
 		_, err = m.Start(ctx)
 	}

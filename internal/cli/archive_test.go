@@ -7,7 +7,8 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// The list shows when each copy was made. Only receivers have open and close times.
+// The output of "mqhk archive list" shows when each copy was made. The columns OPENED and
+// CLOSED appear only for journal receivers.
 func TestFormatCopiesTimeColumns(t *testing.T) {
 	const opened, made = "2026-05-27-13.59.00.000000", "1970-01-01T00:01:00Z"
 	for _, test := range []struct {
@@ -27,8 +28,8 @@ func TestFormatCopiesTimeColumns(t *testing.T) {
 	}
 }
 
-// Consecutive copies that are kept for the same reason share one line. Every eligible
-// copy has its own line.
+// In the output of "mqhk archive prune", consecutive copies that are kept for the same
+// reason share one line. Every copy that is eligible for deletion has its own line.
 func TestFormatPruneDecisions(t *testing.T) {
 	row := func(outcome, segment, why string) service.PruneDecision {
 		return service.PruneDecision{Store: "vault", Segment: segment, Bytes: 4096, Outcome: outcome, Why: why}

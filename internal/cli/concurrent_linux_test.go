@@ -26,23 +26,24 @@ import (
 // leaseHeldPattern matches the message of an apply that could not get the lease.
 var leaseHeldPattern = regexp.MustCompile(`held by .+ until \d{4}-`)
 
-// Two applies start at the same time, repeatedly. They never work on the target at once,
-// each receiver is deleted once, and the one that loses reports who holds the lease.
+// Two "mqhk run --apply" processes start at the same time, repeatedly. They never work on
+// the target at once, each receiver is deleted once, and the one that does not get the
+// lease reports who holds it.
 func TestConcurrentApplies(t *testing.T) {
 	rounds := testrun.Pick(2, 200)
 	t.Parallel()
-	fixture := newConcurrentTest(t)
+	ct := newConcurrentTest(t)
 	refused, worked := 0, 0
 	for n := range rounds {
-		fixture.runWorkload()
-		secondArgs := fixture.applyArgs("--format", "json")
+		ct.runWorkload()
+		secondArgs := ct.applyArgs("--format", "json")
 		if n%2 == 1 {
-			secondArgs[2] = "saves" // different policies must exclude each other too
+			secondArgs[2] = "saves" // the value of --policy: different policies must exclude each other too
 		}
-		applies := []*process{fixture.start(fixture.applyArgs("--format", "json")...), fixture.start(secondArgs...)}
+		applies := []*process{ct.start(ct.applyArgs("--format", "json")...), ct.start(secondArgs...)}
 		refusedNow := 0
 		for _, p := range applies {
-			switch outcome, output := fixture.waitOutcome(p); outcome {
+			switch outcome, output := ct.waitOutcome(p); outcome {
 			case "worked":
 				worked++
 			case "refused":
@@ -56,35 +57,35 @@ func TestConcurrentApplies(t *testing.T) {
 			t.Fatalf("both applies were refused:\n%s\n%s", &applies[0].out, &applies[1].out)
 		}
 	}
-	fixture.checkLedger()
-	if n := checkAuditLog(t, fixture.auditLog()).overlaps; n > 0 {
+	ct.checkLedger()
+	if n := checkAuditLog(t, ct.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	fixture.checkNoOrphans()
+	ct.checkNoOrphans()
 	if worked < rounds/2 {
 		t.Errorf("too few applies did any work: in %d rounds, %d worked and %d were refused", rounds, worked, refused)
 	}
 	t.Logf("of %d applies, %d worked and %d were refused", 2*rounds, worked, refused)
 
 	// The applies above may never overlap, so also test against a lease that is held.
-	l, err := ledger.Open(t.Context(), fixture.path("state", service.LedgerDirName), ledger.Options{})
-	fixture.must(err)
+	l, err := ledger.Open(t.Context(), ct.path("state", service.LedgerDirName), ledger.Options{})
+	ct.must(err)
 	defer l.Close()
 	_, err = l.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", Holder: "a test", TTL: time.Hour})
-	fixture.must(err)
-	if outcome, output := fixture.waitOutcome(fixture.start(fixture.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(output) {
+	ct.must(err)
+	if outcome, output := ct.waitOutcome(ct.start(ct.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(output) {
 		t.Errorf("apply while the lease is held: %q, %q", outcome, output)
 	}
 }
 
-// newConcurrentTest returns a test site with the policy "images" after one complete
-// apply.
+// newConcurrentTest returns a fixture on which the policy "images" (see fixtureConfig)
+// has been applied once.
 func newConcurrentTest(t *testing.T) *crashTest {
 	t.Helper()
-	fixture := &crashTest{site: newSite(t, "images", 2), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-	fixture.runWorkload()
-	fixture.applyAndCheck()
-	return fixture
+	ct := &crashTest{fixture: newFixture(t, "images", 2), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	ct.runWorkload()
+	ct.applyAndCheck()
+	return ct
 }
 
 // waitOutcome waits for an apply that prints a JSON report. The outcome is "worked" if an
@@ -124,35 +125,35 @@ func (ct *crashTest) waitOutcome(p *process) (outcome, output string) {
 // An agent catches up on a missed run while another policy is applied manually. Tasks of
 // different policies must never act on one target at the same time.
 func TestConcurrentAgentAndApply(t *testing.T) {
-	fixture := newConcurrentTest(t)
+	ct := newConcurrentTest(t)
 	last := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
 	nightly := strings.NewReplacer(`policy "images" {`, fmt.Sprintf(`policy "nightly" {
   schedule {
     cron     = "%d * * * *"
     timezone = "UTC"
     mode     = "apply"
-  }`, last.Minute())).Replace(siteConfiguration[strings.Index(siteConfiguration, `policy "images"`):strings.Index(siteConfiguration, `policy "saves"`)])
-	fixture.must(os.WriteFile(fixture.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
+  }`, last.Minute())).Replace(fixtureConfig[strings.Index(fixtureConfig, `policy "images"`):strings.Index(fixtureConfig, `policy "saves"`)])
+	ct.must(os.WriteFile(ct.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
 	past := last.Add(-3 * time.Hour)
-	l, err := ledger.Open(t.Context(), fixture.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
-	fixture.must(err)
-	fixture.must(l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
-	fixture.must(l.Close())
-	fixture.runWorkload()
-	agent := fixture.startAgent("--policy", "nightly")
-	manual := fixture.start(fixture.applyArgs("--format", "json")...)
+	l, err := ledger.Open(t.Context(), ct.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
+	ct.must(err)
+	ct.must(l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
+	ct.must(l.Close())
+	ct.runWorkload()
+	agent := ct.startAgent("--policy", "nightly")
+	manual := ct.start(ct.applyArgs("--format", "json")...)
 	record := agent.waitForLog(t, "run completed", "run failed", "run skipped: locked by another agent")
-	outcome, output := fixture.waitOutcome(manual)
+	outcome, output := ct.waitOutcome(manual)
 	t.Logf("agent: %v, manual apply: %s %s", record, outcome, output)
 	agent.stop(t)
-	fixture.checkLedger()
-	if n := checkAuditLog(t, fixture.auditLog()).overlaps; n > 0 {
+	ct.checkLedger()
+	if n := checkAuditLog(t, ct.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
 	if record["outcome"] != "done" && outcome != "worked" {
 		t.Errorf("neither the agent nor the manual apply did any work: %v, %s", record, manual.out.String())
 	}
-	fixture.checkNoOrphans()
+	ct.checkNoOrphans()
 }
 
 // An apply is suspended in the middle of its work and resumes after its lease has expired
@@ -160,29 +161,29 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 // The second apply reconciles the open intents and continues.
 func TestSuspendedApplyLosesLease(t *testing.T) {
 	for name, trigger := range map[string]func(*crashTest) func() bool{
-		"planning": func(fixture *crashTest) func() bool { return fixture.ledgerGrewBy(3) }, // after its second lease, the one for changing the target
-		"saving":   func(fixture *crashTest) func() bool { return fixture.hasSaveFile },
-		"deleting": func(fixture *crashTest) func() bool { return fixture.hasOpenDelete },
+		"planning": func(ct *crashTest) func() bool { return ct.ledgerGrewBy(3) }, // the third new row is the claim of the lease for changing the target
+		"saving":   func(ct *crashTest) func() bool { return ct.hasSaveFile },
+		"deleting": func(ct *crashTest) func() bool { return ct.hasOpenDelete },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			fixture := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-			first, logPath := fixture.startAndSuspend(trigger(fixture), "--lease", "2s")
+			ct := &crashTest{fixture: newFixture(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			first, logPath := ct.startAndSuspend(trigger(ct), "--lease", "2s")
 			before := countDeletes(t, logPath)
-			eventually(t, time.Minute, fixture.activeLease)
-			fixture.startSeq = fixture.lastAuditSeq()
-			second := fixture.start(fixture.applyArgs("--lease", "1m")...)
+			eventually(t, time.Minute, ct.activeLease)
+			ct.startSeq = ct.lastAuditSeq()
+			second := ct.start(ct.applyArgs("--lease", "1m")...)
 			eventually(t, time.Minute, func() string {
-				if fixture.lastAuditSeq() < fixture.startSeq+2 {
+				if ct.lastAuditSeq() < ct.startSeq+2 {
 					return "the second apply has not acquired the lease"
 				}
 				return ""
 			})
-			fixture.closeDatabase()
-			fixture.must(first.Process.Signal(syscall.SIGCONT))
+			ct.closeDatabase()
+			ct.must(first.Process.Signal(syscall.SIGCONT))
 			status := first.wait()
 			output, err := os.ReadFile(logPath)
-			fixture.must(err)
+			ct.must(err)
 			if status == 0 || !strings.Contains(string(output), "the lease is lost") {
 				t.Errorf("the resumed apply exited with %d: %s", status, output)
 			}
@@ -192,8 +193,8 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 			if status := second.wait(); status != 0 && !strings.Contains(second.out.String(), "outcome-unknown") {
 				t.Errorf("exit %d: %s", status, &second.out)
 			}
-			fixture.applyAndCheck()
-			fixture.checkNoOrphans()
+			ct.applyAndCheck()
+			ct.checkNoOrphans()
 		})
 	}
 }
@@ -313,20 +314,20 @@ func TestRecordWhileApplying(t *testing.T) {
 		t.Skip("waits 30 seconds for the estate lock")
 	}
 	t.Parallel()
-	fixture := &crashTest{site: newSite(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-	first, _ := fixture.startAndSuspend(fixture.hasSaveFile)
-	file := fixture.path("orders.mqt")
-	status, out := fixture.try("target", "record", "-o", file)
+	ct := &crashTest{fixture: newFixture(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	first, _ := ct.startAndSuspend(ct.hasSaveFile)
+	file := ct.path("orders.mqt")
+	status, out := ct.try("target", "record", "-o", file)
 	if status == 0 || !strings.Contains(out, sim.ErrLocked.Error()) {
 		t.Errorf("exit %d: %s", status, out)
 	}
 	if _, err := os.Stat(file); err == nil {
 		t.Error("a transcript was written although the estate was locked")
 	}
-	fixture.must(first.Process.Signal(syscall.SIGCONT))
+	ct.must(first.Process.Signal(syscall.SIGCONT))
 	if status := first.wait(); status != 0 {
 		t.Errorf("the apply exited with %d", status)
 	}
-	fixture.mqhk("target", "record", "-o", file)
-	fixture.checkLedger()
+	ct.mqhk("target", "record", "-o", file)
+	ct.checkLedger()
 }

@@ -19,55 +19,57 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// An apply is killed at random points, which the simulated system treats as a power
-// failure. No committed persistent message may be lost, no action may be done twice, and
-// no temporary files may accumulate. The next run either completes an interrupted action
-// or records it as unknown, with evidence.
+// An apply ("mqhk run --apply") is killed at random points, which the simulated system
+// treats as a power failure. No committed persistent message may be lost, no action may
+// be done twice, and no temporary files may accumulate. The next run either completes an
+// interrupted action or records it as unknown, with evidence. The three policies are
+// described at fixtureConfig.
 func TestApplyKilled(t *testing.T) {
-	kills := testrun.Pick(9, 1000) // 9: the first three triggers of killApply, for each policy
+	kills := testrun.Pick(9, 1000) // 9 is three kills per policy, one for each of the first three triggers in killApply
 	if testing.Short() {
 		kills = 6
 	}
 	for i, policy := range []string{"images", "saves", "least"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
-			fixture := &crashTest{site: newSite(t, policy, testrun.Pick(1, 3)), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-			fixture.rand = testrun.Rand(i)
-			fixture.calibrate()
+			ct := &crashTest{fixture: newFixture(t, policy, testrun.Pick(1, 3)), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			ct.rand = testrun.Rand(i)
+			ct.calibrate()
 			for n := range (kills + i) / 3 {
-				fixture.killApply(n)
+				ct.killApply(n)
 				if t.Failed() {
 					t.Fatalf("failed at kill %d", n)
 				}
 				// Every eighth kill is followed by a complete apply.
 				if n%8 == 7 {
-					fixture.applyAndCheck()
+					ct.applyAndCheck()
 				}
 			}
-			fixture.applyAndCheck()
-			fixture.checkMediaRecovery()
-			t.Logf("kills by phase: %v; an apply takes %s; images were recorded manually %d times", fixture.killsByPhase, fixture.applyDuration, fixture.manualRepeats)
+			ct.applyAndCheck()
+			ct.checkMediaRecovery()
+			t.Logf("kills by phase: %v; an apply takes %s; images were recorded manually %d times", ct.killsByPhase, ct.applyDuration, ct.manualRepeats)
 		})
 	}
 }
 
-// crashTest is a site on which applies are killed or suspended.
+// crashTest is a fixture on which applies are killed or suspended.
 type crashTest struct {
-	*site
+	*fixture
 	rand           *rand.Rand
 	applyDuration  time.Duration   // duration of an uninterrupted apply
 	messagesBefore map[string]bool // persistent messages before the apply
 	rowsPerApply   int64           // audit log rows that an apply adds
 	startSeq       int64           // last audit log row before the apply
 	restoreSeq     int64           // last audit log row of the latest restore
-	// number of kills by phase
+	// number of kills in each phase of an apply; see killPhase
 	killsByPhase   map[string]int
 	knownReceivers map[string]bool // every receiver that has existed
 	manualRepeats  int             // commands repeated manually because their outcome was unknown
 }
 
-// calibrate clears the backlog, then measures the duration and the ledger writes of one
-// complete apply in a child process.
+// calibrate first deletes the receivers that have accumulated. It then measures the
+// duration and the ledger writes of one complete apply in a child process, so that kills
+// can be spread over a whole apply.
 func (ct *crashTest) calibrate() {
 	ct.t.Helper()
 	ct.runWorkload()
@@ -105,7 +107,8 @@ func (ct *crashTest) runWorkload() {
 	ct.closeDatabase()
 }
 
-// killApply kills one apply and restarts the queue manager. n selects the trigger.
+// killApply kills one apply and restarts the queue manager. n is the number of the kill;
+// it selects, in rotation, the event that triggers the kill.
 func (ct *crashTest) killApply(n int) {
 	ct.t.Helper()
 	ct.runWorkload()
@@ -231,28 +234,28 @@ func TestApplyOnFullDisk(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%s %dKiB", test.dir, test.free>>10), func(t *testing.T) {
 			t.Parallel()
-			fixture := &crashTest{site: &site{t: t, home: t.TempDir(), policy: test.policy}, killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
-			fixture.mountTmpfs(test.dir)
-			fixture.populate(1)
-			fixture.runWorkload()
-			fixture.fillDisk(test.dir, test.free)
-			p := fixture.start(fixture.applyArgs()...)
+			ct := &crashTest{fixture: &fixture{t: t, home: t.TempDir(), policy: test.policy}, killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			ct.mountTmpfs(test.dir)
+			ct.populate(1)
+			ct.runWorkload()
+			ct.fillDisk(test.dir, test.free)
+			p := ct.start(ct.applyArgs()...)
 			if status := p.wait(); status != cliutil.ExitFailed && status != cliutil.ExitCritical || !strings.Contains(p.out.String(), test.wantOutput) {
 				t.Errorf("exit %d: %s", status, &p.out)
 			}
-			fixture.checkDeletedHaveCopies()
-			fixture.must(os.Remove(fixture.path(test.dir, "filler")))
-			fixture.expireLeases()
-			if state := fixture.managerState(); state != "RUNNING" {
-				fixture.startManager()
+			ct.checkDeletedHaveCopies()
+			ct.must(os.Remove(ct.path(test.dir, "filler")))
+			ct.expireLeases()
+			if state := ct.managerState(); state != "RUNNING" {
+				ct.startManager()
 			}
-			fixture.applyAndCheck()
-			fixture.checkNoOrphans()
+			ct.applyAndCheck()
+			ct.checkNoOrphans()
 		})
 	}
 }
 
-// mountTmpfs mounts a small tmpfs on the site's directory dir.
+// mountTmpfs mounts a small tmpfs on the fixture's subdirectory dir.
 func (ct *crashTest) mountTmpfs(dir string) {
 	ct.t.Helper()
 	path := ct.path(dir)
@@ -292,11 +295,11 @@ func (ct *crashTest) checkDeletedHaveCopies() {
 	}
 }
 
-// The reader of the report closes the pipe early, as head does. No process or temporary
-// file may be left behind, and an apply must be complete and recorded before it writes
-// its report.
+// The reader of the report closes the pipe early, as in "mqhk plan | head". No process or
+// temporary file may be left behind, and an apply must be complete and recorded before it
+// writes its report.
 func TestBrokenPipe(t *testing.T) {
-	fixture := &crashTest{site: newSite(t, "images", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	ct := &crashTest{fixture: newFixture(t, "images", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
 	plan := []string{"plan", "--policy", "images", "--policy", "saves", "--policy", "least", "--verbose"}
 	for _, test := range []struct {
 		name       string
@@ -308,25 +311,25 @@ func TestBrokenPipe(t *testing.T) {
 		{"plan, no lines", plan, 0, false},
 		{"plan and log, first line", slices.Concat(plan, []string{"--log-level", "debug"}), 1, true},
 		{"plan and log, no lines", slices.Concat(plan, []string{"--log-level", "debug"}), 0, true},
-		{"apply, no lines", fixture.applyArgs(), 0, false},
+		{"apply, no lines", ct.applyArgs(), 0, false},
 	} {
-		fixture.runWorkload()
-		p := fixture.command(test.args...)
+		ct.runWorkload()
+		p := ct.command(test.args...)
 		reader, writer, err := os.Pipe()
-		fixture.must(err)
+		ct.must(err)
 		p.Stdout = writer
 		if test.pipeStderr {
 			p.Stderr = writer
 		}
-		fixture.must(p.Start())
-		fixture.must(writer.Close())
+		ct.must(p.Start())
+		ct.must(writer.Close())
 		lines := bufio.NewReaderSize(reader, 16)
 		for range test.lines {
 			if _, err := lines.ReadString('\n'); err != nil {
 				t.Fatalf("%s: %v: %s", test.name, err, &p.out)
 			}
 		}
-		fixture.must(reader.Close())
+		ct.must(reader.Close())
 		status := p.wait()
 		if status != 0 && status != cliutil.ExitFailed { // 0: the output fitted into the pipe buffer
 			t.Errorf("%s: %s: %s", test.name, p.ProcessState, &p.out)
@@ -334,13 +337,13 @@ func TestBrokenPipe(t *testing.T) {
 		if strings.Contains(p.out.String(), "writing the result") {
 			t.Errorf("%s: the broken pipe is reported as an error: %s", test.name, &p.out)
 		}
-		fixture.checkNoOrphans()
-		if left, err := filepath.Glob(filepath.Join(fixture.path("tmp"), "mqhk-*")); err != nil || len(left) > 0 {
+		ct.checkNoOrphans()
+		if left, err := filepath.Glob(filepath.Join(ct.path("tmp"), "mqhk-*")); err != nil || len(left) > 0 {
 			t.Errorf("%s: left behind: %v, %v", test.name, left, err)
 		}
 	}
-	if rows := fixture.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Applied) {
+	if rows := ct.mqhk("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Applied) {
 		t.Errorf("the apply was not recorded: %s", rows)
 	}
-	fixture.applyAndCheck()
+	ct.applyAndCheck()
 }

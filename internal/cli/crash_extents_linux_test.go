@@ -18,8 +18,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// extentPolicies has one policy for each way to delete an extent: without a copy, and
-// with a copy although media recovery needs the extent.
+// extentPolicies has one policy for each way to delete an extent: "deletes" makes no copy
+// and deletes only extents that no recovery needs; "saves" makes a copy and also deletes
+// extents that media recovery needs.
 const extentPolicies = `store "vault" {
   kind            = "directory"
   path            = "../vault"
@@ -47,28 +48,28 @@ policy "saves" {
 // next run completes the work, does nothing twice, and leaves an outcome for every extent
 // in the ledger.
 func TestExtentApplyKilled(t *testing.T) {
-	kills := testrun.Pick(9, 500) // 9: the first three triggers of killApply, for each policy
+	kills := testrun.Pick(9, 500) // 9 is three kills per case, one for each of the first three triggers in killApply
 	if testing.Short() {
 		kills = 6
 	}
 	for i, test := range []struct{ policy, management string }{{"deletes", "Manual"}, {"saves", "Manual"}, {"saves", "Archive"}} {
 		t.Run(test.policy+" under "+test.management, func(t *testing.T) {
 			t.Parallel()
-			fixture := newExtentCrashTest(t, test.policy, test.management)
-			fixture.rand = testrun.Rand(i)
-			fixture.calibrate()
+			ect := newExtentCrashTest(t, test.policy, test.management)
+			ect.rand = testrun.Rand(i)
+			ect.calibrate()
 			for n := range kills / 3 {
-				fixture.killApply(n)
+				ect.killApply(n)
 				if t.Failed() {
 					t.Fatalf("failed at kill %d", n)
 				}
 				// Every eighth kill is followed by a complete apply.
 				if n%8 == 7 {
-					fixture.applyAndCheck()
+					ect.applyAndCheck()
 				}
 			}
-			fixture.applyAndCheck()
-			t.Logf("kills by phase: %v; an apply takes %s", fixture.killsByPhase, fixture.applyDuration)
+			ect.applyAndCheck()
+			t.Logf("kills by phase: %v; an apply takes %s", ect.killsByPhase, ect.applyDuration)
 		})
 	}
 }
@@ -83,25 +84,25 @@ type extentCrashTest struct {
 
 func newExtentCrashTest(t *testing.T, policy, management string) *extentCrashTest {
 	t.Helper()
-	s := &site{t: t, home: t.TempDir(), policy: policy}
-	fixture := &extentCrashTest{crashTest: &crashTest{site: s, killsByPhase: map[string]int{}}, digests: map[string]string{}}
+	f := &fixture{t: t, home: t.TempDir(), policy: policy}
+	ect := &extentCrashTest{crashTest: &crashTest{fixture: f, killsByPhase: map[string]int{}}, digests: map[string]string{}}
 	for _, dir := range []string{"mqhk.d", "tmp"} {
-		s.must(os.Mkdir(s.path(dir), 0o700))
+		f.must(os.Mkdir(f.path(dir), 0o700))
 	}
 	var err error
-	fixture.host, err = fakemq.New(s.path("machine"))
-	s.must(err)
-	m, err := fixture.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
-	s.must(err)
-	fixture.logDir = m.ActiveDir()
-	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(extentPolicies+localConnectionHCL(fixture.host, "QM1")), 0o600))
-	s.mqhk("run", "--policy", policy)
-	fixture.recordDigests()
-	return fixture
+	ect.host, err = fakemq.New(f.path("machine"))
+	f.must(err)
+	m, err := ect.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
+	f.must(err)
+	ect.logDir = m.ActiveDir()
+	f.must(os.WriteFile(f.path("mqhk.d", "site.hcl"), []byte(extentPolicies+localConnectionHCL(ect.host, "QM1")), 0o600))
+	f.mqhk("run", "--policy", policy)
+	ect.recordDigests()
+	return ect
 }
 
-// recordDigests adds the complete extents to k.digests and checks that known ones are
-// unchanged.
+// recordDigests adds the digests of all extents but the one being written to ect.digests,
+// and checks that the extents seen earlier are unchanged.
 func (ect *extentCrashTest) recordDigests() {
 	ect.t.Helper()
 	current := mq.ExtentName(ect.manager().Current)
@@ -173,7 +174,8 @@ func (ect *extentCrashTest) calibrate() {
 	ect.checkExtents()
 }
 
-// killApply kills one apply. n selects the trigger.
+// killApply kills one apply. n is the number of the kill; it selects, in rotation, the
+// event that triggers the kill.
 func (ect *extentCrashTest) killApply(n int) {
 	ect.t.Helper()
 	ect.runWorkload()
@@ -202,7 +204,8 @@ func (ect *extentCrashTest) extentDeleted() func() bool {
 	return func() bool { return ect.countFiles(ect.logDir, ".LOG") < before }
 }
 
-// copyStarted returns a trigger that fires when a new file appears in the store.
+// copyStarted returns a trigger that fires when a new file appears in the store. Under
+// the policy "deletes", which makes no copies, it fires at once.
 func (ect *extentCrashTest) copyStarted() func() bool {
 	dir := ect.path("vault", "QM1.qm")
 	before := ect.countFiles(dir, "")
@@ -222,8 +225,9 @@ func (*extentCrashTest) countFiles(dir, suffix string) int {
 	return n
 }
 
-// checkExtents checks that every extent needed for recovery is unchanged and is where the
-// policy guarantees it, and that every verified copy is complete.
+// checkExtents checks that every extent needed for recovery is unchanged on the system
+// or, if the policy allows that, has a copy in the store. It also checks that every
+// verified copy is complete.
 func (ect *extentCrashTest) checkExtents() {
 	ect.t.Helper()
 	m := ect.manager()
@@ -310,14 +314,14 @@ func (ect *extentCrashTest) applyAndCheck() {
 func TestConcurrentExtentApplies(t *testing.T) {
 	rounds := testrun.Pick(1, 20)
 	t.Parallel()
-	fixture := newExtentCrashTest(t, "saves", "Manual")
+	ect := newExtentCrashTest(t, "saves", "Manual")
 	refused := 0
 	for range rounds {
-		fixture.runWorkload()
-		applies := []*process{fixture.start(fixture.applyArgs("--format", "json")...), fixture.start(fixture.applyArgs("--format", "json")...)}
+		ect.runWorkload()
+		applies := []*process{ect.start(ect.applyArgs("--format", "json")...), ect.start(ect.applyArgs("--format", "json")...)}
 		worked := 0
 		for _, p := range applies {
-			switch outcome, reason := fixture.waitOutcome(p); outcome {
+			switch outcome, reason := ect.waitOutcome(p); outcome {
 			case "worked":
 				worked++
 			case "refused":
@@ -329,11 +333,11 @@ func TestConcurrentExtentApplies(t *testing.T) {
 		if worked == 0 {
 			t.Errorf("neither apply did any work:\n%s\n%s", &applies[0].out, &applies[1].out)
 		}
-		fixture.applyAndCheck()
+		ect.applyAndCheck()
 	}
-	if n := checkAuditLog(t, fixture.auditLog()).overlaps; n > 0 {
+	if n := checkAuditLog(t, ect.auditLog()).overlaps; n > 0 {
 		t.Errorf("%d leases were acquired while another was held", n)
 	}
-	fixture.checkNoOrphans()
+	ect.checkNoOrphans()
 	t.Logf("%d of %d applies were refused", refused, 2*rounds)
 }

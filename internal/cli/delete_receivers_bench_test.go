@@ -76,7 +76,7 @@ func createBacklog(b *testing.B, dir string) {
 //	go test ./internal/cli -run '^$' -bench DeleteTenThousand -benchtime 1x
 func BenchmarkDeleteTenThousand(b *testing.B) {
 	dir := b.TempDir()
-	binary, template := filepath.Join(dir, "mqhk"), filepath.Join(dir, "whole")
+	binary, template := filepath.Join(dir, "mqhk"), filepath.Join(dir, "template")
 	runCommand := func(name string, args ...string) string {
 		b.Helper()
 		c := exec.Command(name, args...)

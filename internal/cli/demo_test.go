@@ -34,7 +34,8 @@ func runDemo(t *testing.T, want int, args ...string) string {
 // because each new queue manager writes a unique ID to its log, as a real one does.
 var digestPattern = regexp.MustCompile(`SHA-256 [0-9a-f]{64}`)
 
-// readDemoReports returns the JSON reports of a demo, without digests and run sections.
+// readDemoReports returns the JSON reports of a demo by name, without the parts that
+// differ between runs: the digests and the "run" section.
 func readDemoReports(t *testing.T, dir string) map[string]any {
 	t.Helper()
 	all := map[string]any{}
@@ -93,8 +94,9 @@ func writeFile(t *testing.T, path, content string) {
 	}
 }
 
-// A demo replaces the directory of one that was killed at any point. The same seed gives
-// the same reports, apart from the run section, regardless of what was there before.
+// A demo can reuse the directory of an earlier demo that was killed at any point. The
+// same seed gives the same reports, apart from the "run" section (IDs and times),
+// regardless of what the directory held before.
 func TestDemoAfterKills(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()

@@ -197,16 +197,16 @@ func (r *pageRunner) useFakeHost(h *fakemq.Host) string {
 	)
 	r.rewrite = func(text string) string {
 		if command, ok := strings.CutPrefix(text, "mqhk "); ok && !strings.Contains(command, "--config") {
-			text = "mqhk --config /etc/mqhk --state /var/lib/mqhk " + command // the page's alias
+			text = "mqhk --config /etc/mqhk --state /var/lib/mqhk " + command // the page defines a shell alias that adds these flags
 		}
 		return replacer.Replace(text)
 	}
 	return h.Bin
 }
 
-// newGroupSite returns a fake z/OS system that runs the group QSG1, and a reference
-// transcript of the group.
-func newGroupSite(t *testing.T) (*jobtest.Site, []byte) {
+// newFakeZOS returns a fake z/OS system that runs the queue-sharing group QSG1, and a
+// reference transcript of the group.
+func newFakeZOS(t *testing.T) (*jobtest.Site, []byte) {
 	t.Helper()
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 3, Archives: 8})
 	g.Repository, g.Log = nil, nil // the job does not query them
@@ -226,7 +226,7 @@ func TestZOSPage(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	runner := newPageRunner(t, "zos.md")
-	site, reference := newGroupSite(t)
+	system, reference := newFakeZOS(t)
 	submit := func(job, path, file string) func() {
 		return func() {
 			t.Helper()
@@ -234,10 +234,10 @@ func TestZOSPage(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := site.Submit(t.Context(), string(jcl)); err != nil {
+			if err := system.Submit(t.Context(), string(jcl)); err != nil {
 				t.Fatal(err)
 			}
-			if err := os.WriteFile(filepath.Join(runner.dir, file), site.Files[path], 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(runner.dir, file), system.Files[path], 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -274,30 +274,31 @@ func planOnTranscript(t *testing.T, policy, transcriptPath string) any {
 	return report
 }
 
-// If the job has no backup table to read, the plan reports that the result of RECOVER is
-// unknown. If a job step failed, the plan names the step.
+// The output of one step of the collector job is truncated, and the job has no table of
+// structure backups to read. The plan must name the failed step and report that it is not
+// known whether RECOVER CFSTRUCT would succeed.
 func TestZOSFailedStep(t *testing.T) {
 	skipIfShort(t)
-	site, _ := newGroupSite(t)
+	system, _ := newFakeZOS(t)
 	dir := t.TempDir()
 	const header = "JOB QMA2: CSQJU004"
-	site.Fails = map[string]jobtest.Failure{header: jobtest.Truncated}
+	system.Fails = map[string]jobtest.Failure{header: jobtest.Truncated}
 	var jcl, stderr bytes.Buffer
 	args := []string{"collector", "zos", "--group", "QSG1", "--zone", "Europe/Berlin", "--output", "/u/me/a", "--bsds", "MQ.*.BSDS01"}
-	for _, m := range site.Group.Members {
+	for _, m := range system.Group.Members {
 		args = append(args, "--member", m.Name)
 	}
-	for _, s := range site.Group.Structures {
+	for _, s := range system.Group.Structures {
 		args = append(args, "--structure", s.Name+"="+s.Defined.DSGroup)
 	}
 	if code := execute(args, &jcl, &stderr); code != 0 {
 		t.Fatal(stderr.String())
 	}
-	if err := site.Submit(t.Context(), jcl.String()); err != nil {
+	if err := system.Submit(t.Context(), jcl.String()); err != nil {
 		t.Fatal(err)
 	}
 	transcriptPath := filepath.Join(dir, "a.mqt")
-	if err := os.WriteFile(transcriptPath, site.Files["/u/me/a"], 0o600); err != nil {
+	if err := os.WriteFile(transcriptPath, system.Files["/u/me/a"], 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("XDG_CONFIG_HOME", dir)
@@ -350,6 +351,8 @@ func TestArchiveZOSPage(t *testing.T) {
 	}
 }
 
+// configuredGroup configures the group QSG1 with the example transcript as its
+// connection.
 const configuredGroup = `sharing_group "QSG1" {
   members              = ["QMA1", "QMA2", "QMBK"]
   backup_queue_manager = "QMBK"

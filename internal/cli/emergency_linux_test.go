@@ -18,59 +18,64 @@ import (
 )
 
 // expect runs mqhk and checks its exit status and that its output contains text.
-func (s *site) expect(status int, text string, args ...string) string {
-	s.t.Helper()
-	got, out := s.try(args...)
+func (f *fixture) expect(status int, text string, args ...string) string {
+	f.t.Helper()
+	got, out := f.try(args...)
 	out = strings.Join(strings.Fields(out), " ") // reports wrap lines
 	if got != status || !strings.Contains(out, text) {
-		s.t.Fatalf("mqhk %v: exit status %d, want %d and %q in:\n%s", args, got, status, text, out)
+		f.t.Fatalf("mqhk %v: exit status %d, want %d and %q in:\n%s", args, got, status, text, out)
 	}
 	return out
 }
 
-// siteWithMount returns a site that has dir on a small file system of its own.
-func siteWithMount(t *testing.T, dir string) *crashTest {
+// newFixtureWithTmpfs returns a fixture whose subdirectory dir is a small file system of
+// its own, which the test can fill up.
+func newFixtureWithTmpfs(t *testing.T, dir string) *crashTest {
 	t.Helper()
-	fixture := &crashTest{site: &site{t: t, home: t.TempDir(), policy: "least"}}
-	fixture.mountTmpfs(dir)
-	fixture.populate(1)
-	return fixture
+	ct := &crashTest{fixture: &fixture{t: t, home: t.TempDir(), policy: "least"}}
+	ct.mountTmpfs(dir)
+	ct.populate(1)
+	return ct
 }
 
+// When the file system of the state directory is full, the commands needed in an
+// emergency (plan and archive restore) still work, while apply and status report the
+// problem.
 func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 	skipIfShort(t)
 	for _, afterCrash := range []bool{false, true} {
 		t.Run(fmt.Sprint("afterCrash=", afterCrash), func(t *testing.T) {
 			t.Parallel()
-			fixture := siteWithMount(t, "state")
-			fixture.mqhk(fixture.applyArgs()...)
-			dir := fixture.path("state", service.LedgerDirName)
+			ct := newFixtureWithTmpfs(t, "state")
+			ct.mqhk(ct.applyArgs()...)
+			dir := ct.path("state", service.LedgerDirName)
 			l, err := ledger.Open(t.Context(), dir, ledger.Options{})
-			fixture.must(err)
+			ct.must(err)
 			_, err = l.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711"})
-			fixture.must(err)
+			ct.must(err)
 			files := map[string][]byte{}
-			if afterCrash { // the hold is only in the WAL
+			if afterCrash { // a crash leaves the hold only in SQLite's write-ahead log (WAL); save the files in that state
 				for _, name := range []string{ledger.FileName, ledger.FileName + "-wal"} {
 					files[name], err = os.ReadFile(filepath.Join(dir, name))
-					fixture.must(err)
+					ct.must(err)
 				}
 			}
-			fixture.must(l.Close())
+			ct.must(l.Close())
 			for name, content := range files {
-				fixture.must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
+				ct.must(os.WriteFile(filepath.Join(dir, name), content, 0o600))
 			}
-			fixture.fillDisk("state", 0)
+			ct.fillDisk("state", 0)
 
-			fixture.expect(0, "case 4711", "plan", "--policy", fixture.policy, "--need", "1MiB")
-			fixture.expect(cliutil.ExitFailed, "file system is full", fixture.applyArgs()...)
-			fixture.expect(cliutil.ExitCritical, "file system is full", "status", "--fail-on", "critical")
-			// A command that checkpoints the WAL frees the space of that file.
-			fixture.must(os.Remove(fixture.path("state", "filler")))
-			fixture.fillDisk("state", 0)
-			fixture.expect(0, "not recorded", "archive", "restore", "ORDERS", "AMQA000000")
-			if !slices.Contains(fixture.receivers(), "AMQA000000") {
-				t.Errorf("AMQA000000 was not restored: %v", fixture.receivers())
+			ct.expect(0, "case 4711", "plan", "--policy", ct.policy, "--need", "1MiB")
+			ct.expect(cliutil.ExitFailed, "file system is full", ct.applyArgs()...)
+			ct.expect(cliutil.ExitCritical, "file system is full", "status", "--fail-on", "critical")
+			// One of the commands above may have removed SQLite's write-ahead log and
+			// freed its space, so fill the disk again.
+			ct.must(os.Remove(ct.path("state", "filler")))
+			ct.fillDisk("state", 0)
+			ct.expect(0, "not recorded", "archive", "restore", "ORDERS", "AMQA000000")
+			if !slices.Contains(ct.receivers(), "AMQA000000") {
+				t.Errorf("AMQA000000 was not restored: %v", ct.receivers())
 			}
 		})
 	}
@@ -80,37 +85,39 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	fixture := siteWithMount(t, "state")
+	ct := newFixtureWithTmpfs(t, "state")
 	statusArgs := []string{"status", "--fail-on", "critical"}
-	fixture.mqhk(fixture.applyArgs()...)
-	fixture.fillDisk("state", 36<<10)
-	fixture.expect(cliutil.ExitFailed, "file system is full", fixture.applyArgs()...)
-	fixture.expect(cliutil.ExitCritical, "free at least 8 MiB", statusArgs...)
-	fixture.must(os.Remove(fixture.path("state", "filler")))
-	fixture.expect(0, "", statusArgs...)
+	ct.mqhk(ct.applyArgs()...)
+	ct.fillDisk("state", 36<<10)
+	ct.expect(cliutil.ExitFailed, "file system is full", ct.applyArgs()...)
+	ct.expect(cliutil.ExitCritical, "free at least 8 MiB", statusArgs...)
+	ct.must(os.Remove(ct.path("state", "filler")))
+	ct.expect(0, "", statusArgs...)
 }
 
 func TestStatusReportsFullStore(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	fixture := siteWithMount(t, "vault")
+	ct := newFixtureWithTmpfs(t, "vault")
 	statusArgs := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
-	fixture.fillDisk("vault", 0)
-	fixture.try(fixture.applyArgs()...)
-	fixture.mqhk("run", "--policy", fixture.policy) // a dry run does not clear the failure
-	fixture.expect(cliutil.ExitCritical, "no space left on device", statusArgs...)
-	fixture.must(os.Remove(fixture.path("vault", "filler")))
-	fixture.mqhk(fixture.applyArgs()...)
-	fixture.expect(0, "", statusArgs...)
+	ct.fillDisk("vault", 0)
+	ct.try(ct.applyArgs()...)
+	ct.mqhk("run", "--policy", ct.policy) // a dry run does not clear the failure
+	ct.expect(cliutil.ExitCritical, "no space left on device", statusArgs...)
+	ct.must(os.Remove(ct.path("vault", "filler")))
+	ct.mqhk(ct.applyArgs()...)
+	ct.expect(0, "", statusArgs...)
 }
 
+// If the directory of a store is missing, a plan says so instead of reporting the
+// receivers archived there as lost.
 func TestMissingStoreIsNotLostReceivers(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	s := newSite(t, "least", 1)
-	s.mqhk(s.applyArgs()...)
-	s.must(os.Rename(s.path("vault"), s.path("vault.x")))
-	out := s.expect(cliutil.ExitCritical, `store "vault" is missing`, "plan", "--policy", s.policy)
+	f := newFixture(t, "least", 1)
+	f.mqhk(f.applyArgs()...)
+	f.must(os.Rename(f.path("vault"), f.path("vault.x")))
+	out := f.expect(cliutil.ExitCritical, `store "vault" is missing`, "plan", "--policy", f.policy)
 	if strings.Contains(out, "receiver-lost") {
 		t.Errorf("receivers are reported lost:\n%s", out)
 	}
@@ -124,38 +131,40 @@ func TestTamperedLedgerBlocksDeletion(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t, "least", 1)
-			s.mqhk("hold", "ORDERS", "--reason", "case 4711")
-			s.mqhk("run", "--policy", s.policy)
-			db, err := sql.Open("sqlite", s.path("state", service.LedgerDirName, ledger.FileName))
-			s.must(err)
+			f := newFixture(t, "least", 1)
+			f.mqhk("hold", "ORDERS", "--reason", "case 4711")
+			f.mqhk("run", "--policy", f.policy)
+			db, err := sql.Open("sqlite", f.path("state", service.LedgerDirName, ledger.FileName))
+			f.must(err)
 			_, err = db.Exec(statement)
-			s.must(errors.Join(err, db.Close()))
-			before := len(s.receivers())
+			f.must(errors.Join(err, db.Close()))
+			before := len(f.receivers())
 
 			const advice = "move it aside"
 			if name == "hold deleted" {
-				s.expect(cliutil.ExitCritical, advice, "plan", "--policy", s.policy)
-				s.expect(cliutil.ExitCritical, advice, "status", "--fail-on", "critical")
+				f.expect(cliutil.ExitCritical, advice, "plan", "--policy", f.policy)
+				f.expect(cliutil.ExitCritical, advice, "status", "--fail-on", "critical")
 			}
-			s.expect(cliutil.ExitCritical, advice, "history", "accept", "--reason", "try")
-			s.expect(cliutil.ExitCritical, advice, s.applyArgs()...)
-			s.expect(cliutil.ExitCritical, advice, "archive", "prune", "ORDERS", "--apply")
-			s.expect(cliutil.ExitCritical, "ledger-broken", "status", "--fail-on", "critical")
-			if after := len(s.receivers()); after != before {
+			f.expect(cliutil.ExitCritical, advice, "history", "accept", "--reason", "try")
+			f.expect(cliutil.ExitCritical, advice, f.applyArgs()...)
+			f.expect(cliutil.ExitCritical, advice, "archive", "prune", "ORDERS", "--apply")
+			f.expect(cliutil.ExitCritical, "ledger-broken", "status", "--fail-on", "critical")
+			if after := len(f.receivers()); after != before {
 				t.Fatalf("%d of %d receivers left", after, before)
 			}
 
-			s.must(os.Rename(s.path("state", service.LedgerDirName), s.path("state", "damaged")))
-			s.expect(cliutil.ExitCritical, "first-run", s.applyArgs()...)
-			s.mqhk(s.applyArgs()...)
-			if len(s.receivers()) >= before {
+			f.must(os.Rename(f.path("state", service.LedgerDirName), f.path("state", "damaged")))
+			f.expect(cliutil.ExitCritical, "first-run", f.applyArgs()...)
+			f.mqhk(f.applyArgs()...)
+			if len(f.receivers()) >= before {
 				t.Error("nothing was deleted with the new ledger")
 			}
 		})
 	}
 }
 
+// If the configuration files change after the agent has loaded them, its scheduled runs
+// delete nothing until the change is reverted.
 func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -172,30 +181,30 @@ func TestAgentDoesNotApplyChangedConfiguration(t *testing.T) {
   }
 }
 `
-	s := newSite(t, "least", 1)
-	file, added := s.path("policy.hcl"), s.path("mqhk.d", "added.hcl")
-	s.must(os.WriteFile(file, []byte(policy), 0o600))
+	f := newFixture(t, "least", 1)
+	file, added := f.path("policy.hcl"), f.path("mqhk.d", "added.hcl")
+	f.must(os.WriteFile(file, []byte(policy), 0o600))
 	a := newTestApp()
-	a.ConfigPath, a.StateDir = s.path("mqhk.d"), s.path("state")
-	s.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *agent.Agent) error {
-		before := len(s.receivers())
+	a.ConfigPath, a.StateDir = f.path("mqhk.d"), f.path("state")
+	f.must(a.Service().WithAgent(t.Context(), service.Selection{Policies: []string{file}}, func(daemon *agent.Agent) error {
+		before := len(f.receivers())
 		runTask := func(key string, wantBlocked bool) {
 			t.Helper()
 			record, err := daemon.Run(t.Context(), agent.ScheduledRun{Task: daemon.Tasks[0], Key: key})
-			s.must(err)
+			f.must(err)
 			findings := record.Targets[0].Findings
 			blocked := slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == finding.ConfigChanged })
-			if after := len(s.receivers()); blocked != wantBlocked || (after == before) != wantBlocked {
+			if after := len(f.receivers()); blocked != wantBlocked || (after == before) != wantBlocked {
 				t.Fatalf("%s: %d of %d receivers left; findings: %v", key, after, before, findings)
 			}
 		}
 
-		s.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
+		f.must(os.WriteFile(file, []byte(strings.Replace(policy, `"apply"`, `"plan"`, 1)), 0o600))
 		runTask("mode changed", true)
-		s.must(os.WriteFile(file, []byte(policy), 0o600))
-		s.must(os.WriteFile(added, []byte("typo {"), 0o600))
+		f.must(os.WriteFile(file, []byte(policy), 0o600))
+		f.must(os.WriteFile(added, []byte("typo {"), 0o600))
 		runTask("invalid file added", true)
-		s.must(os.Remove(added))
+		f.must(os.Remove(added))
 		runTask("changes reverted", false)
 		return nil
 	}))

@@ -6,7 +6,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// Shell completion offers only the formats that a command supports.
+// Shell completion offers only the values of --format that a command supports. The table
+// gives their number for each command.
 func TestCompleteFormats(t *testing.T) {
 	root := newTestApp().root()
 	for command, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {

@@ -37,14 +37,14 @@ func writeGroupConfig(tb testing.TB, g zos.Group) (dir string, size int) {
 		members = append(members, strconv.Quote(m.Name))
 	}
 	text := zostest.Transcript(g, zostest.CommandServer)
-	site := fmt.Appendf(nil, `sharing_group %q {
+	config := fmt.Appendf(nil, `sharing_group %q {
   members              = [%s]
   backup_queue_manager = "QMBK"
   zone                 = "Europe/Berlin"
   connection "transcript" { path = "group.mqt" }
 }`, g.Name, strings.Join(members, ", "))
 	dir = tb.TempDir()
-	for name, content := range map[string][]byte{"group.mqt": text, "site.hcl": site} {
+	for name, content := range map[string][]byte{"group.mqt": text, "site.hcl": config} {
 		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			tb.Fatal(err)
 		}
@@ -53,8 +53,8 @@ func writeGroupConfig(tb testing.TB, g zos.Group) (dir string, size int) {
 }
 
 // moveToLedger moves the history and notes of g into the ledger in the state directory,
-// as earlier runs and jobs would have recorded them. The last data set appears to have
-// expanded since.
+// as earlier runs and jobs would have recorded them. The last data set is recorded with
+// one extent fewer than it has now, so that it appears to have expanded since.
 func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	tb.Helper()
 	must := func(err error) {
@@ -94,8 +94,8 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	g.History, g.Notes, g.Holds = nil, nil, nil
 }
 
-// historyCounter is a Querier that sends HISTORY queries to history and counts the rows
-// returned.
+// historyCounter is a Querier that sends queries about earlier runs (language mq.History)
+// to history and counts the rows returned. All other queries go to the embedded Querier.
 type historyCounter struct {
 	mq.Querier
 	history mq.Querier
@@ -123,9 +123,10 @@ func (c clocklessQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, e
 	return mq.Response{Body: response.Body}, err
 }
 
-// A plan that queries only parts of the history equals a plan on the full history. This
-// also holds for data sets that are charted without a forecast, for responses without a
-// time, and for a transcript recorded with fewer charts.
+// The smdsexpand plugin queries only the parts of the history that it needs. Its plan
+// must equal the plan that it makes when given the full history. This also holds for data
+// sets that are charted without a forecast, for responses without a time, and for a
+// transcript recorded with fewer charts.
 func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	skipIfShort(t)
 	g, state := zostest.Group(zostest.Size{Members: 8, Structures: 16, Days: 4, Archives: 5}), t.TempDir()

@@ -48,7 +48,7 @@ func newTestApp() *app { return newApp(testBuild, io.Discard, io.Discard) }
 // depending on how it was started.
 func TestMain(m *testing.M) {
 	fakemq.Main()           // does not return if started as an IBM MQ command
-	if !testrun.Nightly() { // the nightly run has the full-size walkthrough
+	if !testrun.Nightly() { // only the nightly test run uses the demo's full-size workload
 		demo.UseSmallWorkload()
 	}
 	if sum := os.Getenv(envSelfHash); sum != "" {

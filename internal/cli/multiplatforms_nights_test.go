@@ -23,12 +23,12 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Each policy is applied every night (thirty nights in the nightly run) to a busy
-// simulated Multiplatforms queue manager. After each apply, both a restart after a crash
-// and the media recovery of all queues must bring back every committed persistent
-// message. Under conservative the log on the system must be enough; under fast-startup
-// extents may be restored from the store. On this platform aggressive only reports and
-// deletes nothing.
+// Each policy is applied once per simulated night (thirty in the nightly test run) to a
+// busy simulated Multiplatforms queue manager. After each apply, both a restart after a
+// crash and the media recovery of all queues must bring back every committed persistent
+// message. Under the policy "conservative" the log on the system must be enough; under
+// "fast-startup" extents may be restored from the store. On this platform "aggressive"
+// only reports and deletes nothing.
 func TestMultiplatformsNights(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -58,7 +58,7 @@ type multiNights struct {
 	dir      string
 	estate   string
 	random   *rand.Rand
-	deleted  int // extents
+	deleted  int // number of extents deleted
 	restored int // media recoveries that needed a restore
 }
 

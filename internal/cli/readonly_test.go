@@ -15,18 +15,18 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// newUsedSite creates a configuration, state directory, store and estate with some
-// history: an apply has saved and deleted receivers, time has passed, a receiver was
+// newFixtureWithHistory creates a configuration, state directory, store and estate with
+// some history: an apply has saved and deleted receivers, time has passed, a receiver was
 // restored, and there is a hold and a note. It returns the global flags and the
 // directories by name.
-func newUsedSite(t *testing.T) (args []string, dirs map[string]string) {
+func newFixtureWithHistory(t *testing.T) (args []string, dirs map[string]string) {
 	t.Helper()
 	dir := t.TempDir()
 	dirs = map[string]string{}
 	for _, name := range []string{"config", "state", "vault", "estate"} {
 		dirs[name] = filepath.Join(dir, name)
 	}
-	site := `queue_manager "ORDERS" {
+	config := `queue_manager "ORDERS" {
   platform = "ibmi"
   connection "sim" {
     estate = "../estate"
@@ -41,7 +41,7 @@ store "vault" {
 }
 `
 	err := os.Mkdir(dirs["config"], 0o700)
-	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(site), 0o600)); err != nil {
+	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(config), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	args = []string{"--config", dirs["config"], "--state", dirs["state"]}
@@ -49,7 +49,7 @@ store "vault" {
 	sim := func(command ...string) {
 		mqhk(t, append([]string{"sim", "--estate", dirs["estate"]}, command...)...)
 	}
-	testrun.Fixture(t, "used site", dir, func() {
+	testrun.Fixture(t, "fixture with history", dir, func() {
 		sim("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
 		sim("workload", "ORDERS", "office", "--seed", "5")
 		sim("advance", "10h")
@@ -67,7 +67,7 @@ store "vault" {
 // (including SQLite's auxiliary files), the store or the estate.
 func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 	skipIfShort(t)
-	args, dirs := newUsedSite(t)
+	args, dirs := newFixtureWithHistory(t)
 	snapshotAll := func() map[string]string {
 		all := map[string]string{}
 		for _, dir := range dirs {
@@ -100,7 +100,7 @@ func TestReadOnlyCommandsChangeNothing(t *testing.T) {
 // equals a direct plan.
 func TestTranscriptIncludesAgentState(t *testing.T) {
 	skipIfShort(t)
-	args, dirs := newUsedSite(t)
+	args, dirs := newFixtureWithHistory(t)
 	file := filepath.Join(t.TempDir(), "recorded.mqt")
 	mqhk(t, append(args, "target", "record", "-o", file)...)
 	text, err := os.ReadFile(file)
@@ -119,11 +119,12 @@ func TestTranscriptIncludesAgentState(t *testing.T) {
 	direct := planJSONWith(t, args, planArgs...)
 	noLedger := []string{"--config", dirs["config"], "--state", filepath.Join(t.TempDir(), "none")}
 	planArgs = append(planArgs, "--transcript", file)
-	// Local copies without their ledger mean that local holds may be missing.
+	// The store has copies but this ledger is empty, so the state directory is probably
+	// the wrong one and holds may be missing. The plan must warn about that.
 	if !strings.Contains(fmt.Sprint(planJSONWith(t, noLedger, planArgs...)), "ledger-empty") {
 		t.Error("no ledger-empty finding with the wrong state directory")
 	}
-	// Another machine has neither the ledger nor the store.
+	// Remove the store too, as on another machine that has only the transcript.
 	if err := os.RemoveAll(filepath.Join(dirs["config"], "..", "vault")); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// The exit codes of a run have the precedence ExitPlugin, ExitFailed, ExitCritical, 0.
+// If several exit codes apply to a run, the first of ExitPlugin, ExitFailed and
+// ExitCritical is used.
 func TestRunExitError(t *testing.T) {
 	actions := func(outcomes ...string) record.Target {
 		var target record.Target

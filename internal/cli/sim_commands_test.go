@@ -91,14 +91,14 @@ func writeLocalConnection(t *testing.T, estate, dir, config string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	site, err := e.HostOf("QM1")
+	host, err := e.HostOf("QM1")
 	if err == nil {
 		err = errors.Join(e.Close(t.Context()), os.MkdirAll(config, 0o700))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	block := fmt.Sprintf("queue_manager \"QM1\" {\n  platform = \"multiplatforms\"\n  zone = \"Europe/Berlin\"\n  connection \"local\" {\n    bin = %q\n    data = %q\n  }\n}\n", bin, site.DataRoot())
+	block := fmt.Sprintf("queue_manager \"QM1\" {\n  platform = \"multiplatforms\"\n  zone = \"Europe/Berlin\"\n  connection \"local\" {\n    bin = %q\n    data = %q\n  }\n}\n", bin, host.DataRoot())
 	if err := os.WriteFile(filepath.Join(config, "QM1.hcl"), []byte(block), 0o600); err != nil {
 		t.Fatal(err)
 	}

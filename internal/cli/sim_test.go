@@ -163,9 +163,9 @@ func waitForChange(t *testing.T, name string, times int) {
 	}
 }
 
-// An unreadable queue manager is reported by "sim status" and by a plan, which exits with
-// 3. Its estate still opens after being moved, and "sim control" still works for another
-// queue manager.
+// A queue manager with an empty qm.ini is reported as unreadable by "sim status" and by a
+// plan, which exits with status 3. Its estate still opens after being moved, and "sim
+// control" still works for another queue manager.
 func TestUnreadableQueueManagerIsReported(t *testing.T) {
 	skipIfShort(t)
 	estate := filepath.Join(t.TempDir(), "estate")
@@ -243,8 +243,9 @@ func TestGroupPlanIsReadOnlyAndEqualsTranscriptPlan(t *testing.T) {
 	}
 }
 
-// Package core/sim/zos/zostest injects kills at every kind of disk operation and
-// compares all messages. This test kills the real process.
+// Killing the simulator process of a queue-sharing group loses no persistent message.
+// Package core/sim/zos/zostest covers this in more detail with simulated kills at every
+// kind of disk operation; this test kills a real process.
 func TestKilledGroupLosesNoMessage(t *testing.T) {
 	skipIfShort(t)
 	estate, sim := simulatedGroup(t)

@@ -104,7 +104,8 @@ func (j compromisedJournal) Plan(ctx context.Context, request plugins.Request, h
 type hostilePlugin struct{}
 
 // attacks maps each attack to a function that builds its action. "ask" and "perform" plan
-// no action; they call the host directly. In a command, @ stands for the segment's name.
+// no action; they try to run the command during planning, as a query or through the
+// executor. In a command, @ stands for the segment's name.
 var attacks = map[string]func(a plugins.Action) plugins.Action{
 	"delete": func(a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindDelete
@@ -187,7 +188,7 @@ func (hostilePlugin) Perform(ctx context.Context, a plugins.Action, executor plu
 // or the store.
 func TestHostilePluginChangesNothing(t *testing.T) {
 	skipIfShort(t)
-	args, dirs := newUsedSite(t)
+	args, dirs := newFixtureWithHistory(t)
 	dirs["plugins"] = filepath.Join(filepath.Dir(dirs["config"]), "plugins")
 	program, err := os.ReadFile(pluginFile(t, "grabby"))
 	if err == nil {
@@ -196,9 +197,9 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["plugins"], "mqhk-plugin-grabby"), program, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	site := "plugins {\n  directory = \"../plugins\"\n}\n"
+	config := "plugins {\n  directory = \"../plugins\"\n}\n"
 	for attack := range attacks {
-		site += fmt.Sprintf(`policy %q {
+		config += fmt.Sprintf(`policy %q {
   task "grabby" "all" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -212,7 +213,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 }
 `, attack, attack)
 	}
-	if err := os.WriteFile(filepath.Join(dirs["config"], "grabby.hcl"), []byte(site), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dirs["config"], "grabby.hcl"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	mqhk(t, append(args, "plugin", "lock", "grabby")...)

@@ -24,9 +24,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The agent applies each bundled policy to a queue-sharing group, for thirty
-// nights in the nightly run. Then the structure fails, and RECOVER must return
-// exactly the persistent messages.
+// The agent applies each bundled policy to a simulated queue-sharing group for one or two
+// simulated nights (thirty in the nightly test run). Then the CF structure fails, and
+// RECOVER CFSTRUCT must bring back exactly the persistent messages.
 func TestZOSNights(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestZOSNights(t *testing.T) {
 		interval    time.Duration // between structure backups
 		altersSMDS  bool
 		removes     string // the command for unneeded archive logs
-		generations int    // page set backups whose log is kept
+		generations int    // number of recent page set backups whose archive logs are kept
 	}{
 		{"conservative", 1, time.Hour, false, "DELETE", 2},
 		{"fast-startup", 1, 30 * time.Minute, true, "HMIGRATE", 2},
@@ -56,7 +56,7 @@ func TestZOSNights(t *testing.T) {
 	}
 }
 
-// groupNights is the history of one policy on one group.
+// groupNights is the state of TestZOSNights for one policy.
 type groupNights struct {
 	*testing.T
 	dir     string
@@ -69,6 +69,7 @@ type groupNights struct {
 	archivesAtBackup []int
 }
 
+// doneCommand is a command that the agent ran successfully on a member of the group.
 type doneCommand struct {
 	at           time.Time
 	member, text string
@@ -153,6 +154,8 @@ func (n *groupNights) runAgent(nights int) {
 	}
 }
 
+// fillDataSet puts large messages until the shared message data set (SMDS) of QM01 is 82%
+// full.
 func (n *groupNights) fillDataSet() {
 	n.withEstate(func(e *sim.Estate) error {
 		err := e.Group("QSG1").Connect("QSG1").Define(n.Context(), largeQueue)
@@ -163,8 +166,9 @@ func (n *groupNights) fillDataSet() {
 	})
 }
 
+// backUpPageSets records a page set backup with "mqhk note", as a backup job would.
 func (n *groupNights) backUpPageSets() {
-	n.sim("mqsc", "QMBK", "ARCHIVE LOG") // a checkpoint, so that each note has its own RBA
+	n.sim("mqsc", "QMBK", "ARCHIVE LOG") // takes a checkpoint, so that each backup is recorded with a different log position (RBA)
 	n.mqhk("note", "pageset-backup", "QSG1")
 	n.withEstate(func(e *sim.Estate) error {
 		n.archivesAtBackup = append(n.archivesAtBackup, e.Group("QSG1").Status().Members[0].Archives)

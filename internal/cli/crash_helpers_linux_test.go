@@ -64,6 +64,9 @@ func (ct *crashTest) managerState() string {
 
 const strmqm = "STRMQM MQMNAME(ORDERS)"
 
+// startManager starts the queue manager. The policy "least" archives and deletes even the
+// receivers that a restart needs, so if the start fails for lack of a receiver (AMQ7432),
+// startManager restores them and tries again.
 func (ct *crashTest) startManager() {
 	ct.t.Helper()
 	status, out := ct.try("sim", "cl", "ORDERS", strmqm)
@@ -95,7 +98,8 @@ func (ct *crashTest) applyAndCheck() {
 	ct.checkLedger()
 }
 
-// recordImages records media images manually.
+// recordImages attaches a new receiver and records media images of all objects, as an
+// operator would.
 func (ct *crashTest) recordImages(e *sim.Estate) {
 	ct.t.Helper()
 	for _, text := range []string{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"} {
@@ -104,7 +108,9 @@ func (ct *crashTest) recordImages(e *sim.Estate) {
 	}
 }
 
-// checkLedger compares the receivers and copies that exist with the ledger.
+// checkLedger checks that the ledger verifies, that every intent has been reconciled, and
+// that every receiver that is gone was deleted once, with a recorded outcome and, if the
+// policy saves receivers, a verified copy.
 func (ct *crashTest) checkLedger() {
 	ct.t.Helper()
 	ct.mqhk("history", "verify")
@@ -172,7 +178,8 @@ func (ct *crashTest) checkNoLeftovers() {
 }
 
 // checkMediaRecovery crashes the queue manager, damages every queue and checks that media
-// recovery brings back all messages. Only the policy "least" may need a restore first.
+// recovery brings back all messages. Only the policy "least", which keeps required
+// receivers in the store instead of on the system, may need a restore first.
 func (ct *crashTest) checkMediaRecovery() {
 	ct.t.Helper()
 	ct.runWorkload()
@@ -220,50 +227,50 @@ type auditBody struct {
 
 // database opens the ledger's database read-only, bypassing package ledger, so that
 // whatever a killed process left there stays unchanged.
-func (s *site) database() *sql.DB {
-	s.t.Helper()
-	if s.db == nil {
-		file := url.URL{Scheme: "file", Path: s.path("state", service.LedgerDirName, ledger.FileName), RawQuery: "mode=ro"}
+func (f *fixture) database() *sql.DB {
+	f.t.Helper()
+	if f.db == nil {
+		file := url.URL{Scheme: "file", Path: f.path("state", service.LedgerDirName, ledger.FileName), RawQuery: "mode=ro"}
 		db, err := sql.Open("sqlite", file.String())
-		s.must(err)
+		f.must(err)
 		db.SetMaxOpenConns(1)
-		s.t.Cleanup(s.closeDatabase)
-		s.db = db
+		f.t.Cleanup(f.closeDatabase)
+		f.db = db
 	}
-	return s.db
+	return f.db
 }
 
 // closeDatabase closes the test's connection, so that it does not affect mqhk.
-func (s *site) closeDatabase() {
-	if s.db != nil {
-		_ = s.db.Close() // read-only
-		s.db = nil
+func (f *fixture) closeDatabase() {
+	if f.db != nil {
+		_ = f.db.Close() // read-only
+		f.db = nil
 	}
 }
 
 // lastAuditSeq returns the sequence number of the last audit log row, or 0 if it cannot
 // be read at the moment.
-func (s *site) lastAuditSeq() (n int64) {
-	if s.database().QueryRowContext(s.t.Context(), "SELECT coalesce(max(seq), 0) FROM trail").Scan(&n) != nil {
+func (f *fixture) lastAuditSeq() (n int64) {
+	if f.database().QueryRowContext(f.t.Context(), "SELECT coalesce(max(seq), 0) FROM trail").Scan(&n) != nil {
 		return 0 // another process is opening the database
 	}
 	return n
 }
 
 // auditLog returns all rows of the audit log. No process may be writing to it.
-func (s *site) auditLog() []auditRow {
-	s.t.Helper()
-	defer s.closeDatabase()
-	rows, err := s.database().QueryContext(s.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
-	s.must(err)
+func (f *fixture) auditLog() []auditRow {
+	f.t.Helper()
+	defer f.closeDatabase()
+	rows, err := f.database().QueryContext(f.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
+	f.must(err)
 	defer rows.Close()
 	var all []auditRow
 	for rows.Next() {
 		var r auditRow
-		s.must(rows.Scan(&r.seq, &r.kind, &r.target, &r.task, &r.run, &r.body))
+		f.must(rows.Scan(&r.seq, &r.kind, &r.target, &r.task, &r.run, &r.body))
 		all = append(all, r)
 	}
-	s.must(rows.Err())
+	f.must(rows.Err())
 	return all
 }
 

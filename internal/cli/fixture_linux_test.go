@@ -24,11 +24,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// siteConfiguration has one policy for each way to delete a receiver:
+// fixtureConfig has one policy for each way to delete a receiver:
 //   - "images": after recording media images, without a copy
 //   - "saves": with a copy in a save file
 //   - "least": with a copy, even if a restart needs the receiver
-const siteConfiguration = `queue_manager "ORDERS" {
+const fixtureConfig = `queue_manager "ORDERS" {
   platform = "ibmi"
   zone     = "Europe/Berlin"
   connection "sim" {
@@ -78,94 +78,98 @@ policy "least" {
 }
 `
 
-// site is a complete mqhk installation in one directory: an estate with one queue
-// manager, a configuration, a ledger and stores.
-type site struct {
+// fixture is a complete mqhk installation in one temporary directory: an estate (the
+// files of the simulated systems) with the IBM i queue manager ORDERS, a configuration, a
+// ledger and stores.
+type fixture struct {
 	t      *testing.T
 	home   string
 	policy string
 	db     *sql.DB // direct connection to the ledger's database
 }
 
-// newSite creates a site whose queue manager has run for the given hours with small
-// receivers. The first run on the target is already recorded.
-func newSite(t *testing.T, policy string, hours int) *site {
+// newFixture creates a fixture whose queue manager has run for the given number of hours
+// with small receivers. The first run on the target, which is always a dry run, is
+// already recorded, so the next apply can delete.
+func newFixture(t *testing.T, policy string, hours int) *fixture {
 	t.Helper()
-	s := &site{t: t, home: t.TempDir(), policy: policy}
-	s.populate(hours)
-	return s
+	f := &fixture{t: t, home: t.TempDir(), policy: policy}
+	f.populate(hours)
+	return f
 }
 
-func (s *site) populate(hours int) {
-	s.t.Helper()
-	t := s.t
+// populate creates the configuration and the estate in the fixture's directory; see
+// newFixture.
+func (f *fixture) populate(hours int) {
+	f.t.Helper()
+	t := f.t
 	for _, dir := range []string{"mqhk.d", "tmp"} {
-		s.must(os.Mkdir(s.path(dir), 0o700))
+		f.must(os.Mkdir(f.path(dir), 0o700))
 	}
-	s.must(os.WriteFile(s.path("mqhk.d", "site.hcl"), []byte(siteConfiguration), 0o600))
+	f.must(os.WriteFile(f.path("mqhk.d", "site.hcl"), []byte(fixtureConfig), 0o600))
 	start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
-	e, err := sim.Create(t.Context(), s.path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
-	s.must(err)
-	s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 64}}))
+	e, err := sim.Create(t.Context(), f.path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
+	f.must(err)
+	f.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 64}}))
 	profile, err := workload.BundledProfile("office")
-	s.must(err)
+	f.must(err)
 	profile.Messages.Persistent, profile.Messages.NonPersistent = 2000, 100
 	profile.Long.PerDay = 0 // long units of work would block deletion
 	for i := range profile.Queues {
 		profile.Queues[i].MinDepth = min(profile.Queues[i].MinDepth, 50)
 	}
-	s.must(e.SetWorkload("ORDERS", profile, 7))
+	f.must(e.SetWorkload("ORDERS", profile, 7))
 	_, err = e.CL(t.Context(), "ORDERS", e.NewJob(), "CRTLIB LIB(MQVAULT)")
-	s.must(err)
+	f.must(err)
 	_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
-	s.must(err)
-	s.must(e.Close(t.Context()))
-	s.mqhk("run", "--policy", s.policy)
+	f.must(err)
+	f.must(e.Close(t.Context()))
+	f.mqhk("run", "--policy", f.policy)
 }
 
-func (s *site) path(parts ...string) string {
-	return filepath.Join(append([]string{s.home}, parts...)...)
+func (f *fixture) path(parts ...string) string {
+	return filepath.Join(append([]string{f.home}, parts...)...)
 }
 
-func (s *site) must(err error) {
-	s.t.Helper()
+func (f *fixture) must(err error) {
+	f.t.Helper()
 	if err != nil {
-		s.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
-// args adds the site's directories to a command line.
-func (s *site) args(args []string) []string {
+// args adds the fixture's directories to a command line.
+func (f *fixture) args(args []string) []string {
 	if args[0] == "sim" {
-		return append(slices.Clone(args), "--estate", s.path("estate"))
+		return append(slices.Clone(args), "--estate", f.path("estate"))
 	}
-	return append(slices.Clone(args), "--config", s.path("mqhk.d"), "--state", s.path("state"))
+	return append(slices.Clone(args), "--config", f.path("mqhk.d"), "--state", f.path("state"))
 }
 
 // mqhk runs a command line in this process and fails the test if it fails.
-func (s *site) mqhk(args ...string) string {
-	s.t.Helper()
-	return mqhk(s.t, s.args(args)...)
+func (f *fixture) mqhk(args ...string) string {
+	f.t.Helper()
+	return mqhk(f.t, f.args(args)...)
 }
 
 // try runs a command line in this process and returns its exit status and output.
-func (s *site) try(args ...string) (status int, out string) {
+func (f *fixture) try(args ...string) (status int, out string) {
 	var both bytes.Buffer
-	return execute(s.args(args), &both, &both), both.String()
+	return execute(f.args(args), &both, &both), both.String()
 }
 
-// applyArgs returns the command line that applies the site's policy.
-func (s *site) applyArgs(extra ...string) []string {
-	return append([]string{"run", "--policy", s.policy, "--apply", "--log-level", "debug"}, extra...)
+// applyArgs returns the command line that applies the fixture's policy.
+func (f *fixture) applyArgs(extra ...string) []string {
+	return append([]string{"run", "--policy", f.policy, "--apply", "--log-level", "debug"}, extra...)
 }
 
 // withEstate opens the estate, calls fn and closes it.
-func (s *site) withEstate(fn func(*sim.Estate)) {
-	s.t.Helper()
-	e, err := sim.Open(s.t.Context(), s.path("estate"))
-	s.must(err)
+func (f *fixture) withEstate(fn func(*sim.Estate)) {
+	f.t.Helper()
+	e, err := sim.Open(f.t.Context(), f.path("estate"))
+	f.must(err)
 	fn(e)
-	s.must(e.Close(s.t.Context()))
+	f.must(e.Close(f.t.Context()))
 }
 
 // persistentMessages returns the set of persistent messages on all queues.
@@ -188,21 +192,21 @@ func persistentMessages(t *testing.T, e *sim.Estate) map[string]bool {
 }
 
 // receivers returns the names of the receivers on the system.
-func (s *site) receivers() []string {
-	s.t.Helper()
-	return s.objects("QMORDERS", ".JRNRCV")
+func (f *fixture) receivers() []string {
+	f.t.Helper()
+	return f.objects("QMORDERS", ".JRNRCV")
 }
 
 // saveFiles returns the save files in the stores' libraries.
-func (s *site) saveFiles() []string {
-	s.t.Helper()
-	return append(s.objects("QGPL", ".SAVF"), s.objects("MQVAULT", ".SAVF")...)
+func (f *fixture) saveFiles() []string {
+	f.t.Helper()
+	return append(f.objects("QGPL", ".SAVF"), f.objects("MQVAULT", ".SAVF")...)
 }
 
-func (s *site) objects(library, suffix string) []string {
-	s.t.Helper()
-	entries, err := os.ReadDir(s.path("estate", "systems", "SYS1", "QSYS.LIB", library+".LIB"))
-	s.must(err)
+func (f *fixture) objects(library, suffix string) []string {
+	f.t.Helper()
+	entries, err := os.ReadDir(f.path("estate", "systems", "SYS1", "QSYS.LIB", library+".LIB"))
+	f.must(err)
 	var names []string
 	for _, e := range entries {
 		if name, ok := strings.CutSuffix(e.Name(), suffix); ok {
@@ -217,23 +221,23 @@ const takeoverRun = "an hour later"
 
 // expireLeases frees the leases of killed processes without waiting two minutes for them
 // to expire: it acquires and releases them with a clock set one hour ahead.
-func (s *site) expireLeases() {
-	s.t.Helper()
-	s.expireLeasesOf("ORDERS", s.policy+"/receivers")
+func (f *fixture) expireLeases() {
+	f.t.Helper()
+	f.expireLeasesOf("ORDERS", f.policy+"/receivers")
 }
 
 // expireLeasesOf is like expireLeases for the given target and task.
-func (s *site) expireLeasesOf(target, task string) {
-	s.t.Helper()
+func (f *fixture) expireLeasesOf(target, task string) {
+	f.t.Helper()
 	clock := func() time.Time { return time.Now().Add(time.Hour) }
-	l, err := ledger.Open(s.t.Context(), s.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
-	s.must(err)
+	l, err := ledger.Open(f.t.Context(), f.path("state", service.LedgerDirName), ledger.Options{Clock: clock})
+	f.must(err)
 	for _, task := range []string{task, operation.ApplyTask} {
-		lease, err := l.Claim(s.t.Context(), ledger.ScheduledRun{Target: target, Task: task, Run: takeoverRun, Holder: "a test", TTL: time.Second})
-		s.must(err)
-		s.must(lease.Release(s.t.Context(), "nothing done"))
+		lease, err := l.Claim(f.t.Context(), ledger.ScheduledRun{Target: target, Task: task, Run: takeoverRun, Holder: "a test", TTL: time.Second})
+		f.must(err)
+		f.must(lease.Release(f.t.Context(), "nothing done"))
 	}
-	s.must(l.Close())
+	f.must(l.Close())
 }
 
 // process is mqhk running in a child process.
@@ -243,10 +247,10 @@ type process struct {
 }
 
 // command returns a process that has not been started.
-func (s *site) command(args ...string) *process {
-	p := &process{Cmd: exec.Command(os.Args[0], s.args(args)...)}
-	p.Dir = s.home
-	p.Env = append(os.Environ(), envRunAsMqhk+"=1", "TMPDIR="+s.path("tmp"))
+func (f *fixture) command(args ...string) *process {
+	p := &process{Cmd: exec.Command(os.Args[0], f.args(args)...)}
+	p.Dir = f.home
+	p.Env = append(os.Environ(), envRunAsMqhk+"=1", "TMPDIR="+f.path("tmp"))
 	p.Stdout, p.Stderr = &p.out, &p.out
 	p.WaitDelay = 10 * time.Second // an orphaned plugin may keep standard error open
 	return p
@@ -254,12 +258,12 @@ func (s *site) command(args ...string) *process {
 
 // start starts mqhk. After two minutes, SIGQUIT makes a hung process dump its goroutines
 // and exit.
-func (s *site) start(args ...string) *process {
-	s.t.Helper()
-	p := s.command(args...)
-	s.must(p.Start())
+func (f *fixture) start(args ...string) *process {
+	f.t.Helper()
+	p := f.command(args...)
+	f.must(p.Start())
 	watchdog := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Signal(syscall.SIGQUIT) })
-	s.t.Cleanup(func() {
+	f.t.Cleanup(func() {
 		watchdog.Stop()
 		_ = p.Process.Kill() // normally it has already exited
 	})
@@ -272,27 +276,27 @@ func (p *process) wait() int {
 	return p.ProcessState.ExitCode()
 }
 
-// orphans returns the IDs of the processes that have the site's directory in their
+// orphans returns the IDs of the processes that have the fixture's directory in their
 // environment. See proc_pid_environ(5).
-func (s *site) orphans() []string {
-	s.t.Helper()
+func (f *fixture) orphans() []string {
+	f.t.Helper()
 	all, err := filepath.Glob("/proc/[0-9]*/environ")
-	s.must(err)
+	f.must(err)
 	var left []string
 	for _, name := range all {
 		environ, err := os.ReadFile(name) // fails for other users' processes and those that have exited
-		if err == nil && bytes.Contains(environ, []byte(s.home)) {
+		if err == nil && bytes.Contains(environ, []byte(f.home)) {
 			left = append(left, strings.Split(name, "/")[2])
 		}
 	}
 	return left
 }
 
-// checkNoOrphans waits until all processes of the site have exited.
-func (s *site) checkNoOrphans() {
-	s.t.Helper()
-	eventually(s.t, time.Minute, func() string {
-		if left := s.orphans(); len(left) > 0 {
+// checkNoOrphans waits until all processes started for the fixture have exited.
+func (f *fixture) checkNoOrphans() {
+	f.t.Helper()
+	eventually(f.t, time.Minute, func() string {
+		if left := f.orphans(); len(left) > 0 {
 			return fmt.Sprintf("processes %v are still running", left)
 		}
 		return ""
@@ -317,15 +321,15 @@ func eventually(t *testing.T, timeout time.Duration, check func() string) {
 	}
 }
 
-func (s *site) startAgent(args ...string) *agentProcess {
-	s.t.Helper()
-	p := s.command(append([]string{"agent", "--log-format", "json"}, args...)...)
+func (f *fixture) startAgent(args ...string) *agentProcess {
+	f.t.Helper()
+	p := f.command(append([]string{"agent", "--log-format", "json"}, args...)...)
 	p.Stderr = nil
 	stderr, err := p.StderrPipe()
-	s.must(err)
-	s.must(p.Start())
+	f.must(err)
+	f.must(p.Start())
 	watchdog := time.AfterFunc(2*time.Minute, func() { _ = p.Process.Kill() })
-	s.t.Cleanup(func() {
+	f.t.Cleanup(func() {
 		watchdog.Stop()
 		_ = p.Process.Kill() // normally it has already exited
 	})
