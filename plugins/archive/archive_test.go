@@ -69,9 +69,10 @@ func (h recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return h.Host.Query(ctx, q)
 }
 
-// The host rejects queries that are not read-only or whose language Describe does not
-// list.
-func TestLanguagesAreDescribed(t *testing.T) {
+// The plugin host rejects queries that are not read-only or whose language Describe does
+// not list, so Plan must send no such query. Describe must also list the kind of every
+// planned action.
+func TestPlanStaysWithinDescription(t *testing.T) {
 	for _, file := range []string{"images.mqt", "media_lag.mqt", "awaiting_archive.mqt", "log_type_missing.mqt"} {
 		tr := openTestdata(t, file)
 		config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"behind": int64(1), "record_images": true})
@@ -124,9 +125,10 @@ func TestPlanIsCancelled(t *testing.T) {
 	}
 }
 
-// The plan must not depend on whether extent numbers wrap.
+// Extent numbers wrap from 9999999 to 0. A log that spans the wrap must give the same
+// actions as the same log renumbered to start at 500.
 func TestSamePlanAtTheWrap(t *testing.T) {
-	before := plantest.Actions(planTranscript(t, openTestdata(t, "number_wrap.mqt"), plantest.Bundled[1], nil))
+	wrappedActions := plantest.Actions(planTranscript(t, openTestdata(t, "number_wrap.mqt"), plantest.Bundled[1], nil))
 	text := readTestdata(t, "number_wrap.mqt")
 	var renamed []string
 	for line := range strings.Lines(text) {
@@ -136,13 +138,13 @@ func TestSamePlanAtTheWrap(t *testing.T) {
 		}
 		renamed = append(renamed, line)
 	}
-	after := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renamed, "")), plantest.Bundled[1], nil))
+	renumberedActions := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renamed, "")), plantest.Bundled[1], nil))
 	var numbers []string
 	for n := range 9 {
 		numbers = append(numbers, " "+shortNumber(9999995+n), " "+shortNumber(500+n))
 	}
-	if moved := strings.NewReplacer(numbers...).Replace(before); moved != after || after == "" {
-		t.Errorf("\n before %s\n  after %s", moved, after)
+	if moved := strings.NewReplacer(numbers...).Replace(wrappedActions); moved != renumberedActions || renumberedActions == "" {
+		t.Errorf("\n wrapped, then renumbered: %s\n log starting at 500: %s", moved, renumberedActions)
 	}
 }
 
@@ -180,4 +182,6 @@ func TestSameFindingsAtTheWrap(t *testing.T) {
 	})
 }
 
+// shortNumber returns the last three digits of an extent number, which is how
+// [plantest.Actions] names an extent.
 func shortNumber(number int) string { return mq.ExtentName(number)[5:8] }

@@ -12,8 +12,9 @@ import (
 // examplePath is the transcript used in the README.
 const examplePath = "../../examples/qm1.mqt"
 
-// Under each of the three bundled policies, the example must give the results that its
-// comments and the README describe.
+// Under each of the three bundled policies (conservative, fast-startup and aggressive),
+// the example must give the results that its comments and the README describe. Verdicts
+// name extents by the last three digits of their number, which wraps from 9999999 to 0.
 func TestExample(t *testing.T) {
 	tr, err := transcript.Open(examplePath)
 	if err != nil {

@@ -34,7 +34,8 @@ func edit(t *testing.T, text, old, replacement string) string {
 	return strings.ReplaceAll(text, old, replacement)
 }
 
-// withoutBlock removes a block from a transcript.
+// withoutBlock removes from a transcript the query with the given ">>>" header line and
+// its response.
 func withoutBlock(t *testing.T, text, header string) string {
 	t.Helper()
 	head, rest, ok := strings.Cut(text, ">>> "+header+"\n")
@@ -67,7 +68,9 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 	})
 }
 
-// The command comes first, and the deletes do not wait for it.
+// The command that records media images is the first action. Extents that are already
+// eligible are deleted without waiting for it. An action is written as its ID, its extent
+// number and, after "after", the IDs of the actions it waits for.
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if got, want := plantest.Actions(plan), "command-1; delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3"; got != want || !plan.Replan {
@@ -93,8 +96,9 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 	}
 }
 
-// A later round never plans images. If they failed, it reports the failure and explains
-// the exit code.
+// After recording media images, a run plans a second time (round 2) to delete the extents
+// that the images freed. That round never plans images again. If the images failed, it
+// reports the failure and explains the exit code of rcdmqimg.
 func TestNoImagesInSecondRound(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images_after.mqt"), 2, nil, plugins.Result{Action: "command-1", State: plugins.Done, Evidence: "the media recovery point is in S0000130.LOG"})
 	if got := plantest.Verdicts(plan); got != "100-129 delete, 130-133 keep" || plan.Replan || len(imageFindings(plan)) > 0 {
@@ -114,6 +118,8 @@ func TestNoImagesInSecondRound(t *testing.T) {
 	}
 }
 
+// Each case edits the transcript or a setting so that no media images are planned, and
+// gives the finding that must explain why.
 func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
 	const uow = "UOWLOG( )"
@@ -135,7 +141,7 @@ func TestImagesSkipped(t *testing.T) {
 		{"restart point older", edit(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.NoImages, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
 		{"unit of work in the same extent", edit(t, edit(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), uow, "UOWLOG(S0000104.LOG)"), nil,
 			finding.NoImages, "the restart recovery point is as old as the media recovery point and is held by unit of work of connection A1B2C3D4"},
-		{"held", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
+		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
 		{"critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.NoImages, " first ("},
 		{"the log is nearly full", edit(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.NoImages, "resolve log-filling first"},
 		{"replicated", edit(t, edit(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.NoImages, "the log is REPLICATED"},
@@ -189,7 +195,8 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// The estimate of the space freed also works under fast-startup.
+// The finding that estimates how many extents the images would free is also reported
+// under the fast-startup strategy: up to 31 after the images, 28 without them.
 func TestImagesUnderFastStartup(t *testing.T) {
 	request := plantest.Bundled[1]
 	plan := planTranscript(t, openTestdata(t, "images.mqt"), request, map[string]any{"record_images": true})

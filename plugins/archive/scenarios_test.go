@@ -42,14 +42,16 @@ func openTestdata(t *testing.T, file string) *transcript.Transcript {
 }
 
 // Each transcript describes its scenario in its comments, and is planned under the three
-// bundled policies. See [plantest.Verdicts] for the notation of the verdicts.
+// bundled policies: conservative, fast-startup and aggressive, in that order. In the
+// verdicts, "000-004 delete" means that the extents whose numbers end in 000 to 004 are
+// deleted (see [plantest.Verdicts]).
 func TestScenarios(t *testing.T) {
 	const managed, lagging = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
 	tests := []struct {
 		file string
 		// verdicts, one entry per policy; an empty entry is not checked
-		want  [3]string
-		codes [3]string // an empty entry repeats the first
+		wantVerdicts [3]string
+		wantCodes    [3]string // finding codes, one entry per policy; an empty entry repeats the first
 	}{
 		{"media_lag.mqt", [3]string{"000-065 keep", "000-055 archive+delete, 056-065 keep", "000-056 hold, 057-065 keep"},
 			[3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
@@ -73,12 +75,12 @@ func TestScenarios(t *testing.T) {
 		for i, request := range plantest.Bundled {
 			t.Run(test.file+"/"+request.Retention.Strategy.String(), func(t *testing.T) {
 				plan := planTranscript(t, openTestdata(t, test.file), request, nil)
-				if got := plantest.Verdicts(plan); test.want[i] != "" && got != test.want[i] {
-					t.Errorf("verdicts\n got %s\nwant %s", got, test.want[i])
+				if got := plantest.Verdicts(plan); test.wantVerdicts[i] != "" && got != test.wantVerdicts[i] {
+					t.Errorf("verdicts\n got %s\nwant %s", got, test.wantVerdicts[i])
 				}
-				want := test.codes[i]
+				want := test.wantCodes[i]
 				if want == "" && i > 0 {
-					want = test.codes[0]
+					want = test.wantCodes[0]
 				}
 				if got := plantest.Codes(plan); got != want {
 					t.Errorf("findings\n got %s\nwant %s", got, want)
@@ -97,7 +99,8 @@ func TestScenarios(t *testing.T) {
 }
 
 // checkAction checks that a has the extent's full path and fingerprint and matches its
-// verdict. No action may touch an R extent, a control file or the current extent.
+// verdict. No action may touch the current extent, an empty extent, a control file or an
+// extent awaiting reuse (Rnnnnnnn.LOG).
 func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 	t.Helper()
 	manager := plan.Decision.Managers[0]
@@ -123,9 +126,10 @@ func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 	t.Errorf("%s acts on unknown segment %s", a.ID, a.Segment)
 }
 
-// An archive action waits for nothing. A delete waits for its own copy and the previous
-// delete; mark-archived waits only for its own copy. See [plantest.Actions] for the
-// notation.
+// An archive action waits for no other action. A delete waits for the archiving of its
+// extent and for the previous delete; mark-archived waits only for the archiving of its
+// extent. "delete-2 996 after delete-1" is the action with ID delete-2, on the extent
+// whose number ends in 996, which waits for delete-1.
 func TestScenarioActions(t *testing.T) {
 	fastStartup := plantest.Bundled[1]
 	conservativeWithStore := fastStartup

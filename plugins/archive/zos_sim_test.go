@@ -19,21 +19,35 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// historyHost answers queries from the simulator, and NOTE with its page set backups.
-type historyHost struct {
-	*zostest.History
-	strategy    recovery.Strategy
+// retentionCase is a combination of retention strategy and generations setting.
+type retentionCase struct {
+	strategy recovery.Strategy
+	// generations is the number of page set backups that the site retains per member.
+	// 0 means every backup that is still recorded in the agent's ledger.
 	generations int64
 }
 
-// retentions are ways to keep the newest two page set backups. With 0 generations,
-// the notes of older ones have ended.
-var retentions = []historyHost{
-	{strategy: recovery.Aggressive}, {strategy: recovery.Aggressive, generations: 2},
-	{strategy: recovery.Conservative, generations: 1}, {strategy: recovery.FastStartup, generations: 1},
+// retentionCases all keep the log that is needed to recover from the newest two page set
+// backups. Conservative and fast-startup keep the log for one more backup than the
+// setting says. In the case without the setting, historyQuerier reports only two backups.
+var retentionCases = []retentionCase{
+	{strategy: recovery.Aggressive},
+	{strategy: recovery.Aggressive, generations: 2},
+	{strategy: recovery.Conservative, generations: 1},
+	{strategy: recovery.FastStartup, generations: 1},
 }
 
-func (h historyHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+// historyQuerier answers the plugin's queries about a simulated queue-sharing group that
+// goes through a random sequence of events, called a history.
+type historyQuerier struct {
+	*zostest.History
+	retentionCase
+}
+
+// Query passes queries for z/OS to the simulator and answers those for the agent's ledger
+// itself. An operator records each page set backup in the ledger as a note, so an mq.Note
+// query for a member returns the backups taken so far. All other ledger data is empty.
+func (h historyQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if !q.Language.ServedByAgent() {
 		return h.Group.Query(ctx, q)
 	}
@@ -42,7 +56,7 @@ func (h historyHost) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 		response.Body = []byte("ID,AT,KIND,POSITION,TEXT\n")
 		for i, b := range h.PageSetBackups {
 			if h.generations == 0 && i < len(h.PageSetBackups)-2 {
-				continue
+				continue // as if the operator had withdrawn the notes of all but the newest two
 			}
 			response.Body = fmt.Appendf(response.Body, "%d,%s,pageset-backup,%016X,restart=%016[3]X\n", i+1, b.At.Format(time.RFC3339), b.RestartRBA[q.QueueManager])
 		}
@@ -50,9 +64,10 @@ func (h historyHost) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 	return response, nil
 }
 
-// prune deletes or migrates everything that the plugin plans, without the host's deletion
-// guard, which could only hide a mistake. It runs twice to reach both log copies.
-func (h historyHost) prune(t *testing.T) (deleted int) {
+// prune plans, then deletes or migrates every planned archive log, and returns their
+// number. It bypasses the agent's deletion guard, which could hide a mistake of the
+// plugin. A plan covers only one of the two log copies, so prune plans twice.
+func (h historyQuerier) prune(t *testing.T) (deleted int) {
 	config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{archives.GenerationsSetting: h.generations})
 	if err != nil {
 		t.Fatal(err)
@@ -84,6 +99,8 @@ func (h historyHost) prune(t *testing.T) (deleted int) {
 	return deleted
 }
 
+// Each subtest alternates random activity on a simulated group with pruning, and then
+// verifies that the group can still be recovered from the remaining logs.
 func TestRecoveryAfterPruning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long and sequential")
@@ -92,8 +109,8 @@ func TestRecoveryAfterPruning(t *testing.T) {
 	for i := range histories {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			r := testrun.Rand(i)
-			h, before := retentions[i%len(retentions)], deleted
-			h.History = zostest.New(t, r)
+			h := historyQuerier{History: zostest.New(t, r), retentionCase: retentionCases[i%len(retentionCases)]}
+			deletedBefore := deleted
 			for range 8 {
 				h.Run(20 + r.IntN(60))
 				if r.IntN(3) > 0 { // otherwise members may be down and structures failed
@@ -102,7 +119,7 @@ func TestRecoveryAfterPruning(t *testing.T) {
 				}
 				deleted += h.prune(t)
 			}
-			if deleted > before {
+			if deleted > deletedBefore {
 				pruned++
 			}
 			messages += h.Verify()

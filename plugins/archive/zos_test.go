@@ -21,8 +21,9 @@ import (
 // groupExample is the transcript of a queue-sharing group used in the README.
 const groupExample = "../../examples/qsg1.mqt"
 
-// exampleText returns the example, with QMA1's archive logs retained as long as those of
-// the other members. pairs lists further replacements: old, new.
+// exampleText returns the example transcript, edited so that the archive logs of member
+// QMA1 expire as late as those of the other members. Expiration dates have the form
+// year.day. pairs lists further replacements, each as old text followed by new text.
 func exampleText(tb testing.TB, pairs ...string) string {
 	tb.Helper()
 	text, err := os.ReadFile(groupExample)
@@ -55,8 +56,10 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Pla
 	return plan
 }
 
-// In the example, each member has one unneeded range under a two-week retention. Without
-// the retention it is deleted. "2:1" is copy 2 of the first archive log.
+// In the example, each of the three members has one archive log that recovery does not
+// need, in two copies. The data sets are kept while their two-week retention period
+// lasts; if they have no expiration date, one copy is deleted. "2:1" is copy 2 of the
+// first archive log.
 func TestGroupExample(t *testing.T) {
 	plan := planText(t, exampleText(t), recovery.Conservative)
 	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
@@ -66,7 +69,8 @@ func TestGroupExample(t *testing.T) {
 	if got := plantest.ArchiveLogs(plan); got != "2:1" || len(plan.Actions) != 3 || plan.Objects[0].Verdict != "may go" || plan.Objects[0].Attributes["in_this_run"] != "3 data sets, 768.0 MiB" {
 		t.Errorf("without retention: actions %s\nfindings %v\nsummary %v", got, plan.Findings, plan.Objects[0])
 	}
-	// Unedited, QMA1's archive logs expire today although its page set backup needs them.
+	// With its original expiration date restored, QMA1's archive logs expire today
+	// although its page set backup needs them.
 	plan = planText(t, exampleText(t, "EXPIRATION------2026.161", "EXPIRATION------2026.148"), recovery.Conservative)
 	if plantest.Severity(plan, finding.ArchiveExpiresEarly) != "critical" || len(plan.Actions) > 0 {
 		t.Errorf("expiring today: findings %v", plan.Findings)
@@ -125,6 +129,7 @@ func TestGroupConformance(t *testing.T) {
 	})
 }
 
+// A logging error in a member's system log must give a critical finding.
 func TestMemberFailureIsReported(t *testing.T) {
 	const header = ">>> SYSLOG QMA2\n"
 	plan := planText(t, exampleText(t, header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), recovery.Conservative)

@@ -43,7 +43,7 @@ func TestDescribe(t *testing.T) {
 }
 
 func TestWindow(t *testing.T) {
-	for text, want := range map[string][3]bool{ // at 21:59, 22:00 and 04:59
+	for text, want := range map[string][3]bool{ // whether the window contains 21:59, 22:00 and 04:59
 		"22:00-05:00": {false, true, true}, "21:00-22:00": {true, false, false}, " 4:00 - 5:00 ": {false, false, true},
 	} {
 		w, err := parseWindow(text)
@@ -95,7 +95,8 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// A failed query gives a finding and never the verdict yes.
+// If any query fails, the plan has a finding, and its verdict on whether the group's
+// structures can be recovered is never "yes".
 func TestFailedQuery(t *testing.T) {
 	example := exampleText(t)
 	for _, header := range []string{
@@ -113,7 +114,8 @@ func TestFailedQuery(t *testing.T) {
 	}
 }
 
-// Every output layout must give the same plan.
+// The plan must be the same for every layout in which the simulated z/OS commands and
+// utilities can print their output.
 func TestLayouts(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 4, Archives: 8})
 	want := ""

@@ -31,13 +31,15 @@ const (
 // shiftRBAs moves a backup to other RBAs.
 func shiftRBAs(row string) string { return strings.ReplaceAll(row, "0000001C03", "0000001C05") }
 
-// syslogLine returns a SYSLOG line followed by syslogEnd, which it replaces.
+// syslogLine returns a SYSLOG line followed by syslogEnd. Replacing syslogEnd with the
+// result appends the line to the example's system log.
 func syslogLine(at, text string) string {
 	return fmt.Sprintf("N 4000000 SYSA     2026148 %s.00 STC00123 00000090  %s\n%s", at, text, syslogEnd)
 }
 
-// A backup is confirmed by QMNAME, BKUPSRBA and BKUPERBA, never by CSQ9022I or BKUPTIME.
-// Failures come from console messages.
+// A backup counts as done only if DISPLAY CFSTATUS shows a new member or RBA range
+// (QMNAME, BKUPSRBA, BKUPERBA). Neither CSQ9022I, which only says that the command was
+// accepted, nor a new BKUPTIME is enough. Failures are detected from console messages.
 func TestConfirmBackup(t *testing.T) {
 	action := findAction(t, planText(t, exampleText(t), withBackupMember(nil)), "BACKUP CFSTRUCT(APPSTR1)")
 	newBackupRow := strings.NewReplacer("01.57.00", "02.00.40", "BKUPSRBA(0000001C03551EAC)", "BKUPSRBA(0000001C03900000)", "BKUPERBA(0000001C035A8504)", "BKUPERBA(0000001C03990000)").Replace(backupRow)
@@ -62,9 +64,9 @@ func TestConfirmBackup(t *testing.T) {
 		"failed":                               {[]string{syslogEnd, syslogLine("02:00:10", failed)}, plugins.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
 		"another structure failed":             {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, plugins.Pending, ""},
 		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, plugins.Failed, "00C5FFFF; see the IBM MQ documentation"},
-		"was in use":                           {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, plugins.Retry, "no longer in use"},
-		"still in use":                         {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
-		"the member died":                      {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
+		"structure was in use":                 {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, plugins.Retry, "no longer in use"},
+		"structure still in use":               {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
+		"the member failed":                    {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
 		"no response":                          {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "did not report"},
 		"new backup despite a failure message": {[]string{backupRow, newBackupRow, syslogEnd, syslogLine("02:00:10", failed)}, plugins.Done, ""},
 		"different RBA width":                  {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, plugins.Pending, ""},
@@ -84,8 +86,10 @@ func TestConfirmBackup(t *testing.T) {
 	}
 }
 
-// A failure message from before planning does not fail the action. It is recorded in the
-// items, so an action with unknown outcome is resent only after something has changed.
+// A failure message from before planning does not fail the action. The action's Items
+// include that message but not the planning time. The agent resends an action with
+// unknown outcome only if its Items have changed, so a new failure allows a retry and the
+// mere passing of time does not.
 func TestConfirmIgnoresOldFailure(t *testing.T) {
 	old := syslogLine("01:59:00", "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50006")
 	before := exampleText(t, syslogEnd, old)

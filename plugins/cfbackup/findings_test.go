@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// Each situation gives its finding; a healthy group gives only routine ones.
+// Each case changes a healthy group and names the finding that must result. The healthy
+// group itself gives only findings that are normal for it.
 func TestFindings(t *testing.T) {
 	addEvent := func(g *zos.Group, id string, age time.Duration, values map[string]string) {
 		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}, Values: values})
@@ -21,19 +22,19 @@ func TestFindings(t *testing.T) {
 		code     finding.Code
 		want     string
 	}{
-		"healthy":            {nil, func(*zos.Group) {}, "", ""},
-		"never backed up":    {nil, func(g *zos.Group) { g.Structures[0].Backup = zos.Backup{Known: true, Status: zos.None} }, finding.NeverBackedUp, "APP1"},
-		"a log is gone":      {nil, func(g *zos.Group) { moveBackupToArchive(g); uncatalogue(&g.Members[2], 5) }, finding.RecoverWouldFail, "the log of QMBK"},
-		"a BSDS not read":    {nil, func(g *zos.Group) { g.Members[0].BSDS = nil }, finding.RecoverabilityUnknown, "QMA1"},
-		"backup failed":      {nil, func(g *zos.Group) { addEvent(g, "CSQE106E", 0, map[string]string{"REASON": "00C510AB"}) }, finding.BackupFailed, "enlarge the region of QMBK"},
-		"running":            {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup }, finding.BackupRunning, "APP1"},
-		"stuck":              {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup; addEvent(g, "CSQE120I", 2*time.Hour, nil) }, finding.BackupStuck, "QMBK has been backing it up"},
-		"structure failed":   {nil, func(g *zos.Group) { g.Structures[0].Status = zos.Failed }, finding.StructureFailed, "APP1 has failed. To recover it, issue RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
-		"suspended":          {nil, func(g *zos.Group) { g.Members[1].Log.Suspended = zos.Yes }, finding.LogWriteSuspended, "QMA2"},
-		"no eligible member": {nil, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.NoBackupMember, "eligible but not configured: QMA1, QMA2"},
-		"fallback member":    {map[string]any{"stand_in": []string{"QMA1"}}, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.FallbackMemberUsed, "QMA1 takes backups instead of QMBK: state: FAILED"},
-		"never archived":     {nil, func(g *zos.Group) { setBackupAge(g, 0, 3*time.Hour) }, finding.ImageNotArchived, "APP1 are only in the active logs of QMBK"},
-		"a smaller MAXARCH":  {nil, func(g *zos.Group) { setBackupAge(g, 0, 50*time.Minute); g.Members[1].Log.Parameters["MAXARCH"] = "1" }, finding.NeededLogsExpire, "holds 1 archive logs"},
+		"healthy":             {nil, func(*zos.Group) {}, "", ""},
+		"never backed up":     {nil, func(g *zos.Group) { g.Structures[0].Backup = zos.Backup{Known: true, Status: zos.None} }, finding.NeverBackedUp, "APP1"},
+		"needed log missing":  {nil, func(g *zos.Group) { moveBackupToArchive(g); uncatalogue(&g.Members[2], 5) }, finding.RecoverWouldFail, "the log of QMBK"},
+		"a BSDS not read":     {nil, func(g *zos.Group) { g.Members[0].BSDS = nil }, finding.RecoverabilityUnknown, "QMA1"},
+		"backup failed":       {nil, func(g *zos.Group) { addEvent(g, "CSQE106E", 0, map[string]string{"REASON": "00C510AB"}) }, finding.BackupFailed, "enlarge the region of QMBK"},
+		"backup running":      {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup }, finding.BackupRunning, "APP1"},
+		"backup stuck":        {nil, func(g *zos.Group) { g.Structures[0].Status = zos.InBackup; addEvent(g, "CSQE120I", 2*time.Hour, nil) }, finding.BackupStuck, "QMBK has been backing it up"},
+		"structure failed":    {nil, func(g *zos.Group) { g.Structures[0].Status = zos.Failed }, finding.StructureFailed, "APP1 has failed. To recover it, issue RECOVER CFSTRUCT(APP1) TYPE(NORMAL)"},
+		"logging suspended":   {nil, func(g *zos.Group) { g.Members[1].Log.Suspended = zos.Yes }, finding.LogWriteSuspended, "QMA2"},
+		"no eligible member":  {nil, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.NoBackupMember, "eligible but not configured: QMA1, QMA2"},
+		"fallback member":     {map[string]any{"stand_in": []string{"QMA1"}}, func(g *zos.Group) { g.Members[2].Status = zos.MemberFailed }, finding.FallbackMemberUsed, "QMA1 takes backups instead of QMBK: state: FAILED"},
+		"backup not archived": {nil, func(g *zos.Group) { setBackupAge(g, 0, 3*time.Hour) }, finding.ImageNotArchived, "APP1 are only in the active logs of QMBK"},
+		"a smaller MAXARCH":   {nil, func(g *zos.Group) { setBackupAge(g, 0, 50*time.Minute); g.Members[1].Log.Parameters["MAXARCH"] = "1" }, finding.NeededLogsExpire, "holds 1 archive logs"},
 	}
 	routine := map[finding.Code]bool{finding.NotRecoverable: true, finding.BackupMemberHasTraffic: true}
 	for name, test := range tests {

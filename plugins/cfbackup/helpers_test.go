@@ -88,6 +88,8 @@ func newGroup() zos.Group { return zostest.Group(zostest.Size{LogSize: 4 << 20})
 // currentLog returns the active log of copy 1 that is being written.
 func currentLog(report *bsds.Report) bsds.Log { return report.Containing(report.HighestWritten)[0].Log }
 
+// formatCommands lists a plan's commands as "MEMBER: COMMAND after ID ...", where the IDs
+// are those of the actions that the command waits for.
 func formatCommands(plan plugins.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {

@@ -18,8 +18,9 @@ func readSample(t *testing.T) string {
 	return string(text)
 }
 
-// The transcript contains a published DISPLAY CFSTATUS sample verbatim: 12-digit RBAs, a
-// 3.449 MB backup shown as BKUPSIZE(3), and one name in LOGS.
+// testdata/qsg6.mqt contains a published DISPLAY CFSTATUS sample verbatim: 12-digit RBAs,
+// a 3.449 MB backup shown as BKUPSIZE(3), and one name in LOGS. The verdict "yes" means
+// that the structures can be recovered.
 func TestPublishedBackup(t *testing.T) {
 	plan := planText(t, readSample(t), map[string]any{"backup_queue_manager": "M60A"})
 	if summary := plan.Objects[0]; summary.Name != "QSG6" || summary.Verdict != "yes" {
@@ -39,7 +40,7 @@ func TestPublishedBackup(t *testing.T) {
 		t.Errorf("%s\n%s", got, dumpPlan(plan))
 	}
 	if got := findingText(plan, finding.BackupFailed) + findingText(plan, finding.RecoverWouldFail) + findingText(plan, finding.RecoverabilityUnknown); got != "" {
-		t.Errorf("RecoverabilityUnknown findings: %q", got)
+		t.Errorf("unexpected findings: %q", got)
 	}
 }
 
@@ -67,7 +68,8 @@ func TestPublishedBackupInOtherForms(t *testing.T) {
 	}
 }
 
-// minimalTranscript has only the one display that an administrator would paste.
+// minimalTranscript contains the output of only one command, DISPLAY CFSTATUS, as an
+// administrator might paste it.
 const minimalTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QSG QSG1 zos
 >>> ZONE QSG1 Europe/Berlin
@@ -112,7 +114,8 @@ End of ARCHIVE report
 	}
 }
 
-// Truncated or contradictory output must never give the verdict yes.
+// Truncated or contradictory output must never give the verdict that the structures can
+// be recovered.
 func TestCorruptOutputIsNeverYes(t *testing.T) {
 	const entry = "NONVSAM ------- MQP.QMA2.ARC2.A0000001\n"
 	for name, change := range map[string][]string{

@@ -12,13 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// model is a group together with the ground truth: which logs are readable and where each
-// structure's recovery starts.
+// model is a queue-sharing group together with the facts that the plugin has to infer
+// from it: which logs are readable and where each structure's recovery starts.
 type model struct {
-	group zos.Group
-	logs  map[string][]logRange // by member, oldest first
-	began map[string]bsds.LRSN  // start of each structure's backup
-	from  map[string]bsds.LRSN  // start of its recovery, which is earlier by EXCLINT
+	group         zos.Group
+	logs          map[string][]logRange // by member, oldest first
+	backupStart   map[string]bsds.LRSN  // start of each structure's backup
+	recoveryStart map[string]bsds.LRSN  // start of its recovery, which is earlier by EXCLINT
 }
 
 // logRange is a range of a member's log.
@@ -31,7 +31,7 @@ type logRange struct {
 // BSDS, in one or both copies, the oldest or at random, and BSDS prints missing
 // altogether.
 func drawModel(rt *rapid.T) model {
-	md := model{logs: map[string][]logRange{}, began: map[string]bsds.LRSN{}, from: map[string]bsds.LRSN{}}
+	md := model{logs: map[string][]logRange{}, backupStart: map[string]bsds.LRSN{}, recoveryStart: map[string]bsds.LRSN{}}
 	md.group = zostest.Group(zostest.Size{Members: 3, Structures: 3, Archives: 8})
 	for i := range md.group.Structures {
 		md.takeBackup(rt, &md.group.Structures[i])
@@ -55,8 +55,8 @@ func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
 	end, _ := start.Add(size / 2)
 	began, _ := log.StartLRSN.Add(rapid.Uint64Range(0, log.EndLRSN.Value()-log.StartLRSN.Value()).Draw(rt, "began"))
 	const second = 1_000_000 / 16 // in units of an LRSN
-	md.began[s.Name] = began
-	md.from[s.Name], _ = began.Sub(second * rapid.Uint64Range(0, 600).Draw(rt, "EXCLINT"))
+	md.backupStart[s.Name] = began
+	md.recoveryStart[s.Name], _ = began.Sub(second * rapid.Uint64Range(0, 600).Draw(rt, "EXCLINT"))
 	s.Backup.QueueManager, s.Backup.Start, s.Backup.End = backupMember.Name, start, end
 	s.Backup.Logs = []string{backupMember.Name}
 	for _, m := range md.group.Members {
@@ -75,7 +75,7 @@ func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
 // drawUsage decides at random which members report the oldest backup's LRSN.
 func (md *model) drawUsage(rt *rapid.T) {
 	var oldest bsds.LRSN
-	for _, from := range md.began {
+	for _, from := range md.backupStart {
 		if !oldest.Known() || from.Before(oldest) {
 			oldest = from
 		}
@@ -149,7 +149,7 @@ func (md *model) uncatalogue(m *zos.Member, lost map[string]bool) {
 
 // recoverable reports whether all logs needed to recover s are readable.
 func (md *model) recoverable(s zos.Structure) bool {
-	from := md.from[s.Name]
+	from := md.recoveryStart[s.Name]
 	for _, name := range s.Backup.Logs {
 		if from.Before(md.logs[name][0].start) { // older than the oldest log
 			return false
@@ -163,7 +163,9 @@ func (md *model) recoverable(s zos.Structure) bool {
 	return true
 }
 
-// The answer may be yes only if all needed logs are readable, and no only if one is not.
+// The plugin may report a structure as recoverable (yes) only if all needed logs are
+// readable, and as not recoverable (no) only if one is not. It may always answer
+// notKnown.
 func TestReadinessMatchesModel(t *testing.T) {
 	seen := map[answer]int{}
 	rapid.Check(t, func(rt *rapid.T) {
@@ -174,7 +176,7 @@ func TestReadinessMatchesModel(t *testing.T) {
 			seen[r.answer]++
 			switch works := md.recoverable(s); {
 			case r.answer == yes && !works:
-				rt.Fatalf("%s: yes, but a needed log is lost (logs of %v from %s)", s.Name, s.Backup.Logs, md.from[s.Name])
+				rt.Fatalf("%s: yes, but a needed log is lost (logs of %v from %s)", s.Name, s.Backup.Logs, md.recoveryStart[s.Name])
 			case r.answer == no && works:
 				rt.Fatalf("%s: no, but all logs are readable: %v", s.Name, r.reasons)
 			}

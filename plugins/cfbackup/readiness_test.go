@@ -46,6 +46,9 @@ func uncatalogue(m *zos.Member, n int) {
 	}
 }
 
+// Each case changes a healthy group and gives the expected answer to whether RECOVER
+// CFSTRUCT would succeed for the first structure. Members[2] is QMBK, which took the
+// backup. Repository holds the rows of the Db2 backup table, CSQ.ADMIN_B_STRBACKUP.
 func TestReadiness(t *testing.T) {
 	tests := map[string]struct {
 		change func(*zos.Group, *zos.Structure)
@@ -63,15 +66,15 @@ func TestReadiness(t *testing.T) {
 		"Db2 has ended": {func(g *zos.Group, _ *zos.Structure) {
 			forEachMember(g, func(m *zos.Member) { m.DB2Connection = "PENDING" })
 		}, no, "00C50006"},
-		"Db2 status not reported":      {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
-		"a BSDS is missing":            {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
-		"backup member's BSDS missing": {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
-		"a member has left":            {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
-		"both copies are gone":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
-		"missing log is not needed":    {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
-		"being backed up":              {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
-		"its state is unknown":         {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
-		"CSQ_ADMIN has failed":         {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
+		"Db2 status not reported":           {func(g *zos.Group, _ *zos.Structure) { forEachMember(g, func(m *zos.Member) { m.DB2Connection = "" }) }, notKnown, "Db2"},
+		"a BSDS is missing":                 {func(g *zos.Group, _ *zos.Structure) { g.Members[0].BSDS = nil }, notKnown, "QMA1"},
+		"backup member's BSDS missing":      {func(g *zos.Group, _ *zos.Structure) { g.Members[2].BSDS = nil }, notKnown, "QMBK"},
+		"a member has left":                 {func(_ *zos.Group, s *zos.Structure) { s.Backup.Logs = append(s.Backup.Logs, "QMZ9") }, notKnown, "no longer in the group"},
+		"needed log missing in both copies": {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 5) }, no, "not catalogued"},
+		"missing log is not needed":         {func(g *zos.Group, _ *zos.Structure) { uncatalogue(&g.Members[2], 12) }, yes, ""},
+		"being backed up":                   {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.InBackup }, notKnown, "CSQE101I"},
+		"structure status unknown":          {func(_ *zos.Group, s *zos.Structure) { s.Status = zos.Unknown }, notKnown, "UNKNOWN"},
+		"CSQ_ADMIN has failed":              {func(g *zos.Group, _ *zos.Structure) { g.Admin.Status = zos.Failed }, notKnown, "CSQ_ADMIN"},
 		"unreadable response": {func(g *zos.Group, _ *zos.Structure) {
 			g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "it is shown twice"))
 		}, notKnown, "shown twice"},
@@ -84,13 +87,13 @@ func TestReadiness(t *testing.T) {
 				g.Members[2].Archives.NonVSAM[i].Creation = g.Observed.Add(12 * day)
 			}
 		}, notKnown, "catalog does not show"},
-		"a member needs older log, which is gone": {func(g *zos.Group, s *zos.Structure) {
+		"a member reports an older LRSN whose log is missing": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt.Time = s.Backup.EndedAt.Add(-time.Hour)
 			logs := g.Members[2].BSDS.Archive[0]
 			g.Members[0].Usage.Structures.From = logs[len(logs)-12].StartLRSN
 			uncatalogue(&g.Members[2], 12)
 		}, notKnown, "not catalogued"},
-		"one member's newer LRSN hides no gap": {func(g *zos.Group, _ *zos.Structure) {
+		"a newer LRSN from one member does not hide a missing log": {func(g *zos.Group, _ *zos.Structure) {
 			logs := g.Members[2].BSDS.Archive[0]
 			g.Members[0].Usage.Structures.From = logs[len(logs)-6].EndLRSN
 			uncatalogue(&g.Members[2], 7)
@@ -100,7 +103,7 @@ func TestReadiness(t *testing.T) {
 			row.QueueManager, row.At.Time = "QMA1", row.At.Add(time.Minute)
 			g.Repository = append(g.Repository, row)
 		}, notKnown, "a different backup"},
-		"never catalogued": {func(g *zos.Group, _ *zos.Structure) {
+		"archive log was never catalogued": {func(g *zos.Group, _ *zos.Structure) {
 			uncatalogue(&g.Members[2], 5)
 			for c := range bsds.Copies {
 				logs := g.Members[2].BSDS.Archive[c]
@@ -111,7 +114,7 @@ func TestReadiness(t *testing.T) {
 			s.Backup.Logs = []string{"QMBK"}
 			uncatalogue(&g.Members[0], 4)
 		}, notKnown, "QMA1"},
-		"the BSDS begins later": {func(g *zos.Group, _ *zos.Structure) {
+		"the BSDS no longer lists the needed logs": {func(g *zos.Group, _ *zos.Structure) {
 			for c := range bsds.Copies {
 				g.Members[2].BSDS.Archive[c] = g.Members[2].BSDS.Archive[c][22:]
 			}
@@ -127,12 +130,12 @@ func TestReadiness(t *testing.T) {
 			end := currentLog(g.Members[0].BSDS).End
 			g.Members[0].Log.Latest, _ = end.Add(1 << 20)
 		}, notKnown, "ends earlier"},
-		"no clock": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "age of its backup"},
+		"current time unknown": {func(g *zos.Group, _ *zos.Structure) { g.Observed = time.Time{} }, notKnown, "age of its backup"},
 		"a backup in the future": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.EndedAt = mq.Timestamp{Time: s.Backup.EndedAt.Add(day)}
 		}, notKnown, "age of its backup"},
 		"no start RBA": {func(g *zos.Group, s *zos.Structure) { s.Backup.Start = zos.Position{} }, notKnown, ""},
-		"a member that never used it": {func(g *zos.Group, s *zos.Structure) {
+		"a member never used the structure": {func(g *zos.Group, s *zos.Structure) {
 			s.Connections[0].Status = zos.None
 			s.Backup.Logs = []string{"QMBK"}
 		}, yes, ""},
@@ -162,9 +165,9 @@ func forEachMember(g *zos.Group, fn func(*zos.Member)) {
 	}
 }
 
-// Needed archive logs that expire before the next backup are a risk, but the answer is
-// still yes.
-func TestExpiring(t *testing.T) {
+// Needed archive logs that expire before the next backup are reported as a risk, but the
+// structure still counts as recoverable.
+func TestExpiringLogsAreARisk(t *testing.T) {
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	setExpiration := func(g *zos.Group, day time.Time, never bool) {
 		m := &g.Members[2]
@@ -272,6 +275,9 @@ func TestRecoverFailed(t *testing.T) {
 	}
 }
 
+// If MQ has refused backups with CSQE101I (structure in use) for hours, with no backup or
+// member restart in between, the structure is reported as stuck. It is then not backed up
+// and does not count as recoverable.
 func TestStructureStuckInUse(t *testing.T) {
 	refusalAt := func(at string) string {
 		return "2026-05-28 " + at + " CSQE101I !QMBK CSQELRBK Unable to back up or recover structure APPSTR1, structure in use\n"

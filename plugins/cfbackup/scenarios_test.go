@@ -119,8 +119,9 @@ func TestExclintRange(t *testing.T) {
 	}
 }
 
-// The backup is 30 hours old. QMA1 retains archive logs for a day, and QMA2's BSDS holds
-// 1000 at 60 an hour. The advised interval is half the shortest lifetime.
+// The backup is 30 hours old. QMA1 retains archive logs for a day. QMA2's BSDS has room
+// for 1000 archive logs and gains 60 an hour, so an entry lasts 16.7 hours. The advised
+// backup interval is half the shortest of these lifetimes.
 func TestArchiveLogLifetimes(t *testing.T) {
 	g := zos.Group{Members: []zos.Member{{Name: "QMA1", Archive: zos.Parameters{"ARCRETN": "1"}}, {Name: "QMA2"}, {Name: "QMBK", Archive: zos.Parameters{"ARCRETN": "14"}}}}
 	g.Members[1].BSDS = bsdsWithRate(60)
@@ -168,7 +169,10 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 	}
 }
 
-// A shipped recovery set becomes invalid once logs that its backups need are gone.
+// A recovery set is a consistent set of backups and archive logs for a disaster recovery
+// site. The operator records that it was sent there with a note of kind "shipped" for
+// each member. The set becomes invalid once archive logs that its backups need are
+// missing.
 func TestShippedRecoverySet(t *testing.T) {
 	shippedNotes := func(lrsn string) string {
 		var b strings.Builder
@@ -272,8 +276,9 @@ func archiveName(member string, copyIndex, number int) string {
 	return "MQ." + member + ".ARC" + string(rune('1'+copyIndex)) + ".A" + strings.Repeat("0", 3) + string(rune('A'+number/100)) + string(rune('0'+number/10%10)) + string(rune('0'+number%10))
 }
 
-// The backup is 30 hours old. QMA1 retains archive logs for a day, and QMA2's BSDS holds
-// 1000 at 60 an hour, or 16.7 hours. Both are at risk; QMBK is not.
+// The backup is 30 hours old. QMA1 retains archive logs for a day. QMA2's BSDS has room
+// for 1000 archive logs and gains 60 an hour, so an entry lasts 16.7 hours. Both members
+// are at risk of losing needed logs; QMBK is not.
 func TestLogsExpireBeforeNextBackup(t *testing.T) {
 	g := newGroup()
 	setBackupAge(&g, 0, 30*time.Hour)
@@ -314,8 +319,8 @@ func TestSmallMaxArchOnQuietMember(t *testing.T) {
 	}
 }
 
-// Applications connected to the dedicated member are listed. A missing response is
-// reported as "not known", not as "none".
+// Applications connected to the member dedicated to backups are listed, but do not block
+// backups. A missing response is reported as "not known", not as "none".
 func TestApplications(t *testing.T) {
 	example, header := exampleText(t), ">>> MQSC QMBK: DISPLAY CONN\n"
 	before, rest, found := strings.Cut(example, ">>> MQSC QSG1: DISPLAY CONN")

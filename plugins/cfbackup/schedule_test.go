@@ -17,7 +17,8 @@ func setBackupAge(g *zos.Group, i int, age time.Duration) {
 	g.Structures[i].Backup.EndedAt = mq.Timestamp{Time: g.Now.Add(-age)}
 }
 
-// formatSchedule lists each structure's disposition: "APP1 back up".
+// formatSchedule lists each structure, in schedule order, with the decision made for it:
+// "APP1 back up, APP2 wait".
 func formatSchedule(sched schedule) string {
 	var list []string
 	for _, plan := range sched.structures {
@@ -27,6 +28,7 @@ func formatSchedule(sched schedule) string {
 }
 
 func TestSchedule(t *testing.T) {
+	// window returns settings for a backup window. The current time in the test is 02:00.
 	window := func(hours string) map[string]any { return map[string]any{"window": hours, "nearly_empty": int64(10)} }
 	tests := map[string]struct {
 		settings map[string]any
@@ -68,7 +70,7 @@ func TestSchedule(t *testing.T) {
 			}
 			g.DataSets[len(g.DataSets)-1].Usage.UsedPercent = zos.KnownNumber(80) // of CSQSYSAPPL
 		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"a recovery set needs all": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
+		"a recovery set backs up all structures": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
 			setBackupAge(g, 0, 3*time.Minute)
 			setBackupAge(g, 1, 2*time.Minute)
 			setBackupAge(g, 2, time.Minute)
@@ -130,8 +132,9 @@ func sortList(list string) string {
 	return strings.Join(parts, ", ")
 }
 
-// The member and start time of a running backup come from console messages. After
-// stuck_after, it counts as stuck.
+// The member and start time of a running backup come from console messages: CSQE105I
+// (backup task started), CSQE120I (backup started) and CSQE121I (backup completed). A
+// backup that runs for longer than the stuck_after setting counts as stuck.
 func TestBusyOrStuck(t *testing.T) {
 	logEvent := func(g *zos.Group, age time.Duration, id string) {
 		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
@@ -160,23 +163,24 @@ func TestBusyOrStuck(t *testing.T) {
 	}
 }
 
-// A member with one failed or unknown check is not used.
+// The backup member QMBK is not used if any of its health checks fails or has an unknown
+// result. Backups then run on the fallback member QMA2 (the stand_in setting).
 func TestMemberSelection(t *testing.T) {
 	tests := map[string]struct {
 		change  func(*zos.Member)
 		problem string
 	}{
-		"healthy":                {func(*zos.Member) {}, ""},
-		"it has ended":           {func(m *zos.Member) { m.Status = zos.MemberInactive }, "state: INACTIVE"},
-		"its state is not known": {func(m *zos.Member) { m.Status = zos.MemberUnknown }, "state: UNKNOWN"},
-		"no command server":      {func(m *zos.Member) { m.CommandServer = zos.No }, "command server: not responding"},
-		"queried individually":   {func(m *zos.Member) { m.CommandServer = zos.FlagUnknown }, ""},
-		"Db2 disconnected":       {func(m *zos.Member) { m.DB2Connection = "PENDING" }, "Db2: PENDING"},
-		"Db2 is not known":       {func(m *zos.Member) { m.DB2Connection = "" }, "Db2: not known"},
-		"its log is suspended":   {func(m *zos.Member) { m.Log.Suspended = zos.Yes }, "SUSPEND QMGR LOG"},
-		"its log is not known":   {func(m *zos.Member) { m.Log.Known = false }, "log: not known"},
-		"no BSDS":                {func(m *zos.Member) { m.BSDS = nil }, "free active log space is unknown"},
-		"nothing is offloaded":   {func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }, "3 of 8 active logs"},
+		"healthy":                    {func(*zos.Member) {}, ""},
+		"member has ended":           {func(m *zos.Member) { m.Status = zos.MemberInactive }, "state: INACTIVE"},
+		"member state unknown":       {func(m *zos.Member) { m.Status = zos.MemberUnknown }, "state: UNKNOWN"},
+		"no command server":          {func(m *zos.Member) { m.CommandServer = zos.No }, "command server: not responding"},
+		"queried individually":       {func(m *zos.Member) { m.CommandServer = zos.FlagUnknown }, ""},
+		"Db2 disconnected":           {func(m *zos.Member) { m.DB2Connection = "PENDING" }, "Db2: PENDING"},
+		"Db2 is not known":           {func(m *zos.Member) { m.DB2Connection = "" }, "Db2: not known"},
+		"logging is suspended":       {func(m *zos.Member) { m.Log.Suspended = zos.Yes }, "SUSPEND QMGR LOG"},
+		"log status unknown":         {func(m *zos.Member) { m.Log.Known = false }, "log: not known"},
+		"no BSDS":                    {func(m *zos.Member) { m.BSDS = nil }, "free active log space is unknown"},
+		"full logs await offloading": {func(m *zos.Member) { m.Log.ToOffload = zos.KnownNumber(3) }, "3 of 8 active logs"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -202,6 +206,8 @@ func TestMemberSelection(t *testing.T) {
 	}
 }
 
+// A member can back up a structure only if it can read the shared message data sets of
+// all owners. Each case changes the state of QMA1's data set or of a connection to it.
 func TestUnreadableDataSet(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*zos.DataSet)
@@ -225,17 +231,20 @@ func TestUnreadableDataSet(t *testing.T) {
 	}
 }
 
-func connection(ds *zos.DataSet, viewer string) *zos.DataSetConnection {
+// connection returns a member's connection to ds, or nil.
+func connection(ds *zos.DataSet, member string) *zos.DataSetConnection {
 	for i := range ds.Connections {
-		if ds.Connections[i].Member == viewer {
+		if ds.Connections[i].Member == member {
 			return &ds.Connections[i]
 		}
 	}
 	return nil
 }
 
-// Images are planned up to image_bytes and the free active log space. One that exceeds
-// the free space is blocked; the first that fits is always planned.
+// A backup writes an image of the structure to the log. The images of one run must fit in
+// both the image_bytes setting and the free active log space; the rest wait for a later
+// run. An image larger than the free space is blocked ("can't now"). The first image that
+// fits in the free space is planned even if it exceeds image_bytes.
 func TestBudget(t *testing.T) {
 	// setImageSizes returns a change that sets each structure's estimated image size in
 	// MB.
@@ -259,9 +268,9 @@ func TestBudget(t *testing.T) {
 		want       string
 	}{
 		"all fit":                       {0, setImageSizes(1, 2, 3), "APP1 back up, APP2 back up, CSQSYSAPPL back up"},
-		"image_bytes":                   {5 << 20, setImageSizes(3, 3, 2), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
+		"limited by image_bytes":        {5 << 20, setImageSizes(3, 3, 2), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
 		"the first exceeds image_bytes": {2 << 20, setImageSizes(3, 1, 1), "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"active log space":              {0, setImageSizes(freeSpaceMB-1, 2, 1), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
+		"limited by active log space":   {0, setImageSizes(freeSpaceMB-1, 2, 1), "APP1 back up, APP2 wait, CSQSYSAPPL back up"},
 		"larger than the active logs":   {0, setImageSizes(freeSpaceMB+1, 2, 1), "APP1 can't now, APP2 back up, CSQSYSAPPL back up"},
 		"size unknown": {0, func(g *zos.Group) {
 			setImageSizes(1, 1, 1)(g)
@@ -311,7 +320,8 @@ func TestEstimateImage(t *testing.T) {
 	}
 }
 
-// Logs are archived after all backups, and only if every structure is backed up.
+// With the recovery_set setting, ARCHIVE LOG is issued on each active member after all
+// backups, and only if every structure is backed up.
 func TestRecoverySet(t *testing.T) {
 	settings := withBackupMember(map[string]any{"recovery_set": true})
 	plan := planText(t, exampleText(t), settings)

@@ -47,7 +47,8 @@ func (g simGroup) must(err error) {
 	}
 }
 
-// Query answers from the simulator, like an agent that has no notes.
+// Query passes queries to the simulator. Queries for the agent's ledger get an empty
+// response.
 func (g simGroup) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
 		return mq.Response{}, nil
@@ -97,6 +98,8 @@ func (g simGroup) apply(plan plugins.Plan) {
 	}
 }
 
+// A structure whose backlog does not fit in the active logs is not backed up. Backups
+// must resume once it is drained, although its last backup was too large.
 func TestBackupsResumeAfterBacklog(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{LogSize: 1 << 20})
 	g.must(g.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
@@ -172,7 +175,9 @@ func (g simGroup) removeArchives(r *rand.Rand) {
 	}
 }
 
-// The figures in docs/performance.md come from this test.
+// After random activity and the loss of some archive logs, the plugin's verdict on
+// whether a structure can be recovered must match the result of RECOVER CFSTRUCT in the
+// simulator. The figures in docs/performance.md come from this test.
 func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long and sequential")
@@ -215,7 +220,9 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 	}
 }
 
-func TestDisabledDataSetIsNotReady(t *testing.T) {
+// RECOVER fails while a data set has ACCESS(DISABLED). The plan must show the command
+// that enables it.
+func TestDisabledDataSetBlocksRecovery(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{})
 	g.apply(g.plan(nil))
 	g.runMQSC("QM01", "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(DISABLED)")

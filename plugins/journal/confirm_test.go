@@ -34,8 +34,11 @@ func confirmAction(t *testing.T, text string, n int) plugins.Result {
 	return result
 }
 
-// A command is confirmed by the state of the journal, not by its acceptance.
+// An action counts as done only once the state of the journal shows its effect; that the
+// command was accepted is not enough. The plan has two commands: CHGJRN attaches a new
+// receiver, and RCDMQMIMG records the media images.
 func TestConfirm(t *testing.T) {
+	// indexes in the plan's actions
 	const attach, record = 0, 1
 	planned, after := readTestdata(t, "images.mqt"), readTestdata(t, "images_after.mqt")
 	switched := edit(t, edit(t, edit(t, after, // only CHGJRN has run

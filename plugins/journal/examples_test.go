@@ -9,7 +9,8 @@ import (
 )
 
 // Under each of the three bundled policies, the transcripts in examples/ must give the
-// results that their comments and README describe.
+// results that their comments and README describe. In the verdicts, "**********" stands
+// for receivers that are missing from the chain and whose names are unknown.
 func TestExamples(t *testing.T) {
 	bundled := []recovery.RetentionRule{
 		{Strategy: recovery.Conservative, MaxDeletes: 500, MaxPercent: 90},
@@ -17,33 +18,33 @@ func TestExamples(t *testing.T) {
 		{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500},
 	}
 	tests := []struct {
-		file     string
-		critical bool // exit code 3
-		// verdicts under each bundled policy
-		want  [3]string
-		codes [3]string
+		file         string
+		wantCritical bool // whether a finding is critical, which makes mqhk exit with code 3
+		// verdicts and finding codes under each bundled policy
+		wantVerdicts [3]string
+		wantCodes    [3]string
 	}{
 		{
 			file: "orders.mqt",
-			want: [3]string{
+			wantVerdicts: [3]string{
 				"AMQA000031-AMQA000035 delete, AMQA000036 hold, AMQA000037-AMQA000044 keep",
 				"AMQA000031-AMQA000035 delete, AMQA000036-AMQA000041 archive+delete, AMQA000042-AMQA000044 keep",
 				"AMQA000031-AMQA000035 delete, AMQA000036-AMQA000043 archive+delete, AMQA000044 keep",
 			},
-			codes: [3]string{
+			wantCodes: [3]string{
 				"not-saved media-point-not-moving pinned-by-queue",
 				"media-point-not-moving pinned-by-queue",
 				"media-point-not-moving pinned-by-queue",
 			},
 		},
 		{
-			file: "receivers-lost.mqt", critical: true,
-			want: [3]string{
+			file: "receivers-lost.mqt", wantCritical: true,
+			wantVerdicts: [3]string{
 				"********** lost, AMQA000040-AMQA000044 keep",
 				"********** lost, AMQA000040-AMQA000044 keep",
 				"********** lost, AMQA000040-AMQA000044 keep",
 			},
-			codes: [3]string{
+			wantCodes: [3]string{
 				"receiver-lost media-point-not-moving",
 				"receiver-lost media-point-not-moving",
 				"receiver-lost media-point-not-moving",
@@ -51,21 +52,21 @@ func TestExamples(t *testing.T) {
 		},
 		{
 			file: "restored.mqt",
-			want: [3]string{
+			wantVerdicts: [3]string{
 				"AMQA000050-AMQA000051 delete, AMQA000052 hold, ********** keep, AMQA100052 hold, AMQA100053-AMQA100054 keep",
 				"AMQA000050-AMQA000051 delete, AMQA000052 archive+delete, ********** keep, AMQA100052 delete, AMQA100053-AMQA100054 keep",
 				"AMQA000050-AMQA000051 delete, AMQA000052 archive+delete, ********** keep, AMQA100052 delete, AMQA100053 archive+delete, AMQA100054 keep",
 			},
-			codes: [3]string{"not-saved chain-break", "chain-break", "chain-break"},
+			wantCodes: [3]string{"not-saved chain-break", "chain-break", "chain-break"},
 		},
 		{
 			file: "clock-back.mqt",
-			want: [3]string{
+			wantVerdicts: [3]string{
 				"AMQA000070-AMQA000071 delete, AMQA000072-AMQA000075 keep",
 				"AMQA000070-AMQA000071 delete, AMQA000072-AMQA000074 archive+delete, AMQA000075 keep",
 				"AMQA000070-AMQA000071 delete, AMQA000072-AMQA000074 archive+delete, AMQA000075 keep",
 			},
-			codes: [3]string{
+			wantCodes: [3]string{
 				"recovery-point-by-time clock-went-back clock-went-back",
 				"recovery-point-by-time clock-went-back clock-went-back",
 				"recovery-point-by-time clock-went-back clock-went-back",
@@ -76,11 +77,11 @@ func TestExamples(t *testing.T) {
 		for i, rule := range bundled {
 			t.Run(test.file+"/"+rule.Strategy.String(), func(t *testing.T) {
 				plan := planFile(t, "../../../examples/"+test.file, rule)
-				if got := plantest.VerdictsByName(plan); got != test.want[i] {
-					t.Errorf("verdicts\n got %s\nwant %s", got, test.want[i])
+				if got := plantest.VerdictsByName(plan); got != test.wantVerdicts[i] {
+					t.Errorf("verdicts\n got %s\nwant %s", got, test.wantVerdicts[i])
 				}
-				if got := plantest.Codes(plan); got != test.codes[i] {
-					t.Errorf("findings\n got %s\nwant %s", got, test.codes[i])
+				if got := plantest.Codes(plan); got != test.wantCodes[i] {
+					t.Errorf("findings\n got %s\nwant %s", got, test.wantCodes[i])
 				}
 				critical := false
 				for _, f := range append(plan.Decision.Findings, plan.Findings...) {
@@ -89,8 +90,8 @@ func TestExamples(t *testing.T) {
 						t.Logf("%s %s: %s", f.Severity, f.Code, f.Text)
 					}
 				}
-				if critical != test.critical {
-					t.Errorf("critical is %v, want %v", critical, test.critical)
+				if critical != test.wantCritical {
+					t.Errorf("critical is %v, want %v", critical, test.wantCritical)
 				}
 			})
 		}

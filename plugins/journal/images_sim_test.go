@@ -29,7 +29,7 @@ type fixture struct {
 	ctx     context.Context
 	sim     *sim.Estate
 	rule    recovery.RetentionRule
-	history string // observations of earlier runs, as HISTORY rows
+	history string // recovery points seen by earlier runs, as CSV rows of the response to an mq.History query
 }
 
 // newFixture creates a fixture. A capacity of 0 means unlimited storage.
@@ -57,7 +57,8 @@ func (fx *fixture) must(err error) {
 	}
 }
 
-// Query answers from the simulator, and HISTORY queries from fx.history.
+// Query passes queries for IBM i to the simulator. It answers queries about earlier runs
+// from fx.history, and other queries for the agent's ledger with an empty response.
 func (fx *fixture) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language == mq.History && fx.history != "" {
 		return mq.Response{Body: []byte("AT,KIND,LIBRARY,SEGMENT,POSITION\n" + fx.history), At: fx.sim.Now()}, nil
@@ -130,7 +131,9 @@ func TestImagesOnSimulator(t *testing.T) {
 	}
 }
 
-// runBothRounds plans, executes and checks both rounds of a run that records images.
+// runBothRounds plans, executes and checks a run that records media images. Round 1
+// records the images; round 2 deletes the receivers that they freed. It then crashes and
+// restarts the queue manager.
 func (fx *fixture) runBothRounds() {
 	first := fx.plan(1)
 	manager := first.Decision.Managers[0]
@@ -138,18 +141,18 @@ func (fx *fixture) runBothRounds() {
 		fx.Fatalf("no images: %v", imageFindings(first))
 	}
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
-	bound, now := recoverypoint.Deletable(recoverypoint.DecideAfterImages(manager.Inventory, fx.rule)), recoverypoint.Deletable(manager)
+	estimated, deletableBefore := recoverypoint.Deletable(recoverypoint.DecideAfterImages(manager.Inventory, fx.rule)), recoverypoint.Deletable(manager)
 	fx.recordImages(first)
 	fx.runDeletes(first)
 	second := fx.plan(2)
-	later := recoverypoint.Deletable(second.Decision.Managers[0])
+	deletableAfter := recoverypoint.Deletable(second.Decision.Managers[0])
 	for _, s := range manager.Inventory.Segments {
-		if (now[s.ID] || later[s.ID]) && !bound[s.ID] {
+		if (deletableBefore[s.ID] || deletableAfter[s.ID]) && !estimated[s.ID] {
 			fx.Errorf("%s is deleted but is not in the estimate", s.ID)
 		}
 	}
-	if len(later) == 0 || second.Replan {
-		fx.Errorf("the images freed %d receivers, replan %v: %v", len(later), second.Replan, second.Findings)
+	if len(deletableAfter) == 0 || second.Replan {
+		fx.Errorf("the images freed %d receivers, replan %v: %v", len(deletableAfter), second.Replan, second.Findings)
 	}
 	fx.runDeletes(second)
 	fx.history += fmt.Sprintf("%s,media,QMORDERS,%s,\n", fx.sim.Now().UTC().Format(time.RFC3339), fx.sim.Status().Managers[0].Media.Receiver)
@@ -157,7 +160,7 @@ func (fx *fixture) runBothRounds() {
 	fx.must(err)
 	fx.runCL("STRMQM MQMNAME(ORDERS)")
 	for _, a := range first.Actions[:2] {
-		fx.confirm(a, plugins.Done) // works even if the baseline receiver has been deleted
+		fx.confirm(a, plugins.Done) // must work even though the receiver attached at planning time may be deleted
 	}
 	if third := fx.plan(1); third.Replan {
 		fx.Errorf("images were planned again immediately: %v", third.Actions[1].Reason)

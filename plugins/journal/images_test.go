@@ -57,8 +57,8 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 	})
 }
 
-// The commands come first, in order. Deletes that are already possible do not wait for
-// them.
+// The commands come first: CHGJRN attaches a new receiver, then RCDMQMIMG records the
+// media images. Receivers that are already eligible are deleted without waiting for them.
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if len(plan.Actions) != 3 || !plan.Replan {
@@ -95,6 +95,8 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 	}
 }
 
+// After recording media images, a run plans a second time (round 2). That round only
+// deletes receivers, whether or not the images succeeded.
 func TestNoImagesInSecondRound(t *testing.T) {
 	for _, file := range []string{"images.mqt", "images_after.mqt"} {
 		plan := planWithImages(t, readTestdata(t, file), 2, nil)
@@ -108,6 +110,8 @@ func TestNoImagesInSecondRound(t *testing.T) {
 	}
 }
 
+// Each case edits the transcript or a setting so that no media images are planned, and
+// gives the finding that must explain why.
 func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
 	withoutBlock := func(block string) string {
@@ -135,7 +139,7 @@ func TestImagesSkipped(t *testing.T) {
 		{"startup point older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.NoImages, "the startup recovery point is older than the media recovery point (AMQA000043,"},
 		{"unit of work in the same receiver", edit(t, edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000044QMQM1     20260519181100000"), "UOWLOG( )", "UOWLOG(AMQA000044)"), nil,
 			finding.NoImages, "the startup recovery point is as old as the media recovery point and is held by unit of work of connection A1B2"},
-		{"held", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
+		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
 		{"critical finding", edit(t, text, "QSYS,NO,", "QSYS,YES,"), nil, finding.NoImages, "resolve system-deletes-receivers first"},
 		{"a damaged object", edit(t, text, "QMQM1,QMQMMSG,AMQ7462", "QMQM1,QMQMMSG,AMQ7472,2026-05-21-07.00.00.000000,object Q1 damaged,\nQMQM1,QMQMMSG,AMQ7462"), nil, finding.NoImages, "resolve object-damaged first"},
 		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImageWouldNotFit,

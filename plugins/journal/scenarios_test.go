@@ -38,17 +38,19 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Pl
 // Each transcript describes its scenario in its comments. vector_*.mqt is the example
 // published with IBM's jrnmaint sample; figure1.mqt is Figure 1 of the article on journal
 // housekeeping.
+//
+// Verdicts name receivers by their last three digits: "006-007 delete". "***" stands for
+// missing receivers whose names are unknown.
 func TestScenarios(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
 	aggressive := recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved}
 	deleteUnsaved := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	tests := []struct {
-		file string
-		rule recovery.RetentionRule
-		// in the notation of plantest.Verdicts
-		want  string
-		codes string
+		file         string
+		rule         recovery.RetentionRule
+		wantVerdicts string
+		wantCodes    string
 	}{
 		{"basic.mqt", conservative, "006-007 delete, 008-010 keep", ""},
 		{"same_second_by_time.mqt", conservative, "006-007 delete, 008-010 keep", "recovery-point-by-time recovery-point-tie"},
@@ -79,11 +81,11 @@ func TestScenarios(t *testing.T) {
 	for _, test := range tests {
 		t.Run(fmt.Sprintf("%s/%s/%s", test.file, test.rule.Strategy, test.rule.Unsaved), func(t *testing.T) {
 			plan := planFile(t, test.file, test.rule)
-			if got := plantest.Verdicts(plan); got != test.want {
-				t.Errorf("verdicts\n got %s\nwant %s", got, test.want)
+			if got := plantest.Verdicts(plan); got != test.wantVerdicts {
+				t.Errorf("verdicts\n got %s\nwant %s", got, test.wantVerdicts)
 			}
-			if got := plantest.Codes(plan); got != test.codes {
-				t.Errorf("findings\n got %s\nwant %s", got, test.codes)
+			if got := plantest.Codes(plan); got != test.wantCodes {
+				t.Errorf("findings\n got %s\nwant %s", got, test.wantCodes)
 			}
 			if t.Failed() {
 				for _, f := range append(plan.Decision.Findings, plan.Findings...) {
@@ -94,15 +96,17 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// A missing receiver is listed once, however many sources refer to it. A restart needs no
-// more missing receivers than media recovery from an older recovery point.
+// A missing receiver is listed once, even if several messages or commands refer to it.
+// The plan counts the missing receivers separately for a restart and for media recovery.
+// "**********" stands for a receiver whose name is unknown.
 func TestLostReceivers(t *testing.T) {
 	tests := []struct {
 		file           string
 		verdicts       string
 		restart, media int // number of missing receivers needed
-		notListed      int
-		lost           string // substring of the receiver-lost finding
+		// number of receiver-not-listed findings
+		notListed int
+		lost      string // substring of the receiver-lost finding
 	}{
 		{"lost_two_receivers.mqt", "AMQA000003 lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 2,
 			"at least 2 segments from LIBA/AMQA000003 to LIBA/AMQA000021 are needed by the"},
@@ -119,8 +123,8 @@ func TestLostReceivers(t *testing.T) {
 					t.Errorf("verdicts\n got %s\nwant %s", got, test.verdicts)
 				}
 				outlook := plan.Decision.Managers[0].Outlook
-				want := fmt.Sprintf("restart 3 and %d, media recovery 3 and %d", test.restart, test.media)
-				if got := fmt.Sprintf("restart %d and %d, media recovery %d and %d", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Media.OnSystem, outlook.Media.Missing); got != want {
+				want := fmt.Sprintf("restart: 3 present, %d missing; media recovery: 3 present, %d missing", test.restart, test.media)
+				if got := fmt.Sprintf("restart: %d present, %d missing; media recovery: %d present, %d missing", outlook.Restart.OnSystem, outlook.Restart.Missing, outlook.Media.OnSystem, outlook.Media.Missing); got != want {
 					t.Errorf("%s, want %s", got, want)
 				}
 				notListed, lost := 0, ""

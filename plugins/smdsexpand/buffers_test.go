@@ -6,8 +6,11 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
+// A buffer pool is enlarged by the number of requests that waited for a buffer at the
+// same time, which MQ reports as a negative lowest free count. The storage limit and the
+// DSBUFS maximum cap the increase; the remainder is the shortfall.
 func TestPoolResize(t *testing.T) {
-	const k256, m1 = 256 << 10, 1 << 20
+	const block256K, block1M = 256 << 10, 1 << 20
 	known := zos.KnownNumber
 	tests := []struct {
 		name       string
@@ -18,16 +21,16 @@ func TestPoolResize(t *testing.T) {
 		// The pools are {buffers, measuredBuffers, blockSize, lowestFree, waitPercent}; the
 		// results are {buffers, shortfall}.
 	}{
-		{"twelve requests waited", bufferPool{known(100), known(100), known(k256), known(-12), known(3)}, 1 << 30, poolResize{112, 0}, true},
-		{"twelve waited, wait rate 0%", bufferPool{known(100), known(100), known(k256), known(-12), known(0)}, 1 << 30, poolResize{112, 0}, true},
-		{"none free, no waits", bufferPool{known(100), known(100), known(k256), known(0), known(0)}, 1 << 30, poolResize{}, false},
-		{"some were free", bufferPool{known(100), known(100), known(k256), known(45), known(0)}, 1 << 30, poolResize{}, false},
-		{"lowest free count unknown", bufferPool{known(100), known(100), known(k256), zos.Number{}, known(3)}, 1 << 30, poolResize{}, false},
-		{"buffer count unknown", bufferPool{zos.Number{}, zos.Number{}, known(k256), known(-12), known(3)}, 1 << 30, poolResize{}, false},
+		{"twelve requests waited", bufferPool{known(100), known(100), known(block256K), known(-12), known(3)}, 1 << 30, poolResize{112, 0}, true},
+		{"twelve waited, wait rate 0%", bufferPool{known(100), known(100), known(block256K), known(-12), known(0)}, 1 << 30, poolResize{112, 0}, true},
+		{"none free, no waits", bufferPool{known(100), known(100), known(block256K), known(0), known(0)}, 1 << 30, poolResize{}, false},
+		{"some were free", bufferPool{known(100), known(100), known(block256K), known(45), known(0)}, 1 << 30, poolResize{}, false},
+		{"lowest free count unknown", bufferPool{known(100), known(100), known(block256K), zos.Number{}, known(3)}, 1 << 30, poolResize{}, false},
+		{"buffer count unknown", bufferPool{zos.Number{}, zos.Number{}, known(block256K), known(-12), known(3)}, 1 << 30, poolResize{}, false},
 		{"buffer size unknown", bufferPool{known(100), known(100), zos.Number{}, known(-12), known(3)}, 1 << 30, poolResize{}, false},
-		{"storage limit allows some more buffers", bufferPool{known(100), known(100), known(m1), known(-50), known(3)}, 120 << 20, poolResize{120, 30}, true},
-		{"storage limit allows no more buffers", bufferPool{known(100), known(100), known(m1), known(-50), known(3)}, 100 << 20, poolResize{100, 50}, true},
-		{"already over the limit", bufferPool{known(200), known(200), known(m1), known(-50), known(3)}, 100 << 20, poolResize{200, 50}, true},
+		{"storage limit allows some more buffers", bufferPool{known(100), known(100), known(block1M), known(-50), known(3)}, 120 << 20, poolResize{120, 30}, true},
+		{"storage limit allows no more buffers", bufferPool{known(100), known(100), known(block1M), known(-50), known(3)}, 100 << 20, poolResize{100, 50}, true},
+		{"already over the limit", bufferPool{known(200), known(200), known(block1M), known(-50), known(3)}, 100 << 20, poolResize{200, 50}, true},
 		{"DSBUFS maximum", bufferPool{known(9990), known(9990), known(8 << 10), known(-50), known(3)}, 1 << 40, poolResize{9999, 41}, true},
 	}
 	for _, test := range tests {

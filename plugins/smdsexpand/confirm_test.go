@@ -21,7 +21,8 @@ func bufferAction(t *testing.T) plugins.Action {
 	return plan.Actions[0]
 }
 
-// A command is confirmed by DISPLAY SMDS, not by its acceptance.
+// An ALTER SMDS command counts as done only if DISPLAY SMDS shows the new value; that the
+// command was accepted is not enough.
 func TestConfirm(t *testing.T) {
 	const before = "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)"
 	const header = ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(APPSTR1) ALL\n"

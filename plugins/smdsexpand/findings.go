@@ -279,7 +279,7 @@ func (fl *findingList) checkStructure(s structureState, c config) {
 	case s.forecastNextRule(o) != "":
 		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", o.percentUsed.Value, o.describeNext(), s.forecastNextRule(o))
 	}
-	if s.bytes >= c.backupData && s.Defined.Recover == zos.Yes {
+	if s.bytes >= c.backupAdviceBytes && s.Defined.Recover == zos.Yes {
 		fl.add(finding.BackupLarge, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.bytes), describeLastBackup(s.Backup))
 	}
 }

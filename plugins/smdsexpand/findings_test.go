@@ -19,7 +19,8 @@ func exampleWithMessage(t *testing.T, message string) string {
 	return edit(t, exampleText(t), syslogHeader, syslogHeader+"N 4000000 SYSA     2026148 01:10:00.00 STC00123 00000090  "+message+"\n")
 }
 
-// ownerConnection is QMA1's connection to its own data set for APPSTR1.
+// ownerConnection is the DISPLAY SMDSCONN output, in the example transcript, for QMA1's
+// connection to its own data set for APPSTR1.
 const ownerConnection = "SMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(UPDATE)\nSTATUS(OPEN)\nAVAIL(NORMAL)\nEXPANDST(NORMAL)"
 
 // A failed expansion is critical. The advice is to remove the cause first and then alter
@@ -68,6 +69,8 @@ func TestFailedExpansions(t *testing.T) {
 	}
 }
 
+// A failed expansion is reported only for as long as the "recent" setting says, one day
+// by default. Here the message is two days old.
 func TestOldFailureIsNotReported(t *testing.T) {
 	text := exampleWithMessage(t, "CSQE218E !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS expansion was unsuccessful")
 	text = edit(t, text, "2026148 01:10:00.00", "2026146 01:10:00.00")
@@ -79,7 +82,9 @@ func TestOldFailureIsNotReported(t *testing.T) {
 	}
 }
 
-// expand_again issues a command only if DSEXPAND is NO and extents are left.
+// For a data set listed in the expand_again setting, a command to re-enable expansion is
+// planned only if DSEXPAND is NO and extents are left. Otherwise a finding says that no
+// command is issued.
 func TestExpandAgain(t *testing.T) {
 	expansionOff := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
 	tests := []struct {
@@ -108,6 +113,8 @@ func TestExpandAgain(t *testing.T) {
 	}
 }
 
+// The alter_expand setting enables expansion on a data set with DSEXPAND(NO) whose usage
+// has reached full_percent, unless an expansion has failed.
 func TestAlterExpand(t *testing.T) {
 	expansionOff := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
 	failed := edit(t, expansionOff, ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(FAILED)", 1))
@@ -117,7 +124,7 @@ func TestAlterExpand(t *testing.T) {
 		fullPercent int64
 		actions     int
 	}{
-		"filling": {expansionOff, true, 1, 1}, "disabled": {expansionOff, false, 1, 0}, "not full": {expansionOff, true, 100, 0}, "expansion failed": {failed, true, 1, 0},
+		"filling": {expansionOff, true, 1, 1}, "alter_expand is off": {expansionOff, false, 1, 0}, "not full": {expansionOff, true, 100, 0}, "expansion failed": {failed, true, 1, 0},
 	} {
 		if plan := planText(t, test.text, map[string]any{"alter_expand": test.enabled, "full_percent": test.fullPercent}); len(plan.Actions) != test.actions {
 			t.Errorf("%s: %+v", name, plan.Actions)
@@ -125,7 +132,8 @@ func TestAlterExpand(t *testing.T) {
 	}
 }
 
-// An increased extent count is reported as an expansion even without a message.
+// If a data set has more extents than an earlier run recorded, an expansion is reported
+// even though the system log has no expansion message (CSQE217I).
 func TestExpansionWithoutMessage(t *testing.T) {
 	rows := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
 	text := edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows,

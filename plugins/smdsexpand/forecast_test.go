@@ -24,7 +24,7 @@ func hourlySamples(owner string, hours int, value func(hour int) int64) []zos.Sa
 }
 
 // The prediction interval covers steady growth. One day of history gives no forecast.
-func TestOutlook(t *testing.T) {
+func TestForecastDataSet(t *testing.T) {
 	g := &zos.Group{History: hourlySamples("QMA1", 10*24, func(h int) int64 { return 1000 + int64(h)*10 })}
 	g.History = append(g.History, hourlySamples("QMA2", 24, func(int) int64 { return 5 })...)
 	history := seriesOf(slices.Values(g.History))
@@ -55,8 +55,9 @@ func TestForecastSteps(t *testing.T) {
 	}
 }
 
-// exampleWithHistory replaces the example's history with a series that grows by daily up
-// to current.
+// exampleWithHistory returns the example transcript with its recorded samples replaced by
+// a series of the given kind. The series covers the given number of days, grows by daily
+// each day and ends at current.
 func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, days int) string {
 	t.Helper()
 	text := exampleText(t)
@@ -72,7 +73,7 @@ func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, 
 
 // Forecast growth is a warning if the data set cannot accommodate it, and otherwise
 // informational.
-func TestDemand(t *testing.T) {
+func TestForecastGrowthFindings(t *testing.T) {
 	growing := exampleWithHistory(t, zos.UsedBlocks, "QMA1", 6634, 300, 10)
 	plan := planText(t, growing, nil)
 	expected := findingTexts(plan, finding.ExpansionExpected)
@@ -99,7 +100,7 @@ func TestDemand(t *testing.T) {
 }
 
 // The forecast shows when a filling structure reaches its next offload rule.
-func TestStructureOutlook(t *testing.T) {
+func TestStructureForecast(t *testing.T) {
 	plan := planText(t, exampleWithHistory(t, zos.StructureUsed, "", 43, 4, 8), nil)
 	got := findingTexts(plan, finding.OffloadRules)
 	if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1: it is 43% full; next rule: OFFLD1SZ(32K) OFFLD1TH(70), 27 percentage points away; the forecast reaches that threshold by 2026-06-0") {
@@ -107,8 +108,8 @@ func TestStructureOutlook(t *testing.T) {
 	}
 }
 
-// Charts show history, forecast and limits. The most severe data sets come first, up to
-// the configured number.
+// Charts show history, forecast and limits. The data sets with the most severe findings
+// come first, up to the number in the "pictures" setting.
 func TestCharts(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"pictures": int64(1)})
 	if len(plan.Charts) != 2 {
@@ -141,7 +142,8 @@ func TestCharts(t *testing.T) {
 	if len(plan.Charts) != 2 || plan.Charts[1].Unit != "extents" || len(plan.Charts[1].Values) != 6 || plan.Charts[1].Limits[0].Value != 123 {
 		t.Errorf("extent chart: %+v", plan.Charts[1:])
 	}
-	// 8284 to 9051 blocks in a week means 3 or 4 expansions, of one to five extents each.
+	// The forecast for a week ahead is 8284 to 9051 blocks. That takes 3 or 4 expansions
+	// of one to five extents each, on top of the 11 current extents.
 	if week := plan.Charts[1].Values[5]; !week.Forecast || week.Low != 14 || week.Value != 14 || week.High != 31 {
 		t.Errorf("extent forecast for a week: %+v", week)
 	}

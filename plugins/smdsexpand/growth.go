@@ -237,8 +237,8 @@ func (s *dataSetState) expectedDemand(c config) (demand, bool) {
 	if !s.outlook.hasForecast || !s.blockSize.Known {
 		d = demand{}
 	}
-	if c.expect > d.bytes {
-		d = demand{bytes: c.expect, source: "it is expected to hold " + recoverypoint.BytesRoundedUp(c.expect)}
+	if c.expectedPeakBytes > d.bytes {
+		d = demand{bytes: c.expectedPeakBytes, source: "it is expected to hold " + recoverypoint.BytesRoundedUp(c.expectedPeakBytes)}
 	}
 	if d.bytes <= 0 || d.bytes > maxPlausibleSize || !s.size.Known || s.size.Value <= 0 {
 		return demand{}, false

@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Sizes are in cylinders.
+// Without a secondary quantity, each expansion adds a tenth of the current size: from
+// 1000 cylinders, 16 expansions reach 4608. All sizes are in cylinders.
 func TestExpansionsToExceed(t *testing.T) {
 	tests := []struct {
 		name                    string
@@ -18,11 +19,11 @@ func TestExpansionsToExceed(t *testing.T) {
 		want                    int64
 	}{
 		{"no secondary quantity", 0, 1000, 5000, 17},
-		{"equal to the size after 16", 0, 1000, 4608, 17},
-		{"just below the size after 16", 0, 1000, 4607, 16},
+		{"wanted size equals the size after 16 expansions", 0, 1000, 4608, 17},
+		{"wanted size is just below the size after 16 expansions", 0, 1000, 4607, 16},
 		{"size equals the wanted size", 0, 1000, 1000, 1},
 		{"size already exceeds the wanted size", 0, 1001, 1000, 0},
-		{"at least one cylinder", 0, 1, 5, 5},
+		{"each expansion adds at least one cylinder", 0, 1, 5, 5},
 		{"a secondary quantity", 500, 1000, 5000, 9},
 		{"secondary quantity ends just above the wanted size", 500, 1000, 4999, 8},
 		{"large secondary quantity", 5000, 1000, 5000, 1},
@@ -58,6 +59,8 @@ func TestExpansionsToExceedIsMinimal(t *testing.T) {
 	})
 }
 
+// sizeToHold must return the smallest data set size in which the bytes stay below the
+// usage at which MQ expands it.
 func TestSizeToHoldIsMinimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bytes := rapid.Int64Range(0, 1<<50).Draw(t, "bytes")
@@ -106,8 +109,8 @@ func defaultConfig(tb testing.TB) config {
 	return configOf(value)
 }
 
-// entryOnVolumes returns a catalog entry with the given extents per volume; 0 is a
-// candidate volume.
+// entryOnVolumes returns a catalog entry with the given number of extents on each volume.
+// 0 stands for a candidate volume, which the data set may use but has not used yet.
 func entryOnVolumes(extents ...int64) *idcams.Cluster {
 	c := &idcams.Cluster{Extents: idcams.Number{Known: true}}
 	for _, n := range extents {
@@ -143,7 +146,7 @@ func TestHeadroom(t *testing.T) {
 		{"one volume", entryOnVolumes(11), placement{}, 112, 123, 22, 108},
 		{"one volume, full", entryOnVolumes(123), placement{}, 0, 123, 0, 0},
 		{"one volume, full, and a candidate", entryOnVolumes(123, 0), placement{}, 123, 246, 24, 119},
-		{"two volumes, the first left early", entryOnVolumes(20, 10), placement{}, 113, 143, 22, 109},
+		{"two volumes, the first ran out of space at 20 extents", entryOnVolumes(20, 10), placement{}, 113, 143, 22, 109},
 		{"volumes configured", entryOnVolumes(11), placement{volumes: 4}, 244, 255, 48, 240},
 		{"volumes above the maximum", entryOnVolumes(11), placement{constraintRemoved: true, volumes: 1000}, 7246, 7257, 1449, 7242},
 		{"123, volumes not printed", entryWithExtents(123), placement{}, 0, 123, 0, 0},
@@ -203,8 +206,8 @@ func TestMissingDataNeverAddsHeadroom(t *testing.T) {
 			t.Fatalf("%+v: %d to %d", got, got.minExpansions(l), got.maxExpansions(l))
 		}
 		for name, withLessData := range map[string]headroom{
-			"no class":   l.headroomOf(known, placement{volumes: p.volumes}),
-			"no volumes": l.headroomOf(known, placement{constraintRemoved: p.constraintRemoved}),
+			"constraint removal unknown": l.headroomOf(known, placement{volumes: p.volumes}),
+			"volume count unknown":       l.headroomOf(known, placement{constraintRemoved: p.constraintRemoved}),
 		} {
 			if withLessData.left > got.left {
 				t.Fatalf("%s: %d extents left, but only %d with complete data", name, withLessData.left, got.left)

@@ -17,26 +17,29 @@ func offloadRules(values ...int64) [3]zos.OffloadRule {
 	return all
 }
 
-// By default, messages of 32 KB are offloaded from 70% usage, 4 KB from 80% and all from
-// 90%. 64 KB or 100% disables a rule; 0 KB at 0% always applies.
+// An offload rule moves messages of at least a given size from the structure to the data
+// sets once the structure's usage reaches a threshold. The default rules are 32 KB at
+// 70%, 4 KB at 80% and all messages at 90%. A size of 64 KB or a threshold of 100%
+// disables a rule; 0 KB at 0% always applies.
 func TestOffloadRules(t *testing.T) {
 	defaults := offloadRules(32, 70, 4, 80, 0, 90)
 	tests := []struct {
 		name        string
 		rules       [3]zos.OffloadRule
 		percentUsed int64
-		// rule numbers; 0 for none
+		// numbers (1 to 3) of the rule in effect and of the next to take effect; 0 for
+		// none
 		active, next int
 	}{
-		{"below the first", defaults, 69, 0, 1},
-		{"at the first", defaults, 70, 1, 2},
-		{"at the second", defaults, 80, 2, 3},
-		{"at the third", defaults, 90, 3, 0},
-		{"full", defaults, 100, 3, 0},
+		{"below the first threshold", defaults, 69, 0, 1},
+		{"at the first threshold", defaults, 70, 1, 2},
+		{"at the second threshold", defaults, 80, 2, 3},
+		{"at the third threshold", defaults, 90, 3, 0},
+		{"structure is full", defaults, 100, 3, 0},
 		{"all disabled by size", offloadRules(64, 70, 64, 80, 64, 90), 95, 0, 0},
 		{"one disabled by threshold", offloadRules(32, 100, 4, 80, 0, 90), 75, 0, 2},
 		{"first rule offloads everything", offloadRules(0, 0, 4, 80, 0, 90), 0, 1, 0},
-		{"in another order", offloadRules(0, 90, 4, 80, 32, 70), 75, 3, 2},
+		{"rules in reverse order", offloadRules(0, 90, 4, 80, 32, 70), 75, 3, 2},
 		{"a later rule that offloads less", offloadRules(4, 70, 32, 80, 0, 90), 75, 1, 3},
 		{"two rules with the same threshold", offloadRules(32, 70, 4, 70, 64, 100), 50, 0, 2},
 	}
@@ -62,6 +65,8 @@ func TestOffloadRules(t *testing.T) {
 	}
 }
 
+// A structure's usage is the higher of the percentages of its size and of its entries
+// that are in use.
 func TestStructureUsage(t *testing.T) {
 	tests := []struct {
 		sizeUsed, entriesUsed, entriesMax, want zos.Number

@@ -48,6 +48,8 @@ func (c *sampleCache) loadSeries(ctx context.Context, dataSets []*dataSetState, 
 		for _, kind := range kinds {
 			if key := (seriesKey{kind, s.Structure, s.Owner}); !c.isComplete && !c.loaded[key] && len(c.series[key]) > 0 {
 				c.loaded[key] = true
+				// The sample history has no columns for structure and owner, so it reuses
+				// Library for the structure and Segment for the owning queue manager.
 				selections = append(selections, mq.Selection{Kind: kind, Selector: mq.SelectSeries, Library: s.Structure, Segment: s.Owner})
 			}
 		}

@@ -67,7 +67,8 @@ func TestExample(t *testing.T) {
 	}
 }
 
-// Fragments of the catalog entry of QMA1's data set for APPSTR1.
+// Fragments of the LISTCAT output for QMA1's data set of APPSTR1: its only volume as
+// shown in the example, and a replacement statistics line with 250 extents.
 const (
 	oneVolume = `      VOLUME
         VOLSER------------MQV000     PHYREC-SIZE---------4096     HI-A-RBA------1911767040     EXTENT-NUMBER---------11
@@ -113,8 +114,9 @@ func TestFewExtentsLeft(t *testing.T) {
 	}
 }
 
-// 4500 cylinders of messages need a data set of over 5000 cylinders. From 1000 cylinders
-// without a secondary quantity, that takes 17 expansions.
+// The "expect" setting gives the size of the messages that each data set must be able to
+// hold. A data set expands at 90% usage, so 4500 cylinders of messages need over 5000
+// cylinders. From 1000 cylinders without a secondary quantity, that takes 17 expansions.
 func TestExpectSetting(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"expect": int64(4500 * cylinder)})
 	var texts []string
@@ -128,8 +130,8 @@ func TestExpectSetting(t *testing.T) {
 	}
 }
 
-// With alter_buffers, the advice becomes a command on the owner, limited by
-// buffer_storage.
+// With the alter_buffers setting, the recommended ALTER SMDS command is planned as an
+// action on the member that owns the data set. buffer_storage limits the increase.
 func TestAlterBuffers(t *testing.T) {
 	plan := planText(t, exampleText(t), map[string]any{"alter_buffers": true})
 	if len(plan.Actions) != 1 {
@@ -222,8 +224,9 @@ func TestGrowthWithoutSecondaryQuantity(t *testing.T) {
 	}
 }
 
-// With compressed whitespace, the row still yields -12 and the advice DSBUFS(112). A
-// value of 0 gives no advice.
+// The buffer row of DISPLAY USAGE must be parsed even if its columns are not aligned. A
+// lowest free count of -12 means that 12 requests waited, so the advice is to raise
+// DSBUFS from 100 to 112. A count of 0 gives no advice.
 func TestBufferRowWithCompressedWhitespace(t *testing.T) {
 	const row = "_APPSTR1      256K    100      0      1      99    12%     -12    3%"
 	squeezed := edit(t, exampleText(t), row, "_APPSTR1   256K   100   0   1   99   0%   -12   3%")
@@ -240,8 +243,8 @@ func TestBufferRowWithCompressedWhitespace(t *testing.T) {
 	}
 }
 
-// PAGES ADDED -180 and 0 give one warning, no expansion, and no change to the extent
-// count.
+// CSQE219I may also end in "PAGES ADDED n". Two such messages, with -180 and 0 pages,
+// give one warning. They count as no expansion and do not change the extent count.
 func TestPagesAddedInUpperCase(t *testing.T) {
 	const message = "CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, PAGES ADDED "
 	lines := ""
@@ -285,8 +288,8 @@ End of SMDS buffer usage report
 	}
 }
 
-// The catalog may be listed on the owner's system. With only three extents left, all
-// reserved, the data set cannot expand.
+// The LISTCAT output may be recorded for the owning member instead of the group. At 252
+// of 255 extents the data set cannot expand, because the system reserves the last four.
 func TestCatalogListedByOwner(t *testing.T) {
 	const listing = `>>> QSG QSG1 zos
 >>> MEMBER QMA1 QSG1 active

@@ -93,10 +93,10 @@ type config struct {
 	fullPercent       int64         // full_percent
 	fewExtents        int64         // few_extents
 	offloadNear       int64         // offload_near, in percentage points
-	recent            time.Duration // recent
+	recentWindow      time.Duration // recent
 	horizon           time.Duration // horizon
-	expect            int64         // expect
-	backupData        int64         // backup_data
+	expectedPeakBytes int64         // expect
+	backupAdviceBytes int64         // backup_data
 	charts            int64         // pictures
 	bufferStorage     int64         // buffer_storage
 	alterBuffers      bool          // alter_buffers
@@ -113,7 +113,7 @@ func configOf(v schema.Value) config {
 		},
 		constraintRemoved: v.Strings("constraint_removed"), volumes: v.Int("volumes"),
 		fullPercent: v.Int("full_percent"), fewExtents: v.Int("few_extents"), offloadNear: v.Int("offload_near"),
-		recent: v.Duration("recent"), horizon: v.Duration("horizon"), expect: v.Int("expect"), backupData: v.Int("backup_data"),
+		recentWindow: v.Duration("recent"), horizon: v.Duration("horizon"), expectedPeakBytes: v.Int("expect"), backupAdviceBytes: v.Int("backup_data"),
 		charts: v.Int("pictures"), bufferStorage: v.Int("buffer_storage"), alterBuffers: v.Bool("alter_buffers"), expandAgain: v.Strings("expand_again"),
 		alterExpand: v.Bool("alter_expand"),
 	}

@@ -25,7 +25,7 @@ func TestDescribe(t *testing.T) {
 	if c.limits != (limits{maxExtents: 255, maxExtentsPerVolume: 123, maxVolumes: 59, reservedExtents: 4, maxExtentsPerExpansion: 5, maxBytes: 4 << 30, maxBytesExtended: 16 << 40}) {
 		t.Errorf("default limits: %+v", c.limits)
 	}
-	if c.limits.maxExtentsPerVolume*c.limits.maxVolumes != 7257 || c.alterBuffers || len(c.expandAgain) > 0 || c.horizon != 7*day || c.recent != day {
+	if c.limits.maxExtentsPerVolume*c.limits.maxVolumes != 7257 || c.alterBuffers || len(c.expandAgain) > 0 || c.horizon != 7*day || c.recentWindow != day {
 		t.Errorf("default settings: %+v", c)
 	}
 	for _, invalid := range []map[string]any{

@@ -55,8 +55,9 @@ func (h *simHost) must(err error) {
 func (*simHost) Progress(int64, int64, string) {}
 func (*simHost) Log() *slog.Logger             { return slog.New(slog.DiscardHandler) }
 
-// Query answers HISTORY as the ledger does: all samples of the last two days, and one per
-// day before that.
+// Query passes queries to the simulator, except those for the samples of earlier runs. It
+// answers these as the agent's ledger does: with all samples of the last two days, and
+// one per day before that.
 func (h *simHost) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.History {
 		return h.Estate.Query(ctx, q)
@@ -84,8 +85,9 @@ func (h *simHost) planWarns() bool {
 }
 
 // runBacklog keeps a queue of one-block messages at a depth that grows by perDay, with
-// a daily wave and noise, and plans every six hours. It returns when the first warning
-// and the first reason 2192 occurred, or zero.
+// daily variation and noise, and plans every six hours. It returns the time until the
+// plugin's first warning and the time until a put failed with reason 2192
+// (MQRC_STORAGE_MEDIUM_FULL). Each is zero if it did not happen.
 func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullAfter time.Duration) {
 	ctx, app := h.t.Context(), h.Group("QSG1").Connect("QM01")
 	message := engine.Message{Body: make([]byte, 63<<10+1)}
@@ -116,8 +118,9 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullA
 // smallDataSet holds 160 blocks and reaches the limit of 123 extents at about 520.
 var smallDataSet = simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secondary: 192 << 10, Volumes: 1}
 
-// The figures in docs/performance.md come from this test.
-func TestWarningPrecedesReason2192(t *testing.T) {
+// The plugin must warn at least a day before a growing backlog fills the data set and
+// puts fail with reason 2192. The figures in docs/performance.md come from this test.
+func TestWarningPrecedesFullDataSet(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long and sequential")
 	}
@@ -146,6 +149,8 @@ func TestNoWarningWithoutGrowth(t *testing.T) {
 	}
 }
 
+// A data set that is full and cannot expand is critical. Once a volume is added,
+// expansion is enabled and the queue is drained, only a warning remains.
 func TestRepairedDataSetIsNotCritical(t *testing.T) {
 	h := newSimHost(t, simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 2 << 20})
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
@@ -161,6 +166,7 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		return worst
 	}
 	severityAfterFault("fill-volumes", "APP1")
+	// put 100 messages of 64 KB on the queue
 	if got := severityAfterFault("spike", "BACKLOG", "100", "64"); got != finding.Critical {
 		t.Errorf("full and unable to expand: %s", got)
 	}

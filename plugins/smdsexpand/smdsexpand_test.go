@@ -70,7 +70,8 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// Every output layout must give the same plan.
+// The plan must be the same for every layout in which the simulated z/OS commands and
+// utilities can print their output.
 func TestLayouts(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 3, Days: 6})
 	first := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), nil)

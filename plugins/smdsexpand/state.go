@@ -40,7 +40,7 @@ type groupState struct {
 }
 
 func newGroupState(ctx context.Context, g *zos.Group, history *sampleCache, c config) groupState {
-	events, emptyRefreshes := recentEvents(g, c.recent)
+	events, emptyRefreshes := recentEvents(g, c.recentWindow)
 	state := groupState{history: history, emptyRefreshes: emptyRefreshes}
 	for _, d := range g.DataSets {
 		s := &dataSetState{DataSet: d, headroom: c.limits.headroomOf(d.Catalog, c.placementOf(d))}

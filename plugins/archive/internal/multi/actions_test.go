@@ -17,15 +17,16 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// newLog returns a log of QM1 with extents numbered from 100 in the given states. The
-// restart recovery point is in the second-last extent, the media recovery point in extent
-// media.
-func newLog(media int, states ...recovery.State) observemulti.ExtentFacts {
+// newLog returns a linear log of QM1 with one extent per given state, numbered from 100.
+// Extent 100 has log position 1, extent 101 position 2, and so on. The restart recovery
+// point is in the second-last extent, and the media recovery point in the extent numbered
+// mediaExtent.
+func newLog(mediaExtent int, states ...recovery.State) observemulti.ExtentFacts {
 	facts := observemulti.ExtentFacts{
 		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, WeakestStrategy: recovery.FastStartup},
 		Log: observemulti.Log{
 			Directory: "/var/mqm/log/QM1/active", Type: observemulti.Linear, Management: observemulti.Manual, InUse: -1, Utilised: -1,
-			Media: mq.ExtentName(media), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
+			Media: mq.ExtentName(mediaExtent), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
 		},
 	}
 	for i, state := range states {
@@ -37,7 +38,7 @@ func newLog(media int, states ...recovery.State) observemulti.ExtentFacts {
 	}
 	facts.Inventory.Required = []recovery.RequiredRange{
 		{Kind: recovery.Restart, From: recovery.Position(len(states) - 1), Name: facts.Log.Restart, Source: "RECLOG of DISPLAY QMSTATUS"},
-		{Kind: recovery.Media, From: recovery.Position(media - 99), Name: facts.Log.Media, Source: "MEDIALOG of DISPLAY QMSTATUS"},
+		{Kind: recovery.Media, From: recovery.Position(mediaExtent - 99), Name: facts.Log.Media, Source: "MEDIALOG of DISPLAY QMSTATUS"},
 	}
 	return facts
 }
@@ -53,9 +54,14 @@ func newTestPlanner(facts observemulti.ExtentFacts, request plugins.Request) pla
 	return planner{facts: facts, manager: manager, request: request}
 }
 
+// plannedActions formats p's actions. "delete-2 101 after delete-1" is the action with ID
+// delete-2, on extent 101, which waits for delete-1.
 func plannedActions(p planner) string { return plantest.Actions(plugins.Plan{Actions: p.actions()}) }
 
-// The actions depend on who removes extents. The strategy matters only if mqhk does.
+// The actions depend on whether mqhk or the queue manager removes extents, which
+// LogManagement in qm.ini decides. The strategy matters only if mqhk removes them. Each
+// case name starts with the log management mode. The three bundled policies are
+// conservative (which has no store), fast-startup and aggressive.
 func TestActionsByLogManagement(t *testing.T) {
 	const online, saved = recovery.Online, recovery.Saved
 	manual := newLog(102, online, online, online, online, recovery.Current)
@@ -65,6 +71,7 @@ func TestActionsByLogManagement(t *testing.T) {
 	replicated.Inventory.Remover, replicated.Log.Management, replicated.Log.Type = recovery.ByManager, observemulti.Archiving, observemulti.Replicated
 	archiving := newLog(102, saved, online, online, online, recovery.Current)
 	archiving.Inventory.Remover, archiving.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
+	// withRange adds a reason to keep the log from the given position onwards.
 	withRange := func(facts observemulti.ExtentFacts, kind recovery.RangeKind, from recovery.Position) observemulti.ExtentFacts {
 		facts.Inventory.Required = append(slices.Clone(facts.Inventory.Required), recovery.RequiredRange{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
 		return facts
@@ -88,8 +95,8 @@ func TestActionsByLogManagement(t *testing.T) {
 		{"replicated", replicated, [3]string{}, "queue-manager-removes/queue-manager-removes"},
 		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "queue-manager-removes store-not-configured/queue-manager-removes"},
 		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
-		{"replicated, replayed elsewhere", withRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
-		{"automatic, it is held", withRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
+		{"replicated, another queue manager replays the log", withRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
+		{"automatic, a hold keeps extents", withRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
 		{"automatic, backup needs only the current extent", withRange(automatic, recovery.DataBackup, 5), [3]string{}, managed + "/" + managed},
 		{"archive, marked extents have no copy", withRange(marked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
 			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-not-configured/" + managed},
@@ -116,8 +123,10 @@ func TestActionsByLogManagement(t *testing.T) {
 	}
 }
 
-// An extent with a verified copy from this incarnation is marked without being copied
-// again. Damaged copies and copies of another or unknown incarnation do not count.
+// An extent that already has a verified copy is marked as archived without being copied
+// again. The copy must come from this incarnation of the queue manager, identified by its
+// QMID, and not from an earlier one of the same name. Damaged copies and copies of
+// unknown incarnation do not count.
 func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	facts.Inventory.Remover = recovery.ByManagerOnceArchived
@@ -141,8 +150,9 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 	}
 }
 
-// If the queue manager will remove extents that the site needs, the finding names the
-// notes and holds concerned.
+// Under automatic log management, the queue manager may remove extents that a data backup
+// or a hold still needs. If there is no store to copy them to, a critical finding names
+// the backup and the hold.
 func TestBackupNotProtected(t *testing.T) {
 	facts := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	facts.Inventory.Remover, facts.Log.Management = recovery.ByManager, observemulti.Automatic
@@ -156,6 +166,8 @@ func TestBackupNotProtected(t *testing.T) {
 	}
 }
 
+// No action is planned if the log directory could not be verified or a needed extent is
+// missing, in any log management mode.
 func TestNoActionsWhenBlocked(t *testing.T) {
 	for _, remover := range []recovery.Remover{recovery.ByHousekeeper, recovery.ByManager, recovery.ByManagerOnceArchived} {
 		unverified := newLog(102, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
@@ -183,19 +195,19 @@ func TestActionsMatchVerdicts(t *testing.T) {
 		for i, s := range p.manager.Inventory.Segments {
 			kinds[s.ID], index[s.ID] = p.manager.Verdicts[i].Kind, i
 		}
-		earlier := make(map[string]plugins.Action)
-		var last plugins.Action
+		earlierByID := make(map[string]plugins.Action)
+		var lastDelete plugins.Action
 		for _, a := range p.actions() {
-			if earlier[a.ID].ID != "" {
+			if earlierByID[a.ID].ID != "" {
 				t.Fatalf("duplicate action %s", a.ID)
 			}
 			archived := false
 			for _, id := range a.DependsOn {
-				b, ok := earlier[id]
+				dependency, ok := earlierByID[id]
 				if !ok {
 					t.Fatalf("%s waits for %s, which is not before it", a.ID, id)
 				}
-				archived = archived || b.Kind == plugins.KindArchive && b.Segment == a.Segment
+				archived = archived || dependency.Kind == plugins.KindArchive && dependency.Segment == a.Segment
 			}
 			kind, remover := kinds[a.Segment], p.manager.Inventory.Remover
 			switch a.Kind {
@@ -208,11 +220,11 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				}
 			case plugins.KindDelete:
 				deleted++
-				inOrder := last.ID == "" || slices.Contains(a.DependsOn, last.ID) && index[last.Segment] < index[a.Segment]
+				inOrder := lastDelete.ID == "" || slices.Contains(a.DependsOn, lastDelete.ID) && index[lastDelete.Segment] < index[a.Segment]
 				if remover != recovery.ByHousekeeper || !kind.Deletes() || !inOrder || archived != (kind == recovery.ArchiveDelete) || p.request.Retention.Strategy == recovery.Aggressive {
 					t.Fatalf("invalid delete action %+v for verdict %s", a, kind)
 				}
-				last = a
+				lastDelete = a
 			case plugins.KindMarkArchived:
 				marked++
 				_, copied := p.verifiedCopies()[a.Segment]
@@ -222,7 +234,7 @@ func TestActionsMatchVerdicts(t *testing.T) {
 			default:
 				t.Fatalf("unexpected kind of action: %+v", a)
 			}
-			earlier[a.ID] = a
+			earlierByID[a.ID] = a
 		}
 	}
 	testrun.Checks(t, 500, 5000)

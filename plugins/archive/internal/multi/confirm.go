@@ -41,8 +41,8 @@ func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plu
 }
 
 func (b imageBaseline) result(facts observemulti.ExtentFacts) plugins.Result {
-	observation := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.NotRunningOnThisHost}
-	return observation.Result(func() (plugins.State, string) { return b.checkImages(facts.Log.Media) })
+	observed := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.NotRunningOnThisHost}
+	return observed.Result(func() (plugins.State, string) { return b.checkImages(facts.Log.Media) })
 }
 
 // checkImages checks whether the media recovery point has moved to a later extent.

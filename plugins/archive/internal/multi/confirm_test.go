@@ -18,7 +18,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Images are confirmed by the media recovery point, not by the command's acceptance.
+// Media images count as recorded only once the media recovery point has moved; a
+// successful exit of rcdmqimg is not enough. The baseline is the state of the log when
+// the images were planned.
 func TestImageResult(t *testing.T) {
 	baseline := imageBaseline{media: "S9999998.LOG", current: "S0000003.LOG"}
 	stopped := finding.New(finding.NotRunningOnThisHost, "QM1: STATUS(QUIESCING)")
@@ -31,14 +33,14 @@ func TestImageResult(t *testing.T) {
 	}{
 		{"recovery point has not moved", "S9999998.LOG", nil, plugins.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
 		{"in the baseline's current extent", "S0000003.LOG", nil, plugins.Done, "the media recovery point is in S0000003.LOG"},
-		{"later", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
+		{"beyond the baseline's current extent", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
 		{"moved part of the way, across the wrap", "S0000001.LOG", nil, plugins.Done, "was S0000003.LOG: at least one object has no new image"},
-		{"went back", "S9999990.LOG", nil, plugins.Pending, "in S9999990.LOG"},
-		{"unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
+		{"recovery point moved backwards", "S9999990.LOG", nil, plugins.Pending, "in S9999990.LOG"},
+		{"recovery point unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
 		{"queue manager ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
 		{"ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
-		{"unreadable", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, plugins.Unknown, "no response"},
-		{"a warning", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
+		{"log cannot be read", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, plugins.Unknown, "no response"},
+		{"a warning does not affect the result", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
 	}
 	for _, test := range tests {
 		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Findings: test.findings}}
@@ -93,7 +95,8 @@ func TestBaselineRoundTrip(t *testing.T) {
 	})
 }
 
-// Items are read back from the ledger, so they may contain anything.
+// An action's Items are read back from the ledger and may be corrupt. Whatever
+// parseBaseline accepts must survive a round trip.
 func FuzzParseBaseline(f *testing.F) {
 	f.Add("media S0000104.LOG\ncurrent S0000130.LOG\nzone Europe/Berlin")
 	f.Add("media s0000104.log\ncurrent")

@@ -110,33 +110,34 @@ func checkPermissions(log observemulti.Log) string {
 // A recovery that starts in the archive would stop at the gap.
 func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
-	from, required := len(segments), recovery.RequiredRange{}
-	for _, n := range p.manager.Inventory.Required {
-		if n.Kind != recovery.DataBackup && n.Kind != recovery.Media {
+	// Find the oldest extent that a data backup or media recovery needs.
+	oldestNeeded, required := len(segments), recovery.RequiredRange{}
+	for _, candidate := range p.manager.Inventory.Required {
+		if candidate.Kind != recovery.DataBackup && candidate.Kind != recovery.Media {
 			continue
 		}
-		next := sort.Search(len(segments), func(i int) bool { return segments[i].From > n.From })
-		if i := max(next-1, 0); i < from {
-			from, required = i, n
+		next := sort.Search(len(segments), func(i int) bool { return segments[i].From > candidate.From })
+		if i := max(next-1, 0); i < oldestNeeded {
+			oldestNeeded, required = i, candidate
 		}
 	}
 	copied := make(map[recovery.SegmentID]bool)
 	for _, c := range p.manager.Inventory.Copies {
 		copied[c.Segment] = copied[c.Segment] || c.Verified
 	}
-	first, gap := "", ""
-	for _, s := range segments[from:] {
+	firstArchived, firstMissing := "", ""
+	for _, s := range segments[oldestNeeded:] {
 		switch {
-		case s.State != recovery.Absent && gap == "":
+		case s.State != recovery.Absent && firstMissing == "":
 			return nil
 		case s.State != recovery.Absent:
 			return []finding.Finding{finding.New(finding.ArchiveGap, "%s: the archived extents starting at %s have a gap: %s is in no "+
 				"store, so recovery from before it (%s, %s) would stop there",
-				p.request.Target.Name, first, gap, required.Kind, required.Source)}
-		case copied[s.ID] && first == "":
-			first = s.ID.Name
-		case !copied[s.ID] && first != "" && gap == "":
-			gap = s.ID.Name
+				p.request.Target.Name, firstArchived, firstMissing, required.Kind, required.Source)}
+		case copied[s.ID] && firstArchived == "":
+			firstArchived = s.ID.Name
+		case !copied[s.ID] && firstArchived != "" && firstMissing == "":
+			firstMissing = s.ID.Name
 		}
 	}
 	return nil

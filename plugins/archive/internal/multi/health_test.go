@@ -23,6 +23,7 @@ func newRequest(t *testing.T, settings map[string]any) plugins.Request {
 }
 
 func TestLogFindings(t *testing.T) {
+	// InUse and Utilised are -1 if the queue manager does not report them.
 	healthy := observemulti.Log{Directory: "/log/active", Owner: "mqm:mqm", Mode: "drwxrws---", InUse: -1, Utilised: -1,
 		Current: "S0000002.LOG", Restart: "S9999999.LOG", Primary: 4, Secondary: 2, Size: 1000, Free: 201}
 	tests := []struct {
@@ -30,7 +31,7 @@ func TestLogFindings(t *testing.T) {
 		change func(*observemulti.Log)
 		want   string // "code: text", or empty for no finding
 	}{
-		{"healthy", func(*observemulti.Log) {}, ""},
+		{"healthy log", func(*observemulti.Log) {}, ""},
 		{"no data", func(l *observemulti.Log) { *l = observemulti.Log{InUse: -1, Utilised: -1} }, ""},
 		{"one extent more than primary files, across the wrap", func(l *observemulti.Log) { l.Restart = "S9999998.LOG" },
 			"active-span-long: a restart would read 5 extents, S9999998.LOG to S0000002.LOG, but there are only 4 primary files and 2 secondary files"},
@@ -38,9 +39,9 @@ func TestLogFindings(t *testing.T) {
 		{"no restart point", func(l *observemulti.Log) { l.Restart, l.Primary = "", 1 }, ""},
 		{"primary log space in use", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
 		{"utilisation over 100%", func(l *observemulti.Log) { l.InUse, l.Utilised = 79, 112 }, "log-filling: the recent workload needs 112% of the primary log space (LOGUTIL)"},
-		{"file system", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free; run mqhk plan --need SIZE --target multiplatforms/QM1 to see what can be deleted"},
+		{"file system at the threshold", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free; run mqhk plan --need SIZE --target multiplatforms/QM1 to see what can be deleted"},
 		{"file system, rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
-		{"full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
+		{"file system full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
 		{"suppressed messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
 		{"world-writable", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx" }, "others-may-delete: every user can delete files in /log/active (drwxrwxrwx, mqm:mqm); to fix: chmod o-w"},
 		{"world-writable, sticky", func(l *observemulti.Log) { l.Mode = "drwxrwxrwt" }, ""},
@@ -74,15 +75,19 @@ func TestLogFindings(t *testing.T) {
 	}
 }
 
-// A gap in the archive is reported only if a required range starts before it.
+// An extent that is neither on disk nor in a store leaves a gap in the archived extents.
+// The gap is reported only if recovery needs the log from before it. Extents are numbered
+// from 100, and extent 100 has log position 1.
 func TestArchiveGap(t *testing.T) {
 	const absent, online = recovery.Absent, recovery.Online
 	tests := []struct {
 		name   string
 		states []recovery.State
-		from   recovery.Position
-		kind   recovery.RangeKind
-		// extent numbers; negative for a damaged copy
+		// start of the range that recovery needs
+		from recovery.Position
+		kind recovery.RangeKind
+		// numbers of the extents that have a copy in the store; negated if the copy is
+		// damaged
 		copies []int
 		want   string // the missing extent; empty if none
 	}{

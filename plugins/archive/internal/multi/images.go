@@ -47,9 +47,10 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 	return images.Plan(ctx, decision, p.request, p.host)
 }
 
-// extentsSinceMoved counts the extents started since a run first saw the media recovery
-// point in its current extent, using that run's restart recovery point as the log's
-// position at the time. If no run saw it move, all extents count.
+// extentsSinceMoved counts the extents started since the media recovery point last moved.
+// It finds the first run that saw the recovery point where it is now, and uses that run's
+// restart recovery point as an estimate of where the log ended then. If no run saw it
+// move, all extents count.
 func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media)
 	if !known || !p.hasMoved(media) {

@@ -151,6 +151,7 @@ func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []strin
 
 const maxListedQueues = 5
 
+// lacksImage reports whether queuesWithoutImage should list q.
 func (p planner) lacksImage(q observe.QueueLoad, mediaLags bool) bool {
 	if q.MediaLog == "" {
 		return q.Recoverable != "" && !dynamicQueueName.MatchString(q.Name)

@@ -48,10 +48,13 @@ func TestFormatCreated(t *testing.T) {
 func TestCheckLag(t *testing.T) {
 	now := time.Date(2026, 5, 28, 0, 0, 0, 0, time.UTC)
 	ago := func(days int) time.Time { return now.AddDate(0, 0, -days) }
+	// seen returns an earlier run's observation that the recovery point was in the given
+	// extent, the given number of days ago.
 	seen := func(kind recovery.RangeKind, extent int, days int) observe.PastPoint {
 		return observe.PastPoint{At: ago(days), Kind: kind, Segment: mq.ExtentName(extent)}
 	}
 	const media, restart = recovery.Media, recovery.Restart
+	// A QMID contains the creation time of the queue manager: 6 and 26 days ago.
 	youngQMID, oldQMID := "QMNAME(QM1) QMID(QM1_2026-05-22_08.00.00)", "QMNAME(QM1) QMID(QM1_2026-05-02_08.00.00)"
 	tests := []struct {
 		name string
@@ -95,9 +98,12 @@ func TestCheckLag(t *testing.T) {
 	}
 }
 
-// Queues that cannot have an image, or need none, are not listed.
+// Queues that cannot have a media image (temporary dynamic queues) or need none
+// (IMGRCOVQ(NO)) are not listed. Nor are queues for which MEDIALOG (NOT.TOLD) or IMGRCOVQ
+// (NOT.ASKED) was not returned. Queues whose image is in the oldest extent, 100, or
+// before it are listed only if the media recovery point lags.
 func TestQueuesWithoutImage(t *testing.T) {
-	const status = "QUEUE(DEEP) CURDEPTH(9) MEDIALOG(S0000100.LOG)\n" +
+	const queueStatus = "QUEUE(DEEP) CURDEPTH(9) MEDIALOG(S0000100.LOG)\n" +
 		"QUEUE(OLDER) CURDEPTH(1) MEDIALOG(S0000099.LOG)\n" +
 		"QUEUE(NEWER) CURDEPTH(1) MEDIALOG(S0000101.LOG)\n" +
 		"QUEUE(NEVER) CURDEPTH(2) MEDIALOG( )\n" +
@@ -105,10 +111,10 @@ func TestQueuesWithoutImage(t *testing.T) {
 		"QUEUE(AMQ.65A0B1C221034801) CURDEPTH(0) MEDIALOG( )\n" +
 		"QUEUE(NOT.TOLD) CURDEPTH(0)\n" +
 		"QUEUE(PLAIN) CURDEPTH(4) MEDIALOG(S0000100.LOG)\n"
-	const local = "QUEUE(DEEP) IMGRCOVQ(QMGR)\nQUEUE(OLDER) IMGRCOVQ(YES)\nQUEUE(NEVER) IMGRCOVQ(YES)\nQUEUE(AMQ.65A0B1C221034801) IMGRCOVQ(QMGR)\nQUEUE(NOT.TOLD) IMGRCOVQ(YES)\nQUEUE(PLAIN) IMGRCOVQ(NO)\n"
+	const queueDefinitions = "QUEUE(DEEP) IMGRCOVQ(QMGR)\nQUEUE(OLDER) IMGRCOVQ(YES)\nQUEUE(NEVER) IMGRCOVQ(YES)\nQUEUE(AMQ.65A0B1C221034801) IMGRCOVQ(QMGR)\nQUEUE(NOT.TOLD) IMGRCOVQ(YES)\nQUEUE(PLAIN) IMGRCOVQ(NO)\n"
 	facts := newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	p := newTestPlanner(facts, newRequest(t, nil))
-	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": status, "DISPLAY QLOCAL": local})
+	p.host = plantest.NewHost(cannedQuerier{"DISPLAY QSTATUS": queueStatus, "DISPLAY QLOCAL": queueDefinitions})
 	for isLagging, want := range map[bool]string{false: "NEVER (depth 2)", true: "DEEP (depth 9), OLDER (depth 1), NEVER (depth 2)"} {
 		if got := strings.Join(p.queuesWithoutImage(t.Context(), isLagging), ", "); got != want {
 			t.Errorf("lagging %v: %s, want %s", isLagging, got, want)
@@ -132,8 +138,9 @@ func TestQueuesWithoutImage(t *testing.T) {
 	}
 }
 
-// If the restart recovery point is older than the media recovery point, its unit of work
-// is reported even without lag, because images would not help.
+// If the restart recovery point is older than the media recovery point, the unit of work
+// that holds it back is reported even if the lag is within the limit, because recording
+// media images would free no extents.
 func TestRestartOlderThanMedia(t *testing.T) {
 	facts := newLog(103, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current)
 	facts.Inventory.Required[0].From, facts.Inventory.Required[0].Name = 2, "S0000101.LOG"

@@ -20,8 +20,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// healthyGroup returns a group of three members with 24 archived ranges each. Page set
-// and structure backups need the newest few. No data set is under retention.
+// healthyGroup returns a group of three members. Each has 24 archive logs, numbered from
+// 1, in two copies; both copies of an archive log hold the same range of the log. The
+// page set and structure backups need the newest few. No data set has a retention period.
 func healthyGroup(tb testing.TB) *observezos.Group {
 	tb.Helper()
 	g := zostest.Group(zostest.Size{})
@@ -81,15 +82,15 @@ func verdictOf(tb testing.TB, plan plugins.Plan, logCopy, number int) recovery.V
 	return recovery.Verdict{}
 }
 
-// Unneeded archive logs are deleted oldest first, one copy per run. Everything from range
-// 16, three ranges before the page set backup, is needed. In this file, "2:1" is copy 2
-// of the first archive log (see [plantest.ArchiveLogs]).
+// Archive logs that recovery does not need are deleted oldest first. A run deletes from
+// only one of the two log copies, and the next run from the other. In this file, "2:1" is
+// copy 2 of archive log 1 (see [plantest.ArchiveLogs]).
 func TestDeletesOneCopyPerRun(t *testing.T) {
 	g := healthyGroup(t)
 	plan := planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil))
-	first := plantest.ArchiveLogs(plan)
-	if !strings.HasPrefix(first, "2:1 2:2 ") || strings.Contains(first, "1:") || plantest.Severity(plan, finding.ArchivesSkipped) != "info" {
-		t.Fatalf("%s\n%v", first, plan.Findings)
+	firstRun := plantest.ArchiveLogs(plan)
+	if !strings.HasPrefix(firstRun, "2:1 2:2 ") || strings.Contains(firstRun, "1:") || plantest.Severity(plan, finding.ArchivesSkipped) != "info" {
+		t.Fatalf("%s\n%v", firstRun, plan.Findings)
 	}
 	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Why != "not needed for recovery" {
 		t.Errorf("unneeded log of the pruned copy: %+v", v)
@@ -108,9 +109,9 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 		missing[a.Segment.Name] = true
 	}
 	uncatalogue(g, missing)
-	next := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)))
-	if want := strings.ReplaceAll(first, "2:", "1:"); next != want {
-		t.Errorf("in the next run %s, want %s", next, want)
+	secondRun := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)))
+	if want := strings.ReplaceAll(firstRun, "2:", "1:"); secondRun != want {
+		t.Errorf("in the next run %s, want %s", secondRun, want)
 	}
 }
 
@@ -189,7 +190,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 			t.Errorf("verdict %+v, findings %v", v, plan.Findings)
 		}
 	})
-	t.Run("no clock", func(t *testing.T) {
+	t.Run("current time unknown", func(t *testing.T) {
 		g := healthyGroup(t)
 		g.Now, g.Observed = mq.Timestamp{}, time.Time{}
 		catalogEntry(t, g, 2, 3).Expiration = until(today)
@@ -199,13 +200,14 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 	})
 }
 
-// The setting selects the copy to prune; by default it is the one with more eligible data
-// sets.
+// The delete_copy setting selects the log copy to prune; by default it is the one with
+// more eligible data sets.
 func TestChooseCopy(t *testing.T) {
 	for name, c := range map[string]struct {
 		retained int // the copy whose first archive log is under retention; 0 for none
 		setting  int // delete_copy
-		want     string
+		// first data set deleted, as copy:number
+		want string
 	}{
 		"tie":                       {0, 0, "2:1"},
 		"copy 2 has fewer":          {2, 0, "1:1"},
@@ -242,24 +244,25 @@ func TestLimits(t *testing.T) {
 	if plan := planGroup(t, g, request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.PercentLimitExceeded) != "critical" {
 		t.Errorf("max_percent: actions %s, findings %v", plantest.ArchiveLogs(plan), plan.Decision.Findings)
 	}
-	migrated, migrate := healthyGroup(t), newGroupRequest(t, recovery.FastStartup, nil)
-	migrate.Retention.MaxPercent = 20
-	forEachEntry(migrated, func(e *idcams.NonVSAM) {
+	migratedGroup, migrateRequest := healthyGroup(t), newGroupRequest(t, recovery.FastStartup, nil)
+	migrateRequest.Retention.MaxPercent = 20
+	forEachEntry(migratedGroup, func(e *idcams.NonVSAM) {
 		if !strings.HasSuffix(e.Name, "A0000002") {
 			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "3010200F"}}
 		}
 	})
-	if got := plantest.ArchiveLogs(planGroup(t, migrated, migrate)); got != "2:2" {
+	if got := plantest.ArchiveLogs(planGroup(t, migratedGroup, migrateRequest)); got != "2:2" {
 		t.Errorf("migrated data sets count against max_percent: %q", got)
 	}
-	// margin and keep_newest count ranges, and keep both copies of each.
+	// margin and keep_newest count archive logs, not data sets, and keep both copies of
+	// each.
 	all := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), newGroupRequest(t, recovery.Conservative, nil))))
 	request.Retention.MaxPercent, request.Retention.Margin = 0, 2
 	if got := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request))); !slices.Equal(got, all[:len(all)-2]) {
 		t.Errorf("margin: %s of %s", got, all)
 	}
 	request.Retention.Margin, request.Retention.KeepNewest = 0, 23
-	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // 46 data sets, including the active log
+	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // keeps 23 ranges in two copies each, including the active log
 		t.Errorf("keep_newest: %s", got)
 	}
 	request.Retention.KeepNewest, request.Retention.MinAge = 0, time.Hour

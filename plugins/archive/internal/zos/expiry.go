@@ -44,19 +44,19 @@ func (p *planner) estimateExpiries(log *archives.Log) rangeExpiries {
 	if maxBackups == 0 {
 		return expiries
 	}
-	newer, last := 0, recovery.Position(0)
+	newerBackups, previousFrom := 0, recovery.Position(0)
 	for i := range slices.Backward(expiries) {
 		e := &expiries[i]
 		if e.required.Kind != recovery.PageSet || !strings.HasPrefix(e.required.Source, noteSourcePrefix) {
 			continue
 		}
-		if last != 0 && e.required.From != last { // notes at the same position belong to one backup
-			newer++
+		if previousFrom != 0 && e.required.From != previousFrom { // notes at the same position belong to one backup
+			newerBackups++
 		}
-		last = e.required.From
-		more := max(maxBackups-newer, 1)
-		e.after = time.Duration(more) * p.request.Config.Duration(pageSetsSetting)
-		e.until = fmt.Sprintf("%d more page set backups are noted", more)
+		previousFrom = e.required.From
+		backupsToGo := max(maxBackups-newerBackups, 1)
+		e.after = time.Duration(backupsToGo) * p.request.Config.Duration(pageSetsSetting)
+		e.until = fmt.Sprintf("%d more page set backups are noted", backupsToGo)
 	}
 	return expiries
 }
@@ -112,16 +112,16 @@ func (p *planner) earlyExpirations(log *archives.Log, expiries rangeExpiries) []
 		if !expires {
 			continue
 		}
-		needed, ok := expiries.lastCovering(log.Inventory.Segments[i].To)
+		expiry, ok := expiries.lastCovering(log.Inventory.Segments[i].To)
 		within, untilNextBackup := defaultLookahead, p.request.Config.Duration(pageSetsSetting)
-		if ok && needed.until != "" {
-			within = needed.after
+		if ok && expiry.until != "" {
+			within = expiry.after
 		}
-		if ok && needed.required.Kind == recovery.Structure {
+		if ok && expiry.required.Kind == recovery.Structure {
 			untilNextBackup = p.request.Config.Duration(structuresSetting)
 		}
 		if !date.After(now.Add(within)) {
-			list = append(list, earlyExpiration{name: d.DataSet, date: date, expiry: needed, isImminent: !date.After(now.Add(untilNextBackup))})
+			list = append(list, earlyExpiration{name: d.DataSet, date: date, expiry: expiry, isImminent: !date.After(now.Add(untilNextBackup))})
 		}
 	}
 	return list

@@ -39,20 +39,20 @@ func TestDeletionBlocked(t *testing.T) {
 		change func(g *observezos.Group)
 		code   finding.Code
 	}{
-		"never backed up":          {setBackupStatus(observezos.None), finding.ArchivesFrozen},
-		"the backup failed":        {setBackupStatus(observezos.Failed), finding.ArchivesFrozen},
-		"being backed up":          {setBackupStatus(observezos.InBackup), finding.ArchivesFrozen},
-		"being recovered":          {setBackupStatus(observezos.InRecover), finding.ArchivesFrozen},
-		"backup status unknown":    {setBackupStatus(observezos.Unknown), finding.ArchivesFrozen},
-		"backup status missing":    {setBackupStatus(""), finding.ArchivesFrozen},
-		"the structure failed":     {setStatus(observezos.Failed), finding.ArchivesFrozen},
-		"the structure is in use":  {setStatus(observezos.InBackup), finding.ArchivesFrozen},
-		"structure status missing": {setStatus(""), finding.ArchivesFrozen},
-		"recoverability not known": {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
-		"a BSDS that was not read": {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
-		"no note of one member":    {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetBackupNotNoted},
-		"no note at all":           {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
-		"no usage of one member":   {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.RecoveryPointMissing},
+		"never backed up":                            {setBackupStatus(observezos.None), finding.ArchivesFrozen},
+		"the backup failed":                          {setBackupStatus(observezos.Failed), finding.ArchivesFrozen},
+		"being backed up":                            {setBackupStatus(observezos.InBackup), finding.ArchivesFrozen},
+		"being recovered":                            {setBackupStatus(observezos.InRecover), finding.ArchivesFrozen},
+		"backup status unknown":                      {setBackupStatus(observezos.Unknown), finding.ArchivesFrozen},
+		"backup status missing":                      {setBackupStatus(""), finding.ArchivesFrozen},
+		"the structure failed":                       {setStatus(observezos.Failed), finding.ArchivesFrozen},
+		"structure status is INBACKUP":               {setStatus(observezos.InBackup), finding.ArchivesFrozen},
+		"structure status missing":                   {setStatus(""), finding.ArchivesFrozen},
+		"recoverability not known":                   {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
+		"a BSDS that was not read":                   {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
+		"no page set backup recorded for one member": {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetBackupNotNoted},
+		"no page set backup recorded":                {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
+		"no DISPLAY USAGE data for one member":       {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.RecoveryPointMissing},
 		"a response is missing": {func(g *observezos.Group) {
 			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
 		}, finding.ResponseInvalid},
@@ -95,7 +95,8 @@ func TestUnrecoverableStructureIsIgnored(t *testing.T) {
 	}
 }
 
-// Aggressive keeps no spare page set backup, but keeps everything that is needed.
+// Conservative and fast-startup keep the log for one more page set backup than the
+// generations setting asks for. Aggressive does not, so it deletes more.
 func TestSparePageSetBackup(t *testing.T) {
 	generations := map[string]any{generationsSetting: int64(1)}
 	g := healthyGroup(t)
@@ -103,15 +104,17 @@ func TestSparePageSetBackup(t *testing.T) {
 	count := func(s recovery.Strategy) int {
 		return len(planGroup(t, g, newGroupRequest(t, s, generations)).Actions)
 	}
-	if c, a, f := count(recovery.Conservative), count(recovery.Aggressive), count(recovery.FastStartup); c >= a || f != c {
-		t.Errorf("conservative %d, fast-startup %d, aggressive %d", c, f, a)
+	if conservative, aggressive, fastStartup := count(recovery.Conservative), count(recovery.Aggressive), count(recovery.FastStartup); conservative >= aggressive || fastStartup != conservative {
+		t.Errorf("conservative %d, fast-startup %d, aggressive %d", conservative, fastStartup, aggressive)
 	}
 	if all := len(planGroup(t, g, newGroupRequest(t, recovery.Aggressive, nil)).Actions); all != count(recovery.Conservative) {
 		t.Errorf("%d actions when all generations are retained", all)
 	}
 }
 
-// A range is lost only if both copies are missing.
+// The severity of the finding about data sets missing from the catalog depends on whether
+// recovery needs them. It is critical only if both copies of a needed archive log are
+// missing.
 func TestUncataloguedDataSets(t *testing.T) {
 	for name, c := range map[string]struct {
 		missing  []string
@@ -154,8 +157,8 @@ func TestDataSetNotInBSDS(t *testing.T) {
 	}
 }
 
-// newRequiredLog returns a log with one range, catalogued in both copies and covered by
-// the required ranges.
+// newRequiredLog returns a log with one archive log, which covers positions 100 to 199
+// and is needed for recovery. expires holds the expiration dates of its two copies.
 func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredRange) archives.Log {
 	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: required}}
 	for logCopy, e := range expires {
@@ -167,9 +170,12 @@ func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredR
 	return log
 }
 
-// The current time is 02:00 on 28 May.
+// An archive log is reported if its retention period ends while recovery still needs it.
+// The later expiration date of its two copies counts. The current time is 02:00 on 28
+// May; page sets are backed up daily and structures hourly.
 func TestEarlyExpiration(t *testing.T) {
-	noted := func(n string) recovery.RequiredRange {
+	// pageSetBackup returns the range needed by the page set backup recorded in note n.
+	pageSetBackup := func(n string) recovery.RequiredRange {
 		return recovery.RequiredRange{Kind: recovery.PageSet, From: 100, Source: "note " + n}
 	}
 	structure := recovery.RequiredRange{Kind: recovery.Structure, From: 100, Source: "CFSTATUS(APPL1) TYPE(BACKUP)"}
@@ -180,27 +186,27 @@ func TestEarlyExpiration(t *testing.T) {
 	}
 	never, none, unknown := idcams.Expiration{Known: true, Never: true}, idcams.Expiration{Known: true}, idcams.Expiration{}
 	for name, c := range map[string]struct {
-		// of copies 1 and 2
+		// expiration dates of copies 1 and 2
 		expires     [2]idcams.Expiration
 		required    []recovery.RequiredRange
 		generations int64
 		severity    string
 		text        string
 	}{
-		"never":                         {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"no date":                       {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"unknown date":                  {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"has expired":                   {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "deleted from 2026-05-20;"},
-		"today, for a structure":        {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
-		"tomorrow, for a structure":     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
-		"before the next page set copy": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{noted("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
-		"before the second next backup": {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{noted("7")}, 1, "warning", "deleted from 2026-05-30;"},
-		"after the second next backup":  {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{noted("7")}, 1, "", ""},
-		"one newer backup exists":       {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{noted("7"), newer}, 1, "warning", "note 8"},
-		"the longer of two ranges":      {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, noted("7")}, 1, "critical", "page set backup (note 7)"},
-		"unknown end, this week":        {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{noted("7")}, 0, "warning", "whose end is unknown"},
-		"unknown end, later":            {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{noted("7")}, 0, "", ""},
-		"a restart needs it":            {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
+		"one copy never expires":          {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one copy has no expiration date": {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one copy's date is unknown":      {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"both copies have expired":        {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "deleted from 2026-05-20;"},
+		"today, for a structure":          {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"tomorrow, for a structure":       {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
+		"before the next page set backup": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"before the second next backup":   {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "warning", "deleted from 2026-05-30;"},
+		"after the second next backup":    {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one newer backup exists":         {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newer}, 1, "warning", "note 8"},
+		"the longer of two ranges":        {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
+		"unknown end, this week":          {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "whose end is unknown"},
+		"unknown end, later":              {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
+		"a restart needs it":              {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
 	} {
 		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
 			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
@@ -213,8 +219,9 @@ func TestEarlyExpiration(t *testing.T) {
 	}
 }
 
-// The lifetime of BSDS entries, allowing for the site's own log switches, is compared
-// with the age of the oldest backup. The finding must name the affected member.
+// The BSDS lists at most MAXARCH archive logs and then overwrites the oldest entry. A
+// finding must name each member whose entries are overwritten too soon for its oldest
+// backup. Each case changes the member that writes the fewest archive logs.
 func TestInventoryTooShort(t *testing.T) {
 	quietest := func(g *observezos.Group) *observezos.Member {
 		quiet := &g.Members[0]
@@ -226,7 +233,8 @@ func TestInventoryTooShort(t *testing.T) {
 		return quiet
 	}
 	for name, c := range map[string]struct {
-		change   func(m *observezos.Member, g *observezos.Group)
+		change func(m *observezos.Member, g *observezos.Group)
+		// ARCHIVE LOG commands that the site issues per day
 		switches int64
 		severity string
 	}{
@@ -278,8 +286,10 @@ func TestInventoryTooShort(t *testing.T) {
 	}
 }
 
+// ignoreOK drops the second result of ArchivesPerHour.
 func ignoreOK(rate float64, _ bool) float64 { return rate }
 
+// noteOldBackup records that member's page sets were backed up the given time ago.
 func noteOldBackup(g *observezos.Group, member string, ago time.Duration) {
 	g.Notes = append(g.Notes, observezos.Note{On: member, ID: "99", Kind: observezos.NotePageSets, At: g.Observed.Add(-ago)})
 }

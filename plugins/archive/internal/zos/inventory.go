@@ -17,7 +17,7 @@ type inventoryLifetime struct {
 	logmap.ArchiveRate               // PerHour includes siteSwitches
 	siteSwitches       float64       // log switches per hour by ARCHIVE LOG
 	lifetime           time.Duration // lifetime of a BSDS entry, if capacity and rate are known
-	// no archive logs are written
+	// true if the member writes no archive logs, so that no entry is overwritten
 	isUnlimited  bool
 	oldestBackup string // description of the oldest backup needed for recovery
 	backupAge    time.Duration
@@ -27,18 +27,18 @@ type inventoryLifetime struct {
 func (l inventoryLifetime) isKnown() bool { return l.Capacity.Known && l.RateKnown }
 
 func (p *planner) inventoryLifetimeOf(member string) inventoryLifetime {
-	var s inventoryLifetime
-	s.oldestBackup, s.backupAge, s.hasBackup = p.oldestBackup(member)
+	var estimate inventoryLifetime
+	estimate.oldestBackup, estimate.backupAge, estimate.hasBackup = p.oldestBackup(member)
 	m, ok := p.group.Member(member)
 	if !ok {
-		return s
+		return estimate
 	}
-	s.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed)
-	s.siteSwitches = float64(p.request.Config.Int(switchesSetting)) / 24
-	s.PerHour += s.siteSwitches
-	s.lifetime, ok = s.Lifetime()
-	s.isUnlimited = !ok
-	return s
+	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed)
+	estimate.siteSwitches = float64(p.request.Config.Int(switchesSetting)) / 24
+	estimate.PerHour += estimate.siteSwitches
+	estimate.lifetime, ok = estimate.Lifetime()
+	estimate.isUnlimited = !ok
+	return estimate
 }
 
 // oldestBackup returns the oldest backup that needs a member's log: a backup of its page
@@ -65,23 +65,23 @@ func (p *planner) oldestBackup(member string) (name string, age time.Duration, k
 
 // inventoryFindings warns if BSDS entries last less than twice the age of the oldest
 // backup. The finding is critical if they last less than its age.
-func (p *planner) inventoryFindings(member string, s inventoryLifetime) []finding.Finding {
+func (p *planner) inventoryFindings(member string, estimate inventoryLifetime) []finding.Finding {
 	switch m, ok := p.group.Member(member); {
 	case ok && m.Status.Down(): // it writes no archive logs
 		return nil
-	case !s.isKnown():
-		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, s.missingData())}
-	case s.isUnlimited || !s.hasBackup || s.lifetime >= 2*s.backupAge:
+	case !estimate.isKnown():
+		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, estimate.missingData())}
+	case estimate.isUnlimited || !estimate.hasBackup || estimate.lifetime >= 2*estimate.backupAge:
 		return nil
 	}
 	severity := finding.Warning
-	if s.lifetime < s.backupAge {
+	if estimate.lifetime < estimate.backupAge {
 		severity = finding.Critical
 	}
 	return []finding.Finding{p.findingWithSeverity(severity, finding.BSDSCapacityLow,
 		"%s: the BSDS holds %d archive logs per copy; at %s, an entry is overwritten "+
 			"after %s, but the oldest backup that needs the log is %s old: %s",
-		member, s.Capacity.Value, s.formatRate(), recoverypoint.FormatAge(s.lifetime), recoverypoint.FormatAge(s.backupAge), s.oldestBackup)}
+		member, estimate.Capacity.Value, estimate.formatRate(), recoverypoint.FormatAge(estimate.lifetime), recoverypoint.FormatAge(estimate.backupAge), estimate.oldestBackup)}
 }
 
 // missingData explains why the lifetime cannot be estimated.

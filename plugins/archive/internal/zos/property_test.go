@@ -18,7 +18,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// Every output layout must give the same plan.
+// The plan must be the same for every layout in which the simulated z/OS commands and
+// utilities can print their output.
 func TestOutputLayouts(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 4})
 	zostest.NotePageSets(&g, 4)
@@ -97,6 +98,7 @@ func TestPlanNeverDeletesTooMuch(t *testing.T) {
 	}
 }
 
+// checkActions checks the properties listed at TestPlanNeverDeletesTooMuch.
 func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan plugins.Plan, strategy recovery.Strategy) {
 	type logRange struct {
 		member string
