@@ -19,19 +19,22 @@ func (s fixedState) Query(context.Context, mq.Query) (mq.Response, error) {
 	return mq.Response{Body: []byte(s.body)}, nil
 }
 
-// The holds in a transcript must not hide those in the agent's ledger.
+// Holds protect segments from deletion. A transcript (a file of recorded responses) may
+// list holds, and so may the agent's ledger. A query for holds must return those of both.
 func TestMergeAgentState(t *testing.T) {
 	const file = ">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\ngroup\n"
 	const columns = "ID,UNTIL,SEGMENT,REASON,SINCE,LIBRARY\n"
 	const transcriptHold, agentHold = "1,,MQP.A1,\"a, b\",,\n", "2,,,case 4711,2026-05-28T00:00:00Z,\n"
 	hold := mq.Query{Language: mq.Hold, QueueManager: "QSG1", Text: observe.HoldsQuery}
+	// In each case, file is the transcript, state the agent's holds and want the merged
+	// response. An empty want means an error.
 	for name, test := range map[string]struct{ file, state, want string }{
-		"both":                     {file + ">>> HOLD QSG1: holds\n" + columns + transcriptHold, columns + agentHold, columns + transcriptHold + agentHold},
-		"the same twice":           {file + ">>> HOLD QSG1: holds\n" + columns + agentHold, columns + agentHold, columns + agentHold},
-		"columns in another order": {file + ">>> HOLD QSG1: holds\nREASON,ID,SEGMENT,UNTIL\n\"a, b\",1,MQP.A1,\n", columns + agentHold, columns + transcriptHold + agentHold},
-		"none in the file":         {file, columns + agentHold, columns + agentHold},
-		"no holds":                 {file, columns, columns},
-		"unreadable holds":         {file + ">>> HOLD QSG1: holds\nREASON\nx\n", columns + agentHold, ""},
+		"holds in both":              {file + ">>> HOLD QSG1: holds\n" + columns + transcriptHold, columns + agentHold, columns + transcriptHold + agentHold},
+		"same hold in both":          {file + ">>> HOLD QSG1: holds\n" + columns + agentHold, columns + agentHold, columns + agentHold},
+		"columns in another order":   {file + ">>> HOLD QSG1: holds\nREASON,ID,SEGMENT,UNTIL\n\"a, b\",1,MQP.A1,\n", columns + agentHold, columns + transcriptHold + agentHold},
+		"no holds in the transcript": {file, columns + agentHold, columns + agentHold},
+		"no holds":                   {file, columns, columns},
+		"unreadable holds":           {file + ">>> HOLD QSG1: holds\nREASON\nx\n", columns + agentHold, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			parsed, err := transcript.Parse("t", strings.NewReader(test.file), nil)

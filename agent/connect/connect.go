@@ -41,7 +41,7 @@ type Reader interface {
 type Writer interface {
 	// Do sends one command that changes the target. It returns *mq.RefusedError for
 	// a command outside the target's [Scope] and for any other class of command,
-	// in particular one that releases segments: use Remove for that.
+	// in particular one that deletes or frees a log: use Remove for that.
 	Do(context.Context, plugins.Command) (mq.Response, plugins.State, error)
 	// Remove deletes one segment. The caller must have consulted the deletion
 	// guard, and must call Sync before it records the deletion as done.

@@ -114,7 +114,7 @@ func ClockOf(w Writer) Clock {
 	return clock
 }
 
-// scopedWriter restricts a writer to one target, and prevents Do from releasing
+// scopedWriter restricts a writer to one target, and prevents Do from deleting or freeing
 // segments.
 type scopedWriter struct {
 	Writer

@@ -38,6 +38,8 @@ func TestNoWriterInDryRun(t *testing.T) {
 	}
 }
 
+// The writer of a queue-sharing group accepts commands for the group and for its members.
+// Names are case-sensitive.
 func TestGroupWriterOwnsMembers(t *testing.T) {
 	w := &scopedWriter{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
 	for name, want := range map[string]bool{"QSG1": true, "QM02": true, "QM03": false, "qm01": false, "": false} {
@@ -47,6 +49,7 @@ func TestGroupWriterOwnsMembers(t *testing.T) {
 	}
 }
 
+// anyScope accepts every command.
 type anyScope struct{}
 
 func (anyScope) CheckScope(mq.Target, string, plugins.Command) error { return nil }

@@ -86,9 +86,10 @@ func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Quer
 
 const unprintableGrant = "the command that grants it is not printed because a name contains unprintable characters"
 
-// dropUnprintableGrant removes the grant if it contains unprintable characters. Names
-// come from responses, and could hide part of a command that an administrator is told to
-// run. All commands are removed, since half a grant is useless.
+// dropUnprintableGrant clears Grant if one of its commands is empty or contains
+// unprintable characters. Names come from the target's responses, and could hide part of
+// a command that an administrator is told to run. All commands are removed, since running
+// only some is useless.
 func (row *CheckResult) dropUnprintableGrant() {
 	if !slices.ContainsFunc(row.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
 		return

@@ -6,6 +6,8 @@ import (
 	"testing"
 )
 
+// If one of the suggested grant commands is empty or has an unprintable character, all
+// are dropped. The verdict and the original detail remain.
 func TestDropUnprintableGrant(t *testing.T) {
 	for _, test := range []struct{ grant, want []string }{
 		{nil, nil},

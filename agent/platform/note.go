@@ -35,7 +35,8 @@ const (
 	NoteShipped       = "shipped"
 )
 
-// Note records a job of the site, such as a backup, and its position in the log.
+// Note records that a job outside mqhk, such as a backup, has run, and its position in
+// the log.
 type Note struct {
 	ID           int64 // zero until the note is recorded
 	QueueManager string

@@ -23,8 +23,9 @@ type Driver interface {
 	// Info returns the fixed properties of the platform.
 	Info() Info
 
-	// Observe reads the target's log. The inventories list the ranges that task
-	// requires. Missing data is a finding in an inventory, not an error.
+	// Observe reads the target's log. The inventories list the log ranges that must be
+	// kept under the task's retention. Missing data is a finding in an inventory, not an
+	// error.
 	Observe(ctx context.Context, querier mq.Querier, target mq.Target, task Retention) (Snapshot, error)
 
 	// Commands returns the commands that perform a delete, archive or

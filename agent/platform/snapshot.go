@@ -9,7 +9,7 @@ import (
 type Snapshot struct {
 	Inventories []recovery.Inventory // one per queue manager
 	Segments    map[recovery.SegmentID]SegmentInfo
-	Reverted    bool // the log was reverted to an older state, and no apply has stopped for that yet
+	Reverted    bool // the log was reverted to an older state, and no run has yet stopped to report that
 
 	// These fields are set where segments are files.
 	Directory string
@@ -39,7 +39,7 @@ type File struct {
 // Retention is what one task requires to be kept.
 type Retention struct {
 	Rule        recovery.RetentionRule
-	Generations int  // page set backups that the site keeps; 0: all
+	Generations int  // number of page set backups that are kept; 0 means all
 	Migrate     bool // decide on migration instead of deletion
 }
 

@@ -36,7 +36,8 @@ func BenchmarkStart(b *testing.B) {
 	}
 }
 
-// BenchmarkHash measures the extra cost of a plugin in a separate file.
+// BenchmarkHash measures copying and hashing an executable. Every start of a third-party
+// plugin has this cost; built-in plugins share one hash.
 func BenchmarkHash(b *testing.B) {
 	running, err := ownBinary()
 	if err != nil {
@@ -85,20 +86,21 @@ func BenchmarkInventoryStream(b *testing.B) {
 	}
 }
 
-// envStarter makes the test binary start builtIns plugins in the given mode and print the
-// elapsed time.
+// envStarter makes the test binary start builtInCount plugins and print the elapsed time.
+// Its value is the mode; see startAll.
 const envStarter = "MQHK_TEST_STARTER"
 
-// builtIns is the number of plugins built into mqhk.
-const builtIns = 4
+// builtInCount is the number of plugins built into mqhk.
+const builtInCount = 4
 
 // BenchmarkStartBuiltins measures starting and stopping all built-in plugins
 // concurrently, as a run does, including mutual TLS and one SHA-256 of the executable.
 // The test binary is about as large as mqhk.
 //
-// The baseline is go-plugin alone, without TLS, hash, socket directory or sweep. "ratio"
-// compares with sequential baseline starts and "ratio-concurrent" with concurrent ones.
-// Both use the median of 21 interleaved samples, each in a new process.
+// The baseline ("bare") is the go-plugin library alone: no TLS, no hash, no private
+// socket directory and no cleanup after dead hosts. "ratio" compares with sequential
+// baseline starts and "ratio-concurrent" with concurrent ones. Both use the median of 21
+// interleaved samples, each in a new process.
 func BenchmarkStartBuiltins(b *testing.B) {
 	measure := func(mode string) time.Duration {
 		cmd := exec.Command(os.Args[0])
@@ -133,13 +135,15 @@ func BenchmarkStartBuiltins(b *testing.B) {
 	}
 }
 
-// startAll starts and stops the plugins and prints the elapsed nanoseconds.
+// startAll starts and stops the plugins and prints the elapsed nanoseconds. Mode "host"
+// starts them concurrently through this package. Modes "bare" and "bare concurrent" use
+// go-plugin directly, one at a time or concurrently.
 func startAll(mode string) error {
 	startOne := startBare
 	if mode == "host" {
 		startOne = startWithHost
 	}
-	failures := make([]error, builtIns)
+	failures := make([]error, builtInCount)
 	var group sync.WaitGroup
 	start := time.Now()
 	for i := range failures {

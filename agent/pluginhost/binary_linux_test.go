@@ -17,29 +17,31 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// disableMemfd simulates vm.memfd_noexec = 2, which forces copies onto disk.
+// disableMemfd simulates a kernel that forbids executable memory files (vm.memfd_noexec =
+// 2). The host then makes its private copy of a plugin on disk.
 func disableMemfd(t *testing.T) {
 	original := newMemfd
 	newMemfd = func() (*os.File, error) { return nil, os.NewSyscallError("memfd_create", unix.EACCES) }
 	t.Cleanup(func() { newMemfd = original })
 }
 
-// While the file is rewritten in place, each start must run the locked content or fail.
+// While a plugin's file is being overwritten, each start must either run the content that
+// has the approved hash or fail.
 func TestFileRewrittenInPlace(t *testing.T) {
-	t.Run("in memory", rewriteInPlace)
+	t.Run("in memory", testRewrittenInPlace)
 	t.Run("on disk", func(t *testing.T) {
 		disableMemfd(t)
-		rewriteInPlace(t)
+		testRewrittenInPlace(t)
 	})
 }
 
-func rewriteInPlace(t *testing.T) {
+func testRewrittenInPlace(t *testing.T) {
 	dir := t.TempDir()
 	path, ranFile := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof")
 	tampered := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", ranFile)
-	locked := []byte("#!/bin/sh\nexit 4 #")
-	locked = append(locked, bytes.Repeat([]byte("."), len(tampered)-len(locked))...) // same length, so one write replaces everything
-	if err := os.WriteFile(path, locked, 0o700); err != nil {
+	approved := []byte("#!/bin/sh\nexit 4 #")
+	approved = append(approved, bytes.Repeat([]byte("."), len(tampered)-len(approved))...) // same length, so one write replaces everything
+	if err := os.WriteFile(path, approved, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	hash, err := Hash(path)
@@ -62,8 +64,8 @@ func rewriteInPlace(t *testing.T) {
 	writing.Go(func() {
 		for {
 			write(tampered)
-			write(locked)
-			time.Sleep(200 * time.Microsecond) // give Start a chance to see the locked content
+			write(approved)
+			time.Sleep(200 * time.Microsecond) // give Start a chance to see the approved content
 			select {
 			case <-done:
 				return
@@ -93,8 +95,8 @@ func rewriteInPlace(t *testing.T) {
 	}
 }
 
-// Writes to the original after hashing do not affect the copy, and the copy cannot be
-// written.
+// The host runs a private copy of the plugin's file. Writes to the original after hashing
+// do not affect the copy, and the copy cannot be written.
 func TestCopyIsImmutable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "plugin")
 	first := []byte("#!/bin/sh\nexit 4\n")
@@ -121,7 +123,8 @@ func TestCopyIsImmutable(t *testing.T) {
 	}
 }
 
-// The original must be executable, although its copy always would be.
+// A plugin file without execute permission is refused, although the host would run a
+// private copy of it.
 func TestNotExecutable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "plugin")
 	if err := os.WriteFile(path, []byte("#!/bin/sh\nexit 4\n"), 0o600); err != nil {
@@ -133,6 +136,8 @@ func TestNotExecutable(t *testing.T) {
 	}
 }
 
+// If the private copy can be made neither in memory nor on disk, the error gives both
+// reasons.
 func TestOpenFailsWithoutCopy(t *testing.T) {
 	disableMemfd(t)
 	path := filepath.Join(t.TempDir(), "plugin")

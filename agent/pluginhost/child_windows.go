@@ -5,8 +5,13 @@ import (
 	"syscall"
 )
 
-// prepare shields the process from Ctrl-C in the host's console and passes the lifeline
-// as standard input, because Windows cannot pass extra descriptors.
+// prepare sets up the plugin's command before it is started, and verifies that the path
+// still names the executable that was checked. The plugin gets its own process group, so
+// that Ctrl-C in the agent's console does not reach it.
+//
+// The lifeline is the read end of a pipe that the agent holds open. When the pipe closes,
+// for example because the agent died, the plugin exits. It is passed as standard input,
+// because Windows cannot pass extra descriptors.
 func (c *child) prepare(lifeline *os.File) error {
 	c.cmd.Stdin = lifeline
 	c.cmd.Env = append(c.cmd.Env, lifelineEnv("stdin"))
@@ -14,6 +19,8 @@ func (c *child) prepare(lifeline *os.File) error {
 	return c.binary.verifyPath()
 }
 
+// executablePath returns path unchanged. Only Linux has a more stable path to the running
+// executable.
 func executablePath(path string) string { return path }
 
 // waitWithoutReaping returns false, because Windows has no equivalent.

@@ -19,14 +19,14 @@ func (*refusalRecorder) Query(context.Context, mq.Query) (mq.Response, error) {
 
 func (rr *refusalRecorder) RecordRefusal(r *mq.RefusedError) { rr.refused = append(rr.refused, r) }
 
-// A command is sent only during Perform and only if it equals the action's command. The
-// querier is notified of any other.
+// A plugin may send a command only during Perform, and only the exact command of the
+// action being performed. Any other command is refused and reported to the querier.
 func TestDispatcherRefusesOtherCommands(t *testing.T) {
 	planned := plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "CHGJRN JRN(A/B)"}
 	for name, test := range map[string]struct {
-		performs bool
-		command  plugins.Command
-		sent     int
+		inPerform bool
+		command   plugins.Command
+		wantSent  int
 	}{
 		"in a plan":             {false, planned, 0},
 		"the action's command":  {true, planned, 1},
@@ -40,14 +40,14 @@ func TestDispatcherRefusesOtherCommands(t *testing.T) {
 				plugin: "x", maxQueries: 9, querier: querier, runningSlots: make(chan struct{}, 1), pendingSlots: make(chan struct{}, 1), cancels: map[uint64]context.CancelFunc{},
 				send: func(*wire.FromHost) error { return nil },
 			}
-			if test.performs {
+			if test.inPerform {
 				d.command = planned
 				d.do = func(context.Context, plugins.Command) (mq.Response, error) { sent++; return mq.Response{}, nil }
 			}
 			c := test.command
 			err := d.execute(t.Context(), &wire.Execute{Id: 1, Command: &wire.Command{Language: string(c.Language), QueueManager: c.QueueManager, Text: c.Text}})
 			d.close()
-			if err != nil || sent != test.sent || len(querier.refused) != 1-test.sent {
+			if err != nil || sent != test.wantSent || len(querier.refused) != 1-test.wantSent {
 				t.Errorf("%v: sent %d times, refused %v", err, sent, querier.refused)
 			}
 		})

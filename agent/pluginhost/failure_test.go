@@ -79,7 +79,7 @@ func TestStartRejectsNonPlugins(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, test := range []struct{ path, sha256, want string }{
-		{script, "", "exit status 4"}, // the interpreter read the script
+		{script, "", "exit status 4"}, // the exit status shows that the script was run
 		{script, strings.Repeat("0", 64), "expected 000"},
 		{text, "", "launching " + text},
 		{script + " ", "", "no such file"},
@@ -154,7 +154,7 @@ func TestCallTimeout(t *testing.T) {
 	}
 }
 
-// lateCheck returns success after its deadline has expired.
+// lateCheck is a plugin client whose Check succeeds only after its deadline has expired.
 type lateCheck struct{ wire.PluginClient }
 
 func (lateCheck) Check(ctx context.Context, _ *wire.CheckRequest, _ ...grpc.CallOption) (*wire.CheckReply, error) {
@@ -182,7 +182,8 @@ func TestCancellationIsNotTimeout(t *testing.T) {
 	}
 }
 
-func TestStopIsBounded(t *testing.T) {
+// Stop returns even if the plugin hangs.
+func TestStopEndsHangingPlugin(t *testing.T) {
 	const timeout = 200 * time.Millisecond
 	for _, behaviour := range []string{"hang in stop", "hang in plan"} {
 		t.Run(behaviour, func(t *testing.T) {

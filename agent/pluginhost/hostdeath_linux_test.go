@@ -24,6 +24,8 @@ type hostProcess struct {
 	stdout *bufio.Reader
 }
 
+// startHost runs the test binary as a host with the socket base directory base. See
+// runHost for args.
 func startHost(t *testing.T, base string, args ...string) hostProcess {
 	t.Helper()
 	host := exec.Command(os.Args[0])
@@ -58,7 +60,8 @@ func (h hostProcess) kill() {
 	_ = h.Wait()
 }
 
-// sleepers returns the PIDs of the sleep processes started by this test binary.
+// sleepers returns the PIDs of the sleep processes that this test binary's plugins
+// started. They stand for processes that a plugin leaves behind.
 func sleepers() []int {
 	var found []int
 	for pid := range allPIDs() {
@@ -79,9 +82,10 @@ func waitUntil(t *testing.T, description string, cond func() bool) {
 	}
 }
 
-// envNoSweep hides a host's plugin from the sweeps of other processes, so that only the
-// mechanism under test can end it. The value "no signal" also disables the parent-death
-// signal.
+// Every host kills the plugins of dead hosts when it starts a plugin; this cleanup is
+// called a sweep. envNoSweep hides a test host's plugin from the sweeps of other
+// processes, so that only the mechanism under test can end it. The value "no signal" also
+// disables the parent-death signal.
 const envNoSweep = "MQHK_TEST_ALONE"
 
 func init() {
@@ -95,8 +99,9 @@ func init() {
 	}
 }
 
-// Either mechanism alone ends a plugin: the lifeline for one built with the SDK, and the
-// parent-death signal for a script that ignores the lifeline.
+// Two mechanisms end a plugin when its host dies, and each works alone. A plugin built
+// with the SDK exits when its lifeline, a pipe from the host, closes. A script that
+// ignores the pipe is killed by the parent-death signal.
 func TestPluginDiesWithTheHost(t *testing.T) {
 	script := filepath.Join(t.TempDir(), "script")
 	ignoresSignals := "#!/bin/sh\ntrap '' TERM HUP INT QUIT PIPE\nwhile :; do sleep 0.1; done\n"
@@ -143,7 +148,8 @@ func (h hostProcess) scriptPID(t *testing.T) (pid int) {
 	return pid
 }
 
-// triggerSweep starts and stops a plugin, which sweeps base.
+// triggerSweep starts and stops a plugin, which cleans up the directories and processes
+// that dead hosts left in base.
 func triggerSweep(t *testing.T, base string) {
 	t.Helper()
 	p, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
@@ -155,8 +161,9 @@ func triggerSweep(t *testing.T, base string) {
 	}
 }
 
-// The next start removes a killed host's directory and kills its plugin's descendants in
-// other sessions. Those of a running host are untouched.
+// After a host is killed, the next host to start a plugin removes its socket directory
+// and kills its plugin's descendants, even those in another session. The directory and
+// processes of a running host are untouched.
 func TestNextStartSweeps(t *testing.T) {
 	program, err := buildMisbehave()
 	if err != nil {
@@ -171,8 +178,8 @@ func TestNextStartSweeps(t *testing.T) {
 			base := checkLeaks(t)
 			host := startHost(t, base, program, "setsid", sleepArg, program)
 			host.pluginPID(t)
-			// Find the sleeper first: after the kill, any mqhk on this machine may sweep
-			// it.
+			// Find the sleep process before killing the host: afterwards, any mqhk on
+			// this machine may kill it.
 			var pids []int
 			waitUntil(t, "one sleeper runs", func() bool { pids = sleepers(); return len(pids) == 1 })
 			sleeping := openPidfd(t, pids[0])
@@ -215,8 +222,9 @@ func TestNextStartSweeps(t *testing.T) {
 	}
 }
 
-// A daemon started by one of the agent's own commands must survive, although the host
-// adopts it and cannot tell its origin.
+// The host adopts orphaned processes in order to kill those that plugins leave behind. A
+// daemon that one of the agent's own commands started, such as a queue manager, is
+// adopted too, but must survive.
 func TestCommandDaemonSurvives(t *testing.T) {
 	base := checkLeaks(t)
 	host := exec.Command(os.Args[0])

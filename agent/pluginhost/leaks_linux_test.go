@@ -13,8 +13,9 @@ import (
 	"go.uber.org/goleak"
 )
 
-// checkLeaks returns a socket base directory and fails the test if it leaks a process,
-// file, descriptor or goroutine. The test must not be parallel.
+// checkLeaks returns a directory for Settings.SocketBase. When the test ends, it fails
+// the test if a process, file, descriptor or goroutine was leaked. The test must not be
+// parallel.
 func checkLeaks(t *testing.T) (base string) {
 	t.Helper()
 	base, err := os.MkdirTemp("/tmp", "mqhk-left-") //nolint:usetesting // a socket path must be short

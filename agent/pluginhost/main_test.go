@@ -107,7 +107,8 @@ func fakeSource(behaviour string) Source {
 	return Source{Name: "fake", Args: []string{"plugin-serve", "fake"}, Env: []string{envPlugin + "=" + behaviour}}
 }
 
-// fakePlugin is a plugin whose behaviour is selected by name.
+// fakePlugin is a plugin whose behaviour is selected by name. With an unknown name, such
+// as "nothing", it works normally.
 type fakePlugin struct{ behaviour string }
 
 func (p fakePlugin) Describe() plugins.Description {

@@ -15,7 +15,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// buildMisbehave builds testdata/misbehave once and returns its path.
+// buildMisbehave builds the plugin in testdata/misbehave once and returns its path. The
+// plugin's first argument selects how it misbehaves. Behaviours that begin with "wire:"
+// bypass the SDK and break the protocol directly.
 var buildMisbehave = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "mqhk-misbehave-")
 	if err != nil {
@@ -96,8 +98,8 @@ func TestMisbehavingAtStart(t *testing.T) {
 	}
 }
 
-// A script that never completes the handshake is killed together with a sleeper that it
-// started in a new session with an empty environment.
+// A script that never completes the handshake is killed, together with a sleep process
+// that it started in a new session with an empty environment.
 func TestFailedStartKillsDescendants(t *testing.T) {
 	for name, line := range map[string]string{
 		"child of the shell":             "setsid env -i sleep " + sleepArg + " &\nsleep " + sleepArg,
@@ -120,8 +122,8 @@ func TestFailedStartKillsDescendants(t *testing.T) {
 	}
 }
 
-// calls invokes each plugin method by name.
-var calls = map[string]func(context.Context, *Process) error{
+// callsByName maps the name of each plugin method to a function that calls it.
+var callsByName = map[string]func(context.Context, *Process) error{
 	"Check": func(ctx context.Context, p *Process) error {
 		_, err := p.Check(ctx, testRequest)
 		return err
@@ -159,7 +161,7 @@ func TestHangingCallsTimeOut(t *testing.T) {
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{CallTimeout: shortTimeout})
-			err := calls[test.call](t.Context(), p)
+			err := callsByName[test.call](t.Context(), p)
 			if deadlineErr := new(DeadlineError); !errors.As(err, &deadlineErr) || deadlineErr.Call != test.call {
 				t.Errorf("got %v", err)
 			}
@@ -177,7 +179,7 @@ func TestCrashReportsExitStatus(t *testing.T) {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{})
 			var crash *CrashError
-			if err := calls["Plan"](t.Context(), p); !errors.As(err, &crash) || crash.Exit != test.exit {
+			if err := callsByName["Plan"](t.Context(), p); !errors.As(err, &crash) || crash.Exit != test.exit {
 				t.Fatalf("got %v", err)
 			}
 			if !strings.Contains(strings.Join(crash.Stderr, "\n"), test.line) {
@@ -187,13 +189,17 @@ func TestCrashReportsExitStatus(t *testing.T) {
 	}
 }
 
+// Stop leaves no process behind; the leak check in startMisbehave verifies that. The
+// behaviours name how the plugin's child tries to escape: a new session ("setsid") or
+// process group ("own group"), an empty environment ("clean") and closed descriptors
+// ("closed").
 func TestStopKillsDescendants(t *testing.T) {
 	for _, behaviour := range []string{
 		"a child", "setsid", "setsid, clean", "setsid, clean, closed", "own group, clean", "hang in stop", "ignore SIGTERM",
 	} {
 		t.Run(behaviour, func(t *testing.T) {
 			p := startMisbehave(t, behaviour, Settings{})
-			if err := calls["Plan"](t.Context(), p); err != nil {
+			if err := callsByName["Plan"](t.Context(), p); err != nil {
 				t.Fatal(err)
 			}
 			if found := p.tree.scan(); strings.Contains(behaviour, "setsid") && len(found) != 1 {
@@ -221,7 +227,7 @@ func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 	} {
 		t.Run(test.behaviour+" in "+test.call, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{})
-			err := calls[test.call](t.Context(), p)
+			err := callsByName[test.call](t.Context(), p)
 			if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v", err)
 			}
@@ -249,7 +255,7 @@ func TestLimits(t *testing.T) {
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, test.settings)
-			err := calls["Plan"](t.Context(), p)
+			err := callsByName["Plan"](t.Context(), p)
 			var limit *LimitError
 			if !errors.As(err, &limit) || limit.Plugin != "misbehave" || limit.Call != "Plan" || limit.Resource != test.resource || limit.Got <= limit.Limit {
 				t.Fatalf("got %v", err)
@@ -262,7 +268,7 @@ func TestStderrNoiseIsHarmless(t *testing.T) {
 	for behaviour, last := range map[string]string{"garbage on stderr": `\xff\x00\x1b]`, "megabytes on stderr": "the last word"} {
 		t.Run(behaviour, func(t *testing.T) {
 			p := startMisbehave(t, behaviour, Settings{})
-			if err := calls["Plan"](t.Context(), p); err != nil {
+			if err := callsByName["Plan"](t.Context(), p); err != nil {
 				t.Error(err)
 			}
 			if err := p.Stop(); err != nil {
@@ -283,7 +289,7 @@ func TestStopIsNotCrash(t *testing.T) {
 			var call sync.WaitGroup
 			if behaviour != "nothing" {
 				call.Go(func() {
-					if err := calls["Plan"](t.Context(), p); !errors.Is(err, ErrStopped) || errors.As(err, new(*CrashError)) {
+					if err := callsByName["Plan"](t.Context(), p); !errors.Is(err, ErrStopped) || errors.As(err, new(*CrashError)) {
 						t.Errorf("running call: %v", err)
 					}
 				})

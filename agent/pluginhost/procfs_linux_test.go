@@ -31,6 +31,8 @@ func FuzzStat(f *testing.F) {
 	})
 }
 
+// A marker is a pair of environment variables that a plugin's descendants inherit. It
+// names their socket directory and their host.
 func TestParseMarker(t *testing.T) {
 	m := marker{dir: "/tmp/mqhk-1", host: "7.991"}
 	environ := strings.Join(m.environment(), "\x00")
@@ -60,7 +62,8 @@ func FuzzMarker(f *testing.F) {
 	})
 }
 
-// A malformed host ID is never taken for a dead host.
+// A host ID is "PID.start time". A malformed ID counts as a running host, so that its
+// plugins are never killed by mistake.
 func TestHostAlive(t *testing.T) {
 	self, err := readProc(os.Getpid())
 	if err != nil {

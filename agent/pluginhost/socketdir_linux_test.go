@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The temporary directory is shared, so sweep must not open or remove files that a host
-// did not create, whatever their names. Opening the FIFO would hang.
+// sweep removes the socket directories (mqhk-N, with the lock file "owner") of dead
+// hosts. The temporary directory is shared, so it must not open or remove files that a
+// host did not create, whatever their names. Opening a FIFO would hang.
 func TestSweepIgnoresForeignFiles(t *testing.T) {
 	t.Parallel()
 	outside := filepath.Join(t.TempDir(), "target")
@@ -36,7 +37,7 @@ func TestSweepIgnoresForeignFiles(t *testing.T) {
 		mode      os.FileMode
 		populate  func(t *testing.T, dir string)
 	}{
-		{"a fix pack", "mqhk-9.4-fixpack", 0o700, func(_ *testing.T, dir string) { write(dir + "/owner") }},
+		{"unrelated name with the same prefix", "mqhk-9.4-fixpack", 0o700, func(_ *testing.T, dir string) { write(dir + "/owner") }},
 		{"suffix after the number", "mqhk-1.old", 0o700, func(_ *testing.T, dir string) { write(dir + "/owner") }},
 		{"readable by others", "mqhk-1", 0o755, func(_ *testing.T, dir string) { write(dir + "/owner") }},
 		{"directory of another user", "mqhk-2", 0o700, func(t *testing.T, dir string) {

@@ -9,8 +9,9 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// sweep removes the directories of dead hosts, including hosts killed before they took
-// the lock. It keeps those of running hosts, new ones and unrelated ones.
+// A host holds a file lock in its socket directory while it runs. sweep removes the
+// directories of dead hosts, including hosts killed before they took the lock. It keeps
+// the directories of running hosts, those just created and those that no host created.
 func TestSweep(t *testing.T) {
 	base := t.TempDir()
 	makeDir := func(name string, withLockFile bool) string {
@@ -25,15 +26,15 @@ func TestSweep(t *testing.T) {
 		}
 		return dir
 	}
-	dead, alive, foreign, otherName := makeDir("mqhk-1", true), makeDir("mqhk-2", false), makeDir("mqhk-3", false), makeDir("mqhk-state", true)
+	dead, alive, withoutLockFile, otherName := makeDir("mqhk-1", true), makeDir("mqhk-2", false), makeDir("mqhk-3", false), makeDir("mqhk-state", true)
 	lock, err := lockSocketDir(alive)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lock.Unlock() })
 	ownDir := makeDir("mqhk-4", true)
-	empty, tempUnlocked, tempLocked, other := filepath.Join(base, "mqhk-5"), filepath.Join(base, "mqhk-6"), filepath.Join(base, "mqhk-7"), filepath.Join(base, "mqhk-8")
-	for dir, file := range map[string]string{empty: "", tempUnlocked: tempLockName, tempLocked: tempLockName, other: "notes"} {
+	empty, tempUnlocked, tempLocked, withUnrelatedFile := filepath.Join(base, "mqhk-5"), filepath.Join(base, "mqhk-6"), filepath.Join(base, "mqhk-7"), filepath.Join(base, "mqhk-8")
+	for dir, file := range map[string]string{empty: "", tempUnlocked: tempLockName, tempLocked: tempLockName, withUnrelatedFile: "notes"} {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -66,7 +67,7 @@ func TestSweep(t *testing.T) {
 			t.Errorf("directory %s of a dead host was not swept", dir)
 		}
 	}
-	for _, dir := range []string{alive, foreign, otherName, ownDir, tempLocked, other} {
+	for _, dir := range []string{alive, withoutLockFile, otherName, ownDir, tempLocked, withUnrelatedFile} {
 		if _, err := os.Stat(dir); err != nil {
 			t.Error(err)
 		}

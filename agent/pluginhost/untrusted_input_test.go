@@ -52,6 +52,7 @@ func TestParseLine(t *testing.T) {
 	}
 }
 
+// The limiter allows a burst of ten seconds' worth of lines, then 200 lines a second.
 func TestLogLimiter(t *testing.T) {
 	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	l := newLogLimiter(200)
@@ -72,6 +73,7 @@ func TestLogLimiter(t *testing.T) {
 	}
 }
 
+// The tail of standard error keeps a panic message even if a long stack trace follows it.
 func TestTailKeepsPanicMessage(t *testing.T) {
 	log := newStderrLog(slog.DiscardHandler, "journal", 200)
 	log.addLine("panic: out of receivers")
@@ -107,6 +109,7 @@ func FuzzStderr(f *testing.F) {
 	})
 }
 
+// No message from a plugin makes the host panic or return an empty error.
 func FuzzMessages(f *testing.F) {
 	for _, m := range []*wire.FromPlugin{
 		{Message: &wire.FromPlugin_Query{Query: &wire.Query{Id: 1, Language: "MQSC", Text: "DISPLAY LOG"}}},

@@ -107,12 +107,13 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 	})
 }
 
+// Reading an extent fails if the file changes after it was opened.
 func TestOpenDetectsChanges(t *testing.T) {
 	changes := map[string]func(string) error{
 		"written": func(path string) error { return os.WriteFile(path, bytes.Repeat([]byte("y"), 1<<20), 0o600) },
 		"longer":  func(path string) error { return os.Truncate(path, 2<<20) },
 		"shorter": func(path string) error { return os.Truncate(path, 100) },
-		"gone":    os.Remove,
+		"deleted": os.Remove,
 		"replaced": func(path string) error {
 			info, err := os.Stat(path)
 			return errors.Join(err, os.Rename(path, path+".old"), os.WriteFile(path, bytes.Repeat([]byte("x"), 1<<20), 0o600), os.Chtimes(path, time.Time{}, info.ModTime()))
@@ -129,7 +130,7 @@ func TestOpenDetectsChanges(t *testing.T) {
 				must(t, err)
 				must(t, change(fx.path(100)))
 				_, err = io.Copy(io.Discard, content)
-				if !errors.Is(err, connect.ErrFileChanged) && (name != "gone" || err == nil) {
+				if !errors.Is(err, connect.ErrFileChanged) && (name != "deleted" || err == nil) {
 					t.Errorf("reading the changed file: %v, want ErrFileChanged", err)
 				}
 				must(t, content.Close())
@@ -138,7 +139,7 @@ func TestOpenDetectsChanges(t *testing.T) {
 	}
 }
 
-// Both file systems produce the same lines, even for unusual names.
+// Direct access and shell commands produce the same listing, even for unusual file names.
 func TestList(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		modified := time.Date(2026, 5, 27, 12, 0, 0, 123456789, time.UTC)
@@ -210,7 +211,7 @@ func BenchmarkList(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	for name, prefix := range map[string][]string{"this machine": nil, "prefix": {"env"}} {
+	for name, prefix := range map[string][]string{"direct": nil, "prefix": {"env"}} {
 		b.Run(name, func(b *testing.B) {
 			transport := New(Settings{Prefix: prefix})
 			for b.Loop() {

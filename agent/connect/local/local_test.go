@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Commands run in the C locale, without variables that could redirect them.
+// Commands run in the C locale. They do not inherit unrelated variables, or those such as
+// MQSERVER that could connect them to another queue manager.
 func TestEnvironment(t *testing.T) {
 	for _, name := range []string{"MQSERVER", "MQCHLLIB", "MQ_CONNECT_TYPE", "SECRET"} {
 		t.Setenv(name, "x")

@@ -55,7 +55,8 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 	dir := fx.openDir()
 	content := bytes.Repeat([]byte("x"), 65536)
 
-	// Pretend that the sibling belongs to a third user.
+	// A restored extent gets the owner of a neighbouring extent, its sibling. Pretend
+	// that the sibling belongs to a third user.
 	info, err := os.Lstat(fx.path(104))
 	must(t, err)
 	sibling := fakeOwner{info, *info.Sys().(*syscall.Stat_t)}
@@ -71,7 +72,7 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 		return // the rest needs root
 	}
 
-	// A complete restore among files that root owns.
+	// Restore itself fails in the same way when root owns the other extents.
 	withoutChown(t, func() {
 		err = dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content))
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// A transcript older than the maximum age, or of unknown age, cannot be read.
 func TestWithMaxAge(t *testing.T) {
 	for name, test := range map[string]struct {
 		written time.Time

@@ -16,7 +16,9 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// If the source fails, the content must arrive incomplete.
+// holdbackReader withholds the end of the content until its source has ended without an
+// error. If the source fails, the receiver therefore gets too few bytes and cannot
+// mistake them for a complete file.
 func TestHoldbackReader(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		content := rapid.SliceOfN(rapid.Byte(), 1, 100_000).Draw(t, "content")
@@ -36,6 +38,8 @@ func TestHoldbackReader(t *testing.T) {
 	})
 }
 
+// Each line of ls output maps to the listing line that it becomes, to "" if it is
+// skipped, or to "error" if it is invalid.
 func TestParseLsLine(t *testing.T) {
 	for line, want := range map[string]string{
 		`total 12`: "",
@@ -71,6 +75,8 @@ func FuzzParseLsLine(f *testing.F) {
 	})
 }
 
+// expectedStat converts an extent's fingerprint to the output that the stat command gives
+// for the unchanged file: type, link count, size and modification time.
 func TestExpectedStat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		size, nano := rapid.Int64Min(1).Draw(t, "bytes"), rapid.Int64Range(0, 4e18).Draw(t, "nano")

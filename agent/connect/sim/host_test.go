@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// fixture is an estate with the Multiplatforms queue managers QM1 and QM2, each on its
-// own host.
+// fixture is an estate (a directory of simulated systems) with the Multiplatforms queue
+// managers QM1 and QM2, each on its own host.
 type fixture struct {
 	*testing.T
 	dir string
@@ -67,7 +67,7 @@ func (f *fixture) run(host connect.Host, stdin string, argv ...string) string {
 	return string(result.Stdout)
 }
 
-// A read-only host answers display commands and does not send any other.
+// A host opened read-only runs display commands, and refuses all others with ErrNotSent.
 func TestReadOnlyHost(t *testing.T) {
 	fx := newFixture(t)
 	host := fx.openRead("QM1")
@@ -102,7 +102,8 @@ func TestReadOnlyHost(t *testing.T) {
 	}
 }
 
-// Changes advance the clock and displays do not. A concurrent reader sees the changes.
+// Commands that change something advance the simulated clock; display commands do not. A
+// host that is open read-only at the same time sees the changes.
 func TestWritableHost(t *testing.T) {
 	fx := newFixture(t)
 	writable, other := fx.openWrite("QM1"), fx.openWrite("QM2")
@@ -133,8 +134,8 @@ func TestWritableHost(t *testing.T) {
 	}
 }
 
-// An open reader locks out writers. An unknown queue manager must not leave the estate
-// locked.
+// The estate cannot be opened for writing while it is open read-only. A failed attempt to
+// open an unknown queue manager must not leave the estate locked.
 func TestHostLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newFixture(t)

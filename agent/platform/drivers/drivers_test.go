@@ -24,6 +24,8 @@ func (u unreachableQuerier) Query(_ context.Context, q mq.Query) (mq.Response, e
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
+// On every platform, a target that answers no query has its deletions blocked by a
+// critical finding, and all its preflight checks have the verdict "unknown".
 func TestUnreachableTarget(t *testing.T) {
 	for _, target := range []mq.Target{
 		{Name: "QM1", Platform: mq.IBMi},
@@ -31,12 +33,12 @@ func TestUnreachableTarget(t *testing.T) {
 		{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QM01", "QM02"}},
 	} {
 		t.Run(target.String(), func(t *testing.T) {
-			task := platform.Retention{Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
-			snapshot, err := For(target).Observe(t.Context(), unreachableQuerier{t}, target, task)
+			retention := platform.Retention{Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
+			snapshot, err := For(target).Observe(t.Context(), unreachableQuerier{t}, target, retention)
 			if err != nil || len(snapshot.Inventories) != max(len(target.Members), 1) {
 				t.Fatalf("%d inventories, %v", len(snapshot.Inventories), err)
 			}
-			for _, m := range snapshot.Decide(task).Managers {
+			for _, m := range snapshot.Decide(retention).Managers {
 				if worst, _ := finding.MaxSeverity(m.Inventory.Findings); worst != finding.Critical {
 					t.Errorf("deletion on %s is not blocked: %v", m.Inventory.QueueManager, m.Inventory.Findings)
 				}

@@ -59,6 +59,9 @@ func TestParseRange(t *testing.T) {
 	}
 }
 
+// A note is a fact that an operator or script records about a target, for example that a
+// segment was saved. ResolveNote rejects a note whose segment or log position is missing
+// or invalid for the platform.
 func TestResolveNoteValidation(t *testing.T) {
 	qm1 := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
@@ -67,12 +70,12 @@ func TestResolveNoteValidation(t *testing.T) {
 		target            mq.Target
 		kind              string
 		segment, position string
-		err               string
+		wantErr           string
 	}{
 		{qm1, "replayed", "S0000123.LOG", "", ""},
 		{qm1, "saved", "S9999999.LOG", "", ""},
 		{qm1, platform.NoteDataBackup, "S0000123.LOG", "", ""},
-		{qm1, platform.NoteDataBackup, "", "", ""}, // read from the queue manager
+		{qm1, platform.NoteDataBackup, "", "", ""}, // the extent defaults to the queue manager's oldest recovery point
 		{qm1, platform.NoteDataBackup, "", "<0:0:8:65136>", "names no extent"},
 		{qm1, "replayed", "", "", "names no extent"},
 		{qm1, "replayed", "", "4711", "names no extent"},
@@ -93,17 +96,17 @@ func TestResolveNoteValidation(t *testing.T) {
 	}
 	for _, test := range tests {
 		request := platform.NoteRequest{Note: platform.Note{Kind: test.kind, Segment: test.segment, Position: test.position}}
-		_, err := For(test.target).ResolveNote(t.Context(), knownPoints{}, test.target, request)
+		_, err := For(test.target).ResolveNote(t.Context(), fakeNoteSource{}, test.target, request)
 		isInvalid := errors.As(err, new(*platform.InvalidNoteError))
-		if (err == nil) != (test.err == "") || err != nil && (!strings.Contains(err.Error(), test.err) || !isInvalid) {
-			t.Errorf("%s of %s, %q, %q: %v, want %q", test.kind, test.target, test.segment, test.position, err, test.err)
+		if (err == nil) != (test.wantErr == "") || err != nil && (!strings.Contains(err.Error(), test.wantErr) || !isInvalid) {
+			t.Errorf("%s of %s, %q, %q: %v, want %q", test.kind, test.target, test.segment, test.position, err, test.wantErr)
 		}
 	}
 }
 
-// knownPoints is a note source whose inventory has both recovery points.
-type knownPoints struct{ platform.NoteSource }
+// fakeNoteSource reports a queue manager with a restart point and a media recovery point.
+type fakeNoteSource struct{ platform.NoteSource }
 
-func (knownPoints) Inventory(context.Context) (recovery.Inventory, error) {
+func (fakeNoteSource) Inventory(context.Context) (recovery.Inventory, error) {
 	return recovery.Inventory{Required: []recovery.RequiredRange{{Kind: recovery.Restart, Name: "S0000002.LOG"}, {Kind: recovery.Media, Name: "S0000001.LOG"}}}, nil
 }

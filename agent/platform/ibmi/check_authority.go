@@ -43,7 +43,7 @@ type layout struct {
 	receiverPrefix   string
 	// receivers are the receivers to test.
 	receivers                         []recovery.SegmentID
-	listedReceivers, journalReceivers int // number of receivers listed, and according to the journal (0 if unknown)
+	listedReceivers, journalReceivers int // receivers that the user can list, and that the journal reports (0 if unknown)
 	queues                            []object
 }
 
@@ -164,7 +164,7 @@ func mergeChecks(checks []objectCheck) []objectCheck {
 }
 
 // checkObjects runs one check. It returns false if no selected use needs it.
-func (c *checker) checkObjects(check objectCheck, s layout) (platform.CheckResult, bool) {
+func (c *checker) checkObjects(check objectCheck, names layout) (platform.CheckResult, bool) {
 	authorities, uses := check.authoritiesFor(c.needs)
 	if len(uses) == 0 {
 		return platform.CheckResult{}, false
@@ -173,7 +173,7 @@ func (c *checker) checkObjects(check objectCheck, s layout) (platform.CheckResul
 	objects := []object{check.object}
 	if check.object.kind == "*JRNRCV" {
 		objects = check.instances
-		c.checkReceiverCount(&result, s)
+		c.checkReceiverCount(&result, names)
 	}
 	for _, o := range objects {
 		c.checkInstance(&result, check, o, authorities)

@@ -21,7 +21,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// userFixture adds the unprivileged profile MQHK to a fixture.
+// userFixture is a fixture with an additional unprivileged user profile, MQHK.
 type userFixture struct {
 	*fixture
 	userGate connect.Gate // connects as MQHK
@@ -56,7 +56,8 @@ func (f *userFixture) check(needs platform.Needs) []platform.CheckResult {
 	return results
 }
 
-// grants returns the distinct grant commands of results, sorted.
+// grants returns the commands that the results suggest for granting missing authorities,
+// sorted and without duplicates.
 func grants(results []platform.CheckResult) []string {
 	set := map[string]bool{}
 	for _, result := range results {
@@ -88,7 +89,9 @@ func (f *userFixture) grantAll(needs platform.Needs) {
 	f.t.Fatal("checks still suggest grants after four rounds")
 }
 
-// revoke leaves MQHK with the given authorities on o, except one.
+// revoke takes one authority on o away from MQHK, and leaves it the rest of authorities.
+// MQ commands (library QMQM) are authorized through a group, so for these it removes MQHK
+// from its group.
 func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	f.t.Helper()
 	if o.kind == "*CMD" && o.library == "QMQM" {
@@ -107,6 +110,7 @@ func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	f.must(err)
 }
 
+// expandUse replaces *USE with the individual authorities that it stands for.
 func expandUse(authorities []string) []string {
 	var expanded []string
 	for _, authority := range authorities {
@@ -119,11 +123,13 @@ func expandUse(authorities []string) []string {
 	return expanded
 }
 
-// needsFor selects a plan and one use, with the vault store.
+// needsFor returns the options for checking a run that plans and then performs use, with
+// vault as its store.
 func needsFor(use platform.Use) platform.Needs {
 	return platform.Needs{Uses: []platform.Use{platform.ForPlan, use}, Stores: []connect.Store{vault}}
 }
 
+// layout returns the current names of the queue manager's library, journal and receivers.
 func (f *userFixture) layout() (objects layout) {
 	f.t.Helper()
 	f.withEstate(func(e *sim.Estate) {
@@ -134,9 +140,10 @@ func (f *userFixture) layout() (objects layout) {
 	return objects
 }
 
-// Each authority is necessary: without it the operation fails and the check suggests
-// exactly the grant that restores it. After that grant, both succeed.
-func TestEachAuthority(t *testing.T) {
+// Every authority that the preflight checks ask for is necessary: without it the
+// operation fails, and the checks suggest exactly the grant that restores it. After that
+// grant, the checks and the operation succeed.
+func TestEachAuthorityIsNecessary(t *testing.T) {
 	for _, use := range platform.SegmentUses() {
 		t.Run(string(use), func(t *testing.T) {
 			t.Parallel()
@@ -159,7 +166,9 @@ func TestEachAuthority(t *testing.T) {
 	}
 }
 
-// testWithout tests one authority of one object.
+// testWithout revokes one authority on the object of check and verifies that the
+// operation fails. It then runs the suggested grant and verifies that the operation
+// succeeds.
 func (f *userFixture) testWithout(use platform.Use, check objectCheck, authorities []string, authority string) {
 	f.t.Helper()
 	needs := needsFor(use)
@@ -188,7 +197,8 @@ func (f *userFixture) testWithout(use platform.Use, check objectCheck, authoriti
 	f.grantAll(needs)
 }
 
-// perform runs the operation u as MQHK.
+// perform runs, as MQHK, a typical operation for use, such as deleting or saving a
+// receiver.
 func (f *userFixture) perform(use platform.Use) error {
 	f.t.Helper()
 	switch use {
@@ -203,8 +213,8 @@ func (f *userFixture) perform(use platform.Use) error {
 		})
 	case platform.ForImages:
 		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
-			return errors.Join(f.do(ctx, w, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"),
-				f.do(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
+			return errors.Join(f.sendCL(ctx, w, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"),
+				f.sendCL(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
 		})
 	case platform.ForSave:
 		oldest := f.layout().receivers[0]
@@ -221,8 +231,9 @@ func (f *userFixture) perform(use platform.Use) error {
 	}
 }
 
-// plan compares MQHK's observation with an administrator's. It also reads the message
-// queues, since an empty queue would hide a missing authority.
+// plan reads the journal as MQHK and as an administrator, and returns an error if they
+// see different things. It also reads the message queues as MQHK: while they are empty,
+// the comparison would not reveal a missing authority on them.
 func (f *userFixture) plan() error {
 	summarize := func(gate connect.Gate) string {
 		reader, err := gate.Reader(f.t.Context(), f.target("ORDERS"))
@@ -266,7 +277,7 @@ func (f *userFixture) restore() error {
 		_, err := w.Restore(ctx, recovery.Copy{Segment: oldest}, vault, bytes.NewReader(content))
 		return err
 	})
-	if restoreErr != nil { // the next round needs the receiver
+	if restoreErr != nil { // restore it as an administrator, because the next call needs the receiver
 		w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})
 		f.must(err)
 		f.must(w.Discard(f.t.Context(), oldest, vault))
@@ -293,7 +304,7 @@ func (f *userFixture) withWriter(do func(context.Context, connect.Writer) error)
 	return errors.Join(do(f.t.Context(), w), w.Close())
 }
 
-func (f *userFixture) do(ctx context.Context, w connect.Writer, text string) error {
+func (f *userFixture) sendCL(ctx context.Context, w connect.Writer, text string) error {
 	_, _, err := w.Do(ctx, plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: text})
 	return err
 }

@@ -61,11 +61,12 @@ func TestCheckObjects(t *testing.T) {
 	}
 	c := &checker{ctx: t.Context(), querier: fakeSystem{}, needs: platform.Needs{Uses: []platform.Use{platform.ForPlan}}}
 	if got, ok := c.checkObjects(check, layout{}); ok {
-		t.Errorf("a plan does not need this check: %+v", got)
+		t.Errorf("the check ran although a plan does not need it: %+v", got)
 	}
 }
 
-// A private authority takes precedence over the public one.
+// The authority to use DLTJRNRCV is read from QSYS2.OBJECT_PRIVILEGES. The user's private
+// authority takes precedence over the public one.
 func TestCheckDeleteCommand(t *testing.T) {
 	const header = "SYSTEM_OBJECT_NAME,AUTHORIZATION_NAME,OBJECT_AUTHORITY,OBJECT_OPERATIONAL,DATA_READ,DATA_EXECUTE\n"
 	check := objectCheck{description: "command", object: object{"QSYS", deleteCommand, "*CMD"}, required: map[platform.Use][]string{platform.ForDelete: {"*USE"}}}
@@ -91,7 +92,7 @@ func TestCheckDeleteCommand(t *testing.T) {
 			}
 		})
 	}
-	for name, system := range map[string]fakeSystem{"no response": {}, "no table": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
+	for name, system := range map[string]fakeSystem{"no response": {}, "empty response": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
 		c := &checker{ctx: t.Context(), querier: system, user: profile{name: "MQHK"}}
 		if got, _ := c.checkObjects(check, layout{}); got.Verdict != platform.Unknown {
 			t.Errorf("%s: %+v", name, got)
@@ -101,9 +102,9 @@ func TestCheckDeleteCommand(t *testing.T) {
 
 func TestParseProfile(t *testing.T) {
 	for _, test := range []struct {
-		name, output string
-		want         profile
-		join         string
+		name, output    string
+		want            profile
+		wantJoinCommand string
 	}{
 		{"plain", " Display User Profile\n User profile  . . . :   MQHK\n Special authority . :   *NONE\n Group profile . . . :   *NONE\n",
 			profile{name: "MQHK"}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
@@ -117,7 +118,7 @@ func TestParseProfile(t *testing.T) {
 		if got.name != test.want.name || !slices.Equal(got.special, test.want.special) || got.hasOtherGroup != test.want.hasOtherGroup {
 			t.Errorf("%s: %+v", test.name, got)
 		}
-		if test.join != "" && got.joinAdminsCommand() != test.join {
+		if test.wantJoinCommand != "" && got.joinAdminsCommand() != test.wantJoinCommand {
 			t.Errorf("%s: %s", test.name, got.joinAdminsCommand())
 		}
 	}
@@ -135,7 +136,8 @@ func FuzzParseProfile(f *testing.F) {
 	})
 }
 
-// Only the oldest and newest receivers are tested, and the result says how many.
+// If a journal has many receivers, only the authorities on the oldest and newest are
+// tested, and the result says how many were tested.
 func TestCheckManyReceivers(t *testing.T) {
 	state := ibmi.JournalState{Journal: ibmi.Journal{Library: "QMX", Name: "AMQBJRN", Receivers: 1000}}
 	for range 1000 {
@@ -154,8 +156,9 @@ func TestCheckManyReceivers(t *testing.T) {
 	}
 }
 
-// *SAVSYS replaces the authorities for saving and restoring. A store in the queue manager
-// library shares that library's check.
+// A user with the special authority *SAVSYS needs no object authorities to save and
+// restore. If a store uses the queue manager's own library, the store's authorities are
+// added to the check of that library.
 func TestObjectChecks(t *testing.T) {
 	objects := layout{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
 	required := func(checks []objectCheck, name string) map[platform.Use][]string {
@@ -178,16 +181,16 @@ func TestObjectChecks(t *testing.T) {
 // The union is commutative, idempotent and contains exactly the given authorities.
 func TestUnionAuthorities(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		lists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))
-		check, b := lists.Draw(t, "a"), lists.Draw(t, "b")
-		got := unionAuthorities(check, b)
-		if !slices.Equal(got, unionAuthorities(b, check)) || !slices.Equal(got, unionAuthorities(got)) {
-			t.Fatalf("%v and %v give %v", check, b, got)
+		authorityLists := rapid.SliceOf(rapid.SampledFrom(append([]string{"*USE"}, authorityOrder...)))
+		a, b := authorityLists.Draw(t, "a"), authorityLists.Draw(t, "b")
+		got := unionAuthorities(a, b)
+		if !slices.Equal(got, unionAuthorities(b, a)) || !slices.Equal(got, unionAuthorities(got)) {
+			t.Fatalf("%v and %v give %v", a, b, got)
 		}
-		want := expandUse(append(slices.Clone(check), b...))
+		want := expandUse(append(slices.Clone(a), b...))
 		for _, authority := range authorityOrder {
 			if slices.Contains(want, authority) != slices.Contains(expandUse(got), authority) {
-				t.Fatalf("%v and %v give %v: %s", check, b, got, authority)
+				t.Fatalf("%v and %v give %v: %s", a, b, got, authority)
 			}
 		}
 	})
@@ -196,11 +199,11 @@ func TestUnionAuthorities(t *testing.T) {
 func TestAuthorityCommandsRejectInvalidNames(t *testing.T) {
 	for _, o := range []object{{"QSYS", "X) DLTLIB(Y", "*LIB"}, {"A B", "X", "*JRN"}, {"", "X", "*JRN"}, {"X", "*", "*JRN"}} {
 		if text, err := chkobjCommand(o, []string{"*USE"}); err == nil {
-			t.Errorf("%v: %s", o, text)
+			t.Errorf("invalid object %v was accepted: %s", o, text)
 		}
 	}
 	if text, err := grantCommand(object{"A", "B", "*JRN"}, "X) SPCAUT(*ALLOBJ", []string{"*USE"}); err == nil {
-		t.Error(text)
+		t.Errorf("an invalid user name was accepted: %s", text)
 	}
 }
 
@@ -212,7 +215,8 @@ func TestCheckCanceled(t *testing.T) {
 	}
 }
 
-// Grants use a placeholder instead of an unprintable profile name.
+// If the profile name contains unprintable characters, the suggested grant commands
+// contain a placeholder instead.
 func TestCheckUnprintableProfile(t *testing.T) {
 	for output, want := range map[string]string{
 		"User profile . . . :   MQHK\n":                      "MQHK",

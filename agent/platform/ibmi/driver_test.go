@@ -14,8 +14,9 @@ import (
 func TestCommands(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
 	stores := map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}, "disk": {Kind: "directory"},
-		"through": {Kind: "command", Library: "MQVAULT"}, "site": {Kind: "external", Library: "MQVAULT"}}
-	// The save file name must not change: later releases look for leftovers under it.
+		"program": {Kind: "command", Library: "MQVAULT"}, "external": {Kind: "external", Library: "MQVAULT"}}
+	// The save file name must not change: later versions of mqhk use it to find save
+	// files that an interrupted run left behind.
 	saveCommands := "CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')\n" +
 		"SAVOBJ OBJ(AMQA000004) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS) STG(*KEEP) UPDHST(*NO)"
 	tests := []struct {
@@ -24,14 +25,14 @@ func TestCommands(t *testing.T) {
 		unsaved bool
 		want    string
 	}{
-		{"saved", plugins.Action{Kind: plugins.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
-		{"never saved", plugins.Action{Kind: plugins.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
+		{"delete a saved receiver", plugins.Action{Kind: plugins.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
+		{"delete an unsaved receiver", plugins.Action{Kind: plugins.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
 		{"archive", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
 			saveCommands},
 		{"archive to a store without a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "disk"}, false, ""},
-		{"archive to a command store with a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "through"}, false,
+		{"archive to a command store with a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "program"}, false,
 			saveCommands},
-		{"archive to an external store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "site"}, false, ""},
+		{"archive to an external store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "external"}, false, ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -73,7 +74,7 @@ func TestRestoreCommands(t *testing.T) {
 	for _, test := range []struct {
 		id    recovery.SegmentID
 		store connect.Store
-		want  error // nil: any
+		want  error // nil accepts any error
 	}{
 		{id, connect.Store{Kind: "directory"}, connect.ErrNoLibrary},
 		{id, connect.Store{Kind: "external", Library: "MQVAULT"}, connect.ErrExternalStore},

@@ -26,16 +26,17 @@ import (
 // vault is a store with the save file library MQVAULT.
 var vault = connect.Store{Kind: "savf", Library: "MQVAULT"}
 
-// fixture is a simulated IBM i system and a gate in apply mode.
+// fixture is a simulated IBM i system, with a gate that opens readers and writers for its
+// queue managers.
 type fixture struct {
 	t    *testing.T
 	dir  string
 	gate connect.Gate
 }
 
-// newFixture creates the named queue managers. Each has the unsaved, detached receivers
-// AMQA000000 to AMQA000002, which hold messages, and the attached receiver AMQA000003.
-// The estate is left closed.
+// newFixture creates an estate (a directory of simulated systems) with the named queue
+// managers. Each has the unsaved, detached receivers AMQA000000 to AMQA000002, with 20
+// messages each, and the attached receiver AMQA000003. The estate is left closed.
 func newFixture(t *testing.T, names ...string) *fixture {
 	t.Helper()
 	fx := &fixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}
@@ -117,9 +118,9 @@ func (f *fixture) query(name string, language mq.Language, text string) string {
 	return string(response.Body)
 }
 
-// receivers summarizes a queue manager's receivers, oldest first, by the last digit of
-// the name and the first letter of the status (Online, Saved or Attached). In "2O 3A",
-// AMQA000002 is detached and unsaved, and AMQA000003 is attached.
+// receivers lists a queue manager's receivers, oldest first, by the last digit of the
+// name and the status. In "1:saved 2:online 3:attached", AMQA000001 is detached and
+// saved, AMQA000002 is detached and unsaved, and AMQA000003 is attached.
 func (f *fixture) receivers(name string) string {
 	f.t.Helper()
 	text := f.query(name, mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")
@@ -128,7 +129,7 @@ func (f *fixture) receivers(name string) string {
 	column, status := slices.Index(records[0], "JOURNAL_RECEIVER_NAME"), slices.Index(records[0], "STATUS")
 	var summary []string
 	for _, record := range records[1:] {
-		summary = append(summary, record[column][len(record[column])-1:]+record[status][:1])
+		summary = append(summary, record[column][len(record[column])-1:]+":"+strings.ToLower(record[status]))
 	}
 	return strings.Join(summary, " ")
 }
@@ -163,7 +164,7 @@ func receiverID(name string, n int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: name, Library: "QM" + name, Name: fmt.Sprintf("AMQA%06d", n)}
 }
 
-// save returns the content of a receiver's save file.
+// save saves a receiver through w and returns the content of the save file.
 func (f *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
 	f.t.Helper()
 	content, err := w.Save(f.t.Context(), id, vault)

@@ -25,8 +25,9 @@ const maxTextLength = 50
 var reservedSaveFileName = regexp.MustCompile(`^MQHK[A-Z2-7]{6}$`)
 
 // saveFileName returns MQHK followed by six characters of a hash of id. The name is
-// deterministic, so that a later run can delete a leftover. The receiver's own name would
-// collide with the site's save files and with receivers of other queue managers.
+// deterministic, so that a later run can delete a save file that an interrupted run left
+// behind. The receiver's own name could collide with save files of other programs and
+// with receivers of other queue managers.
 func saveFileName(id recovery.SegmentID) string {
 	sum := sha256.Sum256([]byte(id.QueueManager + "\x00" + id.Library + "\x00" + id.Name))
 	return "MQHK" + base32.StdEncoding.EncodeToString(sum[:5])[:6]
@@ -95,8 +96,8 @@ func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.
 	return content, nil
 }
 
-// createSaveFile creates s. If it already exists (CPF7010) it is replaced: the name is
-// reserved, so it is a leftover of an interrupted run.
+// createSaveFile creates savf. If it already exists (CPF7010) it is replaced: the name is
+// reserved for mqhk, so an interrupted run must have left it behind.
 func (w *writer) createSaveFile(ctx context.Context, savf saveFile) (mq.Response, error) {
 	response, err := w.job.Run(ctx, savf.create)
 	if !isRejectedWith(err, "CPF7010") {
@@ -140,7 +141,7 @@ func (f *saveFileReader) Close() (err error) {
 	return err
 }
 
-// deleteSaveFile deletes s if it exists, even if ctx has ended.
+// deleteSaveFile deletes savf if it exists, even if ctx has ended.
 func (w *writer) deleteSaveFile(ctx context.Context, savf saveFile) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()

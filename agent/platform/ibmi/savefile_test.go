@@ -33,12 +33,14 @@ func TestSaveFileNames(t *testing.T) {
 	} {
 		name := saveFileName(id)
 		if other, isDuplicate := seen[name]; isDuplicate || !reservedSaveFileName.MatchString(name) || cl.CheckName(name) != nil || saveFileName(id) != name {
-			t.Errorf("%s: name of %v and of %v", name, id, other)
+			t.Errorf("name %s of %v is invalid, unstable or also the name of %v", name, id, other)
 		}
 		seen[name] = id
 	}
 }
 
+// The TEXT description of a save file names the receiver, and is truncated to the 50
+// characters that IBM i allows.
 func TestSaveFileTexts(t *testing.T) {
 	for _, test := range []struct {
 		id   recovery.SegmentID
@@ -120,9 +122,9 @@ func (fx *flakyJob) WriteSaveFile(_ context.Context, _ string, file cl.Qualified
 func (fx *flakyJob) AssociateReceivers(context.Context, string) error { return nil }
 func (fx *flakyJob) Close() error                                     { return nil }
 
-// No sequence of operations and failures deletes a save file of the site, and leftovers
-// never block a later save.
-func TestSiteSaveFilesAreNeverDeleted(t *testing.T) {
+// No sequence of operations and failures deletes a save file that mqhk did not create.
+// The save files that mqhk leaves behind after a failure never block a later save.
+func TestForeignSaveFilesAreNeverDeleted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.StringMatching(`AMQA00000[0-9]|MQHK[A-Z2-7]{6}|[A-Z$#@][A-Z0-9_]{0,9}`)
 		libraries := rapid.SampledFrom([]string{"MQVAULT", "QGPL"})
@@ -130,24 +132,24 @@ func TestSiteSaveFilesAreNeverDeleted(t *testing.T) {
 			return recovery.SegmentID{QueueManager: rapid.SampledFrom([]string{"ORDERS", "PAY"}).Draw(t, "queue manager"),
 				Library: rapid.SampledFrom([]string{"QMORDERS", "QMPAY"}).Draw(t, "library"), Name: names.Draw(t, "receiver")}
 		})
-		mqhkFiles, siteFiles := map[string]bool{}, map[string]bool{}
+		mqhkFiles, foreignFiles := map[string]bool{}, map[string]bool{}
 		receivers := rapid.SliceOfN(ids, 1, 4).Draw(t, "receivers")
 		for _, id := range receivers {
 			mqhkFiles["MQVAULT/"+saveFileName(id)], mqhkFiles["QGPL/"+saveFileName(id)] = true, true
 		}
 		fileNames := append(rapid.SliceOfN(names, 0, 6).Draw(t, "files"), receivers[0].Name)
 		for _, name := range fileNames {
-			if file := libraries.Draw(t, "site library") + "/" + name; !mqhkFiles[file] || !reservedSaveFileName.MatchString(name) {
-				siteFiles[file] = true
+			if file := libraries.Draw(t, "foreign library") + "/" + name; !mqhkFiles[file] || !reservedSaveFileName.MatchString(name) {
+				foreignFiles[file] = true
 			}
 		}
-		job := &flakyJob{t: t, files: maps.Clone(siteFiles)}
+		job := &flakyJob{t: t, files: maps.Clone(foreignFiles)}
 		w := newWriter(job, "")
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {
 			id, store := rapid.SampledFrom(receivers).Draw(t, "receiver"), connect.Store{Kind: "savf", Library: libraries.Draw(t, "store")}
 			job.fails = rapid.SliceOfN(rapid.Bool(), 0, 5).Draw(t, "fails")
 			runOperation(w, id, store, rapid.IntRange(opSave, opDiscard).Draw(t, "operation"))
-			for file := range siteFiles {
+			for file := range foreignFiles {
 				if !job.files[file] {
 					t.Fatalf("%s was deleted", file)
 				}
@@ -161,7 +163,7 @@ func TestSiteSaveFilesAreNeverDeleted(t *testing.T) {
 				}
 			}
 		}
-		if !maps.Equal(job.files, siteFiles) {
+		if !maps.Equal(job.files, foreignFiles) {
 			t.Fatalf("remaining save files: %v", slices.Sorted(maps.Keys(job.files)))
 		}
 	})
@@ -228,7 +230,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 			t.Fatalf("%v, response %q", err, response.Body)
 		}
 	}
-	if got := fx.receivers("ORDERS"); got != "0S 1S 2S 3A" || fx.saveFiles("MQVAULT") != "" {
+	if got := fx.receivers("ORDERS"); got != "0:saved 1:saved 2:saved 3:attached" || fx.saveFiles("MQVAULT") != "" {
 		t.Errorf("receivers %s, save files %s", got, fx.saveFiles("MQVAULT"))
 	}
 	fx.must(w.Close())
@@ -242,7 +244,9 @@ func TestSaveRemoveRestore(t *testing.T) {
 	})
 }
 
-// Receivers restored out of order are still associated with the journal.
+// Receivers are normally restored newest first. If they are restored oldest first, they
+// must still join the journal's receiver chain. The test detects this by deleting a later
+// receiver, which IBM i refuses (CPF7021) only if an older one is in the chain.
 func TestRestoreOldestFirst(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -262,7 +266,7 @@ func TestRestoreOldestFirst(t *testing.T) {
 	}
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
-		fx.runCL(estate, "ORDERS", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)") // the oldest of an unbroken chain
+		fx.runCL(estate, "ORDERS", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)") // allowed: it is the oldest in the chain
 		if _, err := estate.CL(t.Context(), "ORDERS", estate.NewJob(), "DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*IGNINQMSG)"); err == nil || !strings.Contains(err.Error(), "CPF7021") {
 			t.Errorf("AMQA000001 did not join the chain: %v", err)
 		}
@@ -279,7 +283,7 @@ func TestSaveFails(t *testing.T) {
 		ctx       context.Context
 		id        recovery.SegmentID
 		store     connect.Store
-		want      error // nil if a message is expected
+		want      error // if nil, the error must be the IBM i message messageID
 		messageID string
 	}{
 		{"directory store without a library", t.Context(), receiverID("ORDERS", 0), connect.Store{Kind: "directory"}, connect.ErrNoLibrary, ""},
@@ -302,13 +306,14 @@ func TestSaveFails(t *testing.T) {
 	if _, err := w.Save(t.Context(), recovery.SegmentID{QueueManager: "ORDERS", Library: "Q) X(", Name: "A"}, vault); err == nil {
 		t.Error("an invalid library name was accepted")
 	}
-	if got := fx.saveFiles("MQVAULT"); got != "" || fx.receivers("ORDERS") != "0O 1O 2O 3A" {
+	if got := fx.saveFiles("MQVAULT"); got != "" || fx.receivers("ORDERS") != "0:online 1:online 2:online 3:attached" {
 		t.Errorf("save files %s, receivers %s", got, fx.receivers("ORDERS"))
 	}
 }
 
-// Closing the content deletes the save file, even after a partial read or with a canceled
-// context. Discard deletes a leftover.
+// Closing the reader that Save returns deletes the save file, even after a partial read
+// or with a canceled context. Discard deletes a save file that an interrupted run left
+// behind.
 func TestSaveFileCleanup(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -339,8 +344,8 @@ func TestSaveFileCleanup(t *testing.T) {
 	}
 }
 
-// Leftovers of interrupted runs are replaced. A site's save file named after a receiver
-// is kept.
+// Save and Restore replace a save file that an interrupted run left behind. A save file
+// that mqhk did not create is kept, even if it is named after the receiver.
 func TestLeftoverSaveFiles(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	createLeftover := func() {
@@ -362,12 +367,13 @@ func TestLeftoverSaveFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	fx.must(w.Discard(t.Context(), receiverID("ORDERS", 0), vault))
-	if got := fx.saveFiles("MQVAULT"); got != "AMQA000000.SAVF" || fx.receivers("ORDERS") != "0S 1O 2O 3A" {
+	if got := fx.saveFiles("MQVAULT"); got != "AMQA000000.SAVF" || fx.receivers("ORDERS") != "0:saved 1:online 2:online 3:attached" {
 		t.Errorf("save files %s, receivers %s", got, fx.receivers("ORDERS"))
 	}
 }
 
-// Receivers of two queue managers have the same names but different save files.
+// Two queue managers can save into one library at the same time: their receivers have the
+// same names, but get different save files.
 func TestSharedLibrary(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	var open []connect.Content
@@ -399,7 +405,7 @@ func TestRestoreFails(t *testing.T) {
 		want    error
 	}{
 		{"receiver exists", vault, copied, connect.ErrExists},
-		{"other library", vault, other, errInvalidCopy},
+		{"copy of another queue manager's receiver", vault, other, errInvalidCopy},
 		{"not a save file", vault, []byte("of no use"), errInvalidCopy},
 		{"truncated", vault, copied[:len(copied)-1], errInvalidCopy},
 		{"empty", vault, nil, errInvalidCopy},
@@ -416,7 +422,7 @@ func TestRestoreFails(t *testing.T) {
 	if !errors.Is(err, errBroken) || fx.saveFiles("MQVAULT") != "" {
 		t.Errorf("%v, save files %s", err, fx.saveFiles("MQVAULT"))
 	}
-	if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:attached" {
 		t.Errorf("receivers %s", got)
 	}
 }

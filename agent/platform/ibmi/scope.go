@@ -13,10 +13,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// CheckScope returns an error unless the command acts only on the target's own
-// objects. A job on IBM i reaches every queue manager of the system, so the text
-// decides. If the queue manager library is unknown (empty), commands that must
-// name it are rejected.
+// CheckScope returns an error unless the command acts only on the target's own objects. A
+// job on IBM i can reach every queue manager of the system, so the command's parameters
+// are checked. If the queue manager library is unknown (empty), commands that must name
+// it are rejected.
 func (Driver) CheckScope(target mq.Target, library string, c plugins.Command) error {
 	switch {
 	case c.QueueManager != target.Name:

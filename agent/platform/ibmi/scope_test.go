@@ -78,7 +78,7 @@ func TestCheckScope(t *testing.T) {
 
 func TestCheckScopeTargetAndLibrary(t *testing.T) {
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
-	attach, record := "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)"
+	changeJournal, recordImages := "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)"
 	for _, test := range []struct {
 		name    string
 		target  mq.Target
@@ -86,11 +86,11 @@ func TestCheckScopeTargetAndLibrary(t *testing.T) {
 		command plugins.Command
 		want    string
 	}{
-		{"other queue manager", orders, "QMORDERS", clCommand("PAY", attach), `queue manager "PAY"`},
-		{"not CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: attach}, "CL commands"},
-		{"library not known", orders, "", clCommand("ORDERS", attach), "library of queue manager ORDERS is not known"},
+		{"other queue manager", orders, "QMORDERS", clCommand("PAY", changeJournal), `queue manager "PAY"`},
+		{"not CL", orders, "QMORDERS", plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: changeJournal}, "CL commands"},
+		{"library not known", orders, "", clCommand("ORDERS", changeJournal), "library of queue manager ORDERS is not known"},
 		{"library not known, save", orders, "", clCommand("ORDERS", "SAVOBJ OBJ(A) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/A)"), "is not known"},
-		{"library not needed", orders, "", clCommand("ORDERS", record), ""},
+		{"library not needed", orders, "", clCommand("ORDERS", recordImages), ""},
 	} {
 		err := Driver{}.CheckScope(test.target, test.library, test.command)
 		if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
@@ -99,7 +99,8 @@ func TestCheckScopeTargetAndLibrary(t *testing.T) {
 	}
 }
 
-// Without a configured library the gate looks it up. If that fails, nothing is sent.
+// If the target's library is not configured, the writer queries it before checking the
+// scope of a command. If that query fails, the command is not sent.
 func TestLibraryLookup(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	target := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
@@ -112,7 +113,7 @@ func TestLibraryLookup(t *testing.T) {
 		t.Errorf("state %s, error %v", state, err)
 	}
 	fx.must(w.Close())
-	if fx.receivers("PAY") != "0O 1O 2O 3A" || fx.receivers("ORDERS") != "0O 1O 2O 3O 4A" {
+	if fx.receivers("PAY") != "0:online 1:online 2:online 3:attached" || fx.receivers("ORDERS") != "0:online 1:online 2:online 3:online 4:attached" {
 		t.Errorf("receivers %s, %s", fx.receivers("PAY"), fx.receivers("ORDERS"))
 	}
 
@@ -148,7 +149,8 @@ func (c countingWriter) Do(context.Context, plugins.Command) (mq.Response, plugi
 	return mq.Response{}, plugins.Done, nil
 }
 
-// Only CRTSAVF can be in scope for two queue managers.
+// No command is in scope for two different queue managers, except CRTSAVF, which names no
+// queue manager's objects.
 func FuzzScope(f *testing.F) {
 	for _, seed := range []string{
 		"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "CHGJRN JRN((QMORDERS/AMQAJRN)) JRNRCV(*GEN QMORDERS/X)",

@@ -17,8 +17,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// The writers and readers of one run share an open estate, which is released when the
-// last of them is closed.
+// The writers and readers of one run share one handle of the estate (the directory of
+// simulated systems). The estate is unlocked when the last of them is closed.
 func TestTargetsShareEstate(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	orders, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
@@ -31,7 +31,7 @@ func TestTargetsShareEstate(t *testing.T) {
 		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != plugins.Done {
 			t.Errorf("%s: %s, %v", name, state, err)
 		}
-		if got := fx.receivers(name); got != "1O 2O 3A" {
+		if got := fx.receivers(name); got != "1:online 2:online 3:attached" {
 			t.Errorf("%s has %s", name, got)
 		}
 	}
@@ -84,7 +84,8 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 	wg.Wait()
 }
 
-// Any other open handle locks out a writer. The error mentions readers of the same run.
+// A writer cannot be opened while the estate is open elsewhere or for reading only. If
+// readers of the same run are the cause, the error says so.
 func TestEstateLocking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newFixture(t, "ORDERS")
@@ -120,11 +121,11 @@ func TestEquivalentPathsShareEstate(t *testing.T) {
 	if err := os.Symlink(fx.dir, link); err != nil {
 		t.Skip(err)
 	}
-	estate := simconn.NewEstates()
-	first, err := Dial(estate.Transport(fx.dir, "ORDERS")).Writer(t.Context())
+	estates := simconn.NewEstates()
+	first, err := Dial(estates.Transport(fx.dir, "ORDERS")).Writer(t.Context())
 	fx.must(err)
 	for _, dir := range []string{link, fx.dir + "/.", filepath.Join(fx.dir, "systems", "..")} {
-		w, err := Dial(estate.Transport(dir, "ORDERS")).Writer(t.Context())
+		w, err := Dial(estates.Transport(dir, "ORDERS")).Writer(t.Context())
 		fx.must(err)
 		fx.must(w.Close())
 	}

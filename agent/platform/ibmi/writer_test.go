@@ -19,9 +19,10 @@ func clCommand(name, text string) plugins.Command {
 	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
 }
 
-// Do refuses releases in any disguise, operator-only commands, queries and unparsable
-// text, and leaves the estate unchanged.
-func TestOnlyChangesAreSent(t *testing.T) {
+// Do refuses commands that delete or free a journal receiver, however they are spelled or
+// wrapped in other commands. It also refuses commands reserved for operators, queries and
+// unparsable text. No file of the simulated system changes.
+func TestDoRefusesDisallowedCommands(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	w := fx.writer("ORDERS")
 	texts := []string{
@@ -106,7 +107,7 @@ func TestDo(t *testing.T) {
 		wantText   string // part of the response or of the error
 	}{
 		{"done", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", t.Context(), plugins.Done, "CPC7013"},
-		{"refused", "CHGJRN JRN(QMORDERS/NONE) JRNRCV(*GEN)", t.Context(), plugins.Failed, "CPF9801"},
+		{"rejected by the system", "CHGJRN JRN(QMORDERS/NONE) JRNRCV(*GEN)", t.Context(), plugins.Failed, "CPF9801"},
 		{"canceled", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", canceled, plugins.Failed, "not sent"},
 	}
 	for _, test := range tests {
@@ -123,16 +124,18 @@ func TestDo(t *testing.T) {
 			t.Errorf("%s: %+v, response %q", test.name, message, response.Body)
 		}
 	}
-	if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3O 4A" {
+	if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:online 4:attached" {
 		t.Errorf("receivers %s", got)
 	}
 }
 
-// After an error that is not a system message, the outcome is unknown.
+// A full disk causes an error that is not an IBM i message, so the outcome of the command
+// is unknown.
 func TestDiskFull(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	fx.withEstate(func(estate *sim.Estate) {
 		fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
+		// limit the disk pool (ASP) so that it is full
 		if _, err := estate.InjectFault(t.Context(), "ORDERS", "asp", "1"); err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +165,7 @@ func TestClosedWriter(t *testing.T) {
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
 		t.Error(err)
 	}
-	if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:attached" {
 		t.Errorf("receivers %s", got)
 	}
 }
@@ -175,7 +178,7 @@ func TestRemove(t *testing.T) {
 		want string // message ID; empty if the deletion succeeds
 	}{
 		{receiverID("ORDERS", 3), "CPF7022"}, // attached
-		{receiverID("ORDERS", 1), "CPF7021"}, // not the first
+		{receiverID("ORDERS", 1), "CPF7021"}, // not the oldest
 		{receiverID("ORDERS", 0), ""},
 		{receiverID("ORDERS", 0), "CPF2105"}, // already deleted
 		{receiverID("ORDERS", 1), ""},
@@ -192,13 +195,14 @@ func TestRemove(t *testing.T) {
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA*"}, Unsaved: true}); state != plugins.Failed || err == nil {
 		t.Errorf("generic name: state %s, error %v", state, err)
 	}
-	if got := fx.receivers("ORDERS"); got != "2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "2:online 3:attached" {
 		t.Errorf("receivers %s", got)
 	}
 }
 
-// Deleting an unsaved receiver makes the job wait for a reply. The job is ended at the
-// timeout, and the receiver remains and is not locked.
+// Deleting an unsaved receiver without Removal.Unsaved makes the job wait for a reply to
+// inquiry message CPA7025. At the timeout the job is ended; the receiver still exists and
+// is not locked.
 func TestRemoveUnsavedTimesOut(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -214,7 +218,7 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 		if timeout.After < 4*time.Minute || timeout.After > simconn.MaxReplyWait || timeout.Command.Text != "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*NONE)" {
 			t.Errorf("timeout error: %+v", timeout)
 		}
-		if got := fx.receivers("ORDERS"); got != "0O 1O 2O 3A" {
+		if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:attached" {
 			t.Fatalf("receivers %s", got)
 		}
 	}
@@ -222,7 +226,7 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 		t.Errorf("state %s, error %v, response %q", state, err, response.Body)
 	}
 	_ = fx.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
-	if got := fx.receivers("ORDERS"); got != "1O 2O 3A" {
+	if got := fx.receivers("ORDERS"); got != "1:online 2:online 3:attached" {
 		t.Errorf("receivers %s", got)
 	}
 	for _, text := range []string{"CRTSAVF FILE(QGPL/NIGHT)", "SAVOBJ OBJ(AMQA000001) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/NIGHT)"} {

@@ -31,7 +31,7 @@ const (
 // not trusted.
 const statusRunning = "RUNNING"
 
-// Values for the isOptional argument of checker.add. the preflight checks of one queue manager.
+// Values for the isOptional argument of checker.add.
 const (
 	mandatory = false
 	optional  = true
@@ -53,7 +53,7 @@ type checker struct {
 	ini            mqini.LogSettings
 	hasIni         bool
 	logDir         string     // the directory of the extents
-	extents        []dirEntry // the S files in logDir
+	extents        []dirEntry // the log extents (Snnnnnnn.LOG) in logDir
 	logDirEntry    dirEntry   // logDir as listed in its parent
 	hasControlFile bool
 }
@@ -63,7 +63,8 @@ type cachedResponse struct {
 	err  error
 }
 
-// query records a query in result. Each distinct query is sent only once.
+// query sends a query and lists it in result. Responses are cached, so each distinct
+// query is sent only once.
 func (c *checker) query(result *platform.CheckResult, language mq.Language, text string) ([]byte, error) {
 	q := mq.Query{Language: language, QueueManager: c.target.Name, Text: text}
 	result.Queries = append(result.Queries, q.String())

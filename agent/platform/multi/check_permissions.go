@@ -226,7 +226,7 @@ func (c *checker) checkAdministrator(result *platform.CheckResult) {
 
 const logControlFile = "amqhlctl.lfh"
 
-// dirEntry is one line of a LOGDIR response.
+// dirEntry is one line of a directory listing (the response to an [mq.LogDir] query).
 type dirEntry struct {
 	name, owner, group, mode string // empty if unknown
 }
@@ -347,8 +347,8 @@ func (c *checker) grantClass(f dirEntry) (class int, letter string) {
 }
 
 // writeGrants returns the commands that let the user create and delete files in the log
-// directory. They admit no one else but members of mqm, so they never cause an
-// others-may-delete finding.
+// directory. They give that right to no one else except members of mqm, so mqhk never
+// reports their result as an others-may-delete finding.
 func (c *checker) writeGrants() []string {
 	dir := c.logDirEntry
 	var grants, modes []string

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 )
 
+// Lines of the healthyHost transcript (see check_test.go), and replacements for them.
 const (
 	rootID          = "uid=0(root) gid=0(root)"
 	mqhkID          = "uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm
@@ -20,7 +21,8 @@ const (
 
 // A missing directory fails the checks even for root.
 func TestCheckMissingLogDir(t *testing.T) {
-	// failListing returns the change that makes the listing with the given header fail.
+	// failListing returns the old and new text that make the directory listing with the
+	// given header fail in the transcript.
 	failListing := func(header string) []string {
 		start := strings.Index(healthyHost, header)
 		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
@@ -28,19 +30,22 @@ func TestCheckMissingLogDir(t *testing.T) {
 		return []string{healthyHost[start:end], failed + "open: no such file or directory\n"}
 	}
 	removeExtents := []string{"S0000129.LOG 16785408 2026-05-28T01:00:00Z mqm:mqm -rw-rw----\nS0000130.LOG 16785408 2026-05-28T02:00:00Z mqm:mqm -rw-rw----\n", ""}
-	const del, read, write, owner = "delete in /var/mqm/log/PAY!1/active: ", "read the extents: ", "write into /var/mqm/log/PAY!1/active: ", "restored extents' owner: "
+	// The beginnings of the failure summaries of four checks.
+	const deleteCheck, readCheck, writeCheck, ownerCheck = "delete in /var/mqm/log/PAY!1/active: ", "read the extents: ", "write into /var/mqm/log/PAY!1/active: ", "restored extents' owner: "
 	for name, test := range map[string]struct {
-		id           string
+		// output of the id command
+		id string
+		// pairs of old and new text in healthyHost
 		changes      []string
 		wantFailures []string
 	}{
-		"no directory and no parent": {rootID, append(failListing(logDirHeader), failListing(parentDirHeader)...), []string{del + "no", read + "no", write + "no", owner + "no"}},
-		"no directory":               {rootID, append(failListing(logDirHeader), logDirLine+"\n", ""), []string{del + "no", read + "no", write + "no", owner + "no"}},
-		"regular file":               {rootID, []string{logDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{del + "no", write + "no"}},
+		"no directory and no parent": {rootID, append(failListing(logDirHeader), failListing(parentDirHeader)...), []string{deleteCheck + "no", readCheck + "no", writeCheck + "no", ownerCheck + "no"}},
+		"no directory":               {rootID, append(failListing(logDirHeader), logDirLine+"\n", ""), []string{deleteCheck + "no", readCheck + "no", writeCheck + "no", ownerCheck + "no"}},
+		"regular file":               {rootID, []string{logDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{deleteCheck + "no", writeCheck + "no"}},
 		"symlink, as root":           {rootID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, nil},
-		"symlink":                    {mqhkID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{del + "unknown", write + "unknown", owner + "no"}},
-		"no extent":                  {rootID, removeExtents, []string{read + "unknown", owner + "no"}},
-		"no extent, and sticky":      {mqhkID, append(removeExtents, logDirLine, strings.Replace(logDirLine, "s---", "s--T", 1)), []string{del + "unknown", read + "unknown", owner + "no"}},
+		"symlink":                    {mqhkID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{deleteCheck + "unknown", writeCheck + "unknown", ownerCheck + "no"}},
+		"no extent":                  {rootID, removeExtents, []string{readCheck + "unknown", ownerCheck + "no"}},
+		"no extent, and sticky":      {mqhkID, append(removeExtents, logDirLine, strings.Replace(logDirLine, "s---", "s--T", 1)), []string{deleteCheck + "unknown", readCheck + "unknown", ownerCheck + "no"}},
 		"parent not listed":          {rootID, failListing(parentDirHeader), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,7 +83,8 @@ func TestCheckMissingQueueManager(t *testing.T) {
 	}
 }
 
-// Grants must not cause an others-may-delete finding.
+// The suggested commands must not let anyone outside group mqm delete extents, which mqhk
+// would then report as an others-may-delete finding.
 func TestGrantsAdmitNoOtherUsers(t *testing.T) {
 	for name, test := range map[string]struct {
 		id, directory string
@@ -87,7 +93,7 @@ func TestGrantsAdmitNoOtherUsers(t *testing.T) {
 		"another group": {mqhkID, "mqm:staff drwxr-s---", []string{"chgrp mqm '/var/mqm/log/PAY!1/active'", "chmod g+w '/var/mqm/log/PAY!1/active'"}},
 		"root's own group": {"uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk)", "root:root drwxrws---",
 			[]string{"chgrp mqm '/var/mqm/log/PAY!1/active'", joinMqm}},
-		"open to all, and sticky":   {mqhkID, "mqm:mqm drwxrwxrwt", []string{"chmod o-w,-t '/var/mqm/log/PAY!1/active'"}},
+		"world-writable and sticky": {mqhkID, "mqm:mqm drwxrwxrwt", []string{"chmod o-w,-t '/var/mqm/log/PAY!1/active'"}},
 		"another group, and sticky": {mqhkID, "mqm:staff drwxr-xr-t", []string{"chgrp mqm '/var/mqm/log/PAY!1/active'", "chmod g+w,-t '/var/mqm/log/PAY!1/active'"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,8 +105,8 @@ func TestGrantsAdmitNoOtherUsers(t *testing.T) {
 	}
 }
 
-// For any owner and mode, the grants let the user delete, and admit no one new except
-// members of mqm.
+// For any owner and mode of the log directory, the suggested commands let mqhk's user
+// delete extents. They give that right to no one else, except members of mqm.
 func TestWriteGrantsAreSufficient(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := &checker{logDir: "/log/active", user: identity{isKnown: true, uid: "1001", name: "mqhk"}}
@@ -109,41 +115,41 @@ func TestWriteGrantsAreSufficient(t *testing.T) {
 		if rapid.Bool().Draw(t, "sticky") {
 			mode[stickyOffset] = map[byte]byte{'x': 't', '-': 'T'}[mode[stickyOffset]]
 		}
-		f := dirEntry{name: "active", owner: rapid.SampledFrom([]string{"mqm", "root", "mqhk"}).Draw(t, "owner"),
+		original := dirEntry{name: "active", owner: rapid.SampledFrom([]string{"mqm", "root", "mqhk"}).Draw(t, "owner"),
 			group: rapid.SampledFrom([]string{"mqm", "root", "staff", "mqhk"}).Draw(t, "group"), mode: string(mode)}
-		c.logDirEntry = f
+		c.logDirEntry = original
 		canDelete := func() bool {
 			return c.logDirEntry.allows(c.user, "wx") == platform.Yes && (!c.logDirEntry.isSticky() || c.user.matches(c.logDirEntry.owner))
 		}
 		if canDelete() {
 			return
 		}
-		before := otherDeleters(f)
+		before := otherDeleters(original)
 		for _, grant := range c.writeGrants() {
 			c.applyGrant(t, strings.Fields(grant))
 		}
 		if !canDelete() {
-			t.Fatalf("%+v became %+v, and %q still cannot delete", f, c.logDirEntry, c.user.groups)
+			t.Fatalf("%+v became %+v, and %q still cannot delete", original, c.logDirEntry, c.user.groups)
 		}
 		for _, name := range otherDeleters(c.logDirEntry) {
 			if !slices.Contains(before, name) {
-				t.Fatalf("%+v became %+v: %s may delete now", f, c.logDirEntry, name)
+				t.Fatalf("%+v became %+v: %s may delete now", original, c.logDirEntry, name)
 			}
 		}
 	})
 }
 
-// otherDeleters returns the users and groups that an others-may-delete finding would
-// name.
-func otherDeleters(f dirEntry) (names []string) {
-	if f.isSticky() {
+// otherDeleters returns who may delete files in the directory, apart from its owner, the
+// owner's own group and group mqm.
+func otherDeleters(dir dirEntry) (names []string) {
+	if dir.isSticky() {
 		return nil
 	}
-	if f.hasPermission(otherOffset, 'w') {
+	if dir.hasPermission(otherOffset, 'w') {
 		names = append(names, "every user")
 	}
-	if f.hasPermission(groupOffset, 'w') && f.group != adminGroup && f.group != f.owner {
-		names = append(names, f.group)
+	if dir.hasPermission(groupOffset, 'w') && dir.group != adminGroup && dir.group != dir.owner {
+		names = append(names, dir.group)
 	}
 	return names
 }

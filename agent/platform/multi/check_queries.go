@@ -64,8 +64,8 @@ func (c *checker) displayGrants() []string {
 	}
 }
 
-// recordFailure records a failed query in result, with the grants if it was not
-// authorized.
+// recordFailure records a failed query in result. If the query failed for lack of
+// authority, it adds the commands that grants returns.
 func (c *checker) recordFailure(result *platform.CheckResult, err error, grants func() []string) {
 	var cause failureCause
 	cause, result.Detail = classifyFailure(err)
@@ -161,8 +161,8 @@ func (c *checker) checkLogDir(result *platform.CheckResult) {
 	}
 }
 
-// checkControlFile looks for the log control file. Depending on the release it is in the
-// log directory or in its parent.
+// checkControlFile looks for the log control file. Depending on the MQ version it is in
+// the log directory or in its parent.
 func (c *checker) checkControlFile(result *platform.CheckResult) {
 	_, err := c.query(result, mq.LogDir, parentDir(c.logDir))
 	switch {

@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// healthyHost is a transcript of a manually managed linear log, queried by a member of
-// mqm. Every check passes except the owner of restored extents, which requires running as
-// mqm.
+// healthyHost is a transcript (recorded queries and responses) of a host with a manually
+// managed linear log, queried by a member of group mqm. Every check passes except the one
+// for the owner of restored extents, which requires running as user mqm.
 const healthyHost = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR PAY.1 multiplatforms
 >>> CTL PAY.1: id
@@ -56,7 +56,8 @@ AMQ8450I: Display queue status details.
 AMQ8409I: Display Queue details.
 `
 
-// runChecks checks healthyHost after replacing each pair of old and new text in changes.
+// runChecks runs the preflight checks against an edited copy of healthyHost. changes
+// holds pairs of old and new text.
 func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform.CheckResult {
 	t.Helper()
 	text := healthyHost
@@ -85,8 +86,8 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 	return results
 }
 
-// failures summarizes the results that did not pass, by their first three words and their
-// verdict.
+// failures summarizes each result that did not pass as the first three words of its
+// description and its verdict, for example "read the extents: no".
 func failures(results []platform.CheckResult) []string {
 	var list []string
 	for _, result := range notPassed(results) {
@@ -96,7 +97,7 @@ func failures(results []platform.CheckResult) []string {
 	return list
 }
 
-var forAll = platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForImages}}
+var allExceptRestore = platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForImages}}
 
 const (
 	archiveMode    = "LogManagement=Archive"
@@ -113,22 +114,23 @@ func TestCheck(t *testing.T) {
 	directory, extents := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
 	header := func(text string) string { return ">>> " + text }
 	for _, test := range []struct {
-		name         string
-		needs        platform.Needs
+		name  string
+		needs platform.Needs
+		// pairs of old and new text in healthyHost
 		changes      []string
-		wantFailures []string // see failures
+		wantFailures []string // in the format of the failures function
 		grants       []string
 	}{
-		{"healthy", forAll, nil, nil, nil},
+		{"healthy", allExceptRestore, nil, nil, nil},
 		{"restored as another user", platform.Needs{}, nil, []string{"restored extents' owner: no"}, nil},
 		{"restored as mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
-		{"not in mqm", forAll, []string{memberOfMqm, notMemberOfMqm},
+		{"not in mqm", allExceptRestore, []string{memberOfMqm, notMemberOfMqm},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
 		{"world-writable", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
 			[]string{memberOfMqm, notMemberOfMqm, "drwxrws---", "drwxrwsrwx", extents, "mqm:mqm -rw-rw-r--"}, nil, nil},
-		{"directory not writable", forAll, []string{directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
+		{"directory not writable", allExceptRestore, []string{directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'"}},
-		{"directory not writable, nor a member", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, notMemberOfMqm, directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
+		{"directory not writable and user not in mqm", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, notMemberOfMqm, directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'", joinMqm}},
 		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod u+w '/var/mqm/log/PAY!1/active'"}},
@@ -138,21 +140,21 @@ func TestCheck(t *testing.T) {
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod -t '/var/mqm/log/PAY!1/active'"}},
 		{"sticky, as the owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
 		{"root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
-		{"id fails", forAll, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
+		{"id fails", allExceptRestore, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
 			[]string{"user: unknown", "delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "rcdmqimg: unknown"}, nil},
 		{"owners not listed", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{" 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "", " 2026-05-28T01:00:00Z mqm:mqm -rw-rw----", "", " 2026-05-28T02:00:00Z mqm:mqm -rw-rw----", " - - -"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "write into /var/mqm/log/PAY!1/active: unknown", "restored extents' owner: unknown"}, nil},
-		{"qm.ini unreadable", forAll, []string{header("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), header("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
+		{"qm.ini unreadable", allExceptRestore, []string{header("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), header("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
 			[]string{"qm.ini /var/mqm/qmgrs/PAY!1/qm.ini: no", "log type: unknown"}, []string{joinMqm}},
 		{"qm.ini and the queue manager differ", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"log type: no"}, nil},
 		{"no media recovery point", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
 		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
-		{"archive", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
-		{"archive without chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
+		{"archive log management", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
+		{"archive log management without +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
 			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tconnect\n\tdsp\n>>> CTL PAY.1: dspmq "}, []string{"SET LOG authority: no"}, []string{grantChange}},
-		{"archive with chg", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
+		{"archive log management with +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
 			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tchg\n>>> CTL PAY.1: dspmq "}, nil, nil},
-		{"archive, not shown", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--"},
+		{"archive log management, dspmqaut does not respond", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--"},
 			[]string{"SET LOG authority: unknown"}, nil},
 		{"dspmqinf instead of mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{header("FILE PAY.1: /var/mqm/mqs.ini"), ">>> CTL PAY.1: dspmqinf PAY.1"}, nil, nil},
 		{"no stanza in mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"Name=PAY.1", "Name=OTHER"}, []string{"data directory from: unknown"}, nil},
@@ -190,12 +192,14 @@ func TestCheckSelfManagedLog(t *testing.T) {
 	}
 }
 
-// The grants depend on why runmqsc failed.
+// When runmqsc cannot display the queue manager's status, the verdicts and the suggested
+// grant commands depend on the reason.
 func TestCheckStatusFailures(t *testing.T) {
 	const header = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n"
 	statusBlock := healthyHost[strings.Index(healthyHost, header):strings.Index(healthyHost, ">>> CTL PAY.1: dspmq -m")]
 	plan := platform.Needs{Uses: []platform.Use{platform.ForPlan}}
 	for name, test := range map[string]struct {
+		// runmqsc's error output, and the status that dspmq shows
 		output, dspmq string
 		wantFailures  []string
 		grants        []string
@@ -256,7 +260,8 @@ func TestParseIdentity(t *testing.T) {
 	}
 }
 
-// No response may lead to an empty or unprintable grant.
+// Whatever the host responds, the checks never suggest a grant command that is empty or
+// has unprintable characters.
 func FuzzCheckHost(f *testing.F) {
 	for _, seed := range []string{"uid=0(root)", "active 1 x a:b drwx", `"a b" 1 2 3 4`, "\"", "QueueManager:\n Name=PAY.1\n DataPath=/\n", "QMNAME(PAY.1) LOGPATH(/)"} {
 		f.Add(seed)
@@ -276,7 +281,8 @@ func FuzzCheckHost(f *testing.F) {
 	})
 }
 
-// grants returns the distinct grant commands of results, sorted.
+// grants returns the commands that the results suggest for granting missing permissions,
+// sorted and without duplicates.
 func grants(results []platform.CheckResult) []string {
 	set := map[string]bool{}
 	for _, result := range results {
@@ -303,8 +309,8 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
-// No grant may contain a name with unprintable characters, whatever its source. The check
-// still fails.
+// A grant command is not suggested if it would contain a user or group name with
+// unprintable characters. The check is still reported as not passed.
 func TestCheckOmitsUnprintableGrants(t *testing.T) {
 	for name, test := range map[string]struct {
 		needs        platform.Needs

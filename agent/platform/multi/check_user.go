@@ -13,7 +13,8 @@ import (
 // adminGroup is the group whose members administer IBM MQ.
 const adminGroup = "mqm"
 
-// userPlaceholder replaces the user in a grant if the user is unknown.
+// userPlaceholder stands for an unknown user in a grant, which is a command that mqhk
+// suggests for giving the user a missing permission.
 const userPlaceholder = "PROFILE"
 
 // groupPlaceholder replaces the group in a grant if the user has no private group, since

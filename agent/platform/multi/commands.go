@@ -14,9 +14,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Commands returns the commands for an action on an extent, whose object is its absolute
-// path. There are none for an archive action: only a copy that mqhk wrote and verified
-// has a manifest, and without one it cannot be found or restored.
+// Commands returns the commands for an action on an extent; action.Object is the extent's
+// absolute path. There are none for an archive action: only a copy that mqhk wrote and
+// verified has a manifest, and without one it cannot be found or restored.
 func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
 	if action.Kind == plugins.KindMarkArchived {
 		c, err := markArchivedCommand(action.Segment)
@@ -83,8 +83,8 @@ func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plu
 	return nil, nil
 }
 
-// markArchivedCommand returns SET LOG ARCHIVED for an S file. Like the queue manager, it
-// rejects R files.
+// markArchivedCommand returns SET LOG ARCHIVED for a log extent (Snnnnnnn.LOG). Like the
+// queue manager, it rejects extents kept for reuse (Rnnnnnnn.LOG).
 func markArchivedCommand(id recovery.SegmentID) (plugins.Command, error) {
 	kind, _, err := mq.ParseExtent(id.Name)
 	if err == nil && kind != mq.LogExtent {

@@ -15,9 +15,10 @@ func extentAction(kind plugins.Kind, object, name string) plugins.Action {
 	return plugins.Action{Kind: kind, QueueManager: "QM.1", Object: object, Segment: recovery.SegmentID{QueueManager: "QM.1", Name: name}}
 }
 
-// An archive action has no command: a manual copy would have no manifest, so the next
-// plan would report the extent as missing.
-func TestScriptCommands(t *testing.T) {
+// Commands returns the commands that an operator could run by hand to perform an action.
+// It returns none for an archive action: a manual copy would have no manifest, so the
+// next plan would report the extent as missing.
+func TestCommands(t *testing.T) {
 	disk := connect.Store{Kind: "directory"}
 	const path = "/var/mqm/log/QM!1/active/S0000127.LOG"
 	for name, test := range map[string]struct {
@@ -42,7 +43,7 @@ func TestScriptCommands(t *testing.T) {
 	}
 }
 
-func TestScriptCommandsRejectInvalidActions(t *testing.T) {
+func TestCommandsRejectInvalidActions(t *testing.T) {
 	for _, action := range []plugins.Action{
 		extentAction(plugins.KindDelete, "S0000127.LOG", "S0000127.LOG"),
 		extentAction(plugins.KindDelete, "active/S0000127.LOG", "S0000127.LOG"),
@@ -52,7 +53,7 @@ func TestScriptCommandsRejectInvalidActions(t *testing.T) {
 		extentAction(plugins.KindDelete, "/log\n/S0000127.LOG", "S0000127.LOG"),
 		extentAction(plugins.KindDelete, "/log/R0000127.LOG", "R0000127.LOG"),
 		extentAction(plugins.KindArchive, "/log/amqhlctl.lfh", "amqhlctl.lfh"),
-		extentAction(plugins.KindMarkArchived, "", "R0000127.LOG"), // kept for reuse
+		extentAction(plugins.KindMarkArchived, "", "R0000127.LOG"), // an R prefix marks an extent that the queue manager keeps for reuse
 		extentAction(plugins.KindMarkArchived, "", "S0000127.LOG) X("),
 	} {
 		if commands, err := (Driver{}).Commands(action, false, connect.Store{Kind: "directory"}); err == nil || len(commands) > 0 {

@@ -36,8 +36,8 @@ type fixture struct {
 	logDir string // the directory of the extents
 }
 
-// defaultManager returns a log whose restart point is older than its media recovery
-// point.
+// defaultManager returns a queue manager with the extents 100 to 130. Its restart point
+// (extent 112) is older than its media recovery point (extent 120).
 func defaultManager() fakemq.Manager {
 	return fakemq.Manager{Name: "QM.1", First: 100, Current: 130, Restart: 112, Media: 120}
 }
@@ -87,6 +87,7 @@ func (fx *fixture) writer() connect.Writer {
 	return w
 }
 
+// id returns the ID of the extent with the given number.
 func (fx *fixture) id(number int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: fx.name, Name: mq.ExtentName(number)}
 }
@@ -131,7 +132,8 @@ func (fx *fixture) calls() []string {
 	return calls
 }
 
-// gatedWriter returns a writer behind a gate, as a run uses it.
+// gatedWriter returns a writer that is opened through a [connect.Gate], as in a real run.
+// Unlike the result of writer, it also checks the class and scope of each command.
 func (fx *fixture) gatedWriter() connect.Writer {
 	fx.t.Helper()
 	target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
@@ -159,8 +161,8 @@ func fingerprintOf(info fs.FileInfo) string {
 	return multi.Extent{Bytes: info.Size(), Modified: info.ModTime()}.Fingerprint()
 }
 
-// forEachFS runs test with direct file access, and again through a prefix as in a
-// container.
+// forEachFS runs test twice: with direct file access, and with shell commands behind a
+// command prefix. The prefix "env" stands in for one like "docker exec".
 func forEachFS(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) {
 	t.Helper()
 	for name, prefix := range map[string][]string{"direct": nil, "prefix": {"env"}} {
@@ -171,8 +173,8 @@ func forEachFS(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) 
 }
 
 // forEachFSUnlessShort is forEachFS for tests that hardly depend on file access. With
-// -short it skips the prefix, because starting the fake commands is slow under the race
-// detector.
+// -short it uses direct access only, because starting the fake commands is slow under the
+// race detector.
 func forEachFSUnlessShort(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) {
 	t.Helper()
 	if testing.Short() {

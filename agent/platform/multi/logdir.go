@@ -157,9 +157,10 @@ func (dir *logDir) requireManual(status logStatus) error {
 	return nil
 }
 
-// completeExtentNumber returns the number of an extent, or an error unless it is an S
-// file older than CURRLOG. If the queue manager reports no CURRLOG, as when a policy
-// trusts the error log, only the deletion guard protects the current extent.
+// completeExtentNumber returns the number of an extent, or an error unless it is a log
+// extent (Snnnnnnn.LOG) older than the current one, CURRLOG. If the queue manager reports
+// no CURRLOG, as when a policy trusts the error log, only the deletion guard protects the
+// current extent.
 func completeExtentNumber(name string, status logStatus) (int, error) {
 	kind, number, err := mq.ParseExtent(name)
 	switch {

@@ -18,9 +18,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// scriptedRunmqsc is a runmqsc that answers from files next to it: .reply and .code for
-// SET LOG, and .before or .after for DISPLAY QMSTATUS. If that file is empty, the queue
-// manager is not available.
+// scriptedRunmqsc is a fake runmqsc that answers from files next to it. For SET LOG it
+// prints runmqsc.reply, exits with the code in runmqsc.code and creates runmqsc.sent. For
+// DISPLAY QMSTATUS it prints runmqsc.before, or runmqsc.after once SET LOG was sent. If
+// that file is empty, it reports that the queue manager is not available.
 const scriptedRunmqsc = `#!/bin/sh
 read -r command
 echo "5724-H72 (C) Copyright IBM Corp. 1994, 2024."
@@ -35,20 +36,24 @@ echo "One MQSC command read."
 exit "$code"
 `
 
-// SET LOG counts as done only if it returns a message, which may have any ID of severity
-// I, and ARCHLOG confirms it afterwards.
+// MarkArchived sends SET LOG ARCHIVED, here for extent 120. It succeeds only if the reply
+// has an informational message, with any ID, and the status attribute ARCHLOG (the oldest
+// extent that is waiting to be archived) no longer names that extent.
 func TestMarkArchivedOutcomes(t *testing.T) {
 	status := func(archLog string) string {
 		return "AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             CURRLOG(S0000130.LOG)\n   RECLOG(S0000128.LOG)                    MEDIALOG(S0000126.LOG)\n   " + archLog + "\n"
 	}
 	waiting, advanced, none := status("ARCHLOG(S0000120.LOG)"), status("ARCHLOG(S0000121.LOG)"), status("ARCHLOG( )")
 	tests := map[string]struct {
-		reply         string
-		code          int
+		reply string
+		// runmqsc's exit code for SET LOG
+		code int
+		// the queue manager's status before and after SET LOG
 		before, after string
 		state         plugins.State
 		wantErr       string
-		sent          bool
+		// whether SET LOG must have been sent
+		sent bool
 	}{
 		"accepted":                     {"AMQ8005I: IBM MQ queue manager changed.", 0, waiting, advanced, plugins.Done, "", true},
 		"accepted, translated message": {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waiting, none, plugins.Done, "", true},
@@ -62,7 +67,7 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 		"refused, without a severity":  {"AMQ7998: The log extent is not known.", 10, waiting, waiting, plugins.Failed, "exit code 10", true},
 		"a syntax error of severity I": {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nARCHIVED", 0, waiting, waiting, plugins.Failed, "AMQ8405I", true},
 		"not found":                    {"AMQ8147E: IBM MQ object S0000120.LOG not found.", 10, waiting, waiting, plugins.Failed, "AMQ8147E", true},
-		"counted as failed":            {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waiting, advanced, plugins.Failed, "exit code 0", true},
+		"failure in runmqsc's summary": {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waiting, advanced, plugins.Failed, "exit code 0", true},
 		"no status afterwards":         {"AMQ7999I: x", 0, waiting, "", plugins.Unknown, "AMQ8146E", true},
 		"no ARCHLOG afterwards":        {"AMQ7999I: x", 0, waiting, status("LOGINUSE(12)"), plugins.Unknown, "does not show ARCHLOG", true},
 		"version without ARCHLOG":      {"AMQ7999I: x", 0, status("LOGINUSE(12)"), none, plugins.Failed, "does not show ARCHLOG", false},
@@ -85,7 +90,8 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.sent || errors.Is(err, connect.ErrNotSent) == test.sent {
 				t.Errorf("sent: %t, %v", statErr == nil, err)
 			}
-			// A rejection returns the queue manager's messages without runmqsc's framing.
+			// For a rejected command, the response holds the queue manager's messages
+			// without runmqsc's banner and summary.
 			if body := string(response.Body); state == plugins.Failed && test.state == plugins.Failed && strings.Contains(test.wantErr, "AMQ") && body != test.reply+"\n" {
 				t.Errorf("reply %q was returned as %q", test.reply, body)
 			}
@@ -93,8 +99,8 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 	}
 }
 
-// The output of a rejection holds only the messages. If runmqsc itself fails, it holds
-// everything but the banner.
+// When the queue manager rejects a command, the error's output holds only its messages.
+// When runmqsc itself fails, the output holds everything except the banner.
 func TestRejectionOutput(t *testing.T) {
 	framed := func(text string) []byte {
 		return []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000120.LOG)\n" + text +
@@ -127,6 +133,7 @@ func TestMarkArchived(t *testing.T) {
 	}{
 		{"S0000127.LOG", plugins.Done},   // complete, still needed
 		{"S0000130.LOG", plugins.Failed}, // being written
+		// kept for reuse
 		{"R0000099.LOG", plugins.Failed},
 		{"S0000127.LOG", plugins.Done},   // again: accepted without change
 		{"S0000119.LOG", plugins.Failed}, // missing: rejected by the queue manager

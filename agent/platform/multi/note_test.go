@@ -8,6 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// backupStart returns the oldest extent that a backup of the queue manager's data needs:
+// the older of the restart point (RECLOG) and the media recovery point (MEDIALOG). Both
+// must be known from the queue manager's status.
 func TestBackupStart(t *testing.T) {
 	required := func(kind recovery.RangeKind, name string) recovery.RequiredRange {
 		return recovery.RequiredRange{Kind: kind, Name: name}
@@ -18,7 +21,7 @@ func TestBackupStart(t *testing.T) {
 		name              string
 		required          []recovery.RequiredRange
 		segment, position string
-		err               string
+		wantErr           string
 	}{
 		{name: "media is older", required: []recovery.RequiredRange{restart("S0000112.LOG"), media("S0000104.LOG")},
 			segment: "S0000104.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000104.LOG"},
@@ -30,20 +33,20 @@ func TestBackupStart(t *testing.T) {
 			segment: "S0000007.LOG", position: "RECLOG=S0000007.LOG MEDIALOG=S0000007.LOG"},
 		{name: "several media recovery points", required: []recovery.RequiredRange{restart("S0000112.LOG"), media("S0000110.LOG"), media("S0000104.LOG"), media("S0000109.LOG")},
 			segment: "S0000104.LOG", position: "RECLOG=S0000112.LOG MEDIALOG=S0000104.LOG"},
-		{name: "no media recovery point", required: []recovery.RequiredRange{restart("S0000128.LOG")}, err: "not both known; QM1: no response"},
-		{name: "no restart point", required: []recovery.RequiredRange{media("S0000128.LOG"), required(recovery.Hold, "S0000001.LOG")}, err: "not both known"},
-		{name: "unnamed restart point", required: []recovery.RequiredRange{restart(""), media("S0000128.LOG")}, err: "not both known"},
+		{name: "no media recovery point", required: []recovery.RequiredRange{restart("S0000128.LOG")}, wantErr: "not both known; QM1: no response"},
+		{name: "no restart point", required: []recovery.RequiredRange{media("S0000128.LOG"), required(recovery.Hold, "S0000001.LOG")}, wantErr: "not both known"},
+		{name: "unnamed restart point", required: []recovery.RequiredRange{restart(""), media("S0000128.LOG")}, wantErr: "not both known"},
 		{name: "point from the error log", required: []recovery.RequiredRange{{Kind: recovery.Restart, Name: "S0000112.LOG", Source: "AMQ7467I", FromErrorLog: true}, media("S0000104.LOG")},
-			err: "only the error log reports S0000112.LOG (AMQ7467I)"},
-		{name: "kept for reuse", required: []recovery.RequiredRange{restart("R0000112.LOG"), media("S0000104.LOG")}, err: "not both known"},
+			wantErr: "only the error log reports S0000112.LOG (AMQ7467I)"},
+		{name: "restart point is an extent kept for reuse", required: []recovery.RequiredRange{restart("R0000112.LOG"), media("S0000104.LOG")}, wantErr: "not both known"},
 	}
 	for _, test := range tests {
 		inventory := recovery.Inventory{Required: test.required, Findings: []finding.Finding{
 			finding.New(finding.NoResponse, "QM1: no response"), {Severity: finding.Warning, Text: "a warning"}}}
 		segment, position, err := backupStart(inventory)
-		if test.err != "" {
-			if err == nil || !strings.Contains(err.Error(), test.err) || strings.Contains(err.Error(), "a warning") {
-				t.Errorf("%s: %v, want %q", test.name, err, test.err)
+		if test.wantErr != "" {
+			if err == nil || !strings.Contains(err.Error(), test.wantErr) || strings.Contains(err.Error(), "a warning") {
+				t.Errorf("%s: %v, want %q", test.name, err, test.wantErr)
 			}
 			continue
 		}

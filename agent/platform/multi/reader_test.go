@@ -148,8 +148,8 @@ func (fx *fixture) tryQuery(language mq.Language, text string) queryResult {
 	return queryResult{response.Body, errors.Join(err, reader.Close())}
 }
 
-// A signal to the prefix does not reach a command in a container, so that command needs
-// its own timeout.
+// Killing a command prefix such as "docker exec" does not stop the command inside the
+// container, so that command needs its own timeout.
 func TestTimeoutInContainer(t *testing.T) {
 	behaviours := []fakemq.Behaviour{fakemq.Hanging, fakemq.IgnoringSignals}
 	results := make([]queryResult, len(behaviours))
@@ -182,7 +182,8 @@ func TestControlCommandFailures(t *testing.T) {
 	}
 }
 
-// "Not found" is a valid response. A syntax error is not, although its severity is I.
+// "Not found" is a valid response. A syntax error is not, although its message ID ends in
+// I (informational).
 func TestParseDisplay(t *testing.T) {
 	framed := func(text string) string {
 		return "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : X\n" + text + "\nOne MQSC command read.\n"
@@ -192,16 +193,16 @@ func TestParseDisplay(t *testing.T) {
 		text string
 		want string // part of the error; empty if the response is valid
 	}{
-		"nothing found":      {10, framed("AMQ8147E: IBM MQ object NONE not found."), ""},
-		"nothing found, old": {10, framed("AMQ8147: WebSphere MQ object NONE not found."), ""},
-		"syntax":             {0, framed("AMQ8405I: Syntax error detected at or near end of command segment below:-\nLOGTYPE"), "AMQ8405I"},
-		"refused, old":       {10, framed("AMQ8135: Not authorized."), "exit code 10"},
-		"severe":             {0, framed("AMQ6004S: An error occurred."), "AMQ6004S"},
-		"another object":     {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
-		"malformed":          {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
-		"no trailer":         {0, strings.TrimSuffix(framed("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
-		"a channel":          {0, framed("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
-		"Japanese":           {0, "キュー・マネージャー QM1 に対して MQSC を開始中です。\nAMQ8705I: x\n   QMNAME(QM1)\n1 つの MQSC コマンドが読み取られました。\n", "English"},
+		"nothing found":                      {10, framed("AMQ8147E: IBM MQ object NONE not found."), ""},
+		"nothing found, ID without severity": {10, framed("AMQ8147: WebSphere MQ object NONE not found."), ""},
+		"syntax":                             {0, framed("AMQ8405I: Syntax error detected at or near end of command segment below:-\nLOGTYPE"), "AMQ8405I"},
+		"refused, ID without severity":       {10, framed("AMQ8135: Not authorized."), "exit code 10"},
+		"severe":                             {0, framed("AMQ6004S: An error occurred."), "AMQ6004S"},
+		"another queue manager":              {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
+		"malformed":                          {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
+		"no trailer":                         {0, strings.TrimSuffix(framed("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
+		"channel to another queue manager":   {0, framed("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
+		"Japanese":                           {0, "キュー・マネージャー QM1 に対して MQSC を開始中です。\nAMQ8705I: x\n   QMNAME(QM1)\n1 つの MQSC コマンドが読み取られました。\n", "English"},
 	} {
 		_, err := parseDisplay("QM1", connect.ExecResult{Stdout: []byte(test.text), ExitCode: test.code})
 		if test.want == "" && err != nil || test.want != "" && !errorContains(err, test.want) {

@@ -105,8 +105,8 @@ func TestSaveRefusesCurrentExtent(t *testing.T) {
 	}
 }
 
-// The writer checks again where the queue manager runs, since another host may have taken
-// over.
+// Restore refuses unless the queue manager is running or stopped on this host. The writer
+// checks this itself, because another host may have taken over since the plan was made.
 func TestRestoreRefusesRemoteLog(t *testing.T) {
 	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		fx.must(os.Remove(fx.path(105)))

@@ -21,7 +21,7 @@ type fakeTransport struct {
 	root                  string
 	readOpens, writeOpens int
 	closes                int
-	calls                 []string // command lines with their input
+	calls                 []string // each is the command line, "|" and the standard input
 	result                connect.ExecResult
 	err                   error
 	openErr               error

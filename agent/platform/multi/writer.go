@@ -84,7 +84,6 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 	}
 	var argv []string
 	switch c.Language {
-	// needs no arguments
 	case mq.MQSC: // sent to runmqsc on standard input
 	case mq.CTL:
 		if argv, err = w.rcdmqimgArgs(c); err != nil {

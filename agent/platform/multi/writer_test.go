@@ -22,6 +22,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// All extents before the restart point, 100 to 111, can be deleted. The 19 extents from
+// 112 to 130 remain.
 func TestRemove(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		w := fx.gatedWriter()
@@ -37,8 +39,8 @@ func TestRemove(t *testing.T) {
 	})
 }
 
-// Remove keeps files that are not complete extents, are required for a restart, or have
-// changed.
+// Remove refuses to delete the current extent, extents that a restart requires, files
+// that are not extents, and extents that have changed since they were observed.
 func TestRemoveRefuses(t *testing.T) {
 	manager := defaultManager()
 	manager.Reuse = []int{7}
@@ -50,7 +52,7 @@ func TestRemoveRefuses(t *testing.T) {
 		fx.must(errors.Join(os.Remove(symlink), os.Symlink(outside, symlink), os.Link(hardLink, hardLink+".other"),
 			os.Remove(dir), os.Mkdir(dir, 0o700), os.Chtimes(changed, time.Time{}, time.Now().Add(time.Hour))))
 		before := fx.listLogDir()
-		named := func(name string) connect.Removal {
+		removalOf := func(name string) connect.Removal {
 			return connect.Removal{Segment: recovery.SegmentID{QueueManager: fx.name, Name: name}, Fingerprint: original.Fingerprint}
 		}
 		noFingerprint := fx.removal(100)
@@ -61,18 +63,18 @@ func TestRemoveRefuses(t *testing.T) {
 			want    string
 		}{
 			"current extent":          {fx.removal(130), "CURRLOG"},
-			"after the current one":   {named("S0000131.LOG"), "CURRLOG"},
+			"after the current one":   {removalOf("S0000131.LOG"), "CURRLOG"},
 			"restart point":           {fx.removal(112), "RECLOG"},
 			"after the restart point": {fx.removal(120), "RECLOG"},
-			"kept for reuse":          {named("R0000007.LOG"), "reuse"},
-			"control file":            {named("amqhlctl.lfh"), "not a log extent name"},
-			"path":                    {named("../amqhlctl.lfh"), "not a log extent name"},
+			"kept for reuse":          {removalOf("R0000007.LOG"), "reuse"},
+			"control file":            {removalOf("amqhlctl.lfh"), "not a log extent name"},
+			"path":                    {removalOf("../amqhlctl.lfh"), "not a log extent name"},
 			"symlink":                 {fx.removal(101), "has changed"},
 			"hard link":               {fx.removal(102), "has changed"},
 			"directory":               {fx.removal(103), "has changed"},
 			"modified":                {original, "has changed"},
 			"no fingerprint":          {noFingerprint, "has changed"},
-			"missing":                 {named("S0000099.LOG"), "S0000099.LOG"},
+			"missing":                 {removalOf("S0000099.LOG"), "S0000099.LOG"},
 		} {
 			_, state, err := w.Remove(t.Context(), test.removal)
 			if state != plugins.Failed || !errorContains(err, test.want) {
@@ -88,12 +90,14 @@ func TestRemoveRefuses(t *testing.T) {
 	})
 }
 
-// Remove requires a linear log with LogManagement=Manual, in a verified directory.
+// Remove requires a linear log with LogManagement=Manual. It must also be able to
+// confirm, from qm.ini and the log control file, that the directory holds this queue
+// manager's log.
 func TestRemoveRequiresManualLinearLog(t *testing.T) {
 	for name, test := range map[string]struct {
 		manager  fakemq.Manager
 		damage   func(*testing.T, *fixture, fakemq.Manager)
-		want     error // nil: any
+		want     error // nil accepts any error
 		wantText string
 	}{
 		"automatic":  {fakemq.Manager{Management: "Automatic"}, nil, errSelfManaged, "Automatic"},
@@ -119,11 +123,11 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 	} {
 		test.manager.Name, test.manager.Current, test.manager.Restart, test.manager.Media = "QM1", 9, 9, 9
 		t.Run(name, func(t *testing.T) {
-			run := withDirectFS
+			withFixture := withDirectFS
 			if test.want == connect.ErrNotLogDir { //nolint:errorlint // selects the cases that depend on file access
-				run = forEachFS
+				withFixture = forEachFS
 			}
-			run(t, test.manager, func(t *testing.T, fx *fixture) {
+			withFixture(t, test.manager, func(t *testing.T, fx *fixture) {
 				m, err := fx.host.Manager(fx.name)
 				fx.must(err)
 				if test.damage != nil {
@@ -145,7 +149,8 @@ func replaceInFile(t *testing.T, file, from, to string) {
 	must(t, os.WriteFile(file, bytes.ReplaceAll(body, []byte(from), []byte(to)), 0o600))
 }
 
-// The writer uses the latest status that any reader of the connection received.
+// The writer checks each deletion against the latest DISPLAY QMSTATUS response that any
+// reader of the same connection received.
 func TestWriterUsesLatestStatus(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	w := fx.writer()
@@ -172,7 +177,8 @@ func TestSyncDetectsReplacedDirectory(t *testing.T) {
 	}
 }
 
-// Extent numbers wrap from 9999999 to 0.
+// Extent numbers wrap from 9999999 to 0. Here the restart point is extent 1 and the
+// current extent is 3, so the extents from 9999995 are older and can be deleted.
 func TestRemoveAcrossWraparound(t *testing.T) {
 	fx := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
 	w := fx.writer()
@@ -252,6 +258,9 @@ func TestDo(t *testing.T) {
 	}
 }
 
+// Do reports Failed only if the command certainly had no effect. If runmqsc hangs, is
+// killed or prints something unexpected, the outcome is Unknown. The empty behaviour is a
+// runmqsc that works.
 func TestDoOutcomes(t *testing.T) {
 	wants := map[fakemq.Behaviour]plugins.State{
 		"": plugins.Done, fakemq.Refusing: plugins.Failed, fakemq.Failing: plugins.Failed,
@@ -286,10 +295,10 @@ func TestDoOutcomes(t *testing.T) {
 	for behaviour, want := range wants {
 		got := outcomes[behaviour]
 		if got.state != want || (got.err == nil) != (want == plugins.Done) {
-			t.Errorf("as %q: %s, %v", behaviour, got.state, got.err)
+			t.Errorf("runmqsc behaviour %q: %s, %v", behaviour, got.state, got.err)
 		}
 		if timeout := new(connect.TimeoutError); got.timedOut && (!errors.As(got.err, &timeout) || !timeout.JobEnded) {
-			t.Errorf("as %q: %v", behaviour, got.err)
+			t.Errorf("runmqsc behaviour %q: error %v, want a timeout that ended the job", behaviour, got.err)
 		}
 	}
 }
@@ -366,8 +375,9 @@ func BenchmarkRemove(b *testing.B) {
 	}
 }
 
-// The writer can delete exactly the extents that an observation over the same connection
-// finds eligible.
+// The writer accepts the deletion of every extent that the retention rule finds eligible,
+// given the state read over the same connection. These are the 12 extents before the
+// restart point.
 func TestObserveThenRemove(t *testing.T) {
 	forEachFSUnlessShort(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}

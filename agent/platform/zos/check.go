@@ -83,7 +83,8 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	if !needs.Includes(platform.ForBackup) {
 		return []platform.CheckResult{configured}
 	}
-	// A task can name its own member or a fallback, so this one is optional.
+	// This check is optional, because a task can name its own backup member or a
+	// fallback.
 	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No, Queries: queries}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":

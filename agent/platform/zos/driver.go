@@ -133,9 +133,9 @@ func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Targ
 	return s.Status == zos.InBackup || s.Backup.Status == zos.InBackup, true
 }
 
-// CheckScope returns an error unless the command is MQSC that runs on the member
-// it is labelled with. CMDSCOPE forwards a command. One that writes to a member's
-// log must name that member, because a connection to the group can reach any.
+// CheckScope returns an error unless the command is MQSC that runs on c.QueueManager;
+// CMDSCOPE could forward it to another member. A command that writes to a member's log
+// must name that member, because a connection to the group can reach any member.
 func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	if c.Language != mq.MQSC {
 		return fmt.Errorf("only MQSC commands can be sent to z/OS, not %s", c.Language)

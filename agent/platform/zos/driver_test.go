@@ -11,14 +11,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A migrated archive log is deleted without NONVSAM, which would recall it first.
+// A data set that DFSMShsm has migrated is deleted without the NONVSAM parameter, which
+// would recall it to disk first.
 func TestCommands(t *testing.T) {
 	cases := map[string]struct {
 		kind     plugins.Kind
 		name     string
 		items    []string
 		language mq.Language
-		want     string // empty: refused
+		want     string // empty if an error is expected
 	}{
 		"delete":             {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
 		"delete migrated":    {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
@@ -41,7 +42,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// Plugins must not be able to send TSO commands.
+// TSO is neither a query language nor accepted by the command classifier, so that plugins
+// cannot send TSO commands.
 func TestTSOIsNotClassified(t *testing.T) {
 	if mq.TSO.Known() {
 		t.Error("TSO is a known query language")
@@ -77,7 +79,7 @@ func TestCheckScope(t *testing.T) {
 		{"all members", group, "QMBK", "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(*)", "every member"},
 		{"stand-alone", standAlone, "QM01", "ARCHIVE LOG", ""},
 		{"stand-alone, other scope", standAlone, "QM01", "ARCHIVE LOG CMDSCOPE(QM02)", "outside QM01"},
-		{"unreadable", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1", ":"},
+		{"syntax error", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1", ":"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

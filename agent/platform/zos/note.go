@@ -116,7 +116,8 @@ func notesFromUsage(ctx context.Context, source platform.NoteSource, target mq.T
 		return nil, fmt.Errorf("no note recorded for %s: %w", target.Name, err)
 	}
 	if request.Kind == platform.NotePageSetBackup && request.Member == "" {
-		// The earlier notes of a stopped member keep more log than a new one would.
+		// A stopped member gets no new note. Its earlier notes stay in effect, and retain
+		// more log than a new one would.
 		group.Members = slices.DeleteFunc(group.Members, func(m zos.Member) bool { return m.Status.Down() && !m.Usage.Known })
 	}
 	positions, err := memberPositions(group, request.Member)
@@ -152,7 +153,7 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 		return nil, errors.New("the time of the responses is unknown (CLOCK)")
 	}
 	for _, f := range group.Findings {
-		if f.Code == finding.ResponseInvalid { // the note would outlive the warning
+		if f.Code == finding.ResponseInvalid { // a note based on an invalid response would stay in effect after the warning is gone
 			return nil, errors.New(f.Text)
 		}
 	}
@@ -216,9 +217,10 @@ func oldestRequiredRBA(usage zos.LogUsage) (oldest zos.Position, values string, 
 	return oldest, strings.Join(parts, " "), nil
 }
 
-// rewindToPageSetBackup moves p back to the member's newest page set backup. A
-// recovery set holds those copies and the structure backups taken after them, and
-// DISPLAY USAGE has advanced past both by the time the set is shipped.
+// rewindToPageSetBackup moves p back to the position of the member's newest page set
+// backup. A "shipped" note describes a recovery set: those page set copies and the later
+// structure backups, sent to another site. By the time the set is shipped, DISPLAY USAGE
+// shows positions that are too recent for it.
 func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platform.NoteSource, groupName string, group zos.Group) error {
 	recorded, err := source.Notes(ctx, p.member)
 	if err != nil {

@@ -13,15 +13,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// cannedReply answers every command with the same reply.
-type cannedReply struct {
+// fakeSystem answers every command with the same reply, and records the last command.
+type fakeSystem struct {
 	io.Closer
 	body string
 	err  error
 	sent string
 }
 
-func (c *cannedReply) Submit(_ context.Context, command plugins.Command) (mq.Response, error) {
+func (c *fakeSystem) Submit(_ context.Context, command plugins.Command) (mq.Response, error) {
 	c.sent = command.Text
 	return mq.Response{Body: []byte(c.body)}, c.err
 }
@@ -40,7 +40,7 @@ func TestOutcomeFromReply(t *testing.T) {
 		name, command, reply string
 		err                  error
 		want                 plugins.State
-		message              string
+		wantMessageID        string
 	}{
 		{"accepted", backup, "CSQN205I COUNT=       2, RETURN=00000000, REASON=00000000\nCSQ9022I +QM01 CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION\n", nil, plugins.Done, ""},
 		{"rejected", backup, "CSQN205I COUNT=       3, RETURN=00000008, REASON=00000008\nCSQM125I +QM01 CSQELRBK CFSTRUCT(APP1) WAS NOT FOUND\nCSQ9023E +QM01 CSQELRBK ' BACKUP CFSTRUCT' ABNORMAL COMPLETION\n", nil, plugins.Failed, "CSQM125I"},
@@ -56,7 +56,7 @@ func TestOutcomeFromReply(t *testing.T) {
 		{"migration only queued", migrate, "ARC1007I MIGRATE REQUEST 00000042 SENT TO DFSMSHSM\n", nil, plugins.Unknown, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			system := &cannedReply{body: test.reply, err: test.err}
+			system := &fakeSystem{body: test.reply, err: test.err}
 			w := writer{system}
 			var state plugins.State
 			var err error
@@ -70,8 +70,8 @@ func TestOutcomeFromReply(t *testing.T) {
 			}
 			message := new(connect.MessageError)
 			errors.As(err, &message)
-			if state != test.want || (err == nil) != (state == plugins.Done) || message.ID != test.message || system.sent != test.command {
-				t.Errorf("sent %q: %s, %v; want %s with message %q", system.sent, state, err, test.want, test.message)
+			if state != test.want || (err == nil) != (state == plugins.Done) || message.ID != test.wantMessageID || system.sent != test.command {
+				t.Errorf("sent %q: %s, %v; want %s with message %q", system.sent, state, err, test.want, test.wantMessageID)
 			}
 		})
 	}

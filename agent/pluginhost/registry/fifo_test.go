@@ -16,7 +16,7 @@ func TestFIFOIsRefused(t *testing.T) {
 	}
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), Broken)
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: fx.path("fdc"), Platform: "aix/ppc64"}), Broken)
-	// Replace a locked plugin with a FIFO.
+	// A FIFO is also refused if it replaces a plugin that is already in the lock file.
 	fx.must(syscall.Unlink(fx.path("fdc")))
 	fx.installScript("fdc", "1.0")
 	fx.mustLock(LockOptions{Plugin: "fdc"})

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// On a full or read-only disk, the lock file is unchanged, no temporary file remains, and
-// locked plugins still start.
+// If the disk is full or read-only, adding a plugin to the lock file fails. The lock file
+// is unchanged, no temporary file remains, and the plugins already in it still start.
 func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	fx := newFixture(t)
 	err := syscall.Mount("tmpfs", fx.Config, "tmpfs", 0, "size=64k,mode=0755")

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// Each kind of unusable file is listed with its state and reason, and is not started.
+// Each kind of unusable file is listed with its state and reason, and is not started. The
+// keys of the table are the plugin names.
 func TestStates(t *testing.T) {
 	fx := newFixture(t)
 	script := fx.installScript("model", "1.0")
@@ -20,14 +21,14 @@ func TestStates(t *testing.T) {
 		want   State
 		reason string
 	}{
-		"journal": {func(p string) error { return os.Link(script, p) }, ShadowsBuiltIn, "built-in"},
-		"dir":     {func(p string) error { return os.Mkdir(p, 0o755) }, Broken, "not a regular file"},
-		"flat":    {func(p string) error { return os.WriteFile(p, nil, 0o644) }, NotExecutable, "chmod +x"},
-		"open":    {func(p string) error { return writeMode(p, 0o757) }, WorldWritable, "is world-writable"},
-		"nowhere": {func(p string) error { return os.Symlink("gone", p) }, Broken, "dangling"},
-		"circle":  {func(p string) error { return os.Symlink(filepath.Base(p), p) }, Broken, ""},
-		"linked":  {func(p string) error { return os.Symlink(script, p) }, NotLocked, "not in"},
-		"led": {func(p string) error { // link to a valid file in a world-writable directory
+		"journal":  {func(p string) error { return os.Link(script, p) }, ShadowsBuiltIn, "built-in"},
+		"dir":      {func(p string) error { return os.Mkdir(p, 0o755) }, Broken, "not a regular file"},
+		"noexec":   {func(p string) error { return os.WriteFile(p, nil, 0o644) }, NotExecutable, "chmod +x"},
+		"writable": {func(p string) error { return writeMode(p, 0o757) }, WorldWritable, "is world-writable"},
+		"badlink":  {func(p string) error { return os.Symlink("gone", p) }, Broken, "dangling"},
+		"loop":     {func(p string) error { return os.Symlink(filepath.Base(p), p) }, Broken, ""},
+		"linked":   {func(p string) error { return os.Symlink(script, p) }, NotLocked, "not in"},
+		"exposed": {func(p string) error { // link to a valid file in a world-writable directory
 			target := filepath.Join(outside, "everybody")
 			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, os.ModeSticky|0o777), writeMode(filepath.Join(target, "x"), 0o755),
 				os.Symlink(filepath.Join(target, "x"), p))

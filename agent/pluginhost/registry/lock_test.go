@@ -19,8 +19,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// A conflicting entry is replaced only on request. Hashes for other platforms are kept
-// for the same version and dropped for a new one.
+// Locking a plugin records its version and hash in the lock file. An entry that conflicts
+// with the file is replaced only if Replace is set. The hashes for other platforms are
+// kept if the version is the same, and dropped if it is new.
 func TestLockReplaces(t *testing.T) {
 	fx := newFixture(t)
 	aix := filepath.Join(t.TempDir(), "mqhk-plugin-fdc")
@@ -28,7 +29,7 @@ func TestLockReplaces(t *testing.T) {
 	onAIX := LockOptions{Plugin: aix, Platform: "aix/ppc64"}
 
 	refused := fx.lockError(onAIX)
-	fx.assertRefused(refused, NotLocked) // its version is not known yet
+	fx.assertRefused(refused, NotLocked) // a file for another platform cannot be run, so its version is unknown until the plugin is locked on this one
 	fx.installScript("fdc", "1.0")
 	first := fx.mustLock(LockOptions{Plugin: "fdc"})
 	aixChange := fx.mustLock(onAIX)
@@ -131,7 +132,7 @@ func TestLockRejectsInvalidOptions(t *testing.T) {
 	fx.assertRefused(fx.startAndStop("dlq"), Missing)
 }
 
-// A file that is replaced after hashing is neither run nor locked.
+// A file that is replaced after hashing is neither run nor added to the lock file.
 func TestReplacedBetweenHashAndStart(t *testing.T) {
 	fx := newFixture(t)
 	path := fx.installScript("fdc", "1.0")
@@ -146,7 +147,8 @@ func TestReplacedBetweenHashAndStart(t *testing.T) {
 	}
 }
 
-// While the file is swapped continuously, only the locked version ever runs.
+// While the plugin's file is swapped continuously, only the content recorded in the lock
+// file ever runs.
 func TestConcurrentFileSwap(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
@@ -201,7 +203,7 @@ func TestFailingPluginIsNotLocked(t *testing.T) {
 	}
 }
 
-// No entry is lost when several processes lock concurrently.
+// No entry is lost when several processes add plugins to the lock file concurrently.
 func TestConcurrentLock(t *testing.T) {
 	fx := newFixture(t)
 	fx.Settings.Directory = fx.Config // the helper processes use one directory for both

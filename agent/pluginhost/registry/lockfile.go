@@ -15,7 +15,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Timing for acquiring the edit lock. An edit only writes one small file.
+// The lock file lists the approved plugins and their checksums; despite its name it is
+// ordinary data. The edit lock is an operating system file lock that lets only one
+// process at a time change the lock file. It is held briefly, since an edit writes one
+// small file.
 const (
 	editLockTimeout = 10 * time.Second
 	editLockRetry   = 20 * time.Millisecond
@@ -24,8 +27,9 @@ const (
 // ErrBusy is returned when another process is editing the lock file.
 var ErrBusy = errors.New("another process is changing the lock file")
 
-// editLockFile applies change to the lock file. It reads the file under the edit lock and
-// replaces it atomically.
+// editLockFile reads the lock file, passes its contents to change, and stores the plugin
+// entry that change returns, unless changed is false. It holds the edit lock meanwhile,
+// and replaces the file atomically.
 func (r *Registry) editLockFile(ctx context.Context, change func(policies.Lock) (p policies.LockedPlugin, changed bool, err error)) error {
 	path, err := r.lockFilePath()
 	if err != nil {
@@ -36,15 +40,15 @@ func (r *Registry) editLockFile(ctx context.Context, change func(policies.Lock) 
 		return err
 	}
 	defer release()
-	lock, err := r.readLock()
+	contents, err := r.readLock()
 	if err != nil {
 		return err
 	}
-	p, changed, err := change(lock)
+	entry, changed, err := change(contents)
 	if err != nil || !changed {
 		return err
 	}
-	text, err := lock.With(p)
+	text, err := contents.With(entry)
 	if err != nil {
 		return err
 	}
@@ -68,9 +72,10 @@ func (r *Registry) lockFilePath() (string, error) {
 	return resolved, nil
 }
 
-// acquireEditLock waits for exclusive access to the lock file at path. It locks a sibling
-// file, because the lock file itself gets replaced. The sibling is never removed: that
-// would allow two processes to hold the lock.
+// acquireEditLock waits until no other process is editing the lock file at path. The edit
+// lock is taken on a separate ".busy" file in the same directory, because each edit
+// replaces the lock file itself. The ".busy" file is never removed: two processes could
+// then each lock a different file of that name.
 func acquireEditLock(ctx context.Context, path string) (release func(), err error) {
 	busyPath := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".busy")
 	info, err := os.Lstat(busyPath)
@@ -79,14 +84,14 @@ func acquireEditLock(ctx context.Context, path string) (release func(), err erro
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, editLockTimeout, ErrBusy)
 	defer cancel()
-	lock := flock.New(busyPath, flock.SetPermissions(0o644))
-	if _, err := lock.TryLockContext(ctx, editLockRetry); err != nil {
+	editLock := flock.New(busyPath, flock.SetPermissions(0o644))
+	if _, err := editLock.TryLockContext(ctx, editLockRetry); err != nil {
 		if ctx.Err() != nil {
 			err = context.Cause(ctx)
 		}
 		return nil, fmt.Errorf("locking %s for editing: %w", path, err)
 	}
-	return func() { _ = lock.Unlock() }, nil // also released when the process exits
+	return func() { _ = editLock.Unlock() }, nil // also released when the process exits
 }
 
 // replaceFile atomically and durably replaces the contents of path.

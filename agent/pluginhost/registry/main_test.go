@@ -84,7 +84,8 @@ func (fx *fixture) installScript(name, version string, lines ...string) string {
 	return fx.path(name)
 }
 
-// writeScript writes such a script atomically, because it may be started concurrently.
+// writeScript writes a script like that of installScript to path. It does so atomically,
+// because the script may be started concurrently.
 func (fx *fixture) writeScript(path, name, version string, lines ...string) {
 	fx.Helper()
 	self, err := os.Executable()
@@ -109,6 +110,7 @@ func (fx *fixture) installBinary(name string) string {
 	return fx.path(name)
 }
 
+// mustLock adds a plugin to the lock file, or fails the test.
 func (fx *fixture) mustLock(opts LockOptions) Change {
 	fx.Helper()
 	c, err := fx.Lock(fx.Context(), opts)

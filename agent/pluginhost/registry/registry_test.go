@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Binaries and scripts start only after they have been locked.
+// Binaries and scripts start only after they have been locked, that is, their version and
+// hash recorded in the lock file.
 func TestLockedPluginStarts(t *testing.T) {
 	fx := newFixture(t)
 	for name, version := range map[string]string{"tool": "2.0.0", "script": "1.0"} {
@@ -60,7 +61,8 @@ func TestBuiltInNeedsNoLock(t *testing.T) {
 	}
 }
 
-// The error shows both hashes and the command that would allow the new file.
+// If a plugin's file no longer matches the lock file, the error shows both hashes and the
+// command that would approve the new file.
 func TestChangedPluginIsNotStarted(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")

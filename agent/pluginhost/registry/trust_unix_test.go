@@ -52,7 +52,8 @@ func TestForeignOwner(t *testing.T) {
 	fx.must(fx.startAndStop("fdc"))
 }
 
-// The plugin is not even started to read its version.
+// If the configuration directory belongs to another user, Lock refuses before it starts
+// the plugin to read its version.
 func TestLockInForeignDirectory(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("chown needs root")
