@@ -51,8 +51,9 @@ func TestKilledWriter(t *testing.T) {
 	}
 }
 
-// checkKilled compares the ledger with a child's acknowledgements. The child may have
-// committed once more without printing it.
+// checkKilled compares the ledger with the commits that a killed child acknowledged,
+// counted by the word that childWork prints for them: "intended" for an intent and "seen"
+// for its outcomes. The child may have committed once more without printing it.
 func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	t.Helper()
 	count := func(kind string) (n int) {

@@ -27,8 +27,9 @@ func crashDisk(disk *crashtest.Disk, seed int) {
 	}
 }
 
-// A power failure while the head file is written leaves either the old or the new head.
-// Both verify, and the next write updates the file.
+// The head file records the number and hash of a recent audit log row. A power failure
+// while it is written leaves either the old or the new head. Both verify, and the next
+// write updates the file.
 func TestHeadAfterCrash(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -88,8 +89,9 @@ func TestFirstHeadAfterCrash(t *testing.T) {
 	}
 }
 
-// A missing, torn or foreign head file is reported, but does not block writes, and Accept
-// repairs it. A head that is merely behind is valid.
+// A head file that is missing, partly written or does not match the audit log is
+// reported, but does not block writes, and Accept repairs it. A head file that names an
+// earlier row of the log is valid.
 func TestDamagedHeadFile(t *testing.T) {
 	ctx := context.Background()
 	for name, test := range map[string]struct {

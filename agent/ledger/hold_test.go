@@ -51,7 +51,8 @@ func TestHolds(t *testing.T) {
 	}
 }
 
-// An UntilStart hold is lifted by the first start that is strictly later than the hold.
+// A hold with UntilStart is lifted by the first queue manager start that is strictly
+// later than the hold's Since.
 func TestLiftHoldsAfterStart(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
@@ -101,8 +102,9 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 	}
 }
 
-// A hold written by an earlier version has no UntilStart. HOLD responses list both kinds
-// alike.
+// A hold written by an earlier version has no UntilStart field, so a queue manager start
+// does not lift it. The response to a query for holds lists old and new holds in the same
+// format.
 func TestHoldsOfEarlierVersions(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})

@@ -168,8 +168,9 @@ func TestInvalidOutcomes(t *testing.T) {
 	}
 }
 
-// Reconciling an intent requires that its lease has expired and that the caller holds a
-// lease on the same target.
+// Reconciling records the outcome of an intent that another run left open. It requires
+// that the lease of that run has expired and that the caller holds a lease on the same
+// target.
 func TestReconcile(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()

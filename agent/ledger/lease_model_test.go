@@ -191,7 +191,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 		}
 		t.Repeat(map[string]func(*rapid.T){
 			"claim": m.Claim, "check": m.Check, "renew": m.Renew, "release": m.Release,
-			"record intent": m.RecordIntent, "seen": m.RecordOutcome, "advance": m.Advance, "": m.Invariant,
+			"record intent": m.RecordIntent, "record outcome": m.RecordOutcome, "advance": m.Advance, "": m.Invariant,
 		})
 	})
 	if _, err := ledgers[1].Verify(context.Background()); err != nil {

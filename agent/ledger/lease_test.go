@@ -60,7 +60,7 @@ func TestSuspendedHolder(t *testing.T) {
 	}
 	assertLost("check", suspended.Check(ctx))
 	assertLost("renew", suspended.Renew(ctx))
-	assertLost("intend", a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("record intent")}))
+	assertLost("record intent", a.RecordIntent(ctx, suspended, []plugins.Action{deleteAction("AMQA000003")}))
 	must(t, a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
 
 	next := mustClaim(t, b, scheduledRun("02:00"))
@@ -85,7 +85,7 @@ func TestSuspendedHolder(t *testing.T) {
 
 // A lease expires as soon as either the wall clock or the monotonic clock says so.
 func TestTimeUntil(t *testing.T) {
-	now := time.Now() // has both readings
+	now := time.Now() // has both a wall clock and a monotonic reading; Round(0) strips the latter
 	until := now.Add(time.Minute)
 	for _, test := range []struct {
 		name    string

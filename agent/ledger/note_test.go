@@ -37,7 +37,9 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// An ended note stays in the audit log. Note and hold IDs are not interchangeable.
+// EndNote marks a note as no longer valid, for example because its backup tape was
+// overwritten. Notes and queries then omit the note, but AllNotes still returns it. A
+// hold ID is not accepted as a note ID, or the reverse.
 func TestEndNote(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()

@@ -74,7 +74,9 @@ func TestQueryResponses(t *testing.T) {
 	}
 }
 
-// unneededSegments returns the unneeded segments in a HISTORY response as NAME@DAY.
+// unneededSegments returns the segments that the ledger's history lists as unneeded, in
+// the form NAME@DAY: "A@02" means that segment A has been unneeded since day 2 of the
+// month.
 func unneededSegments(t *testing.T, l *Ledger) string {
 	t.Helper()
 	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
@@ -89,8 +91,9 @@ func unneededSegments(t *testing.T, l *Ledger) string {
 	return strings.Join(all, " ")
 }
 
-// A segment keeps the time when it was first unneeded until it is needed again,
-// disappears, or its name is reused.
+// The ledger remembers when a segment was first observed to be unneeded. It forgets that
+// time when the segment is needed again, disappears, or is replaced by another of the
+// same name (one with a different open time).
 func TestUnneededSince(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	observeDay := func(day int, segments ...ObservedSegment) {
@@ -109,7 +112,7 @@ func TestUnneededSince(t *testing.T) {
 		{1, []ObservedSegment{segmentA("1", true)}, ""},
 		{2, []ObservedSegment{segmentA("1", false), segmentB}, "A@02 B@02"},
 		{3, []ObservedSegment{segmentA("1", false), segmentB}, "A@02 B@02"},
-		{4, nil, "A@02 B@02"}, // segments unknown
+		{4, nil, "A@02 B@02"}, // nil: the segments could not be observed
 		{5, []ObservedSegment{segmentA("1", true), segmentB}, "B@02"},
 		{6, []ObservedSegment{segmentA("1", false), segmentB}, "A@06 B@02"},
 		{7, []ObservedSegment{segmentA("7", false), segmentB}, "A@07 B@02"},
@@ -188,8 +191,8 @@ func (l ledgerQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return response, err
 }
 
-// The journal observer understands the ledger's holds, unneeded times and recovery
-// points.
+// ibmi.ReadJournal can parse the ledger's responses: the holds, the times since which
+// segments have been unneeded, and past recovery points.
 func TestObserverReadsResponses(t *testing.T) {
 	ctx := context.Background()
 	recorded, err := transcript.Open("../../core/transcript/testdata/orders.mqt")
@@ -257,8 +260,10 @@ func TestHoldReasonRoundTrip(t *testing.T) {
 	})
 }
 
-// Dry runs record a log reversion once and leave the recovery points unchanged. The apply
-// that stops for it records it again.
+// A log reversion means that the queue manager's log was replaced by an older state. Dry
+// runs (RecordLogReversion) record it once, as "put-back-seen", and leave the recovery
+// points unchanged. The apply that stops because of it (an observation with Reverted set)
+// records it as "put-back", together with the new recovery points.
 func TestLogReversion(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{Clock: newClock().Now})
 	ctx := t.Context()

@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// smdsRecord returns a run on a queue-sharing group that measured SMDS usage.
+// smdsRecord returns the record of a run on a queue-sharing group in which the shared
+// message data set (SMDS) of QMA1 had the given number of blocks in use.
 func smdsRecord(id string, at time.Time, used int) record.Record {
 	r := testRecord(id, at)
 	r.Targets = r.Targets[:1]
@@ -28,6 +29,8 @@ func smdsRecord(id string, at time.Time, used int) record.Record {
 	return r
 }
 
+// historyLines returns the CSV rows of the target's history, without the header. For a
+// sample, the columns are time, metric, structure, member and value.
 func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
 	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
@@ -131,9 +134,11 @@ func TestReadOnlyOlderSchema(t *testing.T) {
 	}
 }
 
-// Selections cover both daily and recent samples. Each expected row is "DAY OWNER VALUE";
-// a structure has no owner.
-func TestSelections(t *testing.T) {
+// A query for samples can select a subset (METRIC:largest, METRIC:before:TIME,
+// METRIC:of:STRUCTURE/MEMBER or METRIC:all) from both the daily and the recent samples.
+// Each expected row is "DAY MEMBER VALUE"; the member is empty for a metric of a whole
+// structure.
+func TestSampleSelections(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	for day, used := range []int{10, 90, 30, 40, 50, 20} {
 		r := smdsRecord(fmt.Sprint("run-", day), time.Date(2026, 5, 1+day, 2, 0, 0, 0, time.UTC), used)
@@ -168,8 +173,8 @@ func TestSelections(t *testing.T) {
 	}
 }
 
-// Replaying an old transcript hides no later samples, and a repeated measurement replaces
-// the earlier one.
+// A run on an old transcript records samples for a time in the past. They replace the
+// samples of that time and hide no later ones.
 func TestRepeatedOldObservation(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
@@ -187,7 +192,8 @@ func TestRepeatedOldObservation(t *testing.T) {
 	}
 }
 
-// A repeated measurement does not overwrite the daily minimum.
+// A second measurement for the same time replaces the recent sample, but the daily
+// sample, which remains after two days, keeps the lower value.
 func TestDailyMinimumIsKept(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)

@@ -51,7 +51,8 @@ func requireIntegrityError(t *testing.T, l *Ledger) *IntegrityError {
 	return integrityErr
 }
 
-// A modified, deleted or moved row is detected at that row.
+// Verify detects a modified, deleted or moved row of the audit log (the SQL table
+// "trail") and names that row. Most cases are named after the column that they modify.
 func TestTamperedRow(t *testing.T) {
 	const tamperedRow = 5
 	for name, statement := range map[string]string{
@@ -234,7 +235,9 @@ func BenchmarkVerify(b *testing.B) {
 	}
 }
 
-// A lost write to an index page hides a hold and leaves the hash chain intact.
+// Holds are read through an SQLite index. If a write to a page of that index is lost, a
+// hold is hidden although the hash chain is intact. Verify and VerifyChain must both
+// detect that.
 func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 	dir := stateDir(t)
 	path := filepath.Join(dir, FileName)

@@ -55,8 +55,8 @@ func assertCopiesIntact(t *testing.T, repo *Repository, contents map[string][]by
 	return len(copies)
 }
 
-// After a power failure at any operation, the copy is either intact or not listed. If Put
-// succeeded, it is listed.
+// After a power failure at any file system operation of Put, the copy is either intact or
+// not listed. If Put succeeded, it is listed.
 func TestPowerLostAtEveryOperation(t *testing.T) {
 	for _, compress := range []bool{false, true} {
 		t.Run(fmt.Sprintf("compress=%t", compress), func(t *testing.T) {
@@ -142,8 +142,8 @@ func damageOnDisk(t *testing.T, files *crashtest.Disk) {
 	}
 }
 
-// Reported damage survives a crash, and a crash while recording it leaves a valid
-// manifest.
+// Verify records damage in the copy's manifest. Once Verify has reported the damage, that
+// record survives a crash, and a crash while it is written leaves a valid manifest.
 func TestPowerLostWhileRecordingDamage(t *testing.T) {
 	for after := range 40 {
 		files := crashtest.New()

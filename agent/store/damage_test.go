@@ -93,9 +93,9 @@ func removeFile(t *testing.T, path string) {
 // List detects missing or truncated content without reading it.
 func TestLostContentIsNotVerified(t *testing.T) {
 	for name, damage := range map[string]func(path string){
-		"its file": func(path string) { removeFile(t, path) },
-		"its end":  func(path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
-		"any data": func(path string) { editFile(t, path, func([]byte) []byte { return nil }) },
+		"its content file": func(path string) { removeFile(t, path) },
+		"its last byte":    func(path string) { editFile(t, path, func(b []byte) []byte { return b[:len(b)-1] }) },
+		"any data":         func(path string) { editFile(t, path, func([]byte) []byte { return nil }) },
 	} {
 		repo := newStore(t)
 		put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))

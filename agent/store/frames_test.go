@@ -18,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// Content round-trips for sizes around the frame size and for different reader
-// behaviours.
+// A compressed copy is a series of independent zstd frames. Content must round-trip for
+// sizes around the frame size, however the source splits its reads.
 func TestFrames(t *testing.T) {
 	const size = 1 << 10
 	for _, length := range []int{1, size - 1, size, size + 1, 3 * size, 7*size + 13} {
@@ -111,6 +111,8 @@ func TestFramesAreZstd(t *testing.T) {
 	}
 }
 
+// Copies that earlier versions wrote as one zstd stream, without a seek table, can still
+// be listed, verified and read.
 func TestLegacySingleStream(t *testing.T) {
 	repo := newStore(t, withCompression)
 	content := randomBytes(3, 5<<20)

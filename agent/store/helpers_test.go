@@ -161,8 +161,9 @@ func editFile(t *testing.T, path string, change func([]byte) []byte) {
 	}
 }
 
-// newStoreOn returns a repository on files. Each has its own lock, as if the previous
-// holder had exited.
+// newStoreOn returns a repository on the file system files. Each repository has its own
+// lock, as if the process that held the previous one had exited. With compression, frames
+// are 1 KiB.
 func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 	var mu sync.Mutex
 	lock := func(context.Context, string) (func() error, error) {

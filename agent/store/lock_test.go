@@ -66,7 +66,8 @@ func TestDirLockIsShared(t *testing.T) {
 	})
 }
 
-// prepare runs once, before any other goroutine proceeds.
+// The prepare function passed to acquire runs once per acquisition of the directory lock,
+// and all other goroutines wait until it has finished.
 func TestPrepareRunsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		locks := newLockManager(newFakeLock().lock)
@@ -99,7 +100,8 @@ func TestPrepareRunsOnce(t *testing.T) {
 	})
 }
 
-// Overlapping goroutines must not hold the lock forever.
+// Goroutines of one process share the directory lock. Even if one of them is always
+// active, another process must eventually get the lock.
 func TestOtherProcessIsNotStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dirLock := newFakeLock()

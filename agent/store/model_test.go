@@ -134,6 +134,8 @@ func requireErrorIs(t *rapid.T, err, want error) {
 	}
 }
 
+// TestModel runs random sequences of operations on a store and compares it with the model
+// after each one.
 func TestModel(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	rapid.Check(t, func(t *rapid.T) {

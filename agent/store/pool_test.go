@@ -81,7 +81,8 @@ func TestPutConcurrencyLimit(t *testing.T) {
 	assertPoolIdle(t)
 }
 
-// A stalled source holds one put slot and one frame, and does not block other operations.
+// A Put whose source blocks in Read holds one put slot and one frame buffer of the shared
+// pool, and does not block other operations.
 func TestStalledSources(t *testing.T) {
 	repo := newStore(t, withCompression)
 	content := randomBytes(1, 3*frameBytes)

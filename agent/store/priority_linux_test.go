@@ -21,6 +21,7 @@ func threadPriority(t *testing.T) (nice int, class uintptr) {
 	if errno != 0 {
 		t.Skip("I/O priorities are not supported")
 	}
+	// the raw system call returns 20 - nice; the I/O class is above bit 12
 	return 20 - priority, io >> 13
 }
 
@@ -31,6 +32,7 @@ func TestLowPriority(t *testing.T) {
 	before, class := threadPriority(t)
 	for range 20 {
 		err := runWithPriority(true, func() error {
+			// I/O class 3 is "idle"
 			if nice, class := threadPriority(t); nice < lowNice || class != 3 {
 				t.Errorf("nice %d, class %d", nice, class)
 			}

@@ -14,8 +14,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// extentEnds positions the extents of one incarnation by their distance from the current
-// extent, modulo ten million.
+// extentEnds returns an EndFunc that gives the log position of each extent of the given
+// incarnation (one lifetime of a queue manager's log). Extents of other incarnations have
+// no position.
 func extentEnds(current int, incarnation string) EndFunc {
 	return func(c recovery.Copy) (recovery.Position, bool) {
 		number, err := strconv.Atoi(strings.Trim(c.Segment.Name, "S.LOG"))
@@ -26,6 +27,8 @@ func extentEnds(current int, incarnation string) EndFunc {
 	}
 }
 
+// extentPosition returns the log position of extent number when current is being written.
+// Older extents have lower positions, even though extent numbers wrap at ten million.
 func extentPosition(current, number int) recovery.Position {
 	return recovery.Position(10_000_000 - (current-number+10_000_000)%10_000_000)
 }

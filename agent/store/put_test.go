@@ -205,7 +205,8 @@ func TestReusedSegmentNames(t *testing.T) {
 	}
 }
 
-// Two saves of one receiver are never identical, so the existing copy is kept.
+// Two save files of the same receiver are never byte for byte identical, so a second Put
+// keeps the existing copy instead of reporting a conflict.
 func TestSaveFileIsNotCompared(t *testing.T) {
 	repo := newStore(t, func(config *Config) { config.Form = SaveFile })
 	meta := testMetadata()
@@ -283,8 +284,8 @@ func TestConcurrentPutGoroutines(t *testing.T) {
 	}
 }
 
-// Extents have no library or times, so the log's incarnation distinguishes extents of the
-// same name.
+// Extents have no library or times, so the incarnation (the identity of one lifetime of a
+// queue manager's log) distinguishes extents of the same name.
 func TestExtentsOfTwoIncarnations(t *testing.T) {
 	for name, encoding := range encodings {
 		t.Run(name, func(t *testing.T) {

@@ -59,7 +59,8 @@ func TestManifestsCSVWithDamagedManifest(t *testing.T) {
 	assertErrorIs(t, err, context.Canceled)
 }
 
-// storeQuerier answers STORE queries from stores and delegates all others.
+// storeQuerier answers queries for archived copies (language mq.Store) from stores and
+// passes all others to the embedded Querier.
 type storeQuerier struct {
 	mq.Querier
 	stores []Store
@@ -73,7 +74,8 @@ func (s storeQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error
 	return mq.Response{Body: body}, err
 }
 
-// The observer recognizes archived receivers as copies of its segments.
+// ibmi.ReadJournal parses the output of ManifestsCSV and recognizes the archived
+// receivers as copies of the journal's receivers.
 func TestObserverReadsManifestsCSV(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "orders.mqt"))
 	if err != nil {

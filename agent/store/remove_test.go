@@ -132,8 +132,8 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 	}
 }
 
-// assertCleanedUp checks the number of manifests and that no temporary files or
-// tombstones remain.
+// assertCleanedUp checks the number of manifests, and that no temporary files or
+// manifests marked as removed remain.
 func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
