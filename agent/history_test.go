@@ -52,7 +52,7 @@ func TestLoadHistory(t *testing.T) {
 	}{
 		"no history":                {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
 		"a new target":              {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
-		"one is behind":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("one target is behind", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
+		"one is behind":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
 		"clock was ahead":           {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
 		"only rows from the future": {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
 		"schedule has changed":      {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},

@@ -262,7 +262,7 @@ func (d describer) guarantees() string {
 		return fmt.Sprintf("waits until %ss are restored from the store", d.noun)
 	}
 	return fmt.Sprintf("After a failure: a restart %s; media recovery of a damaged object "+
-		"%s; a restart with damage to an object needed at start-up %s.",
+		"%s; a restart with a damaged startup object %s.",
 		readiness(guarantees.Restart), readiness(guarantees.Media), readiness(guarantees.StartupDamage))
 }
 

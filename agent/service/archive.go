@@ -167,6 +167,9 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 	}
 	storeNames := slices.Sorted(maps.Keys(stores))
 	if filter.Store != "" {
+		if len(storeNames) == 0 {
+			return contents, invalidErrorf("--store %q: no store is configured", filter.Store)
+		}
 		if !slices.Contains(storeNames, filter.Store) {
 			return contents, invalidErrorf("--store %q is not one of %s", filter.Store, strings.Join(storeNames, ", "))
 		}

@@ -30,7 +30,7 @@ func TestPublishedBackup(t *testing.T) {
 	for name, want := range map[string]string{
 		"backup_by": "M60A", "backup_start": "000000529193", "backup_end": "00000089C1E1", "backup_size": "3", "backup_ended": "2005-06-01 15:56:15",
 		"backup_age": "4 min", "logs_of": "M60A", "image_in": "active logs", "cflevel": "4", "recover": "YES", "status": "ACTIVE",
-		"image_estimate": "4.0 MiB (from the last BKUPSIZE)", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
+		"image_estimate": "4.0 MiB (from the last BKUPSIZE)", "recover_now": "not failed, so RECOVER does not apply (CSQE102E)",
 	} {
 		if s.Attributes[name] != want {
 			t.Errorf("%s %q, want %q", name, s.Attributes[name], want)

@@ -158,7 +158,7 @@ func (pl planner) describeRecover(s zos.Structure) string {
 	case s.Status == "" || s.Status == zos.Unknown:
 		return ""
 	}
-	return "nothing to recover: RECOVER would be refused (CSQE102E)"
+	return "not failed, so RECOVER does not apply (CSQE102E)"
 }
 
 // failedDataSetOwners returns the owners of a structure's failed shared message data

@@ -29,7 +29,7 @@ func TestExample(t *testing.T) {
 	for name, want := range map[string]string{
 		"backup_age": "3 min", "backup_by": "QMBK", "backup_start": "0000001C03551EAC", "backup_end": "0000001C035A8504", "backup_size": "0",
 		"image_in": "active logs", "logs_of": "QMA1,QMA2,QMBK", "recauto": "YES", "cfconlos": "ASQMGR", "size_used": "43", "entries_used": "78084",
-		"image_estimate": "345.6 KiB (from the last backup's RBA range)", "backed_up_on": "QMBK", "recover_now": "nothing to recover: RECOVER would be refused (CSQE102E)",
+		"image_estimate": "345.6 KiB (from the last backup's RBA range)", "backed_up_on": "QMBK", "recover_now": "not failed, so RECOVER does not apply (CSQE102E)",
 	} {
 		if s.Attributes[name] != want {
 			t.Errorf("%s %q, want %q", name, s.Attributes[name], want)
@@ -164,7 +164,7 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 		t.Error(formatCommands(plan))
 	}
 	other := findObject(t, plan, kindStructure, "CSQSYSAPPL").Attributes["recover_now"]
-	if other != "nothing to recover: RECOVER would be refused (CSQE102E)" {
+	if other != "not failed, so RECOVER does not apply (CSQE102E)" {
 		t.Error(other)
 	}
 }

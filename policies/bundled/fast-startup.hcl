@@ -2,7 +2,7 @@
 #
 # Only the log needed for a restart stays on the system. Older segments are
 # saved in the store and then deleted. A restart can still begin immediately.
-# Media recovery, or a restart with damage to an object needed at start-up,
+# Media recovery, or a restart with a damaged startup object,
 # first requires a restore from the store.
 
 policy "fast-startup" {

@@ -59,7 +59,7 @@ func NewCommand(shared *cliutil.App, execute ExecuteFunc) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Show all plugins and a recovery on simulated IBM i, Linux and z/OS systems",
-		Long: `Demo creates three simulated systems: a queue manager on IBM i, one on Linux and
+		Long: `The demo creates three simulated systems: a queue manager on IBM i, one on Linux and
 a queue-sharing group on z/OS. The agent runs all four plugins on schedule for
 a few nights of simulated time. Then each system fails and is recovered, and
 every persistent message is compared.

@@ -29,7 +29,7 @@ func (a *app) pluginCheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check BINARY",
 		Short: "Run the conformance checks on a plugin",
-		Long: `Check starts a plugin several times and verifies that it describes itself, plans
+		Long: `Start a plugin several times and verify that it describes itself, plans
 deterministically, handles failed queries and stops on request. docs/plugins.md
 explains each check.
 

@@ -53,7 +53,7 @@ func (a *app) pluginNewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Generate a Go module for a new plugin, with tests",
-		Long: `New generates a Go module with a working example plugin that reports queues that
+		Long: `Generate a Go module with a working example plugin that reports queues that
 are filling up. It includes tests, a transcript, a policy and a README. See
 docs/plugins.md for the next steps.
 

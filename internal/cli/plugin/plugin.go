@@ -28,7 +28,7 @@ func NewCommand(shared *cliutil.App) *cobra.Command {
 	cmd := cliutil.Group("plugin", "List, lock, check and create plugins")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List plugins and their lock state",
-			Long: `List shows the built-in plugins, the third-party plugins in the configured
+			Long: `Show the built-in plugins, the third-party plugins in the configured
 directory, and locked plugins whose file is missing. For each it shows the version,
 hash, state and any reason why it cannot be started. Only the built-in plugins
 are executed.`,
@@ -173,7 +173,7 @@ func (a *app) pluginLockCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lock NAME|FILE...",
 		Short: "Allow plugins to run by recording their hashes",
-		Long: `Lock records the name, version, protocol and SHA-256 of plugins in
+		Long: `Record the name, version, protocol and SHA-256 of plugins in
 plugins.lock.hcl in the configuration directory. A plugin that is not listed there,
 or whose hash differs, is not started. NAME refers to mqhk-plugin-NAME in the plugin
 directory; an argument that contains a slash is the path of a FILE.

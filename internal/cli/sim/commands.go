@@ -24,8 +24,8 @@ func (a *app) mqscCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "mqsc QUEUE-MANAGER [COMMAND]...",
 		Short: "Issue MQSC commands on a Multiplatforms or z/OS queue manager",
-		Long: `Mqsc sends the commands, or standard input if none are given, to a queue manager
-and prints the runmqsc output. The exit status is that of runmqsc: 10 if a
+		Long: `Send the commands, or standard input if none are given, to a queue manager
+and print the runmqsc output. The exit status is that of runmqsc: 10 if a
 command failed, 20 if the queue manager is not available.
 On z/OS it prints the replies and messages that the console would show.`,
 		Example: `  mqhk sim mqsc QM1 'DISPLAY QMSTATUS ALL'
@@ -61,8 +61,8 @@ func (a *app) controlCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "control -- COMMAND [ARGUMENT]...",
 		Short: "Run a Multiplatforms control command: strmqm, rcdmqimg, dmpmqlog, ...",
-		Long: `Control runs a control command on a simulated system and passes on its output and
-exit status. Runmqsc reads its commands from standard input. If the estate has
+		Long: `Run a control command on a simulated system and pass on its output and
+exit status. runmqsc reads its commands from standard input. If the estate has
 several systems, the command runs on the system of the queue manager it names.
 Use --system for a command that names no queue manager.`,
 		Example: `  mqhk sim control -- rcdmqimg -m QM1 -t all '*'
@@ -129,7 +129,7 @@ func (a *app) clCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cl QUEUE-MANAGER [COMMAND]...",
 		Short: "Run CL commands in one batch job on a queue manager's system",
-		Long: `Cl runs the commands in order in one job and stops at the first failure. CHGJOB
+		Long: `Run the commands in order in one job and stop at the first failure. CHGJOB
 settings apply to the commands that follow. An inquiry such as CPA7025 leaves the
 job waiting (MSGW) until SNDRPY replies to it or ENDJOB ends the job.`,
 		Example: `  mqhk sim cl ORDERS 'CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)'
@@ -214,7 +214,7 @@ func (a *app) commandsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "commands DIR",
 		Short: "Generate runmqsc, dspmq, rcdmqimg and other scripts that call the simulator",
-		Long: `Commands writes the control commands of a simulated system to a directory. Set it
+		Long: `Write the control commands of a simulated system to a directory. Set it
 as "bin" of connection "local", or put it first in PATH, to use a simulated queue
 manager like a real one. Each script calls mqhk sim control on this estate and has
 the same output and exit status. A command that makes changes waits while another

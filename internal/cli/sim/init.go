@@ -56,7 +56,7 @@ func (a *app) initCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init QUEUE-MANAGER",
 		Short: "Create and start a simulated queue manager",
-		Long: `Init creates a queue manager with its journal or log and starts it. If the estate
+		Long: `Create a queue manager with its journal or log and start it. If the estate
 does not exist, it is created with the given time zone and start time. Each queue
 manager gets its own system unless --system names one.
 With --platform zos and --members, the name is that of a queue-sharing group.`,
@@ -186,7 +186,7 @@ func (f *ibmiFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.threshold, "threshold", "100000KiB", "receiver threshold `SIZE`, at least 64KiB")
 	flags.StringVar(&f.FirstReceiver, "first-receiver", "", "`NAME` of the first receiver (default AMQA000000)")
 	flags.StringVar(&f.SizeOption, "size-option", "", "receiver size `OPTION`, which limits sequence numbers: MAXOPT1, MAXOPT2 or MAXOPT3")
-	flags.StringVar(&f.names, "names", "five", "number of counter digits in receiver names: `five` (9.x) or six (V6)")
+	flags.StringVar(&f.names, "names", "five", "number of counter `DIGITS` in receiver names: five (9.x) or six (V6)")
 	flags.StringVar(&f.asp, "asp", "", "`SIZE` of a new system's ASP (default unlimited)")
 	flags.BoolVar(&f.OldMessages, "old-messages", false, "issue AMQ7460 and AMQ7462 with a time but no receiver, as V5.2 did")
 }
@@ -229,7 +229,7 @@ type multiFlags struct {
 
 func (f *multiFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.log, "log", "linear", "`KIND` of the log: linear or circular")
-	flags.StringVar(&f.management, "management", "", "LogManagement of a linear log: `manual`, automatic or archive (default manual)")
+	flags.StringVar(&f.management, "management", "", "LogManagement `MODE` of a linear log: manual, automatic or archive (default manual)")
 	flags.IntVar(&f.Log.Primary, "primaries", 0, "`NUMBER` of primary log files (default that of the release)")
 	flags.IntVar(&f.Log.Secondary, "secondaries", 0, "`NUMBER` of secondary log files (default that of the release)")
 	flags.IntVar(&f.Log.FilePages, "pages", 0, "`NUMBER` of 4 KB pages in each log file (default that of the release)")

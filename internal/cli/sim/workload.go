@@ -106,7 +106,7 @@ func (a *app) workloadCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "workload [QUEUE-MANAGER PROFILE|stop]",
 		Short: "Start or stop an application workload on a queue manager",
-		Long: `Workload assigns a workload profile to a queue manager. The workload runs when
+		Long: `Assign a workload profile to a queue manager. The workload runs when
 the clock advances (mqhk sim advance). The same profile and seed give the same
 results. Without arguments it lists the profiles.`,
 		Example: `  mqhk sim workload ORDERS office --seed 7

@@ -143,7 +143,7 @@ func (p *planner) expiryFindings(log *archives.Log, expiries rangeExpiries) []fi
 		if isImminent {
 			severity = finding.Critical
 		}
-		found = append(found, p.findingWithSeverity(severity, finding.ArchiveExpiresEarly, "%s: %s needed for recovery may expire too early: %s can be deleted from %s; %s",
+		found = append(found, p.findingWithSeverity(severity, finding.ArchiveExpiresEarly, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
 			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeExpiry(first.expiry)))
 	}
 	return found
@@ -152,7 +152,7 @@ func (p *planner) expiryFindings(log *archives.Log, expiries rangeExpiries) []fi
 func (p *planner) describeExpiry(e rangeExpiry) string {
 	text := "it is needed by the " + describeRange(e.required)
 	if e.until == "" {
-		return text + ", whose end is unknown"
+		return text + " for an unknown time"
 	}
 	return fmt.Sprintf("%s until %s, about %s", text, e.until, p.group.Now.Add(e.after).Format("2006-01-02 15:04"))
 }

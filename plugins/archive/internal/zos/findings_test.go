@@ -204,7 +204,7 @@ func TestEarlyExpiration(t *testing.T) {
 		"after the second next backup":    {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
 		"one newer backup exists":         {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newer}, 1, "warning", "note 8"},
 		"the longer of two ranges":        {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
-		"unknown end, this week":          {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "whose end is unknown"},
+		"unknown end, this week":          {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
 		"unknown end, later":              {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
 		"a restart needs it":              {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I), whose end"},
 	} {
