@@ -16,8 +16,9 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// fakeClock advances by step each time it is read. With a step above one second, no event
-// shares a second with a receiver's attach time, which package observe would warn about.
+// fakeClock advances by step each time it is read. A step above one second keeps events
+// from having the same timestamp as a receiver's attach time; package observe warns about
+// such ambiguous times.
 type fakeClock struct {
 	mu   sync.Mutex
 	now  time.Time

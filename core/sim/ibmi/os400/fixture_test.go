@@ -33,6 +33,8 @@ type fixture struct {
 	writer *fakeWriter
 }
 
+// newFixture creates a system with one journal. Unless spec says otherwise, the journal
+// is testJournal, its first receiver is AMQA000000 and the receiver threshold is 64 KB.
 func newFixture(t *testing.T, spec JournalSpec, settings Settings) *fixture {
 	t.Helper()
 	fx := &fixture{t: t, disk: crashtest.New(), now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
@@ -122,8 +124,9 @@ func (fx *fixture) writeReceivers(n int) {
 	fx.must(fx.writer.put("newest"))
 }
 
-// directory lists each receiver as its name without the AMQA prefix and its status:
-// "000000:ONLINE 000001:ATTACHED".
+// directory returns the journal's receiver directory as one string, oldest receiver
+// first. Each item is the receiver's name without the AMQA prefix, a colon and its
+// status: "000000:ONLINE 000001:ATTACHED".
 func (fx *fixture) directory() string {
 	var all []string
 	for _, r := range fx.sys.Receivers(testJournal) {
@@ -132,6 +135,8 @@ func (fx *fixture) directory() string {
 	return strings.Join(all, " ")
 }
 
+// wantDirectory checks the receiver directory, in the notation of [fixture.directory],
+// and the consistency of the system's state.
 func (fx *fixture) wantDirectory(want string) {
 	fx.t.Helper()
 	if got := fx.directory(); got != want {
@@ -173,7 +178,7 @@ type fakeWriter struct {
 	log             *Log
 	wal             *wal.Writer
 	needsRotate     bool
-	recordsAtAttach atomic.Int64 // record count of wal at the start of the attached receiver; negative if earlier writers added entries
+	recordsAtAttach atomic.Int64 // recordsAtAttach is subtracted from wal's record count to get the number of entries in the attached receiver. It is negative if the receiver already had entries when wal was opened.
 }
 
 func (w *fakeWriter) Entries() uint64 {
@@ -185,6 +190,8 @@ func (w *fakeWriter) Entries() uint64 {
 
 func (w *fakeWriter) Change(ctx context.Context) error { return w.rotate(ctx) }
 
+// open opens the journal, then creates its log or resumes the existing one. A segment
+// whose Start is 0 has not been written to yet.
 func (w *fakeWriter) open() (err error) {
 	if w.log, err = w.sys.OpenJournal(testJournal, w); err != nil {
 		return err
@@ -214,6 +221,8 @@ func (w *fakeWriter) create(layout wal.Layout) (err error) {
 	return w.log.Begun(seg, 0)
 }
 
+// resume reads to the end of the last receiver that was written to, and continues writing
+// there.
 func (w *fakeWriter) resume(chain []wal.Segment) error {
 	start := chain[len(chain)-1].Start
 	if start == 0 {

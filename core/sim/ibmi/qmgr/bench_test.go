@@ -11,10 +11,10 @@ import (
 // BenchmarkUnits simulates a busy application: each unit of work puts and gets ten
 // persistent 500-byte messages, and every hundredth is forced. The goal is a million
 // messages in under 30 seconds.
-func BenchmarkUnits(fx *testing.B) {
-	ctx := fx.Context()
-	c := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
-	sys, err := os400.Create(os400.Options{Disk: fsys.Dir(fx.TempDir()), Now: c.tick}, os400.Settings{Name: "PAY1"})
+func BenchmarkUnits(b *testing.B) {
+	ctx := b.Context()
+	clock := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
+	sys, err := os400.Create(os400.Options{Disk: fsys.Dir(b.TempDir()), Now: clock.tick}, os400.Settings{Name: "PAY1"})
 	var m *Manager
 	if err == nil {
 		m, err = Create(ctx, sys, Spec{Name: "TEST"})
@@ -26,7 +26,7 @@ func BenchmarkUnits(fx *testing.B) {
 		err = m.DefineQueue(ctx, "A", nil)
 	}
 	message := sizedMessage(500)
-	for n := 0; fx.Loop() && err == nil; n++ {
+	for n := 0; b.Loop() && err == nil; n++ {
 		var u *Unit
 		u, err = m.Begin("BATCH")
 		for i := 0; i < 10 && err == nil; i++ {
@@ -42,7 +42,7 @@ func BenchmarkUnits(fx *testing.B) {
 		}
 	}
 	if err != nil {
-		fx.Fatal(err)
+		b.Fatal(err)
 	}
-	fx.ReportMetric(float64(fx.N*10)/fx.Elapsed().Seconds(), "messages/s")
+	b.ReportMetric(float64(b.N*10)/b.Elapsed().Seconds(), "messages/s")
 }

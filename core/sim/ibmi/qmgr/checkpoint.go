@@ -13,9 +13,9 @@ type eventRule struct {
 	// takesCheckpoint is set if the event causes a checkpoint, and takenByEngine if the
 	// engine takes it itself.
 	takesCheckpoint, takenByEngine bool
-	// publish is set if the event sends AMQ7460 and AMQ7462 and updates AMQJRNINF.
-	publish bool
-	// where IBM documents the rule
+	// publishes is set if the event sends AMQ7460 and AMQ7462 and updates AMQJRNINF.
+	publishes bool
+	// source says where IBM documents the rule.
 	source string
 }
 
@@ -23,9 +23,11 @@ type eventRule struct {
 type event string
 
 const (
-	onStart        event = "start"
-	onEnd          event = "end"
-	onInterval     event = "interval"
+	onStart event = "start"
+	onEnd   event = "end"
+	// enough time has passed since the last checkpoint
+	onInterval event = "interval"
+	// enough records have been written since the last checkpoint
 	onRecords      event = "records"
 	onAutoChange   event = "automatic change of receivers"
 	onAllImages    event = "RCDMQMIMG *ALL *ALL DSPJRNDTA(*YES)"
@@ -41,12 +43,12 @@ const (
 
 // eventRules has one rule for every event.
 var eventRules = []eventRule{
-	{name: onStart, takesCheckpoint: true, takenByEngine: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onStart, takesCheckpoint: true, takenByEngine: true, publishes: true, source: checkpointsTopic + ", " + journalTopic},
 	{name: onEnd, takesCheckpoint: true, takenByEngine: true, source: checkpointsTopic + "; not listed in " + journalTopic},
 	{name: onInterval, takesCheckpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
 	{name: onRecords, takesCheckpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
-	{name: onAutoChange, takesCheckpoint: true, publish: true, source: checkpointsTopic + ", " + journalTopic},
-	{name: onAllImages, takesCheckpoint: true, publish: true, source: "RCDMQMIMG, " + checkpointsTopic + ", " + journalTopic},
+	{name: onAutoChange, takesCheckpoint: true, publishes: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onAllImages, takesCheckpoint: true, publishes: true, source: "RCDMQMIMG, " + checkpointsTopic + ", " + journalTopic},
 	{name: onSomeImages, source: "RCDMQMIMG: images without a checkpoint"},
 	{name: onManualChange, source: "inferred: not listed in " + checkpointsTopic},
 }
@@ -62,7 +64,7 @@ func (m *Manager) handleEvent(ctx context.Context, name event, e *engine.Engine)
 				return fmt.Errorf("checkpoint on %s: %w", name, err)
 			}
 		}
-		if rule.publish {
+		if rule.publishes {
 			if err := m.publish(e); err != nil {
 				return fmt.Errorf("publishing the recovery points on %s: %w", name, err)
 			}

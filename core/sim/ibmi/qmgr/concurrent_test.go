@@ -18,7 +18,8 @@ func TestConcurrent(t *testing.T) {
 		return fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: "*GEN"})
 	}
 	for name, test := range map[string]struct {
-		// receiver threshold in KB; the small one causes automatic changes
+		// threshold is the receiver size in KB at which the system attaches a new
+		// receiver. Only 64 is small enough to be reached in this test.
 		threshold  int64
 		background []func(*fixture) error
 	}{
@@ -56,8 +57,8 @@ func TestConcurrent(t *testing.T) {
 	}
 }
 
-// runApplication puts 25 messages on queue A, each in its own unit of work. With every
-// tenth it also puts one on queue B.
+// runApplication puts 25 messages on queue A, each in its own unit of work. After every
+// tenth message, starting with the first, it also puts one on queue B.
 func (fx *fixture) runApplication(id int) {
 	ctx := fx.outerT.Context()
 	for i := range 25 {

@@ -27,10 +27,12 @@ func (fx *fixture) failDiskAfter(operations int) (countOperations func() int) {
 	return func() int { return n }
 }
 
-// After a crash at any point of the workload, acknowledged messages survive exactly once
-// and the workload can run again.
+// The disk fails and then crashes at various points of runWorkload. After the restart,
+// every message whose put succeeded must be on the queue exactly once, and the workload
+// must be able to run again.
 func TestCrashDuringWorkload(t *testing.T) {
 	baseline := newDefaultFixture(t)
+	// The limit is never reached: this run only counts the disk operations.
 	countOperations := baseline.failDiskAfter(1 << 30)
 	if acknowledged, err := runWorkload(baseline); err != nil || len(acknowledged) != 24 {
 		t.Fatalf("workload without a fault: %d messages, error %v", len(acknowledged), err)
@@ -44,6 +46,7 @@ func TestCrashDuringWorkload(t *testing.T) {
 			t.Fatalf("workload succeeded although the disk failed after %d operations", operations)
 		}
 		fx.disk.Fault(nil)
+		// Vary the number of unsynced bytes that survive the crash.
 		fx.disk.CrashAfter(int64(operations%7) * 300)
 		_ = fx.manager.Crash(t.Context())
 		fx.reopen()
@@ -68,8 +71,9 @@ func (fx *fixture) resumeOrStart() {
 	fx.start()
 }
 
-// runWorkload runs a typical night's operations and returns the acknowledged messages on
-// queue A.
+// runWorkload puts messages on queue A between a receiver change, a suspension, RCDMQMIMG
+// and a restart. It stops at the first error and returns the bodies of the messages that
+// were put successfully.
 func runWorkload(fx *fixture) ([]string, error) {
 	ctx := fx.outerT.Context()
 	var acknowledged []string
@@ -111,6 +115,7 @@ func runWorkload(fx *fixture) ([]string, error) {
 // can be created again.
 func TestCrashDuringCreate(t *testing.T) {
 	baseline := newDefaultFixture(t)
+	// The limit is never reached: this run only counts the disk operations.
 	countOperations := baseline.failDiskAfter(1 << 30)
 	_, err := Create(t.Context(), baseline.sys, Spec{Name: "OTHER"})
 	baseline.must(err)
@@ -118,7 +123,7 @@ func TestCrashDuringCreate(t *testing.T) {
 		fx := newDefaultFixture(t)
 		fx.failDiskAfter(operations)
 		if _, err := Create(t.Context(), fx.sys, Spec{Name: "OTHER"}); err == nil {
-			t.Fatalf("created with %d operations", operations)
+			t.Fatalf("Create succeeded although the disk failed after %d operations", operations)
 		}
 		fx.disk.Fault(nil)
 		fx.disk.Crash()

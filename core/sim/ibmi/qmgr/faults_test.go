@@ -13,10 +13,10 @@ import (
 // An IPL while the queue manager is down attaches a new receiver, whose sequence numbers
 // start at 1.
 func TestIPLWhileDown(t *testing.T) {
-	for _, clean := range []bool{true, false} {
+	for _, endedCleanly := range []bool{true, false} {
 		fx := newDefaultFixture(t)
 		fx.put("A", textMessage("1"))
-		if clean {
+		if endedCleanly {
 			fx.must(fx.manager.End(t.Context(), EndOptions{}))
 		} else {
 			fx.crash()
@@ -28,16 +28,16 @@ func TestIPLWhileDown(t *testing.T) {
 		all := fx.sys.Receivers(fx.manager.Journal())
 		last := all[len(all)-1]
 		if len(all) != before+1 || last.Status != os400.Attached || last.First != 1 || last.Last == 0 || last.Start == 0 {
-			t.Fatalf("clean %v: %d receivers, the last is %+v", clean, len(all), last)
+			t.Fatalf("clean %v: %d receivers, the last is %+v", endedCleanly, len(all), last)
 		}
 		if old := all[len(all)-2]; old.Status != os400.Online || old.End != last.Start {
-			t.Errorf("clean %v: previous receiver is %+v", clean, old)
+			t.Errorf("clean %v: previous receiver is %+v", endedCleanly, old)
 		}
 		fx.put("A", textMessage("2"))
 		fx.powerFail()
 		fx.start()
 		if got := fx.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
-			t.Errorf("clean %v: %q", clean, got)
+			t.Errorf("clean %v: messages on A after the restart: %q", endedCleanly, got)
 		}
 		fx.checkEntryCounts()
 	}
@@ -63,9 +63,10 @@ func TestManualChange(t *testing.T) {
 	fx.checkEntryCounts()
 }
 
-// If the generated receiver name exists, CPI70E3 is sent once and the attached receiver
-// grows until an operator attaches another.
-func TestNameClash(t *testing.T) {
+// If a receiver with the next generated name already exists, the system cannot change
+// receivers. It sends CPI70E3 once, and the attached receiver grows until an operator
+// attaches another.
+func TestNextReceiverNameTaken(t *testing.T) {
 	fx := newDefaultFixture(t)
 	attached := fx.manager.Status().CurrLog
 	clash := fx.sys.NextName(fx.receiverID(attached))
@@ -93,8 +94,9 @@ func TestNameClash(t *testing.T) {
 	fx.recoverAllQueues()
 }
 
-// A full ASP causes CPA7090 reason 1 and one inquiry to the operator. No message is lost,
-// and work continues once space is available.
+// When the auxiliary storage pool (ASP, the disk space) is full, puts fail with CPA7090
+// reason 1 and the operator gets one inquiry. No message is lost, and work continues once
+// space is available.
 func TestFullASP(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("before"))
@@ -127,6 +129,7 @@ func TestFullASP(t *testing.T) {
 	if fx.sys.Storage().Total == 0 {
 		t.Error("capacity limit was lost")
 	}
+	// A capacity of 0 removes the limit.
 	fx.must(fx.sys.SetCapacity(0))
 	fx.put("A", textMessage("after"))
 	fx.powerFail()
@@ -164,8 +167,8 @@ func TestSequenceMaximum(t *testing.T) {
 	}
 }
 
-// A prepared unit of work holds back the startup recovery point across restarts and keeps
-// its application name.
+// A prepared (in-doubt) unit of work keeps the startup recovery point from advancing
+// until it is resolved, even across restarts. It also keeps its application name.
 func TestPreparedPinsStartup(t *testing.T) {
 	fx := newDefaultFixture(t)
 	u := fx.begin("PAYROLL")

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// bodyMarker is part of every message body, so that tests can search files for bodies.
 const bodyMarker = "no other file has this"
 
 // createOnDisk creates a queue manager in root, puts messages on queue A, and suspends or
@@ -73,6 +74,7 @@ func listFiles(t *testing.T, root string) []string {
 	return all
 }
 
+// isDataFile reports whether name is a journal receiver or a queue file.
 func isDataFile(name string) bool {
 	return strings.HasSuffix(name, ".JRNRCV") || strings.HasPrefix(filepath.Base(name), "queue-")
 }
@@ -102,8 +104,9 @@ func TestBodiesOnlyInDataFiles(t *testing.T) {
 	}
 }
 
-// If any other file is deleted after a clean end, restart either keeps every message or
-// names the missing file.
+// After a clean end, each file other than receivers and queue files is deleted in turn.
+// The restart must either find all 20 committed messages or fail with an error that names
+// the missing file.
 func TestRestartWithMissingFile(t *testing.T) {
 	root := t.TempDir()
 	createOnDisk(t, root, false)

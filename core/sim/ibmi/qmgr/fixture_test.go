@@ -76,8 +76,9 @@ type fixture struct {
 	manager *Manager
 }
 
-// newFixture returns a fixture with a running queue manager and queues A and B. An
-// ordinary test passes its *testing.T twice.
+// newFixture returns a fixture with a running queue manager and queues A and B. By
+// default the queue manager is named TEST and has 64 KB receivers. A property test passes
+// its *rapid.T as t; an ordinary test passes its *testing.T as both t and outerT.
 func newFixture(t tester, outerT *testing.T, spec Spec) *fixture {
 	t.Helper()
 	d := crashtest.New()
@@ -226,8 +227,9 @@ func (fx *fixture) saveAndRemove(receiver string) (restore func()) {
 	}
 }
 
-// wantUnavailable checks that err is AMQ7432 for the receiver, and that it was sent to
-// QMQMMSG. Unless entryTime is zero, the message must contain it.
+// wantUnavailable checks that err is AMQ7432 (journal entry not available) for the
+// receiver, and that the same message was sent to QMQMMSG. Unless entryTime is
+// anyEntryTime, the message must contain that time.
 func (fx *fixture) wantUnavailable(err error, receiver string, entryTime time.Time) *engine.LogError {
 	fx.t.Helper()
 	var escape *os400.Error
@@ -307,19 +309,20 @@ func (fx *fixture) recoverAllQueues() {
 	}
 }
 
-// receiverHolding returns the name of the receiver that contains mark.
-func (fx *fixture) receiverHolding(mark engine.LogPoint) string {
+// receiverHolding returns the name of the receiver that contains the journal entry at
+// position.
+func (fx *fixture) receiverHolding(position engine.LogPoint) string {
 	fx.t.Helper()
-	r, ok := fx.sys.ReceiverAt(fx.manager.Journal(), mark.LSN)
+	r, ok := fx.sys.ReceiverAt(fx.manager.Journal(), position.LSN)
 	if !ok {
-		fx.t.Fatalf("no receiver holds %s", mark.LSN)
+		fx.t.Fatalf("no receiver holds %s", position.LSN)
 	}
 	return r.Name
 }
 
-// marks returns the engine's actual recovery points, which may be newer than the
-// published ones.
-func (fx *fixture) marks() engine.RecoveryPoints { return fx.manager.Engine().Status().Marks }
+// enginePoints returns the engine's current recovery points, which may be newer than the
+// published ones. The engine calls the startup recovery point Restart.
+func (fx *fixture) enginePoints() engine.RecoveryPoints { return fx.manager.Engine().Status().Marks }
 
 // newAgedFixture returns a fixture with several receivers before the media recovery
 // point, and more between it and the startup recovery point.
@@ -330,10 +333,10 @@ func newAgedFixture(t *testing.T) *fixture {
 	fx.recordAllImages()
 	fx.fillReceivers("B", 4)
 	fx.must(fx.manager.Tick(t.Context()))
-	media, restart := fx.receiverHolding(fx.marks().Media), fx.receiverHolding(fx.marks().Restart)
+	media, restart := fx.receiverHolding(fx.enginePoints().Media), fx.receiverHolding(fx.enginePoints().Restart)
 	all := fx.receivers()
 	if i, j := slices.Index(all, media), slices.Index(all, restart); i < 2 || j <= i+1 {
-		t.Fatalf("media mark in %s, startup mark in %s of %q", media, restart, all)
+		t.Fatalf("media recovery point in %s, startup recovery point in %s of %q", media, restart, all)
 	}
 	return fx
 }
@@ -359,7 +362,9 @@ func textMessage(body string) engine.Message {
 	return engine.Message{Persistent: true, Body: []byte(body)}
 }
 
-// checkEntryCounts compares the receiver directory with the receivers' contents.
+// checkEntryCounts checks that each detached receiver contains as many entries as the
+// journal's receiver directory says, and that sequence numbers continue from one receiver
+// to the next or restart at 1.
 func (fx *fixture) checkEntryCounts() {
 	fx.t.Helper()
 	next := uint64(0)

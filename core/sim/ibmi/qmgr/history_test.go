@@ -13,19 +13,22 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history is a fixture with a model of the expected queue contents.
+// history runs a random sequence of actions on a fixture and tracks the expected queue
+// contents.
 type history struct {
 	*fixture
-	rapid        *rapid.T
-	want         map[string][]string
-	unit         *Unit // the open unit of work, if any
+	rapid *rapid.T
+	// expected committed message bodies, by queue
+	want map[string][]string
+	unit *Unit // the open unit of work, if any
+	// message bodies put in unit, by queue
 	uncommitted  map[string][]string
 	messageCount int
 }
 
-// After any sequence of actions, acknowledged messages survive, published recovery points
-// never move back, the directory matches the receivers, and receivers before the older
-// recovery point are not needed.
+// After any sequence of actions, committed messages survive, published recovery points
+// never move back, the receiver directory matches the receivers' contents, and receivers
+// before the older recovery point are not needed.
 func TestHistories(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(rt *rapid.T) {
@@ -114,7 +117,8 @@ func (h *history) endUnit(action string) {
 	h.unit, h.uncommitted = nil, nil
 }
 
-// stopAndRestart stops the queue manager in the given way and brings it back.
+// stopAndRestart performs one of the actions "suspend", "end", "ipl", "prune" and "power
+// failure", all of which stop the queue manager, and then resumes or starts it.
 func (h *history) stopAndRestart(action string) {
 	ctx := h.outerT.Context()
 	switch action {
@@ -144,7 +148,8 @@ func (h *history) stopAndRestart(action string) {
 	h.start()
 }
 
-// prune removes the receivers before the one named in AMQJRNINF.
+// prune removes the receivers before the oldest required one, whose name is in the first
+// ten bytes of the user space AMQJRNINF.
 func (h *history) prune() {
 	space, err := h.sys.Space(h.manager.Space())
 	h.must(err)
@@ -172,9 +177,9 @@ func (h *history) check(before Points) {
 			h.t.Fatalf("published %+v after %+v", pair[1], pair[0])
 		}
 	}
-	marks := h.marks()
-	if current.Startup.Time.After(marks.Restart.Time) || current.Media.Time.After(marks.Media.Time) {
-		h.t.Fatalf("published %+v is ahead of actual %+v", current, marks)
+	actual := h.enginePoints()
+	if current.Startup.Time.After(actual.Restart.Time) || current.Media.Time.After(actual.Media.Time) {
+		h.t.Fatalf("published %+v is ahead of actual %+v", current, actual)
 	}
 	h.checkEntryCounts()
 }

@@ -8,9 +8,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// newDamagedFixture returns a fixture with a damaged queue A whose image is in receiver
-// first. Save file early holds receiver second as it was while attached; late holds both
-// after they were detached.
+// newDamagedFixture returns a fixture in which queue A is damaged. Its media image is in
+// the receiver named first, and second is the next receiver; media recovery needs both.
+//
+// All receivers were saved twice: to the save file early while second was still attached,
+// so that this copy is incomplete, and to the save file late after both were detached.
 func newDamagedFixture(t *testing.T) (fx *fixture, late, early os400.ID, first, second string) {
 	t.Helper()
 	fx = newDefaultFixture(t)
@@ -33,7 +35,8 @@ func newDamagedFixture(t *testing.T) (fx *fixture, late, early os400.ID, first, 
 	return fx, late, early, first, second
 }
 
-// AMQ7432 names the first unreadable receiver and the reason.
+// When media recovery cannot read a receiver, AMQ7432 names the oldest such receiver and
+// the reason.
 func TestChainBreak(t *testing.T) {
 	type savedFixture struct {
 		*fixture
@@ -83,6 +86,7 @@ func TestChainBreak(t *testing.T) {
 			name := fx.sys.FileOf(fx.receiverID(second))
 			content, err := fx.disk.Contents(name)
 			fx.must(err)
+			// Flip a bit in the first record, which follows the 8192-byte file header.
 			content[8192+3000] ^= 4
 			fx.disk.Put(name, content)
 		}, true, "is damaged at byte 8192 of its file"},
@@ -106,7 +110,8 @@ func TestChainBreak(t *testing.T) {
 	}
 }
 
-// An empty receiver has the same start position as the next one and must not be reported.
+// An empty receiver has the same start position as the next one. If that next receiver is
+// unreadable, AMQ7432 must name it, not the empty one.
 func TestChainBreakAfterEmptyReceiver(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", sizedMessage(100))
@@ -135,7 +140,8 @@ func TestChainBreakAfterEmptyReceiver(t *testing.T) {
 	}
 }
 
-// Associating receivers that were restored oldest first repairs the chain.
+// Receivers that are restored oldest first are not all associated with their journal.
+// Media recovery works again once Associate has linked them.
 func TestChainBreakRepaired(t *testing.T) {
 	fx, late, _, first, second := newDamagedFixture(t)
 	for _, receiver := range []string{second, first} {

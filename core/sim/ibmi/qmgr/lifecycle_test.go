@@ -18,28 +18,28 @@ func TestEndOptions(t *testing.T) {
 	if err := fx.manager.End(t.Context(), EndOptions{}); !errors.Is(err, ErrOpenUnits) || fx.manager.Status().State != string(Running) {
 		t.Errorf("controlled end: %v, %s", err, fx.manager.Status().State)
 	}
-	imageMark := func(queue string) engine.LogPoint {
+	mediaPoint := func(queue string) engine.LogPoint {
 		o, err := fx.manager.Engine().Object(engine.Ref{Kind: engine.Queue, Name: queue})
 		fx.must(err)
 		return o.Media
 	}
-	imageA, imageB := imageMark("A"), imageMark("B")
+	imageA, imageB := mediaPoint("A"), mediaPoint("B")
 	fx.must(fx.manager.End(t.Context(), EndOptions{Immediate: true}))
 	if state := fx.manager.Status().State; state != string(Ended) || fx.manager.Queues() != nil {
 		t.Errorf("state after the immediate end: %s", state)
 	}
 	fx.start()
-	if imageMark("A") != imageA || len(fx.bodies("B")) != 0 {
+	if mediaPoint("A") != imageA || len(fx.bodies("B")) != 0 {
 		t.Errorf("immediate end recorded an image of A, or B has messages")
 	}
 	fx.must(fx.manager.End(t.Context(), EndOptions{}))
 	fx.start()
-	if imageMark("A") != imageA || imageMark("B") == imageB {
+	if mediaPoint("A") != imageA || mediaPoint("B") == imageB {
 		t.Errorf("end without images must record images of empty queues only")
 	}
 	fx.must(fx.manager.End(t.Context(), EndOptions{Images: true}))
 	fx.start()
-	if imageMark("A") == imageA {
+	if mediaPoint("A") == imageA {
 		t.Errorf("end with images did not record an image of A")
 	}
 	fx.checkEntryCounts()

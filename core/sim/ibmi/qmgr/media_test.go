@@ -12,8 +12,8 @@ import (
 // receiver with that object's image.
 func TestStartRecoversManagerObjects(t *testing.T) {
 	for _, object := range []string{"*MQM", "*CTLG"} {
-		for _, end := range []string{"crash", "end"} {
-			t.Run(object+" "+end, func(t *testing.T) {
+		for _, stopMethod := range []string{"crash", "end"} {
+			t.Run(object+" "+stopMethod, func(t *testing.T) {
 				fx := newDefaultFixture(t)
 				obj, err := fx.manager.Engine().Object(managerObjectRef(object))
 				fx.must(err)
@@ -24,7 +24,7 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 				fx.fillReceivers("B", 1)
 				fx.must(fx.manager.Tick(t.Context()))
 				fx.must(fx.manager.Damage(t.Context(), object))
-				if end == "crash" {
+				if stopMethod == "crash" {
 					fx.powerFail()
 				} else {
 					fx.must(fx.manager.End(t.Context(), EndOptions{Immediate: true}))
@@ -46,6 +46,8 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 	}
 }
 
+// managerObjectRef returns the queue manager object for "*MQM" and the object catalogue
+// for any other type.
 func managerObjectRef(object string) engine.Ref {
 	if object == "*MQM" {
 		return engine.Ref{Kind: kindManager, Name: "TEST"}
@@ -53,7 +55,8 @@ func managerObjectRef(object string) engine.Ref {
 	return engine.Ref{Kind: kindCatalogue, Name: catalogueName}
 }
 
-// RCRMQMOBJ recovers them without a restart.
+// RCRMQMOBJ re-creates a damaged queue manager object (*MQM) or catalogue (*CTLG) without
+// a restart.
 func TestRecreateManagerObjects(t *testing.T) {
 	fx := newDefaultFixture(t)
 	for _, object := range []string{"*MQM", "*ctlg"} {
@@ -95,8 +98,8 @@ func TestCountNonPersistent(t *testing.T) {
 	}
 }
 
-// The image of a deep queue spans several receivers.
-func TestDeepImage(t *testing.T) {
+// The media image of a queue that holds many messages spans several receivers.
+func TestImageSpansReceivers(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 5)
 	before, publications := len(fx.receivers()), len(fx.sentMessages("AMQ7460"))
@@ -116,6 +119,9 @@ func TestDeepImage(t *testing.T) {
 	fx.checkEntryCounts()
 }
 
+// RecordImages returns the number of objects that match the name and type. Besides the
+// system queues, the fixture has queues A and B, the queue manager object and the
+// catalogue.
 func TestSelections(t *testing.T) {
 	fx := newDefaultFixture(t)
 	for _, c := range []struct {

@@ -13,7 +13,7 @@ func sampleTime(ms int) time.Time { return time.Date(2003, 5, 27, 14, 5, 35, ms*
 func TestEncodeJournalInfo(t *testing.T) {
 	for _, c := range []struct {
 		point Point
-		want  string // in hexadecimal
+		want  string // hexadecimal EBCDIC: receiver + library + date + time + milliseconds
 	}{
 		{
 			Point{Receiver: "AMQA000008", Library: "QMMP1", Time: sampleTime(123)},
@@ -28,15 +28,15 @@ func TestEncodeJournalInfo(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := encodeJournalInfo(c.point); !bytes.Equal(got, want) || len(got) != spaceLength {
-			t.Errorf("%X, want %X", got, want)
+		if got := encodeJournalInfo(c.point); !bytes.Equal(got, want) || len(got) != journalInfoSize {
+			t.Errorf("encodeJournalInfo = %X, want %X", got, want)
 		}
 	}
 }
 
 func TestEBCDICSpecialCharacters(t *testing.T) {
 	if got := ebcdic("IJRSZ$#@_ \u20ac"); !bytes.Equal(got, []byte{0xC9, 0xD1, 0xD9, 0xE2, 0xE9, 0x5B, 0x7B, 0x7C, 0x6D, 0x40, 0x3F}) {
-		t.Errorf("%X", got)
+		t.Errorf("ebcdic = %X", got)
 	}
 }
 
@@ -45,6 +45,7 @@ func TestEBCDICSpecialCharacters(t *testing.T) {
 func TestRecoveryPointMessageFormats(t *testing.T) {
 	f := Point{Receiver: "AMQA000008", Library: "QMMP1", Time: sampleTime(123)}.fields()
 	for _, id := range []string{"AMQ7460", "AMQ7462"} {
+		// The last argument of newMessage selects the old format.
 		current, old := newMessage(id, f, false), newMessage(id, f, true)
 		if current.Tokens != "AMQA000008QMMP1     20030527140535123" || old.Tokens != "20030527140535123" {
 			t.Errorf("%s carries %q and %q", id, current.Tokens, old.Tokens)
@@ -76,20 +77,20 @@ func TestMessagePlaceholdersFilled(t *testing.T) {
 }
 
 // PublishedMessages returns the messages that were last sent to QMQMMSG.
-func TestPublished(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		fx := newFixture(t, t, Spec{OldMessages: old})
+func TestPublishedMessages(t *testing.T) {
+	for _, oldFormat := range []bool{false, true} {
+		fx := newFixture(t, t, Spec{OldMessages: oldFormat})
 		fx.recordAllImages()
 		for _, msg := range fx.manager.PublishedMessages() {
 			sent := fx.sentMessages(msg.ID)
 			if len(sent) == 0 || sent[len(sent)-1].Text != msg.Text {
-				t.Errorf("old %v: %q is not the last message sent", old, msg.Text)
+				t.Errorf("old %v: %q is not the last message sent", oldFormat, msg.Text)
 			}
 		}
 		unstarted, err := Create(t.Context(), fx.sys, Spec{Name: "OTHER"})
 		fx.must(err)
 		if n := len(fx.manager.PublishedMessages()); n != 2 || unstarted.PublishedMessages() != nil {
-			t.Errorf("old %v: %d published; unstarted queue manager published %v", old, n, unstarted.PublishedMessages())
+			t.Errorf("old %v: %d published; unstarted queue manager published %v", oldFormat, n, unstarted.PublishedMessages())
 		}
 	}
 }

@@ -14,16 +14,17 @@ func TestLibraryAndDirectory(t *testing.T) {
 		{"pluto.queue.manager", "QMPLUTO.QU", "pluto!queue!manager"},
 		{"a/b%c", "QMA_B_C", "a&b%c"},
 	} {
-		none := func(string) bool { return false }
-		if got := libraryFor(c.name, none); got != c.library {
+		neverTaken := func(string) bool { return false }
+		if got := libraryFor(c.name, neverTaken); got != c.library {
 			t.Errorf("library of %s: %s, want %s", c.name, got, c.library)
 		}
-		if got := directoryFor(c.name, none); got != c.directory {
+		if got := directoryFor(c.name, neverTaken); got != c.directory {
 			t.Errorf("directory of %s: %s, want %s", c.name, got, c.directory)
 		}
 	}
 }
 
+// If the derived library or directory name is in use, a numeric suffix makes it unique.
 func TestTakenNames(t *testing.T) {
 	taken := map[string]bool{"QMSATURN.Q": true, "QMSATURN.1": true, "QMTEST": true, "TEST": true, "TEST.000": true}
 	isTaken := func(name string) bool { return taken[name] }
@@ -63,6 +64,8 @@ func TestInvalidNames(t *testing.T) {
 	}
 }
 
+// A job name has the form NNNNNN/USER/NAME, where NNNNNN is a six-digit job number and
+// NAME is derived from the application name.
 func TestJobNames(t *testing.T) {
 	m := &Manager{spec: Spec{Name: "TEST"}}
 	for application, want := range map[string]string{

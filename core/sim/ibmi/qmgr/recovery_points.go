@@ -16,8 +16,9 @@ import (
 // MissingReceiver is the name MQ shows for a receiver that is not on the system.
 const MissingReceiver = "**********"
 
-// Point is a recovery point: the oldest journal entry needed for restart or for media
-// recovery.
+// Point is a recovery point as MQ publishes it: the receiver and time of the oldest
+// journal entry needed for restart or for media recovery. The engine identifies the same
+// entry by its log position, in an [engine.LogPoint].
 type Point struct {
 	// Receiver holds the entry. It is [MissingReceiver] if the receiver was not on the
 	// system, and empty if nothing has been published.
@@ -30,10 +31,11 @@ type Point struct {
 	Time time.Time
 }
 
-// Points holds the last published recovery points. The actual ones may be newer.
+// Points holds the recovery points as last published, that is, as reported in messages
+// AMQ7460 and AMQ7462. The engine's current recovery points may be newer.
 type Points struct {
-	Startup   Point // AMQ7460
-	Media     Point // AMQ7462
+	Startup   Point // needed for restart; reported in AMQ7460
+	Media     Point // needed for media recovery; reported in AMQ7462
 	Published time.Time
 }
 
@@ -48,25 +50,26 @@ func (m *Manager) Points() Points {
 	return p
 }
 
-// pointAt converts a log mark to a Point.
-func (m *Manager) pointAt(mark engine.LogPoint) Point {
-	p := Point{Receiver: MissingReceiver, Library: m.spec.Library, Time: m.localTime(mark.Time).Truncate(time.Millisecond)}
-	if r, ok := m.receiverHolding(mark); ok {
+// pointAt returns the receiver and time of the journal entry at position.
+func (m *Manager) pointAt(position engine.LogPoint) Point {
+	p := Point{Receiver: MissingReceiver, Library: m.spec.Library, Time: m.localTime(position.Time).Truncate(time.Millisecond)}
+	if r, ok := m.receiverHolding(position); ok {
 		p.Receiver, p.Library = r.Name, r.Library
 	}
 	return p
 }
 
-// receiverHolding returns the receiver that contains the entry at mark.
-func (m *Manager) receiverHolding(mark engine.LogPoint) (os400.Receiver, bool) {
-	return m.sys.ReceiverAt(m.Journal(), mark.LSN)
+// receiverHolding returns the receiver that contains the journal entry at position.
+func (m *Manager) receiverHolding(position engine.LogPoint) (os400.Receiver, bool) {
+	return m.sys.ReceiverAt(m.Journal(), position.LSN)
 }
 
 // localTime returns t in the system's time zone.
 func (m *Manager) localTime(t time.Time) time.Time { return t.In(m.sys.Now().Location()) }
 
-// spaceLength is the size of AMQJRNINF in bytes.
-const spaceLength = 37
+// journalInfoSize is the size in bytes of AMQJRNINF, the user space in which MQ stores
+// the older of the two recovery points.
+const journalInfoSize = 37
 
 // encodeJournalInfo returns the content of AMQJRNINF for p: receiver and library in ten
 // characters each, then YYYYMMDDHHMMSSmmm, in EBCDIC.
@@ -75,14 +78,15 @@ func encodeJournalInfo(p Point) []byte {
 	return ebcdic(text)
 }
 
-// publish sends AMQ7460 and AMQ7462 to QMQMMSG and writes the older recovery point to
-// AMQJRNINF. Age is decided by journal position, because the clock can go back.
+// publish reports the engine's current recovery points: it sends AMQ7460 and AMQ7462 to
+// the message queue QMQMMSG and writes the older point to AMQJRNINF. The points are
+// compared by log position, not by time, because the clock can go back.
 func (m *Manager) publish(e *engine.Engine) error {
-	marks := e.Status().Marks
-	points := Points{Startup: m.pointAt(marks.Restart), Media: m.pointAt(marks.Media), Published: m.sys.Now()}
-	older, from := points.Startup, marks.Restart.LSN
-	if marks.Media.LSN < from {
-		older, from = points.Media, marks.Media.LSN
+	current := e.Status().Marks
+	points := Points{Startup: m.pointAt(current.Restart), Media: m.pointAt(current.Media), Published: m.sys.Now()}
+	older, olderLSN := points.Startup, current.Restart.LSN
+	if current.Media.LSN < olderLSN {
+		older, olderLSN = points.Media, current.Media.LSN
 	}
 	if err := m.send("AMQ7460", points.Startup.fields()); err != nil {
 		return err
@@ -94,7 +98,7 @@ func (m *Manager) publish(e *engine.Engine) error {
 		return fmt.Errorf("writing user space %s: %w", m.Space(), err)
 	}
 	starts := m.receiverStarts()
-	return m.updateState(func(saved *savedState) { saved.Points, saved.Receivers = points, dropBefore(starts, from) })
+	return m.updateState(func(saved *savedState) { saved.Points, saved.Receivers = points, dropBefore(starts, olderLSN) })
 }
 
 // fields returns the substitution values for AMQ7460 and AMQ7462.
@@ -119,7 +123,8 @@ func (m *Manager) receiverStarts() []receiverStart {
 	return all
 }
 
-// dropBefore drops the receivers that end before position from.
+// dropBefore returns all without the receivers that end before log position from. The
+// receivers must be sorted oldest first.
 func dropBefore(all []receiverStart, from wal.LSN) []receiverStart {
 	i := len(all) - 1
 	for i > 0 && all[i].Start > from {

@@ -11,14 +11,15 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// checkpointState is the last checkpoint and the number of publications.
+// checkpointState holds the position of the last checkpoint and the number of times the
+// recovery points were published, that is, sent in AMQ7460 and AMQ7462.
 type checkpointState struct {
 	checkpoint engine.LogPoint
 	published  int
 }
 
 func (fx *fixture) checkpointState() checkpointState {
-	return checkpointState{fx.marks().Checkpoint, len(fx.sentMessages("AMQ7460"))}
+	return checkpointState{fx.enginePoints().Checkpoint, len(fx.sentMessages("AMQ7460"))}
 }
 
 // wantEvents checks whether a checkpoint and a publication occurred since before.
@@ -45,6 +46,9 @@ func (fx *fixture) writeRecords(n uint64) {
 	}
 }
 
+// A checkpoint is taken after 30 minutes if at least 100 records were written, or after
+// 10,000 records. Neither kind publishes the recovery points. The last two arguments of
+// wantEvents say whether a checkpoint and a publication are expected.
 func TestPeriodicCheckpoints(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	fx.recordAllImages()
@@ -75,13 +79,17 @@ func TestPeriodicCheckpoints(t *testing.T) {
 	fx.wantEvents("10000 records", before, true, false)
 }
 
+// Of the commands run here, only RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES) and
+// STRMQM publish the recovery points.
 func TestCommandCheckpoints(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	ctx := t.Context()
 	for _, c := range []struct {
 		Selection
+		// whether a checkpoint and a publication are expected
 		want bool
 	}{
+		// The fields of a Selection are OBJ, OBJTYPE and DSPJRNDTA.
 		{Selection{"*ALL", "*ALL", true}, true},
 		{Selection{"*ALL", "*ALL", false}, false},
 		{Selection{"*ALL", "*Q", true}, false},
@@ -144,7 +152,7 @@ func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
 	_, err = m.Start(t.Context())
 	fx.must(err)
 	content, err := fx.sys.Space(m.Space())
-	if err != nil || len(content) != spaceLength {
+	if err != nil || len(content) != journalInfoSize {
 		t.Errorf("AMQJRNINF holds %d bytes: %v", len(content), err)
 	}
 	names, err := List(fx.sys)
@@ -153,31 +161,32 @@ func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
 	}
 }
 
-// The published points match the engine's marks, and AMQJRNINF holds the older one.
-func TestPublishedMarks(t *testing.T) {
+// The published recovery points match the engine's, and the user space AMQJRNINF holds
+// the older of the two.
+func TestPublishedPointsMatchEngine(t *testing.T) {
 	fx := newDefaultFixture(t)
 	check := func(desc string, mediaIsOlder bool) {
 		t.Helper()
-		p, marks := fx.manager.Points(), fx.marks()
-		if p.Startup.Receiver != fx.receiverHolding(marks.Restart) || p.Media.Receiver != fx.receiverHolding(marks.Media) {
-			t.Errorf("%s: published %+v, the marks are in %s and %s", desc, p, fx.receiverHolding(marks.Restart), fx.receiverHolding(marks.Media))
+		published, actual := fx.manager.Points(), fx.enginePoints()
+		if published.Startup.Receiver != fx.receiverHolding(actual.Restart) || published.Media.Receiver != fx.receiverHolding(actual.Media) {
+			t.Errorf("%s: published %+v, the engine's points are in %s and %s", desc, published, fx.receiverHolding(actual.Restart), fx.receiverHolding(actual.Media))
 		}
-		older := p.Startup
+		older := published.Startup
 		if mediaIsOlder {
-			older = p.Media
+			older = published.Media
 		}
-		if (marks.Media.LSN < marks.Restart.LSN) != mediaIsOlder {
-			t.Errorf("%s: media mark %v, startup mark %v", desc, marks.Media, marks.Restart)
+		if (actual.Media.LSN < actual.Restart.LSN) != mediaIsOlder {
+			t.Errorf("%s: media recovery point %v, startup recovery point %v", desc, actual.Media, actual.Restart)
 		}
 		content, err := fx.sys.Space(fx.manager.Space())
 		if err != nil || !bytes.Equal(content, encodeJournalInfo(older)) {
 			t.Errorf("%s: AMQJRNINF %X, want %+v: %v", desc, content, older, err)
 		}
 		status := fx.manager.Status()
-		if status.RecLog != p.Startup.Receiver || status.MediaLog != p.Media.Receiver || status.CurrLog != fx.receivers()[len(fx.receivers())-1] {
+		if status.RecLog != published.Startup.Receiver || status.MediaLog != published.Media.Receiver || status.CurrLog != fx.receivers()[len(fx.receivers())-1] {
 			t.Errorf("%s: status %+v", desc, status)
 		}
-		for id, point := range map[string]Point{"AMQ7460": p.Startup, "AMQ7462": p.Media} {
+		for id, point := range map[string]Point{"AMQ7460": published.Startup, "AMQ7462": published.Media} {
 			sent := fx.sentMessages(id)
 			newest := sent[len(sent)-1]
 			if newest.Tokens != char10(point.Receiver)+char10(point.Library)+point.Time.Format("20060102150405")+milliseconds(point.Time) {
@@ -211,8 +220,8 @@ func TestPointsUnchangedBetweenPublications(t *testing.T) {
 	if fx.manager.Points() != before || !bytes.Equal(space, mustBytes(fx.sys.Space(fx.manager.Space()))) {
 		t.Errorf("%+v became %+v", before, fx.manager.Points())
 	}
-	if actual := fx.marks().Restart.Time; !actual.After(before.Startup.Time) {
-		t.Errorf("the startup mark itself stayed at %v", actual)
+	if actual := fx.enginePoints().Restart.Time; !actual.After(before.Startup.Time) {
+		t.Errorf("the engine's startup recovery point stayed at %v", actual)
 	}
 }
 
@@ -226,7 +235,7 @@ func mustBytes(b []byte, err error) []byte {
 // The messages and AMQJRNINF show asterisks for a missing receiver.
 func TestPublishMissingReceiver(t *testing.T) {
 	fx := newAgedFixture(t)
-	fx.must(fx.sys.Remove(fx.receiverID(fx.receiverHolding(fx.marks().Media))))
+	fx.must(fx.sys.Remove(fx.receiverID(fx.receiverHolding(fx.enginePoints().Media))))
 	fx.fillReceivers("B", 1)
 	p := fx.manager.Points()
 	if p.Media.Receiver != MissingReceiver || p.Media.Library != fx.manager.Library() {
@@ -236,11 +245,14 @@ func TestPublishMissingReceiver(t *testing.T) {
 	if !strings.HasPrefix(sent[len(sent)-1].Tokens, MissingReceiver) || !strings.Contains(sent[len(sent)-1].Text, MissingReceiver) {
 		t.Errorf("last AMQ7462: %+v", sent[len(sent)-1])
 	}
+	// 0x5C is an asterisk in EBCDIC.
 	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
 		t.Errorf("AMQJRNINF: %X", content)
 	}
 }
 
+// In the old format, the data of AMQ7460 and AMQ7462 is only a 17-character timestamp,
+// without the receiver name.
 func TestPublishOldFormat(t *testing.T) {
 	fx := newFixture(t, t, Spec{OldMessages: true, Letter: 'B'})
 	if fx.manager.Journal().Name != "AMQBJRN" || fx.receivers()[0] != "AMQB000000" {
@@ -260,15 +272,15 @@ func TestPublishOldFormat(t *testing.T) {
 func TestClockGoesBack(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.recordAllImages()
-	media := fx.marks().Media
+	media := fx.enginePoints().Media
 	fx.clock.advance(-time.Hour)
 	fx.fillReceivers("A", 2)
-	marks, p := fx.marks(), fx.manager.Points()
-	if marks.Media != media || !marks.Restart.Time.Before(media.Time) {
-		t.Fatalf("want an unchanged media mark and an earlier restart time: %+v", marks)
+	actual, published := fx.enginePoints(), fx.manager.Points()
+	if actual.Media != media || !actual.Restart.Time.Before(media.Time) {
+		t.Fatalf("want an unchanged media recovery point and an earlier restart time: %+v", actual)
 	}
-	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content, encodeJournalInfo(p.Media)) {
-		t.Errorf("AMQJRNINF: %X, want %+v", content, p.Media)
+	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content, encodeJournalInfo(published.Media)) {
+		t.Errorf("AMQJRNINF: %X, want %+v", content, published.Media)
 	}
 }
 
@@ -278,7 +290,7 @@ func TestEventRules(t *testing.T) {
 		onAutoChange: {true, true}, onAllImages: {true, true}, onSomeImages: {false, false}, onManualChange: {false, false},
 	}
 	for _, rule := range eventRules {
-		if w, ok := want[rule.name]; !ok || w != [2]bool{rule.takesCheckpoint, rule.publish} || rule.source == "" {
+		if w, ok := want[rule.name]; !ok || w != [2]bool{rule.takesCheckpoint, rule.publishes} || rule.source == "" {
 			t.Errorf("unexpected rule: %+v", rule)
 		}
 		delete(want, rule.name)

@@ -31,8 +31,8 @@ func TestOlderReceiversNotNeeded(t *testing.T) {
 // the entry's time, until the receiver is restored.
 func TestMediaReceiverMissing(t *testing.T) {
 	fx := newAgedFixture(t)
-	mark := fx.marks().Media
-	receiver := fx.receiverHolding(mark)
+	mediaPoint := fx.enginePoints().Media
+	receiver := fx.receiverHolding(mediaPoint)
 	restore := fx.saveAndRemove(receiver)
 	fx.crash()
 	fx.start()
@@ -68,12 +68,12 @@ func TestStartupReceiverMissing(t *testing.T) {
 	fx := newAgedFixture(t)
 	fx.putInUnitOfWork(fx.begin("LONG"), "A", "keeps the startup mark")
 	fx.fillReceivers("B", 2)
-	mark, want := fx.marks().Restart, fx.contents()
-	receiver := fx.receiverHolding(mark)
+	startupPoint, want := fx.enginePoints().Restart, fx.contents()
+	receiver := fx.receiverHolding(startupPoint)
 	restore := fx.saveAndRemove(receiver)
 	fx.powerFail()
 	_, err := fx.manager.Start(t.Context())
-	fx.wantUnavailable(err, receiver, mark.Time)
+	fx.wantUnavailable(err, receiver, startupPoint.Time)
 	if state := fx.manager.Status().State; state != string(Crashed) {
 		t.Errorf("state after the failed start = %s", state)
 	}
@@ -88,7 +88,7 @@ func TestStartupReceiverMissing(t *testing.T) {
 // Restart opens exactly the receivers from the startup recovery point on.
 func TestRestartOpensOnlyNeededReceivers(t *testing.T) {
 	fx := newAgedFixture(t)
-	needed := fx.receivers()[len(fx.receiversBefore(fx.receiverHolding(fx.marks().Restart))):]
+	needed := fx.receivers()[len(fx.receiversBefore(fx.receiverHolding(fx.enginePoints().Restart))):]
 	fx.crash()
 	fx.reopen()
 	fx.tracer.reset()
@@ -133,7 +133,7 @@ func TestFlippedByte(t *testing.T) {
 	fx.putInUnitOfWork(fx.begin("LONG"), "A", "keeps the startup mark")
 	fx.fillReceivers("B", 2)
 	all := fx.receivers()
-	needed, notNeeded := all[len(all)-2], fx.receiversBefore(fx.manager.Points().Media.Receiver)[0]
+	needed, obsolete := all[len(all)-2], fx.receiversBefore(fx.manager.Points().Media.Receiver)[0]
 	fx.powerFail()
 	const offset = 8192 + 3000 // in the first record, after the 8192-byte file header
 	flip := func(receiver string) (restore func()) {
@@ -145,7 +145,7 @@ func TestFlippedByte(t *testing.T) {
 		fx.disk.Put(name, corrupted)
 		return func() { fx.disk.Put(name, content) }
 	}
-	flip(notNeeded)
+	flip(obsolete)
 	restore := flip(needed)
 	_, err := fx.manager.Start(t.Context())
 	logErr := fx.wantUnavailable(err, needed, anyEntryTime)
@@ -190,7 +190,7 @@ func TestFreedAndPartial(t *testing.T) {
 			_, err := fx.sys.SaveReceivers(fx.manager.Library(), []string{receiver}, early, os400.SaveOptions{})
 			fx.must(err)
 			u := fx.begin("LONG")
-			fx.putInUnitOfWork(u, "B", "keeps the mark") // makes all later receivers needed
+			fx.putInUnitOfWork(u, "B", "keeps the mark") // While this unit of work is open, restart needs its receiver and all later ones.
 			fx.fillReceivers("A", 2)
 			fx.crash()
 			c.corrupt(fx, receiver)
@@ -204,7 +204,8 @@ func TestFreedAndPartial(t *testing.T) {
 	}
 }
 
-// When receiver names wrap around, journal order still applies.
+// Receiver names wrap around from AMQA099999 to AMQA000000. Recovery must follow the
+// order of attachment, not of the names.
 func TestNamesWrap(t *testing.T) {
 	fx := newFixture(t, t, Spec{FirstReceiver: "AMQA099998"})
 	fx.fillReceivers("A", 3)

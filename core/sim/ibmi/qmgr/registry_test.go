@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The last queue manager created with Default is the default.
+// The default queue manager is the last one created with Spec.Default set.
 func TestDefault(t *testing.T) {
 	fx := newDefaultFixture(t)
 	for _, c := range []struct {

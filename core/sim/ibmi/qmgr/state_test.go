@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// stateExample is a valid sim.json. Letter is the journal's letter as a character code:
+// 65 is 'A'.
 const stateExample = `{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"TEST","State":"RUNNING","Suspended":true,` +
 	`"Applications":{"7":"PAYROLL"},"Queues":[{"Name":"A","Depth":2}]}`
 

@@ -39,6 +39,8 @@ func formatTransactions(all []Transaction) (text string) {
 	return text
 }
 
+// Suspend and Resume hand a running simulated queue manager from one process to the next.
+// Its status, messages and open units of work must not change.
 func TestSuspensionIsInvisible(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 1)
@@ -49,7 +51,7 @@ func TestSuspensionIsInvisible(t *testing.T) {
 	_, err := fx.manager.Put(t.Context(), "A", engine.Message{Body: []byte("not persistent")})
 	fx.must(err)
 	fx.must(fx.manager.Damage(t.Context(), "SYSTEM.CHANNEL.INITQ"))
-	before, contents, marks := fx.snapshot(), fx.contents(), fx.marks()
+	before, contents, marks := fx.snapshot(), fx.contents(), fx.enginePoints()
 
 	fx.must(fx.manager.Suspend(t.Context()))
 	if got := fx.snapshot(); got != before {
@@ -66,7 +68,7 @@ func TestSuspensionIsInvisible(t *testing.T) {
 		t.Errorf("Put while suspended: %v", err)
 	}
 	fx.must(fx.manager.Resume(t.Context()))
-	if got := fx.snapshot(); got != before || fx.marks() != marks || fx.manager.Suspended() {
+	if got := fx.snapshot(); got != before || fx.enginePoints() != marks || fx.manager.Suspended() {
 		t.Errorf("resumed:\n%s\nwas\n%s", got, before)
 	}
 	if got := fx.contents(); fmt.Sprint(got) != fmt.Sprint(contents) {
@@ -97,7 +99,8 @@ func TestDueCheckpointSurvivesSuspend(t *testing.T) {
 	}
 }
 
-// A process failure after Resume is a crash; one while suspended has no effect.
+// If the simulator's process dies while the queue manager is suspended, Resume still
+// works. If it dies after Resume, the queue manager has crashed and must be restarted.
 func TestCrashAroundSuspend(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("1"))
