@@ -12,7 +12,7 @@ import (
 )
 
 // agentQueries holds the only valid query of each language that the agent answers from
-// its own state.
+// its own state (stored copies, holds, notes and history) instead of sending it to MQ.
 var agentQueries = map[mq.Language]string{
 	mq.Store:   observe.ManifestsQuery,
 	mq.Hold:    observe.HoldsQuery,
@@ -20,8 +20,8 @@ var agentQueries = map[mq.Language]string{
 	mq.History: observe.SegmentsQuery,
 }
 
-// isAgentQuery reports whether a block in an agent language has that language's query, or
-// none.
+// isAgentQuery reports whether b, a block of agent state, has the query listed in
+// agentQueries or omits the query.
 func (b *block) isAgentQuery() bool {
 	return b.text == "" || classify.Fold(b.text) == classify.Fold(agentQueries[b.language])
 }
@@ -80,12 +80,12 @@ func (t *Transcript) HasAgentState() bool {
 }
 
 // checkAgentBlocks returns the index of the first agent-state block that would be
-// ignored, wholly or in part, and the reason; problem is empty if there is none. Declared
-// lists the names from QMGR, QSG and MEMBER lines.
+// ignored, wholly or in part, and the reason; problem is empty if there is none. The
+// declared argument lists the names from QMGR, QSG and MEMBER lines.
 //
-// In other languages an ignored block leaves a query unanswered and the plan fails
-// closed. Here a missing block means no holds, copies or notes, so a typo in a hold would
-// make the held segments eligible for deletion.
+// If a block of MQ output is ignored, its query has no response and the plan blocks
+// deletion. But a missing block of agent state means that there are no holds, copies or
+// notes, so a typo in a hold would make the held segments eligible for deletion.
 func checkAgentBlocks(entries []entry, declared []string) (index int, problem string) {
 	type blockKey struct {
 		language mq.Language

@@ -10,7 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// An ignored hold would mean that nothing is held, so it must be an error.
+// A missing HOLD block means that no segment is protected by a hold. A block of agent
+// state (HOLD, NOTE, STORE or HISTORY) that a typo would cause to be ignored must
+// therefore be a syntax error.
 func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 	const declared = ">>> QMGR ORDERS ibmi\n>>> QSG QSG1 zos\n>>> MEMBER QM01 QSG1 active\n"
 	tests := map[string]struct {
@@ -65,8 +67,9 @@ func TestWriteToRejectsIgnoredAgentBlocks(t *testing.T) {
 	}
 }
 
-// Conflicting agent responses could not be parsed, so only one is kept: a failure wins
-// over a response, and a later one over an earlier one.
+// Parse rejects conflicting responses to a query for agent state, such as holds, so the
+// recorder keeps only one version: a failure wins over a response, and a later response
+// over an earlier one.
 func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 	q := mq.Query{Language: mq.Hold, QueueManager: "QM1", Text: "holds"}
 	other := mq.Query{Language: mq.Hold, QueueManager: "QM1", Text: "others"}
@@ -99,7 +102,8 @@ func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 	}
 }
 
-// A collector's transcript has no agent state.
+// A transcript has agent state if it has a HOLD, NOTE, STORE or HISTORY block, even an
+// empty one.
 func TestHasAgentState(t *testing.T) {
 	for text, want := range map[string]bool{
 		">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\na\n": false,

@@ -52,7 +52,8 @@ func anonymise(t *Transcript, key []byte) (*Transcript, *lexicon, error) {
 }
 
 // scrubber rewrites a transcript in two passes over the same code: the first only
-// collects names, the second replaces them.
+// collects names, the second replaces them. A "known name" is one collected in the first
+// pass.
 type scrubber struct {
 	lexicon    *lexicon
 	collecting bool
@@ -64,13 +65,13 @@ func (s *scrubber) rewriteTranscript(t *Transcript) (*Transcript, error) {
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *clock:
-			out.entries = append(out.entries, &clock{manager: s.name(e.manager), t: e.t})
+			out.entries = append(out.entries, &clock{manager: s.rewriteName(e.manager), t: e.t})
 		case *target:
-			out.entries = append(out.entries, &target{name: s.name(e.name), platform: e.platform, group: e.group})
+			out.entries = append(out.entries, &target{name: s.rewriteName(e.name), platform: e.platform, group: e.group})
 		case *zone:
-			out.entries = append(out.entries, &zone{name: s.name(e.name), location: e.location})
+			out.entries = append(out.entries, &zone{name: s.rewriteName(e.name), location: e.location})
 		case *member:
-			out.entries = append(out.entries, &member{manager: s.name(e.manager), group: s.name(e.group), active: e.active})
+			out.entries = append(out.entries, &member{manager: s.rewriteName(e.manager), group: s.rewriteName(e.group), active: e.active})
 		case *block:
 			b, err := s.rewriteBlock(e)
 			if err != nil {
@@ -83,24 +84,24 @@ func (s *scrubber) rewriteTranscript(t *Transcript) (*Transcript, error) {
 }
 
 func (s *scrubber) rewriteBlock(b *block) (*block, error) {
-	out := &block{language: b.language, manager: s.name(b.manager), text: s.query(b), failed: b.failed}
+	out := &block{language: b.language, manager: s.rewriteName(b.manager), text: s.rewriteQuery(b), failed: b.failed}
 	s.lexicon.addWords(b)
 	var err error
 	switch {
 	case b.failed:
-		out.body, err = s.rewriteLines(b.body, func(line string) string { return s.freeText(line, strict) })
+		out.body, err = s.rewriteLines(b.body, func(line string) string { return s.rewriteFreeText(line, strict) })
 	case b.language == mq.SQL, b.language == mq.DB2, b.language.ServedByAgent():
-		out.body, err = s.table(b.body)
+		out.body, err = s.rewriteTable(b.body)
 	case b.language == mq.UsrSpc:
-		out.body, err = s.userSpace(b.body)
+		out.body, err = s.rewriteUserSpace(b.body)
 	case b.language == mq.LogDir:
-		out.body, err = s.rewriteLines(b.body, s.directoryLine)
+		out.body, err = s.rewriteLines(b.body, s.rewriteDirectoryLine)
 	case b.language == mq.CTL && classify.Fold(b.text) == "ID":
-		out.body, err = s.rewriteLines(b.body, s.idLine)
+		out.body, err = s.rewriteLines(b.body, s.rewriteIDLine)
 	case b.language == mq.IDCAMS:
-		out.body, err = s.rewriteLines(b.body, s.listcat)
+		out.body, err = s.rewriteLines(b.body, s.rewriteListcatLine)
 	case s.lexicon.zos:
-		out.body, err = s.rewriteLines(b.body, s.zosLine)
+		out.body, err = s.rewriteLines(b.body, s.rewriteZOSLine)
 	default:
 		out.body, err = s.rewriteLines(b.body, s.rewriteOutputLine)
 	}

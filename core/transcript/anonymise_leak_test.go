@@ -17,7 +17,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// embeddings are formats that place a secret, %s, in free text.
+// embeddings are formats that place a secret (a name that Anonymise must hide), %s, in
+// free text.
 var embeddings = []string{
 	"%s", "(%s)", "[%s]", "'%s'", "`%s`", "<%s>", "{%s}", "%s,", "%s.", "%s:", "%s!", "*%s*", "#%s", "%s's", "-%s-", "\u201e%s\u201c",
 	"%s-prod", "prod-%s", "%s_prod", "prod_%s", "mq1.%s.de", "%s.de", "operator@%s.de", "%s@example.org", "tcp://db.%s.de:1414",
@@ -26,10 +27,12 @@ var embeddings = []string{
 	"%s\t%s", "%s%%", "$%s", "~%s", "SYSTEM.%s.X", "*%s", "AMQ9999:%s", "1%s", "%s|%s", "%s;%s", "from %s until 2026-05-28 02.00.00",
 }
 
-// inWordEmbeddings place a secret inside a longer word, where only long names are found.
+// inWordEmbeddings place a secret inside a longer word. Anonymise finds only names of at
+// least minEmbeddedLength characters there.
 var inWordEmbeddings = []string{"x%s", "%s2", "x%sy", "X%sX9", "AMQ%s", "%sAPP", "db7%s.acme", "%s%s", "\u00fc%s\u00fc"}
 
-// secrets holds the generated names of one site.
+// secrets holds randomly generated names that must not appear in an anonymised
+// transcript. The name in short has fewer than minEmbeddedLength characters.
 type secrets struct{ manager, library, user, host, application, queue, short string }
 
 func (s secrets) list() []string {
@@ -44,7 +47,7 @@ func drawSecrets(t *rapid.T) secrets {
 		short: rapid.StringMatching(`[B-WZ][0-9][A-Z][B-WZ]`).Draw(t, "short"),
 	}
 	for _, name := range s.list() {
-		if strings.Trim(name, "X.") == "" || vocabulary[name] || harmless.MatchString(name) || newLexicon(nil).isKept(name) || segmentNameLength([]rune("AMQ"+name)) > 0 {
+		if strings.Trim(name, "X.") == "" || vocabulary[name] || numberTimeOrMessageID.MatchString(name) || newLexicon(nil).isExempt(name) || segmentNameLength([]rune("AMQ"+name)) > 0 {
 			t.Skip("name is an MQ keyword or message ID, or forms a receiver name after AMQ")
 		}
 	}
@@ -126,8 +129,9 @@ func leakyTranscript(t *rapid.T, s secrets) string {
 	return out.String()
 }
 
-// No known name survives, in any letter case or context. Short names are checked only at
-// word boundaries.
+// No name that the transcript uses as a name survives anywhere else in it, in any letter
+// case. Short names are checked only as whole words, since they can occur by chance
+// inside longer ones.
 func TestAnonymiseLeaksNothing(t *testing.T) {
 	testrun.Checks(t, 40, 300)
 	rapid.Check(t, func(t *rapid.T) {
@@ -169,21 +173,22 @@ func allText(t interface{ Fatal(...any) }, transcript *Transcript) string {
 	return out.String()
 }
 
-// site holds the generated names of a Multiplatforms site.
-type site struct {
+// installation holds the randomly generated names of an MQ for Multiplatforms
+// installation.
+type installation struct {
 	manager, dir, data, log        string
 	user, group, host, application string
 	queue, channel, file           string
 }
 
 // secrets returns the names that must not leak.
-func (s site) secrets() []string {
+func (s installation) secrets() []string {
 	return []string{s.manager, s.dir, s.data, s.user, s.group, s.host, s.application, s.queue, s.channel, s.file}
 }
 
-func drawSite(t *rapid.T) site {
+func drawInstallation(t *rapid.T) installation {
 	word := func(name string) string { return rapid.StringMatching(`[a-z][a-z0-9]{5,7}`).Draw(t, name) }
-	s := site{
+	s := installation{
 		manager: rapid.StringMatching(`[A-Z][A-Z0-9]{5,7}([./_%][A-Z]{5}){0,2}`).Draw(t, "manager"),
 		data:    word("data"), user: word("user"), group: word("group"), host: word("host") + ".example.org",
 		application: word("application"), queue: strings.ToUpper(word("queue")) + ".IN", channel: "TO." + strings.ToUpper(word("channel")), file: word("file"),
@@ -192,16 +197,16 @@ func drawSite(t *rapid.T) site {
 	s.log = "/" + s.data + "/log/" + s.dir + "/active"
 	for _, name := range s.secrets() {
 		folded := strings.ToUpper(name)
-		if vocabulary[folded] || harmless.MatchString(folded) || attributeNames[folded] || standardPathParts[folded] || newLexicon(nil).isKept(folded) || strings.Count(strings.ToUpper(strings.Join(s.secrets(), " ")), folded) > 2 {
+		if vocabulary[folded] || numberTimeOrMessageID.MatchString(folded) || attributeNames[folded] || standardPathParts[folded] || newLexicon(nil).isExempt(folded) || strings.Count(strings.ToUpper(strings.Join(s.secrets(), " ")), folded) > 2 {
 			t.Skip("name is an MQ keyword or part of another name")
 		}
 	}
 	return s
 }
 
-// transcript returns a transcript of the site, with each name wherever MQ's commands and
-// files print it.
-func (s site) transcript(t *rapid.T) string {
+// transcript returns a transcript of the installation, with each name wherever MQ's
+// commands and files print it.
+func (s installation) transcript(t *rapid.T) string {
 	var out strings.Builder
 	writeBlock := func(query, format string, args ...any) {
 		fmt.Fprintf(&out, ">>> %s\n%s\n", strings.Replace(query, " ", " "+s.manager+": ", 1), strings.TrimSuffix(fmt.Sprintf(format, args...), "\n"))
@@ -274,7 +279,7 @@ Channel %s of %s.
 func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 	testrun.Checks(t, 40, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		s := drawSite(t)
+		s := drawInstallation(t)
 		text := s.transcript(t)
 		original, err := parseText(text, nil)
 		if err != nil {
@@ -299,7 +304,7 @@ func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 func TestAnonymisePreservesMultiplatformsPlan(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(t *rapid.T) {
-		original, err := parseText(drawSite(t).transcript(t), nil)
+		original, err := parseText(drawInstallation(t).transcript(t), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -307,14 +312,15 @@ func TestAnonymisePreservesMultiplatformsPlan(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want, got := names.rename(holdReason.ReplaceAllString(extentPlan(t, original), "")), holdReason.ReplaceAllString(extentPlan(t, anonymised), "")
+		want, got := names.replaceKnownNames(holdReason.ReplaceAllString(extentPlan(t, original), "")), holdReason.ReplaceAllString(extentPlan(t, anonymised), "")
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Fatalf("%s\n%s", diff, canonicalText(t, anonymised))
 		}
 	})
 }
 
-// extentPlan returns the observed data and the retention decision as text.
+// extentPlan reads the log extents from transcript, decides which are eligible for
+// deletion, and returns both results as text for comparison.
 func extentPlan(t *rapid.T, transcript *Transcript) string {
 	got, err := multi.ReadExtents(t.Context(), transcript.Player(), transcript.Targets()[0])
 	if err != nil {

@@ -35,29 +35,29 @@ var (
 // according to their attribute; in the surrounding prose only known names are replaced.
 func (s *scrubber) rewriteOutputLine(line string) string {
 	if iniComment.MatchString(line) {
-		return s.freeText(line, personal)
+		return s.rewriteFreeText(line, personal)
 	}
 	if m := iniStanza.FindStringSubmatch(line); len(m) > 1 && attributeNames[strings.ToUpper(m[1])] {
 		return line
 	}
 	if m := iniSetting.FindStringSubmatch(line); m != nil {
-		return m[1] + s.label(m[2]) + m[3] + s.setting(m[2], m[4])
+		return m[1] + s.rewriteAttributeName(m[2]) + m[3] + s.rewriteSetting(m[2], m[4])
 	}
-	return s.prose(line, func(gap string) string { return s.freeText(gap, lenient) })
+	return s.rewriteStructuredValues(line, func(gap string) string { return s.rewriteFreeText(gap, lenient) })
 }
 
-// label rewrites an attribute name. MQ's own are kept; in others, known names are
-// replaced.
-func (s *scrubber) label(word string) string {
+// rewriteAttributeName rewrites an attribute name. MQ's own are kept; in others, known
+// names are replaced.
+func (s *scrubber) rewriteAttributeName(word string) string {
 	if attributeNames[strings.ToUpper(word)] {
 		return word
 	}
-	return s.knownNames(word)
+	return s.rewriteKnownNames(word)
 }
 
-// prose rewrites the structured values in a line, and applies between to the remaining
-// text.
-func (s *scrubber) prose(line string, between func(string) string) string {
+// rewriteStructuredValues rewrites the parts of a line that match structuredValue, and
+// applies rewriteGap to the text between them.
+func (s *scrubber) rewriteStructuredValues(line string, rewriteGap func(string) string) string {
 	var out strings.Builder
 	end := 0
 	for _, m := range structuredValue.FindAllStringSubmatchIndex(line, -1) {
@@ -67,151 +67,151 @@ func (s *scrubber) prose(line string, between func(string) string) string {
 			}
 			return line[m[2*n]:m[2*n+1]]
 		}
-		out.WriteString(between(line[end:m[0]]))
+		out.WriteString(rewriteGap(line[end:m[0]]))
 		end = m[1]
 		// The groups of structuredValue are 1 and 2 for an attribute, 3 to 5 for a JSON
 		// field and 6 for a quoted word. Group n starts at m[2*n].
 		switch {
 		case m[2] >= 0:
-			out.WriteString(s.label(group(1)) + "(" + s.value(group(1), group(2)) + ")")
+			out.WriteString(s.rewriteAttributeName(group(1)) + "(" + s.rewriteValue(group(1), group(2)) + ")")
 		case m[6] >= 0:
-			out.WriteString(`"` + s.label(group(3)) + `"` + group(4) + `"` + s.setting(group(3), group(5)) + `"`)
+			out.WriteString(`"` + s.rewriteAttributeName(group(3)) + `"` + group(4) + `"` + s.rewriteSetting(group(3), group(5)) + `"`)
 		case m[12] >= 0:
-			out.WriteString("'" + s.value("", group(6)) + "'")
+			out.WriteString("'" + s.rewriteValue("", group(6)) + "'")
 		default:
 			out.WriteString(line[m[0]:m[1]])
 		}
 	}
-	out.WriteString(between(line[end:]))
+	out.WriteString(rewriteGap(line[end:]))
 	return out.String()
 }
 
-// value rewrites an attribute's value. Anything not known to be harmless is treated as a
-// name.
-func (s *scrubber) value(attribute, value string) string {
+// rewriteValue rewrites an attribute's value. Any word that is not a number, a time or an
+// MQ keyword is treated as a name.
+func (s *scrubber) rewriteValue(attribute, value string) string {
 	attribute = strings.ToUpper(attribute)
 	if pseudonym, known := s.lexicon.pseudonym(value); known && !enumeratedAttributes[attribute] { // check first: a name with a slash would be mistaken for a path
 		return pseudonym
 	}
 	if id := managerID.FindStringSubmatch(value); id != nil {
-		return s.name(id[1]) + id[2]
+		return s.rewriteName(id[1]) + id[2]
 	}
 	switch {
 	case textAttributes[attribute]:
-		return s.freeText(value, personal)
+		return s.rewriteFreeText(value, personal)
 	case segmentAttributes[attribute]:
-		return valueWordPattern.ReplaceAllStringFunc(value, s.segment)
+		return valueWordPattern.ReplaceAllStringFunc(value, s.rewriteSegment)
 	case versionAttributes[attribute] && !strings.ContainsFunc(value, isLetter):
 		return value
 	case strings.Contains(value, "://"):
-		return s.freeText(value, strict)
-	case strings.ContainsAny(value, `/\`) && strings.ContainsFunc(value, isLetter) && !harmless.MatchString(value):
-		return s.path(value)
+		return s.rewriteFreeText(value, strict)
+	case strings.ContainsAny(value, `/\`) && strings.ContainsFunc(value, isLetter) && !numberTimeOrMessageID.MatchString(value):
+		return s.rewritePath(value)
 	}
 	return valueWordPattern.ReplaceAllStringFunc(value, func(word string) string {
 		folded := strings.ToUpper(word)
 		if enumeratedAttributes[attribute] && vocabulary[folded] {
 			return word
 		}
-		return s.valueWord(word)
+		return s.rewriteValueWord(word)
 	})
 }
 
-// valueWord rewrites one word of a value.
-func (s *scrubber) valueWord(word string) string {
+// rewriteValueWord rewrites one word of a value.
+func (s *scrubber) rewriteValueWord(word string) string {
 	bare, port, _ := strings.Cut(word, ":")
 	switch {
 	case ipv4.MatchString(bare):
-		return s.name(bare) + word[len(bare):]
-	case port != "" && harmless.MatchString(port) && !strings.Contains(port, ":"):
-		return s.maybeName(bare) + word[len(bare):]
+		return s.rewriteName(bare) + word[len(bare):]
+	case port != "" && numberTimeOrMessageID.MatchString(port) && !strings.Contains(port, ":"):
+		return s.rewriteIfName(bare) + word[len(bare):]
 	case productProgram.MatchString(strings.ToUpper(word)):
-		return s.knownNames(word)
+		return s.rewriteKnownNames(word)
 	}
-	if ip, ok := s.ipv6(word); ok {
+	if ip, ok := s.rewriteIPv6(word); ok {
 		return ip
 	}
-	return s.maybeName(word)
+	return s.rewriteIfName(word)
 }
 
-// setting rewrites the value of an ini key or JSON field: a single word as a value,
-// anything longer as prose.
-func (s *scrubber) setting(key, value string) string {
+// rewriteSetting rewrites the value of an ini key or JSON field. A single word is treated
+// like an attribute's value, and longer text like a line of MQ output.
+func (s *scrubber) rewriteSetting(key, value string) string {
 	bare := strings.TrimSpace(value)
 	switch {
 	case versionAttributes[strings.ToUpper(key)]:
-		return s.value(key, value)
+		return s.rewriteValue(key, value)
 	case strings.HasPrefix(bare, "/") || strings.Contains(value, `:\`):
-		return s.path(value)
+		return s.rewritePath(value)
 	case namedField.MatchString(key), notBlank.FindString(value) == bare && !strings.ContainsAny(value, "()'"):
-		return s.value("", value)
+		return s.rewriteValue("", value)
 	}
-	return s.prose(value, func(gap string) string { return s.freeText(gap, lenient) })
+	return s.rewriteStructuredValues(value, func(gap string) string { return s.rewriteFreeText(gap, lenient) })
 }
 
 var pathPart = regexp.MustCompile(`[^/\\,'"]+`)
 
-// path rewrites the components of a path, except standard directories and QSYS.LIB object
-// types such as LIB and USRSPC.
-func (s *scrubber) path(path string) string {
+// rewritePath rewrites the components of a path, except standard directories and QSYS.LIB
+// object types such as LIB and USRSPC.
+func (s *scrubber) rewritePath(path string) string {
 	return pathPart.ReplaceAllStringFunc(path, func(part string) string {
 		if standardPathParts[strings.ToUpper(strings.TrimSpace(part))] {
 			return part
 		}
 		for _, kind := range []string{".LIB", ".USRSPC", ".JRNRCV", ".JRN", ".MSGQ"} {
 			if base, ok := strings.CutSuffix(part, kind); ok {
-				return s.name(base) + kind
+				return s.rewriteName(base) + kind
 			}
 		}
-		return s.maybeName(part)
+		return s.rewriteIfName(part)
 	})
 }
 
-// query rewrites the text of a query according to its language.
-func (s *scrubber) query(b *block) string {
+// rewriteQuery rewrites the text of a query according to its language.
+func (s *scrubber) rewriteQuery(b *block) string {
 	switch b.language {
 	case mq.SQL, mq.DB2:
-		return s.sqlQuery(b.language, b.text)
+		return s.rewriteSQLQuery(b.language, b.text)
 	case mq.UsrSpc:
-		return innerPart.ReplaceAllStringFunc(b.text, s.name)
+		return innerPart.ReplaceAllStringFunc(b.text, s.rewriteName)
 	case mq.LogDir, mq.File, mq.Space:
-		return s.path(b.text)
+		return s.rewritePath(b.text)
 	}
 	if b.language.ServedByAgent() {
 		if b.isAgentQuery() {
 			return b.text
 		}
-		return s.freeText(b.text, strict)
+		return s.rewriteFreeText(b.text, strict)
 	}
 	if b.language == mq.CTL {
-		return s.controlCommand(b.text)
+		return s.rewriteControlCommand(b.text)
 	}
 	if b.language == mq.MVS {
-		return s.xcfLine(b.text)
+		return s.rewriteXCFLine(b.text)
 	}
 	verb, rest := cutWord(b.text)
-	return s.prose(verb, s.keywords) + s.prose(rest, s.keywords)
+	return s.rewriteStructuredValues(verb, s.rewriteCommandWords) + s.rewriteStructuredValues(rest, s.rewriteCommandWords)
 }
 
-// sqlQuery rewrites a query for an SQL service. IBM's service names are kept; in any
-// other text, known names are replaced.
-func (s *scrubber) sqlQuery(language mq.Language, text string) string {
+// rewriteSQLQuery rewrites a query for an SQL service. IBM's service names are kept; in
+// any other text, known names are replaced.
+func (s *scrubber) rewriteSQLQuery(language mq.Language, text string) string {
 	if _, _, err := classify.Classify(language, text); err != nil {
-		text = s.freeText(text, lenient)
+		text = s.rewriteFreeText(text, lenient)
 	}
 	return sqlCondition.ReplaceAllStringFunc(text, func(c string) string {
 		m := sqlCondition.FindStringSubmatch(c)
-		return m[1] + m[2] + s.cell(columnOf(m[1]), m[3]) + m[4]
+		return m[1] + m[2] + s.rewriteCell(columnOf(m[1]), m[3]) + m[4]
 	})
 }
 
-// keywords rewrites the words of a command, except its keywords.
-func (s *scrubber) keywords(text string) string {
+// rewriteCommandWords rewrites the words of a command, except its keywords.
+func (s *scrubber) rewriteCommandWords(text string) string {
 	return notBlank.ReplaceAllStringFunc(text, func(word string) string {
 		if attributeNames[strings.ToUpper(word)] {
 			return word
 		}
-		return s.freeText(word, lenient)
+		return s.rewriteFreeText(word, lenient)
 	})
 }
 
@@ -266,8 +266,8 @@ func columnOf(name string) columnKind {
 	return plainColumn
 }
 
-// table rewrites a CSV response cell by cell. The first line names the columns.
-func (s *scrubber) table(body []byte) ([]byte, error) {
+// rewriteTable rewrites a CSV response cell by cell. The first line names the columns.
+func (s *scrubber) rewriteTable(body []byte) ([]byte, error) {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return body, nil
 	}
@@ -281,7 +281,7 @@ func (s *scrubber) table(body []byte) ([]byte, error) {
 	for i, name := range rows[0] {
 		kinds[i] = columnOf(name)
 		if kinds[i] == plainColumn && !columnNames[strings.ToUpper(strings.TrimSpace(name))] {
-			rows[0][i] = s.freeText(name, lenient)
+			rows[0][i] = s.rewriteFreeText(name, lenient)
 		}
 	}
 	for _, row := range rows[1:] {
@@ -290,7 +290,7 @@ func (s *scrubber) table(body []byte) ([]byte, error) {
 			if i < len(kinds) {
 				kind = kinds[i]
 			}
-			row[i] = s.cell(kind, row[i])
+			row[i] = s.rewriteCell(kind, row[i])
 		}
 	}
 	var out bytes.Buffer
@@ -304,70 +304,71 @@ func (s *scrubber) table(body []byte) ([]byte, error) {
 // digest matches a hexadecimal hash or message key.
 var digest = regexp.MustCompile(`^(0[xX])?[0-9A-Fa-f]*[0-9][0-9A-Fa-f]*$`)
 
-func (s *scrubber) cell(kind columnKind, cell string) string {
+func (s *scrubber) rewriteCell(kind columnKind, cell string) string {
 	switch kind {
 	case nameColumn:
-		return s.name(cell)
+		return s.rewriteName(cell)
 	case segmentColumn:
-		return s.segment(cell)
+		return s.rewriteSegment(cell)
 	case personalColumn:
-		return s.userText(cell)
+		return s.rewriteUserText(cell)
 	case textColumn:
-		return s.freeText(cell, strict)
+		return s.rewriteFreeText(cell, strict)
 	case digestColumn:
 		if len(cell) >= 8 && digest.MatchString(cell) {
-			return s.knownNames(cell)
+			return s.rewriteKnownNames(cell)
 		}
 	case identityColumn:
-		return s.logIdentity(cell)
+		return s.rewriteLogIdentity(cell)
 	case programColumn:
-		return s.program(cell)
+		return s.rewriteProgram(cell)
 	case jobColumn:
 		parts := strings.Split(cell, "/")
 		for i := range parts {
-			if !harmless.MatchString(parts[i]) {
-				parts[i] = s.program(parts[i])
+			if !numberTimeOrMessageID.MatchString(parts[i]) {
+				parts[i] = s.rewriteProgram(parts[i])
 			}
 		}
 		return strings.Join(parts, "/")
 	}
-	return s.plainCell(cell)
+	return s.rewritePlainCell(cell)
 }
 
-// logIdentity rewrites an incarnation so that it still matches the anonymised
-// QMID and LOGPATH. Its keys and times are kept.
-func (s *scrubber) logIdentity(cell string) string {
+// rewriteLogIdentity rewrites an INCARNATION cell: the key=value pairs that distinguish a
+// log from an earlier one of the same name. The result still matches the anonymised QMID
+// and LOGPATH. Keys and times are kept.
+func (s *scrubber) rewriteLogIdentity(cell string) string {
 	parts := strings.Split(cell, "; ")
 	for i, part := range parts {
 		switch key, value, _ := strings.Cut(part, "="); key {
 		case "qmid", "log":
-			parts[i] = key + "=" + s.value(key, value)
+			parts[i] = key + "=" + s.rewriteValue(key, value)
 		case "begun", "since", "life":
-			parts[i] = key + "=" + s.freeText(value, strict)
+			parts[i] = key + "=" + s.rewriteFreeText(value, strict)
 		default:
-			parts[i] = s.plainCell(part)
+			parts[i] = s.rewritePlainCell(part)
 		}
 	}
 	return strings.Join(parts, "; ")
 }
 
-// program rewrites a program or job name, keeping MQ's own.
-func (s *scrubber) program(name string) string {
+// rewriteProgram rewrites a program or job name, keeping MQ's own.
+func (s *scrubber) rewriteProgram(name string) string {
 	if productProgram.MatchString(strings.ToUpper(strings.TrimSpace(name))) {
-		return s.knownNames(name)
+		return s.rewriteKnownNames(name)
 	}
-	return s.name(name)
+	return s.rewriteName(name)
 }
 
-// plainCell rewrites a cell that should hold a number, time or state. Any other word is
-// treated as a name.
-func (s *scrubber) plainCell(cell string) string {
+// rewritePlainCell rewrites a cell that should hold a number, time or state. Any other
+// word is treated as a name.
+func (s *scrubber) rewritePlainCell(cell string) string {
 	bare := strings.TrimSpace(cell)
 	switch {
 	case bare == "" || vocabulary[strings.ToUpper(bare)]:
 		return cell
 	case strings.ContainsAny(bare, " \t\n\r/\\:@"):
-		return s.freeText(cell, strict)
+		return s.rewriteFreeText(cell, strict)
 	}
-	return s.maybeName(cell)
+	return s.rewriteIfName(cell)
 }

@@ -82,8 +82,9 @@ func TestAnonymiseHidesAndKeeps(t *testing.T) {
 	}
 }
 
-// Headers, directives, cells and the user space agree on the queue manager and library,
-// and the library still derives from the name (CRTMQM MQMLIB(*AUTO)).
+// The queue manager and its library get the same pseudonyms in headers, directives, table
+// cells and the AMQJRNINF user space. The library is still "QM" followed by the queue
+// manager's name, as CRTMQM names it by default.
 func TestAnonymisedNamesAreConsistent(t *testing.T) {
 	got := mustAnonymise(t, openOrders(t))
 	target := got.Targets()[0]
@@ -122,6 +123,8 @@ func encodeEBCDIC(text string) []byte {
 	return out
 }
 
+// The user space holds a receiver name (or ten asterisks), a library and a time. Only the
+// library is replaced; the extra bytes 1, 2, 3 after the time are zeroed.
 func TestAnonymiseEBCDICUserSpace(t *testing.T) {
 	for _, name := range []string{"AMQA000008", "**********"} {
 		raw := append(encodeEBCDIC(name+"QMORDERS  20260527140535123"), 1, 2, 3)
@@ -168,7 +171,7 @@ Log:
 	}
 }
 
-func TestAnonymiseDocuments(t *testing.T) {
+func TestAnonymiseMultiplatformsOutput(t *testing.T) {
 	transcript, err := parseText(`>>> QMGR QM1 multiplatforms
 >>> MQSC QM1: DISPLAY QMSTATUS ALL
 QMNAME(QM1)  LOGTYPE(LINEAR)  CURRLOG(S0000130.LOG)  RECLOG(S0000112.LOG)  MEDIALOG(S0000104.LOG) HOSTNAME(pay1.bank.example)
@@ -237,8 +240,8 @@ func TestPseudonyms(t *testing.T) {
 		}
 		for i, name := range names {
 			pseudonym := got[i].Name
-			kept := newLexicon(nil).isKept(name)
-			if kept != (pseudonym == name) || used[pseudonym] || !kept && known[pseudonym] || shape(pseudonym) != shape(name) {
+			kept := newLexicon(nil).isExempt(name)
+			if kept != (pseudonym == name) || used[pseudonym] || !kept && known[pseudonym] || characterClasses(pseudonym) != characterClasses(name) {
 				t.Fatalf("%s became %s", name, pseudonym)
 			}
 			used[pseudonym] = true
@@ -246,8 +249,8 @@ func TestPseudonyms(t *testing.T) {
 	})
 }
 
-// shape replaces each letter by A and each digit by 0.
-func shape(name string) string {
+// characterClasses replaces each letter by A and each digit by 0.
+func characterClasses(name string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r >= 'A' && r <= 'Z':
@@ -271,7 +274,8 @@ func TestPseudonymsDependOnKey(t *testing.T) {
 	}
 }
 
-// No response causes a panic or gains lines.
+// Anonymise must not panic on any response, nor add lines to it (apart from a final
+// newline).
 func FuzzAnonymise(f *testing.F) {
 	f.Add("A,JOURNAL_LIBRARY,MESSAGE_TEXT\n1,QMORDERS,\"receiver AMQA000008QMORDERS  2026\"\n")
 	f.Add("QMNAME(ORDERS) CONNAME('a(1)',b) DESCR('x') {\"host\":\"y\"} /var/ORDERS 'q'\n")
@@ -288,6 +292,8 @@ func FuzzAnonymise(f *testing.F) {
 	})
 }
 
+// The INCARNATION column of a stored copy identifies the log that it came from. Its qmid
+// must still match the anonymised QMID, and its times must be unchanged.
 func TestAnonymiseKeepsLogIdentity(t *testing.T) {
 	const times = "; begun=2026-05-02 09:10:11 <0:0:40:100>; since=2026-05-01T09:10:11; life=2026-04-01T00:00:00.5Z"
 	original, err := Parse("test", strings.NewReader(`>>> QMGR PAYROLL multiplatforms
@@ -319,8 +325,9 @@ func anonymiseLine(t *testing.T, line string) string {
 	return strings.TrimSuffix(string(got.entries[0].(*block).body), "\n")
 }
 
-// Addresses are recognised by their form alone.
-func TestUnknownAddressesAreHidden(t *testing.T) {
+// Host names, addresses, paths and attribute values are hidden even if they occur nowhere
+// else in the transcript. Each line maps to the words that must disappear from it.
+func TestAnonymiseHidesUnknownAddresses(t *testing.T) {
 	for line, secrets := range map[string]string{
 		"host db7.acme.example is down":              "db7 acme example",
 		"call hans.mueller@acme.de now":              "hans mueller acme",
@@ -352,7 +359,7 @@ func TestUnknownAddressesAreHidden(t *testing.T) {
 }
 
 // Keywords, and text that only resembles an address, are kept.
-func TestHarmlessTextIsKept(t *testing.T) {
+func TestAnonymiseKeepsKeywordsAndNumbers(t *testing.T) {
 	for _, line := range []string{
 		"AMQ8705I: Display Queue Manager Status Details.",
 		"   STATUS(RUNNING)   TYPE(QUEUE)   LOGTYPE(LINEAR)   UOWSTATE(ACTIVE)   UOWLOG(AMQA000042)   LOGPATH( )",

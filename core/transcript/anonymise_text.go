@@ -7,7 +7,8 @@ import (
 	"unicode"
 )
 
-// strictness selects how words that are not known names are treated.
+// strictness selects how free text is treated, apart from the known names (those
+// collected in the first pass), which are always replaced.
 type strictness uint8
 
 const (
@@ -20,12 +21,13 @@ var (
 	// textToken matches a token of free text: a timestamp, a URL, or a word with the
 	// punctuation used in names, paths and addresses.
 	textToken = regexp.MustCompile(`[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}[.:][0-9]{2}[.:][0-9]{2}([.,][0-9]+)?|[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>()` + "`" + `]+|[\pL\pN_.$#@%!&/\\*:+~-]+`)
-	// harmless matches numbers, times and message IDs.
-	harmless = regexp.MustCompile(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
+	// numberTimeOrMessageID matches words that cannot be names.
+	numberTimeOrMessageID = regexp.MustCompile(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
 	// wordRun matches an alphanumeric word.
 	wordRun = regexp.MustCompile(`[\pL\pN]+`)
-	// trailingTimestamp matches a word that ends in a timestamp. Substitution data has
-	// fixed-width fields, so no blank follows a ten-character library name.
+	// trailingTimestamp matches a word that ends in a timestamp. The substitution data of
+	// an IBM i message has fixed-width fields, so no blank separates a ten-character
+	// library name from the time that follows it.
 	trailingTimestamp = regexp.MustCompile(`^(.*[^0-9])([0-9]{13,})$`)
 	// segmentNameForm matches an IBM i object name or a data set name.
 	segmentNameForm = regexp.MustCompile(`^[A-Za-z0-9_#$@.*]{1,44}$`)
@@ -35,18 +37,18 @@ var (
 
 func isLetter(r rune) bool { return unicode.IsLetter(r) }
 
-// name returns the pseudonym of a name, or collects the name in the first pass. An
+// rewriteName returns the pseudonym of a name, or collects the name in the first pass. An
 // IBM-supplied name is kept, except for known names inside it.
-func (s *scrubber) name(name string) string {
+func (s *scrubber) rewriteName(name string) string {
 	bare := strings.TrimSpace(name)
 	folded := strings.ToUpper(bare)
 	switch {
 	case folded == "" || ibmSupplied[folded]:
 		return name
-	case s.lexicon.isKept(folded):
-		return s.knownNames(name)
+	case s.lexicon.isExempt(folded):
+		return s.rewriteKnownNames(name)
 	case s.lexicon.zos && dataSetForm.MatchString(bare):
-		return strings.Replace(name, bare, s.dataSet(bare), 1)
+		return strings.Replace(name, bare, s.rewriteDataSet(bare), 1)
 	case s.collecting:
 		s.lexicon.collect(folded)
 		return name
@@ -55,75 +57,77 @@ func (s *scrubber) name(name string) string {
 	return strings.Replace(name, bare, pseudonym, 1)
 }
 
-// maybeName is like name, but keeps numbers, times, vocabulary words and single
-// characters unless they are known names.
-func (s *scrubber) maybeName(word string) string {
+// rewriteIfName rewrites a word that may or may not be a name. Numbers, times, words in
+// vocabulary and single characters are kept unless they are known names; any other word
+// is passed to rewriteName.
+func (s *scrubber) rewriteIfName(word string) string {
 	bare := strings.TrimSpace(word)
 	if pseudonym, known := s.lexicon.pseudonym(bare); known {
 		return strings.Replace(word, bare, pseudonym, 1)
 	}
 	if ipv4.MatchString(bare) {
-		return s.name(word)
+		return s.rewriteName(word)
 	}
-	if len([]rune(bare)) < 2 || s.lexicon.zos && isAmount(bare) || harmless.MatchString(bare) || vocabulary[strings.ToUpper(bare)] {
+	if len([]rune(bare)) < 2 || s.lexicon.zos && isLogPositionOrSize(bare) || numberTimeOrMessageID.MatchString(bare) || vocabulary[strings.ToUpper(bare)] {
 		return word
 	}
-	return s.name(word)
+	return s.rewriteName(word)
 }
 
-// knownNames replaces only the known names in text.
-func (s *scrubber) knownNames(text string) string {
+// rewriteKnownNames replaces only the known names in text.
+func (s *scrubber) rewriteKnownNames(text string) string {
 	if s.collecting {
 		return text
 	}
-	return s.lexicon.rename(text)
+	return s.lexicon.replaceKnownNames(text)
 }
 
-// segment keeps a segment name, except for known names inside it. A qualifier, as in
-// LIBRARY/RECEIVER, is treated as a name.
-func (s *scrubber) segment(text string) string {
+// rewriteSegment rewrites the name of a receiver, extent or archive log. The name is
+// kept, except for known names inside it. The library in LIBRARY/RECEIVER is replaced.
+func (s *scrubber) rewriteSegment(text string) string {
 	nameStart := strings.LastIndexByte(text, '/') + 1
 	qualifier, name := text[:nameStart], text[nameStart:]
 	if !segmentNameForm.MatchString(strings.TrimSpace(name)) {
-		return s.freeText(text, strict)
+		return s.rewriteFreeText(text, strict)
 	}
 	if s.collecting {
 		s.lexicon.segments[strings.ToUpper(strings.TrimSpace(name))] = true
 	}
-	return innerPart.ReplaceAllStringFunc(qualifier, s.name) + s.knownNames(name)
+	return innerPart.ReplaceAllStringFunc(qualifier, s.rewriteName) + s.rewriteKnownNames(name)
 }
 
-// freeText replaces known names, addresses and absolute paths by pseudonyms, and keeps
-// segment names and times.
-func (s *scrubber) freeText(text string, level strictness) string {
+// rewriteFreeText replaces known names, addresses and absolute paths by pseudonyms, and
+// keeps segment names and times.
+func (s *scrubber) rewriteFreeText(text string, level strictness) string {
 	return textToken.ReplaceAllStringFunc(text, func(token string) string {
 		key := tokenKey{token, level}
 		rewritten, ok := s.tokenCache[key]
 		if !ok {
-			rewritten = s.token(token, level)
+			rewritten = s.rewriteToken(token, level)
 			s.tokenCache[key] = rewritten
 		}
 		return rewritten
 	})
 }
 
-// noteTag matches the key=value tags that "mqhk note" adds to a group's notes for plans
-// to read.
+// noteTag matches the key=value tags, such as log positions, that "mqhk note" appends to
+// the text of a queue-sharing group's notes. Plans read these tags, so they must not be
+// masked.
 var noteTag = regexp.MustCompile(`\b(?:(?:restart|offline|pagesets|unit|copied|lrsn)=[0-9A-F]{12}(?:[0-9A-F]{4})?\b|qsg=(\S{1,4})$)`)
 
-// userText rewrites text written by a person, and keeps its note tags.
-func (s *scrubber) userText(text string) string {
+// rewriteUserText rewrites text written by a person, and keeps its note tags.
+func (s *scrubber) rewriteUserText(text string) string {
 	var out strings.Builder
 	end := 0
 	for _, match := range noteTag.FindAllStringSubmatchIndex(text, -1) {
 		tag := text[match[0]:match[1]]
 		if group := match[2]; group >= 0 {
-			tag = text[match[0]:group] + s.name(text[group:match[1]])
+			tag = text[match[0]:group] + s.rewriteName(text[group:match[1]])
 		}
-		out.WriteString(s.freeText(text[end:match[0]], personal) + tag)
+		out.WriteString(s.rewriteFreeText(text[end:match[0]], personal) + tag)
 		end = match[1]
 	}
-	return out.String() + s.freeText(text[end:], personal)
+	return out.String() + s.rewriteFreeText(text[end:], personal)
 }
 
 // tokenKey is the key of the token cache.
@@ -132,32 +136,32 @@ type tokenKey struct {
 	level strictness
 }
 
-// token rewrites one token of free text.
-func (s *scrubber) token(token string, level strictness) string {
+// rewriteToken rewrites one token of free text.
+func (s *scrubber) rewriteToken(token string, level strictness) string {
 	bare := strings.TrimRight(token, ".:,;!-")
 	tail := token[len(bare):]
 	if strings.Contains(bare, "://") {
-		return s.url(bare) + tail
+		return s.rewriteURL(bare) + tail
 	}
 	if pseudonym, known := s.lexicon.pseudonym(bare); known {
 		return pseudonym + tail
 	}
-	if ip, ok := s.ipv6(bare); ok {
+	if ip, ok := s.rewriteIPv6(bare); ok {
 		return ip + tail
 	}
 	switch {
-	case harmless.MatchString(bare):
-		return s.number(bare, level) + tail
+	case numberTimeOrMessageID.MatchString(bare):
+		return s.rewriteNumber(bare, level) + tail
 	case emailAddress.MatchString(bare):
-		return s.name(bare) + tail
+		return s.rewriteName(bare) + tail
 	case absolutePath.MatchString(bare):
-		return s.path(bare) + tail
+		return s.rewritePath(bare) + tail
 	}
-	return innerPart.ReplaceAllStringFunc(bare, func(part string) string { return s.word(part, level) }) + tail
+	return innerPart.ReplaceAllStringFunc(bare, func(part string) string { return s.rewriteWord(part, level) }) + tail
 }
 
-// number rewrites a time, a message ID or text without letters.
-func (s *scrubber) number(text string, level strictness) string {
+// rewriteNumber rewrites a time, a message ID or text without letters.
+func (s *scrubber) rewriteNumber(text string, level strictness) string {
 	letters := strings.ContainsFunc(text, isLetter)
 	if level == personal && !letters && !timestamp.MatchString(text) && !timeOfDay.MatchString(text) {
 		return mask(text)
@@ -165,21 +169,23 @@ func (s *scrubber) number(text string, level strictness) string {
 	if letters {
 		return text
 	}
-	return s.addresses(text)
+	return s.rewriteIPv4Addresses(text)
 }
 
-func (s *scrubber) word(word string, level strictness) string {
+// rewriteWord rewrites a word, after splitting off a leading segment name or a trailing
+// timestamp that adjoins it without a blank.
+func (s *scrubber) rewriteWord(word string, level strictness) string {
 	if length := segmentNameLength([]rune(strings.ToUpper(word))); length > 0 && length < len(word) && isWordRune(rune(word[length])) {
-		return word[:length] + s.word(word[length:], level)
+		return word[:length] + s.rewriteWord(word[length:], level)
 	}
 	if m := trailingTimestamp.FindStringSubmatch(word); m != nil {
-		return s.word(m[1], level) + m[2]
+		return s.rewriteWord(m[1], level) + m[2]
 	}
-	return s.bareWord(word, level)
+	return s.rewriteBareWord(word, level)
 }
 
-// bareWord rewrites a word with no adjacent fixed-width field.
-func (s *scrubber) bareWord(word string, level strictness) string {
+// rewriteBareWord rewrites a word with no adjacent fixed-width field.
+func (s *scrubber) rewriteBareWord(word string, level strictness) string {
 	bare := strings.TrimRight(word, ".!-")
 	tail := word[len(bare):]
 	if pseudonym, known := s.lexicon.pseudonym(bare); known {
@@ -187,22 +193,22 @@ func (s *scrubber) bareWord(word string, level strictness) string {
 	}
 	folded := strings.ToUpper(bare)
 	switch {
-	case harmless.MatchString(bare):
-		return s.number(bare, level) + tail
+	case numberTimeOrMessageID.MatchString(bare):
+		return s.rewriteNumber(bare, level) + tail
 	case ibmSupplied[folded], vocabulary[folded]:
 		return word
 	case isDottedName(bare):
-		return s.name(bare) + tail
-	case s.lexicon.isKept(folded), s.lexicon.segments[folded], level == lenient:
-		return s.knownNames(bare) + tail
+		return s.rewriteName(bare) + tail
+	case s.lexicon.isExempt(folded), s.lexicon.segments[folded], level == lenient:
+		return s.rewriteKnownNames(bare) + tail
 	case s.collecting:
 		return word
 	}
 	return s.maskUnknown(bare, level) + tail
 }
 
-// maskUnknown replaces known names in a word and masks everything that is neither known
-// nor harmless.
+// maskUnknown replaces known names in a word and masks the rest, except for segment
+// names, vocabulary words, IBM-supplied names and (unless level is personal) numbers.
 func (s *scrubber) maskUnknown(word string, level strictness) string {
 	var out strings.Builder
 	for _, part := range s.lexicon.finder.split(word) {
@@ -226,8 +232,8 @@ func (s *scrubber) maskUnknown(word string, level strictness) string {
 	return out.String()
 }
 
-// mask hides a word. It keeps the width, because fixed-width fields may follow, and the
-// suffix that identifies a journal name.
+// mask replaces letters with x and digits with 0. It keeps the width, because fixed-width
+// fields may follow, and the suffix JRN, which identifies a journal name.
 func mask(word string) string {
 	hidden := strings.Map(func(r rune) rune {
 		switch {
@@ -268,37 +274,37 @@ var (
 // commonSchemes are URL schemes that reveal nothing about a site.
 var commonSchemes = wordSet(`TCP TLS SSL HTTP HTTPS FTP FTPS SFTP SSH LDAP LDAPS FILE AMQP AMQPS MQTT JDBC DB2 NFS SMB WSS WS`)
 
-// url rewrites a URL. A common scheme is kept; all other parts are treated as possible
-// names.
-func (s *scrubber) url(text string) string {
+// rewriteURL rewrites a URL. A common scheme is kept; all other parts are treated as
+// possible names.
+func (s *scrubber) rewriteURL(text string) string {
 	scheme, rest, _ := strings.Cut(text, "://")
 	for part := range strings.SplitSeq(scheme, ":") {
 		if !commonSchemes[strings.ToUpper(part)] {
-			scheme = s.maybeName(scheme)
+			scheme = s.rewriteIfName(scheme)
 			break
 		}
 	}
-	return scheme + "://" + urlComponent.ReplaceAllStringFunc(rest, s.urlPart)
+	return scheme + "://" + urlComponent.ReplaceAllStringFunc(rest, s.rewriteURLPart)
 }
 
 // urlComponent matches one word of a URL, or an IPv6 address in brackets.
 var urlComponent = regexp.MustCompile(`\[[^\]]*\]|[^/?&=;:,\[\]]+`)
 
-// urlPart rewrites one word of a URL.
-func (s *scrubber) urlPart(part string) string {
+// rewriteURLPart rewrites one word of a URL.
+func (s *scrubber) rewriteURLPart(part string) string {
 	if inner, ok := strings.CutPrefix(part, "["); ok {
-		ip, _ := s.ipv6(strings.TrimSuffix(inner, "]"))
+		ip, _ := s.rewriteIPv6(strings.TrimSuffix(inner, "]"))
 		return "[" + ip + "]"
 	}
 	if standardPathParts[strings.ToUpper(part)] {
 		return part
 	}
-	return s.maybeName(part)
+	return s.rewriteIfName(part)
 }
 
-// ipv6 rewrites an IPv6 address with an optional zone or prefix length. It returns false
-// if text is not one.
-func (s *scrubber) ipv6(text string) (string, bool) {
+// rewriteIPv6 rewrites an IPv6 address with an optional zone or prefix length. It returns
+// false if text is not one.
+func (s *scrubber) rewriteIPv6(text string) (string, bool) {
 	bare, rest := text, ""
 	if i := strings.IndexAny(text, "/%"); i >= 0 {
 		bare, rest = text[:i], text[i:]
@@ -308,13 +314,13 @@ func (s *scrubber) ipv6(text string) (string, bool) {
 		return text, false
 	}
 	if zone, ok := strings.CutPrefix(rest, "%"); ok {
-		rest = "%" + s.maybeName(zone)
+		rest = "%" + s.rewriteIfName(zone)
 	}
-	return s.name(bare) + rest, true
+	return s.rewriteName(bare) + rest, true
 }
 
-// addresses rewrites the IPv4 addresses in a word without letters.
-func (s *scrubber) addresses(word string) string {
+// rewriteIPv4Addresses rewrites the IPv4 addresses in a word without letters.
+func (s *scrubber) rewriteIPv4Addresses(word string) string {
 	if timestamp.MatchString(word) {
 		return word
 	}
@@ -323,7 +329,7 @@ func (s *scrubber) addresses(word string) string {
 		if !ipv4.MatchString(bare) {
 			return run
 		}
-		return s.name(bare) + run[len(bare):]
+		return s.rewriteName(bare) + run[len(bare):]
 	})
 }
 

@@ -27,7 +27,8 @@ const (
 const minEmbeddedLength = 5
 
 // add inserts an upper-case name. A name without letters is ignored, since it would match
-// numbers. A fragment of a name never matches inside longer words.
+// numbers. If isFragment is true, name is only part of a name (SIEMENS of TO.SIEMENS) and
+// matches only as a whole word.
 func (f *finder) add(name string, isFragment bool) {
 	if !strings.ContainsFunc(name, unicode.IsLetter) {
 		return

@@ -13,6 +13,7 @@ func TestFinderSplit(t *testing.T) {
 	for _, name := range []string{"ACMEBANK", "ACMEBANK.IN", "AB", "QMACMEBANK", "4711", "10.1.2.3"} {
 		f.add(name, false)
 	}
+	// SIEMENS is added as a fragment of a name, so it matches only as a whole word.
 	f.add("SIEMENS", true)
 	// In the expected text, <...> marks a known name and [...] a segment name.
 	for text, want := range map[string]string{

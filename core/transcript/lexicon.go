@@ -23,7 +23,7 @@ type lexicon struct {
 	segments   map[string]bool   // segment names, kept except for names inside them
 	words      map[string]bool   // every word of the transcript; pseudonyms avoid these
 	pseudonyms map[string]string // by name
-	taken      map[string]bool   // pseudonyms in use
+	assigned   map[string]bool   // pseudonyms in use
 	finder     *finder           // for names and fragments; built after the first pass
 
 	// z/OS only: whether any target is on z/OS, the group names, and the queue manager
@@ -31,8 +31,8 @@ type lexicon struct {
 	zos      bool
 	groups   []string
 	managers map[string]bool
-	// byLength lists the keys of managers, longest first.
-	byLength []string
+	// managersLongestFirst lists the keys of managers, longest first.
+	managersLongestFirst []string
 
 	qualifiers          map[string]bool // short data set qualifiers, not replaced elsewhere
 	qualifierPseudonyms map[string]string
@@ -41,7 +41,7 @@ type lexicon struct {
 func newLexicon(key []byte) *lexicon {
 	return &lexicon{
 		key: key, names: map[string]bool{}, fragments: map[string]bool{}, segments: map[string]bool{}, words: map[string]bool{},
-		pseudonyms: map[string]string{}, taken: map[string]bool{}, finder: &finder{},
+		pseudonyms: map[string]string{}, assigned: map[string]bool{}, finder: &finder{},
 		managers: map[string]bool{}, qualifiers: map[string]bool{}, qualifierPseudonyms: map[string]string{},
 	}
 }
@@ -54,8 +54,8 @@ var ibmSupplied = wordSet(`QSYS QSYS2 QMQM QMQMADM QMQMMSG QSYSOPR QGPL QTEMP QU
 // Docs "Queue manager journals on IBM i"), log extents and system queues.
 var ibmSuppliedForm = regexp.MustCompile(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
 
-// isKept reports whether an upper-case name is exempt from replacement.
-func (l *lexicon) isKept(name string) bool {
+// isExempt reports whether an upper-case name is exempt from replacement.
+func (l *lexicon) isExempt(name string) bool {
 	return ibmSupplied[name] || ibmSuppliedForm.MatchString(name)
 }
 
@@ -66,7 +66,7 @@ func (l *lexicon) collect(name string) {
 	parts := strings.FieldsFunc(name, func(r rune) bool { return !isWordRune(r) })
 	for _, part := range parts {
 		isRevealing := len([]rune(part)) >= minEmbeddedLength && strings.ContainsFunc(part, unicode.IsLetter)
-		if len(parts) > 1 && isRevealing && !vocabulary[part] && !l.isKept(part) && !harmless.MatchString(part) {
+		if len(parts) > 1 && isRevealing && !vocabulary[part] && !l.isExempt(part) && !numberTimeOrMessageID.MatchString(part) {
 			l.fragments[part] = true
 		}
 	}
@@ -87,7 +87,7 @@ func (l *lexicon) assignAll(t *Transcript) error {
 	managers := t.managers()
 	for manager, hasLibrary := range managers {
 		l.names[directoryOf(manager)] = true
-		if hasLibrary && !l.isKept(libraryOf(manager)) {
+		if hasLibrary && !l.isExempt(libraryOf(manager)) {
 			l.names[libraryOf(manager)] = true
 		}
 	}
@@ -111,7 +111,7 @@ func (l *lexicon) assignAll(t *Transcript) error {
 // buildFinder adds all names to be replaced to the finder.
 func (l *lexicon) buildFinder() {
 	for name := range l.names {
-		if !l.isKept(name) {
+		if !l.isExempt(name) {
 			l.finder.add(name, false)
 		}
 	}
@@ -146,7 +146,7 @@ func (t *Transcript) managers() map[string]bool {
 // assignManager assigns a queue manager's pseudonym and derives those of its library and
 // directory from it, as MQ derives the real names.
 func (l *lexicon) assignManager(manager string) error {
-	hasLibrary := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isKept(libraryOf(manager))
+	hasLibrary := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isExempt(libraryOf(manager))
 	err := l.assignName(manager, func(pseudonym string) bool {
 		return !hasLibrary || l.isFree(libraryOf(manager), libraryOf(pseudonym), true)
 	})
@@ -182,8 +182,9 @@ func directoryOf(manager string) string {
 	return strings.NewReplacer(".", "!", "/", "&").Replace(manager)
 }
 
-// rename replaces the known names in text. Segment names are kept.
-func (l *lexicon) rename(text string) string {
+// replaceKnownNames replaces the collected names in text with their pseudonyms. Segment
+// names are kept.
+func (l *lexicon) replaceKnownNames(text string) string {
 	var out strings.Builder
 	for _, part := range l.finder.split(text) {
 		if part.kind == knownName {
@@ -194,8 +195,9 @@ func (l *lexicon) rename(text string) string {
 	return out.String()
 }
 
-// Limits on the search for a free pseudonym. For a short name every candidate may be a
-// word of the transcript, so such words are accepted after strictAttempts.
+// Limits on the search for a free pseudonym. The first strictAttempts candidates are
+// rejected if they already occur as a word in the transcript. Later ones are not, because
+// for a short name every candidate may be such a word.
 const (
 	maxAttempts    = 2000
 	strictAttempts = 1000
@@ -203,7 +205,7 @@ const (
 
 // assignName assigns a free pseudonym for which accept returns true.
 func (l *lexicon) assignName(name string, accept func(string) bool) error {
-	if l.pseudonyms[name] != "" || l.isKept(name) {
+	if l.pseudonyms[name] != "" || l.isExempt(name) {
 		return nil
 	}
 	for attempt := range uint32(maxAttempts) {
@@ -219,13 +221,13 @@ func (l *lexicon) assignName(name string, accept func(string) bool) error {
 // isFree reports whether a pseudonym is unused, contains no real name and has no special
 // meaning.
 func (l *lexicon) isFree(name, pseudonym string, avoidWords bool) bool {
-	return pseudonym != name && !l.names[pseudonym] && !l.fragments[pseudonym] && !l.taken[pseudonym] && !l.segments[pseudonym] &&
-		!l.isKept(pseudonym) && !vocabulary[pseudonym] && !(avoidWords && l.words[pseudonym]) && !l.finder.containsName(pseudonym) &&
+	return pseudonym != name && !l.names[pseudonym] && !l.fragments[pseudonym] && !l.assigned[pseudonym] && !l.segments[pseudonym] &&
+		!l.isExempt(pseudonym) && !vocabulary[pseudonym] && !(avoidWords && l.words[pseudonym]) && !l.finder.containsName(pseudonym) &&
 		strings.Contains(pseudonym, journalMark) == strings.Contains(name, journalMark) && segmentNameLength([]rune(pseudonym)) == 0
 }
 
 func (l *lexicon) assign(name, pseudonym string) {
-	l.pseudonyms[name], l.taken[pseudonym] = pseudonym, true
+	l.pseudonyms[name], l.assigned[pseudonym] = pseudonym, true
 }
 
 // journalMark is kept in every pseudonym, because plans use it to recognise messages
@@ -262,7 +264,7 @@ func (l *lexicon) generate(name string, attempt uint32) string {
 func (l *lexicon) pseudonym(name string) (string, bool) {
 	folded := strings.ToUpper(name)
 	upper := l.pseudonyms[folded]
-	if upper == "" || l.isKept(folded) {
+	if upper == "" || l.isExempt(folded) {
 		return name, false
 	}
 	out, original := []rune(upper), []rune(name)

@@ -278,7 +278,8 @@ func dumpEntries(t *Transcript) []string {
 	return out
 }
 
-// The whole input is read, whatever the expected size and chunking.
+// readAll returns the whole input even if the expected size is wrong, and however the
+// reader splits the data.
 func TestReadAll(t *testing.T) {
 	text := []byte(strings.Repeat("0123456789", 100))
 	for _, expected := range []int64{0, 1, 999, 1000, 1001, 5000} {
@@ -365,9 +366,9 @@ func TestClockErrors(t *testing.T) {
 	}
 }
 
-// TestCollectorLayout parses sample collector output, which the collector's tests
-// maintain.
-func TestCollectorLayout(t *testing.T) {
+// TestParseCollectorOutput parses sample output of the collector script. The file is
+// maintained by the tests in core/collector.
+func TestParseCollectorOutput(t *testing.T) {
 	got, err := Open("../collector/testdata/orders.mqt")
 	if err != nil {
 		t.Fatal(err)

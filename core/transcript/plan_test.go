@@ -12,7 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// journalPlan returns the observed data and the retention decision as text.
+// journalPlan reads the IBM i journal from transcript, decides which receivers are
+// eligible for deletion, and returns both results as text for comparison.
 func journalPlan(t *testing.T, transcript *Transcript) string {
 	t.Helper()
 	target := transcript.Targets()[0]
@@ -27,7 +28,8 @@ func journalPlan(t *testing.T, transcript *Transcript) string {
 	return fmt.Sprintf("%+v\n%+v", got.Inventory, decision)
 }
 
-// holdReason matches the free-text reason of a hold, which is masked.
+// holdReason matches the reason of hold 7 in the test transcripts. Anonymise masks that
+// text, so it is removed before plans are compared.
 var holdReason = regexp.MustCompile(`hold 7 [^})]*`)
 
 func TestAnonymisePreservesJournalPlan(t *testing.T) {

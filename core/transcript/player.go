@@ -13,7 +13,7 @@ import (
 )
 
 // Player answers queries from a transcript. Like a connection to a real system, it
-// classifies each query first and rejects any that is not a display.
+// classifies each query first and rejects any that is not a read-only display command.
 type Player struct {
 	exact    map[queryKey][]response // by query text
 	general  map[queryKey][]response // blocks that name only a verb and object
@@ -61,25 +61,28 @@ func (b *block) key() queryKey {
 	return queryKey{language: b.language, manager: b.manager, text: classify.Canonical(b.language, b.text)}
 }
 
-// generalKey returns the key of a block that answers every form of the query. It returns
-// false for languages whose queries have only one form.
+// generalKey returns the key under which a block that names only the verb and object of
+// b's query is stored. Such a block, for example DISPLAY QMSTATUS, answers that query
+// with any parameters. It returns false for languages whose queries have no verb and
+// object.
 func (b *block) generalKey() (queryKey, bool) {
 	form := classify.VerbObject(b.language, b.text)
 	return queryKey{language: b.language, manager: b.manager, text: classify.Fold(form)}, form != ""
 }
 
-// Query responds from the block with the same text, ignoring case and white space; else
-// from one that names only the verb and object; else from one without a query. A repeated
-// query gets the next matching block, and finally keeps getting the last. Failing these,
-// a LISTCAT ENTRIES query gets all such blocks combined. A query for parts of HISTORY
-// gets all of it. Queue manager names are case-sensitive, as in MQ.
+// Query returns the body of the block with the same query text, ignoring case and white
+// space. If there is none, it uses a block that names only the verb and object, and then
+// a block without a query. If there is still none, a LISTCAT ENTRIES query gets all
+// LISTCAT ENTRIES blocks combined. A repeated query gets the next matching block each
+// time, and then the last one again. A query for parts of HISTORY gets all of it. Queue
+// manager names are case-sensitive, as in MQ.
 //
 // Response.At is the time of the last preceding CLOCK line for the queue manager, else of
 // the last one without a name, else zero.
 //
-// The error is [mq.RefusedError] for a query that is not a display, [mq.QueryError] for an ERROR
-// block, and [mq.NoResponseError] if no block matches. An unmatched query for agent state
-// gets an empty response instead.
+// The error is [mq.RefusedError] for a query that is not a display, [mq.QueryError] for
+// an ERROR block, and [mq.NoResponseError] if no block matches. An unmatched query for
+// agent state gets an empty response instead.
 func (p *Player) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, fmt.Errorf("querying %s: %w", q, err)

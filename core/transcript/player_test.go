@@ -41,7 +41,7 @@ func TestPlayer(t *testing.T) {
 	tests := []struct {
 		language mq.Language
 		text     string
-		want     []string
+		want     []string // the responses when the query is sent repeatedly
 	}{
 		{mq.MQSC, "DISPLAY QMSTATUS LOG", []string{"log 1\n", "log 2\n", "log 2\n"}},
 		{mq.MQSC, " display  qmstatus\tlog ", []string{"log 1\n", "log 2\n"}},
@@ -64,7 +64,8 @@ func TestPlayer(t *testing.T) {
 	}
 }
 
-// Two forms of a query that match the same general blocks both start with the first.
+// Two queries that differ only in their conditions are both answered by the two
+// QSYS2.JOURNAL_INFO blocks. Each query starts with the first block.
 func TestQueryFormsHaveSeparateCounters(t *testing.T) {
 	transcript, err := parseText(playerTranscript, nil)
 	if err != nil {

@@ -116,7 +116,7 @@ func (r *Recorder) Transcript() *Transcript {
 	}
 	latest := clocks{}
 	for i, e := range r.events {
-		if e.language.ServedByAgent() && !r.keepAgentEvent(i) {
+		if e.language.ServedByAgent() && !r.shouldKeepAgentEvent(i) {
 			continue
 		}
 		if e.unanswered {
@@ -135,10 +135,12 @@ func (r *Recorder) Transcript() *Transcript {
 	return t
 }
 
-// keepAgentEvent reports whether to keep agent-state event i: it must agree with the last
-// failure or, if there is none, the last response. An empty response to a non-standard
-// query from a third-party plugin replays the same without a block.
-func (r *Recorder) keepAgentEvent(i int) bool {
+// shouldKeepAgentEvent reports whether event i, a query for agent state such as holds,
+// belongs in the transcript. Parse rejects conflicting blocks of agent state, so the
+// event must agree with the last failure of the same query or, if there is none, with the
+// last response. A non-standard query from a third-party plugin is omitted if its
+// response is empty, because a missing block also replays as empty.
+func (r *Recorder) shouldKeepAgentEvent(i int) bool {
 	e := r.events[i]
 	if !e.isAgentQuery() {
 		return e.failed || len(bytes.TrimSpace(e.body)) > 0

@@ -73,6 +73,8 @@ func TestRecordReplayRoundTrip(t *testing.T) {
 			_, _ = r.Query(context.Background(), reply.q)
 		}
 		recorded := r.Transcript()
+		// A query that contains " # " cannot be written in a header, where it would start
+		// a comment. Such a recording is replayed without being written and parsed.
 		if !strings.Contains(strings.Join(dumpEntries(recorded), "\n"), " # ") {
 			reparsed, err := Parse("again", strings.NewReader(canonicalText(t, recorded)), nil)
 			if err != nil {
@@ -88,8 +90,9 @@ func TestRecordReplayRoundTrip(t *testing.T) {
 	})
 }
 
-// withConstantAgentState makes all agent-state replies identical and for the declared
-// queue manager.
+// withConstantAgentState makes all replies to queries for agent state (here, holds)
+// identical and addresses them to QM1, the only declared queue manager. Otherwise the
+// recorder would drop conflicting replies, or the transcript could not be written.
 func withConstantAgentState(replies []reply) []reply {
 	var first *reply
 	for i := range replies {
@@ -160,7 +163,8 @@ func TestWriteToRejectsUnrepresentableQuery(t *testing.T) {
 	}
 }
 
-// Partial HISTORY responses are merged into one block without duplicate rows.
+// Each query asks for different samples of HISTORY. The responses are merged into one
+// block without duplicate rows, which then answers any HISTORY query.
 func TestRecorderMergesHistory(t *testing.T) {
 	querier := &fakeQuerier{replies: []reply{{}, {body: []byte("AT,KIND\n1,a")}, {body: []byte("AT,KIND\n1,a\n2,b\n")}}}
 	r := NewRecorder(querier, []mq.Target{{Name: "QSG1", Platform: mq.ZOS, Group: true}})

@@ -41,7 +41,8 @@ var vocabulary = wordSet(`
 var enumeratedAttributes = wordSet(`STATUS STATE TYPE LOGTYPE UOWSTATE UOWTYPE APPLTYPE CMDSERV CHINIT STANDBY HA LDAPCONN PLATFORM PERMIT MODE
 	RETAINED IMGSCHED QTYPE CHLTYPE TRPTYPE DEFTYPE USAGE GET PUT MONQ URTYPE ASTATE CONNOPTS OBJTYPE QSGDISP`)
 
-// versionAttributes hold numbers that look like addresses.
+// versionAttributes lists the attributes that hold version numbers, such as 9.3.0.15,
+// which must not be mistaken for IPv4 addresses.
 var versionAttributes = wordSet(`VRMF VERSION INSTVER CMDLEVEL IBM_VERSION RELEASE LEVEL`)
 
 // segmentAttributes hold segment names.

@@ -65,8 +65,10 @@ func (p *parser) warnUndeclared(declared []string) {
 // by [classify.Canonical], and captures the object name.
 var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
 
-// warnIgnoredGroupBlocks warns of blocks that group plans ignore: they query all
-// structures together, and send each query only once.
+// warnIgnoredGroupBlocks warns of blocks that a plan for a queue-sharing group would
+// never read. Such a plan queries all structures together with (*), so it ignores a block
+// for a single structure. It also sends each query only once, so it ignores a second
+// response.
 func (p *parser) warnIgnoredGroupBlocks() {
 	first := map[queryKey]*block{}
 	for i, e := range p.entries {

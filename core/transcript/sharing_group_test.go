@@ -15,7 +15,7 @@ import (
 
 const groupExample = "../../examples/qsg1.mqt"
 
-// readGroup observes the only group of a transcript.
+// readGroup reads the state of the only queue-sharing group in a transcript.
 func readGroup(t *testing.T, source *transcript.Transcript) zos.Group {
 	t.Helper()
 	g, err := zos.Read(t.Context(), source.Player(), source.Targets()[0], zos.Everything)
@@ -25,8 +25,10 @@ func readGroup(t *testing.T, source *transcript.Transcript) zos.Group {
 	return g
 }
 
-// namelessValues returns a group's observed values without names, sorted.
-func namelessValues(g zos.Group) []string {
+// valuesWithoutNames returns the sorted statuses, log positions, times and sizes observed
+// in a queue-sharing group. Anonymising must not change these. cmp.Diff against a zero
+// value serves only to format a value.
+func valuesWithoutNames(g zos.Group) []string {
 	var all []string
 	add := func(parts ...string) { all = append(all, strings.Join(parts, " ")) }
 	for _, s := range g.Structures {
@@ -78,7 +80,7 @@ func TestAnonymiseGroup(t *testing.T) {
 	for _, f := range after.Findings {
 		t.Errorf("%s: %s", f.Code, f.Text)
 	}
-	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" {
+	if diff := cmp.Diff(valuesWithoutNames(before), valuesWithoutNames(after)); diff != "" {
 		t.Error(diff)
 	}
 	for i, m := range after.Members {
@@ -112,7 +114,7 @@ func TestRecordGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	after := readGroup(t, reparsed)
-	if diff := cmp.Diff(namelessValues(before), namelessValues(after)); diff != "" || len(after.Findings) > 0 {
+	if diff := cmp.Diff(valuesWithoutNames(before), valuesWithoutNames(after)); diff != "" || len(after.Findings) > 0 {
 		t.Errorf("%v %s", after.Findings, diff)
 	}
 	if diff := cmp.Diff([]string{"QMA1", "QMA2", "QMBK"}, reparsed.Targets()[0].Members); diff != "" {

@@ -1,0 +1,230 @@
+package transcript
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+)
+
+var (
+	// dataSetForm matches a z/OS data set name: qualifiers separated by dots. A qualifier
+	// may be an asterisk, as in the DSGROUP attribute of DEFINE CFSTRUCT, where it stands
+	// for the owning queue manager.
+	dataSetForm = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.([A-Z@#$][A-Z0-9@#$-]{0,7}|\*))+$`)
+	// genericQualifier matches qualifiers that are kept because they only describe a data
+	// set's purpose: log copies, archive numbers and times, page sets.
+	genericQualifier = regexp.MustCompile(`^(\*|LOGCOPY[12]|ARCLOG[12]|ARC[12]|BSDS[0-9]{0,2}|DS[0-9]{2,3}|SMDS|DATA|PSID[0-9]{2}|[ABDT][0-9]{5,7})$`)
+	// logPosition matches a position in a z/OS log: a relative byte address (RBA) or log
+	// record sequence number (LRSN).
+	logPosition = regexp.MustCompile(`^[0-9A-F]*[0-9][0-9A-F]*[0-9][0-9A-F]*$`)
+
+	sizeValue = regexp.MustCompile(`^[0-9]+[KMG]$`)
+
+	// listcatField matches a LISTCAT field: label, dashes, value.
+	listcatField = regexp.MustCompile(`([A-Z][A-Z0-9/]*(?:-[A-Z0-9]+)*)( ?-{2,} ?)([^\s-]\S*)`)
+	// hardcopyLinePrefix matches the start of a line of the z/OS hardcopy log (SYSLOG).
+	// Group 2 is the system name and group 4 the job.
+	hardcopyLinePrefix = regexp.MustCompile(`^( ?[NMWXO][A-Z]? +[0-9A-F]{7,8} +)([A-Z0-9@#$]{1,8})( +[0-9]{5,7} [0-9:.]{11} +)([A-Z0-9@#$]{1,8})( +[0-9A-F]{8} )`)
+	// groupRow matches a row of DISPLAY GROUP. Group 2 is the Db2 subsystem name.
+	groupRow    = regexp.MustCompile(`^([A-Z0-9@#$]{1,4} +[0-9]{1,3} +\S{1,8} +(?:ACTIVE|INACTIVE|FAILED|CREATED|UNKNOWN) +[0-9]{3,4} +)([A-Z0-9@#$]{1,4})\b`)
+	volumeField = regexp.MustCompile(`\b((?:COPY[12])?VOL(?:UME|SER)?=)([A-Z0-9@#$]{1,6})\b`)
+	// These match the output of the z/OS command D XCF,STR, which displays coupling
+	// facility structures: a structure name, a coupling facility name, and a row of the
+	// table of connections.
+	xcfStructureField = regexp.MustCompile(`(STRNAME ?[=:] ?)([A-Z0-9@#$_]+)`)
+	xcfFacilityField  = regexp.MustCompile(`(CFNAME *: )(\S+)`)
+	xcfConnectionRow  = regexp.MustCompile(`^( *)CSQE(\S{4})(\S{4})(\S{0,4})( +[0-9A-F]{1,3} +[0-9A-F]{8} +)(\S+)( +)(\S+)`)
+)
+
+// catalogNameFields lists the LISTCAT fields that hold an unqualified name.
+var catalogNameFields = wordSet(`VOLSER STORAGECLASS MANAGEMENTCLASS DATACLASS DATASET-OWNER`)
+
+// isLogPositionOrSize reports whether word is an RBA or LRSN of 12 or 16 hexadecimal
+// digits, or a size with a suffix, as in DSBLOCK(256K).
+func isLogPositionOrSize(word string) bool {
+	return (len(word) == 12 || len(word) == 16) && logPosition.MatchString(word) || sizeValue.MatchString(word)
+}
+
+// groupNames returns the names of the queue-sharing groups, and whether any target is on
+// z/OS.
+func (t *Transcript) groupNames() (names []string, zos bool) {
+	for _, e := range t.entries {
+		if declared, ok := e.(*target); ok {
+			zos = zos || declared.platform == mq.ZOS
+			if declared.group {
+				names = append(names, strings.ToUpper(declared.name))
+			}
+		}
+	}
+	return names, zos
+}
+
+// rewriteDataSet rewrites a data set name one qualifier at a time, so that names with a
+// common prefix still have one, and a name pattern with an asterisk still matches the
+// same data sets.
+func (s *scrubber) rewriteDataSet(name string) string {
+	parts := strings.Split(name, ".")
+	for i, part := range parts {
+		parts[i] = s.rewriteQualifier(part)
+	}
+	return strings.Join(parts, ".")
+}
+
+// rewriteQualifier rewrites one qualifier. A queue manager or group name inside it gets
+// its usual pseudonym.
+func (s *scrubber) rewriteQualifier(part string) string {
+	switch {
+	case part == "" || genericQualifier.MatchString(part) || ibmSupplied[part] || !strings.ContainsFunc(part, isLetter):
+		return part
+	case s.lexicon.managers[part]:
+		return s.rewriteName(part)
+	}
+	for _, manager := range s.lexicon.managersLongestFirst {
+		if before, after, found := strings.Cut(part, manager); found {
+			return s.rewriteQualifier(before) + s.rewriteName(manager) + s.rewriteQualifier(after)
+		}
+	}
+	if s.collecting {
+		s.lexicon.collectQualifier(part)
+		return part
+	}
+	if pseudonym := s.lexicon.pseudonyms[part]; pseudonym != "" {
+		return pseudonym
+	}
+	return s.lexicon.qualifierPseudonyms[part]
+}
+
+// collectQualifier records a qualifier that needs a pseudonym. A distinctive one is
+// replaced wherever it occurs in the transcript. A short or common one, such as PROD, is
+// replaced only in data set names, because elsewhere it is often an ordinary word.
+func (l *lexicon) collectQualifier(part string) {
+	if len(part) >= minEmbeddedLength && !vocabulary[part] && !l.isExempt(part) {
+		l.fragments[part] = true
+		return
+	}
+	l.qualifiers[part] = true
+}
+
+// assignQualifiers assigns pseudonyms to the qualifiers that are replaced only in data
+// set names.
+func (l *lexicon) assignQualifiers() {
+	usedForQualifiers := map[string]bool{}
+	parts := make([]string, 0, len(l.qualifiers))
+	for part := range l.qualifiers {
+		parts = append(parts, part)
+	}
+	slices.Sort(parts)
+	for _, part := range parts {
+		for attempt := range uint32(maxAttempts) {
+			pseudonym := l.generate(part, attempt)
+			isFree := !usedForQualifiers[pseudonym] && !l.names[pseudonym] && !l.assigned[pseudonym] && !l.qualifiers[pseudonym] && !genericQualifier.MatchString(pseudonym)
+			if l.qualifierPseudonyms[part] = pseudonym; isFree {
+				break
+			}
+		}
+		usedForQualifiers[l.qualifierPseudonyms[part]] = true
+	}
+}
+
+// initZOS records the queue manager and group names that may occur inside z/OS names.
+func (l *lexicon) initZOS(t *Transcript) {
+	if l.groups, l.zos = t.groupNames(); !l.zos {
+		return
+	}
+	for manager := range t.managers() {
+		l.managers[manager] = true
+		l.managersLongestFirst = append(l.managersLongestFirst, manager)
+	}
+	slices.SortFunc(l.managersLongestFirst, func(a, b string) int {
+		if len(a) != len(b) {
+			return len(b) - len(a)
+		}
+		return strings.Compare(a, b)
+	})
+}
+
+// rewriteListcatLine rewrites a line of a catalog listing (IDCAMS LISTCAT), in which
+// dashes join each label to its value, as in VOLSER------MQV001.
+func (s *scrubber) rewriteListcatLine(line string) string {
+	var out strings.Builder
+	end := 0
+	for _, m := range listcatField.FindAllStringSubmatchIndex(line, -1) {
+		out.WriteString(s.rewriteFreeText(line[end:m[0]], lenient))
+		label, value := line[m[2]:m[3]], line[m[6]:m[7]]
+		switch {
+		case value == "(NULL)":
+		case dataSetForm.MatchString(value):
+			value = s.rewriteDataSet(value)
+		case catalogNameFields[label]:
+			value = s.rewriteIfName(value)
+		}
+		out.WriteString(line[m[2]:m[6]] + value)
+		end = m[7]
+	}
+	out.WriteString(s.rewriteFreeText(line[end:], lenient))
+	return out.String()
+}
+
+// rewriteZOSLine rewrites the names that z/OS output identifies only by position, then
+// treats the line like any other output.
+func (s *scrubber) rewriteZOSLine(line string) string {
+	if m := hardcopyLinePrefix.FindStringSubmatch(line); m != nil {
+		line = m[1] + s.rewriteIfName(m[2]) + m[3] + s.rewriteJob(m[4]) + m[5] + line[len(m[0]):]
+	}
+	if m := groupRow.FindStringSubmatch(line); m != nil {
+		line = m[1] + s.rewriteIfName(m[2]) + line[len(m[0]):]
+	}
+	line = volumeField.ReplaceAllStringFunc(line, func(text string) string {
+		label, serial, _ := strings.Cut(text, "=")
+		return label + "=" + s.rewriteIfName(serial)
+	})
+	line = s.rewriteXCFLine(line)
+	return s.rewriteOutputLine(line)
+}
+
+// rewriteJob rewrites a job name. A job number, such as STC01234, is kept.
+func (s *scrubber) rewriteJob(name string) string {
+	if bare := strings.TrimLeft(name, "STCJOBU"); strings.Trim(bare, "0123456789") == "" {
+		return name
+	}
+	return s.rewriteIfName(name)
+}
+
+// rewriteXCFLine rewrites coupling facility output. Structure names begin with the group
+// name; connector names consist of the group, the queue manager and a number.
+func (s *scrubber) rewriteXCFLine(line string) string {
+	line = xcfStructureField.ReplaceAllStringFunc(line, func(text string) string {
+		m := xcfStructureField.FindStringSubmatch(text)
+		return m[1] + s.rewriteXCFStructure(m[2])
+	})
+	line = xcfFacilityField.ReplaceAllStringFunc(line, func(text string) string {
+		m := xcfFacilityField.FindStringSubmatch(text)
+		return m[1] + s.rewriteIfName(m[2])
+	})
+	m := xcfConnectionRow.FindStringSubmatch(line)
+	if m == nil {
+		return line
+	}
+	return m[1] + "CSQE" + s.rewritePaddedName(m[2]) + s.rewritePaddedName(m[3]) + m[4] + m[5] + s.rewriteIfName(m[6]) + m[7] + s.rewriteIfName(m[8]) + line[len(m[0]):]
+}
+
+// rewriteXCFStructure rewrites a structure name as the coupling facility shows it: the
+// group name, padded with @ to four characters, followed by MQ's name for the structure.
+func (s *scrubber) rewriteXCFStructure(name string) string {
+	for _, group := range s.lexicon.groups {
+		const groupWidth = 4
+		prefix := group + strings.Repeat("@", max(0, groupWidth-len(group)))
+		if rest, ok := strings.CutPrefix(name, prefix); ok {
+			return s.rewritePaddedName(prefix) + s.rewriteName(rest)
+		}
+	}
+	return s.rewriteIfName(name)
+}
+
+// rewritePaddedName rewrites a name that is padded with @.
+func (s *scrubber) rewritePaddedName(name string) string {
+	bare := strings.TrimRight(name, "@")
+	return s.rewriteName(bare) + name[len(bare):]
+}
