@@ -43,58 +43,58 @@ func (h *Host) setBackupState(m *qmgr.Manager, state string) error {
 //
 // Unlike a real backup queue manager, it does not apply the log to its data until it
 // starts, so all copied extents must be kept. The state after takeover is the same.
-func (i *invocation) runBackupManager(m *qmgr.Manager) int {
-	state, err := i.backupState(m)
+func (inv *invocation) runBackupManager(m *qmgr.Manager) int {
+	state, err := inv.backupState(m)
 	switch {
 	case err != nil:
-		return i.reportError(err)
+		return inv.reportError(err)
 	case m.State() == qmgr.Running:
-		return i.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
-	case i.flags.has("a"):
-		return i.activate(m, state)
+		return inv.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
+	case inv.flags.has("a"):
+		return inv.activate(m, state)
 	case state == stateActivated:
-		fmt.Fprintf(&i.stderr, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
+		fmt.Fprintf(&inv.stderr, "Queue manager '%s' has been activated and can no longer be updated.\n", m.Name())
 		return exitUnexpected
 	}
 	settings := m.LogSettings()
 	if settings.Kind != extents.Linear || settings.Management == extents.Automatic {
-		fmt.Fprintln(&i.stderr, "A backup queue manager requires a linear log without automatic log management.")
+		fmt.Fprintln(&inv.stderr, "A backup queue manager requires a linear log without automatic log management.")
 		return exitUnexpected
 	}
-	records, err := i.countLogRecords(m, settings)
+	records, err := inv.countLogRecords(m, settings)
 	if err != nil {
-		defer fmt.Fprintf(&i.stderr, "   %v\n", err)
-		return i.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+		defer fmt.Fprintf(&inv.stderr, "   %v\n", err)
+		return inv.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	}
-	if err := i.setBackupState(m, stateBackup); err != nil {
-		return i.reportError(err)
+	if err := inv.setBackupState(m, stateBackup); err != nil {
+		return inv.reportError(err)
 	}
-	i.printMessage("AMQ7229", amqerr.Inserts{A1: records, C1: m.Name()})
-	i.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
+	inv.printMessage("AMQ7229", amqerr.Inserts{A1: records, C1: m.Name()})
+	inv.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
 	return exitOK
 }
 
 // activate implements strmqm -a.
-func (i *invocation) activate(m *qmgr.Manager, state string) int {
+func (inv *invocation) activate(m *qmgr.Manager, state string) int {
 	if state != stateBackup {
-		fmt.Fprintf(&i.stderr, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
+		fmt.Fprintf(&inv.stderr, "Queue manager '%s' is not a backup queue manager.\n", m.Name())
 		return exitUnexpected
 	}
-	if err := i.setBackupState(m, stateActivated); err != nil {
-		return i.reportError(err)
+	if err := inv.setBackupState(m, stateActivated); err != nil {
+		return inv.reportError(err)
 	}
-	i.printLine("Queue manager '%s' activated.", m.Name())
+	inv.printLine("Queue manager '%s' activated.", m.Name())
 	return exitOK
 }
 
 // countLogRecords reads the log from the restart point to its end, as a restart would.
-func (i *invocation) countLogRecords(m *qmgr.Manager, settings extents.Settings) (records int64, err error) {
-	log, err := extents.Open(fsys.ReadOnly(i.disk), m.LogDir(), settings)
+func (inv *invocation) countLogRecords(m *qmgr.Manager, settings extents.Settings) (records int64, err error) {
+	log, err := extents.Open(fsys.ReadOnly(inv.disk), m.LogDir(), settings)
 	if err != nil {
 		return 0, err
 	}
 	restart, _ := log.RecoveryPoints()
-	for _, err := range engine.Entries(i.ctx, log.Open, log.Segments(), restart, 0) {
+	for _, err := range engine.Entries(inv.ctx, log.Open, log.Segments(), restart, 0) {
 		if err != nil {
 			return records, err
 		}

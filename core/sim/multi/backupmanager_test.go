@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// A backup queue manager that receives the primary's complete extents takes over with all
-// messages in them.
+// The filled log extents of a primary queue manager are copied to a backup queue manager.
+// Once activated, the backup has every message logged in those extents.
 func TestBackupQueueManager(t *testing.T) {
 	primary, backup := newRunningHost(t, extents.Linear), newRunningHost(t, extents.Linear)
 	primary.mustRun("endmqm", "-w", "QM1")

@@ -134,91 +134,91 @@ func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 }
 
 // usageError prints a message and the usage text, and returns the exit code.
-func (i *invocation) usageError(format string, args ...any) int {
-	fmt.Fprintf(&i.stderr, format+"\nUsage: %s\n", append(args, i.usage)...)
-	return i.usageCode
+func (inv *invocation) usageError(format string, args ...any) int {
+	fmt.Fprintf(&inv.stderr, format+"\nUsage: %s\n", append(args, inv.usage)...)
+	return inv.usageCode
 }
 
 // fail prints an AMQ message to standard error and returns code.
-func (i *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
-	fmt.Fprintln(&i.stderr, amqerr.Format(i.level, id, inserts))
+func (inv *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
+	fmt.Fprintln(&inv.stderr, amqerr.Format(inv.level, id, inserts))
 	return code
 }
 
 // printMessage prints an AMQ message without its ID, as control commands do on success.
-func (i *invocation) printMessage(id string, inserts amqerr.Inserts) {
-	fmt.Fprintln(&i.stdout, amqerr.FormatWithoutID(i.level, id, inserts))
+func (inv *invocation) printMessage(id string, inserts amqerr.Inserts) {
+	fmt.Fprintln(&inv.stdout, amqerr.FormatWithoutID(inv.level, id, inserts))
 }
 
-func (i *invocation) printLine(format string, args ...any) {
-	fmt.Fprintf(&i.stdout, format+"\n", args...)
+func (inv *invocation) printLine(format string, args ...any) {
+	fmt.Fprintf(&inv.stdout, format+"\n", args...)
 }
 
-func (i *invocation) product() string { return i.level.Product() }
+func (inv *invocation) product() string { return inv.level.Product() }
 
 // reportError prints an error that has no command-specific message and returns the exit
 // code.
-func (i *invocation) reportError(err error) int {
-	if code, known := i.reportCommonError(err); known {
+func (inv *invocation) reportError(err error) int {
+	if code, known := inv.reportCommonError(err); known {
 		return code
 	}
 	var mqErr *qmgr.Error
 	if errors.As(err, &mqErr) && amqerr.Known(mqErr.ID) {
-		fmt.Fprintln(&i.stderr, amqerr.Format(i.level, mqErr.ID, mqErr.Inserts))
+		fmt.Fprintln(&inv.stderr, amqerr.Format(inv.level, mqErr.ID, mqErr.Inserts))
 		return exitUnexpected
 	}
-	fmt.Fprintln(&i.stderr, amqerr.Format(i.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
+	fmt.Fprintln(&inv.stderr, amqerr.Format(inv.level, "AMQ6119", amqerr.Inserts{C1: err.Error()}))
 	return exitUnexpected
 }
 
 // reportCommonError reports err if all commands treat it alike.
-func (i *invocation) reportCommonError(err error) (code int, known bool) {
+func (inv *invocation) reportCommonError(err error) (code int, known bool) {
 	switch {
 	case errors.Is(err, qmgr.ErrNotRunning):
-		return i.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{}), true
+		return inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{}), true
 	case errors.Is(err, qmgr.ErrRunning):
-		return i.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
+		return inv.fail(exitRunning, "AMQ7005", amqerr.Inserts{}), true
 	case errors.Is(err, qmgr.ErrAccess):
-		fmt.Fprintln(&i.stderr, err) // names the file
-		return i.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
+		fmt.Fprintln(&inv.stderr, err) // names the file
+		return inv.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
 	case errors.Is(err, fsys.ErrReadOnly):
-		fmt.Fprintln(&i.stderr, err)
-		return i.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
+		fmt.Fprintln(&inv.stderr, err)
+		return inv.fail(exitNotAuthorized, "AMQ7077", amqerr.Inserts{}), true
 	case isDiskOrLogFull(err):
-		return i.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
+		return inv.fail(exitNoStorage, "AMQ7083", amqerr.Inserts{}), true
 	}
 	return 0, false
 }
 
 // queueManager returns the named queue manager, or the default one if name is empty. If
 // it does not exist, queueManager prints message id and returns nil and code.
-func (i *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int) {
+func (inv *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int) {
 	if name == "" {
-		ini, err := i.readIni()
+		ini, err := inv.readIni()
 		if err != nil {
-			fmt.Fprintln(&i.stderr, err)
+			fmt.Fprintln(&inv.stderr, err)
 			return nil, exitUnexpected
 		}
 		if name = ini.defaultManager(); name == "" {
-			return nil, i.fail(exitNameError, "AMQ7069", amqerr.Inserts{})
+			return nil, inv.fail(exitNameError, "AMQ7069", amqerr.Inserts{})
 		}
 	}
-	if m := i.Manager(name); m != nil {
+	if m := inv.Manager(name); m != nil {
 		return m, exitOK
 	}
-	if unreadable := i.findUnreadable(name); unreadable != nil {
-		return nil, i.reportUnreadable(unreadable)
+	if unreadable := inv.findUnreadable(name); unreadable != nil {
+		return nil, inv.reportUnreadable(unreadable)
 	}
-	return nil, i.fail(code, id, amqerr.Inserts{C1: name})
+	return nil, inv.fail(code, id, amqerr.Inserts{C1: name})
 }
 
 // optionalOperand returns the operand, if any. It returns false if there are several.
-func (i *invocation) optionalOperand() (string, bool) {
-	switch len(i.operands) {
+func (inv *invocation) optionalOperand() (string, bool) {
+	switch len(inv.operands) {
 	case 0:
 		return "", true
 	case 1:
-		return i.operands[0], true
+		return inv.operands[0], true
 	}
 	return "", false
 }

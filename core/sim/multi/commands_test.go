@@ -230,7 +230,8 @@ func TestMediaCommands(t *testing.T) {
 	host.mustFail(exitObjectDamaged, "AMQ7084E: Object NOIMAGE", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
 }
 
-// A circular log has no media images, but rcrmqobj can regenerate two files.
+// A circular log has no media images, but rcrmqobj can still regenerate the channel
+// synchronization file and the client channel definition table.
 func TestMediaCommandsCircularLog(t *testing.T) {
 	host := newRunningHost(t, extents.Circular)
 	host.mustFail(exitNoMediaRecovery, "AMQ7044E", "rcdmqimg", "-m", "QM1", "-t", "all", "*")
@@ -378,7 +379,8 @@ func TestTransactionsOfResourceManagers(t *testing.T) {
 	host.wantMessages("Q", "kept", "paid")
 }
 
-// Messages around a dump follow the release: older ones have no severity letter.
+// The messages that dmpmqlog prints before and after a dump depend on the MQ release: in
+// older releases, message IDs have no severity letter.
 func TestDumpLogByRelease(t *testing.T) {
 	// For each release: the severity letters of the success and failure messages.
 	for release, severity := range map[string][2]string{"8.0.0.4": {"", ""}, "9.4.0.0": {"I", "E"}} {
@@ -396,8 +398,8 @@ func TestDumpLogByRelease(t *testing.T) {
 	}
 }
 
-// dmpmqlog rejects a running queue manager. Otherwise it dumps from the head, the base,
-// an LSN or an extent.
+// dmpmqlog rejects a running queue manager. Otherwise it dumps the log from one of four
+// starting points: the head of the log (the default), its base, an LSN or an extent.
 func TestDumpLog(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, kind extents.Kind) {
 		result := host.run("", "dmpmqlog", "-m", "QM1")

@@ -71,60 +71,60 @@ var logFlags = map[string]extents.Settings{
 }
 
 // crtmqm creates a queue manager.
-func crtmqm(c *invocation) int {
-	name, ok := c.optionalOperand()
+func crtmqm(inv *invocation) int {
+	name, ok := inv.optionalOperand()
 	if !ok || name == "" {
-		return c.usageError("crtmqm requires a queue manager name")
+		return inv.usageError("crtmqm requires a queue manager name")
 	}
-	if oa := c.flags.value("oa"); c.flags.has("oa") && oa != "group" && oa != "user" {
-		return c.usageError("invalid -oa %s: use group or user", oa)
+	if oa := inv.flags.value("oa"); inv.flags.has("oa") && oa != "group" && oa != "user" {
+		return inv.usageError("invalid -oa %s: use group or user", oa)
 	}
-	attributes, err := c.managerAttributes()
+	attributes, err := inv.managerAttributes()
 	if err != nil {
-		return c.usageError("%v", err)
+		return inv.usageError("%v", err)
 	}
-	spec := qmgr.Spec{Name: name, DeadQ: c.flags.value("u"), Attributes: attributes}
-	kinds := c.flags.present("lc", "ll", "lla", "lln")
+	spec := qmgr.Spec{Name: name, DeadQ: inv.flags.value("u"), Attributes: attributes}
+	kinds := inv.flags.present("lc", "ll", "lla", "lln")
 	if len(kinds) > 1 {
-		return c.usageError("specify only one of -lc, -ll, -lla and -lln")
+		return inv.usageError("specify only one of -lc, -ll, -lla and -lln")
 	}
 	for _, kind := range kinds {
 		// -lla and -lln were added in 9.0.2.
-		if len(kind) == 3 && !c.level.AtLeast(9, 0, 2) {
-			return c.usageError("unknown flag -%s", kind)
+		if len(kind) == 3 && !inv.level.AtLeast(9, 0, 2) {
+			return inv.usageError("unknown flag -%s", kind)
 		}
 		spec.Log = logFlags[kind]
 	}
 	for flag, field := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
-		if !c.flags.has(flag) {
+		if !inv.flags.has(flag) {
 			continue
 		}
-		n, err := strconv.Atoi(c.flags.value(flag))
+		n, err := strconv.Atoi(inv.flags.value(flag))
 		if err != nil || n <= 0 {
-			return c.usageError("invalid -%s %s: must be a positive number", flag, c.flags.value(flag))
+			return inv.usageError("invalid -%s %s: must be a positive number", flag, inv.flags.value(flag))
 		}
 		*field = n
 	}
-	parents, err := c.parseParentDirs()
+	parents, err := inv.parseParentDirs()
 	if err != nil {
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadLogLocation
 	}
-	return c.createAndReport(spec, parents)
+	return inv.createAndReport(spec, parents)
 }
 
 // managerFlags maps crtmqm flags to the queue manager attributes they set.
 var managerFlags = map[string]string{"c": "DESCR", "d": "DEFXMITQ", "h": "MAXHANDS", "t": "TRIGINT", "x": "MAXUMSGS"}
 
 // managerAttributes validates and returns the attributes set by flags.
-func (i *invocation) managerAttributes() (map[string]string, error) {
+func (inv *invocation) managerAttributes() (map[string]string, error) {
 	attributes := map[string]string{}
 	for flag, name := range managerFlags {
-		attr, known := objects.ClassOf(objects.QueueManager).Attribute(i.level, name)
-		if !i.flags.has(flag) || !known {
+		attr, known := objects.ClassOf(objects.QueueManager).Attribute(inv.level, name)
+		if !inv.flags.has(flag) || !known {
 			continue
 		}
-		value, err := attr.Check([]string{i.flags.value(flag)})
+		value, err := attr.Check([]string{inv.flags.value(flag)})
 		if err != nil {
 			return nil, fmt.Errorf("-%s: %w", flag, err)
 		}
@@ -134,40 +134,40 @@ func (i *invocation) managerAttributes() (map[string]string, error) {
 }
 
 // parseParentDirs parses -md and -ld.
-func (i *invocation) parseParentDirs() (dirs parentDirs, err error) {
+func (inv *invocation) parseParentDirs() (dirs parentDirs, err error) {
 	for flag, field := range map[string]*string{"md": &dirs.data, "ld": &dirs.log} {
-		if err == nil && i.flags.has(flag) {
-			*field, err = i.diskName(i.flags.value(flag))
+		if err == nil && inv.flags.has(flag) {
+			*field, err = inv.diskName(inv.flags.value(flag))
 		}
 	}
 	return dirs, err
 }
 
-func (i *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
-	m, err := i.create(i.ctx, spec, parents)
+func (inv *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
+	m, err := inv.create(inv.ctx, spec, parents)
 	switch {
 	case errors.Is(err, qmgr.ErrInvalidName):
-		return i.fail(exitNameError, "AMQ7048", amqerr.Inserts{C1: spec.Name})
+		return inv.fail(exitNameError, "AMQ7048", amqerr.Inserts{C1: spec.Name})
 	case errors.Is(err, qmgr.ErrExists), errors.Is(err, ErrNameInUse):
-		return i.fail(exitExists, "AMQ8110", amqerr.Inserts{C1: spec.Name})
+		return inv.fail(exitExists, "AMQ8110", amqerr.Inserts{C1: spec.Name})
 	case errors.Is(err, extents.ErrSettings):
-		fmt.Fprintln(&i.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadLogSize
 	case err != nil:
-		return i.reportError(err)
+		return inv.reportError(err)
 	}
-	i.printMessage("AMQ8001", amqerr.Inserts{C1: m.Name()})
-	i.printLine("Directory '%s' created.", m.DataPath())
-	i.printLine("The queue manager is associated with installation '%s'.", installation)
-	i.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
-	i.printLine("Default objects statistics : %d created. 0 replaced. 0 failed.", len(objects.System(i.level)))
-	i.printLine("Completing setup.")
-	i.printLine("Setup completed.")
-	if !i.flags.has("q") {
+	inv.printMessage("AMQ8001", amqerr.Inserts{C1: m.Name()})
+	inv.printLine("Directory '%s' created.", m.DataPath())
+	inv.printLine("The queue manager is associated with installation '%s'.", installation)
+	inv.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
+	inv.printLine("Default objects statistics : %d created. 0 replaced. 0 failed.", len(objects.System(inv.level)))
+	inv.printLine("Completing setup.")
+	inv.printLine("Setup completed.")
+	if !inv.flags.has("q") {
 		return exitOK
 	}
-	if err := i.setDefault(m.Name()); err != nil {
-		fmt.Fprintln(&i.stderr, err)
+	if err := inv.setDefault(m.Name()); err != nil {
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadDefault
 	}
 	return exitOK

@@ -85,8 +85,9 @@ func TestDataLost(t *testing.T) {
 	})
 }
 
-// Restored data rolls forward over the current linear log, but only if the oldest extent
-// that the backup needs is present.
+// If only the data directory is restored from a backup, restart replays the current linear
+// log to bring it up to date. This works only if the oldest extent that the backup needs
+// still exists.
 func TestDataRestoredLogsKept(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	host.mqsc("DEFINE QLOCAL(GONE)")
@@ -129,8 +130,9 @@ func TestDataRestoredLogsKept(t *testing.T) {
 	host.wantMessages("Q", want...)
 }
 
-// Newer data with an older log is rejected, as is older data with a circular log that has
-// wrapped since. Data and log from the same backup start.
+// The queue manager does not start if its data directory is newer than its log, or if the
+// data is older and the circular log has wrapped since. It starts if data and log come
+// from the same backup.
 func TestMismatchedDataAndLog(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, kind extents.Kind) {
 		host.mustRun("endmqm", "-w", "QM1")

@@ -37,9 +37,9 @@ func (h *Host) displayState(m *qmgr.Manager) string {
 // queueManagerFields are the fields of dspmq -o, in output order.
 var queueManagerFields = []struct {
 	selectors []string
-	text      func(c *invocation, m *qmgr.Manager, defaultName string) string
+	text      func(inv *invocation, m *qmgr.Manager, defaultName string) string
 }{
-	{[]string{"status", "all"}, func(c *invocation, m *qmgr.Manager, _ string) string { return "STATUS(" + c.displayState(m) + ")" }},
+	{[]string{"status", "all"}, func(inv *invocation, m *qmgr.Manager, _ string) string { return "STATUS(" + inv.displayState(m) + ")" }},
 	{[]string{"default", "all"}, func(_ *invocation, m *qmgr.Manager, defaultName string) string {
 		if m.Name() == defaultName {
 			return "DEFAULT(yes)"
@@ -52,86 +52,86 @@ var queueManagerFields = []struct {
 		}
 		return "STANDBY(Not applicable)"
 	}},
-	{[]string{"installation", "all"}, func(c *invocation, _ *qmgr.Manager, _ string) string {
-		return fmt.Sprintf("INSTNAME(%s) INSTPATH(%s) INSTVER(%s)", installation, c.installationPath(), c.level)
+	{[]string{"installation", "all"}, func(inv *invocation, _ *qmgr.Manager, _ string) string {
+		return fmt.Sprintf("INSTNAME(%s) INSTPATH(%s) INSTVER(%s)", installation, inv.installationPath(), inv.level)
 	}},
 }
 
 func (h *Host) installationPath() string { return h.absPath("opt/mqm") }
 
 // dspmq shows queue managers and their status.
-func dspmq(c *invocation) int {
-	if len(c.operands) > 0 {
-		return c.usageError("dspmq accepts no operands; name the queue manager with -m")
+func dspmq(inv *invocation) int {
+	if len(inv.operands) > 0 {
+		return inv.usageError("dspmq accepts no operands; name the queue manager with -m")
 	}
-	selectors := c.flags["o"]
+	selectors := inv.flags["o"]
 	for _, w := range selectors {
 		if !slices.Contains([]string{"all", "default", "installation", "standby", "status"}, strings.ToLower(w)) {
-			return c.usageError("invalid -o %s", w)
+			return inv.usageError("invalid -o %s", w)
 		}
 	}
-	if len(selectors) == 0 || c.flags.has("s") {
+	if len(selectors) == 0 || inv.flags.has("s") {
 		selectors = append(slices.Clone(selectors), "status")
 	}
-	if c.flags.has("m") && c.findUnreadable(c.flags.value("m")) != nil {
-		c.printUnavailable(c.flags.value("m"))
+	if inv.flags.has("m") && inv.findUnreadable(inv.flags.value("m")) != nil {
+		inv.printUnavailable(inv.flags.value("m"))
 		return exitOK
 	}
-	shown := c.Managers()
-	if c.flags.has("m") {
-		m, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
+	shown := inv.Managers()
+	if inv.flags.has("m") {
+		m, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
 		if m == nil {
 			return code
 		}
 		shown = []*qmgr.Manager{m}
 	}
-	ini, err := c.readIni()
+	ini, err := inv.readIni()
 	if err != nil {
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitUnexpected
 	}
 	for _, m := range shown {
-		if c.flags.has("a") && m.State() != qmgr.Running {
+		if inv.flags.has("a") && m.State() != qmgr.Running {
 			continue // -a shows only active queue managers
 		}
 		var fields []string
 		for _, f := range queueManagerFields {
 			if slices.ContainsFunc(selectors, func(w string) bool { return slices.Contains(f.selectors, strings.ToLower(w)) }) {
-				fields = append(fields, f.text(c, m, ini.defaultManager()))
+				fields = append(fields, f.text(inv, m, ini.defaultManager()))
 			}
 		}
-		c.printLine("%-58s%s", "QMNAME("+m.Name()+") ", strings.Join(fields, " "))
-		if c.flags.has("x") && m.State() == qmgr.Running {
-			c.printLine("    INSTANCE(%s) MODE(Active)", c.Name())
+		inv.printLine("%-58s%s", "QMNAME("+m.Name()+") ", strings.Join(fields, " "))
+		if inv.flags.has("x") && m.State() == qmgr.Running {
+			inv.printLine("    INSTANCE(%s) MODE(Active)", inv.Name())
 		}
 	}
-	if !c.flags.has("m") && !c.flags.has("a") {
-		for _, unreadable := range c.unreadable {
-			c.printUnavailable(unreadable.name)
+	if !inv.flags.has("m") && !inv.flags.has("a") {
+		for _, unreadable := range inv.unreadable {
+			inv.printUnavailable(unreadable.name)
 		}
 	}
 	return exitOK
 }
 
-func (i *invocation) printUnavailable(name string) {
-	i.printLine("%-58sSTATUS(Status not available)", "QMNAME("+name+") ")
+func (inv *invocation) printUnavailable(name string) {
+	inv.printLine("%-58sSTATUS(Status not available)", "QMNAME("+name+") ")
 }
 
 // dspmqinf shows a queue manager's mqs.ini entry, as a stanza or as an addmqinf command.
-func dspmqinf(c *invocation) int {
-	name, ok := c.optionalOperand()
-	format := c.flags.value("o")
-	kind := c.flags.value("s")
+func dspmqinf(inv *invocation) int {
+	name, ok := inv.optionalOperand()
+	format := inv.flags.value("o")
+	kind := inv.flags.value("s")
 	if !ok || name == "" || format != "" && format != "stanza" && format != "command" || kind != "" && !strings.EqualFold(kind, "QueueManager") {
-		return c.usageError("dspmqinf requires a queue manager name and accepts -o stanza or -o command")
+		return inv.usageError("dspmqinf requires a queue manager name and accepts -o stanza or -o command")
 	}
-	m, code := c.queueManager(name, "AMQ7048", exitNameError)
+	m, code := inv.queueManager(name, "AMQ7048", exitNameError)
 	if m == nil {
 		return code
 	}
-	stanza := c.formatStanza(m)
+	stanza := inv.formatStanza(m)
 	if format != "command" {
-		fmt.Fprint(&c.stdout, stanza)
+		fmt.Fprint(&inv.stdout, stanza)
 		return exitOK
 	}
 	cmdline := "addmqinf -s QueueManager"
@@ -141,7 +141,7 @@ func dspmqinf(c *invocation) int {
 			cmdline += " -v " + line
 		}
 	}
-	c.printLine("%s", cmdline)
+	inv.printLine("%s", cmdline)
 	return exitOK
 }
 
@@ -151,40 +151,40 @@ var versionFields = []struct {
 	name  string
 	value func(*invocation) string
 }{
-	{"Name", func(c *invocation) string { return c.product() }},
-	{"Version", func(c *invocation) string { return c.level.String() }},
-	{"Level", func(c *invocation) string {
-		return fmt.Sprintf("p%d%02d-000-SIM", c.level.Version, c.level.Release*10+c.level.Modification)
+	{"Name", func(inv *invocation) string { return inv.product() }},
+	{"Version", func(inv *invocation) string { return inv.level.String() }},
+	{"Level", func(inv *invocation) string {
+		return fmt.Sprintf("p%d%02d-000-SIM", inv.level.Version, inv.level.Release*10+inv.level.Modification)
 	}},
 	{"BuildType", func(*invocation) string { return "SIM - (Simulation)" }},
-	{"Platform", func(c *invocation) string { return c.product() + " for Linux (x86-64 platform)" }},
+	{"Platform", func(inv *invocation) string { return inv.product() + " for Linux (x86-64 platform)" }},
 	{"Mode", func(*invocation) string { return "64-bit" }},
 	{"O/S", func(*invocation) string { return "Linux (simulated)" }},
 	{"InstName", func(*invocation) string { return installation }},
 	{"InstDesc", func(*invocation) string { return "" }},
 	{"Primary", func(*invocation) string { return "Yes" }},
-	{"InstPath", func(c *invocation) string { return c.installationPath() }},
-	{"DataPath", func(c *invocation) string { return c.DataRoot() }},
-	{"MaxCmdLevel", func(c *invocation) string { return strconv.Itoa(c.level.CommandLevel()) }},
+	{"InstPath", func(inv *invocation) string { return inv.installationPath() }},
+	{"DataPath", func(inv *invocation) string { return inv.DataRoot() }},
+	{"MaxCmdLevel", func(inv *invocation) string { return strconv.Itoa(inv.level.CommandLevel()) }},
 }
 
 // dspmqver shows the installation.
-func dspmqver(c *invocation) int {
+func dspmqver(inv *invocation) int {
 	mask := 1<<len(versionFields) - 1
-	if text := c.flags.value("f"); text != "" {
+	if text := inv.flags.value("f"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil || n < 1 || n > mask {
-			return c.usageError("invalid -f %s: must be a sum of field numbers", text)
+			return inv.usageError("invalid -f %s: must be a sum of field numbers", text)
 		}
 		mask = n
 	}
 	for i, f := range versionFields {
 		switch {
 		case mask&(1<<i) == 0:
-		case c.flags.has("b"):
-			c.printLine("%s", f.value(c))
+		case inv.flags.has("b"):
+			inv.printLine("%s", f.value(inv))
 		default:
-			c.printLine("%-13s%s", f.name+":", f.value(c))
+			inv.printLine("%-13s%s", f.name+":", f.value(inv))
 		}
 	}
 	return exitOK
@@ -192,30 +192,30 @@ func dspmqver(c *invocation) int {
 
 // dspmqfls shows the files of objects. It also works on a stopped queue manager, so that
 // the file of a damaged object can be found and deleted.
-func dspmqfls(c *invocation) int {
-	name, ok := c.optionalOperand()
+func dspmqfls(inv *invocation) int {
+	name, ok := inv.optionalOperand()
 	if !ok || name == "" {
-		return c.usageError("dspmqfls requires one object name")
+		return inv.usageError("dspmqfls requires one object name")
 	}
-	m, code := c.queueManager(c.flags.value("m"), "AMQ7048", exitNameError)
+	m, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
 	if m == nil {
 		return code
 	}
-	kind := c.flags.value("t")
+	kind := inv.flags.value("t")
 	if kind == "" {
 		kind = "all"
 	}
 	found, err := m.ObjectFiles(qmgr.Selection{Type: kind, Name: name})
 	if err != nil {
-		return c.usageError("%v", err)
+		return inv.usageError("%v", err)
 	}
 	if len(found) == 0 {
-		return c.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: name, C2: kind})
+		return inv.fail(exitNothingProcessed, "AMQ7085", amqerr.Inserts{C1: name, C2: kind})
 	}
-	c.printLine("\n%s Display MQ Files\n", c.product())
+	inv.printLine("\n%s Display MQ Files\n", inv.product())
 	for _, f := range found {
-		c.printLine("%-11s%s", strings.ToUpper(objects.TypeName(f.Ref.Kind)), f.Ref.Name)
-		c.printLine("           %s\n", c.absPath(path.Join(m.DataDir(), f.Name)))
+		inv.printLine("%-11s%s", strings.ToUpper(objects.TypeName(f.Ref.Kind)), f.Ref.Name)
+		inv.printLine("           %s\n", inv.absPath(path.Join(m.DataDir(), f.Name)))
 	}
 	return exitOK
 }

@@ -19,8 +19,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// testHost is a host on real files. Like the simulator command, it suspends the host
-// between commands.
+// testHost is a simulated host in a directory on the real file system. Like the simulator
+// command, it suspends the host (saves its state to disk and closes it) after each command
+// and resumes it for the next.
 type testHost struct {
 	*testing.T
 	root string
@@ -238,7 +239,8 @@ func (host *testHost) wantLogged(skip int, id string) {
 	}
 }
 
-// oldestRequired returns RECLOG and MEDIALOG.
+// oldestRequired returns the oldest extents required for restart (RECLOG) and for media
+// recovery (MEDIALOG).
 func (host *testHost) oldestRequired() (restart, media string) {
 	host.Helper()
 	out := host.mqsc("DISPLAY QMSTATUS RECLOG MEDIALOG")

@@ -122,7 +122,7 @@ func TestFileSystemFull(t *testing.T) {
 	host.mustRun("crtmqm", "-lf", "64", "QM2")
 }
 
-// crtmqm rejects a name that is used on another host of the estate.
+// crtmqm rejects a queue manager name that another simulated host already uses.
 func TestNameInUse(t *testing.T) {
 	host := newTestHost(t, Settings{})
 	host.withHost(func(h *Host) {

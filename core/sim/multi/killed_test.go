@@ -75,8 +75,8 @@ func (f killedFile) Truncate(n int64) error {
 	return errors.Join(f.disk.countChange(), f.disk.ifAlive(func() error { return f.File.Truncate(n) }))
 }
 
-// runKilled runs a command that is killed after the given number of changes, and reports
-// whether it got that far.
+// runKilled runs a command and kills it after the given number of changes to the disk. It
+// reports whether the command was killed, as opposed to finishing first.
 func (host *testHost) runKilled(changes int, argv ...string) bool {
 	host.Helper()
 	opts := host.options()
@@ -87,8 +87,8 @@ func (host *testHost) runKilled(changes int, argv ...string) bool {
 	return changes < 0
 }
 
-// A killed crtmqm or dltmqm leaves mqs.ini with either a complete queue manager or none,
-// and can be run again.
+// Wherever crtmqm or dltmqm is killed, mqs.ini either lists a complete queue manager or
+// does not list it at all, and the command can be run again.
 func TestKilledWhileCreatingOrDeleting(t *testing.T) {
 	create := []string{"crtmqm", "-lf", "64", "-ll", "QM1"}
 	for n := 0; ; n += 1 + n/2 { // every step at first, then increasingly sparse

@@ -37,171 +37,171 @@ var lifecycleCommands = map[string]command{
 }
 
 // strmqm starts a queue manager and prints its restart messages.
-func strmqm(c *invocation) int {
-	name, ok := c.optionalOperand()
-	if !ok || len(c.flags.present("a", "r", "c")) > 1 {
-		return c.usageError("strmqm accepts one queue manager name and only one of -a, -c and -r")
+func strmqm(inv *invocation) int {
+	name, ok := inv.optionalOperand()
+	if !ok || len(inv.flags.present("a", "r", "c")) > 1 {
+		return inv.usageError("strmqm accepts one queue manager name and only one of -a, -c and -r")
 	}
-	verbosity := cmp.Or(c.flags.value("d"), "all")
+	verbosity := cmp.Or(inv.flags.value("d"), "all")
 	if !slices.Contains([]string{"none", "minimal", "all"}, verbosity) {
-		return c.usageError("invalid -d %s: use none, minimal or all", verbosity)
+		return inv.usageError("invalid -d %s: use none, minimal or all", verbosity)
 	}
 	if verbosity == "none" {
-		defer c.stdout.Reset()
+		defer inv.stdout.Reset()
 	}
-	m, code := c.queueManager(name, "AMQ8118", exitNoManager)
+	m, code := inv.queueManager(name, "AMQ8118", exitNoManager)
 	switch {
 	case m == nil:
 		return code
-	case len(c.flags.present("a", "r")) > 0:
-		return c.runBackupManager(m)
+	case len(inv.flags.present("a", "r")) > 0:
+		return inv.runBackupManager(m)
 	}
-	if code := c.checkCanStart(m); code != exitOK {
+	if code := inv.checkCanStart(m); code != exitOK {
 		return code
 	}
-	c.printLine("%s queue manager '%s' starting.", c.product(), m.Name())
-	c.printLine("The queue manager is associated with installation '%s'.", installation)
-	restarted, err := m.Start(c.ctx)
+	inv.printLine("%s queue manager '%s' starting.", inv.product(), m.Name())
+	inv.printLine("The queue manager is associated with installation '%s'.", installation)
+	restarted, err := m.Start(inv.ctx)
 	if err != nil {
-		return c.reportStartError(m, err)
+		return inv.reportStartError(m, err)
 	}
-	if err := c.setQuiescing(m.Name(), false); err != nil {
-		fmt.Fprintln(&c.stderr, err)
+	if err := inv.setQuiescing(m.Name(), false); err != nil {
+		fmt.Fprintln(&inv.stderr, err)
 	}
 	if verbosity == "all" {
-		c.printRestartSummary(m, restarted)
+		inv.printRestartSummary(m, restarted)
 	}
-	c.printMessage("AMQ8003", amqerr.Inserts{C1: m.Name(), C2: c.level.String()})
-	if c.flags.has("c") {
-		return c.recreateDefaultObjects(m)
+	inv.printMessage("AMQ8003", amqerr.Inserts{C1: m.Name(), C2: inv.level.String()})
+	if inv.flags.has("c") {
+		return inv.recreateDefaultObjects(m)
 	}
 	return exitOK
 }
 
 // checkCanStart rejects a quiescing queue manager and a backup queue manager that has not
 // been activated.
-func (i *invocation) checkCanStart(m *qmgr.Manager) int {
-	if m.State() == qmgr.Running && slices.Contains(i.state.Quiescing, m.Name()) {
-		fmt.Fprintf(&i.stderr, "%s queue manager '%s' is ending.\n", i.product(), m.Name())
+func (inv *invocation) checkCanStart(m *qmgr.Manager) int {
+	if m.State() == qmgr.Running && slices.Contains(inv.state.Quiescing, m.Name()) {
+		fmt.Fprintf(&inv.stderr, "%s queue manager '%s' is ending.\n", inv.product(), m.Name())
 		return exitStopping
 	}
-	if state, err := i.backupState(m); err != nil || state == stateBackup {
-		fmt.Fprintf(&i.stderr, "Queue manager '%s' is a backup queue manager that was not activated (strmqm -a).\n", m.Name())
+	if state, err := inv.backupState(m); err != nil || state == stateBackup {
+		fmt.Fprintf(&inv.stderr, "Queue manager '%s' is a backup queue manager that was not activated (strmqm -a).\n", m.Name())
 		return exitUnexpected
 	}
 	return exitOK
 }
 
-func (i *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.RestartReport) {
+func (inv *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.RestartReport) {
 	units := len(restarted.BackedOut) + len(restarted.InDoubt)
-	i.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
-	i.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
-	i.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.Undone), C1: m.Name()})
-	i.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
+	inv.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
+	inv.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
+	inv.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.Undone), C1: m.Name()})
+	inv.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
 	if units > 0 {
-		i.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})
+		inv.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})
 	}
 }
 
 // recreateDefaultObjects implements strmqm -c: it creates or replaces the default objects
 // and ends the queue manager.
-func (i *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
-	i.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
+func (inv *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
+	inv.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
 	created, replaced, failed := 0, 0, 0
-	for _, def := range objects.System(i.level) {
+	for _, def := range objects.System(inv.level) {
 		count := &replaced
 		o, err := m.Object(def.Ref)
 		switch {
 		case errors.Is(err, engine.ErrNoObject):
-			count, err = &created, m.DefineObject(i.ctx, def.Ref, def.Attributes)
+			count, err = &created, m.DefineObject(inv.ctx, def.Ref, def.Attributes)
 		case err == nil && o.Damaged:
-			if err = m.DeleteObject(i.ctx, def.Ref, true); err == nil {
-				err = m.DefineObject(i.ctx, def.Ref, def.Attributes)
+			if err = m.DeleteObject(inv.ctx, def.Ref, true); err == nil {
+				err = m.DefineObject(inv.ctx, def.Ref, def.Attributes)
 			}
 		case err == nil:
-			err = m.AlterObject(i.ctx, def.Ref, def.Attributes)
+			err = m.AlterObject(inv.ctx, def.Ref, def.Attributes)
 		}
 		if err != nil {
-			fmt.Fprintf(&i.stderr, "%s: %v\n", def.Ref, err)
+			fmt.Fprintf(&inv.stderr, "%s: %v\n", def.Ref, err)
 			count = &failed
 		}
 		*count++
 	}
-	i.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, failed)
-	if err := m.End(i.ctx, qmgr.EndOptions{Immediate: true}); err != nil {
-		return i.reportError(err)
+	inv.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, failed)
+	if err := m.End(inv.ctx, qmgr.EndOptions{Immediate: true}); err != nil {
+		return inv.reportError(err)
 	}
-	i.printMessage("AMQ8004", amqerr.Inserts{C1: m.Name()})
+	inv.printMessage("AMQ8004", amqerr.Inserts{C1: m.Name()})
 	return exitOK
 }
 
 // reportStartError prints why a queue manager did not start and returns the exit code.
-func (i *invocation) reportStartError(m *qmgr.Manager, err error) int {
+func (inv *invocation) reportStartError(m *qmgr.Manager, err error) int {
 	var mqErr *qmgr.Error
 	var missing *engine.FileError
 	switch {
 	case errors.As(err, &mqErr) && (mqErr.ID == "AMQ7017" || mqErr.ID == "AMQ6767"):
-		defer fmt.Fprintf(&i.stderr, "   %v\n", mqErr.Err) // names the file
-		return i.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
+		defer fmt.Fprintf(&inv.stderr, "   %v\n", mqErr.Err) // names the file
+		return inv.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
 	case errors.As(err, &missing):
-		return i.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: i.absPath(path.Join(m.DataDir(), missing.Name))})
+		return inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: inv.absPath(path.Join(m.DataDir(), missing.Name))})
 	case errors.Is(err, engine.ErrNotRecoverable), errors.Is(err, engine.ErrDamaged):
-		return i.fail(exitObjectDamaged, "AMQ7084", amqerr.Inserts{C1: m.Name(), C2: "qmgr"})
+		return inv.fail(exitObjectDamaged, "AMQ7084", amqerr.Inserts{C1: m.Name(), C2: "qmgr"})
 	case errors.Is(err, fs.ErrNotExist): // qm.ini
-		return i.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: m.DataPath()})
+		return inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: m.DataPath()})
 	}
-	return i.reportError(err)
+	return inv.reportError(err)
 }
 
 // endmqm ends a queue manager. In a controlled shutdown the queue manager quiesces until
 // its open units of work are complete.
-func endmqm(c *invocation) int {
-	name, ok := c.optionalOperand()
-	modes := c.flags.present("c", "w", "i", "p")
+func endmqm(inv *invocation) int {
+	name, ok := inv.optionalOperand()
+	modes := inv.flags.present("c", "w", "i", "p")
 	if !ok || name == "" || len(modes) > 1 {
-		return c.usageError("endmqm requires a queue manager name and accepts only one of -c, -w, -i and -p")
+		return inv.usageError("endmqm requires a queue manager name and accepts only one of -c, -w, -i and -p")
 	}
-	m, code := c.queueManager(name, "AMQ8118", exitNoManager)
+	m, code := inv.queueManager(name, "AMQ8118", exitNoManager)
 	if m == nil {
 		return code
 	}
 	if m.State() != qmgr.Running {
-		return c.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: name})
+		return inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: name})
 	}
-	opts := qmgr.EndOptions{Immediate: c.flags.has("i"), Preemptive: c.flags.has("p")}
-	wait, quiesce := c.flags.has("w"), !opts.Immediate && !opts.Preemptive
+	opts := qmgr.EndOptions{Immediate: inv.flags.has("i"), Preemptive: inv.flags.has("p")}
+	wait, quiesce := inv.flags.has("w"), !opts.Immediate && !opts.Preemptive
 	switch {
 	case wait:
-		c.printLine("Waiting for queue manager '%s' to end.", name)
+		inv.printLine("Waiting for queue manager '%s' to end.", name)
 	case quiesce:
-		c.printLine("Quiesce request accepted. The queue manager will stop when all outstanding work is complete.")
+		inv.printLine("Quiesce request accepted. The queue manager will stop when all outstanding work is complete.")
 	default:
-		c.printLine("%s queue manager '%s' ending.", c.product(), name)
+		inv.printLine("%s queue manager '%s' ending.", inv.product(), name)
 	}
-	err := m.End(c.ctx, opts)
+	err := m.End(inv.ctx, opts)
 	switch {
 	case errors.Is(err, qmgr.ErrOpenUnits):
-		return c.startQuiescing(m, wait)
+		return inv.startQuiescing(m, wait)
 	case err != nil:
-		return c.reportError(err)
+		return inv.reportError(err)
 	}
-	if err := c.setQuiescing(name, false); err != nil {
-		fmt.Fprintln(&c.stderr, err)
+	if err := inv.setQuiescing(name, false); err != nil {
+		fmt.Fprintln(&inv.stderr, err)
 	}
 	if !quiesce || wait {
-		c.printMessage("AMQ8004", amqerr.Inserts{C1: name})
+		inv.printMessage("AMQ8004", amqerr.Inserts{C1: name})
 	}
 	return exitOK
 }
 
 // startQuiescing marks m to end when its units of work are complete. A command cannot
 // wait for that, because simulated time stands still while it runs.
-func (i *invocation) startQuiescing(m *qmgr.Manager, wait bool) int {
-	if err := i.setQuiescing(m.Name(), true); err != nil {
-		return i.reportError(err)
+func (inv *invocation) startQuiescing(m *qmgr.Manager, wait bool) int {
+	if err := inv.setQuiescing(m.Name(), true); err != nil {
+		return inv.reportError(err)
 	}
 	if wait {
-		fmt.Fprintf(&i.stderr, "%s queue manager '%s' is still ending: units of work are open.\n", i.product(), m.Name())
+		fmt.Fprintf(&inv.stderr, "%s queue manager '%s' is still ending: units of work are open.\n", inv.product(), m.Name())
 		return exitStopping
 	}
 	return exitOK
@@ -228,30 +228,30 @@ func (h *Host) endQuiesced(ctx context.Context) error {
 
 // dltmqm deletes a stopped queue manager: first its mqs.ini stanza, then its log and
 // data.
-func dltmqm(c *invocation) int {
-	name, ok := c.optionalOperand()
+func dltmqm(inv *invocation) int {
+	name, ok := inv.optionalOperand()
 	if !ok || name == "" {
-		return c.usageError("dltmqm requires a queue manager name")
+		return inv.usageError("dltmqm requires a queue manager name")
 	}
-	if unreadable := c.findUnreadable(name); unreadable != nil {
-		return c.deleteUnreadable(unreadable)
+	if unreadable := inv.findUnreadable(name); unreadable != nil {
+		return inv.deleteUnreadable(unreadable)
 	}
-	m, code := c.queueManager(name, "AMQ8118", exitNoManager)
+	m, code := inv.queueManager(name, "AMQ8118", exitNoManager)
 	if m == nil {
 		return code
 	}
 	if m.State() == qmgr.Running {
-		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
+		return inv.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
 	}
-	if err := c.removeFromIni(name); err != nil {
-		return c.reportError(err)
+	if err := inv.removeFromIni(name); err != nil {
+		return inv.reportError(err)
 	}
-	c.managers = slices.DeleteFunc(c.managers, func(other *qmgr.Manager) bool { return other == m })
-	if err := errors.Join(c.removeTree(m.LogDir()), c.removeTree(m.DataDir())); err != nil {
-		fmt.Fprintln(&c.stderr, err)
+	inv.managers = slices.DeleteFunc(inv.managers, func(other *qmgr.Manager) bool { return other == m })
+	if err := errors.Join(inv.removeTree(m.LogDir()), inv.removeTree(m.DataDir())); err != nil {
+		fmt.Fprintln(&inv.stderr, err)
 		return exitDirNotRemoved
 	}
-	c.printMessage("AMQ8002", amqerr.Inserts{C1: name})
+	inv.printMessage("AMQ8002", amqerr.Inserts{C1: name})
 	return exitOK
 }
 

@@ -26,60 +26,60 @@ var migrateCommands = map[string]command{
 // in a new directory, and updates qm.ini. An interrupted migration must be run again;
 // until then the queue manager may not start. Migrating to a new directory leaves the old
 // log unchanged.
-func migmqlog(c *invocation) int {
-	kinds := c.flags.present("lc", "ll", "lla", "lln")
-	if len(c.operands) > 0 || !c.flags.has("m") || len(kinds) > 1 || len(kinds) == 0 && !c.flags.has("ld") {
-		return c.usageError("migmqlog requires -m, and -ld or one of -lc, -ll, -lla and -lln")
+func migmqlog(inv *invocation) int {
+	kinds := inv.flags.present("lc", "ll", "lla", "lln")
+	if len(inv.operands) > 0 || !inv.flags.has("m") || len(kinds) > 1 || len(kinds) == 0 && !inv.flags.has("ld") {
+		return inv.usageError("migmqlog requires -m, and -ld or one of -lc, -ll, -lla and -lln")
 	}
-	m, code := c.queueManager(c.flags.value("m"), "AMQ8118", exitNoManager)
+	m, code := inv.queueManager(inv.flags.value("m"), "AMQ8118", exitNoManager)
 	switch {
 	case m == nil:
 		return code
 	case m.State() == qmgr.Running:
-		return c.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
+		return inv.fail(exitRunning, "AMQ7005", amqerr.Inserts{})
 	}
 	current := m.LogSettings()
 	target := current
 	for _, kind := range kinds {
 		// -lla and -lln were added in 9.0.2.
-		if len(kind) == 3 && !c.level.AtLeast(9, 0, 2) {
-			return c.usageError("unknown flag -%s", kind)
+		if len(kind) == 3 && !inv.level.AtLeast(9, 0, 2) {
+			return inv.usageError("unknown flag -%s", kind)
 		}
 		target.Kind, target.Management = logFlags[kind].Kind, logFlags[kind].Management
 	}
-	newDir, err := c.migrationDir(m)
+	newDir, err := inv.migrationDir(m)
 	if err != nil {
-		fmt.Fprintln(&c.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadLogLocation
 	}
 	ini := path.Join(m.DataDir(), "qm.ini")
-	content, err := fsys.ReadAll(c.disk, ini)
+	content, err := fsys.ReadAll(inv.disk, ini)
 	if err == nil {
 		iniSettings := target
-		if !c.level.AtLeast(9, 0, 2) {
+		if !inv.level.AtLeast(9, 0, 2) {
 			iniSettings.Management = "" // older releases have no LogManagement attribute
 		}
-		content, err = updateLogStanza(content, iniSettings, c.absPath(newDir)+"/")
+		content, err = updateLogStanza(content, iniSettings, inv.absPath(newDir)+"/")
 	}
 	if err != nil {
-		return c.reportError(err)
+		return inv.reportError(err)
 	}
-	updateIni := func() error { return c.replaceFile(ini, content) }
+	updateIni := func() error { return inv.replaceFile(ini, content) }
 	if newDir == m.LogDir() {
-		err = extents.MigrateInPlace(c.disk, newDir, current, target, updateIni)
+		err = extents.MigrateInPlace(inv.disk, newDir, current, target, updateIni)
 	} else {
-		err = extents.Migrate(c.disk, m.LogDir(), newDir, current, target, updateIni)
+		err = extents.Migrate(inv.disk, m.LogDir(), newDir, current, target, updateIni)
 	}
-	return c.finishMigration(m, err)
+	return inv.finishMigration(m, err)
 }
 
 // migrationDir returns the directory of the new log. With -ld, it has the same base name
 // as the data directory.
-func (i *invocation) migrationDir(m *qmgr.Manager) (string, error) {
-	if !i.flags.has("ld") {
+func (inv *invocation) migrationDir(m *qmgr.Manager) (string, error) {
+	if !inv.flags.has("ld") {
 		return m.LogDir(), nil
 	}
-	dir, err := i.diskName(i.flags.value("ld"))
+	dir, err := inv.diskName(inv.flags.value("ld"))
 	if err != nil {
 		return "", err
 	}
@@ -87,28 +87,28 @@ func (i *invocation) migrationDir(m *qmgr.Manager) (string, error) {
 }
 
 // finishMigration reports the result of a migration and reopens the queue manager.
-func (i *invocation) finishMigration(m *qmgr.Manager, err error) int {
+func (inv *invocation) finishMigration(m *qmgr.Manager, err error) int {
 	var controlErr *extents.ControlError
 	switch {
 	case errors.As(err, &controlErr), errors.Is(err, extents.ErrForeign):
-		fmt.Fprintln(&i.stderr, err)
-		return i.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+		fmt.Fprintln(&inv.stderr, err)
+		return inv.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, fs.ErrNotExist): // an extent
-		fmt.Fprintln(&i.stderr, err)
-		return i.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
+		fmt.Fprintln(&inv.stderr, err)
+		return inv.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, extents.ErrFull), errors.Is(err, extents.ErrSettings):
-		fmt.Fprintln(&i.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadLogSize
 	case errors.Is(err, fs.ErrExist):
-		fmt.Fprintln(&i.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadLogLocation
 	case err != nil:
-		return i.reportError(err)
+		return inv.reportError(err)
 	}
-	if err := i.Reopen(m.Name()); err != nil {
-		return i.reportError(err)
+	if err := inv.Reopen(m.Name()); err != nil {
+		return inv.reportError(err)
 	}
-	i.printLine("The log of queue manager '%s' was migrated.", m.Name())
+	inv.printLine("The log of queue manager '%s' was migrated.", m.Name())
 	return exitOK
 }
 

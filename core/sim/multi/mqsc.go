@@ -37,66 +37,66 @@ var mqscCommands = map[string]command{
 
 // runScript implements runmqsc. It reads MQSC commands from standard input or from a file
 // on the host.
-func runScript(c *invocation) int {
-	name, ok := c.optionalOperand()
+func runScript(inv *invocation) int {
+	name, ok := inv.optionalOperand()
 	if !ok {
-		return c.usageError("runmqsc accepts one queue manager name")
+		return inv.usageError("runmqsc accepts one queue manager name")
 	}
-	script := c.stdin
-	if c.flags.has("f") {
-		file, err := c.diskName(c.flags.value("f"))
+	script := inv.stdin
+	if inv.flags.has("f") {
+		file, err := inv.diskName(inv.flags.value("f"))
 		if err == nil {
-			script, err = fsys.ReadAll(c.disk, file)
+			script, err = fsys.ReadAll(inv.disk, file)
 		}
 		if err != nil {
-			fmt.Fprintln(&c.stderr, err)
+			fmt.Fprintln(&inv.stderr, err)
 			return runmqsc.ExitNotRun
 		}
 	}
 	if name == "" {
-		m, _ := c.queueManager("", "AMQ8118", runmqsc.ExitNotRun)
+		m, _ := inv.queueManager("", "AMQ8118", runmqsc.ExitNotRun)
 		if m == nil {
 			return runmqsc.ExitNotRun
 		}
 		name = m.Name()
 	}
 	var manager runmqsc.Manager
-	if m := c.Manager(name); m != nil {
+	if m := inv.Manager(name); m != nil {
 		manager = m
 	}
-	opts := runmqsc.Options{NoEcho: c.flags.has("e"), Verify: c.flags.has("v")}
-	out, code := opts.Run(c.ctx, manager, name, script)
-	c.stdout.Write(out)
+	opts := runmqsc.Options{NoEcho: inv.flags.has("e"), Verify: inv.flags.has("v")}
+	out, code := opts.Run(inv.ctx, manager, name, script)
+	inv.stdout.Write(out)
 	return code
 }
 
 // dumpLog implements dmpmqlog. The queue manager must be stopped, or part of its log
 // would not be on disk.
-func dumpLog(c *invocation) int {
+func dumpLog(inv *invocation) int {
 	opts := dmpmqlog.Options{
-		Base: c.flags.has("b"), Extent: c.flags.value("n"), Zone: c.opts.Now().Location(), Data: true,
-		FormatMessage: func(id string) string { return amqerr.Format(c.level, id, amqerr.Inserts{}) + "\n" },
+		Base: inv.flags.has("b"), Extent: inv.flags.value("n"), Zone: inv.opts.Now().Location(), Data: true,
+		FormatMessage: func(id string) string { return amqerr.Format(inv.level, id, amqerr.Inserts{}) + "\n" },
 	}
 	var err error
 	for flag, field := range map[string]*wal.LSN{"s": &opts.Start, "e": &opts.End} {
-		if err == nil && c.flags.has(flag) {
-			*field, err = logformat.ParseLSN(c.flags.value(flag))
+		if err == nil && inv.flags.has(flag) {
+			*field, err = logformat.ParseLSN(inv.flags.value(flag))
 		}
 	}
 	switch {
 	case err != nil:
-		return c.usageError("%v", err)
-	case len(c.operands) > 0 || len(c.flags.present("b", "s", "n")) > 1:
-		return c.usageError("dmpmqlog accepts only one of -b, -s and -n")
+		return inv.usageError("%v", err)
+	case len(inv.operands) > 0 || len(inv.flags.present("b", "s", "n")) > 1:
+		return inv.usageError("dmpmqlog accepts only one of -b, -s and -n")
 	}
-	dir, settings, code := c.findLog()
+	dir, settings, code := inv.findLog()
 	if code != exitOK {
 		return code
 	}
-	log, err := extents.Open(fsys.ReadOnly(c.disk), dir, settings)
+	log, err := extents.Open(fsys.ReadOnly(inv.disk), dir, settings)
 	if err != nil {
-		fmt.Fprintln(&c.stderr, err)
-		return c.failDump(exitLogNotAvailable, "AMQ7017")
+		fmt.Fprintln(&inv.stderr, err)
+		return inv.failDump(exitLogNotAvailable, "AMQ7017")
 	}
 	set := log.Settings()
 	restart, _ := log.RecoveryPoints()
@@ -104,50 +104,50 @@ func dumpLog(c *invocation) int {
 		Segments: log.Segments(), Open: log.Open, Head: restart, Circular: set.Kind == extents.Circular,
 		Primary: set.Primary, Secondary: set.Secondary, FilePages: set.FilePages,
 	}
-	return c.dump(source, opts)
+	return inv.dump(source, opts)
 }
 
 // findLog returns the log to dump: the directory given with -f, or the log of a stopped
 // queue manager.
-func (i *invocation) findLog() (dir string, settings extents.Settings, code int) {
-	m, code := i.queueManager(i.flags.value("m"), "AMQ7048", exitNameError)
+func (inv *invocation) findLog() (dir string, settings extents.Settings, code int) {
+	m, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
 	if m == nil {
-		return "", settings, i.failDump(code, "")
+		return "", settings, inv.failDump(code, "")
 	}
-	if !i.flags.has("f") {
+	if !inv.flags.has("f") {
 		if m.State() == qmgr.Running {
-			return "", settings, i.failDump(exitRunning, "AMQ7005")
+			return "", settings, inv.failDump(exitRunning, "AMQ7005")
 		}
 		return m.LogDir(), m.LogSettings(), exitOK
 	}
-	dir, err := i.diskName(i.flags.value("f"))
+	dir, err := inv.diskName(inv.flags.value("f"))
 	if err != nil {
-		fmt.Fprintln(&i.stderr, err)
-		return "", settings, i.failDump(exitBadLogLocation, "")
+		fmt.Fprintln(&inv.stderr, err)
+		return "", settings, inv.failDump(exitBadLogLocation, "")
 	}
 	return strings.TrimSuffix(dir, "/"+extents.ActiveName), m.LogSettings(), exitOK
 }
 
 // failDump prints the messages of a failed dump and returns code.
-func (i *invocation) failDump(code int, id string) int {
-	i.printLine("%s", amqerr.Format(i.level, "AMQ7701", amqerr.Inserts{}))
+func (inv *invocation) failDump(code int, id string) int {
+	inv.printLine("%s", amqerr.Format(inv.level, "AMQ7701", amqerr.Inserts{}))
 	if id != "" {
-		i.fail(code, id, amqerr.Inserts{})
+		inv.fail(code, id, amqerr.Inserts{})
 	}
-	i.printLine("%s", amqerr.Format(i.level, "AMQ7716", amqerr.Inserts{}))
+	inv.printLine("%s", amqerr.Format(inv.level, "AMQ7716", amqerr.Inserts{}))
 	return code
 }
 
-func (i *invocation) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
-	var w io.Writer = &i.stdout
-	err := dmpmqlog.Dump(i.ctx, w, source, opts)
+func (inv *invocation) dump(source dmpmqlog.Source, opts dmpmqlog.Options) int {
+	var w io.Writer = &inv.stdout
+	err := dmpmqlog.Dump(inv.ctx, w, source, opts)
 	switch {
 	case err == nil:
 		return exitOK
 	case errors.Is(err, dmpmqlog.ErrOptions), errors.Is(err, dmpmqlog.ErrCircular), errors.Is(err, dmpmqlog.ErrExtent), errors.Is(err, dmpmqlog.ErrStart):
-		fmt.Fprintln(&i.stderr, err)
+		fmt.Fprintln(&inv.stderr, err)
 		return exitBadArguments
 	}
-	fmt.Fprintln(&i.stderr, err)
+	fmt.Fprintln(&inv.stderr, err)
 	return exitUnexpected
 }

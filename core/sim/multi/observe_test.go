@@ -76,8 +76,8 @@ func listDir(dir string) ([]byte, error) {
 	return []byte(b.String()), err
 }
 
-// The agent's observation of a host matches its log type, management, directory, status
-// and oldest required extents.
+// When the agent observes a simulated host, it reports the queue manager's actual log
+// type, log management, log directory, status and oldest required extents.
 func TestReadExtents(t *testing.T) {
 	for flag, want := range map[string]multi.LogManagement{"-ll": multi.Manual, "-lla": multi.Automatic, "-lln": multi.Archiving} {
 		host := newTestHost(t, Settings{})

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// pruneScenario is a queue manager with a linear log whose administrator deletes extents
-// as soon as QMSTATUS allows, and whose queue files get damaged at random.
+// pruneScenario is a queue manager with a linear log. Its administrator deletes extents as
+// soon as DISPLAY QMSTATUS shows that they are no longer required, and its queue files are
+// damaged at random.
 type pruneScenario struct {
 	*testHost
 	rng         *rand.Rand
@@ -53,7 +54,7 @@ func (p *pruneScenario) step() {
 		p.put(queue, more...)
 		p.want[queue] = append(p.want[queue], more...)
 	case 3:
-		// The image of a deep queue may not fit in this small log.
+		// The media image of a queue with many messages may not fit in this small log.
 		if result := p.run("", "rcdmqimg", "-m", "QM1", "-t", "all", "*"); result.Code != exitOK && result.Code != exitResourceProblem {
 			p.Fatalf("rcdmqimg: %d\n%s", result.Code, result.Err)
 		}

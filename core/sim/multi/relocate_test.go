@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// rebase is idempotent and reversible.
+// rebase rewrites absolute paths for a moved host. Applying it twice changes nothing more,
+// and rebasing back restores the original text.
 func TestRebase(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		dir := rapid.StringMatching(`(/[a-c]{1,3}){1,4}`)

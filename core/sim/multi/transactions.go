@@ -25,13 +25,13 @@ var transactionCommands = map[string]command{
 
 // runningManager returns the queue manager named by -m if it is running, or else nil and
 // an exit code.
-func (i *invocation) runningManager() (*qmgr.Manager, int) {
-	manager, code := i.queueManager(i.flags.value("m"), "AMQ7048", exitNameError)
+func (inv *invocation) runningManager() (*qmgr.Manager, int) {
+	manager, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
 	if manager == nil {
 		return nil, code
 	}
 	if manager.State() != qmgr.Running {
-		return nil, i.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
+		return nil, inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
 	}
 	return manager, exitOK
 }
@@ -39,16 +39,16 @@ func (i *invocation) runningManager() (*qmgr.Manager, int) {
 // dspmqtrn shows in-doubt units of work: externally coordinated ones with -e, internally
 // coordinated ones with -i, and both by default. With -a it shows all units of work,
 // including the one that holds back RECLOG. The output format is unverified.
-func dspmqtrn(c *invocation) int {
-	if len(c.operands) > 0 {
-		return c.usageError("dspmqtrn accepts no operands; name the queue manager with -m")
+func dspmqtrn(inv *invocation) int {
+	if len(inv.operands) > 0 {
+		return inv.usageError("dspmqtrn accepts no operands; name the queue manager with -m")
 	}
-	manager, code := c.runningManager()
+	manager, code := inv.runningManager()
 	if manager == nil {
 		return code
 	}
-	all := c.flags.has("a")
-	internal, external := c.flags.has("i") || c.flags.has("q"), c.flags.has("e")
+	all := inv.flags.has("a")
+	internal, external := inv.flags.has("i") || inv.flags.has("q"), inv.flags.has("e")
 	if !all && !internal && !external {
 		internal, external = true, true
 	}
@@ -56,46 +56,46 @@ func dspmqtrn(c *invocation) int {
 	for _, t := range manager.Transactions() {
 		if all || t.Prepared && (t.Internal && internal || !t.Internal && external) {
 			shown++
-			c.printTransaction(t)
+			inv.printTransaction(t)
 		}
 	}
 	if all || internal {
 		pending, err := manager.Undelivered()
 		if err != nil && !errors.Is(err, qmgr.ErrNotRunning) {
-			return c.reportError(err)
+			return inv.reportError(err)
 		}
 		shown += len(pending)
-		c.printUndelivered(pending)
+		inv.printUndelivered(pending)
 	}
 	if shown == 0 {
-		c.printLine("There are no such transactions on queue manager '%s'.", manager.Name())
+		inv.printLine("There are no such transactions on queue manager '%s'.", manager.Name())
 	}
 	return exitOK
 }
 
-func (i *invocation) printTransaction(t qmgr.Transaction) {
+func (inv *invocation) printTransaction(t qmgr.Transaction) {
 	state := "ACTIVE"
 	if t.Prepared {
 		state = "PREPARED"
 	}
-	i.printLine("%s", amqerr.Format(i.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
-	i.printLine("   Status(%s) ApplTag(%s)", state, t.Application)
+	inv.printLine("%s", amqerr.Format(inv.level, "AMQ7056", amqerr.Inserts{A1: int64(t.Number >> 32), A2: int64(uint32(t.Number))}))
+	inv.printLine("   Status(%s) ApplTag(%s)", state, t.Application)
 	if !t.Started.IsZero() {
-		i.printLine("   Started(%s) UOWLog(%s)", t.Started.Format("2006-01-02 15.04.05"), t.UOWLog)
+		inv.printLine("   Started(%s) UOWLog(%s)", t.Started.Format("2006-01-02 15.04.05"), t.UOWLog)
 	}
 	if len(t.XID) > 0 {
-		i.printLine("   XID(%X)", t.XID)
+		inv.printLine("   XID(%X)", t.XID)
 	}
 }
 
 // printUndelivered prints transactions that the queue manager (resource manager 0) has
 // committed while other resource managers are still prepared.
-func (i *invocation) printUndelivered(all []qmgr.Undelivered) {
+func (inv *invocation) printUndelivered(all []qmgr.Undelivered) {
 	for _, u := range all {
-		i.printLine("XID(%X)", u.XID)
-		i.printLine("%s", amqerr.Format(i.level, "AMQ7107", amqerr.Inserts{A1: 0}))
+		inv.printLine("XID(%X)", u.XID)
+		inv.printLine("%s", amqerr.Format(inv.level, "AMQ7107", amqerr.Inserts{A1: 0}))
 		for _, result := range u.Resources {
-			i.printLine("%s RMName(%s)", amqerr.Format(i.level, "AMQ7104", amqerr.Inserts{A1: int64(result.RMID)}), result.Name)
+			inv.printLine("%s RMName(%s)", amqerr.Format(inv.level, "AMQ7104", amqerr.Inserts{A1: int64(result.RMID)}), result.Name)
 		}
 	}
 }
@@ -122,44 +122,44 @@ func parseTransactionNumber(text string) (uint64, error) {
 // rsvmqtrn resolves in-doubt units of work. -c commits and -b backs out an externally
 // coordinated one. -a resolves all internally coordinated ones left by an unavailable
 // resource manager.
-func rsvmqtrn(c *invocation) int {
-	modes := c.flags.present("a", "b", "c")
-	if len(c.operands) > 0 || len(modes) != 1 || !c.flags.has("m") {
-		return c.usageError("rsvmqtrn requires -m and one of -a, -b and -c")
+func rsvmqtrn(inv *invocation) int {
+	modes := inv.flags.present("a", "b", "c")
+	if len(inv.operands) > 0 || len(modes) != 1 || !inv.flags.has("m") {
+		return inv.usageError("rsvmqtrn requires -m and one of -a, -b and -c")
 	}
-	manager, code := c.runningManager()
+	manager, code := inv.runningManager()
 	if manager == nil {
 		return code
 	}
 	if modes[0] == "a" {
-		return c.resolveAll(manager)
+		return inv.resolveAll(manager)
 	}
-	number, err := parseTransactionNumber(c.flags.value(modes[0]))
+	number, err := parseTransactionNumber(inv.flags.value(modes[0]))
 	if err != nil {
-		return c.usageError("%v", err)
+		return inv.usageError("%v", err)
 	}
-	switch err := manager.Resolve(c.ctx, number, modes[0] == "c"); {
+	switch err := manager.Resolve(inv.ctx, number, modes[0] == "c"); {
 	case errors.Is(err, engine.ErrEnded), errors.Is(err, qmgr.ErrNotInDoubt):
-		fmt.Fprintf(&c.stderr, "Transaction %s is not known to be in doubt.\n", formatTransactionNumber(number))
+		fmt.Fprintf(&inv.stderr, "Transaction %s is not known to be in doubt.\n", formatTransactionNumber(number))
 		return exitUnknownTransaction
 	case err != nil:
-		return c.reportError(err)
+		return inv.reportError(err)
 	}
 	return exitOK
 }
 
 // resolveAll retries delivering outcomes to the resource managers.
-func (i *invocation) resolveAll(manager *qmgr.Manager) int {
-	err := manager.ResolveInternal(i.ctx)
+func (inv *invocation) resolveAll(manager *qmgr.Manager) int {
+	err := manager.ResolveInternal(inv.ctx)
 	var pending []qmgr.Undelivered
 	if err == nil {
 		pending, err = manager.Undelivered()
 	}
 	switch {
 	case err != nil:
-		return i.reportError(err)
+		return inv.reportError(err)
 	case len(pending) > 0:
-		fmt.Fprintf(&i.stderr, "%d transactions could not be resolved.\n", len(pending))
+		fmt.Fprintf(&inv.stderr, "%d transactions could not be resolved.\n", len(pending))
 		return exitUnresolved
 	}
 	return exitOK

@@ -65,24 +65,24 @@ func (h *Host) Reopen(name string) error {
 
 var errNoManager = errors.New("no such queue manager on this host")
 
-func (i *invocation) reportUnreadable(unreadable *unreadableManager) int {
-	code := i.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: i.absPath(unreadable.dir)})
-	fmt.Fprintf(&i.stderr, "   %v\n", unreadable.err)
+func (inv *invocation) reportUnreadable(unreadable *unreadableManager) int {
+	code := inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: inv.absPath(unreadable.dir)})
+	fmt.Fprintf(&inv.stderr, "   %v\n", unreadable.err)
 	return code
 }
 
 // deleteUnreadable deletes the stanza and remaining data of an unreadable queue manager.
 // Its log is left behind, because its location is unknown.
-func (i *invocation) deleteUnreadable(unreadable *unreadableManager) int {
-	err := i.removeFromIni(unreadable.name)
+func (inv *invocation) deleteUnreadable(unreadable *unreadableManager) int {
+	err := inv.removeFromIni(unreadable.name)
 	if err == nil {
-		err = i.removeTree(unreadable.dir)
+		err = inv.removeTree(unreadable.dir)
 	}
 	if err != nil {
-		return i.reportError(err)
+		return inv.reportError(err)
 	}
-	fmt.Fprintf(&i.stderr, "The log location of queue manager '%s' is unknown; check %s.\n", unreadable.name, i.absPath(path.Join(dataDir, "log")))
-	i.printMessage("AMQ8002", amqerr.Inserts{C1: unreadable.name})
-	i.unreadable = slices.DeleteFunc(i.unreadable, func(other unreadableManager) bool { return other.name == unreadable.name })
+	fmt.Fprintf(&inv.stderr, "The log location of queue manager '%s' is unknown; check %s.\n", unreadable.name, inv.absPath(path.Join(dataDir, "log")))
+	inv.printMessage("AMQ8002", amqerr.Inserts{C1: unreadable.name})
+	inv.unreadable = slices.DeleteFunc(inv.unreadable, func(other unreadableManager) bool { return other.name == unreadable.name })
 	return exitOK
 }

@@ -5,14 +5,15 @@ import (
 	"testing"
 )
 
-// With Archive management, an extent is released only when it is archived and
-// superfluous, and oldest first.
+// With Archive management, the log releases an extent (deletes it, or renames it to
+// Rnnnnnnn.LOG for reuse) only when it is marked as archived and neither restart nor media
+// recovery needs it. Extents are released oldest first.
 func TestReleaseWaitsForArchive(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 2, 6))
 	fx.fillExtents(t, 5) // S0000000 to S0000005
-	_, err := fx.checkpoint(1, 1)
+	_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
 	must(t, err)
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
 	s := fx.log.Status(fx.writer.End())
 	if s.Archived != "S0000000.LOG" || s.ArchiveSize != 1 || s.Restart != "S0000004.LOG" {
 		t.Errorf("ARCHLOG %s, ARCHSZ %d, RECLOG %s", s.Archived, s.ArchiveSize, s.Restart)
@@ -23,23 +24,23 @@ func TestReleaseWaitsForArchive(t *testing.T) {
 			t.Errorf("%s: unexpected error: %v", name, err)
 		}
 	}
-	markArchived("S0000001.LOG") // in any order
-	markArchived("S0000001.LOG") // repeated
-	markArchived("s0000004.log") // still needed
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
+	markArchived("S0000001.LOG") // extents can be marked in any order
+	markArchived("S0000001.LOG") // marking twice is not an error
+	markArchived("s0000004.log") // a required extent can be marked; case is ignored
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
 	must(t, fx.reopen()) // archived flags persist
 	markArchived("S0000001.LOG")
-	markArchived("S0000000.LOG") // nothing is released before the first checkpoint
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
-	_, err = fx.checkpoint(1, 1)
+	markArchived("S0000000.LOG") // nothing is released until the first checkpoint after a restart
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
+	_, err = fx.checkpoint(recordsBack{restart: 1, media: 1})
 	must(t, err)
 	fx.wantFiles(t, "R0000000", "S0000002", "S0000003", "S0000004", "S0000005")
 	markArchived("S0000002.LOG") // released immediately
 	markArchived("S0000003.LOG")
-	fx.wantListed(t, "S0000004", "S0000005")
-	_, err = fx.checkpoint(0, 0)
+	fx.wantExtentList(t, "S0000004", "S0000005")
+	_, err = fx.checkpoint(atLastRecord)
 	must(t, err)
-	fx.wantListed(t, "S0000005") // S0000004 was marked while still needed
+	fx.wantExtentList(t, "S0000005") // S0000004 was marked while still needed
 	if s := fx.log.Status(fx.writer.End()); s.Archived != "" || s.ArchiveSize != 0 {
 		t.Errorf("ARCHLOG %q, ARCHSZ %d", s.Archived, s.ArchiveSize)
 	}
@@ -48,15 +49,15 @@ func TestReleaseWaitsForArchive(t *testing.T) {
 func TestArchivedUpTo(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 2, 6))
 	fx.fillExtents(t, 5)
-	_, err := fx.checkpoint(0, 0)
+	_, err := fx.checkpoint(atLastRecord)
 	must(t, err)
 	must(t, fx.log.MarkArchivedUpTo("S0000002.LOG")) // up to and including
-	fx.wantListed(t, "S0000003", "S0000004", "S0000005")
+	fx.wantExtentList(t, "S0000003", "S0000004", "S0000005")
 	if s := fx.log.Status(fx.writer.End()); s.Archived != "S0000003.LOG" {
 		t.Errorf("ARCHLOG %s", s.Archived)
 	}
 	must(t, fx.log.MarkArchivedUpTo("S0000004.LOG"))
-	fx.wantListed(t, "S0000005")
+	fx.wantExtentList(t, "S0000005")
 }
 
 func TestMarkArchivedErrors(t *testing.T) {
@@ -86,7 +87,8 @@ func TestMarkArchivedErrors(t *testing.T) {
 	}
 }
 
-// An extent that is listed but not started counts as current.
+// The next extent, which the log has allocated but not yet written to, counts as current
+// and so cannot be marked as archived.
 func TestNextExtentCannotBeArchived(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 3, 2))
 	fx.fillExtents(t, 1)
@@ -94,13 +96,14 @@ func TestNextExtentCannotBeArchived(t *testing.T) {
 	must(t, err)
 	for _, name := range []string{"S0000001.LOG", "S0000002.LOG"} {
 		if err := fx.log.MarkArchived(name); !errors.Is(err, ErrCurrent) {
-			t.Errorf("%s: unexpected error: %v", name, err)
+			t.Errorf("MarkArchived(%s) = %v, want ErrCurrent", name, err)
 		}
 	}
 }
 
-// After a crash between unlisting an archived extent and removing its file, the extent is
-// listed again and still counts as archived.
+// The log releases an archived extent in two steps: it removes the extent from the list in
+// its control file, then removes the file. After a crash between the steps, the extent is
+// back in the list and still counts as archived.
 func TestCrashDuringRelease(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 2, 6))
 	fx.fillExtents(t, 3)
@@ -111,8 +114,8 @@ func TestCrashDuringRelease(t *testing.T) {
 	l.state.extents, l.state.released = l.state.extents[2:], l.state.extents[:2]
 	must(t, l.save()) // the power fails here
 	must(t, fx.reopen())
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003")
-	_, err := fx.checkpoint(0, 0)
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003")
+	_, err := fx.checkpoint(atLastRecord)
 	must(t, err)
-	fx.wantListed(t, "S0000002", "S0000003")
+	fx.wantExtentList(t, "S0000002", "S0000003")
 }

@@ -82,7 +82,7 @@ func TestOneSlotTorn(t *testing.T) {
 	b[int64(fx.log.file.newest)*fx.log.file.slotSize+slotHeaderSize+3]++
 	writeControlFile(fx, b)
 	must(t, fx.reopen())
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003")
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003")
 }
 
 func TestOpenDoesNotWrite(t *testing.T) {

@@ -12,18 +12,18 @@ import (
 // runWorkload exercises a log with writes, archiving, checkpoints and a reduction.
 func runWorkload(fx *fixture) error {
 	for step := range 8 {
-		if err := fx.writeRecord(3000); err != nil {
+		if err := fx.writeRecord(largeRecordSize); err != nil {
 			return err
 		}
 		if fx.settings.Management == Archive {
-			if name := fx.listed()[0]; name != fx.log.Current() {
+			if name := fx.extentList()[0]; name != fx.log.Current() {
 				if err := fx.log.MarkArchived(name); err != nil {
 					return err
 				}
 			}
 		}
 		if step%2 == 1 {
-			if _, err := fx.checkpoint(1, 2); err != nil {
+			if _, err := fx.checkpoint(recordsBack{restart: 1, media: 2}); err != nil {
 				return err
 			}
 		}
@@ -111,7 +111,7 @@ func recoverAndContinue(t *testing.T, fx *fixture, failAt int) {
 		t.Fatalf("operation %d: starting: %v", failAt, err)
 	}
 	checkListedExtents(t, fx.log)
-	if _, err := fx.checkpoint(1, 2); err != nil {
+	if _, err := fx.checkpoint(recordsBack{restart: 1, media: 2}); err != nil {
 		t.Fatalf("operation %d: the first checkpoint: %v", failAt, err)
 	}
 	if err := runWorkload(fx); err != nil {

@@ -22,18 +22,27 @@ var tinyLimits = logsize.Limits{
 	MinPages: 1, MaxPages: 65535, Primary: 3, Secondary: 2, Pages: 1,
 }
 
+// circularSettings describes a circular log with the given numbers of primary and
+// secondary files of one page each.
 func circularSettings(primary, secondary int) Settings {
 	return Settings{Kind: Circular, Primary: primary, Secondary: secondary, FilePages: 1, Limits: tinyLimits}
 }
 
+// linearSettings describes a linear log with the given numbers of primary and secondary
+// files of one page each.
 func linearSettings(management Management, primary, secondary int) Settings {
 	return Settings{Kind: Linear, Management: management, Primary: primary, Secondary: secondary, FilePages: 1, Limits: tinyLimits}
 }
 
 const logDir = "var/mqm/log/QM1"
 
-// fixture is a log with records. Like a queue manager, it stores the recovery points
-// separately, before passing them to the log.
+// largeRecordSize is so large that a one-page (4096-byte) extent holds only one such
+// record.
+const largeRecordSize = 3000
+
+// fixture is a log, its writer and a copy of every record written. Like a queue manager,
+// it keeps the restart and media recovery points itself and reports them to the log at a
+// checkpoint.
 type fixture struct {
 	disk     fsys.FS
 	settings Settings
@@ -44,7 +53,8 @@ type fixture struct {
 	acked    []ackedRecord
 }
 
-// ackedRecord is a record that was forced to disk.
+// ackedRecord is an acknowledged record: it was forced to disk, so it must survive a
+// crash.
 type ackedRecord struct {
 	lsn     wal.LSN
 	payload []byte
@@ -77,7 +87,7 @@ func createFixture(d fsys.FS, s Settings) (*fixture, error) {
 	if err := fx.writeRecord(1500); err != nil {
 		return fx, err
 	}
-	_, err = fx.checkpoint(0, 0)
+	_, err = fx.checkpoint(atLastRecord)
 	return fx, err
 }
 
@@ -88,6 +98,7 @@ func newFixture(tb testing.TB, s Settings) *fixture {
 	return fx
 }
 
+// recordStart tells the log the LSN at which the current extent starts.
 func (fx *fixture) recordStart() error {
 	s, _ := fx.writer.Current()
 	return fx.log.RecordStart(s)
@@ -125,14 +136,28 @@ func (fx *fixture) writeRecord(n int) error {
 	return nil
 }
 
-// checkpoint sets the restart and media recovery points to restartBack and mediaBack
-// records before the last one. The points never move back.
-func (fx *fixture) checkpoint(restartBack, mediaBack int) (FileStats, error) {
-	fx.restart = max(fx.restart, fx.lsnFromEnd(restartBack))
-	fx.media = max(fx.media, fx.lsnFromEnd(mediaBack))
+// recordsBack gives the positions of the restart and media recovery points as numbers of
+// records before the last record. 0 is the last record itself.
+type recordsBack struct{ restart, media int }
+
+// atLastRecord puts both recovery points at the last record, so that no earlier extent is
+// required.
+var atLastRecord = recordsBack{}
+
+// wholeLog is more records than any test writes. In recordsBack, it leaves a recovery
+// point where it is.
+const wholeLog = 1000
+
+// checkpoint advances the restart and media recovery points to the given records and
+// reports them to the log. A point that is already later stays where it is.
+func (fx *fixture) checkpoint(back recordsBack) (FileStats, error) {
+	fx.restart = max(fx.restart, fx.lsnFromEnd(back.restart))
+	fx.media = max(fx.media, fx.lsnFromEnd(back.media))
 	return fx.log.RecordCheckpoint(fx.restart, fx.media)
 }
 
+// lsnFromEnd returns the LSN of the record n records before the last one, or of the first
+// record if there are not that many.
 func (fx *fixture) lsnFromEnd(n int) wal.LSN { return fx.acked[max(0, len(fx.acked)-1-n)].lsn }
 
 // fillExtents writes one large record per extent, so that each record starts a new
@@ -140,7 +165,7 @@ func (fx *fixture) lsnFromEnd(n int) wal.LSN { return fx.acked[max(0, len(fx.ack
 func (fx *fixture) fillExtents(tb testing.TB, extents int) {
 	tb.Helper()
 	for range extents {
-		must(tb, fx.writeRecord(3000))
+		must(tb, fx.writeRecord(largeRecordSize))
 	}
 }
 
@@ -206,8 +231,9 @@ func (fx *fixture) activeFiles(tb testing.TB) []string {
 	return names
 }
 
-// listed returns the names of the listed extents.
-func (fx *fixture) listed() []string {
+// extentList returns the names of the extents that the log has in its control file, oldest
+// first. This can differ from the files on disk.
+func (fx *fixture) extentList() []string {
 	var names []string
 	for _, s := range fx.log.Segments() {
 		names = append(names, path.Base(s.Name))
@@ -215,6 +241,7 @@ func (fx *fixture) listed() []string {
 	return names
 }
 
+// wantFiles checks the files in the active directory. Names omit ".LOG".
 func (fx *fixture) wantFiles(tb testing.TB, want ...string) {
 	tb.Helper()
 	for i, name := range want {
@@ -225,17 +252,20 @@ func (fx *fixture) wantFiles(tb testing.TB, want ...string) {
 	}
 }
 
-func (fx *fixture) wantListed(tb testing.TB, want ...string) {
+// wantExtentList checks the result of extentList. Names omit ".LOG".
+func (fx *fixture) wantExtentList(tb testing.TB, want ...string) {
 	tb.Helper()
 	for i, name := range want {
 		want[i] = name + ".LOG"
 	}
-	if got := fx.listed(); !slices.Equal(got, want) {
+	if got := fx.extentList(); !slices.Equal(got, want) {
 		tb.Errorf("the log lists %v, want %v", got, want)
 	}
 }
 
-func (fx *fixture) remove(tb testing.TB, name string) {
+// removeExtent deletes the file of an extent without telling the log, as an administrator
+// would. The name omits ".LOG".
+func (fx *fixture) removeExtent(tb testing.TB, name string) {
 	tb.Helper()
 	must(tb, fx.disk.Remove(logDir+"/active/"+name+".LOG"))
 }

@@ -12,45 +12,46 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// With Manual management the log deletes nothing, and unlists only missing extents that
-// no recovery needs.
+// With Manual management the log deletes no files. It drops an extent from its extent list
+// only after the administrator has deleted that extent and all older ones, and only if no
+// recovery needs it.
 func TestManualManagement(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	fx.wantFiles(t, "S0000000", "S0000001", "S0000002") // preallocated primary files
 	for range 6 {
 		fx.fillExtents(t, 1)
-		stats, err := fx.checkpoint(0, 0)
+		stats, err := fx.checkpoint(atLastRecord)
 		must(t, err)
 		if stats.Deleted != 0 || stats.Reused != 0 {
-			t.Errorf("the log released extents: %+v", stats)
+			t.Errorf("the log deleted or reused extents: %+v", stats)
 		}
 	}
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005", "S0000006")
-	fx.remove(t, "S0000001") // stays listed while an older extent exists
-	fx.remove(t, "S0000005")
-	_, err := fx.checkpoint(0, 0)
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005", "S0000006")
+	fx.removeExtent(t, "S0000001") // stays listed while an older extent exists
+	fx.removeExtent(t, "S0000005")
+	_, err := fx.checkpoint(atLastRecord)
 	must(t, err)
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005", "S0000006")
-	fx.remove(t, "S0000000")
-	_, err = fx.checkpoint(0, 0)
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005", "S0000006")
+	fx.removeExtent(t, "S0000000")
+	_, err = fx.checkpoint(atLastRecord)
 	must(t, err)
-	fx.wantListed(t, "S0000002", "S0000003", "S0000004", "S0000005", "S0000006")
+	fx.wantExtentList(t, "S0000002", "S0000003", "S0000004", "S0000005", "S0000006")
 	must(t, fx.reopen())
 }
 
-// A missing extent that media recovery needs stays listed, so it works as soon as it is
-// restored.
+// A deleted extent that media recovery needs stays in the log's extent list, so it can be
+// read again as soon as its file is restored.
 func TestDeletedExtentRestored(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	for range 5 {
 		fx.fillExtents(t, 1)
-		_, err := fx.checkpoint(0, 1000)
+		_, err := fx.checkpoint(recordsBack{media: wholeLog})
 		must(t, err)
 	}
 	saved, err := fx.disk.(*crashtest.Disk).Contents(logDir + "/active/S0000001.LOG")
 	must(t, err)
-	fx.remove(t, "S0000001")
-	_, err = fx.checkpoint(0, 1000)
+	fx.removeExtent(t, "S0000001")
+	_, err = fx.checkpoint(recordsBack{media: wholeLog})
 	must(t, err)
 	must(t, fx.reopen()) // restart does not need it
 	from := fx.acked[1].lsn
@@ -76,9 +77,9 @@ func TestRequiredExtentRemovedWhileRunning(t *testing.T) {
 			const file = logDir + "/active/S0000001.LOG"
 			saved, err := d.Contents(file)
 			must(t, err)
-			fx.remove(t, "S0000001")
+			fx.removeExtent(t, "S0000001")
 			fx.fillExtents(t, 1)
-			_, err = fx.checkpoint(3, 3) // to S0000001
+			_, err = fx.checkpoint(recordsBack{restart: 3, media: 3}) // both points are now in S0000001
 			must(t, err)
 			must(t, fx.writer.Close())
 			var damage *wal.DamageError
@@ -101,8 +102,8 @@ func TestRequiredExtentRemovedWhileRunning(t *testing.T) {
 	}
 }
 
-// Superfluous extents are kept for reuse, up to the number of primary files. The rest are
-// deleted.
+// With Automatic management, extents that no recovery needs are renamed to Rnnnnnnn.LOG
+// and kept for reuse, up to the number of primary files. The rest are deleted.
 func TestAutomaticReuses(t *testing.T) {
 	fx := newFixture(t, linearSettings(Automatic, 3, 2))
 	fx.wantFiles(t, "R0000001", "R0000002", "S0000000")
@@ -115,17 +116,17 @@ func TestAutomaticReuses(t *testing.T) {
 		t.Errorf("%+v, want %+v", stats, want)
 	}
 	fx.wantFiles(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004")
-	stats, err = fx.checkpoint(0, 0)
+	stats, err = fx.checkpoint(atLastRecord)
 	must(t, err)
 	if want := (FileStats{Deleted: 2}); stats != want {
 		t.Errorf("%+v, want %+v", stats, want)
 	}
 	fx.wantFiles(t, "R0000000", "R0000001", "S0000004")
-	fx.wantListed(t, "S0000004")
+	fx.wantExtentList(t, "S0000004")
 	fx.fillExtents(t, 1)
 	fx.wantFiles(t, "R0000001", "S0000004", "S0000005")
 	must(t, fx.reopen())
-	_, err = fx.checkpoint(0, 0)
+	_, err = fx.checkpoint(atLastRecord)
 	must(t, err)
 	fx.wantFiles(t, "R0000001", "R0000004", "S0000005")
 }
@@ -139,9 +140,9 @@ func TestNumbersWrap(t *testing.T) {
 			fx := newFixture(t, settings)
 			fx.fillExtents(t, 4)
 			want := []string{"S9999998", "S9999999", "S0000000", "S0000001", "S0000002"}
-			fx.wantListed(t, slices.Clone(want)...)
+			fx.wantExtentList(t, slices.Clone(want)...)
 			must(t, fx.reopen())
-			fx.wantListed(t, slices.Clone(want)...)
+			fx.wantExtentList(t, slices.Clone(want)...)
 			if s := fx.log.Status(fx.writer.End()); s.Current != "S0000002.LOG" || s.Restart != "S9999998.LOG" {
 				t.Errorf("CURRLOG %s, RECLOG %s", s.Current, s.Restart)
 			}
@@ -152,23 +153,23 @@ func TestNumbersWrap(t *testing.T) {
 				}
 			}
 			if management == Manual {
-				fx.remove(t, "S9999998")
+				fx.removeExtent(t, "S9999998")
 			}
-			_, err := fx.checkpoint(1, 1)
+			_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
 			must(t, err)
 			switch management {
 			case Manual:
-				fx.wantListed(t, "S9999999", "S0000000", "S0000001", "S0000002")
+				fx.wantExtentList(t, "S9999999", "S0000000", "S0000001", "S0000002")
 			default:
-				fx.wantListed(t, "S0000001", "S0000002")
+				fx.wantExtentList(t, "S0000001", "S0000002")
 			}
 			must(t, fx.reopen())
 			for range 4 {
 				fx.fillExtents(t, 2)
 				if management == Archive {
-					must(t, fx.log.MarkArchivedUpTo(fx.listed()[len(fx.listed())-2]))
+					must(t, fx.log.MarkArchivedUpTo(fx.extentList()[len(fx.extentList())-2]))
 				}
-				_, err := fx.checkpoint(1, 1)
+				_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
 				must(t, err)
 				must(t, fx.reopen())
 			}
@@ -179,29 +180,30 @@ func TestNumbersWrap(t *testing.T) {
 	}
 }
 
-// The file counts limit the extents needed for restart, but not those needed for media
-// recovery.
+// The numbers of primary and secondary files limit how many extents restart recovery may
+// need. Media recovery may need any number.
 func TestLinearSpanIsBounded(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 2, 1))
 	fx.fillExtents(t, 2)
-	if err := fx.writeRecord(3000); !errors.Is(err, ErrFull) {
+	if err := fx.writeRecord(largeRecordSize); !errors.Is(err, ErrFull) {
 		t.Fatalf("restart needs all three extents, want ErrFull: %v", err)
 	}
 	for range 5 {
-		_, err := fx.checkpoint(0, 1000)
+		_, err := fx.checkpoint(recordsBack{media: wholeLog})
 		must(t, err)
 		fx.fillExtents(t, 1)
 	}
-	if n := len(fx.listed()); n != 8 {
-		t.Errorf("%d extents for media recovery", n)
+	if n := len(fx.extentList()); n != 8 {
+		t.Errorf("the log has %d extents, want 8", n)
 	}
 }
 
-// On a full file system no extent can be created (AMQ6708), but extents can be released
-// and reused.
+// On a full file system no extent can be created (AMQ6708), but extents that are no longer
+// needed can still be reused.
 func TestFileSystemFull(t *testing.T) {
 	fileSize := linearSettings(Automatic, 3, 4).fileSize()
 	base := crashtest.New()
+	// There is space for the control file and four extents, but not for a fifth.
 	d := quota.New(base, logDir, 2*minSlotSize+4*fileSize+100)
 	fx, err := createFixture(d, linearSettings(Automatic, 3, 4))
 	must(t, err)
@@ -209,7 +211,7 @@ func TestFileSystemFull(t *testing.T) {
 	if free := fx.log.FreeSpace(fx.restart, fx.writer.End()); free != 4096-int64(fx.writer.End()-fx.log.Segments()[3].Start) {
 		t.Errorf("%d bytes free", free)
 	}
-	err = fx.writeRecord(3000)
+	err = fx.writeRecord(largeRecordSize)
 	if !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFull) {
 		t.Fatalf("fifth extent, want ENOSPC: %v", err)
 	}
@@ -220,19 +222,20 @@ func TestFileSystemFull(t *testing.T) {
 	if _, err := fx.read(fx.restart); err != nil {
 		t.Error(err)
 	}
-	_, err = fx.checkpoint(0, 0)
+	_, err = fx.checkpoint(atLastRecord)
 	must(t, err)
 	fx.fillExtents(t, 2)
 	must(t, fx.reopen())
 }
 
-// A file with records and the name of the next extent is not overwritten.
+// If a file that contains records already has the name of the next extent, the log does
+// not overwrite it.
 func TestNextNameOccupied(t *testing.T) {
 	fx := newFixture(t, linearSettings(Automatic, 3, 2))
 	content, err := fx.disk.(*crashtest.Disk).Contents(logDir + "/active/S0000000.LOG")
 	must(t, err)
 	fx.disk.(*crashtest.Disk).Put(logDir+"/active/S0000001.LOG", content)
-	if err := fx.writeRecord(3000); !errors.Is(err, fs.ErrExist) {
+	if err := fx.writeRecord(largeRecordSize); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got %v, want fs.ErrExist", err)
 	}
 }

@@ -80,7 +80,7 @@ func checkMigrated(t *testing.T, fx *fixture, settings Settings, failAt int) {
 		t.Fatalf("operation %d: log type is %s", failAt, fx.log.state.kind)
 	}
 	checkListedExtents(t, fx.log)
-	if _, err := fx.checkpoint(1, 2); err != nil {
+	if _, err := fx.checkpoint(recordsBack{restart: 1, media: 2}); err != nil {
 		t.Fatalf("operation %d: %v", failAt, err)
 	}
 	if err := runWorkload(fx); err != nil {

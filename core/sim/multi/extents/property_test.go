@@ -78,12 +78,15 @@ func (m *stateMachine) write(t *rapid.T) error {
 }
 
 func (m *stateMachine) randomCheckpoint(t *rapid.T) error {
-	_, err := m.checkpoint(rapid.IntRange(0, 6).Draw(t, "restart"), rapid.IntRange(0, 12).Draw(t, "media"))
+	_, err := m.checkpoint(recordsBack{
+		restart: rapid.IntRange(0, 6).Draw(t, "restart"),
+		media:   rapid.IntRange(0, 12).Draw(t, "media"),
+	})
 	return err
 }
 
 func (m *stateMachine) archive(t *rapid.T) error {
-	name := rapid.SampledFrom(m.listed()).Draw(t, "archived")
+	name := rapid.SampledFrom(m.extentList()).Draw(t, "archived")
 	var err error
 	if rapid.Bool().Draw(t, "include older") {
 		err = m.log.MarkArchivedUpTo(name)
@@ -175,7 +178,7 @@ func (m *stateMachine) check(t *rapid.T) {
 		return
 	}
 	if err != nil {
-		t.Fatalf("reading from %s: %v (listed %v, deleted %v)", from, err, m.listed(), m.deletedNames())
+		t.Fatalf("reading from %s: %v (listed %v, deleted %v)", from, err, m.extentList(), m.deletedNames())
 	}
 	if n := m.log.extentsFrom(m.restart); n > m.settings.Primary+m.settings.Secondary && m.log.hasCheckpoint && m.hasStartedExtent() {
 		t.Fatalf("%d extents for a restart", n)

@@ -8,27 +8,27 @@ import (
 func TestReduceCircular(t *testing.T) {
 	newFullLog := func(t *testing.T) *fixture {
 		fx := newFixture(t, circularSettings(2, 5))
-		fx.fillExtents(t, 5) // S0..S5, of which four are secondary
+		fx.fillExtents(t, 5) // S0000000 to S0000005; the last four are secondary files
 		return fx
 	}
 	for _, tc := range []struct {
 		name        string
 		amount      Reduction
-		restartBack int // records before the last one that restart needs
-		want        int
-		notReduced  bool
+		restartBack int  // records before the last one that restart needs
+		want        int  // files removed
+		notReduced  bool // Reduce returns ErrNotReduced
 	}{
 		{"remove one", ReduceOne, 0, 1, false},
 		{"remove two", 2, 0, 2, false},
-		{"remove all", ReduceMax, 0, 3, false}, // S5 is current
+		{"remove all", ReduceMax, 0, 3, false}, // S0000005 is current and stays
 		{"remove more than exist", 7, 0, 3, true},
 		{"required files are kept", ReduceMax, 2, 1, false},
-		{"all files are required", ReduceOne, 100, 0, true},
+		{"all files are required", ReduceOne, wholeLog, 0, true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			fx := newFullLog(t)
-			if tc.restartBack < 100 {
-				_, err := fx.checkpoint(tc.restartBack, 0)
+			if tc.restartBack < wholeLog {
+				_, err := fx.checkpoint(recordsBack{restart: tc.restartBack})
 				must(t, err)
 			}
 			before := len(fx.activeFiles(t))
@@ -37,7 +37,7 @@ func TestReduceCircular(t *testing.T) {
 				t.Errorf("%d removed, %v; want %d", got, err, tc.want)
 			}
 			if len(fx.activeFiles(t)) != before-tc.want {
-				t.Errorf("%v are left of %d", fx.activeFiles(t), before)
+				t.Errorf("files after Reduce: %v; there were %d before", fx.activeFiles(t), before)
 			}
 			must(t, fx.reopen())
 		})
@@ -49,7 +49,7 @@ func TestReduceLinear(t *testing.T) {
 		name       string
 		management Management
 		amount     Reduction
-		want       int
+		want       int // files removed
 		wantErr    error
 	}{
 		{"manual management", Manual, ReduceOne, 0, ErrLogType},
@@ -60,7 +60,7 @@ func TestReduceLinear(t *testing.T) {
 		{"remove none", Automatic, 0, 0, ErrNotReduced},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			fx := newFixture(t, linearSettings(tc.management, 4, 2)) // three for reuse
+			fx := newFixture(t, linearSettings(tc.management, 4, 2)) // one current extent and three kept for reuse
 			got, err := fx.log.Reduce(tc.amount)
 			if got != tc.want || !errors.Is(err, tc.wantErr) {
 				t.Errorf("%d removed, %v; want %d, %v", got, err, tc.want, tc.wantErr)

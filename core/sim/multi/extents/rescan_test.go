@@ -18,11 +18,11 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 			content, err := fx.disk.(*crashtest.Disk).Contents(fmt.Sprintf("%s/active/S000000%d.LOG", logDir, i))
 			must(t, err)
 			saved = append(saved, content)
-			fx.remove(t, fmt.Sprintf("S000000%d", i))
+			fx.removeExtent(t, fmt.Sprintf("S000000%d", i))
 		}
-		_, err := fx.checkpoint(1, 1)
+		_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
 		must(t, err)
-		fx.wantListed(t, "S0000004", "S0000005", "S0000006")
+		fx.wantExtentList(t, "S0000004", "S0000005", "S0000006")
 		return fx, saved
 	}
 	foreignExtent := func(t *testing.T) []byte {
@@ -62,7 +62,7 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 				fx.disk.(*crashtest.Disk).Put(fmt.Sprintf("%s/active/S000000%d.LOG", logDir, i), content)
 			}
 			must(t, fx.reopen())
-			fx.wantListed(t, append(tc.want, "S0000004", "S0000005", "S0000006")...)
+			fx.wantExtentList(t, append(tc.want, "S0000004", "S0000005", "S0000006")...)
 		})
 	}
 }
@@ -77,5 +77,5 @@ func TestOutdatedControlFile(t *testing.T) {
 	fx.fillExtents(t, 3)
 	d.Put(logDir+"/"+ControlName, old)
 	must(t, fx.reopen())
-	fx.wantListed(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
+	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
 }

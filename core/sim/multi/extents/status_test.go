@@ -19,7 +19,7 @@ func TestLinearStatus(t *testing.T) {
 		must(t, fx.rotate())
 	}
 	must(t, fx.writeRecord(100))
-	_, err := fx.checkpoint(2, 3) // the restart needs the two extents before the current
+	_, err := fx.checkpoint(recordsBack{restart: 2, media: 3}) // the restart needs the two extents before the current
 	must(t, err)
 	s := fx.log.Status(fx.writer.End())
 	if s.Current != "S0000005.LOG" || s.Restart != "S0000003.LOG" || s.Media != "S0000002.LOG" {
@@ -28,12 +28,13 @@ func TestLinearStatus(t *testing.T) {
 	if s.RestartSize != 3 || s.MediaSize != 4 || s.ReuseSize != 2 || s.ArchiveSize != 0 || s.Archived != "" {
 		t.Errorf("RECSZ %d, MEDIASZ %d, REUSESZ %d, ARCHSZ %d, ARCHLOG %q", s.RestartSize, s.MediaSize, s.ReuseSize, s.ArchiveSize, s.Archived)
 	}
-	// Two half extents and a few bytes, out of four primary extents.
+	// LOGINUSE is 25%: restart needs two half extents and a few bytes, out of four primary
+	// extents.
 	if s.InUse != 25 || s.Utilised != 150 {
 		t.Errorf("LOGINUSE %d, LOGUTIL %d", s.InUse, s.Utilised)
 	}
 	if s.Path != logDir+"/active" || s.Primary != 4 || s.Secondary != 4 || s.FilePages != 256 {
-		t.Errorf("unexpected value: %+v", s)
+		t.Errorf("unexpected log status: %+v", s)
 	}
 }
 
@@ -44,7 +45,7 @@ func TestCircularStatus(t *testing.T) {
 	fx.fillExtents(t, 3)
 	s := fx.log.Status(fx.writer.End())
 	if s.Current != "" || s.Restart != "" || s.Media != "" || s.MediaSize != 0 {
-		t.Errorf("unexpected value: %+v", s)
+		t.Errorf("unexpected log status: %+v", s)
 	}
 	// 1500 + 3*3000 bytes plus record headers, out of 2*4096.
 	if s.InUse != 129 {
@@ -52,7 +53,8 @@ func TestCircularStatus(t *testing.T) {
 	}
 }
 
-// The extents counted by FreeSpace can be started, and no more.
+// FreeSpace is exact: the writer can start as many more extents as FreeSpace counts, and
+// the one after that fails.
 func TestFreeSpace(t *testing.T) {
 	fileSize := int64(3 * 4096)
 	for name, tc := range map[string]struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The table and its file are updated when a channel is defined, and a start completes an
-// update that a crash interrupted.
+// Defining a client-connection channel updates the client channel definition table and its
+// file. If a crash interrupts the update, the next start completes it.
 func TestChannelTable(t *testing.T) {
 	for _, kind := range logKinds {
 		fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
@@ -26,7 +26,8 @@ func TestChannelTable(t *testing.T) {
 		if content := readTable(); !bytes.Contains(content, []byte("TO.QM1")) || !bytes.Contains(content, []byte("CONNAME('h(1414)')")) {
 			t.Errorf("unexpected content: %q", content)
 		}
-		// Bypass the manager to simulate a crash right after the definition.
+		// Define the channel directly in the engine, so that the table is not updated.
+		// This simulates a crash right after the definition.
 		fx.must(fx.manager.Engine().Define(fx.ctx, engine.Ref{Kind: objects.ClientChannel, Name: "LATE"}, map[string]string{"CONNAME": "late"}))
 		fx.must(fx.manager.Crash())
 		fx.start()

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// Applications run concurrently with a filling log, images and status queries. Nothing
-// deadlocks, and the queue holds exactly the committed messages.
+// Applications put messages while the log fills, media images are recorded and the status
+// is queried, all concurrently. Nothing deadlocks, and the queue holds exactly the
+// committed messages.
 func TestConcurrentApplications(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {

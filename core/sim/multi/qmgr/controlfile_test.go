@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// runLoad advances the log and the clock. Each round leaves one more message on Q.
+// runLoad writes to the log and advances the clock. Each round leaves one more message on
+// queue Q.
 func (fx *fixture) runLoad(rounds int) {
 	fx.Helper()
 	for range rounds {
@@ -97,9 +98,10 @@ func TestStaleControlFileWithMissingExtent(t *testing.T) {
 	}
 }
 
-// A foreign file with the name of the next extent is left untouched. Applications get
-// reason 2102, the error log names the file once, and ticks and a clean end still
-// succeed. Work resumes when the file is removed.
+// If a file that the queue manager did not create has the name of the next extent, it is
+// left untouched. Applications get reason 2102 (MQRC_RESOURCE_PROBLEM) and the error log
+// names the file once. Periodic work (Tick) and a clean shutdown still succeed. Puts
+// succeed again when the file is removed.
 func TestNextExtentNameTaken(t *testing.T) {
 	for name, content := range map[string]string{"note": "some note", "long": strings.Repeat("junk", 1300)} {
 		fx := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})

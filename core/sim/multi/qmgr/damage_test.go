@@ -447,7 +447,7 @@ func TestDataAndLogAgeMismatch(t *testing.T) {
 			_, err = fx.manager.Start(fx.ctx)
 			fx.wantMessageID(err, "AMQ7017")
 		}
-		// Data and log from the same backup start.
+		// The start succeeds if data and log come from the same backup.
 		restoreTree(t, filepath.Join(backup, "log"), filepath.Join(fx.root, fx.manager.LogDir()))
 		restoreTree(t, filepath.Join(backup, "data"), filepath.Join(fx.root, fx.manager.DataDir()))
 		fx.reopen()

@@ -143,8 +143,8 @@ func TestLogFullWithFreeDiskSpace(t *testing.T) {
 	}
 }
 
-// A tick does not fail when the error log cannot be written, and work resumes when space
-// is added.
+// The queue manager's periodic work (Tick) does not fail when the error log cannot be
+// written, and work resumes when space is added.
 func TestNoSpaceForErrorLog(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")

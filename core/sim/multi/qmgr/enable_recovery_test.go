@@ -49,8 +49,8 @@ func alterQueue(value string) func(*fixture) {
 	}
 }
 
-// discardHistory turns media recovery off for an object, then advances the log and
-// releases the extents that hold the object's history.
+// discardHistory turns media recovery off for an object, then advances the log until the
+// extents with the object's log records are no longer kept.
 func discardHistory(fx *fixture, off func(*fixture), management extents.Management) {
 	fx.Helper()
 	fx.start()
@@ -81,8 +81,9 @@ func discardHistory(fx *fixture, off func(*fixture), management extents.Manageme
 	}
 }
 
-// An object can be recreated as soon as it becomes recoverable, even after a crash that
-// loses its file and sim.json. MEDIALOG never moves back and is never blank.
+// An object can be recreated as soon as media recovery is turned on for it, even after a
+// crash that loses its file and the simulator's state file, sim.json. MEDIALOG never moves
+// back and is never blank.
 func TestEnableMediaRecovery(t *testing.T) {
 	for name, toggle := range recoverySwitches {
 		for _, management := range []extents.Management{extents.Manual, extents.Automatic, extents.Archive} {
@@ -133,8 +134,9 @@ func TestEnableMediaRecovery(t *testing.T) {
 	}
 }
 
-// After a power failure at any point during the ALTER, the object can either be recreated
-// or is not yet recoverable. The start does not rely on sim.json for this.
+// After a power failure at any point during the ALTER that turns media recovery on, either
+// the object can be recreated or media recovery is still off for it. The start does not
+// rely on sim.json to decide which.
 func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 	for name, toggle := range recoverySwitches {
 		t.Run(name, func(t *testing.T) {

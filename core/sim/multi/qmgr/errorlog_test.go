@@ -72,8 +72,9 @@ func (fx *fixture) checkLoggedRecoveryPoints(t *testing.T, suffix string) {
 	}
 }
 
-// DiagnosticMessages stanzas add filtered logs, and QMErrorLog cannot hide recovery
-// messages.
+// A DiagnosticMessages stanza in qm.ini adds an error log with its own filter. The
+// QMErrorLog stanza cannot suppress the messages that name the extents required for
+// recovery.
 func TestMessageServices(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{JSON: true, Log: smallLog(extents.Linear, extents.Manual)})
 	fx.editINI(func(content string) string {

@@ -3,7 +3,6 @@ package qmgr
 import (
 	"errors"
 	"fmt"
-	"path"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
@@ -76,14 +75,6 @@ func (e *Error) Error() string {
 
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
-
-// extentNameOf returns the extent name in a segment path, or "" for an empty path.
-func extentNameOf(segment string) string {
-	if segment == "" {
-		return ""
-	}
-	return path.Base(segment)
-}
 
 // reasons maps engine errors to reason codes.
 var reasons = []struct {

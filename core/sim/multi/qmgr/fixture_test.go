@@ -310,7 +310,8 @@ func failAfter(n int, count *int, completed *bool) func(crashtest.Op) error {
 	}
 }
 
-// siteAt returns a site on real files below root.
+// siteAt returns a Site (the disk, clock and MQ installation that a queue manager runs on)
+// that uses real files below root.
 func siteAt(root string, c *clock, release string) Site {
 	return Site{Disk: fsys.NoSync(fsys.Dir(root)), Root: root, Now: c.read, NoSync: true, Stat: StatBelow(root), Host: "lnx1", Release: release}
 }

@@ -13,9 +13,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// A foreign file of any type with the name of the next extent is never written to,
-// followed or blocked on. The queue manager can end and start, and work resumes when the
-// file is removed.
+// A foreign file is one that the queue manager did not create. If one has the name of the
+// next extent, the queue manager does not write to it, follow it (a symbolic link) or
+// block on it (a FIFO). It can still end and start, and work resumes when the file is
+// removed.
 func TestForeignFileAtNextExtent(t *testing.T) {
 	for name, create := range map[string]func(fx *fixture, path, outside string) error{
 		"pipe":          func(_ *fixture, name, _ string) error { return syscall.Mkfifo(name, 0o600) },

@@ -11,7 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// An image of one queue advances MEDIALOG only if that queue was holding it back.
+// MEDIALOG is the oldest extent required for media recovery. Recording an image of one
+// queue advances it only if that queue had the oldest image.
 func TestImageAdvancesMediaLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -198,7 +199,8 @@ func TestAutomaticImages(t *testing.T) {
 	}
 }
 
-// Objects excluded by IMGRCOVO and IMGRCOVQ do not hold back MEDIALOG.
+// Objects for which media recovery is turned off (IMGRCOVO and IMGRCOVQ) do not keep
+// MEDIALOG from advancing.
 func TestUnrecoverableObjectsReleaseMediaLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()

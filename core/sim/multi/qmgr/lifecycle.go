@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"syscall"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -128,6 +129,14 @@ func (m *Manager) reportStartFailure(err error) error {
 // missingExtentError returns AMQ6767 for an extent that media recovery needs.
 func (m *Manager) missingExtentError(logErr *engine.LogError, err error) *Error {
 	return &Error{ID: "AMQ6767", Inserts: Inserts{C1: extentNameOf(logErr.Segment), C2: m.name}, Err: err}
+}
+
+// extentNameOf returns the extent name in a segment path, or "" for an empty path.
+func extentNameOf(segment string) string {
+	if segment == "" {
+		return ""
+	}
+	return path.Base(segment)
 }
 
 // finishStart completes a start once the engine is running.

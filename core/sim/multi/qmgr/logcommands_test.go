@@ -35,8 +35,8 @@ func TestAutomaticManagement(t *testing.T) {
 	fx.wantError(fx.manager.SetArchived("S0000000.LOG"), ErrLogType)
 }
 
-// With LogManagement=Archive an extent is released only after SET LOG or RESET QMGR
-// TYPE(ARCHLOG) marks it archived.
+// With LogManagement=Archive an extent is reused or deleted only after SET LOG or RESET
+// QMGR TYPE(ARCHLOG) marks it as archived.
 func TestArchiveManagement(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Archive)})
 	fx.start()

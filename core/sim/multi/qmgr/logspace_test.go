@@ -13,12 +13,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// logKinds lists both log types. They fill in the same way, because the restart span is
-// limited in a linear log too.
+// logKinds lists both log types. They fill in the same way, because a linear log also
+// limits the number of extents that restart recovery may need.
 var logKinds = []extents.Kind{extents.Circular, extents.Linear}
 
 // When the log fills, the oldest unit of work is rolled back and its application gets
-// reason 2003. Other applications continue.
+// reason 2003 (MQRC_BACKED_OUT). Other applications continue.
 func TestLogFullRollsBackOldestUnit(t *testing.T) {
 	for kind, causeID := range map[extents.Kind]string{extents.Circular: "AMQ7465", extents.Linear: "AMQ7466"} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -88,9 +88,9 @@ func TestLogDoesNotFillWithoutUnits(t *testing.T) {
 	}
 }
 
-// A prepared unit of work cannot be rolled back, so puts fail with reason 2102 once it
-// fills the log. Commits and backouts still succeed, and puts resume when the unit is
-// resolved.
+// A prepared unit of work cannot be rolled back to free log space, so puts fail with
+// reason 2102 (MQRC_RESOURCE_PROBLEM) once the log is full. Commits and backouts still
+// succeed, and puts resume when the unit is resolved.
 func TestLogFullWithPreparedUnit(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
@@ -241,8 +241,8 @@ func TestFullLogSurvivesRestarts(t *testing.T) {
 	}
 }
 
-// An image that does not fit is rejected before it is written, which preserves the
-// reserve for commits.
+// A media image that does not fit in the log is rejected before it is written, so that it
+// does not use the log space reserved for commits.
 func TestNoLogSpaceForImage(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -277,8 +277,8 @@ func TestNoLogSpaceForImage(t *testing.T) {
 	fx.wantQueue("Q", "in doubt", "x")
 }
 
-// An automatic image that does not fit is postponed. The error log reports a full log,
-// ticks succeed, and no unit of work is rolled back.
+// An automatic media image that does not fit in the log is postponed. The error log
+// reports a full log, periodic work (Tick) succeeds, and no unit of work is rolled back.
 func TestAutomaticImageWaitsForSpace(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -306,8 +306,9 @@ func TestAutomaticImageWaitsForSpace(t *testing.T) {
 	fx.end()
 }
 
-// Queues that together exceed the log are recorded one by one, with checkpoints between
-// them. A single queue that exceeds it is rejected, and the error log gives the reason.
+// If the media images of several queues do not fit in the log together, they are recorded
+// one by one with checkpoints between them. An image that is larger than the log is
+// rejected, and the error log gives the reason.
 func TestImagesLargerThanLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -334,8 +335,8 @@ func TestImagesLargerThanLog(t *testing.T) {
 	}
 }
 
-// A message that takes three quarters of the log is accepted, because its parts fill the
-// extents.
+// A message that takes three quarters of the log is accepted, because it is split into log
+// records that fill the extents.
 func TestLongMessageInManySmallExtents(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 40, Secondary: 10, FilePages: 64}})
 	fx.start()

@@ -18,7 +18,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history applies random operations to a queue manager and to its model.
+// history is the state of a randomized test. It applies the same random operations to a
+// queue manager and to a model of it (see random_model_test.go) and compares the two.
 type history struct {
 	*fixture
 	rapidT *rapid.T
@@ -73,8 +74,8 @@ func (h *history) drawUnit() uint64 {
 	return rapid.SampledFrom(ids).Draw(h.rapidT, "which")
 }
 
-// handleBackedOut reports whether err is reason 2003 and, if so, ends the unit of work in
-// the model.
+// handleBackedOut reports whether err is reason 2003 (MQRC_BACKED_OUT) and, if so, ends
+// the unit of work in the model.
 func (h *history) handleBackedOut(unit uint64, err error) bool {
 	if unit == 0 || !errors.Is(err, engine.ErrBackedOut) {
 		return false
@@ -356,8 +357,8 @@ func (h *history) restartAfterCrash() {
 	}
 }
 
-// matchesPrepared reports whether the in-doubt units of work match the model. A unit
-// without changes is optional.
+// matchesPrepared reports whether the in-doubt units of work match the model. A unit that
+// changed nothing may be present or absent.
 func (h *history) matchesPrepared(m *model) bool {
 	inDoubt := map[uint64]bool{}
 	for _, tr := range h.manager.Transactions() {

@@ -29,7 +29,7 @@ func TestParseStateInvalid(t *testing.T) {
 	}
 }
 
-// A moved estate belongs to the user who moved it.
+// When the simulator's directory is moved, its files belong to the user who moved it.
 func TestMovedEstate(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.end()
@@ -56,7 +56,8 @@ func TestMovedEstate(t *testing.T) {
 	fx.must(m.End(fx.ctx, EndOptions{Immediate: true}))
 }
 
-// Without sim.json the queue manager starts as after a crash.
+// If the simulator's state file, sim.json, is missing, the queue manager starts as it does
+// after a crash.
 func TestStateFileLost(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.end()

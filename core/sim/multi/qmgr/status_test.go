@@ -7,7 +7,8 @@ import (
 )
 
 // CURDEPTH includes uncommitted puts and excludes uncommitted gets, and IPPROCS and
-// OPPROCS count the units of work. The values are the same while suspended.
+// OPPROCS count the units of work. The values stay the same while the queue manager is
+// suspended (saved to disk between simulator commands).
 func TestQueueStatusWithOpenUnits(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Suspension is invisible, both to status queries on a read-only disk and to applications
-// after Resume.
+// Suspend saves a running queue manager to disk so that another process can resume it.
+// Status queries on a read-only disk still see it running, and after Resume applications
+// continue as if nothing had happened.
 func TestSuspendAndResume(t *testing.T) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) {
@@ -117,7 +118,8 @@ func TestCrashWhileSuspended(t *testing.T) {
 	fx.wantQueue("Q", "kept")
 }
 
-// Missing suspend files are treated as a crash.
+// If the files written by Suspend are missing, the queue manager is treated as having
+// crashed.
 func TestSuspendFilesLost(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.must(fx.manager.Suspend(fx.ctx))

@@ -67,8 +67,8 @@ func (fx *xaFixture) crashAndRestart() {
 	fx.connect()
 }
 
-// wantTransfers checks that both sides have committed want transfers of 10 and that
-// nothing is in doubt.
+// wantTransfers checks that the queue manager and the resource manager have each committed
+// want transfers (each credits 10 to the account) and that nothing is in doubt.
 func (fx *xaFixture) wantTransfers(want int) {
 	fx.Helper()
 	if got := len(fx.bodies("Q")); got != want || fx.ledger.Balance("A") != int64(10*want) {
@@ -145,7 +145,8 @@ func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 	}
 }
 
-// Both sides agree after a power failure at any disk operation.
+// After a power failure at any disk operation, the queue manager and the resource manager
+// either both commit or both roll back.
 func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
 	completed := false
 	for n := 0; !completed; n++ {
@@ -221,7 +222,8 @@ func TestGlobalUnitSuspended(t *testing.T) {
 	fx.wantTransfers(1)
 }
 
-// An externally coordinated unit of work stays in doubt and holds back RECLOG.
+// A prepared unit of work with an external coordinator stays in doubt, and keeps RECLOG
+// (the oldest extent required for restart) from advancing.
 func TestExternalCoordinator(t *testing.T) {
 	fx := newXAFixture(t, extents.Linear)
 	u, err := fx.manager.Begin("CICS")
@@ -258,7 +260,8 @@ func TestExternalCoordinator(t *testing.T) {
 	fx.wantError(fx.manager.Resolve(fx.ctx, 999, true), engine.ErrEnded)
 }
 
-// failingLedger is a ledger whose Commit or Prepare can be made to fail.
+// failingLedger is a simulated resource manager whose Commit or Prepare can be made to
+// fail.
 type failingLedger struct {
 	*xarm.Ledger
 	failCommit, failPrepare bool
@@ -278,8 +281,8 @@ func (l *failingLedger) Commit(ctx context.Context, xid []byte) error {
 	return l.Ledger.Commit(ctx, xid)
 }
 
-// A global unit of work can commit in a full log, because the reserve covers all its
-// records.
+// A global unit of work can commit in a full log, because log space is reserved for all
+// the records that the commit writes.
 func TestGlobalUnitsInFullLog(t *testing.T) {
 	for _, kind := range logKinds {
 		fx := newXAFixture(t, kind)
