@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// Alarm records a failed archive command until the command succeeds.
+// Alarm records that an archive command failed. It stays active until the command
+// succeeds.
 type Alarm struct {
 	ID      int64     `json:"-"`
 	At      time.Time `json:"-"`               // set by the ledger
@@ -19,28 +20,31 @@ type Alarm struct {
 
 // Alarms returns the alarms that have not been cleared, oldest first.
 func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
-	alarms, err := openAlarms(ctx, l.db)
+	alarms, err := activeAlarms(ctx, l.db)
 	if err != nil {
 		return nil, fmt.Errorf("reading alarms: %w", err)
 	}
 	return alarms, nil
 }
 
-// openAlarms returns the alarms that no lift row has cleared.
-func openAlarms(ctx context.Context, q querier) ([]Alarm, error) {
+// activeAlarms returns the alarms that have not been cleared. An alarm is cleared by a
+// later row of kind kindLift in the audit log (SQL table "trail"), whose "about" column
+// refers to it.
+func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
 	return readEntries(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 
-// ReplaceAlarms clears the alarms for which rechecked returns true and adds the
-// raised ones, in one transaction.
+// ReplaceAlarms updates the alarms after an archive command has run, in one transaction.
+// It clears the existing alarms for which rechecked returns true, meaning that the
+// command has repeated their check, and then adds the alarms in raised.
 func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, raised []Alarm) error {
 	return l.update(ctx, "recording alarms", func(w *writeTx) error {
-		open, err := openAlarms(w.ctx, w.tx)
+		active, err := activeAlarms(w.ctx, w.tx)
 		if err != nil {
 			return err
 		}
-		for _, a := range slices.DeleteFunc(open, func(a Alarm) bool { return !rechecked(a) }) {
+		for _, a := range slices.DeleteFunc(active, func(a Alarm) bool { return !rechecked(a) }) {
 			if err := w.lift("", a.ID, liftBody{}); err != nil {
 				return err
 			}

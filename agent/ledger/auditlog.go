@@ -29,7 +29,7 @@ const (
 	kindSavePlan    = "keep"     // a plan was saved
 	kindConsumePlan = "take"     // a saved plan was used
 	kindAlarm       = "alarm"    // an archive command failed; cleared by a lift row
-	kindAccepted    = "accepted" // an operator accepted a mismatched head
+	kindAccepted    = "accepted" // an operator accepted a head file mismatch; see Ledger.Accept
 )
 
 // row is a row of the audit log, which is stored in the SQL table "trail".
@@ -123,9 +123,9 @@ func (r row) timestamp() time.Time {
 	return t
 }
 
-// addEntry appends a row with a JSON body and updates the head file. It returns the row's
-// sequence number, which is non-zero if the row was added even if updating the head
-// failed.
+// addEntry appends a row with a JSON body and updates the head file (see head.go). It
+// returns the row's sequence number, which is non-zero if the row was added even if
+// updating the head file failed.
 func (l *Ledger) addEntry(ctx context.Context, op string, r row, value any) (int64, error) {
 	var id int64
 	err := l.update(ctx, op, func(w *writeTx) error {

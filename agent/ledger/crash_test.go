@@ -77,7 +77,7 @@ func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	}
 	want := 0
 	if intents > outcomes { // at most one batch is in flight
-		// the batch size of childWork
+		// childWork records 20 actions per intent.
 		want = 20
 		for i := range want {
 			if id := fmt.Sprintf("%d.%d", intents-1, i); !open[id] {

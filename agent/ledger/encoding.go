@@ -13,9 +13,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// storedAction is the permanent audit log format of plugins.Action. Fields may be added,
-// but their JSON names must not change. The type conversion makes the compiler check that
-// both have the same fields.
+// storedAction is the format in which a plugins.Action is stored in the audit log.
+// Existing ledgers depend on it, so fields may be added, but their JSON names must not
+// change. The two types are converted directly into each other, which makes the compiler
+// check that they have the same fields.
 type storedAction struct {
 	ID           string             `json:"id"`
 	QueueManager string             `json:"queue_manager"`
@@ -31,7 +32,8 @@ type storedAction struct {
 	Reason       string             `json:"reason,omitempty"`
 }
 
-// compress gzips a body. A record of 10,000 receivers shrinks from 4 MB to about a tenth.
+// compress gzips the body of an audit log row. A run record that lists 10,000 journal
+// receivers shrinks from 4 MB to about a tenth of that.
 func compress(body []byte) ([]byte, error) {
 	var compressed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&compressed, gzip.BestSpeed)

@@ -132,6 +132,7 @@ func TestDatabaseErrors(t *testing.T) {
 			path := filepath.Join(dir, FileName)
 			content, err := os.ReadFile(path)
 			must(t, err)
+			// overwrite the start of every 4096-byte database page but the first
 			for offset := 4096; offset < len(content); offset += 4096 {
 				copy(content[offset:], bytes.Repeat([]byte{0xff}, 100))
 			}

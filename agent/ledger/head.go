@@ -16,7 +16,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// headFileName is the default name of the file that records the end of the audit log.
+// headFileName is the default name of the head file, which records the end of the audit
+// log outside the database. A hash chain alone cannot show that rows were removed from
+// its end; comparing it with the head file can.
 const headFileName = "ledger.head"
 
 // headMagic is the first line of the head file.
@@ -79,6 +81,7 @@ func (h headFile) ensure(ctx context.Context, l *Ledger) error {
 		return err
 	}
 	return l.withWriteLock(ctx, func(tip chainTip, _ querier) error {
+		// The ledger is not new, so Verify must report the missing head file.
 		if tip.Seq > 1 {
 			return nil
 		}

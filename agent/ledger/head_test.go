@@ -14,7 +14,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// crashDisk simulates a reboot. seed selects which unsynced writes survive.
+// crashDisk simulates a power failure and reboot. Depending on seed, the writes that were
+// not yet synced are all lost, survive up to a random point, or survive at random.
 func crashDisk(disk *crashtest.Disk, seed int) {
 	disk.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 3)); seed % 3 {
@@ -69,6 +70,8 @@ func TestHeadAfterCrash(t *testing.T) {
 	}
 }
 
+// A power failure at any step of writing a new ledger's first head file is repaired when
+// the ledger is next opened. failAt is the number of disk operations that succeed.
 func TestFirstHeadAfterCrash(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})

@@ -53,6 +53,8 @@ func mustOpen(tb testing.TB, dir string, options Options) *Ledger {
 	return l
 }
 
+// scheduledRun returns a run of the task "receivers" on the target ORDERS with a
+// one-minute lease. key identifies the occurrence; an empty key means a manual run.
 func scheduledRun(key string) ScheduledRun {
 	return ScheduledRun{Target: "ORDERS", Task: "receivers", Policy: "conservative", Key: key, Run: "run-" + key, Holder: "host1/4711", TTL: time.Minute}
 }
@@ -66,7 +68,7 @@ func mustClaim(tb testing.TB, l *Ledger, run ScheduledRun) *Lease {
 	return lease
 }
 
-// must accepts both *testing.T and *rapid.T.
+// must fails the test if err is not nil. It accepts both *testing.T and *rapid.T.
 func must(tb interface {
 	Helper()
 	Fatal(args ...any)

@@ -86,8 +86,8 @@ func (l *Ledger) LastSuccessful(ctx context.Context, target, task string) (Summa
 	return runs[0], nil
 }
 
-// HasObserved reports whether a finished run has observed the target. The first run on a
-// target is always a dry run, and this is how it is recognized.
+// HasObserved reports whether a finished run has observed the target. Callers use it to
+// recognize the first run on a target, which is always a dry run.
 func (l *Ledger) HasObserved(ctx context.Context, target string) (bool, error) {
 	var observed bool
 	err := l.db.QueryRowContext(ctx, `SELECT EXISTS (SELECT 1 FROM run_target t JOIN run r ON r.id = t.run

@@ -23,9 +23,9 @@ type Hold struct {
 	Reason  string    `json:"reason"`
 	By      string    `json:"by,omitempty"` // who added the hold
 	// UntilStart ends the hold at the queue manager's next clean start after Since,
-	// unless Until comes first. It protects restored segments during a recovery. Only
-	// [Ledger.LiftHoldsAfterStart] acts on it, so the hold remains until the start is
-	// confirmed.
+	// unless Until comes first. It protects restored segments during a recovery. Such a
+	// hold stays active until a run confirms the start and calls
+	// [Ledger.LiftHoldsAfterStart].
 	UntilStart bool `json:"until_start,omitempty"`
 }
 
@@ -122,7 +122,7 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 	return lifted, l.updateHead(ctx)
 }
 
-// liftBody records the end of a hold, note or alarm.
+// liftBody is the body of a lift row, the audit log row that ends a hold, note or alarm.
 type liftBody struct {
 	By      string    `json:"by"`
 	Started time.Time `json:"started,omitzero"` // the queue manager start that ended a hold
@@ -134,11 +134,13 @@ func (w *writeTx) lift(target string, id int64, body liftBody) error {
 	return err
 }
 
-// activeHoldSQL selects the audit log rows of holds that have not been lifted.
+// activeHoldSQL selects the rows of the audit log (SQL table "trail") for holds that no
+// lift row refers to.
 const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
 // Holds returns the target's holds that have not been lifted, oldest first. It includes
-// expired holds, because only the observer knows the target's clock.
+// expired holds, because expiry is measured by the target's clock, which the ledger does
+// not know.
 func (l *Ledger) Holds(ctx context.Context, target string) ([]Hold, error) {
 	holds, err := activeHolds(ctx, l.db, target)
 	if err != nil {

@@ -12,8 +12,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// MaxBatch is how many deletes one intent may cover. Deletes can share an intent because,
-// after a crash, the result of each can be observed.
+// MaxBatch is how many deletes one intent may cover. An intent is an audit log row,
+// written before actions are performed, that lists them. It is open until their outcomes
+// are recorded. Deletes can share an intent because, after a crash, the result of each
+// can be observed on the target.
 const MaxBatch = 256
 
 // ErrNoIntent reports an outcome that matches no open intent.

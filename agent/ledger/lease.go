@@ -28,10 +28,10 @@ func (e *LeaseHeldError) Error() string {
 // Lease is the exclusive, time-limited right to run one task on one target. It is safe
 // for concurrent use.
 //
-// Its epoch is a fencing token: it exceeds that of every earlier lease on the same target
-// and task, and the ledger rejects intents from older epochs. A lease cannot stop a
-// command that is already in flight, so the holder must call Check before each
-// irreversible step and limit the step to Remaining.
+// Each lease has a number, its epoch, that exceeds that of every earlier lease on the
+// same target and task. The ledger refuses to record actions for an older epoch (a
+// fencing token). A lease cannot stop a command that is already in flight, so the holder
+// must call Check before each irreversible step and limit the step to Remaining.
 type Lease struct {
 	ledger  *Ledger
 	run     ScheduledRun
@@ -57,9 +57,10 @@ func (lease *Lease) Remaining() time.Duration {
 	return timeUntil(now, lease.until)
 }
 
-// timeUntil returns the smaller of the intervals by the monotonic clock and the wall
-// clock. The monotonic clock cannot be set back but stops while the system sleeps; other
-// processes use the wall clock.
+// timeUntil returns the time from now to until, measured by both the monotonic clock and
+// the wall clock, whichever is shorter. Both are needed: the monotonic clock cannot be
+// set back but stops while the system sleeps, and other processes judge expiry by the
+// wall clock.
 func timeUntil(now, until time.Time) time.Duration {
 	return min(until.Sub(now), until.Round(0).Sub(now.Round(0)))
 }
@@ -129,17 +130,19 @@ func (lease *Lease) Renew(ctx context.Context) error {
 // cannot be claimed again. An expired lease can be released unless it was taken over,
 // which returns ErrLeaseLost.
 func (lease *Lease) Release(ctx context.Context, outcome string) error {
-	return lease.release(ctx, outcome, true)
+	return lease.end(ctx, outcome, true)
 }
 
 // Abandon releases the lease without completing the scheduled run, which can be claimed
 // again immediately. outcome is the reason.
 func (lease *Lease) Abandon(ctx context.Context, outcome string) error {
-	return lease.release(ctx, outcome, false)
+	return lease.end(ctx, outcome, false)
 }
 
-func (lease *Lease) release(ctx context.Context, outcome string, completed bool) error {
-	if err := validateField("outcome", outcome, true); err != nil {
+// end implements Release (completed is true) and Abandon (completed is false). The
+// state of a scheduled run is stored in the SQL table "firing".
+func (lease *Lease) end(ctx context.Context, outcome string, completed bool) error {
+	if err := validateField("outcome", outcome, requiredField); err != nil {
 		return err
 	}
 	run := lease.run

@@ -16,7 +16,7 @@ type NoteKind string
 const (
 	DataBackup    NoteKind = "data-backup"    // backup of queue manager data, to be rolled forward from the log
 	PageSetBackup NoteKind = "pageset-backup" // backup of the page sets (z/OS)
-	Saved         NoteKind = "saved"          // the site saved a segment
+	Saved         NoteKind = "saved"          // one of the user's own jobs saved a segment
 	Shipped       NoteKind = "shipped"        // a segment was sent to another site
 	Replayed      NoteKind = "replayed"       // another site has replayed the log up to this point
 )
@@ -34,8 +34,8 @@ func ParseNoteKind(name string) (NoteKind, error) {
 // ErrNoNote reports that the target has no active note with the given ID.
 var ErrNoNote = errors.New("no such active note")
 
-// Note records an event in the site's own jobs, such as a backup, and its position in the
-// log.
+// Note records an event outside mqhk, such as a backup taken by the user's own job, and
+// the log position at which it happened. A note is active until [Ledger.EndNote] ends it.
 type Note struct {
 	ID       int64     `json:"-"`
 	Target   string    `json:"-"`
@@ -126,17 +126,18 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 	return l.updateHead(ctx)
 }
 
-// activeNoteSQL selects the audit log rows of notes that have not ended.
+// activeNoteSQL selects the rows of the audit log (SQL table "trail") for notes that have
+// not ended. A note ends when a later row of kind kindLift refers to it.
 const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
 // Notes returns the target's active notes, oldest first.
 func (l *Ledger) Notes(ctx context.Context, target string) ([]Note, error) {
-	return l.notes(ctx, target, activeNoteSQL)
+	return l.readNotes(ctx, target, activeNoteSQL)
 }
 
 // AllNotes returns the target's active and ended notes, oldest first.
 func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
-	notes, err := l.notes(ctx, target, "kind = '"+kindNote+"'")
+	notes, err := l.readNotes(ctx, target, "kind = '"+kindNote+"'")
 	if err != nil {
 		return nil, err
 	}
@@ -158,7 +159,7 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 	return notes, nil
 }
 
-func (l *Ledger) notes(ctx context.Context, target, condition string) ([]Note, error) {
+func (l *Ledger) readNotes(ctx context.Context, target, condition string) ([]Note, error) {
 	notes, err := readEntries(ctx, l.db, target, condition, func(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target })
 	if err != nil {
 		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)

@@ -13,15 +13,22 @@ import (
 )
 
 // Observation holds the parts of a target's observed state that later runs need.
+//
+// Later runs use it, among other things, to detect a log reversion: the log has gone back
+// to an older state, for example because the system was restored from a backup. The first
+// apply after a reversion stops without deleting anything, so that an operator can review
+// it. A dry run that detects a reversion only marks it as pending, and the next apply
+// still stops.
 type Observation struct {
 	Target   string
 	At       time.Time         // by the target's clock
 	Segments []ObservedSegment // all segments on the system; nil if unknown
 	Points   []ObservedPoint
-	// Reverted reports that the log was reverted to an older state, which invalidates
-	// earlier observations. Current is the segment being written.
+	// Reverted reports that a log reversion was detected, which invalidates earlier
+	// observations.
 	Reverted bool
-	Current  string
+	// name of the segment being written
+	Current string
 }
 
 // ObservedSegment is a segment on the system.
@@ -73,11 +80,14 @@ func isTracked(k recovery.RangeKind) bool { return k == recovery.Restart || k ==
 
 // RecordObservation records since when each segment has been unneeded, and the position
 // of each recovery point that has moved. A segment's time is reset if it is needed again
-// or disappears. A log reversion is recorded first.
+// or disappears.
+//
+// If obs.Reverted is set, it first marks the reversion as handled, so that later applies
+// do not stop for it again. A dry run must call [Ledger.RecordPendingReversion] instead.
 func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
-	return l.updateObservation(ctx, obs, func(w *writeTx) error {
+	return l.withObservationTx(ctx, obs, func(w *writeTx) error {
 		if obs.Reverted {
-			at, err := w.recordReversion(obs, observe.RevertedKind)
+			at, err := w.insertReversionMarker(obs, observe.RevertedKind)
 			if err != nil {
 				return err
 			}
@@ -97,8 +107,8 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 	})
 }
 
-// updateObservation validates obs and runs fn in a write transaction.
-func (l *Ledger) updateObservation(ctx context.Context, obs Observation, fn func(*writeTx) error) error {
+// withObservationTx validates obs and runs fn in a write transaction.
+func (l *Ledger) withObservationTx(ctx context.Context, obs Observation, fn func(*writeTx) error) error {
 	op := "recording the observation of " + obs.Target
 	if err := validateField("target", obs.Target, requiredField); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
@@ -167,25 +177,29 @@ func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
 	return err
 }
 
-// RecordLogReversion records only that the log was reverted to an older state, and that
-// no apply has stopped for it yet. Later runs still compare with the earlier recovery
-// points.
-func (l *Ledger) RecordLogReversion(ctx context.Context, obs Observation) error {
-	return l.updateObservation(ctx, obs, func(w *writeTx) error {
-		_, err := w.recordReversion(obs, observe.RevertSeenKind)
+// RecordPendingReversion records that a dry run detected a log reversion, so that the
+// next apply stops without deleting anything (see [Observation]). It does not store the
+// segments and recovery points of obs, so later runs still compare with the recovery
+// points from before the reversion.
+func (l *Ledger) RecordPendingReversion(ctx context.Context, obs Observation) error {
+	return l.withObservationTx(ctx, obs, func(w *writeTx) error {
+		_, err := w.insertReversionMarker(obs, observe.RevertSeenKind)
 		return err
 	})
 }
 
-// recordReversion adds a reversion marker and returns its time. The marker is dated no
-// earlier than the target's other points, because the clock may have been reverted too.
+// insertReversionMarker adds a row that marks a log reversion to the point table, and
+// returns the row's time. kind is observe.RevertSeenKind for a pending reversion, which
+// only a dry run has detected, or observe.RevertedKind for one that an apply has handled
+// by stopping.
 //
-// A marker from a dry run is recorded once, until an apply stops for it. A marker from an
-// apply is recorded once per observation.
-func (w *writeTx) recordReversion(obs Observation, kind string) (time.Time, error) {
-	var newest, at int64
+// Nothing is added if the latest marker is equivalent: both are pending, or both are
+// handled and have the same time. A new marker is dated no earlier than the target's
+// other rows, because the target's clock may have gone back too.
+func (w *writeTx) insertReversionMarker(obs Observation, kind string) (time.Time, error) {
+	var earliestAllowed, at int64
 	var lastKind string
-	err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM point WHERE target = ?", obs.Target).Scan(&newest)
+	err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM point WHERE target = ?", obs.Target).Scan(&earliestAllowed)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -197,9 +211,10 @@ func (w *writeTx) recordReversion(obs Observation, kind string) (time.Time, erro
 	case lastKind == kind && (kind == observe.RevertSeenKind || at == toNanos(obs.At)):
 		return fromNanos(at), nil
 	case lastKind != "":
-		newest = max(newest, at+1)
+		// strictly after the previous marker
+		earliestAllowed = max(earliestAllowed, at+1)
 	}
-	at = max(toNanos(obs.At), newest)
+	at = max(toNanos(obs.At), earliestAllowed)
 	_, err = w.exec("INSERT INTO point (target, kind, at, library, segment, position) VALUES (?, ?, ?, '', ?, '')", obs.Target, kind, at, obs.Current)
 	return fromNanos(at), err
 }

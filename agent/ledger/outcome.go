@@ -26,8 +26,8 @@ type outcome struct {
 	Evidence string        `json:"evidence,omitempty"`
 }
 
-// isFinal reports whether state closes an intent. Retry does, because the action is known
-// not to have been performed.
+// isFinal reports whether state closes an intent, the record that an action is about to
+// be performed. Retry is final, because the action is known not to have been performed.
 func isFinal(state plugins.State) bool {
 	switch state {
 	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:
@@ -46,12 +46,13 @@ func checkState(o outcome) error {
 	}
 }
 
-// RecordOutcomes atomically records the results of actions intended under this lease.
-// Pending and unknown results leave an intent open; all others close it. It returns
-// ErrNoIntent if an action has no open intent.
+// RecordOutcomes atomically records the results of actions that were passed to
+// [Ledger.RecordIntent] under this lease. Pending and unknown results leave an intent
+// open; all others close it. It returns ErrNoIntent if an action has no open intent.
 //
-// An expired lease may still record its results, since they are true. A lease that was
-// taken over gets ErrLeaseLost, because its successor reconciles the intents.
+// An expired lease may still record its results, because the actions did take place. A
+// lease that another process has taken over gets ErrLeaseLost, because that process
+// determines the outcomes (see [Ledger.Reconcile]).
 func (l *Ledger) RecordOutcomes(ctx context.Context, lease *Lease, results []plugins.Result) error {
 	if len(results) == 0 {
 		return nil
@@ -198,9 +199,9 @@ func (w *writeTx) indexOutcomes(outcomes []outcome) error {
 	return err
 }
 
-// ArchiveEvidence returns the evidence of a successful archive action. Existing
-// ledgers contain this text and [Ledger.ArchivedTargets] searches for its
-// prefix, so the prefix must not change.
+// ArchiveEvidence returns the Evidence text for the result of a successful archive
+// action. Existing ledgers contain this text and [Ledger.ArchivedTargets] searches for
+// its prefix, so the prefix must not change.
 func ArchiveEvidence(cp recovery.Copy) string {
 	return fmt.Sprintf("%s%d bytes, SHA-256 %s", archivePrefix(cp.Store), cp.Bytes, cp.SHA256)
 }

@@ -26,8 +26,10 @@ var (
 // enough for over a year of nightly runs.
 const maxPoints = 500
 
-// Query implements mq.Querier. It answers HOLD, NOTE and HISTORY queries in CSV with a
-// header row, and does not answer any others.
+// Query implements mq.Querier. Plugins read the ledger through the same interface as a
+// queue manager, using three query languages of mqhk's own: HOLD lists holds, NOTE lists
+// notes, and HISTORY lists earlier observations. The response is CSV with a header row.
+// Any other query returns an *mq.NoResponseError.
 func (l *Ledger) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	var columns []string
 	var lines [][]string
@@ -72,8 +74,10 @@ func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, erro
 	return lines, err
 }
 
-// noteLines lists the active notes. It adds the ended page set backup that precedes the
-// oldest active one, which a strategy may keep as a spare generation.
+// noteLines lists the active notes. If they include page set backups, it also lists the
+// last such note before them, although that note has been ended (see [Ledger.EndNote]),
+// with "-ended" appended to its kind. A strategy may keep the logs for that backup as a
+// spare generation.
 func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, error) {
 	notes, err := l.Notes(ctx, target)
 	if oldest := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == PageSetBackup }); err == nil && oldest >= 0 {

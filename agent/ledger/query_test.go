@@ -261,7 +261,7 @@ func TestHoldReasonRoundTrip(t *testing.T) {
 }
 
 // A log reversion means that the queue manager's log was replaced by an older state. Dry
-// runs (RecordLogReversion) record it once, as "put-back-seen", and leave the recovery
+// runs (RecordPendingReversion) record it once, as "put-back-seen", and leave the recovery
 // points unchanged. The apply that stops because of it (an observation with Reverted set)
 // records it as "put-back", together with the new recovery points.
 func TestLogReversion(t *testing.T) {
@@ -272,13 +272,13 @@ func TestLogReversion(t *testing.T) {
 		return Observation{Target: "QM1", At: night(day), Current: "S0000115.LOG", Points: []ObservedPoint{{Kind: recovery.Restart, Segment: restart}}}
 	}
 	must(t, l.RecordObservation(ctx, observation(1, "S0000110.LOG")))
-	must(t, l.RecordLogReversion(ctx, observation(2, "S0000100.LOG")))
-	must(t, l.RecordLogReversion(ctx, observation(3, "S0000101.LOG")))
+	must(t, l.RecordPendingReversion(ctx, observation(2, "S0000100.LOG")))
+	must(t, l.RecordPendingReversion(ctx, observation(3, "S0000101.LOG")))
 	reverted := observation(4, "S0000102.LOG")
 	reverted.Reverted = true
 	must(t, l.RecordObservation(ctx, reverted))
 	must(t, l.RecordObservation(ctx, reverted)) // another task on the same observation
-	must(t, l.RecordLogReversion(ctx, observation(2, "S0000090.LOG")))
+	must(t, l.RecordPendingReversion(ctx, observation(2, "S0000090.LOG")))
 	response, err := l.Query(ctx, mq.Query{Language: mq.History, QueueManager: "QM1", Text: observe.SegmentsQuery})
 	must(t, err)
 	want := `AT,KIND,LIBRARY,SEGMENT,POSITION

@@ -34,7 +34,8 @@ type runRow struct {
 	outcome, host       string
 }
 
-// unfinished returns r as it is indexed when the run begins.
+// unfinished returns a copy of r as it is stored when the run begins, without a finish
+// time or outcome.
 func (r runRow) unfinished(beginSeq int64) runRow {
 	r.beginSeq, r.finishSeq, r.finished, r.outcome = beginSeq, 0, 0, Unfinished
 	return r
@@ -116,7 +117,7 @@ func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 
 // encodeRun returns the index rows and the audit log body for a record.
 func encodeRun(rec record.Record) (runRow, []targetRow, []byte, error) {
-	run, targets, err := indexRecord(rec)
+	run, targets, err := indexRowsOf(rec)
 	if err != nil {
 		return runRow{}, nil, nil, err
 	}
@@ -124,8 +125,9 @@ func encodeRun(rec record.Record) (runRow, []targetRow, []byte, error) {
 	return run, targets, body, err
 }
 
-// indexRecord returns the index rows for a record.
-func indexRecord(rec record.Record) (runRow, []targetRow, error) {
+// indexRowsOf returns the rows of the run and run_target tables for a record. These
+// tables index the run records in the audit log.
+func indexRowsOf(rec record.Record) (runRow, []targetRow, error) {
 	r := rec.Run
 	run := runRow{id: r.ID, mode: r.Mode, dryRun: rec.DryRun, outcome: r.Outcome, host: r.Host}
 	if err := validateField("run ID", r.ID, requiredField); err != nil {
@@ -168,7 +170,8 @@ func observedNanos(t record.Target) int64 {
 }
 
 // succeededOn reports whether a run succeeded on t: it has no error or critical finding,
-// and every action was done, withheld or, in a dry run, planned.
+// and every action was done, deliberately not performed (see record.Target.Withheld) or,
+// in a dry run, planned.
 func succeededOn(t record.Target, dryRun bool) bool {
 	if worst, ok := finding.MaxSeverity(t.Findings); t.Error != "" || ok && worst == finding.Critical {
 		return false

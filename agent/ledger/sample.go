@@ -15,9 +15,10 @@ import (
 // sampledMetrics lists the z/OS object attributes that are kept as time series for
 // forecasts.
 //
-// Every sample is kept for two days, and then one per day, because 63 structures with 32
-// members have 2016 data sets. The daily sample is the one nearest to noon UTC. A fixed
-// hour shows growth without the daily cycle, whereas daily maxima would bias the forecast
+// Every sample is kept for two days, and after that only one per day, to limit the size
+// of the ledger: a queue-sharing group with 63 structures and 32 members has 2016 shared
+// message data sets (SMDS). The daily sample is the one nearest to noon UTC. A fixed hour
+// shows growth without the daily cycle, whereas daily maxima would bias the forecast
 // upwards (see TestCoverage in core/forecast).
 var sampledMetrics = map[metricKey]series{
 	{"data-set", "used_blocks"}:   {kind: "smds-used"},
@@ -49,8 +50,9 @@ const (
 	dailySampleRetention = 400 * 24 * time.Hour
 )
 
-// sample is one measurement, in the columns of a HISTORY response: library is the
-// structure, and segment is the data set's owner or the member.
+// sample is one measurement. Its fields are named after the columns of the response to a
+// HISTORY query (see [Ledger.Query]), which samples share with log segments: library
+// holds the structure name, and segment holds the member or the owner of the data set.
 type sample struct {
 	series
 	library, segment string
@@ -107,6 +109,9 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 	return nil
 }
 
+// insertSamples stores samples taken at the given time, in Unix nanoseconds. Each also
+// replaces the daily sample of its series if it is nearer to noon or, with keepMin,
+// smaller.
 func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
 	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO sample (target, kind, library, segment, at, value) VALUES (?, ?, ?, ?, ?, ?)")
 	if err != nil {

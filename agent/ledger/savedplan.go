@@ -42,9 +42,9 @@ func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 	return l.updateHead(ctx)
 }
 
-// ConsumePlan returns a saved plan and marks it as used. Every later call returns
-// ErrPlanConsumed, even in another process or after a crash. It returns ErrNoPlan for an
-// unknown ID.
+// ConsumePlan returns a saved plan and marks it as used in the audit log (SQL table
+// "trail"). Every later call returns ErrPlanConsumed, even in another process or after a
+// crash. It returns ErrNoPlan for an unknown ID.
 func (l *Ledger) ConsumePlan(ctx context.Context, id, by string) ([]byte, error) {
 	op := "starting saved plan " + id
 	if err := validateField("by", by, requiredField); err != nil {

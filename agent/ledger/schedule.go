@@ -47,7 +47,8 @@ func (run ScheduledRun) validate() error {
 // is held, and ErrAlreadyRun if any process has completed a run with the same key.
 //
 // An unfinished run can be claimed again once its lease expires. The caller must then
-// reconcile [Ledger.OpenIntents] first, so that no action is repeated blindly.
+// first determine the outcome of the actions that the earlier attempt may have started
+// ([Ledger.OpenIntents]), so that no action is repeated blindly.
 func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 	if err := run.validate(); err != nil {
 		return nil, fmt.Errorf("claiming: %w", err)
@@ -103,7 +104,8 @@ func (w *writeTx) startAttempt(lease *Lease) error {
 	return err
 }
 
-// acquireLease starts a new epoch, unless the lease is held.
+// acquireLease takes the lease and increments its epoch, the number that distinguishes it
+// from earlier leases. It returns a *LeaseHeldError if the lease is still held.
 func (w *writeTx) acquireLease(lease *Lease) error {
 	run := lease.run
 	var holder string
@@ -162,7 +164,7 @@ func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason stri
 // limit of 0 returns all. An agent compares them with its schedule at startup.
 func (l *Ledger) ScheduledRuns(ctx context.Context, target, task string, limit int) ([]ScheduledRunStatus, error) {
 	if limit == 0 {
-		// no limit in SQLite
+		// SQLite treats a negative LIMIT as no limit.
 		limit = -1
 	}
 	scan := func(rows *sql.Rows) (ScheduledRunStatus, error) {

@@ -32,9 +32,9 @@ func validateField(name, text string, required bool) error {
 	return nil
 }
 
-// validateSegmentName rejects "-" and "NULL", among others, because they are read as
-// empty cells in a query response. A hold on such a segment would apply to the whole
-// target.
+// validateSegmentName checks the library and segment of a hold or note. It rejects "-"
+// and "NULL", among others, because they are read as empty cells in a query response. A
+// hold on such a segment would apply to the whole target.
 func validateSegmentName(library, segment string) error {
 	for field, name := range map[string]string{"library": library, "segment": segment} {
 		if err := validateField(field, name, optionalField); err != nil {

@@ -159,9 +159,9 @@ func newIndexBuilder(decoded *sync.Map) *indexBuilder {
 	return &indexBuilder{map[string]runRow{}, map[string][]targetRow{}, map[int64]intentRow{}, decoded}
 }
 
-// indexRows returns the index rows of the run record in r, whose checksum must
-// have been verified.
-func (b *indexBuilder) indexRows(r row) (runRow, []targetRow, error) {
+// cachedIndexRows is indexRowsOf for the run record in r, with the result cached by r's
+// hash. The hash must have been verified.
+func (b *indexBuilder) cachedIndexRows(r row) (runRow, []targetRow, error) {
 	type entry struct {
 		run     runRow
 		targets []targetRow
@@ -174,7 +174,7 @@ func (b *indexBuilder) indexRows(r row) (runRow, []targetRow, error) {
 	if err != nil {
 		return runRow{}, nil, err
 	}
-	run, targets, err := indexRecord(rec)
+	run, targets, err := indexRowsOf(rec)
 	if err == nil {
 		b.decoded.Store(string(r.Sum), entry{run, targets})
 	}
@@ -185,7 +185,7 @@ func (b *indexBuilder) indexRows(r row) (runRow, []targetRow, error) {
 func (b *indexBuilder) add(r row) error {
 	switch r.Kind {
 	case kindBegin, kindFinish:
-		run, targets, err := b.indexRows(r)
+		run, targets, err := b.cachedIndexRows(r)
 		if err != nil {
 			return err
 		}

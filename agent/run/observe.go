@@ -120,7 +120,7 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 		observation, save := ledger.NewObservation(inv), r.Ledger.RecordObservation
 		observation.Reverted = snap.Reverted
 		if snap.Reverted && r.Gate.Mode() != connect.Apply {
-			save = r.Ledger.RecordLogReversion
+			save = r.Ledger.RecordPendingReversion
 		}
 		if err := save(context.WithoutCancel(ctx), observation); err != nil {
 			return err

@@ -25,7 +25,7 @@ func TestParseNext(t *testing.T) {
 		{"0 0 30 2 1", "UTC", "2027-02-01T00:00:00Z"}, // Mondays in February still match
 		{"@daily", "UTC", "2026-05-28T00:00:00Z"},
 		{"@weekly", "UTC", "2026-05-31T00:00:00Z"},
-		{"@every 90m", "UTC", "2026-05-27T01:30:00Z"}, // 16 a day since 1970
+		{"@every 90m", "UTC", "2026-05-27T01:30:00Z"}, // counted from the Unix epoch; 90m divides a day, so 00:00, 01:30, ...
 	}
 	for _, test := range tests {
 		s, err := Parse(test.expression, test.zone)
@@ -43,7 +43,7 @@ func TestParseErrors(t *testing.T) {
 	tests := []struct{ expression, zone, want string }{
 		{"", "UTC", "empty"},
 		{" ", "UTC", "empty"},
-		{"TZ=UTC", "UTC", "timezone ="}, // these four make the library panic
+		{"TZ=UTC", "UTC", "timezone ="}, // this and the next three would make robfig/cron panic
 		{"CRON_TZ=Europe/Berlin", "UTC", "timezone ="},
 		{"TZ=", "UTC", "timezone ="},
 		{"TZ=0", "UTC", "timezone ="},

@@ -95,8 +95,9 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 // verifyCommand identifies the verification of copies in alarms.
 const verifyCommand = "archive verify"
 
-// recordVerification replaces the alarms that this verification covers with the
-// first problem of each target and store.
+// recordVerification updates the alarms, which are the failures that the ledger keeps for
+// [Service.Status]. It clears earlier verification alarms for the stores and targets just
+// verified, and raises one for the first problem of each target and store.
 func (s *Service) recordVerification(ctx context.Context, storeFilter string, contents storeContents) {
 	var raised []ledger.Alarm
 	for _, p := range contents.problems {
@@ -137,7 +138,8 @@ type storeContents struct {
 	problems []ledger.Alarm // missing stores and unreadable manifests
 }
 
-// addProblem does nothing if err is nil.
+// addProblem records err as a problem of the store and target. It does nothing if err is
+// nil.
 func (c *storeContents) addProblem(storeName, target string, err error) {
 	if err != nil {
 		c.problems = append(c.problems, ledger.Alarm{Command: verifyCommand, Target: target, Store: storeName, Error: err.Error()})
@@ -153,8 +155,9 @@ func (c *storeContents) newList() CopyList {
 	return list
 }
 
-// readStores lists the selected copies. Only the ledger can distinguish a missing
-// store from an unused one; without it, mustExist decides.
+// readStores lists the selected copies. A store whose directory does not exist may be
+// unused so far, or may have been lost; the ledger shows which. If there is no ledger,
+// such a store is reported as a problem only if mustExist is set.
 func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
 	contents := storeContents{targets: []string{""}}
 	config, err := s.LoadConfig()

@@ -12,8 +12,10 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// newEntry returns an entry for a segment of QM1. opened is the attach time of a
-// receiver, or empty for an extent.
+// newEntry returns a store entry for a copy of a segment of QM1. incarnation identifies
+// the log, which changes when a queue manager is re-created. opened is the attach time of
+// a journal receiver, or empty for an extent. createdUnix is when the copy was made, in
+// Unix seconds.
 func newEntry(segment, incarnation, opened string, createdUnix int) storeEntry {
 	return storeEntry{Entry: store.Entry{
 		Copy:     recovery.Copy{Segment: recovery.SegmentID{QueueManager: "QM1", Name: segment}},

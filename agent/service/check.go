@@ -122,9 +122,10 @@ func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, r
 	return checks, gate.LocalLogPath(target, logDir), err
 }
 
-// requirements returns what the site's tasks do on a target, and the names of their
-// stores. If the site has no task for the target, everything is checked, with every
-// store.
+// requirements returns the kinds of access that the user's own (not bundled) policies
+// need on a target, and the names of their stores. If no task matches the target, it
+// returns no specific requirements, which means that all access is checked, and the names
+// of all stores.
 func (s *Service) requirements(config *policies.Configuration, target mq.Target) (requirements platform.Needs, storeNames []string, err error) {
 	for _, policy := range SitePolicies(config) {
 		for _, task := range policy.Tasks {
@@ -176,7 +177,8 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	ledgerUses := []platform.Use{platform.ForDelete, platform.ForSave, platform.ForImages, platform.ForRestore}
 	saveAndRestore := []platform.Use{platform.ForSave, platform.ForRestore}
 	checks := []platform.CheckResult{checkDirectory("state directory", dir, ledgerUses)}
-	// A key without logDir means that the store's directory was checked.
+	// checked holds the pairs of store and log directory that have been checked. A key
+	// with an empty logDir stands for the check of the store's own directory.
 	checked := map[storeUse]bool{}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)

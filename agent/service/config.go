@@ -114,8 +114,8 @@ func (s *Service) watchConfig(policyArgs []string) (changed func() bool) {
 	return func() bool { return policies.Fingerprint(paths...) != initial }
 }
 
-// SelectPolicies returns the policies with the given names or in the given files.
-// Without names it returns the site's policies, or the bundled ones if it has none.
+// SelectPolicies returns the policies with the given names or in the given files. Without
+// names it returns the user's own policies, or those bundled with mqhk if there are none.
 func SelectPolicies(config *policies.Configuration, names []string) ([]policies.Policy, error) {
 	if len(names) > 0 {
 		selected, err := config.Find(names...)
@@ -183,7 +183,8 @@ func (s *Service) configDirAmong(paths []string) string {
 	return lockFileDir(path)
 }
 
-// withLockedPlugins adds the plugins in the lock file of dir to checks.
+// withLockedPlugins adds to checks the third-party plugins that the lock file in dir
+// lists with their hashes.
 func withLockedPlugins(checks policies.Checks, dir string) (policies.Checks, error) {
 	if dir == "" {
 		return checks, nil

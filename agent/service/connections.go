@@ -89,9 +89,10 @@ func (s *Service) openTranscript(path string) (*transcript.Transcript, error) {
 	return recorded, err
 }
 
-// replayConnection returns a connection that replays a transcript. On a platform
-// that is reached only through transcripts, the local ledger also supplies the
-// history of earlier runs, unless the transcript does.
+// replayConnection returns a connection that replays a transcript. Normally the
+// transcript also answers queries about stores and earlier runs. On a platform that mqhk
+// reaches only through transcripts, the local ledger and stores answer them instead,
+// unless the transcript contains such responses.
 func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
 	usesLocalState := drivers.For(target).Info().TranscriptsOnly && !recorded.HasAgentState()
 	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}

@@ -64,7 +64,7 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 		result.Eligible = false
 		result.Why = fmt.Sprintf("no task of policy %s matches %s", strings.Join(unmatched, ", "), target)
 	}
-	// The clock of a simulated target stands still between commands.
+	// MaxAge does not apply to a simulated target, whose clock is unrelated to real time.
 	if request.MaxAge > 0 && result.Eligible && !sess.targets.isSimulated(target) {
 		if err := checkAge(result.Observed, request.MaxAge, time.Now()); err != nil {
 			result.Eligible, result.Why = false, err.Error()
@@ -90,9 +90,9 @@ func checkAge(observed time.Time, maxAge time.Duration, now time.Time) error {
 	return nil
 }
 
-// defaultConstraints returns the retention constraints of the site's policies, or of
-// the bundled policy conservative if it has none. If no policy matches the target,
-// the result is empty and no segment is eligible.
+// defaultConstraints returns the retention constraints of the user's own policies or, if
+// there are none, of the bundled policy named "conservative". If no policy matches the
+// target, the result is empty and no segment is eligible.
 func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run.Constraint, error) {
 	selected := SitePolicies(config)
 	if len(selected) == 0 {
@@ -108,7 +108,7 @@ func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run
 // matchingConstraints returns the retention constraints of the tasks that match the
 // target, and the names of the policies that have no such task.
 func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Constraint, unmatched []string) {
-	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // Where the log is observed only on demand, some tasks do not concern it.
+	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // On platforms with ObserveOnDemand, some tasks never read the log, so only tasks that may delete count.
 	for _, policy := range selected {
 		before := len(constraints)
 		for _, task := range policy.Tasks {

@@ -60,9 +60,9 @@ func queryTarget(ctx context.Context, targets targetSet, target mq.Target, read 
 	return errors.Join(read(ctx, reader), reader.Close())
 }
 
-// inventory observes the target's log. For a group, the result has the segments of
-// all members and nothing else.
-func (t entryTarget) inventory(ctx context.Context, l *ledger.Ledger) (recovery.Inventory, error) {
+// readInventory observes the target's log. For a queue-sharing group, it returns an
+// inventory in which only Segments is set, to the segments of all members.
+func (t entryTarget) readInventory(ctx context.Context, l *ledger.Ledger) (recovery.Inventory, error) {
 	var snapshot platform.Snapshot
 	targets := t.targets.withAgentState(run.AgentState{Ledger: l, Stores: t.stores})
 	err := queryTarget(ctx, targets, t.Target, func(ctx context.Context, querier mq.Querier) (err error) {
@@ -86,17 +86,18 @@ type Receipt struct {
 	Warnings []string `json:"warnings"`
 }
 
-// entryCheck says what to check after an entry has been recorded.
+// entryCheck selects the checks to make after a hold or note has been recorded.
 type entryCheck struct {
-	segment    string // warn if the target does not list it; may be empty
+	segment    string // if not empty, warn if the target does not list this segment
 	ifUnlisted string // advice to add to that warning
-	retainsLog bool   // warn if the queue manager removes segments itself
+	retainsLog bool   // the entry is meant to keep segments; warn if the queue manager removes them itself
 }
 
-// receipt checks a recorded entry for likely mistakes: the wrong state directory, a
-// mistyped segment name, or a queue manager that removes segments itself. It runs
-// after the entry is durable, so an unreachable target cannot delay or undo it.
-func (t entryTarget) receipt(ctx context.Context, l *ledger.Ledger, ledgerDir string, check entryCheck) Receipt {
+// checkEntry checks a recorded hold or note for likely mistakes and returns them as
+// warnings: the wrong state directory, a mistyped segment name, or a queue manager that
+// removes segments itself. It runs after the entry is durable, so an unreachable target
+// cannot delay or undo it.
+func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir string, check entryCheck) Receipt {
 	receipt := Receipt{Ledger: ledgerDir, Warnings: []string{}}
 	warnf := func(format string, args ...any) {
 		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf(format, args...))
@@ -112,7 +113,7 @@ func (t entryTarget) receipt(ctx context.Context, l *ledger.Ledger, ledgerDir st
 		return receipt
 	}
 
-	inventory, err := t.inventory(ctx, l)
+	inventory, err := t.readInventory(ctx, l)
 	if err == nil && len(inventory.Segments) == 0 {
 		err = errors.New("it listed no segments")
 	}
@@ -134,8 +135,9 @@ func (t entryTarget) receipt(ctx context.Context, l *ledger.Ledger, ledgerDir st
 	return receipt
 }
 
-// hasSegment reports whether a segment, given as NAME or LIBRARY/NAME, is on the
-// target or in a store. One that is only named by a required range is in neither.
+// hasSegment reports whether a segment, given as NAME or LIBRARY/NAME, is on the target
+// or in a store. The inventory also lists segments that recovery requires but that exist
+// in neither place; those do not count.
 func hasSegment(inventory recovery.Inventory, segment string) bool {
 	library, name, qualified := strings.Cut(segment, "/")
 	if !qualified {

@@ -147,6 +147,7 @@ func CountRestored(targets ...record.Target) *RestoreCounts {
 		if noun := mq.Platform(t.Platform).SegmentNoun(); i == 0 || noun == counts.Noun {
 			counts.Noun = noun
 		} else {
+			// The platforms use different terms, so use the generic one.
 			counts.Noun = mq.Platform("").SegmentNoun()
 		}
 		for _, a := range t.Actions {

@@ -77,14 +77,15 @@ func (s *Service) AddHold(ctx context.Context, request HoldRequest) (result Adde
 			return classifyEntryError(err)
 		}
 		check := entryCheck{segment: segment, ifUnlisted: "until it is, all segments of the target are held", retainsLog: true}
-		result = AddedHold{newHold(hold, target.now), target.receipt(ctx, l, dir, check)}
+		result = AddedHold{newHold(hold, target.now), target.checkEntry(ctx, l, dir, check)}
 		return nil
 	})
 	return result, err
 }
 
-// resolveHoldTarget resolves the target of a hold. If its own configuration or
-// connection is broken, it is enough that an earlier run has seen the name.
+// resolveHoldTarget resolves the target of a hold. If the target's configuration or
+// connection is broken, it still accepts a name that the ledger knows from an earlier
+// run, so that a hold can be placed in an emergency.
 func (s *Service) resolveHoldTarget(ctx context.Context, source Source, name string) (entryTarget, error) {
 	target, err := s.resolveEntryTarget(ctx, source, name)
 	if err == nil {

@@ -120,8 +120,9 @@ func (s *Service) useLedger(ctx context.Context, open func(context.Context) (*le
 	return classifyLedgerError(use(l, dir))
 }
 
-// updateAlarms records the result of an archive operation for [Service.Status]; see
-// [ledger.Ledger.ReplaceAlarms]. It never creates a ledger or fails the operation.
+// updateAlarms records the result of an archive operation as alarms, the unresolved
+// failures that [Service.Status] shows. See [ledger.Ledger.ReplaceAlarms] for the
+// parameters. It never creates a ledger or fails the operation.
 func (s *Service) updateAlarms(ctx context.Context, rechecked func(ledger.Alarm) bool, raised []ledger.Alarm) {
 	ctx = context.WithoutCancel(ctx)
 	dir, err := s.ledgerDir()
@@ -136,8 +137,9 @@ func (s *Service) updateAlarms(ctx context.Context, rechecked func(ledger.Alarm)
 	}
 }
 
-// recordResult raises the alarm for a command on one target, or clears it if
-// failure is nil. A command without arguments also clears those with arguments.
+// recordResult raises the alarm for a command on one target, or clears it if failure is
+// nil. It also clears the alarms of the same command with further arguments: "archive
+// restore" clears that of "archive restore --for media".
 func (s *Service) recordResult(ctx context.Context, command, target string, failure error) {
 	var raised []ledger.Alarm
 	if failure != nil {
@@ -200,8 +202,9 @@ func (s *Service) AcceptLedger(ctx context.Context, reason string) (result Accep
 	return result, err
 }
 
-// needsAcceptance reports whether the ledger fails verification (the finding
-// ledger-broken) or the stores hold copies from runs that it lacks (ledger-empty).
+// needsAcceptance reports whether the ledger fails verification, or the stores hold
+// copies made by runs that the ledger does not contain. Runs report these cases as the
+// findings ledger-broken and ledger-empty.
 func needsAcceptance(ctx context.Context, l *ledger.Ledger, stores map[string]store.Store) (bool, error) {
 	_, err := l.Verify(ctx)
 	if errors.As(err, new(*ledger.IntegrityError)) {

@@ -47,9 +47,9 @@ type StatusLimits struct {
 
 func (l StatusLimits) isSet() bool { return l.MaxAge > 0 || l.FailOn.enabled }
 
-// violations returns one line for each violation of the limits. It checks the
-// scheduled tasks or, if there are none, the tasks that have ever run. Having
-// nothing to check is a violation too, so that such a monitor does not stay green.
+// violations returns one line for each violation of the limits. It checks the scheduled
+// tasks or, if there are none, the tasks that have ever run. Having no task to check is a
+// violation too, so that a misconfigured monitor does not report success forever.
 func (l StatusLimits) violations(targets []TargetStatus) []string {
 	lines := []string{}
 	if !l.isSet() {

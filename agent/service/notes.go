@@ -63,8 +63,9 @@ type AddedNotes struct {
 	PerMember bool `json:"-"`
 }
 
-// AddNote records a job of the site, such as a backup. If the request has no log
-// position, the platform's driver may read one from the target.
+// AddNote records a note: an event outside mqhk, such as a backup taken by the user's own
+// job, with its log position. If the request has no log position, the platform's driver
+// may read one from the target.
 func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes, error) {
 	target, err := s.resolveEntryTarget(ctx, request.Source, request.Target)
 	if err != nil {
@@ -108,7 +109,7 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 		check = entryCheck{segment: resolved.Notes[0].Segment, ifUnlisted: "is the name right?", retainsLog: retainsLog}
 	}
 	dir, err := s.ledgerDir()
-	result.Receipt = target.receipt(ctx, l, dir, check)
+	result.Receipt = target.checkEntry(ctx, l, dir, check)
 	return result, err
 }
 
@@ -139,7 +140,7 @@ func (n *noteSource) Inventory(ctx context.Context) (recovery.Inventory, error) 
 	if err != nil {
 		return recovery.Inventory{}, err
 	}
-	return n.target.inventory(ctx, l)
+	return n.target.readInventory(ctx, l)
 }
 
 // Notes implements [platform.NoteSource].
@@ -227,7 +228,8 @@ type EndedNotes struct {
 	Target string  `json:"target"` // for a group, the member that owns the notes
 }
 
-// EndNote ends a note, so that it no longer retains any log.
+// EndNote marks a note as no longer applicable, for example because its backup has
+// expired. Log segments are then no longer kept for it.
 func (s *Service) EndNote(ctx context.Context, request EndNoteRequest) (result EndedNotes, err error) {
 	target, err := s.resolveEntryTarget(ctx, request.Source, request.Target)
 	if err != nil {
@@ -272,8 +274,8 @@ func noteOwner(ctx context.Context, l *ledger.Ledger, target mq.Target, id int64
 	return target.Name, nil
 }
 
-// olderNotes returns the IDs of the active notes that precede a note and have its
-// kind.
+// olderNotes returns the IDs of the active notes that are older than note id and of the
+// same kind.
 func olderNotes(ctx context.Context, l *ledger.Ledger, target string, id int64) ([]int64, error) {
 	notes, err := l.Notes(ctx, target)
 	i := slices.IndexFunc(notes, func(n ledger.Note) bool { return n.ID == id })

@@ -42,8 +42,8 @@ func (b Builtins) Schemas() map[string]schema.Schema {
 	return schemas
 }
 
-// Registry returns the available plugins. It does not validate the configuration
-// beyond its syntax, so a task may name a plugin that is not locked yet.
+// Registry returns the available plugins. It checks only the syntax of the configuration,
+// so a task may name a third-party plugin that is not yet in the plugin lock file.
 func (s *Service) Registry() (*registry.Registry, error) {
 	var paths []string
 	if path, ok := s.FindConfig(); ok {
@@ -67,8 +67,8 @@ func (s *Service) registryFor(config *policies.Configuration) *registry.Registry
 	return pluginRegistry
 }
 
-// DescribePlugin starts a plugin and returns its description and the SHA-256 hash
-// of its executable. A third-party plugin must be locked.
+// DescribePlugin starts a plugin and returns its description and the SHA-256 hash of its
+// executable. A third-party plugin must be listed in the plugin lock file.
 func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.Registry, name string) (plugins.Description, string, error) {
 	process, err := pluginRegistry.Start(ctx, name, s.Log.Handler())
 	if err != nil {
@@ -194,7 +194,7 @@ func (s *Service) pluginSchema(ctx context.Context, pluginRegistry *registry.Reg
 	return &description.Schema
 }
 
-// pluginStarter starts built-in and locked plugins for a run.
+// pluginStarter starts the plugins of a run, both built-in and third-party.
 type pluginStarter struct {
 	registry *registry.Registry
 	log      slog.Handler

@@ -17,7 +17,7 @@ type PruneRequest struct {
 	Apply  bool   // without it, nothing is removed
 }
 
-// The values of PruneDecision.Outcome.
+// The values of PruneDecision.Outcome. They are part of the published JSON format.
 const (
 	PruneKept     = "stays"
 	PruneEligible = "would go"

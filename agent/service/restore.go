@@ -75,8 +75,8 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 	return results, classifyLedgerError(err)
 }
 
-// restoreOptions resolves a request and attaches the ledger: read-only in a dry run,
-// or if it cannot be written.
+// restoreOptions converts a request to options and opens the session's ledger. The ledger
+// is opened read-only in a dry run, or if it cannot be written.
 func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
 	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseRangeKind(request.For), Store: request.Store}
 	var err error

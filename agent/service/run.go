@@ -70,7 +70,7 @@ func (s *Service) planAndSave(ctx context.Context, options run.Options, file str
 // RunRequest is the input of [Service.Run].
 type RunRequest struct {
 	Selection
-	Apply    bool          // without it, the run is a dry run that is recorded
+	Apply    bool          // if false, do a dry run, which is still recorded in the ledger
 	PlanFile string        // if set, run this saved plan instead of a new one
 	Lease    time.Duration // lifetime of the lease on a target; 0 means the default
 }

@@ -23,7 +23,7 @@ type session struct {
 	configChanged func() bool
 	policies      []policies.Policy
 	targets       targetSet
-	state         run.AgentState // the ledger is nil until it is attached
+	state         run.AgentState // state.Ledger is nil until attach is called
 }
 
 // newSession reads the configuration and resolves a selection.
@@ -58,7 +58,7 @@ func (s *Service) newTargetSession(ctx context.Context, config *policies.Configu
 	return sess, nil
 }
 
-// attachReadOnly attaches the ledger for reading, if there is one.
+// attachReadOnly opens the ledger for reading, if there is one, and calls attach.
 func (s *session) attachReadOnly(ctx context.Context) error {
 	l, err := s.openLedgerReadOnly(ctx)
 	if err == nil {
@@ -67,7 +67,7 @@ func (s *session) attachReadOnly(ctx context.Context) error {
 	return err
 }
 
-// attachWritable attaches the ledger for writing.
+// attachWritable opens the ledger for writing and calls attach.
 func (s *session) attachWritable(ctx context.Context) error {
 	l, err := s.openLedger(ctx)
 	if err == nil {
@@ -76,8 +76,9 @@ func (s *session) attachWritable(ctx context.Context) error {
 	return err
 }
 
-// attach makes the stores and l, which may be nil, available to queries on the
-// targets. It may be called once.
+// attach sets the session's ledger to l, which may be nil, and makes the targets'
+// connections answer queries about holds, notes, history and stores from l and the
+// session's stores. It must be called at most once.
 func (s *session) attach(l *ledger.Ledger) {
 	s.state.Ledger = l
 	s.targets = s.targets.withAgentState(s.state)

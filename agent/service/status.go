@@ -73,7 +73,8 @@ type MissedRun struct {
 	Why string `json:"why"`
 }
 
-// OpenAction is an action with a recorded intent but no outcome.
+// OpenAction is an action that a run was about to perform, according to the ledger, but
+// whose outcome is not recorded.
 type OpenAction struct {
 	Task   string    `json:"task"`
 	Run    string    `json:"run"`
@@ -105,7 +106,7 @@ func (s *Service) Status(ctx context.Context, selection Selection, limits Status
 		now := time.Now().Truncate(time.Second)
 		for _, target := range targets.list {
 			targetStatus := TargetStatus{Name: target.Name, Tasks: []TaskStatus{}, Open: []OpenAction{}, Holds: []Hold{}, Now: now}
-			if err := targetStatus.read(ctx, l, targets, target); err != nil {
+			if err := targetStatus.loadFromLedger(ctx, l, targets, target); err != nil {
 				return err
 			}
 			if err := targetStatus.addTasks(ctx, l, selected, target); err != nil {
@@ -128,8 +129,8 @@ func (s *Service) Status(ctx context.Context, selection Selection, limits Status
 	return status, nil
 }
 
-// read reads the target's runs, open actions and holds. l may be nil.
-func (s *TargetStatus) read(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) (err error) {
+// loadFromLedger sets the target's runs, open actions and holds. l may be nil.
+func (s *TargetStatus) loadFromLedger(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) (err error) {
 	if l == nil {
 		return nil
 	}

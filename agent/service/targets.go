@@ -189,9 +189,9 @@ func (t targetSet) dialers() map[string]connect.Dialer {
 	return dialers
 }
 
-// withAgentState returns a copy of t whose connections route queries about stores,
-// holds, notes and history to state. A transcript that has its own responses to
-// them keeps those, and local holds and notes are added.
+// withAgentState returns a copy of t whose connections route queries about stores, holds,
+// notes and history to state. If a transcript has its own responses to these queries,
+// they are used, with the holds and notes from state added.
 func (t targetSet) withAgentState(state mq.Querier) targetSet {
 	t.connections = maps.Clone(t.connections)
 	for name, conn := range t.connections {
