@@ -40,7 +40,7 @@ func TestCommandDefinitions(t *testing.T) {
 func TestParseArgs(t *testing.T) {
 	for _, test := range []struct {
 		text string
-		errs []string // message IDs, silent ones in parentheses
+		errs []string // expected message IDs; "(ID)" is an error that is detected but not shown
 		args map[string][]string
 	}{
 		{"DLTJRNRCV LIBA/AMQA000001", nil, map[string][]string{"JRNRCV": {"LIBA/AMQA000001"}, "DLTOPT": {"*NONE"}}},
@@ -99,6 +99,7 @@ func TestParseArgs(t *testing.T) {
 	}
 }
 
+// An object name without a library, or with *LIBL or *CURLIB, refers to library QGPL.
 func TestObjectArgument(t *testing.T) {
 	for text, want := range map[string]string{
 		"WRKJRNA LIBA/AMQAJRN":         "LIBA/AMQAJRN",

@@ -10,8 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// The result for 2100 is wrong in the published program too, which checks only the first
-// digit of the year.
+// parseCutoff converts the timestamp in the user space AMQJRNINF from YYYYMMDDHHMMSSmmm
+// to CYYMMDDHHMMSS, where C is 0 for 19xx and 1 for 20xx. The result for 2100 is wrong,
+// as it is in jrnmaint, the published exit program that is simulated here: it checks only
+// the first digit of the year.
 func TestParseCutoff(t *testing.T) {
 	for stamp, want := range map[string]string{
 		"20030527140535123": "1030527140535",
@@ -31,9 +33,11 @@ func TestParseCutoff(t *testing.T) {
 	}
 }
 
-// The attach times are from a screenshot published with jrnmaint, in which receivers
-// AMQA000008 to AMQA000010 are kept. A cutoff equal to an attach time keeps one more
-// receiver; a cutoff older than all keeps all.
+// The attach times, in CYYMMDDHHMMSS format (C is 1 for 20xx), are from a screenshot
+// published with the exit program jrnmaint. In it, receivers AMQA000008 to AMQA000010 are
+// kept. The cutoff is the time of the oldest required journal entry. If it equals a
+// receiver's attach time, the previous receiver is kept too; if it precedes every attach
+// time, all receivers are kept.
 func TestIsDeletablePublishedExample(t *testing.T) {
 	attached := []string{
 		"1020920165108", "1021003163448", "1021118110720", "1021212230121", "1021213060151", "1030112125640", "1030204170314",
@@ -47,6 +51,7 @@ func TestIsDeletablePublishedExample(t *testing.T) {
 		}
 		receivers = append(receivers, os400.Receiver{ID: os400.ID{Library: "QMMP1", Name: fmt.Sprintf("AMQA%06d", i)}, Attach: attachTime})
 	}
+	// Each cutoff maps to the index of the oldest receiver that must be kept.
 	for cutoff, firstKept := range map[string]int{
 		"1030527140535": 8, "1030527145449": 9, "1030527145450": 10, "1021003163448": 0, "1020920165108": 0, "0991231235959": 0,
 	} {

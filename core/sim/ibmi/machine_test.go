@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// Resume restores the open unit of work. A queue manager that is reopened without having
-// been suspended has crashed.
+// A unit of work that was open at Suspend can be committed after Resume in another
+// process. A running queue manager that is reopened without having been suspended counts
+// as crashed.
 func TestSuspendAndResume(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")
@@ -67,23 +68,25 @@ func TestManagerNames(t *testing.T) {
 	}
 }
 
-// A full ASP does not make Tick fail, and puts succeed once space is available.
+// Tick does not fail while the auxiliary storage pool (ASP, the disk space) is full, and
+// puts succeed again once space is available.
 func TestTickWithFullASP(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")
 	fx.must(m.DefineQueue(fx.ctx, "DEEP", nil))
 	fx.must(fx.machine.System().SetCapacity(fx.machine.System().Storage().Used + 64<<10))
-	full := false
+	isFull := false
 	for range 100 {
 		if _, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)}); err != nil {
-			full = isEscape(err, "CPA7090")
+			isFull = isEscape(err, "CPA7090")
 			break
 		}
 	}
-	if !full {
+	if !isFull {
 		t.Fatal("the ASP did not fill")
 	}
 	fx.runFor(time.Hour)
+	// A capacity of 0 removes the limit.
 	fx.must(fx.machine.System().SetCapacity(0))
 	fx.runFor(time.Hour)
 	if _, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: []byte("order")}); err != nil {

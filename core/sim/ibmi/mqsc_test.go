@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// The output is checked with the parser used for real runmqsc responses.
+// The output of the simulated MQSC DISPLAY commands is checked with the parser that is
+// used for real runmqsc responses.
 func TestDisplays(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")
@@ -78,7 +79,8 @@ func TestDisplaySyntaxErrors(t *testing.T) {
 	}
 }
 
-// Values with quotes or parentheses are excluded because runmqsc prints them ambiguously.
+// Attribute values formatted by display.layout are parsed back unchanged. Values with
+// quotes or parentheses are excluded because runmqsc prints them ambiguously.
 func TestLayoutRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		values := rapid.SliceOfN(rapid.StringMatching(`([A-Za-z0-9*.,/-]([A-Za-z0-9 *.,/-]{0,44}[A-Za-z0-9*.,/-])?)?`), 1, 8).Draw(t, "values")

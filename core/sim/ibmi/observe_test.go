@@ -17,8 +17,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// agentQuerier queries a Machine, and returns empty responses for the queries that the
-// agent serves itself.
+// agentQuerier queries a Machine. For queries about the agent's own data, such as holds,
+// which a Machine cannot answer, it returns an empty response.
 type agentQuerier struct{ *Machine }
 
 func (a agentQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
@@ -88,6 +88,9 @@ func (fx *fixture) checkObserved(m *qmgr.Manager) {
 	}
 }
 
+// ReadJournal reports three problems, introduced one after the other: an inactive remote
+// journal, an existing receiver with the next generated name, and a crashed queue
+// manager.
 func TestReadJournalProblems(t *testing.T) {
 	fx := newFixture(t)
 	fx.clock.step = 1500 * time.Millisecond
@@ -121,7 +124,9 @@ func TestReadJournalProblems(t *testing.T) {
 	}
 }
 
-// Open units of work and old media images are reported as pins.
+// ReadPins reports the reasons why receivers must be kept ("pins"): an open unit of work
+// needs its first receiver for restart, and each queue needs the receiver with its media
+// image.
 func TestReadPins(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")
@@ -157,8 +162,8 @@ func TestReadPins(t *testing.T) {
 	}
 }
 
-// With jrnmaint (see journalMaintenance) as the exit program, receivers required for
-// restart or media recovery cannot be deleted, which makes DLTRCV(*YES) safe.
+// When the exit program jrnmaint (simulated by journalMaintenance) is registered, it
+// vetoes the deletion of receivers that restart or media recovery requires.
 func TestMaintenanceExit(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")

@@ -32,7 +32,7 @@ Number   Receiver    Library    Date       Date        Status       (K)
 	}
 }
 
-func TestFields(t *testing.T) {
+func TestPrintFields(t *testing.T) {
 	c := &call{result: &Result{}}
 	c.print("", field{"Journal", "AMQAJRN"}, field{"Restart recovery receiver", ""}, field{"Number of receivers", 12})
 	want := "Journal . . . . . . . . . . :   AMQAJRN\n" +

@@ -19,7 +19,7 @@ func TestQueryErrors(t *testing.T) {
 	for _, test := range []struct {
 		language       mq.Language
 		manager, query string
-		want           string // "refused", "unanswered", or a substring of the error body
+		want           string // "refused" for a RefusedError, "unanswered" for a NoResponseError, else a substring of the QueryError's body
 	}{
 		{mq.CL, "TEST", "DLTJRNRCV JRNRCV(QMTEST/AMQA000000)", "refused"},
 		{mq.CL, "TEST", "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)", "refused"},
@@ -75,7 +75,8 @@ func TestQueryCanceledOrEnded(t *testing.T) {
 	}
 }
 
-// Services are queried with and without a schema and conditions.
+// A query of an IBM i SQL service is the view's name, optionally with its schema,
+// followed by COLUMN='value' conditions.
 func TestServiceRows(t *testing.T) {
 	fx := newFixture(t)
 	manager, other := fx.startManager("TEST"), fx.startManager("OTHER")
@@ -106,7 +107,7 @@ func TestServiceRows(t *testing.T) {
 	}
 }
 
-// Missing values are null and sizes are in KB.
+// JOURNAL_RECEIVER_INFO reports missing values as null and sizes in KB.
 func TestReceiverColumns(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")

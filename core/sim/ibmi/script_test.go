@@ -59,11 +59,13 @@ func TestScripts(t *testing.T) {
 	}
 }
 
+// script holds the state of one running testdata script.
 type script struct {
 	*fixture
 	usedCommands map[string]bool
-	manager      *qmgr.Manager
-	units        []*qmgr.Unit
+	// the current queue manager, set by "$ manager" and "$ use"
+	manager *qmgr.Manager
+	units   []*qmgr.Unit
 }
 
 var (
@@ -132,7 +134,8 @@ func indent(text string) string {
 	return out.String()
 }
 
-// step performs a "$" action.
+// step performs a "$" action. The first field is the verb; the comment on each case lists
+// its arguments and effect.
 func (s *script) step(fields []string) {
 	s.t.Helper()
 	sys := s.machine.System()
@@ -142,37 +145,37 @@ func (s *script) step(fields []string) {
 		s.manager = s.fixture.startManager(args[0])
 	case "use": // NAME: select the current queue manager
 		s.manager, err = s.machine.Manager(args[0])
-	case "fill": // QUEUE RECEIVERS
+	case "fill": // QUEUE N: put messages until N receivers have been added
 		n, _ := strconv.Atoi(args[1])
 		s.fillReceivers(s.manager, args[0], n)
-	case "put": // QUEUE
+	case "put": // QUEUE: put a persistent message
 		_, err = s.manager.Put(s.ctx, args[0], engine.Message{Persistent: true, Body: []byte("order")})
-	case "begin": // APPLICATION QUEUE: a unit of work with a put
+	case "begin": // APPLICATION QUEUE: begin a unit of work and put a message in it
 		var unit *qmgr.Unit
 		unit, err = s.manager.Begin(args[0])
 		s.must(err)
 		s.units = append(s.units, unit)
 		_, err = unit.Put(s.ctx, args[1], engine.Message{Persistent: true, Body: []byte("order")})
-	case "prepare": // the newest unit of work
+	case "prepare": // prepare the newest unit of work, leaving it in doubt
 		err = s.units[len(s.units)-1].Prepare(s.ctx, []byte("XID"))
-	case "volatile": // QUEUE: a message that is not persistent
+	case "volatile": // QUEUE: put a non-persistent message
 		_, err = s.manager.Put(s.ctx, args[0], engine.Message{Body: []byte("order")})
 	case "crash":
 		err = s.manager.Crash(s.ctx)
-	case "damage": // QUEUE, *MQM or *CTLG
+	case "damage": // OBJECT: damage a queue, *MQM or *CTLG
 		err = s.manager.Damage(s.ctx, args[0])
-	case "lock": // RECEIVER
+	case "lock": // RECEIVER: lock it in another job
 		err = sys.Lock(os400.ID{Library: s.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
 	case "unlock":
 		err = sys.Unlock(os400.ID{Library: s.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
-	case "lose": // RECEIVER
+	case "lose": // RECEIVER: remove it, bypassing the checks of DLTJRNRCV
 		err = sys.Remove(os400.ID{Library: s.manager.Library(), Name: args[0]})
-	case "pass": // DURATION
+	case "pass": // DURATION: let simulated time pass
 		var d time.Duration
 		d, err = time.ParseDuration(args[0])
 		s.must(err)
 		s.runFor(d)
-	case "job":
+	case "job": // NAME: run the following commands in a job with this name
 		s.job = &os400.Job{Name: fmt.Sprintf("%06d/QMQM/%s", len(args[0]), args[0]), User: "QMQM"}
 	case "user": // NAME: run the following commands as this user
 		s.job = &os400.Job{Name: "000003/" + args[0] + "/NIGHTLY", User: args[0]}

@@ -15,8 +15,9 @@ import (
 // crashScenario is a sequence of operations that a disk fault can interrupt at any point.
 type crashScenario struct {
 	*fixture
-	entries  int // entries acknowledged
-	deleted  int // entries that were or may have been deleted
+	entries int // number of entries written successfully
+	deleted int // number of entries in receivers that were, or may have been, deleted
+	// whether the steps include saving and restoring receivers
 	withSave bool
 }
 
@@ -28,6 +29,7 @@ func (sc *crashScenario) putEntry() error {
 	return err
 }
 
+// fillAndSwitch writes two entries and then attaches a new receiver.
 func (sc *crashScenario) fillAndSwitch() error {
 	err := sc.putEntry()
 	if err == nil {
@@ -117,6 +119,8 @@ func newCrashScenario(t *testing.T, withSave bool, n int) *crashScenario {
 // After a crash between any two disk operations, the system opens, has one attached
 // receiver, and has every acknowledged entry that was not deleted.
 func TestCrashAnywhere(t *testing.T) {
+	// The modes differ in the unsynced data that survives: all of it if only the process
+	// is killed, none after a crash, and a random part after a scattered crash.
 	crashModes := map[string]func(*crashScenario, int){
 		"killed":    func(sc *crashScenario, _ int) { sc.disk.Kill() },
 		"crashed":   func(sc *crashScenario, _ int) { sc.disk.Crash() },
@@ -203,6 +207,9 @@ func TestCrashInCreate(t *testing.T) {
 	}
 }
 
+// A single create, rename or remove fails, at each point of the scenario in turn. Unless
+// the log writer has stopped, writing must still work, and so must recovery from a later
+// crash.
 func TestTransientDiskFailure(t *testing.T) {
 	for n := 0; ; n++ {
 		sc := newCrashScenario(t, false, 0)

@@ -63,7 +63,9 @@ func TestDeleteReceiverRules(t *testing.T) {
 	}
 }
 
-// Deleting the oldest receiver shortens a chain; deleting a damaged one splits it.
+// Deleting the oldest receiver shortens a chain; deleting a damaged one from the middle
+// splits it in two. Number{c, p} is a receiver's number in the directory: place p in
+// chain c.
 func TestDeleteAndChainNumbers(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(5)
@@ -89,12 +91,16 @@ func TestDeleteAndChainNumbers(t *testing.T) {
 	if _, err := fx.writer.countReadable(); err == nil {
 		t.Error("reading across the chain break succeeded")
 	}
-	fx.must(fx.delete("AMQA000004", ignoreInquiry)) // the first of its chain
+	fx.must(fx.delete("AMQA000004", ignoreInquiry)) // allowed, because it is now the oldest of its chain
 	fx.wantEscape(fx.delete("AMQA000002", ignoreInquiry), "CPF7021")
 	fx.reopen()
 	fx.wantDirectory("000001:ONLINE 000002:ONLINE 000005:ATTACHED")
 }
 
+// Deleting an unsaved receiver raises the inquiry CPA7025. The job's INQMSGRPY setting
+// and the system reply list decide whether it is answered automatically, with I (ignore)
+// or C (cancel), or whether the job waits. A ReplyEntry is a sequence number, a message
+// ID and a reply.
 func TestJobInquiryReplySetting(t *testing.T) {
 	for _, test := range []struct {
 		name    string
@@ -135,8 +141,8 @@ func TestJobInquiryReplySetting(t *testing.T) {
 	}
 }
 
-// deleteUntilInquiry starts deleting the oldest receiver and returns the key of the
-// expected inquiry.
+// deleteUntilInquiry starts deleting the oldest receiver, checks that the job waits for a
+// reply to the inquiry with the given message ID, and returns that inquiry's message key.
 func deleteUntilInquiry(fx *fixture, message string) uint64 {
 	fx.t.Helper()
 	var waitErr *WaitError
@@ -147,7 +153,8 @@ func deleteUntilInquiry(fx *fixture, message string) uint64 {
 }
 
 func TestWaitingJob(t *testing.T) {
-	// "end" stands for ending the job instead of replying.
+	// I (ignore) lets the deletion proceed and C cancels it. "end" stands for ending the
+	// job instead of replying.
 	for _, reply := range []string{"I", " c ", "end"} {
 		t.Run(reply, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
@@ -164,7 +171,7 @@ func TestWaitingJob(t *testing.T) {
 			fx.wantEscape(err, "CPF9803")
 			fx.wantEscape(fx.sys.Reply(t.Context(), key, "X"), "CPF2422")
 			fx.wantEscape(fx.sys.Reply(t.Context(), key+100, "I"), "CPF2410")
-			fx.must(fx.sys.ClearQueue(operatorQueue)) // the inquiry stays
+			fx.must(fx.sys.ClearQueue(operatorQueue)) // Clearing the queue keeps the unanswered inquiry.
 			if reply == "end" {
 				fx.must(fx.sys.EndJob(batchJob.Name))
 			} else {
@@ -191,7 +198,10 @@ func TestWaitingJob(t *testing.T) {
 	}
 }
 
-// CPA705E and CPA7025 are raised one after the other.
+// Deleting an unsaved receiver that an inactive remote journal has not received raises
+// two inquiries in turn: CPA705E (not replicated), then CPA7025 (not saved). The last two
+// arguments of SetRemote are whether the remote journal is active and how many entries it
+// lacks.
 func TestInactiveRemote(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
@@ -253,7 +263,7 @@ func TestAutomaticDeletionAndRemotes(t *testing.T) {
 		fx.now = fx.now.Add(11 * time.Minute)
 		fx.must(fx.sys.Tick(t.Context()))
 	}
-	fx.must(fx.sys.SetRemote(testJournal, remote.ID, false, 3)) // all but the last three entries
+	fx.must(fx.sys.SetRemote(testJournal, remote.ID, false, 3)) // inactive, and lacking the last three entries
 	tick()
 	fx.wantDirectory("000001:ONLINE 000002:ATTACHED") // the remote has all of 000000 but lacks one entry of 000001
 	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 1 {

@@ -174,11 +174,14 @@ func (fx *fixture) countMessages(queue ID, id string) int {
 
 // fakeWriter is a minimal Writer, in place of a queue manager.
 type fakeWriter struct {
-	sys             *System
-	log             *Log
-	wal             *wal.Writer
-	needsRotate     bool
-	recordsAtAttach atomic.Int64 // recordsAtAttach is subtracted from wal's record count to get the number of entries in the attached receiver. It is negative if the receiver already had entries when wal was opened.
+	sys         *System
+	log         *Log
+	wal         *wal.Writer
+	needsRotate bool
+	// recordsAtAttach is subtracted from wal's record count to get the number of entries
+	// in the attached receiver. It is negative if the receiver already had entries when
+	// wal was opened.
+	recordsAtAttach atomic.Int64
 }
 
 func (w *fakeWriter) Entries() uint64 {

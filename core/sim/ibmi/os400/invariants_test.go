@@ -15,7 +15,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// checkInvariants validates the receiver directory.
+// checkInvariants checks the receiver directory: receivers are in attach order, neighbors
+// are linked exactly when they are in the same chain, and only the last receiver is
+// attached.
 func (fx *fixture) checkInvariants() error {
 	st := fx.sys.state()
 	if err := st.check(); err != nil {
@@ -73,7 +75,7 @@ func TestRandomOperations(t *testing.T) {
 		}
 		must(fx.sys.CreateSaveFile(testSaveFile))
 		fx.startWriter()
-		allowEscape := func(err error) {
+		failUnlessEscape := func(err error) {
 			var e *Error
 			if err != nil && !errors.As(err, &e) {
 				rt.Fatal(err)
@@ -90,18 +92,18 @@ func TestRandomOperations(t *testing.T) {
 				must(fx.sys.ChangeJournal(context.Background(), testJournal, Change{Receiver: "*GEN", Reset: reset}))
 			},
 			"delete": func(*rapid.T) {
-				allowEscape(fx.sys.DeleteReceiver(context.Background(), batchJob, anyReceiver(), ignoreInquiry))
+				failUnlessEscape(fx.sys.DeleteReceiver(context.Background(), batchJob, anyReceiver(), ignoreInquiry))
 			},
-			"remove": func(*rapid.T) { allowEscape(fx.sys.Remove(anyReceiver())) },
+			"remove": func(*rapid.T) { failUnlessEscape(fx.sys.Remove(anyReceiver())) },
 			"damage": func(rt *rapid.T) {
 				if r, err := fx.sys.Receiver(anyReceiver()); err == nil && r.Status != Attached {
-					allowEscape(fx.sys.MarkDamaged(r.ID))
+					failUnlessEscape(fx.sys.MarkDamaged(r.ID))
 				}
 			},
 			"save": func(rt *rapid.T) {
 				free := rapid.Bool().Draw(rt, "free")
 				_, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Free: free, Clear: true})
-				allowEscape(err)
+				failUnlessEscape(err)
 			},
 			"restore": func(rt *rapid.T) {
 				names := []string{"AMQA*"}
@@ -109,7 +111,7 @@ func TestRandomOperations(t *testing.T) {
 					names[0] = rapid.SampledFrom(f.Objects).Draw(rt, "object").Name
 				}
 				_, err := fx.sys.RestoreReceivers(names, library, testSaveFile, library)
-				allowEscape(err)
+				failUnlessEscape(err)
 			},
 			"restart": func(rt *rapid.T) {
 				must(fx.writer.close())
@@ -127,6 +129,7 @@ func TestRandomOperations(t *testing.T) {
 				_, err := fx.sys.Associate(testJournal)
 				must(err)
 			},
+			// rapid runs the action with the empty name after every other action.
 			"": func(rt *rapid.T) {
 				must(fx.checkInvariants())
 				reopened, err := Open(fx.opts)
@@ -178,8 +181,8 @@ func TestConcurrentUse(t *testing.T) {
 	})
 	loopInBackground(func() error {
 		_, err := sys.Send(operatorQueue, Message{ID: "X"})
-		_, held := sys.ReceiverAt(testJournal, 16)
-		_, _ = sys.Storage(), held
+		_, found := sys.ReceiverAt(testJournal, 16)
+		_, _ = sys.Storage(), found
 		return err
 	})
 	for range 200 {

@@ -9,6 +9,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// A receiverMap behaves like a Go map with sorted iteration, and its clones are not
+// affected by later changes.
 func TestReceiverMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		var receivers receiverMap

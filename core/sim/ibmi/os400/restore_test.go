@@ -43,9 +43,9 @@ func (fx *fixture) describeReceivers(all []Receiver) (out string) {
 	return out
 }
 
-// An empty receiver starts where its successor starts. Restoring it must not break the
-// chain.
-func TestRestoreWithoutEntries(t *testing.T) {
+// An empty receiver has the same start position as the next one. Restoring it must not
+// break the receiver chain.
+func TestRestoreEmptyReceivers(t *testing.T) {
 	for _, lost := range [][]string{
 		{"AMQA000000"}, {"AMQA000001"}, {"AMQA000002"}, {"AMQA000003"}, {"AMQA000001", "AMQA000003"},
 		{"AMQA000000", "AMQA000001", "AMQA000002", "AMQA000003"},
@@ -73,7 +73,9 @@ func TestRestoreWithoutEntries(t *testing.T) {
 	}
 }
 
-// A receiver saved between an IPL and STRMQM has no end position yet.
+// An IPL detaches a receiver, but its end position is recorded only when the queue
+// manager next starts. A copy saved in between has no end position and must still rejoin
+// the chain when restored.
 func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 	for _, ipls := range []int{1, 2, 4} {
 		for _, lost := range []string{"AMQA000001", "AMQA000000"} {
@@ -105,8 +107,9 @@ func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 	}
 }
 
-// If a receiver is lost while there is no writer, the log restarts at its position. When
-// restored, the receiver must not join or damage the new log.
+// If the last receiver with entries is lost while the journal has no writer, the next
+// writer reuses its log positions. When that receiver is restored, it must not join the
+// chain or damage the new entries.
 func TestRestoreReceiverLostBeforeRestart(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(2)
@@ -133,8 +136,8 @@ func TestRestoreReceiverLostBeforeRestart(t *testing.T) {
 	fx.reopen()
 }
 
-// A second IPL detaches a receiver that was never started. It can be saved, freed and
-// restored like any other.
+// After two IPLs in a row, the receiver attached by the first has been detached without
+// ever being opened by a writer. It can be saved, freed and restored like any other.
 func TestRestoreUnstartedReceiver(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
@@ -161,7 +164,8 @@ func TestRestoreUnstartedReceiver(t *testing.T) {
 	fx.must(fx.checkSingleChain())
 }
 
-// Whether a copy replaces a receiver depends on its content, not its name.
+// A restore replaces an existing receiver only with a more complete copy of the same
+// receiver. Having the same name is not enough.
 func TestCopiesOfOneReceiver(t *testing.T) {
 	older, complete := ID{"QGPL", "OLDER"}, ID{"QGPL", "WHOLE"}
 	prepare := func(t *testing.T) *fixture {
@@ -169,7 +173,7 @@ func TestCopiesOfOneReceiver(t *testing.T) {
 		fx.must(fx.sys.CreateSaveFile(older))
 		fx.must(fx.sys.CreateSaveFile(complete))
 		fx.writeReceivers(1)
-		_, err := fx.sys.SaveReceivers(library, []string{"AMQA000001"}, older, SaveOptions{}) // it is attached
+		_, err := fx.sys.SaveReceivers(library, []string{"AMQA000001"}, older, SaveOptions{}) // saved while attached, so this copy is partial
 		fx.must(err)
 		fx.must(fx.writer.put("not in the older save"))
 		fx.switchReceiver()
@@ -219,7 +223,8 @@ func TestCopiesOfOneReceiver(t *testing.T) {
 	})
 }
 
-// writeRandomHistory creates a random mix of filled, empty and unstarted receivers.
+// writeRandomHistory creates a random mix of receivers: with entries, empty, and never
+// opened by a writer.
 func (fx *fixture) writeRandomHistory(rt *rapid.T) {
 	fx.startWriter()
 	for range rapid.IntRange(1, 12).Draw(rt, "steps") {

@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// newSavedFixture returns a fixture with n detached receivers and the attached one saved
-// to savf.
+// newSavedFixture returns a fixture with n detached receivers and an attached one, all
+// saved to testSaveFile. Each detached receiver has two entries, and the attached
+// receiver has one.
 func newSavedFixture(t *testing.T, n int, o SaveOptions) *fixture {
 	t.Helper()
 	fx := newFixture(t, JournalSpec{}, Settings{})
@@ -26,6 +27,7 @@ func newSavedFixture(t *testing.T, n int, o SaveOptions) *fixture {
 	return fx
 }
 
+// restore restores the named receivers from testSaveFile.
 func (fx *fixture) restore(names ...string) error {
 	_, err := fx.sys.RestoreReceivers(names, library, testSaveFile, library)
 	return err
@@ -92,8 +94,8 @@ func TestFreedStorage(t *testing.T) {
 	}
 }
 
-// Receivers restored newest first join the chain at once. Restored oldest first, they
-// must be associated.
+// Receivers restored newest first rejoin the receiver chain at once. Those restored
+// oldest first rejoin it only after a call to Associate.
 func TestRestoreOrder(t *testing.T) {
 	deleteOldestThree := func(t *testing.T) *fixture {
 		fx := newSavedFixture(t, 4, SaveOptions{})
@@ -242,7 +244,8 @@ func TestRestoreJournal(t *testing.T) {
 	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 100002:ONLINE 100003:ATTACHED")
 }
 
-// UPDHST(*NO) does not record the save, except for receivers that are freed.
+// A save with UPDHST(*NO) does not mark receivers as saved, unless it also frees their
+// storage.
 func TestSaveWithoutHistory(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{NoHistory: true})
 	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
