@@ -12,10 +12,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// pairs is the number of samples per benchmark. Each sample is the ratio of two
+// samplePairs is the number of samples per benchmark. Each sample is the ratio of two
 // alternating measurements, so that varying disk load cancels out; the median is
 // reported.
-const pairs = 21
+const samplePairs = 21
 
 func median(values []float64) float64 {
 	slices.Sort(values)
@@ -26,7 +26,7 @@ func newDiskLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	b.Helper()
 	d := fsys.Dir(b.TempDir())
 	must(b, d.MkdirAll("log"))
-	w, err := Create(d, layout(0, size, 0), testID, 0, Options{})
+	w, err := Create(d, segmentLayout(0, size, 0), testID, 0, Options{})
 	must(b, err)
 	b.Cleanup(func() { _ = w.Abandon() })
 	return d, w
@@ -36,16 +36,16 @@ func newDiskLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 // a preallocated file. They alternate on every write because sync time depends on other
 // disk activity.
 func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
-	const n, payload = 200, 300
-	size := recordBytes(recordsOffset, payload)
+	const commitsPerSample, payloadSize = 200, 300
+	size := recordBytes(recordsOffset, payloadSize)
 	var ratios []float64
 	for b.Loop() {
-		d, w := newDiskLog(b, 2*pairs*n*size)
-		plain, err := prepare(d, layout(1, 2*pairs*n*size, 0))
+		d, w := newDiskLog(b, 2*samplePairs*commitsPerSample*size)
+		plain, err := prepare(d, segmentLayout(1, 2*samplePairs*commitsPerSample*size, 0))
 		must(b, err)
 		record := make([]byte, size)
 		commit := func(int) {
-			_, err := w.Commit(context.Background(), record[:payload])
+			_, err := w.Commit(context.Background(), record[:payloadSize])
 			must(b, err)
 		}
 		write := func(i int) {
@@ -53,14 +53,14 @@ func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 			must(b, err)
 			must(b, plain.Sync())
 		}
-		for pair := range pairs {
+		for pair := range samplePairs {
 			var logTime, plainTime time.Duration
-			for i := range n / 2 {
-				i = pair*n + 2*i
-				logTime += timed(commit, i)
-				plainTime += timed(write, i)
-				plainTime += timed(write, i+1)
-				logTime += timed(commit, i+1)
+			for i := range commitsPerSample / 2 {
+				i = pair*commitsPerSample + 2*i
+				logTime += timeCall(commit, i)
+				plainTime += timeCall(write, i)
+				plainTime += timeCall(write, i+1)
+				logTime += timeCall(commit, i+1)
 			}
 			ratios = append(ratios, float64(plainTime)/float64(logTime))
 		}
@@ -69,7 +69,8 @@ func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 	b.ReportMetric(median(ratios), "of-plain-speed")
 }
 
-func timed(f func(int), i int) time.Duration {
+// timeCall returns how long f(i) takes.
+func timeCall(f func(int), i int) time.Duration {
 	start := time.Now()
 	f(i)
 	return time.Since(start)
@@ -81,12 +82,12 @@ func BenchmarkGroupCommit(b *testing.B) {
 	var ratios, perSync []float64
 	for b.Loop() {
 		_, w := newDiskLog(b, 256<<20)
-		for range pairs {
-			one := commitRate(b, w, 1, 100)
+		for range samplePairs {
+			singleRate := commitRate(b, w, 1, 100)
 			before := w.Counts()
-			many := commitRate(b, w, 64, 50)
+			concurrentRate := commitRate(b, w, 64, 50)
 			after := w.Counts()
-			ratios = append(ratios, many/one)
+			ratios = append(ratios, concurrentRate/singleRate)
 			perSync = append(perSync, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
 		}
 	}
@@ -94,7 +95,7 @@ func BenchmarkGroupCommit(b *testing.B) {
 	b.ReportMetric(median(perSync), "commits/sync")
 }
 
-// commitRate returns the commits per second of n goroutines.
+// commitRate returns the total commits per second of the given number of goroutines.
 func commitRate(b *testing.B, w *Writer, goroutines, commitsEach int) float64 {
 	b.Helper()
 	payload := make([]byte, 300)
@@ -117,28 +118,29 @@ func commitRate(b *testing.B, w *Writer, goroutines, commitsEach int) float64 {
 // BenchmarkScan compares scanning 300-byte records with reading the same file without
 // checking it. The speed counts payload bytes.
 func BenchmarkScan(b *testing.B) {
-	const payload, size = 300, 128 << 20
+	const payloadSize, size = 300, 128 << 20
 	d, w := newDiskLog(b, size)
-	record := make([]byte, payload)
+	record := make([]byte, payloadSize)
 	for i := range record {
 		record[i] = byte(i * 7)
 	}
 	count := 0
+	// Append until the segment is full. The last, failed append is not counted.
 	for err := error(nil); err == nil; count++ {
 		_, err = w.Append(record)
 	}
 	count--
 	must(b, w.Close())
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	f, err := d.Open(segments[0].Name)
 	must(b, err)
 	defer f.Close()
 	var speeds, ratios []float64
 	for b.Loop() {
-		for range pairs {
-			scanTime := timed(func(int) { scan(b, d, segments, count) }, 0)
-			readTime := timed(func(int) { readWindows(b, f, size) }, 0)
-			speeds = append(speeds, float64(count*payload)/scanTime.Seconds()/1e9)
+		for range samplePairs {
+			scanTime := timeCall(func(int) { scanRecords(b, d, segments, count) }, 0)
+			readTime := timeCall(func(int) { readWindows(b, f, size) }, 0)
+			speeds = append(speeds, float64(count*payloadSize)/scanTime.Seconds()/1e9)
 			ratios = append(ratios, float64(readTime)/float64(scanTime))
 		}
 	}
@@ -147,7 +149,8 @@ func BenchmarkScan(b *testing.B) {
 	b.ReportMetric(median(ratios), "of-read-speed")
 }
 
-func scan(b *testing.B, d fsys.FS, segments []Segment, want int) {
+// scanRecords reads the whole log and checks that it has want records.
+func scanRecords(b *testing.B, d fsys.FS, segments []Segment, want int) {
 	b.Helper()
 	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(b, err)
@@ -163,6 +166,8 @@ func scan(b *testing.B, d fsys.FS, segments []Segment, want int) {
 	}
 }
 
+// readWindows reads the file in blocks of the size that a Reader uses, without decoding
+// them.
 func readWindows(b *testing.B, f fsys.File, size int64) {
 	b.Helper()
 	buf := make([]byte, windowSize)

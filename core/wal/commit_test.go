@@ -33,7 +33,7 @@ func TestGroupCommit(t *testing.T) {
 	const committers, commitsEach = 64, 50
 	synctest.Test(t, func(t *testing.T) {
 		d := crashtest.New()
-		w, err := Create(slowDisk{d}, layout(0, 8<<20, 0), testID, 0, Options{})
+		w, err := Create(slowDisk{d}, segmentLayout(0, 8<<20, 0), testID, 0, Options{})
 		must(t, err)
 		start := time.Now()
 		commitAll(t, w, committers, commitsEach)
@@ -77,7 +77,7 @@ func commitAll(tb testing.TB, w *Writer, committers, commitsEach int) {
 func TestConcurrentWriters(t *testing.T) {
 	const committers, commitsEach = 8, 120
 	d := crashtest.New()
-	w, err := Create(d, layout(0, 4096, 4096), testID, 0, Options{Buffer: 2000})
+	w, err := Create(d, segmentLayout(0, 4096, 4096), testID, 0, Options{Buffer: 2000})
 	must(t, err)
 	s, _ := w.Current()
 	segments := []Segment{s}
@@ -90,7 +90,7 @@ func TestConcurrentWriters(t *testing.T) {
 				return
 			default:
 			}
-			if err := w.Rotate(t.Context(), layout(n, 4096, 4096)); err != nil {
+			if err := w.Rotate(t.Context(), segmentLayout(n, 4096, 4096)); err != nil {
 				t.Error(err)
 				return
 			}
@@ -122,9 +122,9 @@ func TestConcurrentWriters(t *testing.T) {
 func TestSyncFailureReachesAllWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := crashtest.New()
-		w, err := Create(slowDisk{d}, layout(0, 1<<20, 0), testID, 0, Options{})
+		w, err := Create(slowDisk{d}, segmentLayout(0, 1<<20, 0), testID, 0, Options{})
 		must(t, err)
-		d.Fault(failNth(crashtest.Sync, "", 0, fmt.Errorf("broken")))
+		d.Fault(failFromNth(crashtest.Sync, "", 0, fmt.Errorf("broken")))
 		errs := make(chan error)
 		for range 20 {
 			go func() {

@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// drawLog returns a random log of up to three segments, partly acknowledged.
+// drawLog returns a random log of up to three segments. Some of its records may not have
+// been forced to disk, and so are not acknowledged.
 func drawLog(t *rapid.T) *history {
 	h := newHistory(t)
 	for range rapid.IntRange(1, 3).Draw(t, "segments") - 1 {
@@ -76,8 +77,8 @@ func TestFlippedBitIsDamage(t *testing.T) {
 	})
 }
 
-// Truncation after the last acknowledged force is a torn tail and loses no acknowledged
-// record.
+// If a segment is zeroed from some point after its last acknowledged record, that is a
+// torn tail (the normal result of a crash), and no acknowledged record is lost.
 func TestTruncationAfterLastForceIsTorn(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawLog(t)
@@ -99,7 +100,8 @@ func TestTruncationAfterLastForceIsTorn(t *testing.T) {
 	})
 }
 
-// Truncation before the last acknowledged force is damage if ReadOptions.Durable is set.
+// If a segment is truncated or zeroed from within an acknowledged record, the reader
+// reports damage, provided that ReadOptions.Durable tells it that the record was durable.
 func TestTruncationBeforeLastForceIsDamage(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawLog(t)
@@ -136,9 +138,11 @@ func TestDamage(t *testing.T) {
 	cases := []struct {
 		name    string
 		damage  func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment
-		segment int // in the list that is read
-		offset  int64
-		reason  string
+		segment int // index of the damaged segment in the list that is read
+		// expected file offset of the damage
+		offset int64
+		// expected part of the error message
+		reason string
 	}{
 		{"segment is missing", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
 			must(t, d.Remove(segments[1].Name))
@@ -160,10 +164,10 @@ func TestDamage(t *testing.T) {
 			return segments
 		}, 2, 0, "checksum"},
 		{"segment of another log", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
-			w, err := Create(d, layout(7, size, 0), ID{'e', 'l', 's', 'e'}, segments[1].Start, Options{})
+			w, err := Create(d, segmentLayout(7, size, 0), ID{'e', 'l', 's', 'e'}, segments[1].Start, Options{})
 			must(t, err)
 			must(t, w.Close())
-			must(t, d.Rename(layout(7, 0, 0).Name, segments[1].Name))
+			must(t, d.Rename(segmentLayout(7, 0, 0).Name, segments[1].Name))
 			return segments
 		}, 1, 0, "belongs to log"},
 		{"listed start is wrong", func(_ *testing.T, _ *crashtest.Disk, segments []Segment) []Segment {
@@ -171,7 +175,7 @@ func TestDamage(t *testing.T) {
 			return segments
 		}, 0, 0, "begins at"},
 		{"segment from an earlier log with the same ID", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
-			w, err := Create(d, layout(7, size, 512), testID, segments[0].Start, Options{})
+			w, err := Create(d, segmentLayout(7, size, 512), testID, segments[0].Start, Options{})
 			must(t, err)
 			for w.End() < segments[1].Start {
 				_, err = w.Append(nil)
@@ -210,11 +214,11 @@ func TestDamage(t *testing.T) {
 // writeThreeSegments writes a log of three segments with ten 300-byte records each.
 func writeThreeSegments(t *testing.T, d *crashtest.Disk, size int64) (segments []Segment) {
 	t.Helper()
-	w, err := Create(d, layout(0, size, 0), testID, 0, Options{})
+	w, err := Create(d, segmentLayout(0, size, 0), testID, 0, Options{})
 	must(t, err)
 	for i := range 3 {
 		if i > 0 {
-			must(t, w.Rotate(context.Background(), layout(i, size, 0)))
+			must(t, w.Rotate(context.Background(), segmentLayout(i, size, 0)))
 		}
 		s, _ := w.Current()
 		segments = append(segments, s)
@@ -234,12 +238,12 @@ func modifyFile(t *testing.T, d *crashtest.Disk, name string, modify func([]byte
 	d.Put(name, modify(b))
 }
 
-// Any subset of sectors missing from the last force is a torn tail, because disks reorder
-// writes.
+// A crash during the last force may lose any subset of its sectors, because disks reorder
+// writes. That is a torn tail, not damage, and the log can be resumed.
 func TestHolesInTheLastForceAreTorn(t *testing.T) {
 	for seed := range uint64(300) {
 		d := crashtest.New()
-		w, err := Create(d, layout(0, 64<<10, 0), testID, 0, Options{})
+		w, err := Create(d, segmentLayout(0, 64<<10, 0), testID, 0, Options{})
 		must(t, err)
 		first, err := w.Commit(t.Context(), []byte("acknowledged"))
 		must(t, err)
@@ -256,7 +260,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 		must(t, w.Close())
 		d.CrashScattered(rand.New(rand.NewPCG(seed, 1)))
 		d.Fault(nil)
-		segments := []Segment{{layout(0, 0, 0).Name, First}}
+		segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 		got, tail, err := readLog(d, segments, ReadOptions{})
 		if err != nil || len(got) == 0 || got[0].lsn != first {
 			t.Fatalf("seed %d: %d records, %v", seed, len(got), err)
@@ -279,6 +283,7 @@ func TestSeekToNoRecordIsDamage(t *testing.T) {
 	segments := writeThreeSegments(t, d, 16<<10)
 	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(t, err)
+	// The last segment has ten records of 320 bytes each.
 	end := segments[2].Start + 10*320
 	for _, at := range []LSN{segments[2].Start + 9*320 + Align, segments[0].Start + Align, end, end + 64} {
 		must(t, r.Seek(at))

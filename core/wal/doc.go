@@ -43,6 +43,10 @@
 // sector of its second page, and records from byte 8192 on. All bytes after the
 // last record are zero; bytes past the end of the file count as zeros.
 //
+// The note is a small marker that lets an operation continue after a crash.
+// [Prepare] writes it once the file is filled with zeros, and [Resume] writes it
+// before erasing a torn tail (incomplete records left by a crash).
+//
 //	header   0  8  "mqhk wal"
 //	         8  4  version, 1
 //	        12  4  CRC-32C of the sector with these four bytes as zeros

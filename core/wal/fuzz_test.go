@@ -12,7 +12,8 @@ import (
 // For any segment content, reading terminates with increasing LSNs and reports an end or
 // damage within the file. Resuming at the end preserves the records.
 //
-// The header, note and first record are generated, because random input would never pass
+// The header, the first record and the note (the marker that Resume writes before it
+// erases a torn tail) are built by buildSegment, because random input would never pass
 // their checksums; this also keeps the inputs short. FuzzHeader covers arbitrary headers.
 func FuzzReader(f *testing.F) {
 	for _, firstLen := range []uint16{0, 400, 1000} {
@@ -38,8 +39,10 @@ func FuzzReader(f *testing.F) {
 	})
 }
 
-// buildSegment returns a segment with a header, a note if erased > 0, one valid record
-// and arbitrary further bytes.
+// buildSegment returns a segment file with the header h, one valid record with firstLen
+// payload bytes, and then the arbitrary bytes in records. If erased is not zero, the file
+// also has a note saying that Resume was erasing a torn tail, up to that many bytes into
+// the record area.
 func buildSegment(h *header, firstLen, erased uint16, records []byte) []byte {
 	b := make([]byte, recordsOffset)
 	copy(b, h.encode())
@@ -51,6 +54,8 @@ func buildSegment(h *header, firstLen, erased uint16, records []byte) []byte {
 	return append(b, records...)
 }
 
+// checkArbitrarySegment reads contents as a one-segment log and, unless it is damaged,
+// resumes it and appends a record.
 func checkArbitrarySegment(t *testing.T, contents []byte) {
 	d := crashtest.New()
 	d.Put("S", contents)

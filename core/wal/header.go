@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The header and the note each have their own page, so that writing records never touches
-// them.
+// A segment file starts with two pages: one for the header and one for the note (see type
+// note). Writing records therefore never touches either.
 const (
 	noteOffset    = 4096
 	recordsOffset = 8192 // the offset of the first record
@@ -140,7 +140,7 @@ type SegmentInfo struct {
 	prevSum, sum uint32
 }
 
-// Follows reports whether h is the direct successor of prev in the same log.
+// Follows reports whether i is the direct successor of prev in the same log.
 func (i SegmentInfo) Follows(prev SegmentInfo) bool {
 	return i.Start != 0 && prev.Start != 0 && i.ID == prev.ID &&
 		i.Sequence == prev.Sequence+1 && i.prevSum == prev.sum && i.Start >= prev.Start
@@ -164,8 +164,9 @@ func ReadSegmentInfo(open Opener, name string) (SegmentInfo, error) {
 	return SegmentInfo{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, prevSum: h.PrevSum, sum: h.Sum}, nil
 }
 
-// A note, stored in a segment's second page, records the state of an operation that a
-// crash could interrupt.
+// A note is a one-sector marker in a segment's second page that lets an operation
+// continue after a crash. Prepare writes one when it has filled the file with zeros, and
+// Resume writes one before it erases a torn tail.
 type note struct {
 	Kind      uint32
 	Value     uint64 // prepared: the file's length; torn: the LSN of the torn record

@@ -19,7 +19,7 @@ func TestReadSegmentInfo(t *testing.T) {
 	if _, err := w.Commit(t.Context(), []byte("record")); err != nil {
 		t.Fatal(err)
 	}
-	second := w.End()
+	secondStart := w.End()
 	for _, name := range []string{"b", "c"} {
 		if err := w.Rotate(t.Context(), layout(name)); err != nil {
 			t.Fatal(err)
@@ -37,7 +37,7 @@ func TestReadSegmentInfo(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if b := infos["b"]; b.Name != "b" || b.ID != (wal.ID{1}) || b.Start != second || b.Sequence != 1 {
+	if b := infos["b"]; b.Name != "b" || b.ID != (wal.ID{1}) || b.Start != secondStart || b.Sequence != 1 {
 		t.Errorf("info of segment b: %+v", b)
 	}
 	if d := infos["d"]; d.Start != 0 {

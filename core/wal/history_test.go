@@ -12,12 +12,15 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history is a log under test, driven by random operations, and its expected content.
+// history is a log under test, driven by random operations, together with its expected
+// content. A record is acknowledged once a Force, Rotate or Close that covers it has
+// succeeded.
 type history struct {
-	disk         *crashtest.Disk
-	w            *Writer
-	opts         Options
-	segments     []Segment
+	disk     *crashtest.Disk
+	w        *Writer
+	opts     Options
+	segments []Segment
+	// number of segment names used so far
 	segmentCount int
 	records      []entry
 	acked        int // number of records that were acknowledged
@@ -26,7 +29,7 @@ type history struct {
 func newHistory(t *rapid.T) *history {
 	h := &history{disk: crashtest.New()}
 	h.opts.Buffer = rapid.SampledFrom([]int{1, 700, 5000, 1 << 20}).Draw(t, "buffer")
-	l := h.layout(t)
+	l := h.drawLayout(t)
 	start := LSN(Align * rapid.Uint64Range(0, 100).Draw(t, "start"))
 	w, err := Create(h.disk, l, testID, start, h.opts)
 	if err != nil {
@@ -38,8 +41,9 @@ func newHistory(t *rapid.T) *history {
 	return h
 }
 
-func (h *history) layout(t *rapid.T) Layout {
-	l := layout(h.segmentCount, 512*rapid.Int64Range(0, 12).Draw(t, "size"), 512*rapid.Int64Range(0, 3).Draw(t, "grow"))
+// drawLayout returns a random layout for the next segment and increments segmentCount.
+func (h *history) drawLayout(t *rapid.T) Layout {
+	l := segmentLayout(h.segmentCount, 512*rapid.Int64Range(0, 12).Draw(t, "size"), 512*rapid.Int64Range(0, 3).Draw(t, "grow"))
 	if l.Size+l.Grow == 0 {
 		l.Size = 4096
 	}
@@ -47,6 +51,7 @@ func (h *history) layout(t *rapid.T) Layout {
 	return l
 }
 
+// append appends a random record. If the segment is full, it rotates instead.
 func (h *history) append(t *rapid.T) {
 	payload := payloads(3000).Draw(t, "payload")
 	at, err := h.w.Append(payload)
@@ -61,6 +66,7 @@ func (h *history) append(t *rapid.T) {
 	}
 }
 
+// force forces the log up to a random record.
 func (h *history) force(t *rapid.T) {
 	if len(h.records) == 0 {
 		return
@@ -77,7 +83,7 @@ func (h *history) force(t *rapid.T) {
 
 // rotate starts a new segment, sometimes preparing it first.
 func (h *history) rotate(t *rapid.T) {
-	l := h.layout(t)
+	l := h.drawLayout(t)
 	if rapid.Bool().Draw(t, "prepared ahead") {
 		if err := Prepare(h.disk, l); err != nil {
 			t.Fatal(err)
@@ -134,7 +140,8 @@ func (h *history) reopen(t *rapid.T) {
 	}
 }
 
-// durable returns a position within the last acknowledged record, or 0.
+// durable returns a value for ReadOptions.Durable: a position within the last
+// acknowledged record, or 0 if there is none.
 func (h *history) durable() LSN {
 	if h.acked == 0 {
 		return 0
@@ -166,8 +173,9 @@ func TestRandomHistories(t *testing.T) {
 		h := newHistory(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"append": h.append,
-			"more":   h.append,
-			"force":  h.force,
+			// listed twice to make appends more likely
+			"more":  h.append,
+			"force": h.force,
 			"rotate": func(t *rapid.T) {
 				if rapid.IntRange(0, 4).Draw(t, "really") == 0 {
 					h.rotate(t)
@@ -198,7 +206,7 @@ func TestRandomHistoriesWithIOErrors(t *testing.T) {
 			payload := payloads(2000).Draw(t, "payload")
 			at, err := h.w.Append(payload)
 			if errors.Is(err, ErrFull) {
-				l := h.layout(t)
+				l := h.drawLayout(t)
 				h.segments = append(h.segments, Segment{Name: l.Name}) // listed, but not known to be started
 				if h.w.Rotate(t.Context(), l) == nil {
 					h.acked = len(h.records)

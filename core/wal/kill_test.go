@@ -56,7 +56,7 @@ func commitForever(d fsys.FS) error {
 	var w *Writer
 	number := 0
 	if len(segments) == 0 {
-		w, err = Create(d, layout(0, 16<<10, 0), testID, 0, Options{})
+		w, err = Create(d, segmentLayout(0, 16<<10, 0), testID, 0, Options{})
 	} else {
 		var got []entry
 		var tail Tail
@@ -69,7 +69,7 @@ func commitForever(d fsys.FS) error {
 		_, err = w.Commit(context.Background(), fmt.Appendf(nil, "%0300d", number))
 		if errors.Is(err, ErrFull) {
 			segmentCount++
-			err = w.Rotate(context.Background(), layout(segmentCount+10, 16<<10, 0))
+			err = w.Rotate(context.Background(), segmentLayout(segmentCount+10, 16<<10, 0))
 			continue
 		}
 		fmt.Println(number)
@@ -104,8 +104,9 @@ func TestKilledWriter(t *testing.T) {
 	}
 }
 
-// runAndKill returns the last record number that the writer printed.
-func runAndKill(t *testing.T, root string, lines int) int {
+// runAndKill starts a writer process, kills it after it has printed killAfterLines lines,
+// and returns the last record number that it printed.
+func runAndKill(t *testing.T, root string, killAfterLines int) int {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), killVariable+"="+root)
@@ -126,7 +127,7 @@ func runAndKill(t *testing.T, root string, lines int) int {
 		}
 		lastAcked, err = strconv.Atoi(strings.TrimSpace(line))
 		must(t, err)
-		if n == lines {
+		if n == killAfterLines {
 			must(t, cmd.Process.Kill())
 		}
 	}

@@ -14,8 +14,10 @@ import (
 
 var testID = ID{'t', 'e', 's', 't'}
 
-// layout returns the layout of the n-th segment of a test log.
-func layout(n int, size, grow int64) Layout {
+// segmentLayout returns the layout of the n-th segment of a test log, with size
+// preallocated bytes and a growth increment of grow bytes (0 for a fixed size). Callers
+// that need only the name pass 0 for both.
+func segmentLayout(n int, size, grow int64) Layout {
 	return Layout{Name: fmt.Sprintf("log/S%07d", n), Size: size, Grow: grow}
 }
 
@@ -95,7 +97,7 @@ func equalEntries(a, b []entry) bool {
 func TestLogReadsBack(t *testing.T) {
 	for _, grow := range []int64{0, 512} {
 		d := crashtest.New()
-		segments, want := writeLog(t, d, layout(0, 16<<10, grow), 10, 0, 25)
+		segments, want := writeLog(t, d, segmentLayout(0, 16<<10, grow), 10, 0, 25)
 		got, tail, err := readLog(d, segments, ReadOptions{ID: testID})
 		must(t, err)
 		if !equalEntries(got, want) {
@@ -109,7 +111,7 @@ func TestLogReadsBack(t *testing.T) {
 
 func TestSeek(t *testing.T) {
 	d := crashtest.New()
-	segments, all := writeLog(t, d, layout(0, 16<<10, 0), 10, 10, 10)
+	segments, all := writeLog(t, d, segmentLayout(0, 16<<10, 0), 10, 10, 10)
 	var opened []string
 	open := func(name string) (Source, error) {
 		opened = append(opened, name)
@@ -125,6 +127,8 @@ func TestSeek(t *testing.T) {
 		if !equalEntries(got, all[i:]) {
 			t.Errorf("from record %d: %d records, want %d", i, len(got), len(all)-i)
 		}
+		// Each of the three segments has ten records, so record i is in segment i/10.
+		// Earlier segments must not be opened.
 		if len(opened) != 3-i/10 || opened[0] != segments[i/10].Name {
 			t.Errorf("from record %d: opened %q", i, opened)
 		}
@@ -134,7 +138,7 @@ func TestSeek(t *testing.T) {
 // The last listed segment may lack a start position, whether or not it was started.
 func TestLastSegmentOfUnknownStart(t *testing.T) {
 	d := crashtest.New()
-	segments, all := writeLog(t, d, layout(0, 16<<10, 0), 10, 10)
+	segments, all := writeLog(t, d, segmentLayout(0, 16<<10, 0), 10, 10)
 	segments[1].Start = 0
 	r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 	must(t, err)
@@ -144,13 +148,13 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 			t.Errorf("from record %d: %d records, %v", i, len(got), err)
 		}
 	}
-	name := layout(9, 0, 0).Name
+	name := segmentLayout(9, 0, 0).Name
 	for _, c := range []struct {
 		state string
 		setup func()
 	}{
 		{"missing", func() {}},
-		{"prepared", func() { must(t, Prepare(d, layout(9, 4096, 0))) }},
+		{"prepared", func() { must(t, Prepare(d, segmentLayout(9, 4096, 0))) }},
 		{"torn", func() { d.Put(name, []byte(headerMagic)) }},
 	} {
 		c.setup()
@@ -163,7 +167,7 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 
 func TestReadUntil(t *testing.T) {
 	d := crashtest.New()
-	w, err := Create(d, layout(0, 16<<10, 0), testID, 0x1230, Options{})
+	w, err := Create(d, segmentLayout(0, 16<<10, 0), testID, 0x1230, Options{})
 	must(t, err)
 	at, err := w.Commit(t.Context(), []byte("one"))
 	must(t, err)
@@ -172,11 +176,11 @@ func TestReadUntil(t *testing.T) {
 	}
 	_, err = w.Append([]byte("two"))
 	must(t, err)
-	got, tail, err := readLog(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.Durable()})
+	got, tail, err := readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.Durable()})
 	if err != nil || len(got) != 1 || tail.Segment != "" {
 		t.Errorf("%d records, %+v, %v", len(got), tail, err)
 	}
-	_, _, err = readLog(d, []Segment{{layout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.End()})
+	_, _, err = readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.End()})
 	if damage := new(DamageError); !errors.As(err, &damage) {
 		t.Errorf("reading past the written records: %v", err)
 	}

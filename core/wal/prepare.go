@@ -100,9 +100,10 @@ func formatFile(f fsys.File, l Layout) error {
 	case !l.Reuse:
 		return fmt.Errorf("it is a segment already: %w", fs.ErrExist)
 	default:
-		// The file has records. Erase the note before the header, because a note is
-		// trusted when there is no header. Erase the header before the records, so that a
-		// crash cannot leave a valid header with zeroed records.
+		// The file has records. First erase the note, the marker that says that the file
+		// is prepared, because it is trusted when there is no header. Erase the header
+		// before the records, so that a crash cannot leave a valid header with zeroed
+		// records.
 		if err := erase(f, noteOffset, sectorSize); err != nil {
 			return err
 		}
@@ -128,7 +129,8 @@ func erase(f fsys.File, off int64, n int) error {
 	return nil
 }
 
-// zeroFill resizes the file to want bytes, zeroes it and notes that it is prepared.
+// zeroFill resizes the file from size to want bytes, zeroes it and then writes the note
+// (see header.go) that marks it as prepared.
 func zeroFill(f fsys.File, size, want int64) error {
 	if size > want {
 		if err := f.Truncate(want); err != nil {

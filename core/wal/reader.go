@@ -298,7 +298,7 @@ func FileOpener(d fsys.FS) Opener {
 	return func(name string) (Source, error) { return d.Open(name) }
 }
 
-// zeros is read-only.
+// zeros is a shared source of zero bytes. It must not be modified.
 var zeros = make([]byte, 1<<20)
 
 // readPadded fills b from an offset, with zeros past the end of the file.

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// The record lengths cover all cases relative to the read window: within one, spanning
-// two, longer than the headroom, and longer than two windows.
+// A Reader reads a file in blocks of windowSize bytes, and reserves headroom bytes before
+// each for a record that began in the previous block. The record lengths cover all cases:
+// within one block, spanning two, longer than the headroom, and longer than two blocks.
 func TestRecordsAcrossWindows(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, w := newLog(t, 0, 1<<20, Options{})
@@ -24,7 +25,7 @@ func TestRecordsAcrossWindows(t *testing.T) {
 		want = append(want, entry{at, payload})
 	}
 	must(t, w.Close())
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	got, _, err := readLog(d, segments, ReadOptions{})
 	must(t, err)
 	if !equalEntries(got, want) {
@@ -48,7 +49,7 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 		must(t, err)
 	}
 	must(t, w.Close())
-	r, err := NewReader(FileOpener(d), []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{})
 	must(t, err)
 	for range 5000 {
 		_, err := r.Next()
@@ -69,14 +70,14 @@ func TestReadErrorIsDamage(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 1<<20)
 	for n := range 9 {
-		d.Fault(failNth(crashtest.Read, "", n, syscall.EIO))
+		d.Fault(failFromNth(crashtest.Read, "", n, syscall.EIO))
 		_, _, err := readLog(d, segments, ReadOptions{})
 		damage := new(DamageError)
 		if err != nil && (!errors.As(err, &damage) || !errors.Is(err, syscall.EIO)) {
-			t.Errorf("the read after %d fails: %v", n, err)
+			t.Errorf("read %d failed: got %v, want a DamageError that wraps EIO", n, err)
 		}
 		if err == nil && n < 8 {
-			t.Errorf("the failure of the read after %d was not reported", n)
+			t.Errorf("the failure of read %d was not reported", n)
 		}
 	}
 }
@@ -103,8 +104,8 @@ func TestInspect(t *testing.T) {
 			t.Errorf("%+v, %v; want %+v", s, err, want)
 		}
 	}
-	must(t, Prepare(d, layout(5, 4096, 0)))
-	if s, err := Inspect(FileOpener(d), layout(5, 0, 0).Name); err != nil || s.Start != 0 {
+	must(t, Prepare(d, segmentLayout(5, 4096, 0)))
+	if s, err := Inspect(FileOpener(d), segmentLayout(5, 0, 0).Name); err != nil || s.Start != 0 {
 		t.Errorf("prepared: %+v, %v", s, err)
 	}
 	d.Put("foreign", bytes.Repeat([]byte("x"), 9000))
@@ -123,7 +124,7 @@ func TestScanAllocatesNothing(t *testing.T) {
 		must(t, err)
 	}
 	must(t, w.Close())
-	r, err := NewReader(FileOpener(d), []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{})
+	r, err := NewReader(FileOpener(d), []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{})
 	must(t, err)
 	defer r.Close()
 	if allocs := testing.AllocsPerRun(15000, func() {

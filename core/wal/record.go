@@ -77,8 +77,8 @@ func putPayload(rec, payload []byte, n int) {
 
 func payloadLen(rec []byte) int { return int(byteOrder.Uint32(rec[lengthOffset:])) }
 
-// seal completes a record at a file offset by adding the markers, the lag and the
-// checksums.
+// seal completes a record at a file offset. It adds the markers, the checksums and the
+// lag, which is the distance in bytes back to the durable position.
 func seal(rec []byte, off int64, lag, seed uint32) {
 	end := recordHeaderSize + payloadLen(rec)
 	for i := end; i < len(rec); i++ {

@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// payloads generates random payloads and difficult ones, such as runs of zeros or
-// markers.
+// payloads generates random payloads of up to longest bytes, including difficult ones
+// such as runs of zeros or of the marker byte that ends every record and sector.
 func payloads(longest int) *rapid.Generator[[]byte] {
 	return rapid.Custom(func(t *rapid.T) []byte {
 		n := rapid.IntRange(0, longest).Draw(t, "length")
@@ -39,6 +39,9 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 	})
 }
 
+// sealedRecord returns a record as it is stored at file offset off, with markers and
+// checksums. lag is its distance from the durable position and seed the initial checksum
+// value; most tests pass arbitrary values for both.
 func sealedRecord(off int64, payload []byte, lag, seed uint32) []byte {
 	rec := make([]byte, recordBytes(off, len(payload)))
 	putPayload(rec, payload, len(payload))
@@ -167,8 +170,8 @@ func TestAppendPadded(t *testing.T) {
 		t.Fatal(err)
 	}
 	last := w.End()
-	for _, c := range []struct{ payload, bytes, want int }{{10, 750, 752}, {10, 0, 32}, {900, 260, 928}, {0, 4096, 4096}, {240, 300, 304}} {
-		at, err := w.AppendPadded(bytes.Repeat([]byte{7}, c.payload), c.bytes)
+	for _, c := range []struct{ payload, minSize, want int }{{10, 750, 752}, {10, 0, 32}, {900, 260, 928}, {0, 4096, 4096}, {240, 300, 304}} {
+		at, err := w.AppendPadded(bytes.Repeat([]byte{7}, c.payload), c.minSize)
 		if err != nil || at != last {
 			t.Fatalf("%+v: at %s, %v", c, at, err)
 		}

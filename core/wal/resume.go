@@ -27,8 +27,9 @@ func Resume(d fsys.FS, t Tail, opts Options) (*Writer, error) {
 }
 
 // repairTail makes the file durable up to the tail and zero after it, and returns the
-// file size. It writes a note before erasing a torn record, because a half-erased record
-// would look like damage.
+// file size. A half-erased record would look like damage, so before erasing a torn record
+// it stores the end of the log in the segment's note (see header.go), and it clears the
+// note afterwards.
 func repairTail(f fsys.File, t Tail) (int64, error) {
 	h, size, err := readHeader(f)
 	if err == nil && h != t.head {

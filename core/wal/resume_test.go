@@ -11,9 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// newTornLog returns a log with one acknowledged record and a multi-sector record of
-// which only kept bytes survived a crash.
-func newTornLog(t *testing.T, kept int64) (*crashtest.Disk, []Segment, Tail) {
+// newTornLog returns a log with a torn tail: one acknowledged record, followed by a
+// record of several sectors of which only the first tornBytes bytes survived a crash.
+func newTornLog(t *testing.T, tornBytes int64) (*crashtest.Disk, []Segment, Tail) {
 	t.Helper()
 	d, w := newLog(t, 8192, 0, Options{})
 	_, err := w.Commit(t.Context(), []byte("acknowledged"))
@@ -30,20 +30,24 @@ func newTornLog(t *testing.T, kept int64) (*crashtest.Disk, []Segment, Tail) {
 		t.Fatal(err)
 	}
 	d.Fault(nil)
-	d.CrashAfter(kept)
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	d.CrashAfter(tornBytes)
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	got, tail, err := readLog(d, segments, ReadOptions{})
 	if err != nil || len(got) != 1 || !tail.Torn {
-		t.Fatalf("%d bytes kept: %d records, %+v, %v", kept, len(got), tail, err)
+		t.Fatalf("%d torn bytes: %d records, %+v, %v", tornBytes, len(got), tail, err)
 	}
 	return d, segments, tail
 }
 
-// The power fails at every step of erasing a torn tail, leaving it partly erased. The log
-// must still end at the same position. Without the note, a sector erased just past the
-// record header would look completely written.
+// The power fails at every step of Resume's erasing of a torn tail, leaving it partly
+// erased. The log must still end at the same position.
+//
+// A partly erased record can look completely written but corrupt, which a reader would
+// report as damage. To prevent that, Resume stores the end of the log in a marker sector
+// of the segment (type note) before it erases anything, and readers trust that marker.
 func TestCrashWhileErasingTornTail(t *testing.T) {
-	// The keys say how much of the unsynced data survives.
+	// The ways in which the crash during Resume can happen. The keys say how much of the
+	// unsynced data survives.
 	crashes := map[string]func(*crashtest.Disk){
 		"nothing": (*crashtest.Disk).Crash, "everything": (*crashtest.Disk).Kill,
 	}
@@ -52,13 +56,13 @@ func TestCrashWhileErasingTornTail(t *testing.T) {
 			d.CrashScattered(rand.New(rand.NewPCG(seed, 4)))
 		}
 	}
-	for keep := int64(1); keep < 3*sectorSize; keep += 64 {
-		crashes[fmt.Sprintf("%d bytes", keep)] = func(d *crashtest.Disk) { d.CrashAfter(keep) }
+	for survivingBytes := int64(1); survivingBytes < 3*sectorSize; survivingBytes += 64 {
+		crashes[fmt.Sprintf("%d bytes", survivingBytes)] = func(d *crashtest.Disk) { d.CrashAfter(survivingBytes) }
 	}
-	for _, kept := range []int64{20, 400, 600, 1200} {
+	for _, tornBytes := range []int64{20, 400, 600, 1200} {
 		for step, done := 0, false; !done; step++ {
 			for name, crash := range crashes {
-				d, segments, tail := newTornLog(t, kept)
+				d, segments, tail := newTornLog(t, tornBytes)
 				d.Fault(crashtest.FailAfter(step, crashtest.ErrPower))
 				_, err := Resume(d, tail, Options{})
 				d.Fault(nil)
@@ -66,7 +70,7 @@ func TestCrashWhileErasingTornTail(t *testing.T) {
 					t.Fatal(err)
 				}
 				crash(d)
-				checkResumable(t, d, segments, tail.LSN, fmt.Sprintf("%d bytes torn, power failed at step %d, kept: %s", kept, step, name))
+				checkResumable(t, d, segments, tail.LSN, fmt.Sprintf("%d bytes torn, power failed at step %d, unsynced data that survived: %s", tornBytes, step, name))
 			}
 		}
 	}
@@ -74,24 +78,24 @@ func TestCrashWhileErasingTornTail(t *testing.T) {
 
 // checkResumable checks that a one-record log ends at end and that a new record survives
 // a crash.
-func checkResumable(t *testing.T, d *crashtest.Disk, segments []Segment, end LSN, when string) {
+func checkResumable(t *testing.T, d *crashtest.Disk, segments []Segment, end LSN, scenario string) {
 	t.Helper()
 	w, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	if err != nil || tail.LSN != end {
-		t.Fatalf("%s: the log ends at %s, want %s; %v", when, tail.LSN, end, err)
+		t.Fatalf("%s: the log ends at %s, want %s; %v", scenario, tail.LSN, end, err)
 	}
 	_, err = w.Commit(t.Context(), []byte("after it"))
 	must(t, err)
 	d.Crash()
 	if got, tail, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 2 || tail.Torn {
-		t.Fatalf("%s: %d records, %+v, %v", when, len(got), tail, err)
+		t.Fatalf("%s: %d records, %+v, %v", scenario, len(got), tail, err)
 	}
 }
 
 func TestResumeRepeatedly(t *testing.T) {
 	d, w := newLog(t, 8192, 0, Options{})
 	must(t, w.Close())
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	for i := range 20 {
 		w, tail, err := openLog(d, segments, ReadOptions{ID: testID}, Options{})
 		must(t, err)

@@ -205,14 +205,14 @@ type prefetcher struct {
 }
 
 func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetcher {
-	a := &prefetcher{pool: pool, chunks: make(chan chunk, 2), stop: make(chan struct{})}
+	p := &prefetcher{pool: pool, chunks: make(chan chunk, 2), stop: make(chan struct{})}
 	go func() {
-		defer close(a.chunks)
+		defer close(p.chunks)
 		for ; off < limit; off += windowSize {
 			c := readChunk(src, pool, off)
 			select {
-			case a.chunks <- c:
-			case <-a.stop:
+			case p.chunks <- c:
+			case <-p.stop:
 				return
 			}
 			if c.err != nil {
@@ -220,7 +220,7 @@ func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetch
 			}
 		}
 	}()
-	return a
+	return p
 }
 
 // next returns the next chunk. After the last one, its err is io.EOF.

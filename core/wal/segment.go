@@ -55,7 +55,8 @@ func (s *segment) reserve(lsn LSN, n int) (int64, error) {
 	}
 }
 
-// batch is a sequence of unsealed records that are written together.
+// batch is a sequence of records that are written together. They are unsealed: their
+// markers and checksums are added only by write.
 type batch struct {
 	seg     *segment
 	start   LSN

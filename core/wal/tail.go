@@ -86,7 +86,9 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 		return found, err
 	}
 	if erasing.Kind == noteTorn && erasing.Value == uint64(lsn) && erasing.HeaderSum == s.head.Sum {
-		// Bytes that read as erased may not be erased on disk yet.
+		// The segment's note (see header.go) says that Resume was interrupted while
+		// erasing a torn tail here. Bytes that read as erased may not be erased on disk
+		// yet.
 		found.end = max(found.end, min(int64(erasing.End), s.limit))
 		return found, nil
 	}

@@ -382,7 +382,8 @@ func (w *Writer) Abandon() error {
 	return w.closeFile()
 }
 
-// closeFile requires the token and the lock.
+// closeFile marks the writer as closed and closes the segment file. The caller holds the
+// token and the lock.
 func (w *Writer) closeFile() error {
 	w.err = ErrClosed
 	w.abortNextSync()

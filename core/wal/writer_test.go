@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// failNth fails operations of one kind, starting with the n-th (counted from 0). An empty
-// name matches all files.
-func failNth(kind crashtest.Kind, name string, n int, err error) func(crashtest.Op) error {
+// failFromNth returns a disk fault that fails the n-th operation of one kind (counted
+// from 0) on the named file, and all later ones. An empty name matches all files.
+func failFromNth(kind crashtest.Kind, name string, n int, err error) func(crashtest.Op) error {
 	return func(op crashtest.Op) error {
 		if op.Kind != kind || name != "" && op.Name != name {
 			return nil
@@ -26,20 +26,24 @@ func failNth(kind crashtest.Kind, name string, n int, err error) func(crashtest.
 	}
 }
 
+// newLog creates a log on a simulated disk. Its first segment has size preallocated bytes
+// and grows by grow bytes when full; 0 means that it does not grow.
 func newLog(t *testing.T, size, grow int64, opts Options) (*crashtest.Disk, *Writer) {
 	t.Helper()
 	d := crashtest.New()
-	w, err := Create(d, layout(0, size, grow), testID, 0, opts)
+	w, err := Create(d, segmentLayout(0, size, grow), testID, 0, opts)
 	must(t, err)
 	return d, w
 }
 
-func TestFailedSyncIsFinal(t *testing.T) {
+// After a failed write or sync, the writer rejects all further work, even if the disk
+// recovers.
+func TestWriterStopsAfterIOError(t *testing.T) {
 	for _, kind := range []crashtest.Kind{crashtest.Sync, crashtest.Write} {
 		d, w := newLog(t, 8192, 0, Options{})
 		first, err := w.Commit(t.Context(), []byte("durable"))
 		must(t, err)
-		d.Fault(failNth(kind, "", 0, syscall.EIO))
+		d.Fault(failFromNth(kind, "", 0, syscall.EIO))
 		lost, err := w.Commit(t.Context(), []byte("not durable"))
 		if !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.EIO) {
 			t.Fatalf("a %s that fails: %v", kind, err)
@@ -51,7 +55,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 		if err := w.Force(t.Context(), lost); !errors.Is(err, ErrFailed) {
 			t.Errorf("force after a failed %s: %v", kind, err)
 		}
-		if err := w.Rotate(t.Context(), layout(1, 8192, 0)); !errors.Is(err, ErrFailed) {
+		if err := w.Rotate(t.Context(), segmentLayout(1, 8192, 0)); !errors.Is(err, ErrFailed) {
 			t.Errorf("rotation after a failed %s: %v", kind, err)
 		}
 		if err := w.Force(t.Context(), first); err != nil {
@@ -70,13 +74,13 @@ func TestFailedSyncIsFinal(t *testing.T) {
 // rewrite it.
 func TestResumeRewritesUnsyncedRecords(t *testing.T) {
 	d, w := newLog(t, 8192, 0, Options{})
-	d.Fault(failNth(crashtest.Sync, "", 0, syscall.EIO))
+	d.Fault(failFromNth(crashtest.Sync, "", 0, syscall.EIO))
 	if _, err := w.Commit(t.Context(), []byte("seen")); !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
 	}
 	d.Fault(nil)
 	d.Kill()
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	_, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	if tail.LSN == First {
@@ -92,15 +96,15 @@ func TestResumeRewritesUnsyncedRecords(t *testing.T) {
 // commits in the segment.
 func TestResumeRewritesUnsyncedHeader(t *testing.T) {
 	d, w := newLog(t, 8192, 0, Options{})
-	next := layout(1, 8192, 0)
+	next := segmentLayout(1, 8192, 0)
 	must(t, Prepare(d, next))
-	d.Fault(failNth(crashtest.Sync, next.Name, 0, syscall.EIO))
+	d.Fault(failFromNth(crashtest.Sync, next.Name, 0, syscall.EIO))
 	if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 		t.Fatal(err)
 	}
 	d.Fault(nil)
 	d.Kill()
-	segments := []Segment{{layout(0, 0, 0).Name, First}, {Name: next.Name}}
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}, {Name: next.Name}}
 	w, tail, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	if tail.Segment != next.Name {
@@ -128,10 +132,10 @@ func TestFullSegment(t *testing.T) {
 		t.Errorf("in a full segment: %v", err)
 	}
 	s, used := w.Current()
-	if s.Name != layout(0, 0, 0).Name || used == 0 || used > 1024 {
+	if s.Name != segmentLayout(0, 0, 0).Name || used == 0 || used > 1024 {
 		t.Errorf("%+v, %d bytes used", s, used)
 	}
-	must(t, w.Rotate(t.Context(), layout(1, 1024, 0)))
+	must(t, w.Rotate(t.Context(), segmentLayout(1, 1024, 0)))
 	if _, used := w.Current(); used != 0 {
 		t.Errorf("%d bytes used in a new segment", used)
 	}
@@ -152,7 +156,7 @@ func TestDiskFull(t *testing.T) {
 	if _, err := w.Append(make([]byte, 800)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
 		t.Fatalf("extending on a full disk: %v", err)
 	}
-	if err := w.Rotate(t.Context(), layout(1, 4096, 0)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
+	if err := w.Rotate(t.Context(), segmentLayout(1, 4096, 0)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
 		t.Fatalf("rotating on a full disk: %v", err)
 	}
 	if names, _ := d.List("log"); len(names) != 1 {
@@ -164,17 +168,18 @@ func TestDiskFull(t *testing.T) {
 	must(t, w.Force(t.Context(), at))
 	must(t, w.Close())
 	d.Crash()
-	if got, _, err := readLog(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 2 {
+	if got, _, err := readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 2 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
 
-// If a rotation may have started the next segment, the writer must stop.
+// A failed rotation stops the writer (ErrFailed) if records could not be forced or the
+// next segment may have been started. After other failures the writer remains usable.
 func TestFailedRotation(t *testing.T) {
-	next := layout(1, 4096, 0)
+	next := segmentLayout(1, 4096, 0)
 	t.Run("directory sync fails", func(t *testing.T) {
 		d, w := newLog(t, 4096, 0, Options{})
-		d.Fault(failNth(crashtest.SyncDir, "", 0, syscall.EIO))
+		d.Fault(failFromNth(crashtest.SyncDir, "", 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, syscall.EIO) || errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -186,7 +191,7 @@ func TestFailedRotation(t *testing.T) {
 	t.Run("header sync fails", func(t *testing.T) {
 		d, w := newLog(t, 4096, 0, Options{})
 		must(t, Prepare(d, next))
-		d.Fault(failNth(crashtest.Sync, next.Name, 0, syscall.EIO))
+		d.Fault(failFromNth(crashtest.Sync, next.Name, 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -198,7 +203,7 @@ func TestFailedRotation(t *testing.T) {
 		d, w := newLog(t, 4096, 0, Options{})
 		_, err := w.Append(nil)
 		must(t, err)
-		d.Fault(failNth(crashtest.Sync, layout(0, 0, 0).Name, 0, syscall.EIO))
+		d.Fault(failFromNth(crashtest.Sync, segmentLayout(0, 0, 0).Name, 0, syscall.EIO))
 		if err := w.Rotate(t.Context(), next); !errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
@@ -208,7 +213,7 @@ func TestFailedRotation(t *testing.T) {
 	})
 	t.Run("segment exists", func(t *testing.T) {
 		_, w := newLog(t, 4096, 0, Options{})
-		if err := w.Rotate(t.Context(), layout(0, 4096, 0)); !errors.Is(err, fs.ErrExist) || errors.Is(err, ErrFailed) {
+		if err := w.Rotate(t.Context(), segmentLayout(0, 4096, 0)); !errors.Is(err, fs.ErrExist) || errors.Is(err, ErrFailed) {
 			t.Fatal(err)
 		}
 	})
@@ -222,8 +227,9 @@ func TestFailedRotation(t *testing.T) {
 	})
 }
 
-// A reused segment has no old records. After a crash during preparation it is either
-// intact or not a segment.
+// A segment file that is reused contains none of its old records. After a crash while it
+// is being prepared for reuse, it either is still the intact old segment or has no valid
+// header.
 func TestReuse(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
@@ -231,7 +237,7 @@ func TestReuse(t *testing.T) {
 		segments := writeThreeSegments(t, d, 8192)
 		must(t, d.Rename(segments[0].Name, "log/again"))
 		must(t, d.SyncDir("log"))
-		old, err := d.Contents("log/again")
+		before, err := d.Contents("log/again")
 		must(t, err)
 		reused := Layout{Name: "log/again", Size: 8192, Reuse: true}
 		d.Fault(failAfter(r.IntN(12), syscall.EIO))
@@ -241,17 +247,17 @@ func TestReuse(t *testing.T) {
 
 		s, err := Inspect(FileOpener(d), reused.Name)
 		must(t, err)
-		now, err := d.Contents(reused.Name)
+		after, err := d.Contents(reused.Name)
 		must(t, err)
-		if s.Start != 0 && !bytes.Equal(now[recordsOffset:], old[recordsOffset:]) {
+		if s.Start != 0 && !bytes.Equal(after[recordsOffset:], before[recordsOffset:]) {
 			t.Fatalf("seed %d: the old header is valid but the records changed", seed)
 		}
 		w, _, err := openLog(d, segments[1:], ReadOptions{}, Options{})
 		must(t, err)
 		must(t, w.Rotate(t.Context(), reused))
-		now, err = d.Contents(reused.Name)
+		after, err = d.Contents(reused.Name)
 		must(t, err)
-		if !bytes.Equal(now[recordsOffset:], make([]byte, 8192)) {
+		if !bytes.Equal(after[recordsOffset:], make([]byte, 8192)) {
 			t.Fatalf("seed %d: old records are still there", seed)
 		}
 	}
@@ -266,7 +272,7 @@ func TestClosedAndAbandoned(t *testing.T) {
 	if _, err := w.Append(nil); !errors.Is(err, ErrClosed) {
 		t.Errorf("append: %v", err)
 	}
-	segments := []Segment{{layout(0, 0, 0).Name, First}}
+	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	w, _, err = openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
 	at, err := w.Append([]byte("abandoned"))
@@ -293,7 +299,7 @@ func TestForceErrors(t *testing.T) {
 	if err := w.Force(ctx, at); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a context that has ended: %v", err)
 	}
-	if err := w.Rotate(ctx, layout(1, 4096, 0)); !errors.Is(err, context.Canceled) {
+	if err := w.Rotate(ctx, segmentLayout(1, 4096, 0)); !errors.Is(err, context.Canceled) {
 		t.Errorf("rotation: %v", err)
 	}
 	w.token <- struct{}{}
@@ -311,18 +317,18 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 		t.Error("the record was synced despite NoSync")
 	}
 	d.Crash()
-	if got, _, err := readLog(d, []Segment{{layout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 0 {
+	if got, _, err := readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 0 {
 		t.Errorf("%d records, %v", len(got), err)
 	}
 }
 
 func TestCreateErrors(t *testing.T) {
 	d := crashtest.New()
-	if _, err := Create(d, layout(0, 4096, 0), testID, 17, Options{}); err == nil {
+	if _, err := Create(d, segmentLayout(0, 4096, 0), testID, 17, Options{}); err == nil {
 		t.Error("Create accepted an unaligned start")
 	}
-	d.Fault(failNth(crashtest.Create, "", 0, syscall.EACCES))
-	if _, err := Create(d, layout(0, 4096, 0), testID, 0, Options{}); !errors.Is(err, syscall.EACCES) {
+	d.Fault(failFromNth(crashtest.Create, "", 0, syscall.EACCES))
+	if _, err := Create(d, segmentLayout(0, 4096, 0), testID, 0, Options{}); !errors.Is(err, syscall.EACCES) {
 		t.Errorf("Create without permission: %v, want EACCES", err)
 	}
 }

@@ -95,6 +95,8 @@ func timeRestart(b *testing.B, platform *fakePlatform, opts Options) time.Durati
 	return took
 }
 
+// fillLog runs units of work on queue A until the log has total bytes. Each puts 200
+// messages and gets those of the previous one.
 func fillLog(b *testing.B, e *Engine, total uint64) {
 	b.Helper()
 	ctx := context.Background()
@@ -155,8 +157,8 @@ func commitRate(b *testing.B, e *Engine, goroutines, commitsEach int) float64 {
 	return float64(goroutines*commitsEach) / time.Since(start).Seconds()
 }
 
-// BenchmarkResume resumes a queue manager with 20000 hardened messages. The amount of log
-// after the restart point should not affect the result.
+// BenchmarkResume resumes a queue manager that has 20000 messages in a queue file. The
+// amount of log after the restart point should not affect the result.
 func BenchmarkResume(b *testing.B) {
 	for _, logBytes := range []uint64{16 << 20, 256 << 20} {
 		b.Run(fmt.Sprintf("log=%dMiB", logBytes>>20), func(b *testing.B) {
@@ -183,8 +185,9 @@ func BenchmarkResume(b *testing.B) {
 	}
 }
 
-// fillDeepQueue hardens a deep queue and pins the restart point with an open unit of
-// work.
+// fillDeepQueue puts 20000 messages on a queue and takes a checkpoint, which writes them
+// to the queue's file. It leaves a unit of work open, so that the restart point cannot
+// advance.
 func fillDeepQueue(b *testing.B, e *Engine) {
 	b.Helper()
 	ctx := context.Background()

@@ -5,11 +5,13 @@ import (
 	"time"
 )
 
+// A checkpoint is due after 10,000 operations, or after 30 minutes if there were at least
+// 100 operations. A clock that was set back by 30 minutes counts too.
 func TestCheckpointDue(t *testing.T) {
 	last := time.Date(2026, 7, 14, 22, 0, 0, 0, time.UTC)
 	for _, test := range []struct {
 		operations uint64
-		after      time.Duration
+		elapsed    time.Duration
 		want       CheckpointTrigger
 	}{
 		{0, 24 * time.Hour, TriggerNone},
@@ -22,8 +24,8 @@ func TestCheckpointDue(t *testing.T) {
 		{10_000, 0, TriggerOperations},
 		{10_000, time.Hour, TriggerOperations},
 	} {
-		if got := CheckpointDue(test.operations, last, last.Add(test.after)); got != test.want {
-			t.Errorf("%d operations, %s later: %q, want %q", test.operations, test.after, got, test.want)
+		if got := CheckpointDue(test.operations, last, last.Add(test.elapsed)); got != test.want {
+			t.Errorf("%d operations, %s later: %q, want %q", test.operations, test.elapsed, got, test.want)
 		}
 	}
 }

@@ -16,6 +16,7 @@ func newMultiFixture(t *testing.T, segmentSize int64) *fixture {
 	})
 }
 
+// aligned rounds a size up to the alignment of log records.
 func aligned(bytes int) int64 { return (int64(bytes) + wal.Align - 1) &^ (wal.Align - 1) }
 
 // logBytes returns the log space that do uses.
@@ -37,7 +38,9 @@ func (f *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
 	}
 }
 
-// The expected sizes follow IBM's table of log overhead, with each record aligned.
+// The expected sizes follow IBM's table of log overhead (see multiCosts in
+// fixture_test.go): 750 bytes for a put or commit, 300 for each part of a message that is
+// split at 15,700 bytes, and so on. Each record is rounded up to the log's alignment.
 func TestCosts(t *testing.T) {
 	ctx := t.Context()
 	f := newMultiFixture(t, 4<<20)
@@ -99,6 +102,8 @@ func TestCosts(t *testing.T) {
 	}
 }
 
+// Records are padded to the size given in Options.Costs. A record that is already larger
+// must not lose data.
 func TestRecordLargerThanItsCost(t *testing.T) {
 	f := newMultiFixture(t, 1<<20)
 	attrs := map[string]string{"DESCR": strings.Repeat("d", 4000)}

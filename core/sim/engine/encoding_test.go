@@ -78,6 +78,9 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 }
 
+// sampleObjectFile returns a queue file with two batches of changes. The first, current
+// up to LSN 96, adds messages 1 and 2. The second, current up to LSN 480, removes message
+// 1 and adds message 3.
 func sampleObjectFile() []byte {
 	b := []byte(fileMagic)
 	var sum uint32
@@ -93,7 +96,8 @@ func sampleObjectFile() []byte {
 	return b
 }
 
-// A truncated or corrupt file yields the previous batch's state or an error.
+// An object file is a sequence of batches of changes. If it is truncated or corrupt at
+// any byte, reading it yields the state after the first batch, or an error.
 func TestObjectFileTorn(t *testing.T) {
 	intact := sampleObjectFile()
 	o, err := readObject(intact)

@@ -106,8 +106,8 @@ func TestEntries(t *testing.T) {
 	if e := entries[1]; e.Key != "start" || string(e.Value) != "2026-05-28" || e.Unit != 0 || e.Prev != 0 {
 		t.Errorf("note entry: %+v", e)
 	}
-	// The numbers below are indexes into want. Each entry of a unit of work points to the
-	// previous one.
+	// The numbers below are indexes into want. The map takes each entry of a unit of work
+	// to the previous entry of that unit, to which its Prev field must point.
 	for i, prev := range map[int]int{3: 2, 4: 3, 5: 4, 6: 5, 11: 6, 14: 13, 15: 14, 16: 15} {
 		if entries[i].Prev != entries[prev].LSN || entries[i].Unit == 0 {
 			t.Errorf("entry %+v: want previous LSN %s", entries[i], entries[prev].LSN)

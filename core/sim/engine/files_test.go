@@ -26,7 +26,9 @@ func (f *fixture) files() []string {
 	return all
 }
 
-// In every state, only log segments, queue files and memory files contain message bodies.
+// Whether the queue manager is running, suspended, crashed or ended, message bodies are
+// only in log segments, queue files (.obj) and the memory files (.obj.mem) in which
+// Suspend saves messages that are not in a queue file.
 func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 	const secret = "the body of a message"
 	f := newFixture(t, 64<<10)
@@ -83,7 +85,7 @@ func TestEachFileDeleted(t *testing.T) {
 		f.must(f.engine.End(t.Context()))
 		return f
 	}
-	refused := map[string]bool{}
+	startFailedWithout := map[string]bool{}
 	for _, name := range setup().files() {
 		f := setup()
 		f.must(f.disk.Remove(name))
@@ -95,7 +97,7 @@ func TestEachFileDeleted(t *testing.T) {
 			if !named || !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("without %s: %v", name, err)
 			}
-			refused[name] = true
+			startFailedWithout[name] = true
 			continue
 		}
 		for _, ref := range report.Damaged {
@@ -111,8 +113,8 @@ func TestEachFileDeleted(t *testing.T) {
 			t.Errorf("without %s: %d messages, %d objects", name, n, len(f.engine.Objects()))
 		}
 	}
-	if len(refused) != 2 || !refused["qm/control"] {
-		t.Errorf("start failed without %v, want only the control file and the last segment", refused)
+	if len(startFailedWithout) != 2 || !startFailedWithout["qm/control"] {
+		t.Errorf("start failed without %v, want only the control file and the last segment", startFailedWithout)
 	}
 }
 
@@ -196,6 +198,8 @@ func listTree(t *testing.T, root string) []string {
 	return all
 }
 
+// wantTree checks that root contains exactly the entries in want and the directories that
+// multiLayout always has.
 func (f *fixture) wantTree(root string, want ...string) {
 	f.t.Helper()
 	shared := multiLayout{}.Dirs()

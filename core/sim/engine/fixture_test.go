@@ -20,13 +20,15 @@ type fakePlatform struct {
 	disk        fsys.FS
 	segmentSize int64
 
-	mu            sync.Mutex
-	segments      []wal.Segment
-	segmentCount  int
-	now           time.Time
-	opened        []string // segments opened for reading, in order
-	published     RecoveryPoints
-	images        []Ref
+	mu           sync.Mutex
+	segments     []wal.Segment
+	segmentCount int
+	now          time.Time
+	opened       []string // segments opened for reading, in order
+	// as last passed to CheckpointCompleted or ImageRecorded
+	published RecoveryPoints
+	images    []Ref
+	// makes NextSegment fail with ErrNoNextSegment
 	noNextSegment bool
 	grow          int64             // growth increment of new segments
 	recordsBefore map[string]uint64 // as passed to SegmentStarted, by segment
@@ -91,7 +93,8 @@ func (p *fakePlatform) ImageRecorded(object Ref, m RecoveryPoints) {
 	p.images = append(p.images, object)
 }
 
-// fixture is a queue manager under test with its disk and platform.
+// fixture is a queue manager under test with its simulated disk and its platform. Its
+// helper methods fail the test on an unexpected error.
 type fixture struct {
 	t        *testing.T
 	disk     *crashtest.Disk
@@ -124,6 +127,7 @@ func (f *fixture) must(err error) {
 	}
 }
 
+// crash simulates a power failure: all data that was not synced is lost.
 func (f *fixture) crash() {
 	f.t.Helper()
 	f.disk.Crash()
@@ -139,6 +143,7 @@ func (f *fixture) start() (RestartReport, error) {
 	return report, err
 }
 
+// restart crashes the queue manager and starts it again.
 func (f *fixture) restart() RestartReport {
 	f.t.Helper()
 	f.crash()
@@ -147,6 +152,7 @@ func (f *fixture) restart() RestartReport {
 	return report
 }
 
+// define defines queues, each with its name as its DESCR attribute.
 func (f *fixture) define(names ...string) {
 	f.t.Helper()
 	for _, name := range names {
@@ -154,6 +160,7 @@ func (f *fixture) define(names ...string) {
 	}
 }
 
+// put puts persistent messages outside a unit of work.
 func (f *fixture) put(queue string, bodies ...string) {
 	f.t.Helper()
 	for _, body := range bodies {
@@ -175,6 +182,7 @@ func (f *fixture) unitPut(u *Unit, queue, body string) {
 	f.must(err)
 }
 
+// unitGet gets a message in u and checks that its body is want.
 func (f *fixture) unitGet(u *Unit, queue, want string) {
 	f.t.Helper()
 	m, err := u.Get(f.t.Context(), queue)
@@ -195,6 +203,8 @@ func (f *fixture) bodies(queue string) []string {
 	return all
 }
 
+// wantMessages checks that exactly these messages are available on the queue, in this
+// order. Without bodies it checks that none is.
 func (f *fixture) wantMessages(queue string, bodies ...string) {
 	f.t.Helper()
 	if got := f.bodies(queue); !slices.Equal(got, bodies) {
@@ -240,7 +250,8 @@ func (multiLayout) Dirs() []string {
 	return []string{"queues", "channel", "queue-manager", "errors"}
 }
 
-// multiCosts follows IBM's table of log overhead for Multiplatforms.
+// multiCosts is the log overhead in bytes of each operation, from IBM's table for MQ for
+// Multiplatforms.
 var multiCosts = Costs{
 	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
 	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,

@@ -86,6 +86,7 @@ func FuzzControl(f *testing.F) {
 	})
 }
 
+// sampleSuspensions returns examples of the state that Engine.Suspend saves.
 func sampleSuspensions() []*suspension {
 	point := LogPoint{LSN: 48, Time: testTime}
 	c := control{id: testID, begin: LogPoint{LSN: 96, Time: testTime}, restart: point, durable: 480}
@@ -110,7 +111,9 @@ func sampleSuspensions() []*suspension {
 	}
 }
 
-// sampleMemoryFiles match sampleObjectFile, which has messages 2 and 3.
+// sampleMemoryFiles returns examples of the file in which Engine.Suspend saves the
+// differences between a queue in memory and its queue file. They apply to
+// sampleObjectFile, which has messages 2 and 3.
 func sampleMemoryFiles() []*memoryFile {
 	return []*memoryFile{
 		{end: 480, object: 48, removed: []uint64{2}, hidden: []hiddenMessage{{sequence: 3, gotBy: 3}}},

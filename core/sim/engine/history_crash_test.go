@@ -12,8 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// withPowerFailure runs do, whose expected result is after. If the power fails during it,
-// either the old or the new state is acceptable.
+// withPowerFailure runs do, sometimes with a power failure in the middle. after is the
+// expected state (see model_test.go) if do succeeds. After a power failure, either the
+// old state or after is acceptable.
 func (h *history) withPowerFailure(after model, do func() error) {
 	h.rt.Helper()
 	// Values below 1 mean no failure, which makes that the more likely case.
@@ -33,7 +34,8 @@ func (h *history) withPowerFailure(after model, do func() error) {
 	}
 }
 
-// crashAndRestart checks that one of the models holds after a random crash.
+// crashAndRestart crashes in a random way, restarts, and checks that the queue manager is
+// in one of the candidate states.
 func (h *history) crashAndRestart(candidates ...model) {
 	h.rt.Helper()
 	h.randomCrash()
@@ -54,7 +56,8 @@ func (h *history) randomCrash() {
 	_ = h.engine.Crash() // its files are already invalid
 }
 
-// startAndCheck starts the queue manager and checks that one of the models holds.
+// startAndCheck starts the queue manager, sometimes with a power failure during the first
+// attempt, and checks that it is in one of the candidate states.
 func (h *history) startAndCheck(candidates ...model) {
 	h.rt.Helper()
 	if last := &h.platform.segments[len(h.platform.segments)-1]; rapid.Bool().Draw(h.rt, "the start was lost") {
@@ -102,7 +105,8 @@ func (h *history) checkOpenedSegments(report RestartReport, listed []wal.Segment
 	}
 }
 
-// maybeEndSegment sometimes rotates the log of the stopped queue manager.
+// maybeEndSegment sometimes lists a new log segment while the queue manager is not
+// running, which ends the current segment.
 func (h *history) maybeEndSegment() {
 	if rapid.IntRange(0, 4).Draw(h.rt, "segment ended") > 0 || h.platform.segments[len(h.platform.segments)-1].Start == 0 {
 		return
@@ -112,6 +116,9 @@ func (h *history) maybeEndSegment() {
 	}
 }
 
+// checkRestarted checks that the restarted queue manager is in one of the candidate
+// states, allowing for the work that a restart discards, and makes that state the
+// expected one.
 func (h *history) checkRestarted(report RestartReport, candidates []model) {
 	h.rt.Helper()
 	for _, q := range modelQueues {
@@ -127,7 +134,7 @@ func (h *history) checkRestarted(report RestartReport, candidates []model) {
 	var diffs []string
 	for _, m := range candidates {
 		m = m.clone()
-		m.stop()
+		m.applyStop()
 		h.units = map[uint64]*Unit{}
 		h.model = m
 		diff := h.diffModel()

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history applies a random sequence of operations to an engine and to the model, and
-// compares the two.
+// history applies a random sequence of operations to an engine and to a model of its
+// expected state (see model_test.go), and compares the two.
 type history struct {
 	*fixture
 
@@ -146,13 +146,13 @@ func (h *history) endUnit() {
 	h.withPowerFailure(after, func() error {
 		switch action {
 		case "commit":
-			after.end(id, true)
+			after.endUnit(id, true)
 			return u.Commit(h.t.Context())
 		case "back out":
-			after.end(id, false)
+			after.endUnit(id, false)
 			return u.Backout(h.t.Context())
 		case "back out by the queue manager":
-			after.end(id, false)
+			after.endUnit(id, false)
 			return h.backOut(u)
 		}
 		after.isPrepared[id] = true
@@ -292,6 +292,7 @@ func TestRandomHistories(t *testing.T) {
 			"put alone":  func(*rapid.T) { h.putOutsideUnit() },
 			"keep":       func(*rapid.T) { h.changeValue() },
 			"break":      func(*rapid.T) { h.breakFile() },
+			// rapid runs the action with the empty name after every other action.
 			"": func(rt *rapid.T) {
 				h.rt = rt
 				if diff := h.diffModel(); diff != "" {
@@ -323,7 +324,7 @@ func drawFixture(t *testing.T, rt *rapid.T) *fixture {
 	})
 }
 
-// drawLogFormat changes the log options for the next start.
+// drawLogFormat randomly changes the log options for the next start.
 func (h *history) drawLogFormat() {
 	h.opts.Detail = rapid.Bool().Draw(h.rt, "detail")
 	h.opts.Costs = nil
@@ -332,7 +333,8 @@ func (h *history) drawLogFormat() {
 	}
 }
 
-// backOut has the queue manager back out u. The application may never notice.
+// backOut has the queue manager back out u. Sometimes the application then tries to
+// commit, which must fail.
 func (h *history) backOut(u *Unit) error {
 	if err := h.engine.BackOut(h.t.Context(), u.ID()); err != nil {
 		return err
@@ -395,7 +397,8 @@ func (h *history) breakFile() {
 		at := rapid.IntRange(0, len(b)-1).Draw(h.rt, "byte")
 		b[at] ^= 1
 		h.disk.Put(file, b)
-		// The remains of a torn batch are ignored.
+		// A change beyond the file's recorded size need not be detected: such bytes are
+		// left over from an interrupted write and are ignored.
 		mustDetect = int64(at) < h.engine.objects[o.Ref].file.size
 	}
 	switch err := h.engine.Verify(h.t.Context(), o.Ref); {

@@ -45,8 +45,9 @@ func TestSegmentStartedRecordCount(t *testing.T) {
 	}
 }
 
-// Without a next segment the threshold is ignored, Rotate and writes to a full segment
-// fail, and writing continues once a segment is available.
+// While the platform cannot provide a next segment, the engine keeps writing past
+// Options.Threshold, the size at which it normally changes segments. Rotate fails, as do
+// writes to a full segment. Writing continues once a segment is available.
 func TestNoNextSegment(t *testing.T) {
 	f := newFixture(t, 16<<10)
 	f.platform.grow = 16 << 10
@@ -83,8 +84,8 @@ func TestNoNextSegment(t *testing.T) {
 	}
 }
 
-// No record is written to a segment that the platform ended while the queue manager was
-// stopped or suspended.
+// If the platform lists a new segment while the queue manager is stopped or suspended,
+// the old segment has ended and no further record is written to it.
 func TestSegmentEndedWhileStopped(t *testing.T) {
 	for name, stop := range map[string]func(f *fixture) error{
 		"ended":     func(f *fixture) error { f.must(f.engine.End(t.Context())); return nil },

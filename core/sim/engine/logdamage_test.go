@@ -22,8 +22,8 @@ type version struct {
 	state model
 }
 
-// versionedHistory is a history with few forces that records the expected state after
-// each step.
+// versionedHistory is a random sequence of operations (see history_test.go) that rarely
+// forces the log and records the expected state after each step.
 type versionedHistory struct {
 	*history
 
@@ -68,10 +68,10 @@ func (v *versionedHistory) endUnitAsync() {
 	switch action := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare"}).Draw(v.rt, "end"); {
 	case action == "commit":
 		_, err = u.CommitAsync(v.t.Context())
-		v.model.end(id, true)
+		v.model.endUnit(id, true)
 	case action == "back out":
 		err = u.Backout(v.t.Context())
-		v.model.end(id, false)
+		v.model.endUnit(id, false)
 	case !prepared:
 		err = u.Prepare(v.t.Context(), []byte{byte(id)})
 		v.model.isPrepared[id] = true
@@ -90,7 +90,7 @@ func (v *versionedHistory) runUnitAsync() {
 	v.model.queues[name] = append(v.model.queues[name], modelMessage{body: body, persistent: true, putBy: u.ID()})
 	_, err = u.CommitAsync(v.t.Context())
 	v.must(err)
-	v.model.end(u.ID(), true)
+	v.model.endUnit(u.ID(), true)
 }
 
 // stateAt returns the expected state if the log ends at a position.
@@ -199,12 +199,14 @@ func TestLogDamagedAnywhere(t *testing.T) {
 }
 
 // Truncating the current segment after the last checkpoint silently loses acknowledged
-// units of work. It is detected only if a record of a later force or a later segment
-// remains.
+// units of work. The loss is detected only if something written later remains: a record
+// from a later force of the log, or a later segment.
 func TestUndetectableTruncation(t *testing.T) {
 	bodies := []string{"1", "2", "3", "4", "5"}
-	// eraseAndStart erases the puts from index i on, except the last few surviving ones,
-	// and starts the queue manager. It returns the first erased record.
+	// eraseAndStart puts the five messages and crashes. It then zeroes their log records
+	// from index i on, except for the last surviving ones, and starts the queue manager.
+	// If rotate is set, a new segment is started before the crash. It returns the
+	// location of the first erased record.
 	eraseAndStart := func(i, surviving int, rotate bool) (*fixture, recordLocation, error) {
 		f := newFixture(t, 64<<10)
 		f.define("A")

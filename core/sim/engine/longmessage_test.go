@@ -72,8 +72,8 @@ func TestLongMessages(t *testing.T) {
 	}
 }
 
-// A split put is discarded if the log is truncated at any of its records, and later puts
-// work.
+// A long message is logged as several records. If the log is truncated at any of them,
+// the whole put is discarded, and later puts work.
 func TestPutWithoutAllParts(t *testing.T) {
 	for _, inUnit := range []bool{false, true} {
 		for cut := 1; ; cut++ {
@@ -119,7 +119,8 @@ func TestPutWithoutAllParts(t *testing.T) {
 	}
 }
 
-// A split put that runs out of log space fails without effect, and the log stays usable.
+// A put of a long message that runs out of log space between its records fails without
+// effect, and the log stays usable.
 func TestSplitPutLogFull(t *testing.T) {
 	for variant := range 4 {
 		inUnit, detail := variant&1 != 0, variant&2 != 0

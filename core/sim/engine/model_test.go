@@ -29,8 +29,8 @@ func (m model) clone() model {
 	return n
 }
 
-// end commits or backs out a unit of work.
-func (m model) end(unit uint64, commit bool) {
+// endUnit commits or backs out a unit of work.
+func (m model) endUnit(unit uint64, commit bool) {
 	for name, q := range m.queues {
 		var remaining []modelMessage
 		for _, msg := range q {
@@ -50,11 +50,12 @@ func (m model) end(unit uint64, commit bool) {
 	delete(m.isPrepared, unit)
 }
 
-// stop applies the effects of a shutdown or crash.
-func (m model) stop() {
+// applyStop applies the effects of a shutdown or crash: units of work that are not
+// prepared are backed out, and non-persistent messages are lost.
+func (m model) applyStop() {
 	for _, u := range slices.Sorted(maps.Keys(m.isPrepared)) {
 		if !m.isPrepared[u] {
-			m.end(u, false)
+			m.endUnit(u, false)
 		}
 	}
 	for name := range m.queues {

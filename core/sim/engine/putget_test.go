@@ -9,7 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// newRulesFixture returns a queue manager that derives Rules from attributes.
+// newRulesFixture returns a queue manager that derives its Rules (limits and defaults)
+// from attributes that exist only in these tests, such as "depth" and "length". The queue
+// manager allows messages of 9 bytes and 4 changes per unit of work.
 func newRulesFixture(t *testing.T) *fixture {
 	t.Helper()
 	number := func(text string) int {
@@ -31,8 +33,9 @@ func newRulesFixture(t *testing.T) *fixture {
 	return f
 }
 
-// The depth limit includes uncommitted puts and excludes uncommitted gets
-// (CurrentQDepth). Limits do not apply to commit or restart.
+// Limits and inhibited puts and gets are enforced. As with MQ's CurrentQDepth attribute,
+// the depth includes uncommitted puts and excludes uncommitted gets. Limits do not apply
+// to commit or restart.
 func TestRules(t *testing.T) {
 	f := newRulesFixture(t)
 	q := Ref{Queue, "Q"}
@@ -115,7 +118,8 @@ func TestQueueDefaults(t *testing.T) {
 	}
 	put("first", 0)
 	put("second", 9)
-	// Existing messages keep their order (MsgDeliverySequence).
+	// Existing messages keep their order, as IBM documents for the MsgDeliverySequence
+	// attribute.
 	f.wantMessages("Q", "high", "as queue", "first", "second", "low")
 	f.restart()
 	f.wantMessages("Q", "high", "as queue", "low")
@@ -125,6 +129,7 @@ func TestQueueDefaults(t *testing.T) {
 	}
 }
 
+// putPriority puts a message with a priority in u, or outside a unit of work if u is nil.
 func (f *fixture) putPriority(u *Unit, queue string, priority int, body string, persistent bool) {
 	f.t.Helper()
 	put := f.engine.Put
@@ -140,6 +145,7 @@ func (f *fixture) putPriority(u *Unit, queue string, priority int, body string, 
 func TestPriority(t *testing.T) {
 	f := newFixtureWith(t, 64<<10, func(o *Options) { o.PartSize, o.Detail = 1000, true })
 	f.define("A")
+	// Each body is the priority followed by the index of the put.
 	for i, p := range []int{0, 9, 4, 9, 0, 5} {
 		f.putPriority(nil, "A", p, fmt.Sprint(p, "-", i), true)
 	}

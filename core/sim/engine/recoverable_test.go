@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// newCircularFixture returns a queue manager without media recovery.
+// newCircularFixture returns a queue manager that, like one with circular logging, has no
+// media recovery.
 func newCircularFixture(t *testing.T) *fixture {
 	t.Helper()
 	return newFixtureWith(t, 16<<10, func(o *Options) {
@@ -59,8 +60,9 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 	}
 }
 
-// Without media recovery, a damaged essential object prevents the start until its file is
-// restored.
+// An essential object, such as the queue manager object, is one without which the queue
+// manager cannot run. If it is damaged and there is no media recovery, the start fails
+// until its file is restored.
 func TestEssentialNotRecoverable(t *testing.T) {
 	f := newCircularFixture(t)
 	qm := Ref{"queue-manager", "QM"}
@@ -80,8 +82,9 @@ func TestEssentialNotRecoverable(t *testing.T) {
 	f.wantMessages("A", "1")
 }
 
-// An object that becomes recoverable is imaged and needs no older log, wherever the power
-// fails.
+// When an Alter enables media recovery for a queue (IMGRCOVQ), a media image is recorded,
+// so that recovering the queue needs no older log. This holds wherever the power fails
+// during the Alter.
 func TestRecoverableByAttributes(t *testing.T) {
 	yes, no := map[string]string{"IMGRCOVQ": "YES"}, map[string]string{"IMGRCOVQ": "NO"}
 	for opsLeft := range 40 {
@@ -177,8 +180,9 @@ func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 	}
 }
 
-// newInheritingFixture returns a queue manager whose queues inherit IMGRCOVQ from the
-// queue manager object unless they set it.
+// newInheritingFixture returns a queue manager whose queues inherit IMGRCOVQ, the
+// attribute that enables media recovery, from the queue manager object unless they set
+// it.
 func newInheritingFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixtureWith(t, 16<<10, func(o *Options) {
@@ -206,9 +210,9 @@ func (f *fixture) prune(points RecoveryPoints) {
 	}
 }
 
-// Altering the queue manager makes many objects recoverable. Wherever the power fails,
-// each is imaged before the change takes effect, so the media recovery point never moves
-// back.
+// Altering the queue manager makes many objects recoverable at once. Wherever the power
+// fails, a media image of each is recorded before the change takes effect, so the media
+// recovery point never moves back.
 func TestAlterManagerEnablesRecovery(t *testing.T) {
 	a, b, long := Ref{Queue, "A"}, Ref{Queue, "B"}, strings.Repeat("a", 6000)
 	for opsLeft := range 60 {
@@ -259,7 +263,9 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 	}
 }
 
-// The log is retained for early images across checkpoints until the Alter.
+// ImageBeforeAlter records a media image of an object that a later Alter will make
+// recoverable. Checkpoints retain the log for that image until the Alter, or until
+// DiscardEarlyImages is called.
 func TestImageBeforeAlter(t *testing.T) {
 	a := Ref{Queue, "A"}
 	f := newInheritingFixture(t)
@@ -307,8 +313,8 @@ func TestImageBeforeAlter(t *testing.T) {
 	}
 }
 
-// A damaged object cannot be imaged, so it stays unrecoverable, also after a restart or
-// resume.
+// No media image can be recorded of a damaged object, so it stays unrecoverable when
+// media recovery is enabled, also after a restart or resume.
 func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 	a := Ref{Queue, "A"}
 	f := newInheritingFixture(t)

@@ -12,7 +12,7 @@ import (
 )
 
 // newMultiSegmentFixture returns a queue manager whose log has several segments before
-// and after its last checkpoint.
+// and after its last checkpoint. Queues A and B have six messages each.
 func newMultiSegmentFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixture(t, 16<<10)
@@ -158,6 +158,7 @@ func TestMediaRecovery(t *testing.T) {
 	if _, err := f.engine.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
 		t.Fatalf("get from a damaged queue: %v", err)
 	}
+	// The second call finds the queue undamaged and does nothing.
 	for _, want := range []bool{true, false} {
 		if recovered, err := f.engine.RecoverObject(t.Context(), a); err != nil || recovered != want {
 			t.Fatalf("recovered %v, %v", recovered, err)
@@ -300,8 +301,8 @@ func TestStartRecoversRequiredObjects(t *testing.T) {
 	}
 }
 
-// A log that ends before an object file's hardened LSN is damaged, even if its end looks
-// clean.
+// An object file records the LSN up to which it is current. A log that ends before that
+// LSN is damaged, even if its end looks clean.
 func TestLogShorterThanObjectFile(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")

@@ -17,8 +17,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// newPinnedFixture returns a busy queue manager with three segments and its restart point
-// pinned in the first.
+// newPinnedFixture returns the queue manager of newBusyFixture (see suspend_test.go) with
+// three log segments. An open unit of work keeps the restart point in the first. Queue A
+// has two further messages, both with the body "4+".
 func newPinnedFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newBusyFixture(t)
@@ -222,6 +223,7 @@ func TestLogDamagedWhileSuspended(t *testing.T) {
 	})
 }
 
+// contents returns the content of a file in the queue manager's directory.
 func (f *fixture) contents(name string) string {
 	f.t.Helper()
 	b, err := f.disk.Contents("qm/" + name)
@@ -229,11 +231,14 @@ func (f *fixture) contents(name string) string {
 	return string(b)
 }
 
-// A suspension saves only the differences from the queue file, and the next checkpoint
-// hardens them.
+// Suspend writes a memory file (.obj.mem) with only the differences between a queue in
+// memory and its queue file (.obj). The next checkpoint after Resume writes these
+// differences to the queue file.
 func TestSuspensionSavesOnlyDifferences(t *testing.T) {
 	f := newFixture(t, 1<<20)
 	f.define("A")
+	// The first body is for messages that the checkpoint writes to the queue file, the
+	// second for a message put after it.
 	const hardened, later = "hardened", "put later"
 	var want []string
 	for i := range 200 {
@@ -277,7 +282,8 @@ func TestSuspensionSavesOnlyDifferences(t *testing.T) {
 	}
 }
 
-// A failed checkpoint leaves a trailing batch in a queue file, which Resume must ignore.
+// A failed checkpoint leaves an extra batch of changes at the end of a queue file, which
+// Resume must ignore.
 func TestSuspendAfterFailedCheckpoint(t *testing.T) {
 	f := newFixture(t, 1<<20)
 	f.define("A", "B")
@@ -314,8 +320,9 @@ func TestSuspendAfterFailedCheckpoint(t *testing.T) {
 	f.wantMessages("B", "3")
 }
 
-// Only an object whose file changed is damaged after Resume, and its uncommitted work is
-// preserved.
+// If a queue's file is lost or changed during a suspension, Resume marks only that queue
+// (B) as damaged, and its uncommitted work is preserved. Queue D is damaged from the
+// start.
 func TestFileLostWhileSuspended(t *testing.T) {
 	for name, lose := range map[string]func(f *fixture, older string){
 		"deleted": func(f *fixture, _ string) { f.must(f.disk.Remove("qm/queue-B.obj")) },

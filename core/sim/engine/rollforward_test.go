@@ -23,8 +23,8 @@ func (f *fixture) backUp() dataBackup {
 	return all
 }
 
-// restore replaces the queue manager's files with a backup.
-func (f *fixture) restore(all dataBackup) {
+// restoreBackup replaces the queue manager's files with a backup.
+func (f *fixture) restoreBackup(all dataBackup) {
 	f.t.Helper()
 	names, err := f.disk.List("qm")
 	f.must(err)
@@ -83,7 +83,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 		f.unitPut(open, "LAST", "nobody commits it")
 		f.must(f.engine.End(ctx))
 		for i, b := range backups {
-			f.restore(b)
+			f.restoreBackup(b)
 			report, err := f.start()
 			if err != nil || len(report.Damaged)+len(report.Rebuilt)+len(report.InDoubt) != 0 {
 				t.Fatalf("backup %d: %+v, %v", i, report, err)
@@ -122,7 +122,7 @@ func TestRollForwardSegmentMissing(t *testing.T) {
 		f.put("A", strings.Repeat("a", 6000))
 	}
 	f.must(f.engine.End(t.Context()))
-	f.restore(old)
+	f.restoreBackup(old)
 	restore := f.removeFile(f.platform.segments[1].Name)
 	var missing *LogError
 	if _, err := f.start(); !errors.As(err, &missing) || missing.Segment != f.platform.segments[1].Name {

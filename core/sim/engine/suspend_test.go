@@ -52,6 +52,8 @@ func (f *fixture) resume() error {
 	return err
 }
 
+// putNonPersistent puts a non-persistent message in u, or outside a unit of work if u is
+// nil.
 func (f *fixture) putNonPersistent(u *Unit, queue, body string) {
 	f.t.Helper()
 	put := f.engine.Put
@@ -174,7 +176,8 @@ func TestNotSuspended(t *testing.T) {
 	f.must(err)
 }
 
-// If a suspension file is lost or corrupt, Resume fails and Start works.
+// Suspend writes the file "suspended" and a memory file (.obj.mem) for each changed
+// queue. If one of them is lost or corrupt, Resume fails and Start works.
 func TestSuspensionDamaged(t *testing.T) {
 	for _, name := range []string{"qm/suspended", "qm/queue-A.obj.mem", "qm/queue-B.obj.mem"} {
 		for _, damage := range []func(b []byte) []byte{
@@ -276,8 +279,9 @@ func (f *fixture) checkSuspendedOrCrashed(name string, before snapshot) (suspend
 	return err == nil
 }
 
-// The log and the memory files are durable before "suspended" is renamed into place. The
-// test checks the operations directly because the fake disk never reorders renames.
+// Suspend makes the log and the queues' memory files (.obj.mem) durable before it renames
+// the file "suspended" into place, which completes the suspension. The test checks the
+// operations directly because the fake disk never reorders renames.
 func TestSuspendOrder(t *testing.T) {
 	f := newBusyFixture(t)
 	var ops []string
@@ -320,7 +324,8 @@ func TestSuspendOnFullDisk(t *testing.T) {
 	}
 }
 
-// A suspension writes message bodies only to memory files.
+// Suspend writes message bodies only to the queues' memory files (.obj.mem), not to the
+// file "suspended".
 func TestSuspensionHasNoBodies(t *testing.T) {
 	const secret = "the body of a message"
 	f := newBusyFixture(t)

@@ -322,6 +322,8 @@ func TestConcurrentUnits(t *testing.T) {
 	}
 }
 
+// moveMessage moves one message from queue IN to queue OUT in u, and then commits or, if
+// backOut is set, backs out.
 func moveMessage(t *testing.T, u *Unit, backOut bool) error {
 	t.Helper()
 	m, err := u.Get(t.Context(), "IN")
@@ -341,7 +343,8 @@ func moveMessage(t *testing.T, u *Unit, backOut bool) error {
 type blockingDisk struct {
 	*crashtest.Disk
 
-	hold    atomic.Pointer[chan struct{}] // if set, the next sync waits for this channel
+	hold atomic.Pointer[chan struct{}] // if set, the next sync waits for this channel
+	// receives a value when a sync starts to wait
 	arrived chan struct{}
 }
 

@@ -74,7 +74,7 @@ func TestCheckpointFindsDamage(t *testing.T) {
 	a := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
 		if name == "last byte" {
-			continue // only Verify reads the content
+			continue // a checkpoint does not read that far; only Verify reads the whole file
 		}
 		f := newFixture(t, 1<<20)
 		f.define("A", "B")

@@ -25,8 +25,8 @@ type crashMode struct {
 }
 
 // crashModes returns the modes to test. After a killed process, unsynced data stays
-// visible but is lost in the next crash unless the start syncs it. After a failed sync it
-// must be rewritten too.
+// visible but is lost in the next crash unless the start syncs it. After a failed sync,
+// syncing is not enough: the start must write the data again.
 func crashModes() []crashMode {
 	all := []crashMode{
 		{"unsynced data lost", crashtest.ErrPower, (*crashtest.Disk).Crash},
@@ -96,8 +96,8 @@ func (f *fixture) commitAsync(body string, queues ...string) {
 	f.must(err)
 }
 
-// checkQueue checks that a queue has the forced messages followed by the unforced one,
-// which is optional unless required is set.
+// checkQueue checks that a queue has the forced messages (those whose commit was synced
+// to disk) followed by the unforced one, which may be missing unless required is set.
 func (f *fixture) checkQueue(queue string, forced []string, unforced string, required bool) error {
 	got := f.bodies(queue)
 	if slices.Equal(got, append(slices.Clone(forced), unforced)) || !required && slices.Equal(got, forced) {
