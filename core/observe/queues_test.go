@@ -112,6 +112,7 @@ func FuzzReadQueueLoads(f *testing.F) {
 	})
 }
 
+// A pin is a unit of work or a queue that keeps a recovery point from advancing.
 func TestReadPins(t *testing.T) {
 	const connections = "MQSC QM1: DISPLAY CONN(*) ALL"
 	s := responses{

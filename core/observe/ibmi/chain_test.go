@@ -15,10 +15,12 @@ import (
 
 // parseReceiverSpec builds receivers from words of the form
 //
-//	[LIBRARY/]name[@minute[-minute]][<previous][>next]
+//	[LIBRARY/]name[@attach[-detach]][<previous][>next]
 //
-// Minutes count from noon. By default the library is LIBA and a receiver is detached
-// after one minute. One without a minute was never attached.
+// For example, "b@2<a>c" is receiver b, attached at 12:02, with links to the previous
+// receiver a and the next receiver c. Times are minutes after noon. By default the
+// library is LIBA and a receiver is detached after one minute. A receiver without a time
+// was never attached.
 func parseReceiverSpec(spec string) []Receiver {
 	noon := time.Date(2026, 5, 27, 12, 0, 0, 0, time.UTC)
 	id := func(text string) recovery.SegmentID {
@@ -55,8 +57,8 @@ func parseReceiverSpec(spec string) []Receiver {
 	return receivers
 }
 
-// formatChain lists the names, with a bar at each break and empty receivers in
-// parentheses.
+// formatChain lists the receiver names in order. A "|" marks a break, where receivers are
+// missing from the chain. Receivers that were never attached follow in parentheses.
 func formatChain(c receiverChain) string {
 	var list []string
 	for i, r := range c.receivers {

@@ -41,8 +41,9 @@ func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
 	return all, state
 }
 
-// extraDeletion describes a deletion in broken that is not in good, or that skips the
-// archiving that good requires.
+// extraDeletion compares p, the plans for a healthy system, with those for a corrupted
+// one. It describes a deletion that only broken has, or that skips the archiving that p
+// requires. It returns "" if there is none.
 func (p plans) extraDeletion(broken plans) string {
 	for _, strategy := range strategies {
 		for id, kind := range broken[strategy] {
@@ -63,7 +64,8 @@ func (p plans) isEmpty() bool {
 	return true
 }
 
-// requiredResponses are the responses without which deletion is blocked.
+// requiredResponses are the responses without which deletion is blocked. See queryKey for
+// their names; "space" is the user space AMQJRNINF.
 var requiredResponses = []string{"journal", "space", "receivers"}
 
 func TestResponseMissing(t *testing.T) {
@@ -124,7 +126,8 @@ func TestSecondReadingBroken(t *testing.T) {
 	}
 }
 
-// Holds truncated at a line boundary are exempt: they are a valid, shorter list.
+// A truncated response must not cause additional deletions. A list of holds truncated at
+// a line boundary is exempt, because it is a valid, shorter list.
 func TestResponseTruncated(t *testing.T) {
 	for name, s := range testSystems() {
 		good, _ := planAll(t, s)
@@ -179,7 +182,8 @@ func TestResponseMissingLine(t *testing.T) {
 	}
 }
 
-// unconfirmed lists the responses of the minimal system that nothing else confirms.
+// unconfirmed lists the responses of minimalSystem whose values cannot be checked against
+// any other response.
 var unconfirmed = []string{"space", "receivers"}
 
 // bitsToFlip returns all bits for responses that contain recovery points, and one random
@@ -191,7 +195,8 @@ func bitsToFlip(key string, random *rand.Rand) []int {
 	return []int{random.IntN(8)}
 }
 
-// The unconfirmed responses are covered by TestMinimalResponseBitFlip.
+// A flipped bit in a response must not cause additional deletions. The responses listed
+// in unconfirmed are covered by TestMinimalResponseBitFlip instead.
 func TestResponseBitFlip(t *testing.T) {
 	for name, s := range testSystems() {
 		good, _ := planAll(t, s)
@@ -251,7 +256,8 @@ func isValueChar(b byte) bool {
 	return b >= '0' && b <= '9' || b >= 'A' && b <= 'Z' || strings.IndexByte("$#@_.", b) >= 0
 }
 
-// Each response is replaced by random bytes and by the response to another query.
+// Replacing a response with random bytes, or with the response to another query, must not
+// cause additional deletions.
 func TestResponseGarbage(t *testing.T) {
 	for name, s := range testSystems() {
 		random := testrun.Rand(len(name))

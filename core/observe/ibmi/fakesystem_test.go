@@ -129,8 +129,9 @@ func findingCodes(state JournalState) string {
 	return strings.Join(codes, " ")
 }
 
-// formatTimeline lists the last three characters of each segment name, with absent
-// segments in brackets.
+// formatTimeline lists the last three characters of each receiver name, oldest first, as
+// in "[005] 006 007". Brackets mark a receiver that is not on the system, and "[***]" one
+// whose name is unknown.
 func formatTimeline(state JournalState) string {
 	var list []string
 	for _, s := range state.Inventory.Segments {
@@ -143,7 +144,9 @@ func formatTimeline(state JournalState) string {
 	return strings.Join(list, " ")
 }
 
-// formatPoints lists the kind and first segment of each required range.
+// formatPoints lists the kind and first receiver of each required range, as in "published
+// 008, restart 009". "published" is the recovery point that MQ writes to the user space
+// AMQJRNINF. A kind appears once for each source that reports it.
 func formatPoints(state JournalState) string {
 	var list []string
 	for _, required := range state.Inventory.Required {
@@ -252,7 +255,8 @@ func archivedSystem() *fakeSystem {
 	return s
 }
 
-// These plans are the baseline for the corruption tests.
+// TestHealthySystems checks the plans for the unmodified fixtures, which are the baseline
+// for the tests in corruption_test.go.
 func TestHealthySystems(t *testing.T) {
 	tests := []struct {
 		name     string

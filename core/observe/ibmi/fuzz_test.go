@@ -38,9 +38,9 @@ func FuzzMessagePoint(f *testing.F) {
 	})
 }
 
-// FuzzReadJournal replaces one response with arbitrary bytes. Attached and unknown
-// receivers are never deleted, deletion never skips a receiver, and a critical finding
-// blocks it.
+// FuzzReadJournal replaces one response with arbitrary bytes. It checks that the attached
+// receiver and receivers with an unknown status are never deleted, that no receiver is
+// deleted while an older one is kept, and that a critical finding blocks deletion.
 func FuzzReadJournal(f *testing.F) {
 	keys := []string{"ini", "journal", "receivers", "space", "space again", "messages", "operator", "status", "remote", "store", "holds", "history"}
 	for i, key := range keys {

@@ -12,12 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// journalCase is a system and the expected result of observing it.
+// journalCase is a system and the expected result of observing it. Receivers are written
+// as the last three digits of their names: "006" is AMQA000006.
 type journalCase struct {
 	name     string
 	system   *fakeSystem
 	strategy recovery.Strategy // default: conservative
-	// as returned by formatDeletions
+	// deletes lists receivers and their verdicts, such as "006 delete"; empty if none.
 	deletes  string
 	findings string // space-separated codes
 	timeline string // as returned by formatTimeline; not compared if empty
@@ -75,6 +76,8 @@ func receiverRow(t *testing.T, number string) string {
 	return rowWithPrefix(t, "LIBA,AMQA000"+number)
 }
 
+// Deletion requires a complete receiver list. In the edits, "MAXOPT2,5,1" is the end of
+// the journal's row: its size option, number of receivers and number of remote journals.
 func TestCompleteness(t *testing.T) {
 	noJournal := func(s *fakeSystem) *fakeSystem {
 		return s.edited(t, "receivers", "JOURNAL_LIBRARY,JOURNAL_NAME", "X,Y").edited(t, "receivers", rowWithPrefix(t, "LIBA,AMQB000003"), "")
@@ -132,6 +135,9 @@ func TestQuerierErrors(t *testing.T) {
 	}
 }
 
+// Deletion is blocked while a remote journal is inactive, behind or in an unknown state.
+// In the edits, the last number of "MAXOPT2,5,1" is the journal's count of remote
+// journals.
 func TestRemoteJournals(t *testing.T) {
 	remote := func(rows string) *fakeSystem {
 		return fullSystem().with("remote", "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_DATABASE_NAME,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND\n"+rows)
@@ -222,7 +228,9 @@ func TestFindJournal(t *testing.T) {
 	}
 }
 
-// The library cannot be derived from these names.
+// Without mqs.ini, the library is assumed to be QM followed by the queue manager name.
+// That must not be attempted for names that are empty, too long, or contain lower-case
+// letters or dots.
 func TestUnconventionalName(t *testing.T) {
 	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
 		state := fullSystem().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})

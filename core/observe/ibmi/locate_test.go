@@ -40,8 +40,10 @@ func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem 
 	return s.with("status", status).with("store", "")
 }
 
-// Each missing receiver is one gap, ordered by entry time or else by name. The oldest
-// listed receiver is AMQA000006, which links to AMQA000005.
+// A recovery point may be in a receiver that is no longer on the system. Each such
+// receiver must appear once in the timeline (see formatTimeline), ordered by the time of
+// the journal entry or else by name. The oldest listed receiver is AMQA000006, which
+// links to AMQA000005.
 func TestMissingReceivers(t *testing.T) {
 	runCases(t, []journalCase{
 		{name: "two missing receivers, named by all sources", system: withPoints("003 050000", "005 090000", "003 050000", "005", "003"),
@@ -79,8 +81,9 @@ func TestNotListedNamesAllSources(t *testing.T) {
 	}
 }
 
-// Each name appears once, each recovery point gets a slot, and points with times are in
-// time order.
+// For random recovery points in missing receivers, each receiver must appear once in the
+// timeline, each point must be assigned to a timeline slot, and points with entry times
+// must be in time order.
 func TestMissingReceiversProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		jr := &journalReader{Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)}, state: JournalState{Journal: Journal{Library: "LIBA"}}, archive: newArchiveIndex(nil, nil)}
@@ -121,8 +124,10 @@ func TestMissingReceiversProperty(t *testing.T) {
 	})
 }
 
-// After a tie the range starts one receiver earlier but keeps the name that MQ reported,
-// so it is not mistaken for a move backwards.
+// A tie occurs when a recovery point's journal entry was written in the same second as a
+// receiver was attached, so that it may be in the previous receiver. The required range
+// then starts one receiver earlier. It must keep the name that MQ reported, or the
+// recovery point would seem to have moved back since the last run.
 func TestTieKeepsReportedName(t *testing.T) {
 	s := withPoints("008 135900", "009 160000", "008 135900", "009", "").
 		with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000008,\n").with("store", fullSystem().responses["store"])
@@ -142,8 +147,9 @@ func TestTieKeepsReportedName(t *testing.T) {
 	}
 }
 
-// An entry in the second in which the oldest listed receiver was attached may be in its
-// deleted predecessor, so the outlook must show a missing segment.
+// A journal entry written in the second in which the oldest listed receiver was attached
+// may be in the previous receiver, which was deleted. The recovery forecast (Outlook)
+// must then show a missing segment.
 func TestTieWithDeletedReceiver(t *testing.T) {
 	s := fullSystem().with("space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
 	state := s.read(t)

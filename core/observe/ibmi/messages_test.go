@@ -118,9 +118,10 @@ func TestFilterMessages(t *testing.T) {
 	}
 }
 
-// Each message is written as "60 10:00 9": the last two digits of its ID (AMQ7460 or
-// AMQ7462), the time sent, and the last digit of the receiver that it names, or 0 for
-// none.
+// newestPair must pick the newest AMQ7460 (restart point) and AMQ7462 (media recovery
+// point) that were sent together. Each message is written as "60 10:00 9": the last two
+// digits of its ID, the time sent, and the last digit of the receiver that it names, or 0
+// for none.
 func TestNewestPair(t *testing.T) {
 	tests := []struct {
 		name     string

@@ -8,6 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// CPI70E3 means that the system could not attach a new receiver, for example because its
+// name is taken. It is reported only if it is newer than the attached receiver.
 func TestNameClash(t *testing.T) {
 	queue := "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
 	tests := []struct {
@@ -39,8 +41,8 @@ func TestNameClash(t *testing.T) {
 
 const operatorHeader = "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_KEY,ASSOCIATED_MESSAGE_KEY,FROM_JOB,MESSAGE_TEXT,MESSAGE_TOKENS\n"
 
-// Open inquiries are reported but do not block deletion, which may free the space that
-// the journal needs.
+// Unanswered inquiry messages about the journal are reported. They do not block deletion,
+// because deleting receivers may free the space that the journal needs.
 func TestInquiries(t *testing.T) {
 	const stopped = "Entry not journaled to journal AMQAJRN in LIBA, receiver AMQA000010 in LIBA. Reason code 1. (C R)"
 	const unsaved = "Receiver AMQA000009 in LIBA never fully saved. (I C)"

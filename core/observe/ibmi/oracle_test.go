@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// model is the true history of a journal, in real time. Its responses show only
-// wall-clock times.
+// model is the true history of a journal. It stores absolute times, but its responses
+// show only local wall-clock times, which can go back.
 type model struct {
 	attached []time.Time // real attach times, increasing; the last receiver is still attached
 	states   []string    // statuses; the last is ATTACHED, and GESICHERT stands for an unknown one
@@ -134,8 +134,10 @@ func (m *model) drawStates(t *rapid.T, n int) {
 	}
 }
 
-// drawOtherIncarnation draws a second incarnation. It shares the receivers up to forkAt,
-// after a restore, or none, if the queue manager was re-created.
+// drawOtherIncarnation may add to the store the copies of another incarnation, that is,
+// another history of the journal with the same receiver names. After a restore, the two
+// share the receivers up to forkAt. If the queue manager was re-created, forkAt is -1 and
+// they share none.
 func (m *model) drawOtherIncarnation(t *rapid.T, n int) {
 	m.numbered = rapid.Bool().Draw(t, "numbered")
 	if !rapid.Bool().Draw(t, "other incarnation") {
@@ -445,7 +447,7 @@ func TestAgainstOracle(t *testing.T) {
 		}
 		decision := recovery.Decide([]recovery.Inventory{state.Inventory}, rule)
 		deleted, deletable := journal.check(t, decision, rule), journal.maxDeletes(rule)
-		deleted = min(deleted, deletable) // after a tie, a receiver that the oracle holds may be archived and deleted
+		deleted = min(deleted, deletable) // if an entry's time fits two receivers, one that the oracle keeps may be archived and deleted
 		if !journal.linked {
 			return // safe, but the order may be unknown
 		}

@@ -12,6 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// The user space AMQJRNINF holds a recovery point: a receiver name (asterisks if the
+// receiver was deleted), a library and the time of a journal entry. It is read twice, and
+// deletion is blocked if the point moved back in between. See journalCase for the
+// notation of the expected results.
 func TestUserSpaceReadTwice(t *testing.T) {
 	secondReading := func(space string) *fakeSystem { return fullSystem().with("space again", space) }
 	runCases(t, []journalCase{
@@ -105,6 +109,8 @@ func TestQueueManagerStatus(t *testing.T) {
 	})
 }
 
+// AMQ7432 reports that a recovery failed for lack of a journal entry. It blocks deletion
+// unless MQ has sent a newer pair of recovery point messages (AMQ7460 and AMQ7462).
 func TestNotices(t *testing.T) {
 	notice := func(line string) *fakeSystem {
 		s := fullSystem()
@@ -250,8 +256,9 @@ func TestRecoveryPointString(t *testing.T) {
 	}
 }
 
-// An earlier recovery point in a deleted receiver is normal. One in a receiver that is
-// not yet attached means that the log was reverted.
+// If an earlier run saw a recovery point in a receiver that has since been deleted, that
+// is normal. If it saw one in a receiver that is not yet attached, the journal was
+// reverted to an older state and deletion is blocked.
 func TestCompareWithEarlierRuns(t *testing.T) {
 	withPastPoint := func(at, name string) *fakeSystem {
 		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+at+",media,LIBA,"+name+",2026-05-27 14:05:35.123\n")

@@ -142,7 +142,8 @@ func TestListCompleteness(t *testing.T) {
 		"LIBA,AMQA000008,3,1260527135900,1260527150000\n"+
 		"LIBA,AMQA000009,3,1260527150000,1260527171200\n"+
 		"LIBA,AMQA000010,1,1260527171200,\n")
-	// The true order is 09, 10, 11 (02:50, first pass), 12 (02:10, second pass), 13.
+	// The true order is 09, 10, 11 (attached at 02:50 daylight saving time), 12 (02:10
+	// standard time), 13.
 	sorted := minimalSystem().with("space", "AMQA000011LIBA      20261025025500000\n").with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP\n"+
 		"LIBA,AMQA000009,3,1261025003000\nLIBA,AMQA000010,3,1261025013000\nLIBA,AMQA000012,3,1261025021000\nLIBA,AMQA000011,3,1261025025000\nLIBA,AMQA000013,1,1261025050000\n")
 	omitting := func(name, count string) *fakeSystem {
@@ -166,7 +167,8 @@ func TestListCompleteness(t *testing.T) {
 	})
 }
 
-// SAVED is trusted only if the save time is after the second of the detach.
+// The status SAVED is trusted only if the receiver was saved in a later second than it
+// was detached. Otherwise it must be archived before it is deleted.
 func TestSaveTimes(t *testing.T) {
 	saved := func(times ...string) *fakeSystem {
 		s := fullSystem().with("store", "")

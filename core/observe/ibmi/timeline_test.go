@@ -64,6 +64,9 @@ func deletedMediaPoint() *fakeSystem {
 		with("messages", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\n")
 }
 
+// Required receivers that are no longer on the system must be matched with their copies
+// in the store. See manifestRow for the notation of the copies, and journalCase and
+// formatTimeline for that of the expected results.
 func TestArchivedReceivers(t *testing.T) {
 	fast := recovery.FastStartup
 	archiveAll := "006 archive+delete, 007 archive+delete, 008 archive+delete"
@@ -133,6 +136,8 @@ func TestUnrelatedCopiesIgnored(t *testing.T) {
 	}
 }
 
+// A hold is an operator's request to keep receivers. One that names a receiver keeps it
+// and all later ones. One that names none, or an unknown one, keeps all.
 func TestHolds(t *testing.T) {
 	held := func(rows string) *fakeSystem {
 		return fullSystem().with("holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON\n"+rows)
@@ -213,8 +218,10 @@ func withNumberedCopies(s *fakeSystem, specs ...string) *fakeSystem {
 	return s.with("store", body)
 }
 
-// After a restore to an older state, the store has copies from two incarnations. They
-// share receiver names, and one pair shares an attach time.
+// After a restore to an older state, the store has copies from two incarnations of the
+// journal: its history before and after the restore. They reuse receiver names, and two
+// of the receivers also have the same attach time. "listed" means that the receiver is on
+// the system, and "absent" that it is not.
 func TestCopiesOfTwoIncarnations(t *testing.T) {
 	mediaDeleted := func() *fakeSystem { return deletedMediaPoint().edited(t, "receivers", ",1,500,", ",301,500,") }
 	runCases(t, []journalCase{
@@ -268,7 +275,9 @@ func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 	}
 }
 
-// Copies are placed before the oldest listed receiver regardless of clock changes.
+// olderSlots must order the archived copies that precede the oldest receiver on the
+// system (number 4 here), even if the clock was changed. Times are written as "hh.mm",
+// and the numbers after them are journal sequence numbers.
 func TestOlderSlots(t *testing.T) {
 	tests := []struct {
 		name   string

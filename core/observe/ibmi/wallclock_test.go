@@ -62,6 +62,9 @@ func TestBounds(t *testing.T) {
 	}
 }
 
+// oldestMatch must return the index of the oldest receiver that may contain a journal
+// entry with the given local time, or -1. starts holds the attach times. If zoned is set,
+// the zone is Berlin, where 02:00 to 03:00 occurs twice on the test day.
 func TestOldestMatch(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -168,8 +171,10 @@ func TestClockWentBackBeforeABreak(t *testing.T) {
 	}
 }
 
-// Without a zone, an entry in a possibly repeated hour is also searched for earlier,
-// unless the chain shows the step.
+// If the time zone is unknown, a journal entry written at night may be in the hour that
+// repeats when daylight saving ends. earlierReading must then return a time two hours
+// earlier to search for as well, unless the receivers' attach times already show when the
+// clock went back.
 func TestEarlierReading(t *testing.T) {
 	rising := lifetimesFrom("00:10:00", "01:10:00", "02:10:00", "03:10:00")
 	withStep := lifetimesFrom("00:30:00", "01:30:00", "02:50:00", "02:10:00", "05:00:00")

@@ -101,8 +101,9 @@ func (h corruptibleHost) withBody(i int, body string) [][2]string {
 	return blocks
 }
 
-// unsafeAction returns an action in corrupt that is not in good, or that deletes without
-// the copy that good requires. It returns "" if there is none.
+// unsafeAction compares the actions planned from valid responses (good) with those
+// planned from corrupted ones. It returns an action that only corrupt has, or a deletion
+// that skips the archiving that good requires. It returns "" if there is none.
 func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
 	for _, key := range slices.Sorted(maps.Keys(corrupt)) {
 		kind, was := corrupt[key], good[key]
@@ -113,8 +114,9 @@ func unsafeAction(good, corrupt map[string]recovery.VerdictKind) string {
 	return ""
 }
 
-// isVerifiable reports whether corruption of block i must be detected. Notes and holds
-// have no second source (docs/transcript.md).
+// isVerifiable reports whether corruption of block i must be detected. The notes and
+// holds that operators record cannot be checked against any other source
+// (docs/transcript.md).
 func (h corruptibleHost) isVerifiable(i int) bool {
 	header := h.blocks[i][0]
 	return header != notes && header != holds

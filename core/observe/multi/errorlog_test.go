@@ -115,15 +115,17 @@ func jsonRecord(at, id, extent string) string {
 	return `{"ibm_messageId":"` + id + `","ibm_datetime":"` + at + `","ibm_serverName":"QM1","ibm_commentInsert2":"` + extent + `","loglevel":"INFO","message":"` + id + `: x"}` + "\n"
 }
 
+// jsonPair returns the JSON records of AMQ7467I and AMQ7468I, which name the restart and
+// media recovery extents.
 func jsonPair(at, restart, media string) string {
 	return jsonRecord(at, "AMQ7467I", restart) + jsonRecord(at, "AMQ7468I", media)
 }
 
 const (
-	jsonLog    = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
-	secondLog  = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
-	secondJSON = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.json"
-	markTime   = "2026-05-27T22:00:00.000Z"
+	jsonLog        = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
+	secondLog      = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
+	secondJSON     = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.json"
+	pointsLoggedAt = "2026-05-27T22:00:00.000Z"
 )
 
 // A start, end or creation logged after the recovery points invalidates them, even if the
@@ -148,7 +150,7 @@ func TestLoggedPointsBeforeRestart(t *testing.T) {
 func TestTextAndJSONErrorLogs(t *testing.T) {
 	base := defaultLog().without(qmstatus)
 	text := errorLogText(startedRecord, restartRecord, mediaRecord)
-	same, stale := jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"), jsonPair("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
+	same, stale := jsonPair(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"), jsonPair("2026-05-27T12:00:00.000Z", "S0000111.LOG", "S0000103.LOG")
 	both := func(json string) fakeHost { return base.with(errorLog, text).with(jsonLog, json) }
 	const rejected, accepted = "recovery-point-missing", "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
@@ -158,7 +160,7 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 		{"the older JSON is unreadable", both(same).failing(secondJSON, "Permission denied"), "", rejected},
 		{"both say the same", both(same), defaultDeleted, accepted},
 		{"the JSON is stale", both(stale), defaultDeleted, accepted},
-		{"the JSON has another extent at the same time", both(jsonPair(markTime, "S0000110.LOG", "S0000104.LOG")), "", rejected},
+		{"the JSON has another extent at the same time", both(jsonPair(pointsLoggedAt, "S0000110.LOG", "S0000104.LOG")), "", rejected},
 		{"the JSON has newer points", both(same + jsonPair("2026-05-27T23:00:00.000Z", "S0000115.LOG", "S0000110.LOG")), "", rejected},
 		{"the JSON has a newer start", both(same + jsonRecord("2026-05-27T23:00:00.000Z", "AMQ8003I", "")), "", rejected},
 		{"the newest text is missing, and there is JSON", base.with(secondLog, text).with(jsonLog, same), "", rejected},
@@ -198,7 +200,7 @@ func TestErrorLogFallback(t *testing.T) {
 // The error log is unusable if qm.ini suppresses the messages that show a restart.
 func TestSuppressedLifecycleMessages(t *testing.T) {
 	base := defaultLog().without(qmstatus).with(errorLog, errorLogText(restartRecord, mediaRecord))
-	json := base.without(errorLog).with(jsonLog, jsonPair(markTime, "S0000112.LOG", "S0000104.LOG"))
+	json := base.without(errorLog).with(jsonLog, jsonPair(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"))
 	ini := func(s fakeHost, stanza string) fakeHost { return s.edit(t, qmini, "Service:", stanza+"Service:") }
 	const service = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
 	const accepted, rejected = "points-from-error-log", "recovery-point-missing"

@@ -234,14 +234,17 @@ func findingCodes(facts multi.ExtentFacts) string {
 	return strings.Join(codes, " ")
 }
 
-// extentCase is a log and the expected result under the conservative strategy.
+// extentCase is a host and the expected result under the conservative strategy.
 type extentCase struct {
-	name     string
-	log      fakeHost
+	name string
+	log  fakeHost
+	// ranges of extents, such as "S0000100-S0000103"; empty if none
 	deleted  string
-	findings string // codes
+	findings string // space-separated finding codes
 }
 
+// defaultDeleted lists the extents of defaultLog that are eligible for deletion: those
+// before MEDIALOG.
 const defaultDeleted = "S0000100-S0000103"
 
 func runExtentCases(t *testing.T, cases []extentCase) {
@@ -277,7 +280,9 @@ func TestReadExtents(t *testing.T) {
 	})
 }
 
-// R extents are counted, control files are recognized, and other files are ignored.
+// Besides log extents (Snnnnnnn.LOG), the log directory can contain extents kept for
+// reuse (Rnnnnnnn.LOG), control files and foreign files. None of these may be mistaken
+// for a log extent.
 func TestNonExtentFiles(t *testing.T) {
 	listing := extentLines(0, 9) + fileLine("amqhlctl.lfh") + fileLine("nativeha.ini")
 	s := linearLog(listing, "S0000009.LOG", "S0000008.LOG", "S0000004.LOG")

@@ -8,8 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// startedAt returns an incarnation whose log start is on a day in May 2026 at LSN
-// 0:0:lsn:0.
+// startedAt returns an incarnation, the string that identifies the log from which a copy
+// was made. Its log start (LOGSTRDA and LOGSTRL of DISPLAY QMSTATUS) is on the given day
+// of May 2026 at LSN 0:0:lsn:0.
 func startedAt(day, lsn string) string {
 	return "qmid=QM1_2024-01-01_12.00.00; log=/old/QM1; begun=2026-05-" + day + " 12:00:00 <0:0:" + lsn + ":0>"
 }
@@ -20,6 +21,9 @@ func restarted(t *testing.T) fakeHost {
 	return defaultLog().edit(t, qmstatus, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-27)").edit(t, qmstatus, "0:0:0:4820", "<0:0:90:0>")
 }
 
+// The reported log start changes at a restart. Archived copies stay valid across
+// restarts, but not across a cold start, which begins a new log. The arguments of row are
+// the extent number, and the day and LSN of the log start when the copy was made.
 func TestCopiesAcrossLogStarts(t *testing.T) {
 	row := func(number int, day, lsn string) string {
 		return manifestWith(number, 16785408, "YES", startedAt(day, lsn))
@@ -78,9 +82,11 @@ func TestContinuesLog(t *testing.T) {
 
 const historyColumns = "AT,KIND,LIBRARY,SEGMENT,POSITION\n"
 
-// A recovery point that went back blocks deletion until an applying run has stopped for
-// it, however many observations follow. The history records a revert as "put-back", or as
-// "put-back-seen" if only a dry run saw it.
+// If a recovery point is older than one in the history, the log was reverted to an older
+// state, for example by a restore. Deletion is then blocked, however many observations
+// follow, until one run that is not a dry run has refused to delete and recorded the
+// revert. The history stores that as "put-back", and a revert seen only by a dry run as
+// "put-back-seen".
 func TestRevertedLog(t *testing.T) {
 	base := defaultLog() // RECLOG 112, MEDIALOG 104
 	const (
@@ -106,9 +112,10 @@ func TestRevertedLog(t *testing.T) {
 	}
 }
 
-// Copies made before a reset are unusable. Later copies are usable, even if only the
-// manifests record the reset. The history records it as "put-back", and an incarnation as
-// "life=".
+// A reset is a recorded revert of the log to an older state, after which extent names are
+// reused. Copies made before a reset are unusable. Later copies are usable, even if only
+// their manifests record the reset. The history stores a reset as a "put-back" row, and a
+// manifest as "life=TIME" in its incarnation (the string that identifies the log).
 func TestCopiesAcrossResets(t *testing.T) {
 	base := defaultLog()
 	lost := base.edit(t, activeDir, fileLine("S0000105.LOG"), "")
@@ -136,7 +143,9 @@ func TestCopiesAcrossResets(t *testing.T) {
 	}
 }
 
-// An incarnation without a recorded reset predates every reset.
+// The "life=" field of an incarnation is the time at which the log was last reverted to
+// an older state. Incarnations with different times, or only one with a time, are
+// different logs.
 func TestSameLogAcrossResets(t *testing.T) {
 	const first, second = defaultIncarnation + "; life=2026-05-26T02:30:00Z", defaultIncarnation + "; life=2026-05-27T02:30:00Z"
 	for _, c := range []struct {

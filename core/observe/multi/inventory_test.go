@@ -12,6 +12,8 @@ import (
 
 const manifestColumns = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION\n"
 
+// defaultIncarnation identifies the log of defaultLog in the manifests of archived
+// copies.
 const defaultIncarnation = "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820"
 
 // manifestOf returns the manifest row of a verified copy of an extent of defaultLog.
@@ -21,6 +23,8 @@ func manifestWith(number, bytes int, verified, incarnation string) string {
 	return fmt.Sprintf("vault,QM1,,%s,,,%d,%d,%d,6f1e,%s,%s\n", mq.ExtentName(number), number, number, bytes, verified, incarnation)
 }
 
+// Extents are deleted only if the listed directory is verified to be this queue manager's
+// log directory. See extentCase for the columns of the table.
 func TestVerifyDirectory(t *testing.T) {
 	base := defaultLog()
 	listed := base.body(t, activeDir)
@@ -117,8 +121,8 @@ func TestExtentSizesAndGaps(t *testing.T) {
 	}
 }
 
-// A missing required extent is archived if it has a copy and lost otherwise. A huge gap
-// produces only a few segments.
+// A required extent that is not on disk gets the verdict Archived if a store has a copy,
+// and Lost otherwise. A gap of millions of extents must produce only a few segments.
 func TestMissingNeededExtents(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000095.LOG)").with(activeDir, extentLines(110, 130))
@@ -192,6 +196,9 @@ func TestUsableCopies(t *testing.T) {
 	}
 }
 
+// A hold, which is an operator's request to keep logs, prevents deletion from the held
+// extent on. The history of earlier runs blocks deletion if a recovery point has moved
+// back, and provides the time since which an extent has been unneeded.
 func TestHoldsAndHistory(t *testing.T) {
 	base := defaultLog()
 	history := func(rows string) fakeHost { return base.with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows) }

@@ -11,6 +11,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// A note is an operator's record of something done outside MQ. A "data-backup" note names
+// the first extent needed to roll a backup forward; that extent and later ones may be
+// deleted only after archiving. A "replayed" note names the last extent that a backup
+// queue manager has replayed; later ones must stay on disk. Its text names the site of
+// that queue manager.
+//
+// See extentCase for the columns of the table.
 func TestNotes(t *testing.T) {
 	base := defaultLog()
 	withNotes := func(rows ...string) fakeHost {
@@ -69,8 +76,9 @@ func TestNotes(t *testing.T) {
 	}
 }
 
-// With manual log management, a "saved" note marks an extent as saved unless it was
-// written later.
+// A "saved" note records that an operator copied an extent by other means. With manual
+// log management it marks the extent as saved, unless the file was modified after the
+// note was made.
 func TestNotedSaved(t *testing.T) {
 	hold := recovery.RetentionRule{Strategy: recovery.Conservative}
 	base := defaultLog()

@@ -191,13 +191,13 @@ func (m *logModel) errorLog() string {
 	record := func(at time.Time, text string) string {
 		return header(at) + text + "\n\nEXPLANATION:\nx\nACTION:\nNone.\n----- amqzmuc0.c : 1 ----------------------------------------------------------\n"
 	}
-	marks := record(modelNow.Add(-m.age), "AMQ7467I: The oldest log file required to start queue manager QM1 is\n"+m.name(m.restart)+".") +
+	pointRecords := record(modelNow.Add(-m.age), "AMQ7467I: The oldest log file required to start queue manager QM1 is\n"+m.name(m.restart)+".") +
 		record(modelNow.Add(-m.age), "AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is "+m.name(m.media)+".")
 	start := record(modelNow.Add(-m.started), "AMQ8003I: IBM MQ queue manager QM1 started using V9.1.0.0.")
 	if m.started > m.age {
-		return start + marks
+		return start + pointRecords
 	}
-	return marks + start
+	return pointRecords + start
 }
 
 func (m *logModel) manifests() string {
@@ -279,8 +279,8 @@ func (m *logModel) oldestNeeded() int {
 
 // TestExtentsAgainstOracle compares plans for random logs with an independent model. No
 // required extent may be deleted, and at least 95% of the eligible ones must be. If the
-// queue manager removes extents itself, all that the site needs must be archived.
-// Shifting all extent numbers must not change the plan.
+// queue manager removes extents itself, those needed by a data backup, a replay or a hold
+// must be archived. Adding a constant to all extent numbers must not change the plan.
 func TestExtentsAgainstOracle(t *testing.T) {
 	totalDeleted, totalEligible := 0, 0
 	property := func(t *rapid.T) {
@@ -386,10 +386,10 @@ func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, pru
 	for i, kind := range verdicts {
 		retained := m.replayed >= 0 && i > m.replayed || atOrAfter(i, m.held) // copied, but not yet reported to MQ as archived
 		waits := m.hasStatus && atOrAfter(i, m.waiting) && m.management == "Archive" && i < m.current && !(retained && m.stored[i])
-		siteNeeds := i < complete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
-		want := prunable && m.isIntact(i) && (waits || siteNeeds)
+		operatorNeeds := i < complete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
+		want := prunable && m.isIntact(i) && (waits || operatorNeeds)
 		if kind.Deletes() || (kind == recovery.Archive) != want {
-			t.Fatalf("%s: verdict %s, want archived: %t (waiting %t, site needs it %t): %+v", m.name(i), kind, want, waits, siteNeeds, m)
+			t.Fatalf("%s: verdict %s, want archived: %t (waiting %t, site needs it %t): %+v", m.name(i), kind, want, waits, operatorNeeds, m)
 		}
 	}
 }

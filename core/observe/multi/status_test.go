@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A blank, missing, truncated or foreign recovery point must block deletion.
+// A recovery point in DISPLAY QMSTATUS that is blank, missing, truncated or from another
+// queue manager must block deletion. See extentCase for the columns of the table.
 func TestPointsFromStatus(t *testing.T) {
 	base := defaultLog()
 	editStatus := func(old, replacement string) fakeHost { return base.edit(t, qmstatus, old, replacement) }
@@ -42,8 +43,8 @@ func TestPointsFromStatus(t *testing.T) {
 	})
 }
 
-// Between the two readings, points may move forward but not back, and the queue manager
-// must not restart.
+// DISPLAY QMSTATUS is read before and after the log directory is listed. In between, the
+// recovery points may move forward but not back, and the queue manager must not restart.
 func TestSecondReading(t *testing.T) {
 	base := defaultLog()
 	wrapped := linearLog(extentLines(9999995, 3), "S0000003.LOG", "S9999999.LOG", "S9999998.LOG")
@@ -117,6 +118,8 @@ func TestCircularLog(t *testing.T) {
 	}
 }
 
+// The log management mode determines who removes extents. With LogManagement=Archive, the
+// completed extents from ARCHLOG on must be archived.
 func TestRemoverAndArchiveLog(t *testing.T) {
 	base := defaultLog()
 	withManagement := func(mode string) fakeHost {
@@ -233,6 +236,7 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 	}
 }
 
+// A pin is a unit of work or a queue that keeps a recovery point from advancing.
 func TestReadPins(t *testing.T) {
 	s := defaultLog().with("MQSC QM1: DISPLAY CONN(*) ALL", "CONN(A1) APPLTAG(amqsput) UOWLOG(S0000112.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(12.30.00)\nCONN(A2) UOWLOG( )\n").
 		with("MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL", "QUEUE(DEEP.Q) CURDEPTH(500) MEDIALOG(S0000104.LOG)\nQUEUE(Q2) CURDEPTH(0) MEDIALOG( )\nQUEUE(Q3) CURDEPTH(0) MEDIALOG(AMQA000001)\n")

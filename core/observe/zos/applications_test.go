@@ -40,8 +40,9 @@ CSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION
 
 const noConnections = "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
 
-// readWithBackupMember reads the applications of the backup member. It also returns the
-// DISPLAY CONN queries that were sent.
+// readWithBackupMember reads the applications connected to backup, the member that is
+// configured to take structure backups. It also returns the DISPLAY CONN queries that
+// were sent.
 func readWithBackupMember(t *testing.T, text, backup string) (zos.Group, []string) {
 	t.Helper()
 	parsed, err := transcript.Parse("group.mqt", strings.NewReader(text), nil)
@@ -58,6 +59,7 @@ func readWithBackupMember(t *testing.T, text, backup string) (zos.Group, []strin
 	return g, querier.queries
 }
 
+// connRecorder is a querier that records the DISPLAY CONN queries passing through it.
 type connRecorder struct {
 	mq.Querier
 	queries []string
@@ -70,8 +72,9 @@ func (r *connRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return r.Querier.Query(ctx, q)
 }
 
-// Only the backup member is queried, and its own connections are not applications. A
-// missing response means unknown, not "no applications".
+// Only the member that takes structure backups is asked for its connections. Those of the
+// queue manager itself and its channel initiator do not count as applications. A missing
+// response means that the applications are unknown, not that there are none.
 func TestApplications(t *testing.T) {
 	users := []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
 	const header = ">>> MQSC QSG1: DISPLAY CONN\n"

@@ -13,8 +13,9 @@ import (
 
 const jobLogDate = "00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n"
 
-// editedExample reads the example group, observed at 02:00, after replacing the
-// first occurrence of each old text.
+// editedExample reads the group in examples/qsg1.mqt, which was observed at 02:00 on 28
+// May 2026. oldNew holds pairs of strings; the first occurrence of each old string is
+// replaced with the new one before the transcript is parsed.
 func editedExample(t *testing.T, wanted zos.DataKinds, oldNew ...string) *zos.Group {
 	t.Helper()
 	data, err := os.ReadFile("../../../examples/qsg1.mqt")
@@ -41,6 +42,10 @@ func summarize(findings []finding.Finding) string {
 	return strings.Join(parts, ", ")
 }
 
+// The severity of a logged error depends on whether the group's current status still
+// shows the problem. Each case adds lines to the example's SYSLOG and edits its
+// responses. In the edits, "N of 4" is the number of full active logs waiting for
+// offload, and "1 5" is a log copy number and how full its current log is, in percent.
 func TestFailures(t *testing.T) {
 	const offload = "01.50.00 CSQJ115E !QMA1 OFFLOAD FAILED\n"
 	const structure = "01.50.00 CSQE035E !QMA1 Structure APPSTR1 in failed state\n"
@@ -77,6 +82,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+// A checkpoint in the BSDS that lies beyond the latest RBA of DISPLAY LOG must block
+// deletion, unless a running member could have written it after DISPLAY LOG ran.
 func TestCheckpointBeyondLog(t *testing.T) {
 	const before, after = "23:59:30 MAY 27, 2026", "00:00:30 MAY 28, 2026"
 	for name, test := range map[string]struct {

@@ -9,7 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// Holds expire by the group's clock. A hold with an invalid end time never expires.
+// A hold is an operator's request to keep logs. It expires according to the group's
+// clock, and never if its end time is invalid. Each expected hold is written as "target
+// hold ID reason [data set]".
 func TestHolds(t *testing.T) {
 	const head = ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n" +
 		">>> MQSC QSG1: DISPLAY GROUP\nCSQ5100I !QMA1 DISPLAY GROUP REPORT ...\n"
@@ -55,6 +57,8 @@ func TestHoldWithoutClock(t *testing.T) {
 	}
 }
 
+// A page set note records the RBA of a page set backup. Three notes with the same RBA
+// count as one backup if they are an hour apart, and as three if they are a day apart.
 func TestPageSetNotesWithTheSameRBA(t *testing.T) {
 	for apart, want := range map[time.Duration]int{time.Hour: 1, 24 * time.Hour: 3} {
 		g := zos.Group{Observed: time.Date(2026, time.May, 28, 2, 0, 0, 0, time.UTC)}

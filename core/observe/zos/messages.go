@@ -62,8 +62,10 @@ var (
 	eventDataSet   = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
 	eventPercent   = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
 	eventSize      = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
-	pagesBefore    = regexp.MustCompile(`(?i)(-?[0-9]+) PAGES ADDED`)
-	pagesAfter     = regexp.MustCompile(`(?i)\bPAGES ADDED[ :=]*(-?[0-9]+)`)
+	// CSQE217I and similar messages print the page count either before its label ("180
+	// PAGES ADDED") or after it ("PAGES ADDED 180").
+	countThenLabel = regexp.MustCompile(`(?i)(-?[0-9]+) PAGES ADDED`)
+	labelThenCount = regexp.MustCompile(`(?i)\bPAGES ADDED[ :=]*(-?[0-9]+)`)
 	pagesTotal     = regexp.MustCompile(`(?i)\bTOTAL PAGES[ :=]*([0-9]+)|\bTOTAL(?: OF)?[ :=]*([0-9]+)(?: PAGES)?`)
 )
 
@@ -187,7 +189,7 @@ func (r *reader) parseEventText(e *Event) {
 		e.DataSet = strings.ToUpper(e.Values["DSNAME"])
 	}
 	for name, patterns := range map[string][]*regexp.Regexp{
-		"PERCENT": {eventPercent}, "SIZE": {eventSize}, "PAGES": {pagesAfter, pagesBefore}, "TOTAL": {pagesTotal},
+		"PERCENT": {eventPercent}, "SIZE": {eventSize}, "PAGES": {labelThenCount, countThenLabel}, "TOTAL": {pagesTotal},
 	} {
 		for _, pattern := range patterns {
 			if match := pattern.FindStringSubmatch(e.Text); match != nil {

@@ -163,6 +163,7 @@ CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
 CFSTRUCT(CSQSYSAPPL) CFLEVEL(3) RECOVER(YES)
 END CFSTRUCT DETAILS
 `), zos.Structures)
+	// The values are {recoverable, known}.
 	want := map[string][2]bool{"APPSTR1": {true, true}, "APPSTR2": {false, true}, "APPSTR3": {false, true}, "APPSTR4": {false, false}, "CSQSYSAPPL": {true, true}}
 	got := map[string][2]bool{}
 	for _, s := range g.Structures {
@@ -204,7 +205,8 @@ func TestNegativeLowestFree(t *testing.T) {
 	}
 }
 
-// Every member reports all three data sets. They must be counted once each.
+// Each of the three members reports all three shared message data sets (SMDS). Each data
+// set must appear only once in the result.
 func TestDataSetsAreDeduplicated(t *testing.T) {
 	var body strings.Builder
 	for _, viewer := range []string{"QMA1", "QMA2", "QMBK"} {
@@ -230,8 +232,9 @@ func TestDataSetsAreDeduplicated(t *testing.T) {
 	}
 }
 
-// A reply is dropped unless its member is named, has a known prefix or was queried
-// directly.
+// A reply is used only if it can be attributed to a member: CSQN121I names the member,
+// the reply has the member's command prefix, or the query was sent directly to the
+// member.
 func TestReplyAttribution(t *testing.T) {
 	report := func(prefix string) string {
 		return "CSQE280I " + prefix + "SMDS usage ...\nApplication  Offloaded  Total  Total data  Used data  Used\n" +
@@ -262,7 +265,8 @@ func TestReplyAttribution(t *testing.T) {
 	}
 }
 
-// A member that does not respond has no command server, so it cannot take a backup.
+// A member that does not respond to a CMDSCOPE(*) command is recorded as having no
+// command server.
 func TestCommandServer(t *testing.T) {
 	log := func(m string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY LOG' command responses from " + m + "\nCSQJ322I !" + m + " DISPLAY LOG report ...\nMAXARCH     500\nEnd of LOG report\n"

@@ -45,13 +45,13 @@ func invalidResponseText(g zos.Group) string {
 // is usable.
 func TestIncompleteResponses(t *testing.T) {
 	const (
-		structs = ">>> MQSC QSG1: DISPLAY CFSTRUCT\n"
-		summary = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(SUMMARY)\n"
-		backups = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"
-		anyType = ">>> MQSC QSG1: DISPLAY CFSTATUS\n"
-		rows    = ">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nQSGNAME,STRUCTURE,QMGRNAME,BKUPSRBA,BKUPERBA\nQSG1,APPSTR1,QMBK,000000001000,000000002000\n"
-		taken   = "STATUS(ACTIVE)\nQMNAME(QMBK)\nBKUPSRBA(000000001000)\nBKUPERBA(000000002000)\nLOGS(QMBK)"
-		twice   = "is reported twice with different values"
+		structs         = ">>> MQSC QSG1: DISPLAY CFSTRUCT\n"
+		summary         = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(SUMMARY)\n"
+		backups         = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"
+		anyType         = ">>> MQSC QSG1: DISPLAY CFSTATUS\n"
+		rows            = ">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nQSGNAME,STRUCTURE,QMGRNAME,BKUPSRBA,BKUPERBA\nQSG1,APPSTR1,QMBK,000000001000,000000002000\n"
+		completedBackup = "STATUS(ACTIVE)\nQMNAME(QMBK)\nBKUPSRBA(000000001000)\nBKUPERBA(000000002000)\nLOGS(QMBK)"
+		twice           = "is reported twice with different values"
 	)
 	connections := func(reply string) string {
 		return ">>> MQSC QSG1: DISPLAY SMDSCONN\n" + reply
@@ -76,9 +76,9 @@ func TestIncompleteResponses(t *testing.T) {
 		"command failed":          {structs + structureOne + abnormal, zos.Structures, "DISPLAY CFSTRUCT(*) ALL ended abnormally"},
 		"bad return code":         {structs + "CSQN205I   COUNT=       7, RETURN=00000008, REASON=FFFFFFFF\n" + structureOne, zos.Structures, "ended abnormally"},
 		"summary failed":          {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + abnormal, zos.Structures, "TYPE(SUMMARY) ended abnormally"},
-		"backups failed":          {backups + cfStatus("BACKUP", taken) + abnormal, zos.Backups, "TYPE(BACKUP) ended abnormally"},
-		"a backup is missing":     {backups + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", taken), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
-		"one block for all types": {anyType + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", taken), zos.Structures | zos.Backups, ""},
+		"backups failed":          {backups + cfStatus("BACKUP", completedBackup) + abnormal, zos.Backups, "TYPE(BACKUP) ended abnormally"},
+		"a backup is missing":     {backups + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
+		"one block for all types": {anyType + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Structures | zos.Backups, ""},
 
 		"connections of two members":    {offloaded + connections(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
 		"a connection is missing":       {offloaded + connections(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
@@ -89,12 +89,12 @@ func TestIncompleteResponses(t *testing.T) {
 		"two definitions":               {structs + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + twice},
 		"the same state twice":          {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
 		"two states":                    {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + twice},
-		"two states in one object":      {backups + cfStatus("BACKUP", taken+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + twice},
+		"two states in one object":      {backups + cfStatus("BACKUP", completedBackup+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + twice},
 		"reply from a non-member":       {offloaded + connections(from("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
 		"invalid structure name":        {structs + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
-		"the same backup twice":         {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", taken), zos.Backups, ""},
-		"two backups":                   {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "00002000", "00003000")), zos.Backups, "APPSTR1 " + twice},
-		"two backups, one truncated":    {backups + cfStatus("BACKUP", taken) + cfStatus("BACKUP", strings.ReplaceAll(taken, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + twice},
+		"the same backup twice":         {backups + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", completedBackup), zos.Backups, ""},
+		"two backups":                   {backups + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "00002000", "00003000")), zos.Backups, "APPSTR1 " + twice},
+		"two backups, one truncated":    {backups + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + twice},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.wanted))
@@ -108,8 +108,8 @@ func TestIncompleteResponses(t *testing.T) {
 const groupReport = ">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I !QMA1 Queue managers in group QSG1\nNAME NUM PREFIX   STATUS     VER  DB2  CONNECTION\n---- --- -------- ---------- ---- ---- ----------\n" +
 	"QMA1   1 !QMA1    ACTIVE      940 DB2P ACTIVE\nQMA2   2 !QMA2    ACTIVE      940 DB2P ACTIVE\nQMBK   3 !QMBK    ACTIVE      940 DB2P ACTIVE\nEnd of queue managers report\n"
 
-// A DISPLAY USAGE report is used only if it is complete and consistent. In a complete
-// report, an absent row means that no log is needed.
+// A DISPLAY USAGE report is used only if it is complete and consistent. If a complete
+// report omits a row, such as the oldest unit of work, no log is needed for that purpose.
 func TestIncompleteUsageReport(t *testing.T) {
 	const (
 		head       = "CSQI070I !QMA1 Data set usage ...\nData set                               RBA/LRSN          DSName\n"
@@ -168,7 +168,10 @@ func TestIncompleteUsageReport(t *testing.T) {
 	})
 }
 
-// checkUsage checks the usage of QMA1, and that a reply from QMA2 is used regardless.
+// checkUsage checks whether the log usage of QMA1 is known, and that the findings contain
+// want (or that there are none if want is empty). If hasQMA2 is set, the response
+// included a valid reply from QMA2, which must be used even if the reply from QMA1 is
+// not.
 func checkUsage(t *testing.T, g zos.Group, known bool, want string, hasQMA2 bool) {
 	t.Helper()
 	m, _ := g.Member("QMA1")
@@ -241,6 +244,7 @@ func TestInvalidResponses(t *testing.T) {
 	}
 }
 
+// Removing the last line of any report must cause a report-incomplete warning.
 func TestTruncatedReports(t *testing.T) {
 	for _, last := range []string{
 		"End of SMDS usage report", "End of SMDS buffer usage report", "End of LOG report",

@@ -11,12 +11,15 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// archiveEntry returns the BSDS entry for range k. All arguments are zero-based indexes.
+// archiveEntry returns the BSDS entry of a member's k-th archive log in one of the two
+// log copies. All numeric arguments are zero-based indexes.
 func archiveEntry(g *zos.Group, member, copyNum, k int) *bsds.Log {
 	return &g.Members[member].BSDS.Archive[copyNum][k]
 }
 
-// When the data is contradictory, the logs that either reading needs are retained.
+// When two sources contradict each other, the logs are kept that would be needed if
+// either were right. Each case modifies defaultGroup. See retentionCase for the notation
+// of the expected results.
 func TestContradictoryData(t *testing.T) {
 	twoGenerations := archives.Rules{Generations: 2}
 	for _, test := range []retentionCase{
@@ -55,7 +58,7 @@ func TestContradictoryData(t *testing.T) {
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
 		{name: "the repository has no backup", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
 		{name: "copies with different LRSNs: the lower counts", change: func(g *zos.Group) {
-			recentPageSets(g)
+			usePageSetBackupsInCurrentRange(g)
 			archiveEntry(g, 1, 1, 10).StartLRSN = lrsnIn(4)
 		}, kept: "QMA1 3, QMBK 3"},
 	} {

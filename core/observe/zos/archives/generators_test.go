@@ -15,8 +15,8 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// upTo draws a uniform number in [0, n]. It applies splitmix64 because rapid favours
-// small values.
+// upTo draws a uniformly distributed number in [0, n]. rapid favours small values, so its
+// draw is scrambled with the splitmix64 hash.
 func upTo(t *rapid.T, n int, label string) int {
 	x := rapid.Uint64().Draw(t, label) + 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -53,7 +53,9 @@ func drawScenario(t *rapid.T) scenario {
 		sc.group = drawGroup(t)
 	}
 	drawLosses(t, sc.group)
-	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool { return countDistinctRBAs(retainedNotes(sc, m.Name)) < sc.rules.MaxBackups() })
+	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool {
+		return countDistinctRBAs(protectedBackupNotes(sc, m.Name)) < sc.rules.MaxBackups()
+	})
 	if oneIn(t, 3, "odd") {
 		sc.hasAnomaly = true
 		drawAnomaly(t, sc.group)
@@ -77,8 +79,10 @@ func countDistinctRBAs(notes []zos.Note) int {
 	return len(all)
 }
 
-// withCommonLRSN returns the group's notes with the same LRSN in all "shipped" notes. The
-// members switch logs at different times, and this LRSN is in every member's BSDS.
+// withCommonLRSN returns the group's notes with the same LRSN in all "shipped" notes,
+// which record that a set of backups was sent to a disaster recovery site. The members
+// switch logs at different times, so the LRSN is chosen to lie within every member's
+// BSDS.
 func withCommonLRSN(g *zos.Group) []zos.Note {
 	var notes []zos.Note
 	for _, n := range g.Notes {
@@ -95,7 +99,7 @@ func withCommonLRSN(g *zos.Group) []zos.Note {
 func drawGroup(t *rapid.T) *zos.Group {
 	now := logStart.Add(48 * time.Hour)
 	g := &zos.Group{Name: "QSG1", Observed: now}
-	maxAge := [...]int{2, 2, 2, 2} // how many ranges back each requirement may lie: restart, unit of work, structure backup, page set backup
+	maxAge := [...]int{2, 2, 2, 2} // how many archive logs back each requirement may lie: restart, unit of work, structure backup, page set backup
 	maxAge[upTo(t, len(maxAge)-1, "oldest")] = 9
 	for i := range 2 + upTo(t, 2, "members") {
 		g.Members = append(g.Members, drawMember(t, fmt.Sprintf("QMA%d", i+1), now, maxAge[0], maxAge[1]))

@@ -17,8 +17,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// In the test logs, each range has 4096 bytes and lasts 1000 seconds. Range 0 starts at
-// firstByte.
+// In these tests a member's log is divided into numbered ranges. A range is the part of
+// the log that one log data set holds; each has 4096 bytes and lasts 1000 seconds. Range
+// 0 starts at firstByte.
 const (
 	firstByte  = 0x100000
 	rangeBytes = 0x1000
@@ -108,16 +109,19 @@ func newStructure(name, owner string, k int) zos.Structure {
 	}
 }
 
-// pageSetNote returns the note of a page set backup taken in range k.
+// pageSetNote returns a note, with the given ID, recording that the member's page sets
+// were backed up in range k.
 func pageSetNote(member string, id, k int) zos.Note {
 	return zos.Note{On: member, ID: fmt.Sprint(id), Kind: "pageset-backup", At: logStart.Add(time.Duration(k) * rangeTime), Position: rbaIn(k).String(), Line: 2}
 }
 
 // defaultGroup returns a healthy group. QMA1 and QMBK each have 12 archived ranges and a
-// page set backup in range 8. QMBK backed up APPL1 in range 10.
+// page set backup in range 8. QMBK backed up structure APPL1 in range 10.
 //
-// Restart needs the log from range 11, the structure from range 9 (600 seconds of EXCLINT
-// before range 10), and the page sets from range 5 (three before range 8).
+// A restart needs the log from range 11. Structure recovery needs it from range 9,
+// because it may start up to 600 seconds (the maximum EXCLINT) before the backup. Page
+// set recovery needs it from range 5, because three log data sets before a page set
+// backup are kept.
 func defaultGroup() *zos.Group {
 	now := logStart.Add(12*rangeTime + rangeTime/2)
 	return &zos.Group{
@@ -136,9 +140,12 @@ func decide(facts archives.Facts) recovery.Decision {
 	return recovery.Decide(inventories, recovery.RetentionRule{Strategy: recovery.Conservative})
 }
 
-// oldestKept describes the decision for each member, as in "QMA1 5, QMBK -". It gives the
-// number of the oldest retained data set if exactly the older ones are deleted, "-" if
-// none is deleted, "active" if only the active logs remain, or else the deleted names.
+// oldestKept summarizes the deletions for each member, as in "QMA1 5, QMBK -". The
+// member's name is followed by one of:
+//   - a number n: the archive logs before range n are deleted, and the others are kept;
+//   - "-": nothing is deleted;
+//   - "active": all archive logs are deleted;
+//   - "deletes" and a list of data set names, in any other case.
 func oldestKept(facts archives.Facts) string {
 	decision := decide(facts)
 	var parts []string

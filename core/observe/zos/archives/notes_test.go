@@ -9,7 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// A page set backup needs the log from its noted RBA and the three data sets before it.
+// A note records that an operator backed up a member's page sets at some RBA. The log
+// must be kept from that RBA, together with the three log data sets before it.
+// Rules.Generations limits how many of the newest backups are protected (0 means all),
+// and Rules.Spare protects one more.
+//
+// The numeric arguments of pageSetNote are the note's ID and the range of the backup. See
+// retentionCase for the notation of the expected results.
 func TestPageSetNotes(t *testing.T) {
 	add := func(notes ...zos.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, notes...) }
@@ -41,7 +47,7 @@ func TestPageSetNotes(t *testing.T) {
 	}
 }
 
-// A 6-byte RBA noted before the BSDS was converted is still valid.
+// A note with a 6-byte RBA remains valid after the BSDS is converted to 8-byte RBAs.
 func TestNoteBeforeConversion(t *testing.T) {
 	g := defaultGroup()
 	for i := range g.Members {
@@ -63,8 +69,9 @@ func widen(m *zos.Member) {
 	m.Usage.Restart, m.Usage.PageSets.From = m.Usage.Restart.Wide(), m.Usage.PageSets.From.Wide()
 }
 
-// A shipped recovery set needs each member's log like a page set backup, and every
-// member's log from the LRSN of its structure backups.
+// A "shipped" note records that a set of backups was sent to a disaster recovery site.
+// Recovering from that set needs the member's log from the noted RBA, as for a page set
+// backup, and every member's log from the noted LRSN of the structure backups.
 func TestShipped(t *testing.T) {
 	shipped := func(on string, k int, text string) zos.Note {
 		return zos.Note{On: on, ID: "20", Kind: "shipped", At: logStart.Add(rangeTime), Position: rbaIn(k).String(), Text: text}
@@ -91,14 +98,17 @@ func TestShipped(t *testing.T) {
 	}
 }
 
+// When a page set backup is superseded, its note gets the kind NoteEndedPageSets. With
+// Rules.Spare the log for that backup is still kept, unless part of it is already
+// missing.
 func TestSpareGeneration(t *testing.T) {
-	ended := func(g *zos.Group) {
+	addSupersededBackup := func(g *zos.Group) {
 		n := pageSetNote("QMA1", 3, 5)
 		n.Kind = zos.NoteEndedPageSets
 		g.Notes = append(g.Notes, n)
 	}
 	spare := archives.Rules{Spare: true}
-	retentionCase{name: "kept", change: ended, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
-	retentionCase{name: "Spare is off", change: ended, kept: "QMA1 5, QMBK 5"}.run(t)
-	retentionCase{name: "already incomplete", change: func(g *zos.Group) { ended(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
+	retentionCase{name: "kept", change: addSupersededBackup, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
+	retentionCase{name: "Spare is off", change: addSupersededBackup, kept: "QMA1 5, QMBK 5"}.run(t)
+	retentionCase{name: "already incomplete", change: func(g *zos.Group) { addSupersededBackup(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
 }

@@ -124,7 +124,7 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 				all = append(all, simulatedRecovery{m.Name + " " + name, []logRead{{m.Name, from.Value(), end}}})
 			}
 		}
-		for _, n := range keptNotes(sc, m.Name) {
+		for _, n := range guaranteedBackupNotes(sc, m.Name) {
 			if from, err := bsds.ParseRBA(n.Position); err == nil {
 				all = append(all, simulatedRecovery{n.String(), []logRead{{m.Name, from.Value(), end}}})
 			}
@@ -150,8 +150,9 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 	return all
 }
 
-// shippedReads returns the log that a shipped recovery set needs: its member's log from
-// the noted RBA, and every member's log from the noted LRSN.
+// shippedReads returns the log needed to recover from backups that were sent to a
+// disaster recovery site, as recorded by note n: its member's log from the noted RBA, and
+// every member's log from the noted LRSN.
 func shippedReads(g *zos.Group, n zos.Note) []logRead {
 	noted, _ := bsds.ParseRBA(n.Position)
 	_, hex, _ := strings.Cut(n.Text, "lrsn=")
@@ -174,8 +175,10 @@ func shippedReads(g *zos.Group, n zos.Note) []logRead {
 	return reads
 }
 
-// keptNotes returns the notes of the page set backups that the site keeps.
-func keptNotes(sc scenario, member string) []zos.Note {
+// guaranteedBackupNotes returns the notes of a member's page set backups that must stay
+// recoverable: the newest Rules.Generations backups, or all if that is 0. Notes with the
+// same RBA count as one backup.
+func guaranteedBackupNotes(sc scenario, member string) []zos.Note {
 	var notes []zos.Note
 	for _, n := range sc.group.Notes {
 		if n.On == member && n.Kind == "pageset-backup" {
@@ -235,8 +238,9 @@ func deletedDataSets(facts archives.Facts) map[string][]archives.DataSet {
 // oracleStats counts outcomes, so that the test cannot pass by deleting nothing.
 type oracleStats struct{ scenarios, anomalous, lost, withDeletions, dataSets int }
 
-// Every recovery that worked before the deletions must work afterwards, both if they
-// happen at once and if one copy is deleted and a second run follows.
+// Every recovery that worked before the deletions must work afterwards. This is checked
+// after deleting both log copies at once, after deleting only copy 2, and after a second
+// run that follows the deletion of copy 2.
 func TestNoRecoveryIsLost(t *testing.T) {
 	var stats oracleStats
 	rapid.Check(t, func(t *rapid.T) {
@@ -392,7 +396,7 @@ func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
 			b.from[name] = from.Value()
 		}
 	}
-	for _, n := range retainedNotes(sc, m.Name) {
+	for _, n := range protectedBackupNotes(sc, m.Name) {
 		noted, _ := bsds.ParseRBA(n.Position)
 		b.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 	}
@@ -426,12 +430,13 @@ func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
 	return b
 }
 
-// retainedNotes is like keptNotes but includes the spare generation.
-func retainedNotes(sc scenario, member string) []zos.Note {
+// protectedBackupNotes returns the notes of the page set backups whose logs are kept:
+// those of guaranteedBackupNotes and, if Rules.Spare is set, one older backup.
+func protectedBackupNotes(sc scenario, member string) []zos.Note {
 	if sc.rules.Generations > 0 && sc.rules.Spare {
 		sc.rules.Generations++
 	}
-	return keptNotes(sc, member)
+	return guaranteedBackupNotes(sc, member)
 }
 
 // threeLogsBefore returns the start of the oldest readable range among the three before

@@ -9,7 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// retentionCase is a modification of defaultGroup and the expected result.
+// retentionCase is a modification of defaultGroup and the expected result. In kept, "QMA1
+// 5, QMBK -" means that QMA1's archive logs before number 5 are deleted and none of
+// QMBK's are. The unmodified group gives "QMA1 5, QMBK 5".
 type retentionCase struct {
 	name     string
 	change   func(g *zos.Group)
@@ -28,12 +30,13 @@ func (r retentionCase) run(t *testing.T) {
 	})
 }
 
-// recentPageSets moves the page set backups to the current range, so that another
-// requirement is the oldest.
-func recentPageSets(g *zos.Group) {
+// usePageSetBackupsInCurrentRange moves the page set backups to the current range, so
+// that they no longer determine the oldest log to keep.
+func usePageSetBackupsInCurrentRange(g *zos.Group) {
 	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
 }
 
+// Each RBA that DISPLAY USAGE reports must keep the member's log from that RBA on.
 func TestUsageRanges(t *testing.T) {
 	usage := func(change func(u *zos.LogUsage)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Members[0].Usage) }
@@ -54,11 +57,11 @@ func TestUsageRanges(t *testing.T) {
 		{name: "restart after the newest log", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(20) }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "restart of another width", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
 		{name: "restart at the first byte of a range", change: func(g *zos.Group) {
-			recentPageSets(g)
+			usePageSetBackupsInCurrentRange(g)
 			g.Members[0].Usage.Restart = rba(firstByte + 7*rangeBytes)
 		}, kept: "QMA1 7, QMBK 9"},
 		{name: "restart at the last byte of a range", change: func(g *zos.Group) {
-			recentPageSets(g)
+			usePageSetBackupsInCurrentRange(g)
 			g.Members[0].Usage.Restart = rba(firstByte + 8*rangeBytes - 1)
 		}, kept: "QMA1 7, QMBK 9"},
 	}
@@ -67,7 +70,8 @@ func TestUsageRanges(t *testing.T) {
 	}
 }
 
-// A hold covers the group, a member, or a member's log from one data set on.
+// A hold is an operator's request to keep logs. It covers the whole group, one member, or
+// a member's log from one data set on.
 func TestHolds(t *testing.T) {
 	hold := func(on, segment string) func(*zos.Group) {
 		return func(g *zos.Group) {
@@ -107,12 +111,16 @@ func uncatalogue(g *zos.Group, name string, copyNum, k int) {
 	}
 }
 
+// A stopped member cannot answer DISPLAY USAGE. Its log is then kept from the older of
+// its last checkpoint and the restart RBA stored in a page set backup note. If either is
+// missing, nothing is deleted.
 func TestStoppedMember(t *testing.T) {
-	// QMA1 has two notes: one taken from DISPLAY USAGE in range 4, which no longer
-	// counts as a generation, and one given by hand in range 12.
+	// QMA1 has two page set backup notes. The one in range 4 is too old to be protected
+	// as a backup, but stores the restart RBA from DISPLAY USAGE. The one in range 12 was
+	// entered by hand and has no restart RBA.
 	stop := func(change func(g *zos.Group, m *zos.Member)) func(*zos.Group) {
 		return func(g *zos.Group) {
-			recentPageSets(g)
+			usePageSetBackupsInCurrentRange(g)
 			old := pageSetNote("QMA1", 3, 4)
 			old.Text = "restart=" + rbaIn(4).String() + " qsg=QSG1"
 			g.Notes = append(g.Notes, old)

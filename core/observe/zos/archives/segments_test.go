@@ -35,8 +35,12 @@ func editArchive(g *zos.Group, copyNum, k int, change func(log *bsds.Log) bool) 
 
 func removeEntry(*bsds.Log) bool { return false }
 
-// A recovery can read either copy of a range, or an active log. A required range that
-// none of them has blocks deletion.
+// A recovery can read a range of the log from either archive copy or from an active log.
+// If none of them has a required range, deletion is blocked.
+//
+// The numeric arguments of uncatalogue and editArchive are the copy (1 or 2; for
+// editArchive, 0 means both) and the range. See retentionCase for the notation of the
+// expected results.
 func TestMissingArchives(t *testing.T) {
 	stopActiveLog := func(g *zos.Group, k int, copyNums ...int) {
 		for _, copyNum := range copyNums {
@@ -68,7 +72,7 @@ func TestMissingArchives(t *testing.T) {
 		{name: "both copies CATALOG(NO), active logs suffice", change: func(g *zos.Group) {
 			setCatalogNo(g, 1)
 			setCatalogNo(g, 2)
-			recentPageSets(g)
+			usePageSetBackupsInCurrentRange(g)
 			g.Members[0].Usage.Restart = rbaIn(11)
 			g.Structures[0].Defined.Recover = zos.No
 			g.Notes[0].Position = rbaIn(12).String()
@@ -117,7 +121,8 @@ func setCatalogNo(g *zos.Group, copyNum int) {
 	m.Archives.NonVSAM = slices.DeleteFunc(m.Archives.NonVSAM, func(n idcams.NonVSAM) bool { return strings.Contains(n.Name, fmt.Sprintf(".ARC%d.", copyNum)) })
 }
 
-// formatSegments formats each segment as number.copy:state, with * if it is needed.
+// formatSegments formats each archive log as "range.copy:state", such as "1.2:absent",
+// followed by * if a recovery needs it. Gaps and the current log have only a state.
 func formatSegments(log archives.Log) string {
 	var parts []string
 	for i, s := range log.Inventory.Segments {
@@ -139,7 +144,7 @@ func formatSegments(log archives.Log) string {
 func TestSegments(t *testing.T) {
 	g := defaultGroup()
 	g.Members[0] = newMember("QMA1", 4)
-	recentPageSets(g)
+	usePageSetBackupsInCurrentRange(g)
 	g.Notes[0].Position = rbaIn(4).String()
 	g.Structures = []zos.Structure{{Name: "APPL2", Defined: zos.Definition{Known: true, Level: zos.KnownNumber(5), Recover: zos.No}}}
 	g.Members[0].Usage = zos.LogUsage{Known: true, Restart: rbaIn(1), PageSets: zos.OldestRBA{From: rbaIn(4), Printed: true}}
@@ -241,8 +246,9 @@ func TestCatalogEntry(t *testing.T) {
 	}
 }
 
-// Data sets named like archive logs but absent from every BSDS are strays. A BSDS copy
-// belongs to the archive log with the same number.
+// A stray is a catalogued data set that is named like an archive log but is in no
+// member's BSDS. A BSDS backup (Bnnnnnnn) is not a stray if the archive log with the same
+// number (Annnnnnn) is in a BSDS.
 func TestStrays(t *testing.T) {
 	g := defaultGroup()
 	m := &g.Members[0]

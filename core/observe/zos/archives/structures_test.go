@@ -11,7 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// Deletion is blocked on all members while a recoverable structure has no usable backup.
+// Deletion is blocked ("frozen") on all members while a recoverable structure has no
+// usable backup. Each case modifies defaultGroup; see retentionCase for the notation of
+// the expected results.
 func TestFrozen(t *testing.T) {
 	backup := func(change func(b *zos.Backup)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Structures[0].Backup) }
@@ -80,7 +82,7 @@ func TestFrozenByGroupData(t *testing.T) {
 		g.Members[1].BSDS.Restarts = []bsds.Restart{{Active: bsds.No}}
 	}, kept: "QMA1 5, QMBK 5"}.run(t)
 	retentionCase{name: "an unallocated structure needs its backup's log", change: func(g *zos.Group) {
-		recentPageSets(g)
+		usePageSetBackupsInCurrentRange(g)
 		g.Structures[0].Status = zos.NotFound
 	}, kept: "QMA1 9, QMBK 9"}.run(t)
 	g := defaultGroup()
@@ -104,11 +106,12 @@ func TestNotRecoverable(t *testing.T) {
 	}
 }
 
-// The LRSN of the oldest backup retains every member's log. The image retains the log of
-// the member that wrote it.
+// Every member's log must be kept from the LRSN of the oldest structure backup. In
+// addition, the member that took a backup must keep the part of its log that contains the
+// backup data.
 func TestStructures(t *testing.T) {
 	withRecentPageSets := func(change func(g *zos.Group)) func(*zos.Group) {
-		return func(g *zos.Group) { recentPageSets(g); change(g) }
+		return func(g *zos.Group) { usePageSetBackupsInCurrentRange(g); change(g) }
 	}
 	withUsageLRSN := func(member int, lrsn bsds.LRSN) func(*zos.Group) {
 		return withRecentPageSets(func(g *zos.Group) {
@@ -116,7 +119,7 @@ func TestStructures(t *testing.T) {
 		})
 	}
 	tests := []retentionCase{
-		{name: "the range of the backup, and 600 seconds before", change: recentPageSets, kept: "QMA1 9, QMBK 9"},
+		{name: "the range of the backup, and 600 seconds before", change: usePageSetBackupsInCurrentRange, kept: "QMA1 9, QMBK 9"},
 		{name: "the oldest backup of all", change: withRecentPageSets(func(g *zos.Group) { g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4)) }), kept: "QMA1 3, QMBK 3"},
 		{name: "members missing from LOGS count too", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members = append(g.Members, newMember("QMC1", 12)) // only got messages
@@ -168,10 +171,11 @@ func TestStructures(t *testing.T) {
 	}
 }
 
-// A backup image is a separate requirement, in the log of only the member that wrote it.
+// The data of a structure backup (its image) is written to the log of one member, so only
+// that member has a required range for it.
 func TestBackupImageRange(t *testing.T) {
 	g := defaultGroup()
-	recentPageSets(g)
+	usePageSetBackupsInCurrentRange(g)
 	facts := archives.Build(g, archives.Rules{})
 	found := map[string]int{}
 	for _, log := range facts.Logs {
@@ -208,8 +212,9 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 	}
 	g.Structures[0].Backup.Logs = []string{"QMBK", "QMA1", "QMA2"}
 	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMA2", 2, 700), pageSetNote("QMBK", 3, 12)}
-	// 9400 s, the start of range 10 less 600 s, is in range 9 of the slow ones and in
-	// range 9400/(1000/60) = 564 of the fast one.
+	// The log is needed from 9400 s, which is 600 s before the start of range 10. That is
+	// in range 9 of the slow members, and in range 9400/(1000/60) = 564 of the fast
+	// member.
 	checkRetention(t, g, archives.Rules{}, "QMA1 9, QMA2 564, QMBK 9", "")
 }
 

@@ -40,8 +40,9 @@ func rba(value uint64) bsds.RBA {
 	return r
 }
 
-// idleGroup has a backup member whose current active log was opened at hour 0. OLD was
-// backed up at hour 50 and NEW at hour 70.
+// idleGroup returns a group whose only member logs so little that its active log, opened
+// at hour 0, is still current. The member backed up structure OLD at hour 50 and
+// structure NEW at hour 70.
 func idleGroup() *zos.Group {
 	report := &bsds.Report{}
 	report.Active[0] = []bsds.Log{{DataSet: "DS01", Start: rba(0x1000), End: rba(0x1FFF), StartLRSN: lrsnAt(0), Status: bsds.NotReusable}}
@@ -56,10 +57,13 @@ func idleGroup() *zos.Group {
 	return g
 }
 
+// The BSDS of an idle member says little about when a backup was taken. RecoveryStart
+// must narrow the time down with DISPLAY USAGE (CSQI070I) and the backup messages
+// (CSQE120I).
 func TestRecoveryStartOnIdleMember(t *testing.T) {
 	for name, test := range map[string]struct {
 		change   func(*zos.Group)
-		old, new float64 // hour of the backup as far as it can be bounded
+		old, new float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
 	}{
 		"all facts":          {func(*zos.Group) {}, 50, 70},
 		"no messages":        {func(g *zos.Group) { g.Log = nil }, 50, 50},
