@@ -40,7 +40,8 @@ func TestCatalog(t *testing.T) {
 	}
 }
 
-// Unused catalog entries would not be maintained.
+// Every message in the catalog must be used, because an unused one would not be
+// maintained.
 func TestEveryMessageIsUsed(t *testing.T) {
 	var source strings.Builder
 	err := filepath.WalkDir("..", func(name string, entry fs.DirEntry, err error) error {
@@ -61,7 +62,8 @@ func TestEveryMessageIsUsed(t *testing.T) {
 	}
 }
 
-// The severity letter appears from 9.0.4, and the name IBM MQ from 9.0.
+// Message IDs end in a severity letter from release 9.0.4, and the product is called IBM
+// MQ from 9.0.
 func TestFormat(t *testing.T) {
 	for release, want := range map[string]string{
 		"9.4.0": "AMQ8005I: IBM MQ queue manager changed.", "9.0.0": "AMQ8005: IBM MQ queue manager changed.", "7.5.0": "AMQ8005: WebSphere MQ queue manager changed.",

@@ -17,7 +17,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// readWatermarks parses all error logs, as the agent does.
+// readWatermarks parses all error logs as the agent does. Watermarks are the oldest
+// extents required for restart (AMQ7467) and for media recovery (AMQ7468).
 func readWatermarks(tb testing.TB, d fsys.FS, exts ...string) errlog.Marks {
 	tb.Helper()
 	var files []errlog.File
@@ -123,7 +124,7 @@ func TestSizes(t *testing.T) {
 	}
 }
 
-// Records written after a torn record can still be read.
+// Records that follow a partly written record can still be read.
 func TestTornRecord(t *testing.T) {
 	for name, s := range settingsByLayout {
 		t.Run(name, func(t *testing.T) {

@@ -59,7 +59,7 @@ func extentMessage(id, extent string, at time.Time) Message {
 	return Message{ID: id, At: at, Inserts: Inserts{C1: "QM1", C2: extent}}
 }
 
-// The 9.1 layout, byte for byte.
+// A record matches the error log layout of MQ 9.1 byte for byte.
 func TestLayout91(t *testing.T) {
 	d := fsys.Dir(t.TempDir())
 	w := mustOpen(t, d, testSettings("9.1.0.0"))
@@ -89,8 +89,9 @@ func TestLayout91(t *testing.T) {
 	}
 }
 
-// Wrapping moves the extent name. In the second line of AMQ7467 it is the first token for
-// a short queue manager name and the third for a long one; in AMQ7468 it is the fourth.
+// Line wrapping changes the position of the extent name. In the second line of AMQ7467 it
+// is the first word if the queue manager name is short and the third if it is long; in
+// AMQ7468 it is the fourth.
 func TestWrapping(t *testing.T) {
 	level := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {

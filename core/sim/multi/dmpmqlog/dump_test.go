@@ -183,8 +183,8 @@ func TestHeader(t *testing.T) {
 	}
 }
 
-// With every start and end option, the record sizes add up to the difference between the
-// LSNs.
+// For every start and end option, the sizes of the dumped records add up to the length of
+// the selected LSN range.
 func TestRanges(t *testing.T) {
 	fx := newFixture(t, extents.Linear)
 	for range 40 {

@@ -51,7 +51,8 @@ func TestXTranidIsConsistent(t *testing.T) {
 				t.Errorf("%s has %s", record.kind, xtranid)
 			}
 		}
-		// Start, two messages of two records each, prepare, and commit or backout.
+		// The unit of work has a start record, two records for each of its two messages, a
+		// prepare record, and a commit or backout record.
 		if want := map[bool]int{true: 7, false: 8}[commit]; global != want {
 			t.Errorf("commit %v: %d global records, want %d", commit, global, want)
 		}

@@ -28,7 +28,8 @@ func TestControlFileRoundTrip(t *testing.T) {
 	}
 }
 
-// Open rejects a missing, torn or foreign control file.
+// Open rejects a control file that is missing, torn (partly written) or not that of this
+// log.
 func TestUnusableControlFile(t *testing.T) {
 	for name, tc := range map[string]struct {
 		damage func(t *testing.T, fx *fixture)
@@ -73,8 +74,9 @@ func readControlFile(t *testing.T, fx *fixture) []byte {
 	return b
 }
 
-// If the newest slot is torn, the previous state is used and the newer extents are found
-// by scanning.
+// The control file has two slots that are written in turn. If the newer slot is torn
+// (partly written), the log uses the state in the other and finds the newer extents by
+// scanning its directory.
 func TestOneSlotTorn(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	fx.fillExtents(t, 3)
@@ -148,8 +150,8 @@ func TestFileLength(t *testing.T) {
 	}
 }
 
-// Any content is either rejected as torn or decodes to a state that encodes to the same
-// bytes.
+// Any control file content is either rejected as torn (partly written) or decodes to a
+// state that encodes to the same bytes.
 func FuzzControlFile(f *testing.F) {
 	fx := newFixture(f, linearSettings(Archive, 3, 2))
 	fx.fillExtents(f, 3)

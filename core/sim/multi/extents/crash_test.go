@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// runWorkload exercises a log with writes, archiving, checkpoints and a reduction.
+// runWorkload exercises a log with writes, archiving, checkpoints and a call of Reduce.
 func runWorkload(fx *fixture) error {
 	for step := range 8 {
 		if err := fx.writeRecord(largeRecordSize); err != nil {
@@ -36,8 +36,8 @@ func runWorkload(fx *fixture) error {
 	return nil
 }
 
-// checkListedExtents checks that every started extent exists and that its header matches
-// the list.
+// checkListedExtents checks that every extent that has been written to exists, and that
+// its header matches its entry in the log's extent list.
 func checkListedExtents(t *testing.T, l *Log) {
 	t.Helper()
 	for _, s := range l.Segments() {
@@ -51,8 +51,8 @@ func checkListedExtents(t *testing.T, l *Log) {
 	}
 }
 
-// After a power failure at any operation, all listed extents exist, and the log can be
-// read from the restart point and extended.
+// After a power failure at any disk operation, every extent in the log's extent list
+// exists, the log can be read from the restart point, and new records can be written.
 func TestCrashAtEveryStep(t *testing.T) {
 	tests := map[string]Settings{
 		"circular":  circularSettings(2, 4),

@@ -192,7 +192,7 @@ func (m *testManager) housekeep(t *testing.T, rng *rand.Rand, step int) {
 	}
 }
 
-// prune deletes the superfluous extents, as an administrator would.
+// prune deletes the extents that no recovery needs, as an administrator would.
 func (m *testManager) prune(t *testing.T) {
 	t.Helper()
 	s := m.owner.Status(m.engine.Status().End)

@@ -8,7 +8,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// newClosedLog returns a log that has run the workload and been closed.
+// newClosedLog returns a log that was filled by runWorkload (see crash_test.go) and then
+// closed.
 func newClosedLog(t *testing.T, settings Settings) (*fixture, *crashtest.Disk) {
 	t.Helper()
 	d := crashtest.New()
@@ -132,8 +133,8 @@ func TestMigrationToNewDirectory(t *testing.T) {
 	if err := Migrate(d, logDir, newDir, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got error %v, want fs.ErrExist", err)
 	}
-	// Existing files are kept, including extents without a control file and the log from
-	// before an earlier migration.
+	// Migration keeps the files that already exist, including extents without a control
+	// file and the log from before an earlier migration.
 	fx, d := newClosedLog(t, circularSettings(2, 4))
 	d.Put(newDir+"/active/S0000000.LOG", []byte("kept"))
 	if err := Migrate(d, logDir, newDir, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit); !errors.Is(err, fs.ErrExist) {

@@ -107,7 +107,8 @@ func (m *stateMachine) reduce(t *rapid.T) error {
 	return nil
 }
 
-// deleteExtent deletes a random listed extent other than the newest two.
+// deleteExtent deletes the file of a random extent in the log's extent list, other than
+// the newest two.
 func (m *stateMachine) deleteExtent(t *rapid.T) {
 	list := m.log.Segments()
 	if len(list) < 3 {
@@ -185,8 +186,8 @@ func (m *stateMachine) check(t *rapid.T) {
 	}
 }
 
-// hasStartedExtent reports whether the log has started an extent with its current file
-// counts. Until then it may exceed them.
+// hasStartedExtent reports whether the log has started a new extent since it was opened.
+// Until then it may have more files than its current settings allow.
 func (m *stateMachine) hasStartedExtent() bool { return m.log.started > 0 }
 
 func (m *stateMachine) deletedNames() (names []string) {

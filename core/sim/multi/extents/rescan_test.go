@@ -7,8 +7,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// Restored older extents are listed again at a start, up to the first gap, foreign extent
-// or mismatched header.
+// At a start, the log adds older extents that were restored to its extent list again. It
+// stops at the first one that is missing, belongs to another log or has a header that does
+// not match.
 func TestOlderExtentsAreListedAgain(t *testing.T) {
 	setup := func(t *testing.T) (*fixture, [][]byte) {
 		fx := newFixture(t, linearSettings(Manual, 3, 4))
@@ -67,7 +68,8 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 	}
 }
 
-// With an out-of-date control file, the newer extents are found by scanning.
+// If the control file is out of date, the log finds the newer extents by scanning its
+// directory.
 func TestOutdatedControlFile(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 4))
 	fx.fillExtents(t, 2)

@@ -69,8 +69,9 @@ func (m *testManager) tryStart(t *testing.T) error {
 	return err
 }
 
-// Old data rolls forward over the current linear log if no extent is missing. Current
-// data with an old log is rejected.
+// A queue manager whose data was restored from a backup catches up by replaying the
+// current linear log, provided that no extent is missing. It does not start with current
+// data and a log restored from a backup.
 func TestDataAndLogOfDifferentAges(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
@@ -106,7 +107,8 @@ func TestDataAndLogOfDifferentAges(t *testing.T) {
 	}
 }
 
-// Restored extents are listed again, so that old data can roll forward over them.
+// Extents restored from a backup are added to the log's extent list again, so that restart
+// can replay them to bring older data up to date.
 func TestRollForwardOverRestoredExtents(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
@@ -173,7 +175,8 @@ func TestForeignLog(t *testing.T) {
 	}
 }
 
-// After a change from Manual to Automatic, the log releases the existing extents.
+// After log management changes from Manual to Automatic, the log reuses or deletes the
+// existing extents that no recovery needs.
 func TestManagementChanges(t *testing.T) {
 	rng := rand.New(rand.NewPCG(4, 4))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))

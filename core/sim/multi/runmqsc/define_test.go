@@ -66,8 +66,8 @@ func TestDefine(t *testing.T) {
 	}
 }
 
-// New objects inherit from the default object, and REPLACE resets omitted attributes to
-// it.
+// A new object inherits the attributes of the default object of its type. DEFINE with
+// REPLACE resets omitted attributes to those defaults.
 func TestDefaults(t *testing.T) {
 	fake := newFakeManager("9.4")
 	run(t, fake, "ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) DEFPSIST(YES)", "DEFINE QLOCAL(A) MAXDEPTH(3)")

@@ -106,7 +106,7 @@ func TestStatusBlanks(t *testing.T) {
 	}
 }
 
-// DISPLAY CONN shows the unit of work that holds back the restart point.
+// DISPLAY CONN shows the open unit of work that keeps the restart point from advancing.
 func TestConnections(t *testing.T) {
 	fake := newFakeManager("9.4")
 	fake.connections = []qmgr.Connection{{
@@ -200,7 +200,7 @@ func TestDamaged(t *testing.T) {
 	}
 }
 
-// DISPLAY QMGR ALL in the order of 9.4.2.
+// DISPLAY QMGR ALL prints the attributes in the same order as MQ 9.4.2.
 func TestManagerAll(t *testing.T) {
 	fake := newFakeManager("9.4.2.0")
 	got := run(t, fake, "DISPLAY QMGR ALL")

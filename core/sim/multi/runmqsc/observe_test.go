@@ -69,8 +69,9 @@ func listDir(dir string) ([]byte, error) {
 	return []byte(b.String()), nil
 }
 
-// The agent reads the right log type, management and recovery points from the replies,
-// reports no findings, and deletes only extents older than both points.
+// From the simulated runmqsc replies, the agent reads the right log type, log management
+// and oldest required extents (RECLOG and MEDIALOG). It reports no findings and deletes
+// only extents older than both.
 func TestReadExtents(t *testing.T) {
 	for _, release := range []string{"9.1.0.0", "9.4.2.0"} {
 		sim := newSimManager(t, release, linearLog(extents.Manual))

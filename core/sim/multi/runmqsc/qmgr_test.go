@@ -134,7 +134,8 @@ func TestDefinitionsSurviveCrash(t *testing.T) {
 	sim.mustFail("AMQ8150E", "DEFINE QALIAS(A)")
 }
 
-// Commands reflect messages, units of work and damage.
+// The output of MQSC commands reflects the queue manager's messages, open units of work
+// and damaged objects.
 func TestQueueCommands(t *testing.T) {
 	sim := newSimManager(t, "9.4.0.0", linearLog(extents.Manual))
 	sim.mustRun("DEFINE QLOCAL(A)")
@@ -225,8 +226,8 @@ func (sim *simManager) snapshot() map[string]string {
 	return all
 }
 
-// A suspended queue manager that is opened for inspection responds to DISPLAY, rejects
-// changes and modifies no file.
+// A running queue manager that was suspended (saved to disk) and then opened read-only
+// responds to DISPLAY, rejects changes and modifies no file.
 func TestInspectSuspendedManager(t *testing.T) {
 	sim := newSimManager(t, "9.4.0.0", linearLog(extents.Archive))
 	sim.mustRun("DEFINE QLOCAL(A)")
