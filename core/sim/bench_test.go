@@ -54,7 +54,8 @@ func BenchmarkTenNights(b *testing.B) {
 const (
 	// backlogSize is the number of receivers in a journal that was never cleaned up.
 	backlogSize = 10_000
-	// deleteBatchSize is the number of deletions that one ledger intent covers.
+	// deleteBatchSize is the number of deletions that are forced to disk together. It
+	// imitates the agent, which deletes in batches.
 	deleteBatchSize = 256
 )
 
@@ -86,9 +87,9 @@ func must(tb testing.TB, err error) {
 }
 
 // BenchmarkDeleteTenThousand deletes 10,000 receivers with DLTJRNRCV, oldest first,
-// forcing in batches. For comparison it times find deleting the same files on the same
-// file system, and reading the journal to make a retention decision. Metrics are medians
-// over all iterations.
+// forcing the deletions to disk in batches. For comparison it also times two other
+// things: the find program deleting the same files on the same file system, and reading
+// the journal to make a retention decision. Metrics are medians over all iterations.
 //
 //	go test ./core/sim -run xxx -bench DeleteTenThousand -benchtime 5x
 func BenchmarkDeleteTenThousand(b *testing.B) {

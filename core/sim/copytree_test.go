@@ -29,7 +29,7 @@ func TestCopyAndReplaceTree(t *testing.T) {
 	must(os.WriteFile(filepath.Join(from, "queues", "A", "q"), []byte("messages"), 0o600))
 	must(copyTree(from, to))
 	if err := copyTree(from, to); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("over another copy: %v", err)
+		t.Errorf("copy to an existing directory: %v, want ErrExist", err)
 	}
 	must(os.WriteFile(filepath.Join(from, "queues", "A", "q"), []byte("newer"), 0o600))
 	must(os.WriteFile(filepath.Join(from, "queues", "late"), nil, 0o600))

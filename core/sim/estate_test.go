@@ -19,8 +19,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// newIBMiEstate creates a closed estate in the Berlin time zone with one queue manager,
-// ORDERS by default, and returns its directory.
+// newIBMiEstate creates an estate (a directory of simulated systems) with one IBM i queue
+// manager, ORDERS by default. It closes the estate and returns its directory. start is
+// the simulated time in Berlin.
 func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "estate")
@@ -205,10 +206,14 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The context is canceled at its 1,501st check, which is partway through the ten
+	// hours.
 	if _, err := interrupted.Advance(&countdownContext{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
 		t.Fatalf("Advance was not interrupted: %v", err)
 	}
 	interrupted.Abandon()
+	// While Advance runs, estate.json holds the start (Now) and the end (Until) of the
+	// current time step.
 	var saved struct{ Now, Until time.Time }
 	content, err := fsys.ReadAll(fsys.Dir(dir), "estate.json")
 	if err == nil {
@@ -305,6 +310,7 @@ func TestOpenRejectsInvalidState(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Each edit replaces the first string with the second in estate.json.
 	edits := map[string][2]string{
 		"no zone": {`"Europe/Berlin"`, `""`}, "local zone": {`"Europe/Berlin"`, `"Local"`}, "platform": {`"ibmi"`, `"zos"`},
 		"path traversal": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "year out of range": {`"now": "2026`, `"now": "2326`},
@@ -351,8 +357,9 @@ func TestManagerNamesAreUnique(t *testing.T) {
 	})
 }
 
-// The ASP limit must never be lifted on disk, even temporarily for the simulator's own
-// files, because the process can be killed at any time.
+// The "asp" fault limits the capacity of the auxiliary storage pool (ASP), the disk space
+// of an IBM i system. The simulator must never remove that limit from its saved state,
+// even temporarily to write its own files, because the process can be killed at any time.
 func TestASPLimitSurvivesCrash(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {

@@ -29,23 +29,23 @@ func TestHousekeepingPreservesRecovery(t *testing.T) {
 	deleted := 0
 	rapid.Check(t, func(rt *rapid.T) {
 		profile := rapid.SampledFrom(workload.Profiles()).Draw(rt, "profile")
-		p, err := workload.BundledProfile(profile)
+		settings, err := workload.BundledProfile(profile)
 		if err != nil {
 			rt.Fatal(err)
 		}
-		p.Messages.Persistent, p.Messages.NonPersistent = min(p.Messages.Persistent, 3000), min(p.Messages.NonPersistent, 300)
-		for i := range p.Queues {
-			p.Queues[i].MinDepth = min(p.Queues[i].MinDepth, 500)
+		settings.Messages.Persistent, settings.Messages.NonPersistent = min(settings.Messages.Persistent, 3000), min(settings.Messages.NonPersistent, 300)
+		for i := range settings.Queues {
+			settings.Queues[i].MinDepth = min(settings.Queues[i].MinDepth, 500)
 		}
 		start := rapid.SampledFrom([]string{"2026-03-27 06:00:00", "2026-10-23 06:00:00", "2026-06-01 21:00:00"}).Draw(rt, "start")
-		first := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
-		dir := newIBMiEstate(t, qmgr.Spec{Threshold: 256, FirstReceiver: first}, start)
+		firstReceiver := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
+		dir := newIBMiEstate(t, qmgr.Spec{Threshold: 256, FirstReceiver: firstReceiver}, start)
 		e, err := sim.Open(t.Context(), dir)
 		if err != nil {
 			rt.Fatal(err)
 		}
 		run := &nightlyRun{rt: rt, t: t, estate: e}
-		run.must(e.SetWorkload("ORDERS", p, rapid.Uint64().Draw(rt, "seed")))
+		run.must(e.SetWorkload("ORDERS", settings, rapid.Uint64().Draw(rt, "seed")))
 		for range nights {
 			run.simulateDay()
 			deleted += run.deleteEligible()
@@ -85,8 +85,8 @@ func (n *nightlyRun) runCL(commands ...string) {
 
 // simulateDay advances time, with random operator actions and crashes in between.
 func (n *nightlyRun) simulateDay() {
-	const images = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
-	const change = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
+	const recordImages = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
+	const attachNewReceiver = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
 	for range rapid.IntRange(1, 4).Draw(n.rt, "stretches") {
 		hours := rapid.IntRange(1, 14).Draw(n.rt, "hours")
 		if _, err := n.estate.Advance(n.t.Context(), time.Duration(hours)*time.Hour, nil); err != nil {
@@ -94,11 +94,11 @@ func (n *nightlyRun) simulateDay() {
 		}
 		switch rapid.IntRange(0, 6).Draw(n.rt, "event") {
 		case 0:
-			n.runCL(change, images)
+			n.runCL(attachNewReceiver, recordImages)
 		case 1:
-			n.runCL(images)
+			n.runCL(recordImages)
 		case 2:
-			n.runCL(change)
+			n.runCL(attachNewReceiver)
 		case 3:
 			n.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)")
 		case 4:
@@ -177,8 +177,8 @@ func (n *nightlyRun) persistentMessages() map[string][]string {
 	return all
 }
 
-// estateQuerier queries an estate, and returns empty responses to queries that the agent
-// would serve.
+// estateQuerier queries an estate. For data that only the agent has, such as holds, it
+// returns empty responses.
 type estateQuerier struct{ *sim.Estate }
 
 func (e estateQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {

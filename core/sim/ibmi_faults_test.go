@@ -42,8 +42,8 @@ type ibmiFixture struct {
 	estate *sim.Estate
 }
 
-// expectCL runs a CL command. It must fail with the message id, or succeed if id is
-// empty.
+// expectCL runs a CL command. If id is empty, the command must succeed. Otherwise it must
+// fail with that message ID, or wait for a reply to the inquiry message with that ID.
 func (f *ibmiFixture) expectCL(id, text string) {
 	f.Helper()
 	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.NewJob(), text)
@@ -80,7 +80,9 @@ func (f *ibmiFixture) put(size int) error {
 	return err
 }
 
-// Every IBM i fault has an externally visible effect.
+// Every IBM i fault has an externally visible effect. The cases are keyed by fault name.
+// Each holds the fault's arguments and a check that runs after the fault was injected;
+// prepareFault sets up the initial state.
 func TestIBMiFaults(t *testing.T) {
 	cases := map[string][]ibmiFaultCase{
 		"crash": {{nil, func(f *ibmiFixture) {
@@ -94,6 +96,7 @@ func TestIBMiFaults(t *testing.T) {
 				f.Errorf("status after the IPL: %+v", got)
 			}
 			f.expectCL("", startManager)
+			// The IPL attaches a new receiver, whose sequence numbers start again at 1.
 			f.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,")
 		}}},
 		"damage": {{[]string{"APP.ORDERS"}, func(f *ibmiFixture) {
@@ -243,7 +246,8 @@ func TestUnknownFaultOrManager(t *testing.T) {
 	})
 }
 
-// prepareFault sets up the state that the named fault needs.
+// prepareFault creates the queue APP.ORDERS and attaches receiver AMQA000001. It then
+// sets up any further state that the named fault needs; name may be empty.
 func prepareFault(t *testing.T, e *sim.Estate, name string) {
 	t.Helper()
 	commands := []string{"CRTMQMQ QNAME(APP.ORDERS) QTYPE(*LCL) MQMNAME(ORDERS)", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"}

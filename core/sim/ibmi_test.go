@@ -23,6 +23,8 @@ import (
 )
 
 func TestCLParametersTakeEffect(t *testing.T) {
+	// wantMediaPoint returns a check that restarts the queue manager and expects its
+	// media recovery point in the given receiver.
 	wantMediaPoint := func(want string) func(*ibmiFixture) {
 		return func(f *ibmiFixture) {
 			f.expectCL("", startManager)
@@ -40,6 +42,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 	}
 	const openUnit, exitVeto = "open-unit", "exit-veto"
 	for name, c := range map[string]struct {
+		// the name and arguments of a fault to inject before the command; may be nil
 		fault   []string
 		command string
 		check   func(*ibmiFixture)
@@ -58,6 +61,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 			if err := f.put(10); err != nil {
 				f.Error(err)
 			}
+			// The new receiver's sequence numbers start again at 1.
 			f.expectResponse(mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_RECEIVER_NAME='AMQA000002'", ",1,1,")
 		}},
 	} {
@@ -90,6 +94,7 @@ func TestWorkloadWhileJournalingIsStopped(t *testing.T) {
 			t.Fatal(err)
 		}
 		advance(t, e, time.Hour)
+		// Raise the sequence number to the journal's maximum, which stops journaling.
 		if _, err := e.InjectFault(t.Context(), "ORDERS", "sequence", "2147483136"); err != nil {
 			t.Fatal(err)
 		}
@@ -217,7 +222,8 @@ func errText(err error) string {
 	return err.Error()
 }
 
-// deleteDeferred deletes a receiver without forcing the deletion.
+// deleteDeferred deletes the receiver with the given number, without forcing the deletion
+// to disk.
 func deleteDeferred(t *testing.T, e *sim.Estate, job *os400.Job, receiver int) {
 	t.Helper()
 	_, err := e.CLDeferred(t.Context(), "ORDERS", job, fmt.Sprintf("DLTJRNRCV JRNRCV(QMORDERS/AMQA%06d) DLTOPT(*IGNINQMSG)", receiver))
@@ -233,8 +239,9 @@ func oldestReceiver(t *testing.T, e *sim.Estate) string {
 	return rows[1][slices.Index(rows[0], "JOURNAL_RECEIVER_NAME")]
 }
 
-// After the process dies, forced deletions persist and the others are undone. Any durable
-// command also forces earlier deletions. The clock never goes back.
+// A deferred deletion becomes durable only when it is forced to disk, either by Force or
+// by any later command that is not deferred. After the process dies, forced deletions
+// persist and the others are undone. The clock never goes back.
 func TestDeferredDeletesAfterCrash(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -271,15 +278,15 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 				t.Fatalf("oldest receiver = %s", got)
 			}
 			must(t, c.beforeCrash(e))
-			beforeCrash := e.Now()
+			crashTime := e.Now()
 			e.Abandon()
 			reopened, err := sim.Open(t.Context(), dir)
 			must(t, err)
 			if got := oldestReceiver(t, reopened); got != c.want {
 				t.Errorf("oldest receiver after the crash = %s", got)
 			}
-			if reopened.Now().Before(beforeCrash) {
-				t.Errorf("the clock went back from %s to %s", beforeCrash, reopened.Now())
+			if reopened.Now().Before(crashTime) {
+				t.Errorf("the clock went back from %s to %s", crashTime, reopened.Now())
 			}
 			must(t, reopened.Close(t.Context()))
 		})
@@ -287,7 +294,7 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 }
 
 // Close forces deferred deletions and does not advance the clock.
-func TestCloseForces(t *testing.T) {
+func TestCloseForcesDeferredDeletes(t *testing.T) {
 	dir := t.TempDir()
 	createBacklog(t, dir, 3)
 	var closed time.Time

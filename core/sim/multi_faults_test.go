@@ -19,7 +19,9 @@ type multiFaultCase struct {
 	check func(multiFixture)
 }
 
-// Every Multiplatforms fault has an externally visible effect.
+// Every Multiplatforms fault has an externally visible effect. The cases are keyed by
+// fault name. Each holds the fault's arguments and a check that runs after the fault was
+// injected. Before the fault, queue manager QM1 has one persistent message on queue A.
 func TestMultiFaults(t *testing.T) {
 	recoverQueue := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "A"}
 	cases := map[string][]multiFaultCase{
@@ -163,9 +165,9 @@ func TestMultiFaults(t *testing.T) {
 func (m multiFixture) prepareFault(name string, args []string) {
 	m.Helper()
 	switch name {
-	case "lose-file": // the queue has a file only after it has been hardened
+	case "lose-file": // the queue has a file only after it has been written to disk
 		m.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "A")
-	case "lose-extent", "flip-byte": // move on so that the extent is no longer being written
+	case "lose-extent", "flip-byte": // switch to the next extent, so that S0000000.LOG is no longer being written
 		m.runWithInput("RESET QMGR TYPE(ADVANCELOG)\n", "runmqsc", "QM1")
 	case "end-unit": // replace the first argument with the new unit's number
 		result, err := m.estate.InjectFault(m.Context(), "QM1", "open-unit", "A")
@@ -203,7 +205,7 @@ func TestBackupAndRestore(t *testing.T) {
 	withEstate(t, dir, func(e *sim.Estate) {
 		m := multiFixture{t, e}
 		m.runWithInput("DEFINE QLOCAL(A) MAXMSGL(4194304)\n", "runmqsc", "QM1")
-		put := func(n int) {
+		putMessages := func(n int) {
 			t.Helper()
 			for range n {
 				if err := m.put(50_000); err != nil {
@@ -219,7 +221,7 @@ func TestBackupAndRestore(t *testing.T) {
 			}
 			m.mustRun("endmqm", "-i", "QM1")
 		}
-		put(3)
+		putMessages(3)
 		if _, err := e.InjectFault(t.Context(), "QM1", "backup", backup); err == nil {
 			t.Error("backup of a running queue manager succeeded")
 		}
@@ -229,7 +231,7 @@ func TestBackupAndRestore(t *testing.T) {
 			t.Error("backup overwrote an existing one")
 		}
 		m.mustRun("strmqm", "QM1")
-		put(20) // over several extents
+		putMessages(20) // over several extents
 		m.mustRun("endmqm", "-i", "QM1")
 		m.injectFault("restore", backup, "data")
 		checkDepthAfterStart(23)

@@ -188,7 +188,7 @@ func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 		t.Error(err)
 	}
 	if diff := cmp.Diff(before, snapshotFiles(t, dir)); diff != "" {
-		t.Errorf("changed:\n%s", diff)
+		t.Errorf("files changed in a read-only estate:\n%s", diff)
 	}
 }
 
@@ -227,6 +227,8 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The context is canceled at its 1,501st check, which is partway through the ten
+	// hours.
 	if _, err := interrupted.Advance(&countdownContext{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
 		t.Fatalf("Advance was not interrupted: %v", err)
 	}
@@ -386,8 +388,8 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 	})
 }
 
-// The queue manager in a control command selects the system. If the command names none,
-// or an unknown one, the choice is ambiguous.
+// The queue manager named in a control command selects the system that runs it. If the
+// command names no queue manager, or an unknown one, the choice is ambiguous.
 func TestHostForCommand(t *testing.T) {
 	dir := newTwoHostEstate(t)
 	e, err := sim.OpenReadOnly(t.Context(), dir)
@@ -395,6 +397,8 @@ func TestHostForCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close(context.WithoutCancel(t.Context())) }()
+	// Each command maps to the system it must select. An empty string means that the
+	// choice is ambiguous, which is a usage error.
 	for command, want := range map[string]string{
 		"rcdmqimg -m QM1 -t all *": "SYS1", "rcrmqobj -m QM3 -t qlocal QM1": "SYS2", "strmqm QM3": "SYS2", "endmqm -i QM2": "SYS1",
 		"runmqsc -e QM3": "SYS2", "dspmq -m QM3 -o status": "SYS2", "dspmqinf QM3": "SYS2", "dmpmqlog -b -mQM3": "SYS2", "bin/strmqm QM3": "SYS2",

@@ -9,6 +9,7 @@ import (
 )
 
 // nopManager is a queue manager that does nothing, so that only the workload is measured.
+// It also serves as its own unit of work.
 type nopManager struct{ number uint64 }
 
 func (n *nopManager) Now() time.Time                                    { return monday }

@@ -27,6 +27,7 @@ func (p *platform) Segments() []wal.Segment { return p.segments }
 func (p *platform) Open(name string) (wal.Source, error) { return p.disk.Open(name) }
 
 func (p *platform) NextSegment(context.Context) (wal.Layout, error) {
+	// Add a segment, unless the last one was requested but never started.
 	if n := len(p.segments); n == 0 || p.segments[n-1].Start != 0 {
 		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", n)})
 	}
@@ -89,6 +90,7 @@ func (m manager) Unit(number uint64) (workload.Unit, error) {
 
 func (m manager) Force(ctx context.Context) error { return m.engine.Force(ctx, 0) }
 
+// unit adapts an engine's unit of work to workload.Unit.
 type unit struct{ *engine.Unit }
 
 func (u unit) Number() uint64 { return u.ID() }
@@ -121,11 +123,12 @@ func Example() {
 	profile, err := workload.BundledProfile("quiet")
 	check(err)
 	profile.Long = workload.LongUnits{PerDay: 40, MeanDuration: workload.Duration(5 * time.Hour)}
-	s := workload.New(profile, 42, monday)
-	first, err := s.Run(ctx, manager{e, p}, monday.Add(15*time.Hour), p.setClock)
+	// 42 is the random seed.
+	state := workload.New(profile, 42, monday)
+	first, err := state.Run(ctx, manager{e, p}, monday.Add(15*time.Hour), p.setClock)
 	check(err)
-	open := len(e.Units())
-	saved, err := json.Marshal(s) // for the next command
+	openUnits := len(e.Units())
+	saved, err := json.Marshal(state) // for the next command
 	check(err)
 
 	p.disk.Crash()
@@ -133,12 +136,12 @@ func Example() {
 	e, _, err = engine.Start(ctx, p, opts)
 	check(err)
 
-	check(json.Unmarshal(saved, s))
-	second, err := s.Run(ctx, manager{e, p}, monday.AddDate(0, 0, 2), p.setClock)
+	check(json.Unmarshal(saved, state))
+	second, err := state.Run(ctx, manager{e, p}, monday.AddDate(0, 0, 2), p.setClock)
 	check(err)
 	fmt.Println("persistent messages:", first.Persistent > 100, second.Persistent > 100)
 	fmt.Println("failures:", len(first.Failures)+len(second.Failures))
-	fmt.Println("open units of work were lost:", open > 0 && second.LongLost == open)
+	fmt.Println("open units of work were lost:", openUnits > 0 && second.LongLost == openUnits)
 	fmt.Println("segments:", len(p.segments) > 2)
 	check(e.End(ctx))
 

@@ -30,8 +30,9 @@ type fakeManager struct {
 }
 
 type fakeUnit struct {
-	manager  *fakeManager
-	number   uint64
+	manager *fakeManager
+	number  uint64
+	// messages put and got in this unit, by queue
 	put, got map[string]int
 	prepared bool
 	began    time.Time
@@ -199,6 +200,8 @@ func (u *fakeUnit) end(operation string, commit bool) error {
 	return nil
 }
 
+// finish ends the unit. A commit adds its puts to the queue depths; a backout returns the
+// messages that it got.
 func (u *fakeUnit) finish(commit bool) {
 	counts := u.got
 	if commit {

@@ -57,6 +57,9 @@ func TestBundledProfileValues(t *testing.T) {
 	}
 }
 
+// Each case changes the valid "office" profile. want is the exact error text, or empty if
+// the profile stays valid. Errors name fields by their JSON keys, which can differ from
+// the Go names: "alone" is NoSyncpoint, for example.
 func TestValidate(t *testing.T) {
 	cases := []struct {
 		change func(*Profile)
@@ -108,6 +111,8 @@ func TestValidate(t *testing.T) {
 	}
 }
 
+// Each case replaces old with new in a valid profile, and expects an error that contains
+// want.
 func TestParseErrors(t *testing.T) {
 	content, err := bundled.ReadFile("profiles/quiet.json")
 	if err != nil {

@@ -13,6 +13,8 @@ func TestBodyGenerator(t *testing.T) {
 			t.Errorf("size %d: %q", size, body[:min(size, 100)])
 		}
 	}
+	// A body consists of Marker, the message number (here 98765) and filler text, cut to
+	// the requested size (here 60 bytes).
 	if got, want := string(b.generate(98765, 60)), "mqhk-sim-message 000000098765 plication had to say, and nobo"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -16,7 +16,8 @@ func messagesOnly(p Profile) Profile {
 	return p
 }
 
-// countPuts runs a workload and counts its puts, grouped by key.
+// countPuts runs a workload and counts its puts, grouped by the result of calling key
+// with the time of each put.
 func countPuts[K comparable](t *testing.T, p Profile, from, until time.Time, key func(time.Time) K) map[K]float64 {
 	t.Helper()
 	m := newFakeManager(t, from.Location())
@@ -37,7 +38,7 @@ func checkNear(t *testing.T, label any, got, want, tolerance float64) {
 func TestHourlyWeights(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "office"))
 	p.Messages = Messages{Persistent: 60000, NonPersistent: 20000}
-	p.UnitSize = Distribution{1, 3, 20}
+	p.UnitSize = Distribution{Min: 1, Typical: 3, Max: 20}
 	p.Hours[12] = 0
 	monday := time.Date(2026, 6, 1, 0, 0, 0, 0, berlin(t))
 	const days = 5
@@ -49,6 +50,7 @@ func TestHourlyWeights(t *testing.T) {
 	total := 0.0
 	for hour, w := range p.Hours {
 		want := 80000 * days * w / sum
+		// The tolerance is wider for hours with few messages, where chance matters more.
 		checkNear(t, hour, counts[hour], want, 0.04+5/math.Sqrt(want+1))
 		total += counts[hour]
 	}
@@ -60,6 +62,7 @@ func TestWeekend(t *testing.T) {
 	p.Weekend = 0.25
 	friday := time.Date(2026, 6, 5, 0, 0, 0, 0, time.UTC)
 	counts := countPuts(t, p, friday, friday.AddDate(0, 0, 4), time.Time.Weekday)
+	// The office profile has 30000 messages on a weekday.
 	checkNear(t, "Friday", counts[time.Friday], 30000, 0.05)
 	checkNear(t, "Saturday", counts[time.Saturday], 7500, 0.08)
 	checkNear(t, "Sunday", counts[time.Sunday], 7500, 0.08)
@@ -84,8 +87,9 @@ func TestDaylightSaving(t *testing.T) {
 	// The profile has 30000 messages a day, and the hourly weights add up to 28.
 	perHour := 30000.0 / 28
 	cases := []struct {
-		day       time.Time
-		hours     int
+		day   time.Time
+		hours int
+		// expected puts between 02:00 and 03:00 local time
 		wantAtTwo float64
 	}{
 		{time.Date(2026, 3, 29, 0, 0, 0, 0, zone), 23, 0},
@@ -156,6 +160,7 @@ func TestSizes(t *testing.T) {
 
 func TestDistribution(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
+	// Each distribution is {Min, Typical, Max}.
 	for _, dist := range []Distribution{{1, 1, 1}, {1, 1, 10}, {10, 10, 10}, {1, 10, 10}, {1, 2, 50}, {20, 200, 2000}} {
 		sum := 0
 		for range 200000 {

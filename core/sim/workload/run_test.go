@@ -17,6 +17,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
+// The "deep" profile keeps at least 20000 messages on queue ARCHIVE. The workload fills
+// the queue at the start, and again after messages are removed.
 func TestMinDepth(t *testing.T) {
 	profile := mustProfile(t, "deep")
 	manager := newFakeManager(t, time.UTC)
@@ -39,9 +41,11 @@ func TestMinDepth(t *testing.T) {
 	}
 }
 
-// Despite backouts, the scheduled gets match the messages on the queues exactly.
+// The workload schedules a later get for every message that it puts. Even with backouts,
+// the number of scheduled gets must equal the number of messages on the queues.
 func TestEveryPutSchedulesGet(t *testing.T) {
 	profile := eventfulProfile(t)
+	// drop ARCHIVE, whose minimum depth keeps messages that have no scheduled get
 	profile.Queues = profile.Queues[:3]
 	manager := newFakeManager(t, time.UTC)
 	state := New(profile, 1, monday)
@@ -65,6 +69,8 @@ func TestEveryPutSchedulesGet(t *testing.T) {
 	}
 }
 
+// Long units of work stay open for hours, and some are then left in doubt. The workload
+// must track every open one and eventually end it.
 func TestLongUnits(t *testing.T) {
 	profile := messagesOnly(mustProfile(t, "quiet"))
 	profile.Long = LongUnits{PerDay: 24, MeanDuration: Duration(4 * time.Hour), InDoubt: 0.5, MeanInDoubt: Duration(6 * time.Hour)}
@@ -97,22 +103,22 @@ func TestLongUnits(t *testing.T) {
 
 // Failed operations are counted and do not affect later work.
 func TestFailures(t *testing.T) {
-	full := errors.New("the queue is full (2053)")
+	errQueueFull := errors.New("the queue is full (2053)")
 	for _, operation := range []string{"define", "begin", "put", "get", "commit", "backout", "prepare", "force"} {
 		t.Run(operation, func(t *testing.T) {
 			profile := eventfulProfile(t)
 			profile.Backouts = 0.2
 			manager := newFakeManager(t, time.UTC)
 			state := New(profile, 1, monday)
-			failing, n := true, 0
+			failing, calls := true, 0
 			manager.inject = func(op, _ string) error {
-				if n++; failing && op == operation && (n%3 == 0 || op == "define") {
-					return fmt.Errorf("try %d: %w", n, full)
+				if calls++; failing && op == operation && (calls%3 == 0 || op == "define") {
+					return fmt.Errorf("try %d: %w", calls, errQueueFull)
 				}
 				return nil
 			}
 			report := mustRun(t, state, manager, monday.AddDate(0, 0, 1))
-			if len(report.Failures) == 0 || !strings.Contains(report.Failures[0].FirstError, full.Error()) {
+			if len(report.Failures) == 0 || !strings.Contains(report.Failures[0].FirstError, errQueueFull.Error()) {
 				t.Fatalf("report lacks the injected failure: %+v", report)
 			}
 			for _, f := range report.Failures {
@@ -136,10 +142,10 @@ func TestResumeAfterQueueManagerStops(t *testing.T) {
 		t.Run(operation, func(t *testing.T) {
 			manager := newFakeManager(t, time.UTC)
 			state := New(eventfulProfile(t), 1, monday)
-			down, n := true, 0
+			down, calls := true, 0
 			manager.inject = func(op, _ string) error {
 				if op == operation && down {
-					if n++; n > 5 || op == "prepare" {
+					if calls++; calls > 5 || op == "prepare" {
 						return fmt.Errorf("no more: %w", engine.ErrStopped)
 					}
 				}
@@ -177,10 +183,10 @@ func TestCancelled(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		manager := newFakeManager(t, time.UTC)
 		state := New(eventfulProfile(t), uint64(seed), monday)
-		n := 0
+		calls := 0
 		manager.inject = func(string, string) error {
 			// Each seed cancels at a different point.
-			if n++; n >= seed*50 {
+			if calls++; calls >= seed*50 {
 				cancel()
 			}
 			return nil
@@ -199,15 +205,15 @@ func TestCancelled(t *testing.T) {
 }
 
 func TestClockFails(t *testing.T) {
-	broken := errors.New("the clock is broken")
+	errClock := errors.New("the clock is broken")
 	state := New(mustProfile(t, "quiet"), 1, monday)
-	_, err := state.Run(t.Context(), newFakeManager(t, time.UTC), monday.AddDate(0, 0, 1), func(time.Time) error { return broken })
-	if !errors.Is(err, broken) {
+	_, err := state.Run(t.Context(), newFakeManager(t, time.UTC), monday.AddDate(0, 0, 1), func(time.Time) error { return errClock })
+	if !errors.Is(err, errClock) {
 		t.Error(err)
 	}
 }
 
-// reload returns s after a round trip through JSON.
+// reload returns a copy of state made by encoding it as JSON and decoding it again.
 func reload(t *rapid.T, state *State) *State {
 	content, err := json.Marshal(state)
 	if err != nil {
@@ -263,7 +269,8 @@ func TestSplitRunsMatchSingleRun(t *testing.T) {
 	})
 }
 
-// The ten days include a daylight saving change.
+// Running ten days hour by hour makes the same calls as running them at once. The ten
+// days include a daylight saving change.
 func TestHourlyRunsMatchSingleRun(t *testing.T) {
 	zone := berlin(t)
 	from := time.Date(2026, 3, 20, 0, 0, 0, 0, zone)
@@ -282,6 +289,8 @@ func TestHourlyRunsMatchSingleRun(t *testing.T) {
 	}
 }
 
+// Running from one event to the next, as reported by State.Next, makes the same calls as
+// a single run.
 func TestRunsDrivenByNextMatchSingleRun(t *testing.T) {
 	zone := time.UTC
 	profile := eventfulProfile(t)

@@ -23,14 +23,16 @@ const (
 type backup struct {
 	Member     string // whose log holds the image
 	Start, End uint64 // RBAs
-	// LRSN is the start of the backup minus EXCLINT. The image holds messages
-	// that were put before it.
+	// LRSN is the start of the backup minus the exclusion interval (EXCLINT). The image,
+	// which is the copy of the messages that the backup writes to the log, holds the
+	// messages put before this LRSN.
 	LRSN  uint64
 	Ended time.Time // when it is due, while in progress
 	Bytes int64
 }
 
-// startBackup starts the backup task of a member.
+// startBackup starts a backup of the structure on member m. exclude is the EXCLINT
+// parameter.
 func (s *structure) startBackup(m *member, exclude time.Duration) error {
 	begin := record{kind: backupRecord, structure: s.Name}
 	if err := m.log.append(&begin); err != nil {
@@ -117,7 +119,7 @@ func (s *structure) writeImage(m *member, task *backup) error {
 	}
 	for _, u := range g.unitsUsing(s) {
 		if u.InDoubt {
-			r := u.prepareRecord(imagePrepareRecord)
+			r := u.newPrepareRecord(imagePrepareRecord)
 			r.structure = s.Name
 			if err := m.log.append(r); err != nil {
 				return err

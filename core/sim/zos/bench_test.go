@@ -15,6 +15,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// logBytes returns the total log written by the named members, or by all members if none
+// is named.
 func (f *fixture) logBytes(members ...string) (n int64) {
 	for _, m := range f.Status().Members {
 		if len(members) == 0 || slices.Contains(members, m.Name) {
@@ -24,8 +26,9 @@ func (f *fixture) logBytes(members ...string) (n int64) {
 	return n
 }
 
-// recover fails structures, recovers them in one command and returns the log bytes read.
-func (f *fixture) recover(names ...string) int64 {
+// failAndRecover fails the named structures, recovers them with one RECOVER command and
+// returns the number of log bytes that the command read.
+func (f *fixture) failAndRecover(names ...string) int64 {
 	f.t.Helper()
 	for _, name := range names {
 		f.check(f.FailStructure(name))
@@ -35,6 +38,8 @@ func (f *fixture) recover(names ...string) int64 {
 	return f.Status().RecoveryBytes - before
 }
 
+// exchanger holds the methods that units of work of this package and of package engine
+// have in common.
 type exchanger interface {
 	Get(context.Context, string) (engine.Message, error)
 	Commit(context.Context) error
@@ -59,8 +64,9 @@ func exchange(tb testing.TB, u exchanger, queue string, put func(engine.Message)
 	}
 }
 
-// fill writes at least total bytes to the members' logs.
-func (f *fixture) fill(total int64, queues ...string) {
+// generateLog puts and gets messages on the given queues until the members' logs have
+// grown by at least total bytes.
+func (f *fixture) generateLog(total int64, queues ...string) {
 	f.t.Helper()
 	for i, end := 0, f.logBytes()+total; f.logBytes() < end; i++ {
 		u, err := f.Connect(f.Spec.Name).Begin("BENCH")
@@ -70,8 +76,10 @@ func (f *fixture) fill(total int64, queues ...string) {
 	}
 }
 
-// recoverEightStructures returns the log read by one RECOVER of eight structures and by
-// eight commands, each divided by the log written since the backups began.
+// recoverEightStructures measures how much log is read to recover eight structures, first
+// with one RECOVER command and then with one command each. Both results are multiples of
+// the log written since the backups began, so 1 is the ideal. logSize is the size of an
+// active log, and traffic is the number of log bytes to write after the backups.
 func recoverEightStructures(tb testing.TB, logSize, traffic int64) (together, separately float64) {
 	spec := smallSpec()
 	spec.LogSize = logSize
@@ -82,27 +90,29 @@ func recoverEightStructures(tb testing.TB, logSize, traffic int64) (together, se
 		r.mustRun("QM01", "DEFINE CFSTRUCT("+names[i]+") RECOVER(YES)")
 		r.mustRun("QM01", "DEFINE QLOCAL("+names[i]+") QSGDISP(SHARED) CFSTRUCT("+names[i]+")")
 	}
-	r.fill(traffic/5, names...)
+	r.generateLog(traffic/5, names...)
 	before := r.logBytes()
 	r.backUp()
-	r.fill(traffic, names...)
+	r.generateLog(traffic, names...)
 	required := float64(r.logBytes() - before)
-	together = float64(r.recover(names...)) / required
+	together = float64(r.failAndRecover(names...)) / required
 	for _, name := range names {
-		separately += float64(r.recover(name)) / required
+		separately += float64(r.failAndRecover(name)) / required
 	}
 	return together, separately
 }
 
 func TestOneRecoverReadsTheLogOnce(t *testing.T) {
-	if together, separately := recoverEightStructures(t, 64<<10, 8<<20); together < 1 || together > 1.05 || separately < 8 {
+	const logSize, traffic = 64 << 10, 8 << 20
+	if together, separately := recoverEightStructures(t, logSize, traffic); together < 1 || together > 1.05 || separately < 8 {
 		t.Errorf("one command read %.3f times the required log, eight commands %.3f times", together, separately)
 	}
 }
 
 func BenchmarkRecoverEightStructures(b *testing.B) {
 	for b.Loop() {
-		together, separately := recoverEightStructures(b, 2<<20, 128<<20)
+		const logSize, traffic = 2 << 20, 128 << 20
+		together, separately := recoverEightStructures(b, logSize, traffic)
 		b.ReportMetric(together, "one-command/required")
 		b.ReportMetric(separately, "eight-commands/required")
 	}
@@ -139,11 +149,11 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	spec := smallSpec()
 	spec.LogSize = segment
 	r := newFixture(b, spec)
-	r.fill(total, "Q")
+	r.generateLog(total, "Q")
 
-	owner := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segment}
-	opts := engine.Options{Disk: owner.disk, Dir: "qm"}
-	e, err := engine.Create(b.Context(), owner, opts, wal.ID{1})
+	platform := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segment}
+	opts := engine.Options{Disk: platform.disk, Dir: "qm"}
+	e, err := engine.Create(b.Context(), platform, opts, wal.ID{1})
 	r.check(err)
 	r.check(e.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "Q"}, nil))
 	for e.Status().Log.Bytes < total {
@@ -153,31 +163,32 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	}
 	replayed := float64(e.Status().End)
 	r.check(e.Crash())
-	names, err := owner.disk.List("qm")
+	names, err := platform.disk.List("qm")
 	r.check(err)
-	control, err := fsys.ReadAll(owner.disk, "qm/control")
+	control, err := fsys.ReadAll(platform.disk, "qm/control")
 	r.check(err)
 
 	var merges, restarts, ratios []float64
 	for b.Loop() {
 		for range 11 {
 			began := time.Now()
-			merge := float64(r.recover(DefaultStructure)) / time.Since(began).Seconds()
+			merge := float64(r.failAndRecover(DefaultStructure)) / time.Since(began).Seconds()
 			began = time.Now()
-			e, done, err := engine.Start(b.Context(), owner, opts)
+			e, startReport, err := engine.Start(b.Context(), platform, opts)
 			restart := replayed / time.Since(began).Seconds()
-			if r.check(err); done.From.LSN > 1000 {
-				b.Fatalf("the restart began at %v", done.From)
+			if r.check(err); startReport.From.LSN > 1000 {
+				b.Fatalf("the restart began at %v", startReport.From)
 			}
 			merges, restarts, ratios = append(merges, merge/1e6), append(restarts, restart/1e6), append(ratios, merge/restart)
 
-			// Undo the restart's checkpoint.
-			r.check(errors.Join(e.Crash(), fsys.Replace(owner.disk, "qm/control", control)))
-			now, err := owner.disk.List("qm")
+			// Undo the checkpoint that the restart took, so that the next restart replays
+			// the whole log again.
+			r.check(errors.Join(e.Crash(), fsys.Replace(platform.disk, "qm/control", control)))
+			namesAfter, err := platform.disk.List("qm")
 			r.check(err)
-			for _, name := range now {
+			for _, name := range namesAfter {
 				if !slices.Contains(names, name) {
-					r.check(owner.disk.Remove("qm/" + name))
+					r.check(platform.disk.Remove("qm/" + name))
 				}
 			}
 		}
@@ -188,8 +199,10 @@ func BenchmarkMergeAgainstRestart(b *testing.B) {
 	}
 }
 
-// BenchmarkDedicatedBackupMember runs eight office hours with hourly backups of a
-// backlog of 20 MB. The structure fails just before the next backup.
+// BenchmarkDedicatedBackupMember compares backups on an application member (QM01) with
+// backups on a member that runs no applications (QMBK). It simulates eight office hours
+// with hourly backups of a 20 MB backlog. The structure fails just before the next backup
+// is due.
 func BenchmarkDedicatedBackupMember(b *testing.B) {
 	for _, member := range []string{"QM01", "QMBK"} {
 		b.Run("backups-on-"+member, func(b *testing.B) {
@@ -199,13 +212,13 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 					spec.BackupMember = member
 				}
 				r := newFixture(b, spec)
-				r.put("QSG1", 200, 100_000)
+				r.putMessages("QSG1", 200, 100_000)
 				profile, err := workload.BundledProfile("office")
 				r.check(err)
 				office, before := workload.New(profile, 1, r.clock), r.logBytes("QM01", "QM02")
 				setClock := func(t time.Time) error { r.clock = t; return r.Tick() }
 				for range 8 {
-					r.advance(1)
+					r.advanceMinutes(1)
 					r.mustRun(member, "BACKUP CFSTRUCT(APP1)")
 					end := r.clock.Add(59 * time.Minute)
 					office.Pause(r.clock)
@@ -213,7 +226,7 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 					r.check(errors.Join(err, setClock(end)))
 				}
 				b.ReportMetric(float64(r.logBytes("QM01", "QM02")-before)/1e6, "application-log-MB")
-				b.ReportMetric(float64(r.recover(DefaultStructure))/1e6, "recover-read-MB")
+				b.ReportMetric(float64(r.failAndRecover(DefaultStructure))/1e6, "recover-read-MB")
 			}
 		})
 	}

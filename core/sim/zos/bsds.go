@@ -72,11 +72,11 @@ func (m *member) archiveName(copyNumber int, a archiveLog, letter byte) string {
 // loadBSDS reads the first readable copy, and sets l.bsdsErr if there is none.
 func (l *memberLog) loadBSDS() {
 	for c := 1; c <= bsds.Copies; c++ {
-		var inv inventory
-		err := readJSON(l.group.disk, onDASD(l.bsdsName(c)), &inv)
-		if err == nil && inv.Current >= 0 && inv.Current < len(inv.Active) {
-			l.bsds, l.bsdsErr = inv, nil
-			l.EndRBA = max(l.EndRBA, inv.HighestRBA)
+		var content inventory
+		err := readJSON(l.group.disk, onDASD(l.bsdsName(c)), &content)
+		if err == nil && content.Current >= 0 && content.Current < len(content.Active) {
+			l.bsds, l.bsdsErr = content, nil
+			l.EndRBA = max(l.EndRBA, content.HighestRBA)
 			return
 		}
 	}
@@ -148,12 +148,12 @@ func (l *memberLog) rangesFromLRSN(lrsn uint64) ([]locatedRange, error) {
 // logMap returns the BSDS as CSQJU004 prints it.
 func (l *memberLog) logMap() bsds.Report {
 	g := l.group
-	p := bsds.Report{
+	report := bsds.Report{
 		DataSet: l.bsdsName(1), Version: 2, Member: l.Name, System: g.wallClock(lrsnTime(l.bsds.LRSN)).Time,
 		HighestWritten: rbaOf(l.EndRBA), WrittenAt: lrsnTime(max(l.LastLRSN, l.bsds.LRSN)), HighestOffloaded: rbaOf(0),
 	}
 	if g.Spec.IsGroup() {
-		p.Group, p.Number = g.Spec.Name, l.number()
+		report.Group, report.Number = g.Spec.Name, l.number()
 	}
 	for c := range bsds.Copies {
 		for i, a := range l.bsds.Active {
@@ -166,20 +166,20 @@ func (l *memberLog) logMap() bsds.Report {
 			case a.Offloaded:
 				entry.Status = bsds.Reusable
 			}
-			p.Active[c] = append(p.Active[c], entry)
+			report.Active[c] = append(report.Active[c], entry)
 		}
 		for _, a := range l.bsds.Archives {
 			entry := l.logMapEntry(l.archiveName(c+1, a, 'A'), a.logRange)
 			entry.Created = g.wallClock(entry.EndTime).Time
 			entry.Volume, entry.Unit, entry.Catalogued = archiveVolume, archiveUnit, bsds.Yes
-			p.Archive[c] = append(p.Archive[c], entry)
-			p.HighestOffloaded = entry.End
+			report.Archive[c] = append(report.Archive[c], entry)
+			report.HighestOffloaded = entry.End
 		}
 	}
 	for _, c := range slices.Backward(l.bsds.Checkpoints) {
-		p.Checkpoints = append(p.Checkpoints, bsds.Checkpoint{Start: rbaOf(c.Start), End: rbaOf(c.End), At: lrsnTime(c.LRSN)})
+		report.Checkpoints = append(report.Checkpoints, bsds.Checkpoint{Start: rbaOf(c.Start), End: rbaOf(c.End), At: lrsnTime(c.LRSN)})
 	}
-	return p
+	return report
 }
 
 func (l *memberLog) logMapEntry(dataSet string, r logRange) bsds.Log {

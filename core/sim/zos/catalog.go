@@ -101,14 +101,14 @@ func catalogNumber(n int64) idcams.Number { return idcams.Number{Value: n, Known
 // deleteDataSet runs an IDCAMS DELETE. Like the real one, it neither checks
 // whether a recovery needs the archive log nor updates the BSDS.
 func (g *Group) deleteDataSet(statement string) ([]string, error) {
-	finish := func(code int, lines ...string) []string {
+	jobOutput := func(code int, lines ...string) []string {
 		return append(append([]string{"  " + statement}, lines...),
 			fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code),
 			fmt.Sprintf("IDC0002I IDCAMS PROCESSING COMPLETE. MAXIMUM CONDITION CODE WAS %d", code))
 	}
 	match := deleteStatement.FindStringSubmatch(statement)
 	if match == nil {
-		return finish(12, "IDC3202I ABOVE TEXT BYPASSED UNTIL NEXT COMMAND. CONDITION CODE IS 12"), nil
+		return jobOutput(12, "IDC3202I ABOVE TEXT BYPASSED UNTIL NEXT COMMAND. CONDITION CODE IS 12"), nil
 	}
 	name := match[1]
 	notDeleted := "IDC0551I ** ENTRY " + name + " NOT DELETED"
@@ -116,14 +116,14 @@ func (g *Group) deleteDataSet(statement string) ([]string, error) {
 	dir := g.locateArchive(name)
 	switch {
 	case dir == "":
-		return finish(8, "IDC3012I ENTRY "+name+" NOT FOUND", "IDC3009I ** VSAM CATALOG RETURN CODE IS 8 - REASON CODE IS IGG0CLEG-42", notDeleted), nil
+		return jobOutput(8, "IDC3012I ENTRY "+name+" NOT FOUND", "IDC3009I ** VSAM CATALOG RETURN CODE IS 8 - REASON CODE IS IGG0CLEG-42", notDeleted), nil
 	case match[2] != "PURGE" && g.wallClock(g.now()).Before(entry.Expiration.Day):
-		return finish(8, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLFO-0", notDeleted), nil
+		return jobOutput(8, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLFO-0", notDeleted), nil
 	}
 	if err := errors.Join(g.disk.Remove(dir+"/"+name), g.disk.SyncDir(dir)); err != nil {
 		return nil, err
 	}
-	return finish(0, "IDC0550I ENTRY (A) "+name+" DELETED"), nil
+	return jobOutput(0, "IDC0550I ENTRY (A) "+name+" DELETED"), nil
 }
 
 // migrateDataSet runs the TSO command HMIGRATE.
@@ -158,6 +158,7 @@ func (g *Group) locateArchive(name string) string {
 	return ""
 }
 
+// normalize converts a statement to upper case with single spaces.
 func normalize(statement string) string {
 	return strings.ToUpper(strings.Join(strings.Fields(statement), " "))
 }

@@ -111,7 +111,7 @@ func defineStructure(c *call) error {
 	case c.DB2Down:
 		c.fail(errNoDB2)
 	}
-	d := c.definition(name, newDefinition(c.number("CFLEVEL", recoverableCFLevel, 1, maxCFLevel)))
+	d := c.applyAttributes(name, newDefinition(c.number("CFLEVEL", recoverableCFLevel, 1, maxCFLevel)))
 	if c.err != nil {
 		return c.err
 	}
@@ -129,7 +129,7 @@ func alterStructure(c *call) error {
 		d.raiseToLevel5("DB2") // unlike DEFINE, so that existing behavior is kept
 	}
 	d.Level = level
-	d = c.definition(s.Name, d)
+	d = c.applyAttributes(s.Name, d)
 	switch {
 	case c.err != nil:
 		return c.err
@@ -141,8 +141,8 @@ func alterStructure(c *call) error {
 	return s.alter(d)
 }
 
-// definition applies the command's attributes, other than CFLEVEL, to d.
-func (c *call) definition(name string, d Definition) Definition {
+// applyAttributes returns d with the command's attributes, other than CFLEVEL, applied.
+func (c *call) applyAttributes(name string, d Definition) Definition {
 	if d.Recover = c.flag("RECOVER", d.Recover); d.Recover && d.Level < recoverableCFLevel {
 		c.fail(reject("CSQM150I", "RECOVER(YES) AND CFLEVEL(%d) VALUES ARE INCOMPATIBLE", d.Level))
 	}

@@ -13,7 +13,7 @@ import (
 
 func TestProductionParsersReadEveryResponse(t *testing.T) {
 	r := newFixture(t, smallSpec())
-	r.put("QM01", 5, 100<<10)
+	r.putMessages("QM01", 5, 100<<10)
 	r.backUp()
 	r.mustRun("QM02", "ARCHIVE LOG")
 	g := r.observe()
@@ -28,7 +28,7 @@ func TestProductionParsersReadEveryResponse(t *testing.T) {
 		}
 		for _, a := range archives {
 			if a.Start.Value()%pageSize != 0 || a.End.Value()%pageSize != pageSize-1 || !a.StartLRSN.Before(a.EndLRSN) {
-				t.Errorf("%+v", a)
+				t.Errorf("archive log is not page-aligned or has an empty LRSN range: %+v", a)
 			}
 		}
 	}
@@ -68,7 +68,8 @@ func TestCFLevels(t *testing.T) {
 	r.mustRun("QM01", "DISPLAY CFSTRUCT(APP3) ALL", "OFFLOAD(SMDS)", "OFFLD1SZ(32K)", "DSBLOCK(256K)", "DSBUFS(100)", "RECOVER(NO)")
 }
 
-// badCommands are rejected with the given message. They also seed FuzzConsole.
+// badCommands maps invalid commands to the message ID or text that their rejection must
+// contain. The commands also seed FuzzConsole.
 var badCommands = map[string]string{
 	"BACKUP CFSTRUCT(APP1":                                    "CSQ9004E",
 	"BACKUP":                                                  "CSQ9001E",
@@ -112,7 +113,7 @@ var badCommands = map[string]string{
 
 func TestBadCommandsChangeNothing(t *testing.T) {
 	r := newFixture(t, smallSpec())
-	r.put("QM01", 1, 10)
+	r.putMessages("QM01", 1, 10)
 	r.mustRun("QM01", "DEFINE CFSTRUCT(NOREC)")
 	r.mustRun("QM02", "STOP QMGR")
 	r.check(r.FailStructure("CSQSYSAPPL"))
@@ -140,6 +141,8 @@ func FuzzConsole(f *testing.F) {
 		if errors.Is(err, engine.ErrStopped) {
 			result, err = r.Console("QM01", "START QMGR")
 		}
+		// Every response must have a completion message: CSQ9022I (normal) or CSQ9023E
+		// (abnormal).
 		if text := strings.Join(result.Lines, "\n"); err != nil || !strings.Contains(text, "CSQ902") {
 			t.Errorf("%v\n%s", err, text)
 		}
@@ -149,7 +152,7 @@ func FuzzConsole(f *testing.F) {
 func TestQueriesCannotChangeTheGroup(t *testing.T) {
 	r := newFixture(t, smallSpec())
 	r.mustRun("QM01", "ARCHIVE LOG")
-	archive := r.file("MQ.QM01.ARC1.*.A0000001")
+	archive := r.mustFindFile("MQ.QM01.ARC1.*.A0000001")
 	for language, text := range map[mq.Language]string{
 		mq.MQSC: "RESET CFSTRUCT(APP1) ACTION(FAIL)", mq.IDCAMS: "DELETE " + archive[strings.Index(archive, "MQ.QM01"):],
 	} {
@@ -157,15 +160,17 @@ func TestQueriesCannotChangeTheGroup(t *testing.T) {
 			t.Errorf("%s was accepted as a query", text)
 		}
 	}
+	// Q can still be read, so the structure has not failed, and the archive log still
+	// exists.
 	r.wantDepth(0)
-	r.file("MQ.QM01.ARC1.*.A0000001")
+	r.mustFindFile("MQ.QM01.ARC1.*.A0000001")
 }
 
 func TestDeleteAndMigrate(t *testing.T) {
 	spec := smallSpec()
 	spec.Retention = 1
 	r := newFixture(t, spec)
-	r.put("QM01", 100, 4000)
+	r.putMessages("QM01", 100, 4000)
 	submit := func(language mq.Language, text string, want string) {
 		t.Helper()
 		resp, err := r.Submit(mq.Query{Language: language, QueueManager: "QM01", Text: text})
@@ -174,7 +179,7 @@ func TestDeleteAndMigrate(t *testing.T) {
 	}
 	const copy1, copy2 = "'MQ.QM01.ARC1.D2026005.T0600000.A0000001'", "'MQ.QM01.ARC2.D2026005.T0600000.A0000001'"
 	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "RETURN CODE IS 84") // not expired
-	r.advance(24 * 60)
+	r.advanceMinutes(24 * 60)
 	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "IDC0550I")
 	submit(mq.IDCAMS, "DELETE "+copy1, "IDC3012I")
 	submit(mq.IDCAMS, "DELETE '../config.json'", "NOT DELETED")

@@ -24,8 +24,8 @@ var _ workload.QueueManager = Connection{}
 // Connect returns a connection to the named member or group.
 func (g *Group) Connect(name string) Connection { return Connection{g, name} }
 
-// with calls fn with the member that serves the connection.
-func (c Connection) with(fn func(*member) error) error {
+// withMember calls fn with the member that serves the connection.
+func (c Connection) withMember(fn func(*member) error) error {
 	g := c.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -50,7 +50,7 @@ func (c Connection) Now() time.Time { return c.group.now() }
 // Define creates a queue unless it exists: a shared queue in [DefaultStructure]
 // on a group connection, otherwise a private queue.
 func (c Connection) Define(_ context.Context, name string) error {
-	return c.with(func(m *member) error {
+	return c.withMember(func(m *member) error {
 		if _, err := c.group.findQueue(m, name); !errors.Is(err, engine.ErrNoObject) {
 			return nil
 		}
@@ -65,7 +65,7 @@ func (c Connection) Define(_ context.Context, name string) error {
 
 // Depth returns the number of messages whose put is committed.
 func (c Connection) Depth(name string) (depth int, err error) {
-	err = c.with(func(m *member) error {
+	err = c.withMember(func(m *member) error {
 		q, err := c.group.findQueue(m, name)
 		if err == nil {
 			depth = q.depth()
@@ -77,7 +77,7 @@ func (c Connection) Depth(name string) (depth int, err error) {
 
 // Browse returns the messages that are available to a get, in put order.
 func (c Connection) Browse(name string) (found []engine.Message, err error) {
-	err = c.with(func(m *member) error {
+	err = c.withMember(func(m *member) error {
 		q, err := c.group.findQueue(m, name)
 		for i := 0; err == nil && i < len(q.Messages); i++ {
 			if msg := q.Messages[i]; msg.available() {
@@ -106,7 +106,7 @@ func (c Connection) Get(_ context.Context, queue string) (msg engine.Message, er
 }
 
 func (c Connection) autoCommit(fn func(*member, *unit) error) error {
-	return c.with(func(m *member) error {
+	return c.withMember(func(m *member) error {
 		u := m.begin()
 		err := fn(m, u)
 		if err == nil {
@@ -124,7 +124,7 @@ func (c Connection) autoCommit(fn func(*member, *unit) error) error {
 
 // Begin starts a unit of work.
 func (c Connection) Begin(string) (u workload.Unit, err error) {
-	err = c.with(func(m *member) error {
+	err = c.withMember(func(m *member) error {
 		u = unitHandle{c.group, m.begin().ID}
 		return nil
 	})
@@ -160,9 +160,9 @@ type unitHandle struct {
 	id    uint64
 }
 
-// with calls fn if the unit has not ended. Only commit and backout are allowed
-// on a unit that is in doubt.
-func (h unitHandle) with(allowInDoubt bool, fn func(*member, *unit) error) error {
+// withUnit calls fn if the unit has not ended. allowInDoubt is true for commit and
+// backout, the only operations allowed on a unit that is in doubt.
+func (h unitHandle) withUnit(allowInDoubt bool, fn func(*member, *unit) error) error {
 	g := h.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -181,23 +181,25 @@ func (h unitHandle) with(allowInDoubt bool, fn func(*member, *unit) error) error
 func (h unitHandle) Number() uint64 { return h.id }
 
 func (h unitHandle) Put(_ context.Context, queue string, msg engine.Message) error {
-	return h.with(false, func(m *member, u *unit) error { return m.put(u, queue, msg) })
+	return h.withUnit(false, func(m *member, u *unit) error { return m.put(u, queue, msg) })
 }
 
 func (h unitHandle) Get(_ context.Context, queue string) (msg engine.Message, err error) {
-	err = h.with(false, func(m *member, u *unit) (err error) {
+	err = h.withUnit(false, func(m *member, u *unit) (err error) {
 		msg, err = m.get(u, queue)
 		return err
 	})
 	return msg, err
 }
 
-func (h unitHandle) Prepare(context.Context, []byte) error { return h.with(false, (*member).prepare) }
-func (h unitHandle) CommitLater(context.Context) error     { return h.with(true, (*member).commit) }
-func (h unitHandle) Backout(context.Context) error         { return h.with(true, (*member).backOut) }
+func (h unitHandle) Prepare(context.Context, []byte) error {
+	return h.withUnit(false, (*member).prepare)
+}
+func (h unitHandle) CommitLater(context.Context) error { return h.withUnit(true, (*member).commit) }
+func (h unitHandle) Backout(context.Context) error     { return h.withUnit(true, (*member).backOut) }
 
 func (h unitHandle) Commit(context.Context) error {
-	return h.with(true, func(m *member, u *unit) error {
+	return h.withUnit(true, func(m *member, u *unit) error {
 		if err := m.commit(u); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -94,7 +94,7 @@ func Create(opts Options, spec Spec) (*Group, error) {
 		app.DSGroup, app.DSBlock = "MQ.*."+DefaultStructure+".SMDS", g.Spec.SMDS.BlockSize
 		system := Definition{Recover: true, RecAuto: true}
 		system.raiseToLevel5("DB2")
-		if err := errors.Join(g.defineStructure(DefaultStructure, app), g.defineStructure(facts.SystemStructure, system)); err != nil {
+		if err := errors.Join(g.defineStructure(DefaultStructure, app), g.defineStructure(observezos.SystemStructure, system)); err != nil {
 			return nil, err
 		}
 	}
@@ -122,7 +122,7 @@ func Open(opts Options) (*Group, error) {
 	}
 	if g.powerFailed {
 		for _, m := range g.Members {
-			m.Status, m.UnitsUnknown = facts.MemberFailed, true
+			m.Status, m.UnitsUnknown = observezos.MemberFailed, true
 		}
 		for _, s := range g.Structures {
 			if s.Recover {
@@ -162,7 +162,7 @@ func (g *Group) linkQueues(queues map[string]*queue, s *structure) map[string]*q
 	for _, q := range queues {
 		q.structure = s
 		for _, msg := range q.Messages {
-			g.index(q, msg)
+			g.addToIndex(q, msg)
 		}
 	}
 	return queues

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// fixture is a group in a temporary directory, with queue Q on APP1.
+// fixture is a simulated group in a temporary directory, with a clock that the test
+// advances. It has one queue, Q, which in a queue-sharing group is a shared queue in
+// structure APP1.
 type fixture struct {
 	*Group
 	t     testing.TB
@@ -22,6 +24,9 @@ type fixture struct {
 	clock time.Time
 }
 
+// smallSpec describes group QSG1, with application members QM01 and QM02 and backup
+// member QMBK. Its logs and shared message data sets (SMDS) are small, so that tests fill
+// them quickly.
 func smallSpec() Spec {
 	return Spec{
 		Name: "QSG1", Members: []string{"QM01", "QM02"}, BackupMember: "QMBK", LogSize: 64 << 10, ActiveLogs: 3,
@@ -31,13 +36,13 @@ func smallSpec() Spec {
 
 func newFixture(tb testing.TB, spec Spec) *fixture {
 	tb.Helper()
-	r := &fixture{t: tb, dir: tb.TempDir(), clock: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)}
+	fx := &fixture{t: tb, dir: tb.TempDir(), clock: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)}
 	var err error
-	r.Group, err = Create(r.options(), spec)
-	r.check(err)
-	tb.Cleanup(func() { r.Abandon() })
-	r.check(r.Connect(spec.Name).Define(tb.Context(), "Q"))
-	return r
+	fx.Group, err = Create(fx.options(), spec)
+	fx.check(err)
+	tb.Cleanup(func() { fx.Abandon() })
+	fx.check(fx.Connect(spec.Name).Define(tb.Context(), "Q"))
+	return fx
 }
 
 func (f *fixture) options() Options {
@@ -63,7 +68,7 @@ func (f *fixture) reopenAfter(fn func()) {
 	f.check(f.Resume())
 }
 
-func (f *fixture) advance(minutes int) {
+func (f *fixture) advanceMinutes(minutes int) {
 	f.t.Helper()
 	for range minutes {
 		f.clock = f.clock.Add(time.Minute)
@@ -71,12 +76,14 @@ func (f *fixture) advance(minutes int) {
 	}
 }
 
-func (f *fixture) command(ok bool, name, text string, want ...string) {
+// runCommand issues an MQSC command on a member. It checks that the command succeeds or
+// fails as wantOK says, and that its output contains every string in want.
+func (f *fixture) runCommand(wantOK bool, member, text string, want ...string) {
 	f.t.Helper()
-	result, err := f.Console(name, text)
+	result, err := f.Console(member, text)
 	f.check(err)
 	got := strings.Join(result.Lines, "\n")
-	if result.OK != ok {
+	if result.OK != wantOK {
 		f.t.Fatalf("%s: OK is %v:\n%s", text, result.OK, got)
 	}
 	f.wantContains(got, want...)
@@ -84,12 +91,12 @@ func (f *fixture) command(ok bool, name, text string, want ...string) {
 
 func (f *fixture) mustRun(name, text string, want ...string) {
 	f.t.Helper()
-	f.command(true, name, text, want...)
+	f.runCommand(true, name, text, want...)
 }
 
 func (f *fixture) expectFailure(name, text string, want ...string) {
 	f.t.Helper()
-	f.command(false, name, text, want...)
+	f.runCommand(false, name, text, want...)
 }
 
 func (f *fixture) wantContains(got string, want ...string) {
@@ -112,7 +119,9 @@ func (f *fixture) tryPut(member, queue string, size int) error {
 	return f.Connect(member).Put(f.t.Context(), queue, engine.Message{Persistent: true, Body: bytes.Repeat([]byte{'m'}, size)})
 }
 
-func (f *fixture) put(member string, count, size int) {
+// putMessages puts count persistent messages of size bytes each on Q, through the named
+// member or group.
+func (f *fixture) putMessages(member string, count, size int) {
 	f.t.Helper()
 	for range count {
 		f.check(f.tryPut(member, "Q", size))
@@ -128,15 +137,18 @@ func (f *fixture) wantDepth(want int) {
 	}
 }
 
+// backUp backs up all structures on QMBK and waits until the backups are complete. It
+// first waits a minute, because a backup leaves out the most recent messages (EXCLINT).
 func (f *fixture) backUp() {
 	f.t.Helper()
-	f.advance(1)
+	f.advanceMinutes(1)
 	f.mustRun("QMBK", "BACKUP CFSTRUCT(*)")
-	f.advance(1)
+	f.advanceMinutes(1)
 }
 
-// file returns the only file on DASD that matches a pattern.
-func (f *fixture) file(pattern string) string {
+// mustFindFile returns the path of the data set whose name matches a glob pattern. It
+// fails the test unless exactly one matches.
+func (f *fixture) mustFindFile(pattern string) string {
 	f.t.Helper()
 	found, err := filepath.Glob(filepath.Join(f.dir, dasdDir, pattern))
 	if f.check(err); len(found) != 1 {
@@ -148,21 +160,22 @@ func (f *fixture) file(pattern string) string {
 // saveCopy returns a function that restores the present content of a data set.
 func (f *fixture) saveCopy(pattern string) (restore func()) {
 	f.t.Helper()
-	name := f.file(pattern)
+	name := f.mustFindFile(pattern)
 	content, err := os.ReadFile(name)
 	f.check(err)
 	return func() { f.check(os.WriteFile(name, content, 0o600)) }
 }
 
 // observe reads the group through the production parsers.
-func (f *fixture) observe() facts.Group {
+func (f *fixture) observe() observezos.Group {
 	f.t.Helper()
-	g, err := facts.Read(f.t.Context(), f.Group, f.Target(), facts.Everything&^(facts.Allocations|facts.Notes|facts.Holds|facts.History))
+	g, err := observezos.Read(f.t.Context(), f.Group, f.Target(), observezos.Everything&^(observezos.Allocations|observezos.Notes|observezos.Holds|observezos.History))
 	f.check(err)
 	return g
 }
 
-func (f *fixture) smds(owner string) facts.DataSet {
+// observeSMDS returns the observed state of a member's shared message data set for APP1.
+func (f *fixture) observeSMDS(owner string) observezos.DataSet {
 	f.t.Helper()
 	g := f.observe()
 	d, found := g.DataSet(DefaultStructure, owner)

@@ -8,16 +8,19 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// The same histories with archive logs deleted by the archive plugin are in
-// plugins/archive.
+// TestRecoveryMatchesModel runs random sequences of operations on a group, and checks
+// that recovery yields the messages that a simple in-memory model predicts (see package
+// zostest). Package plugins/archive runs the same sequences while its plugin deletes
+// archive logs.
 func TestRecoveryMatchesModel(t *testing.T) {
 	messages := 0
 	for i := range testrun.Pick(40, 1000) {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
-			h := zostest.New(t, testrun.Rand(i))
+			history := zostest.New(t, testrun.Rand(i))
 			for range 2 {
-				h.Run(150)
-				messages += h.Verify()
+				const steps = 150
+				history.Run(steps)
+				messages += history.Verify()
 			}
 		})
 	}

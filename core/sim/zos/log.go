@@ -141,6 +141,7 @@ func (l *memberLog) findTail(dataSet string) (wal.Tail, error) {
 	}
 }
 
+// syncCopy makes data set to identical to data set from.
 func syncCopy(d fsys.FS, from, to string) error {
 	content, err := fsys.ReadAll(d, onDASD(from))
 	if err != nil {

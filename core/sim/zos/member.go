@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 )
 
 const (
@@ -17,8 +17,9 @@ const (
 	syslogAge      = 48 * time.Hour
 )
 
-// member is a queue manager. A stand-alone queue manager is a member of a group
-// without structures.
+// member is a queue manager. A stand-alone queue manager is modeled as the only member of
+// a group without structures. Fields tagged json:"-" are lost in a power failure (see
+// [state]).
 type member struct {
 	Name   string
 	Queues map[string]*queue // private queues
@@ -27,25 +28,25 @@ type member struct {
 	OffloadStopped bool
 	BackupsHang    bool `json:"-"`
 
-	Status     facts.MemberStatus `json:"-"`
-	StartedAt  time.Time          `json:"-"`
-	StartedRBA uint64             `json:"-"`
-	RestartRBA uint64             `json:"-"` // as of the last checkpoint
-	Syslog     []consoleMessage   `json:"-"`
+	Status     observezos.MemberStatus `json:"-"`
+	StartedAt  time.Time               `json:"-"`
+	StartedRBA uint64                  `json:"-"`
+	RestartRBA uint64                  `json:"-"` // as of the last checkpoint
+	Syslog     []consoleMessage        `json:"-"`
 	// UnitsUnknown is set from a power failure until restart has read the log.
 	UnitsUnknown bool `json:"-"`
 
 	EndRBA        uint64 `json:"-"` // of the next log record
 	DurableRBA    uint64 `json:"-"`
 	LastLRSN      uint64 `json:"-"`
-	Records       int    `json:"-"` // since the last checkpoint
+	Records       int    `json:"-"` // log records written since the last checkpoint
 	CheckpointDue bool   `json:"-"`
 	LogFull       bool   `json:"-"`
 	WarnedPercent int64  `json:"-"` // in the last CSQJ110E
 
 	group    *Group
 	log      *memberLog
-	unforced []*unit // committed, in log order
+	unforced []*unit // committed units of work whose commit record is not yet durable, in log order
 }
 
 type consoleMessage struct {
@@ -61,7 +62,7 @@ type pageSet struct {
 	Queues     map[string]*queue
 }
 
-func (m *member) active() bool        { return m.Status == facts.MemberActive }
+func (m *member) active() bool        { return m.Status == observezos.MemberActive }
 func (m *member) prefix() string      { return "+" + m.Name }
 func (m *member) number() int         { return slices.Index(m.group.Members, m) + 1 }
 func (m *member) pageSetName() string { return "MQ." + m.Name + ".PSID00" }
@@ -84,7 +85,8 @@ func (m *member) writeSyslog(id, text string) {
 	}
 }
 
-// reportLogError issues the message for an unreadable log or BSDS of owner.
+// reportLogError issues the message for an unreadable log or bootstrap data set (BSDS) of
+// owner.
 func (m *member) reportLogError(owner *member, err error) {
 	m.issue("CSQJ077E", "LOG OR BSDS READ ERROR FOR QMGR %s, REASON CODE=00D10901: %v", owner.Name, err)
 }
@@ -101,13 +103,14 @@ func (m *member) create() error {
 }
 
 func (m *member) activate() error {
-	m.Status, m.StartedAt, m.StartedRBA = facts.MemberActive, m.group.now(), m.RestartRBA
+	m.Status, m.StartedAt, m.StartedRBA = observezos.MemberActive, m.group.now(), m.RestartRBA
 	m.issue("CSQY022I", "QUEUE MANAGER INITIALIZATION COMPLETE")
 	m.group.retryAutoRecovery()
 	return m.checkpoint()
 }
 
-// oldestUnitRBA returns the first record of the oldest unit of work, or false.
+// oldestUnitRBA returns the RBA of the first log record of the oldest unit of work. found
+// is false if no open unit of work has written to the log.
 func (m *member) oldestUnitRBA() (rba uint64, found bool) {
 	for _, u := range m.units() {
 		if u.Logged && (!found || u.FirstRBA < rba) {
@@ -129,21 +132,21 @@ func (m *member) checkpoint() error {
 	if err := m.force(); err != nil {
 		return err
 	}
-	ps := pageSet{RestartRBA: begin.rba, LRSN: begin.lrsn, Queues: map[string]*queue{}}
+	pages := pageSet{RestartRBA: begin.rba, LRSN: begin.lrsn, Queues: map[string]*queue{}}
 	if rba, ok := m.oldestUnitRBA(); ok {
-		ps.RestartRBA = rba
+		pages.RestartRBA = rba
 	}
 	for name, q := range m.Queues {
 		persistent := slices.DeleteFunc(slices.Clone(q.Messages), func(msg *message) bool { return !msg.Persistent })
-		ps.Queues[name] = &queue{Name: name, Messages: persistent}
+		pages.Queues[name] = &queue{Name: name, Messages: persistent}
 	}
-	if err := writeGob(m.group.disk, onDASD(m.pageSetName()), &ps); err != nil {
+	if err := writeGob(m.group.disk, onDASD(m.pageSetName()), &pages); err != nil {
 		return fmt.Errorf("checkpoint of %s: %w", m.Name, err)
 	}
-	m.RestartRBA, m.Records, m.CheckpointDue = ps.RestartRBA, 0, false
-	inv := &m.log.bsds
-	inv.HighestRBA = m.EndRBA
-	inv.Checkpoints = lastN(append(inv.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
+	m.RestartRBA, m.Records, m.CheckpointDue = pages.RestartRBA, 0, false
+	bsdsContent := &m.log.bsds
+	bsdsContent.HighestRBA = m.EndRBA
+	bsdsContent.Checkpoints = lastN(append(bsdsContent.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
 	return m.log.saveBSDS()
 }
 
@@ -154,28 +157,30 @@ var errRestart = errors.New("restart failed")
 // page set and the log.
 func (m *member) restart() error {
 	m.issue("CSQR001I", "RESTART INITIATED")
-	var ps pageSet
-	if err := readGob(m.group.disk, onDASD(m.pageSetName()), &ps); err != nil {
+	var pages pageSet
+	if err := readGob(m.group.disk, onDASD(m.pageSetName()), &pages); err != nil {
 		m.issue("CSQP004E", "I/O ERROR ON PAGE SET 0, DSNAME=%s", m.pageSetName())
 		return errRestart
 	}
-	r := newReplay()
-	r.from[""] = ps.LRSN
-	for _, q := range ps.Queues {
+	replayed := newReplay()
+	// The empty structure name stands for the member's private queues. Puts before this
+	// LRSN are already in the page set, so replay skips them.
+	replayed.from[""] = pages.LRSN
+	for _, q := range pages.Queues {
 		for _, msg := range q.Messages {
 			msg.GotBy = 0
-			r.messages[msg.ID] = recovered{message: msg, queue: q.Name}
+			replayed.messages[msg.ID] = recoveredMessage{message: msg, queue: q.Name}
 		}
 	}
-	if err := m.replayLog(ps.RestartRBA, r); err != nil {
+	if err := m.replayLog(pages.RestartRBA, replayed); err != nil {
 		m.log.abandon()
 		m.reportLogError(m, err)
 		return errRestart
 	}
-	if err := r.install(m.group, func(string) map[string]*queue { return m.Queues }); err != nil {
+	if err := replayed.install(m.group, func(string) map[string]*queue { return m.Queues }); err != nil {
 		return err
 	}
-	m.RestartRBA, m.UnitsUnknown = ps.RestartRBA, false
+	m.RestartRBA, m.UnitsUnknown = pages.RestartRBA, false
 	m.issue("CSQR002I", "RESTART COMPLETED")
 	return errors.Join(m.log.offload(), m.activate())
 }
@@ -205,7 +210,7 @@ func (m *member) stop() error {
 		return err
 	}
 	m.issue("CSQY002I", "QUEUE MANAGER STOPPING")
-	m.disconnect(facts.MemberInactive)
+	m.disconnect(observezos.MemberInactive)
 	return nil
 }
 
@@ -220,7 +225,7 @@ func (m *member) crash() {
 		// Only the log knows the outcome of these commits. Stop as in a power
 		// failure, so that memory never contradicts it.
 		g.abandon()
-		m.Status = facts.MemberFailed
+		m.Status = observezos.MemberFailed
 		return
 	}
 	for _, u := range m.units() {
@@ -230,7 +235,7 @@ func (m *member) crash() {
 		}
 	}
 	m.issue("CSQV086E", "QUEUE MANAGER ABNORMAL TERMINATION REASON=00E50702")
-	m.disconnect(facts.MemberFailed)
+	m.disconnect(observezos.MemberFailed)
 	if peer := g.anyMember(); peer != nil {
 		for _, s := range g.sortedStructures() {
 			peer.issue("CSQE014I", "Recovery phase 2 completed for structure %s connection name %s", s.Name, m.connectionName())
@@ -239,7 +244,7 @@ func (m *member) crash() {
 }
 
 // disconnect drops everything that lives in the member's address space.
-func (m *member) disconnect(status facts.MemberStatus) {
+func (m *member) disconnect(status observezos.MemberStatus) {
 	m.Status, m.BackupsHang = status, false
 	m.group.discard(m.Queues)
 	for _, s := range m.group.Structures {

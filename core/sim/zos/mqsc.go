@@ -15,6 +15,7 @@ import (
 
 // command describes an MQSC command that changes something.
 type command struct {
+	// the IBM MQ module name that appears in the command's messages
 	csect     string
 	keywords  []string
 	groupOnly bool
@@ -55,6 +56,8 @@ type Result struct {
 // The error wraps [engine.ErrStopped] if no such member is active.
 func (g *Group) Console(name, text string) (Result, error) { return g.mqsc(name, text, true) }
 
+// mqsc runs a command. If console is true, it behaves as if entered at the z/OS console,
+// otherwise as if sent to the command server.
 func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -64,7 +67,7 @@ func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 		m = g.anyMember()
 	}
 	// START QMGR is the only command for an inactive member, and needs the console.
-	if starts := console && cmd.Verb == "START" && cmd.Object() == "QMGR"; m == nil || !m.active() && !starts {
+	if isStart := console && cmd.Verb == "START" && cmd.Object() == "QMGR"; m == nil || !m.active() && !isStart {
 		return Result{}, fmt.Errorf("%s: %w", name, engine.ErrStopped)
 	}
 	if parseErr != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
@@ -55,12 +55,12 @@ func (g *Group) queryUtility(q mq.Query) ([]string, error) {
 		}
 		return []string{strings.TrimSuffix(m.log.logMap().String(), "\n")}, nil
 	case q.Language == mq.Syslog && m != nil:
-		events := make([]facts.Event, len(m.Syslog))
+		events := make([]observezos.Event, len(m.Syslog))
 		for i, msg := range m.Syslog {
-			events[i] = facts.Event{At: g.wallClock(msg.At), ID: msg.ID, Text: msg.Text}
+			events[i] = observezos.Event{At: g.wallClock(msg.At), ID: msg.ID, Text: msg.Text}
 		}
 		return output.Syslog(events), nil
-	case q.Language == mq.DB2 && text == facts.BackupTable && g.Spec.IsGroup():
+	case q.Language == mq.DB2 && text == observezos.BackupTable && g.Spec.IsGroup():
 		return g.backupTable(q)
 	}
 	return nil, &mq.NoResponseError{Query: q}
@@ -74,10 +74,10 @@ func (g *Group) backupTable(q mq.Query) ([]string, error) {
 	if !reachable {
 		return nil, &mq.QueryError{Query: q, Body: []byte("DSNE110E DB2P NOT VALID SUBSYSTEM ID, COMMAND TERMINATED")}
 	}
-	var rows []facts.BackupRow
+	var rows []observezos.BackupRow
 	for _, s := range g.sortedStructures() {
 		if b := s.Backup; b != nil {
-			rows = append(rows, facts.BackupRow{Structure: s.Name, QueueManager: b.Member, Start: rbaOf(b.Start), End: rbaOf(b.End), At: g.wallClock(b.Ended)})
+			rows = append(rows, observezos.BackupRow{Structure: s.Name, QueueManager: b.Member, Start: rbaOf(b.Start), End: rbaOf(b.End), At: g.wallClock(b.Ended)})
 		}
 	}
 	return output.BackupTable(g.Spec.Name, rows), nil

@@ -30,11 +30,12 @@ type message struct {
 	Persistent bool
 	Length     int
 	Body       []byte // nil while it is in an SMDS
-	PutBy      uint64 // the unit of work, until its commit is forced
-	GotBy      uint64
+	PutBy      uint64 // ID of the unit of work that put it; 0 once its commit is forced
+	// ID of the unit of work with an uncommitted get; otherwise 0
+	GotBy uint64
 
 	Offload  offload
-	Owner    string // of the SMDS
+	Owner    string // the member whose SMDS holds the body
 	Location location
 
 	queue *queue
@@ -80,10 +81,11 @@ func (g *Group) findQueue(m *member, name string) (*queue, error) {
 // enqueue appends a message, whose ID must be the highest on the queue.
 func (g *Group) enqueue(q *queue, msg *message) {
 	q.Messages = append(q.Messages, msg)
-	g.index(q, msg)
+	g.addToIndex(q, msg)
 }
 
-func (g *Group) index(q *queue, msg *message) {
+// addToIndex records that msg is on q, and accounts for its space in the structure.
+func (g *Group) addToIndex(q *queue, msg *message) {
 	msg.queue = q
 	g.messages[msg.ID] = msg
 	if q.structure != nil {
@@ -112,7 +114,7 @@ func (g *Group) discard(queues map[string]*queue) {
 	}
 }
 
-// body returns the content of a message as read by m, from an SMDS if necessary.
+// body returns the content of the message as read by reader, from an SMDS if necessary.
 func (m *message) body(reader *member) ([]byte, error) {
 	if m.Offload != offloadSMDS {
 		return m.Body, nil

@@ -69,16 +69,16 @@ func (r *record) decode(b []byte) error {
 	}
 	r.kind, r.offload, b = recordKind(b[0]), offload(b[1]), b[2:]
 	ok := true
-	number := func() uint64 {
+	readNumber := func() uint64 {
 		n, size := binary.Uvarint(b)
 		ok = ok && size > 0
 		b = b[max(size, 0):]
 		return n
 	}
-	r.lrsn, r.unit, r.unitRBA, r.message = number(), number(), number(), number()
+	r.lrsn, r.unit, r.unitRBA, r.message = readNumber(), readNumber(), readNumber(), readNumber()
 	r.changes = r.changes[:0]
-	for count := number(); ok && count > 0; count-- {
-		n := number()
+	for count := readNumber(); ok && count > 0; count-- {
+		n := readNumber()
 		r.changes = append(r.changes, change{Message: n >> 1, Get: n&1 == 1})
 	}
 	for _, name := range [...]*string{&r.structure, &r.queue, &r.member} {

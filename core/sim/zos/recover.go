@@ -12,21 +12,22 @@ import (
 // autoRecoveryDelay is the time from a failure to automatic recovery (RECAUTO).
 const autoRecoveryDelay = 30 * time.Second
 
-// replay recovers messages from images and log records. Its steps are idempotent, so an
-// image may come before or after the outcomes that it already reflects.
+// replay recovers messages from an image (a structure backup or a page set) and from log
+// records. Its steps are idempotent, so the image may be read before or after the commits
+// and backouts that it already reflects.
 type replay struct {
-	from     map[string]uint64 // by structure, "" for private queues: the first LRSN not in the image
-	messages map[uint64]recovered
+	from     map[string]uint64 // by structure name ("" for private queues): the first LRSN that is not in the image
+	messages map[uint64]recoveredMessage
 	inDoubt  map[uint64]*unit
 }
 
-type recovered struct {
+type recoveredMessage struct {
 	*message
 	structure, queue string
 }
 
 func newReplay() *replay {
-	return &replay{from: map[string]uint64{}, messages: map[uint64]recovered{}, inDoubt: map[uint64]*unit{}}
+	return &replay{from: map[string]uint64{}, messages: map[uint64]recoveredMessage{}, inDoubt: map[uint64]*unit{}}
 }
 
 func (r *replay) apply(rec *record) {
@@ -40,6 +41,7 @@ func (r *replay) apply(rec *record) {
 	case commitRecord, backoutRecord:
 		committed := rec.kind == commitRecord
 		for _, c := range rec.changes {
+			// A committed get or a backed-out put removes the message.
 			if c.Get == committed {
 				delete(r.messages, c.Message)
 			} else if msg, ok := r.messages[c.Message]; ok && committed {
@@ -51,7 +53,7 @@ func (r *replay) apply(rec *record) {
 }
 
 func (r *replay) add(id uint64, rec *record) {
-	r.messages[id] = recovered{structure: rec.structure, queue: rec.queue, message: &message{
+	r.messages[id] = recoveredMessage{structure: rec.structure, queue: rec.queue, message: &message{
 		ID: id, Persistent: true, Length: len(rec.body), Body: bytes.Clone(rec.body), PutBy: rec.unit, Offload: rec.offload, Owner: rec.member,
 	}}
 }
@@ -253,6 +255,7 @@ func (g *Group) autoRecover() error {
 	return err
 }
 
+// retryAutoRecovery allows autoRecover another attempt on every structure.
 func (g *Group) retryAutoRecovery() {
 	for _, s := range g.Structures {
 		s.AutoRecovered = false

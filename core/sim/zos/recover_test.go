@@ -5,7 +5,7 @@ import (
 	"os"
 	"testing"
 
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
@@ -29,7 +29,7 @@ func TestCommitIsInvisibleUntilForced(t *testing.T) {
 
 func TestPeerRecovery(t *testing.T) {
 	r, ctx := newFixture(t, smallSpec()), t.Context()
-	r.put("QM02", 2, 10)
+	r.putMessages("QM02", 2, 10)
 	var prepared uint64
 	for _, prepare := range []bool{false, true} {
 		u, err := r.Connect("QM01").Begin("TEST")
@@ -54,13 +54,13 @@ func TestPeerRecovery(t *testing.T) {
 
 func TestBackupIsAsynchronous(t *testing.T) {
 	r := newFixture(t, smallSpec())
-	r.put("QM01", 3, 100<<10) // offloaded
-	r.advance(1)
-	r.put("QM01", 1, 100<<10) // within EXCLINT
+	r.putMessages("QM01", 3, 100<<10) // large enough to be offloaded to the SMDS
+	r.advanceMinutes(1)
+	r.putMessages("QM01", 1, 100<<10) // too recent for the backup (EXCLINT); recovered from the log
 	r.mustRun("QM01", "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)", "CSQE105I +QMBK")
 	r.mustRun("QM02", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)", "STATUS(INBACKUP)", "QMNAME( )")
 	r.expectFailure("QM02", "BACKUP CFSTRUCT(APP1)", "CSQE101I")
-	r.advance(1)
+	r.advanceMinutes(1)
 	r.wantSyslog("QMBK", "CSQE120I", "CSQE121I")
 
 	g := r.observe()
@@ -81,7 +81,9 @@ func TestBackupIsAsynchronous(t *testing.T) {
 
 func TestUnsuccessfulBackupKeepsThePreviousOne(t *testing.T) {
 	for name, c := range map[string]struct {
-		fault           func(*fixture)
+		// injected while the second backup is running
+		fault func(*fixture)
+		// the expected backup status, and a text expected in SYSLOG
 		status, message string
 	}{
 		"Db2":      {func(r *fixture) { r.check(r.SetDB2("QMBK", false)) }, "ACTIVE", "reason=00C50006"},
@@ -92,12 +94,12 @@ func TestUnsuccessfulBackupKeepsThePreviousOne(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newFixture(t, smallSpec())
-			r.put("QM01", 3, 100<<10)
+			r.putMessages("QM01", 3, 100<<10)
 			r.backUp()
 			before := r.observe().Structures[0].Backup
 			r.mustRun("QMBK", "BACKUP CFSTRUCT(APP1)")
 			c.fault(r)
-			r.advance(60)
+			r.advanceMinutes(60)
 			if after := r.observe().Structures[0].Backup; !after.Same(before) || string(after.Status) != c.status {
 				t.Errorf("before: %+v\nafter: %+v", before, after)
 			}
@@ -112,16 +114,16 @@ func TestUnsuccessfulBackupKeepsThePreviousOne(t *testing.T) {
 func TestRecoverReadsArchiveLogs(t *testing.T) {
 	r := newFixture(t, smallSpec())
 	r.backUp()
-	r.put("QM02", 100, 4000)
+	r.putMessages("QM02", 100, 4000)
 	r.check(r.FailStructure("APP1"))
-	const first, second = "MQ.QM02.ARC1.*.A0000002", "MQ.QM02.ARC2.*.A0000002"
-	restore := r.saveCopy(second)
-	r.check(errors.Join(os.Remove(r.file(first)), os.Remove(r.file(second))))
+	const copy1, copy2 = "MQ.QM02.ARC1.*.A0000002", "MQ.QM02.ARC2.*.A0000002"
+	restore := r.saveCopy(copy2)
+	r.check(errors.Join(os.Remove(r.mustFindFile(copy1)), os.Remove(r.mustFindFile(copy2))))
 	r.expectFailure("QMBK", "RECOVER CFSTRUCT(APP1)", "CSQJ077E", "A0000002 not found", "CSQE158E")
 	r.mustRun("QM01", "DISPLAY CFSTATUS(APP1)", "STATUS(FAILED)")
 
 	restore()
-	damaged, err := os.OpenFile(r.file("MQ.QM02.ARC1.*.A0000003"), os.O_WRONLY, 0)
+	damaged, err := os.OpenFile(r.mustFindFile("MQ.QM02.ARC1.*.A0000003"), os.O_WRONLY, 0)
 	r.check(err)
 	_, err = damaged.WriteAt([]byte("damage"), 30000)
 	r.check(errors.Join(err, damaged.Close(), r.Crash("QM02")))
@@ -133,19 +135,19 @@ func TestRecoverFailsBeyondMAXARCH(t *testing.T) {
 	spec := smallSpec()
 	spec.MaxArchives = 10
 	r := newFixture(t, spec)
-	r.put("QM01", 1, 10)
+	r.putMessages("QM01", 1, 10)
 	r.backUp()
 	for range 11 {
 		r.mustRun("QM02", "ARCHIVE LOG")
 	}
-	r.file("MQ.QM02.ARC1.*.A0000001") // it exists, but the BSDS no longer lists it
+	r.mustFindFile("MQ.QM02.ARC1.*.A0000001") // it exists, but the BSDS no longer lists it
 	r.check(r.FailStructure("APP1"))
 	r.expectFailure("QMBK", "RECOVER CFSTRUCT(APP1)", "QMGR QM02", "older than every log data set")
 
 	r.mustRun("QMBK", "RECOVER CFSTRUCT(APP1) TYPE(PURGE)")
-	r.put("QM01", 2, 10)
+	r.putMessages("QM01", 2, 10)
 	r.mustRun("QMBK", "BACKUP CFSTRUCT(APP1) EXCLINT(600)") // must not reach back before the purge
-	r.advance(1)
+	r.advanceMinutes(1)
 	r.check(r.FailStructure("APP1"))
 	r.mustRun("QMBK", "RECOVER CFSTRUCT(APP1)")
 	r.wantDepth(2)
@@ -153,12 +155,12 @@ func TestRecoverFailsBeyondMAXARCH(t *testing.T) {
 
 func TestAutomaticRecovery(t *testing.T) {
 	r := newFixture(t, smallSpec())
-	r.put("QM01", 2, 10)
+	r.putMessages("QM01", 2, 10)
 	r.check(r.FailStructure("APP1"))
-	r.advance(5)
+	r.advanceMinutes(5)
 	r.mustRun("QM01", "DISPLAY CFSTATUS(APP1)", "STATUS(FAILED)")
 	r.mustRun("QM01", "ALTER CFSTRUCT(APP1) RECAUTO(YES)")
-	r.advance(1)
+	r.advanceMinutes(1)
 	r.wantSyslog("QM01", "CSQE153I", "CSQE131I")
 	r.wantDepth(2)
 }
@@ -166,8 +168,8 @@ func TestAutomaticRecovery(t *testing.T) {
 func TestLogFull(t *testing.T) {
 	r := newFixture(t, smallSpec())
 	r.check(r.SetOffload("QM01", false))
-	n := 0
-	for ; r.tryPut("QM01", "Q", 2000) == nil; n++ {
+	accepted := 0
+	for ; r.tryPut("QM01", "Q", 2000) == nil; accepted++ {
 	}
 	if err := r.tryPut("QM01", "Q", 2000); !errors.Is(err, ErrLogFull) {
 		t.Fatal(err)
@@ -176,21 +178,21 @@ func TestLogFull(t *testing.T) {
 	r.mustRun("QM01", "DISPLAY LOG", "Full logs to offload - 6 of 6")
 	r.expectFailure("QM01", "ARCHIVE LOG", "CSQJ319I")
 	r.check(r.SetOffload("QM01", true))
-	r.put("QM01", 1, 2000)
+	r.putMessages("QM01", 1, 2000)
 	r.check(r.FailStructure("APP1"))
 	r.mustRun("QM01", "RECOVER CFSTRUCT(APP1)")
-	r.wantDepth(n + 1)
+	r.wantDepth(accepted + 1)
 }
 
 func TestStandAloneRestartsFromPageSetBackup(t *testing.T) {
 	r := newFixture(t, Spec{Name: "CSQ1", LogSize: 64 << 10, ActiveLogs: 2})
 	r.expectFailure("CSQ1", "BACKUP CFSTRUCT(*)", "CSQN136E")
 	restorePageSet := r.saveCopy("MQ.CSQ1.PSID00")
-	r.put("CSQ1", 100, 4000)
+	r.putMessages("CSQ1", 100, 4000)
 	r.mustRun("CSQ1", "STOP QMGR")
 	restoreArchive := r.saveCopy("MQ.CSQ1.ARC1.*.A0000001")
-	r.check(errors.Join(os.Remove(r.file("MQ.CSQ1.ARC1.*.A0000001")), os.Remove(r.file("MQ.CSQ1.ARC2.*.A0000001"))))
-	r.mustRun("CSQ1", "START QMGR") // the current page set does not need it
+	r.check(errors.Join(os.Remove(r.mustFindFile("MQ.CSQ1.ARC1.*.A0000001")), os.Remove(r.mustFindFile("MQ.CSQ1.ARC2.*.A0000001"))))
+	r.mustRun("CSQ1", "START QMGR") // restart from the current page set does not need the deleted archive log
 	r.check(r.Crash("CSQ1"))
 	restorePageSet()
 	r.expectFailure("CSQ1", "START QMGR", "CSQJ077E", "A0000001 not found")
@@ -201,14 +203,14 @@ func TestStandAloneRestartsFromPageSetBackup(t *testing.T) {
 
 func TestLostBSDSAndActiveLogCopies(t *testing.T) {
 	r := newFixture(t, smallSpec())
-	r.put("QM01", 3, 10)
+	r.putMessages("QM01", 3, 10)
 	r.reopenAfter(func() {
-		r.check(errors.Join(os.Remove(r.file("MQ.QM01.BSDS01")), os.Remove(r.file("MQ.QM01.LOGCOPY1.DS01"))))
+		r.check(errors.Join(os.Remove(r.mustFindFile("MQ.QM01.BSDS01")), os.Remove(r.mustFindFile("MQ.QM01.LOGCOPY1.DS01"))))
 	})
-	r.put("QM01", 1, 10)
+	r.putMessages("QM01", 1, 10)
 	restore := r.saveCopy("MQ.QM01.BSDS02")
-	r.reopenAfter(func() { r.check(os.Remove(r.file("MQ.QM01.BSDS02"))) })
-	if m := r.observe().Members[0]; m.Status != facts.MemberFailed || m.BSDS != nil {
+	r.reopenAfter(func() { r.check(os.Remove(r.mustFindFile("MQ.QM01.BSDS02"))) })
+	if m := r.observe().Members[0]; m.Status != observezos.MemberFailed || m.BSDS != nil {
 		t.Errorf("without a BSDS: %+v", m)
 	}
 	r.expectFailure("QM01", "START QMGR", "CSQJ077E")
@@ -221,7 +223,7 @@ func TestLostBSDSAndActiveLogCopies(t *testing.T) {
 
 func TestLRSNIncreasesAfterPowerFailure(t *testing.T) {
 	r := newFixture(t, smallSpec())
-	r.put("QM02", 50, 10) // the clock stands still, so the LRSN runs ahead of it
+	r.putMessages("QM02", 50, 10) // the clock stands still, so the LRSN runs ahead of it
 	last := r.LRSN
 	r.Abandon()
 	var err error
@@ -235,7 +237,7 @@ func TestLRSNIncreasesAfterPowerFailure(t *testing.T) {
 func TestRestartUsesTheLongerLogCopy(t *testing.T) {
 	r := newFixture(t, smallSpec())
 	loseTail := r.saveCopy("MQ.QM01.LOGCOPY1.DS01")
-	r.put("QM01", 3, 10)
+	r.putMessages("QM01", 3, 10)
 	r.Abandon()
 	loseTail()
 	var err error

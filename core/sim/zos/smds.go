@@ -268,6 +268,7 @@ type bufferPool struct {
 	Reads, ReadsSaved int
 }
 
+// request counts a read or write of one block in the buffer statistics.
 func (p *bufferPool) request(d *smds, block int, read bool) {
 	now, total := d.structure.group.now(), d.bufferCount()
 	p.expire(now)

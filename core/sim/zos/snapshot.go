@@ -8,7 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
 
@@ -16,7 +16,7 @@ import (
 const adminEntries = 1000
 
 // display answers a DISPLAY command from a snapshot of the group.
-func (m *member) display(snapshot *facts.Group, cmd mqsc.Command) output.Reply {
+func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Reply {
 	switch object := cmd.Object(); {
 	case object == "QUEUE" || object == "QLOCAL" || object == "QSTATUS":
 		return m.reply(output.Objects(m.prefix(), cmd, m.queueObjects(object)))
@@ -50,8 +50,8 @@ func (m *member) queueObjects(object string) [][]string {
 }
 
 // snapshot returns the state that DISPLAY commands show.
-func (g *Group) snapshot() *facts.Group {
-	snapshot := &facts.Group{}
+func (g *Group) snapshot() *observezos.Group {
+	snapshot := &observezos.Group{}
 	for _, m := range g.Members {
 		snapshot.Members = append(snapshot.Members, m.snapshot())
 	}
@@ -60,8 +60,8 @@ func (g *Group) snapshot() *facts.Group {
 	}
 	snapshot.Name = g.Spec.Name
 	entries, used := adminEntries*len(g.Members), len(g.Members)+len(g.Units)
-	snapshot.Admin = facts.Structure{
-		Name: facts.AdminStructure, Type: "ADMIN", Status: facts.Active, OffloadUse: "NONE", Connections: g.connections(facts.AdminStructure, false),
+	snapshot.Admin = observezos.Structure{
+		Name: observezos.AdminStructure, Type: "ADMIN", Status: observezos.Active, OffloadUse: "NONE", Connections: g.connections(observezos.AdminStructure, false),
 		SizeMaxKB: numberOf(5376 + 768*len(g.Members)), SizeUsed: numberOf(min(100, used*100/entries)), EntriesMax: numberOf(entries), EntriesUsed: numberOf(used),
 	}
 	for _, s := range g.sortedStructures() {
@@ -73,44 +73,44 @@ func (g *Group) snapshot() *facts.Group {
 	return snapshot
 }
 
-func (m *member) snapshot() facts.Member {
+func (m *member) snapshot() observezos.Member {
 	g := m.group
-	f := facts.Member{Name: m.Name, Number: numberOf(m.number()), Prefix: m.prefix(), Status: m.Status, Version: "940", DB2: "DB2P", DB2Connection: "ACTIVE"}
+	observed := observezos.Member{Name: m.Name, Number: numberOf(m.number()), Prefix: m.prefix(), Status: m.Status, Version: "940", DB2: "DB2P", DB2Connection: "ACTIVE"}
 	switch {
 	case !m.active():
-		f.DB2Connection = "INACTIVE"
-		return f
+		observed.DB2Connection = "INACTIVE"
+		return observed
 	case m.DB2Down:
-		f.DB2Connection = "PENDING"
+		observed.DB2Connection = "PENDING"
 	}
-	f.Archive = facts.Parameters{
+	observed.Archive = observezos.Parameters{
 		"ARCRETN": strconv.Itoa(g.Spec.Retention), "ARCPFX1": m.archivePrefix(1), "ARCPFX2": m.archivePrefix(2),
 		"CATALOG": "YES", "UNIT": archiveUnit, "TSTAMP": "EXT", "ARCWTOR": "NO",
 	}
-	f.System = facts.Parameters{"LOGLOAD": strconv.Itoa(logLoad), "STATIME": strconv.Itoa(int(statisticsInterval.Minutes()))}
+	observed.System = observezos.Parameters{"LOGLOAD": strconv.Itoa(logLoad), "STATIME": strconv.Itoa(int(statisticsInterval.Minutes()))}
 	if g.Spec.IsGroup() {
-		f.System["QSGNAME"] = g.Spec.Name
+		observed.System["QSGNAME"] = g.Spec.Name
 	}
 	if n := len(m.units()); n > 0 {
-		f.Applications = []facts.Application{{Type: "BATCH", Name: "MQHKSIM", Count: n}}
+		observed.Applications = []observezos.Application{{Type: "BATCH", Name: "MQHKSIM", Count: n}}
 	}
 	if m.log.bsdsErr == nil {
-		f.Log, f.Usage = m.log.status(), m.log.usage()
+		observed.Log, observed.Usage = m.log.status(), m.log.usage()
 	}
-	return f
+	return observed
 }
 
-func (l *memberLog) status() facts.Log {
+func (l *memberLog) status() observezos.Log {
 	waiting := 0
 	for i, a := range l.bsds.Active {
 		if !a.reusable() && (i != l.bsds.Current || l.LogFull) {
 			waiting++
 		}
 	}
-	status := facts.Log{
+	status := observezos.Log{
 		Known: true, ToOffload: numberOf(bsds.Copies * waiting), Total: numberOf(bsds.Copies * len(l.bsds.Active)), Offload: "AVAILABLE",
 		Latest: rbaOf(l.EndRBA), StartedAt: l.group.wallClock(l.StartedAt), StartedRBA: rbaOf(l.StartedRBA),
-		Parameters: facts.Parameters{
+		Parameters: observezos.Parameters{
 			"MAXARCH": strconv.Itoa(l.group.Spec.MaxArchives), "OFFLOAD": "YES", "TWOACTV": "YES", "TWOARCH": "YES", "TWOBSDS": "YES",
 		},
 	}
@@ -118,25 +118,25 @@ func (l *memberLog) status() facts.Log {
 		status.Offload = "BUSY, allocating archive data set"
 	}
 	for c := 1; c <= bsds.Copies; c++ {
-		status.Copies = append(status.Copies, facts.LogCopy{Copy: c, Full: facts.KnownNumber(l.percentFull()), DataSet: l.activeName(c, l.bsds.Current)})
+		status.Copies = append(status.Copies, observezos.LogCopy{Copy: c, Full: observezos.KnownNumber(l.percentFull()), DataSet: l.activeName(c, l.bsds.Current)})
 	}
 	return status
 }
 
 // usage returns the report of DISPLAY USAGE TYPE(DATASET).
-func (l *memberLog) usage() facts.LogUsage {
+func (l *memberLog) usage() observezos.LogUsage {
 	firstDataSet := func(ranges []locatedRange, err error) string {
 		if err != nil {
 			return ""
 		}
 		return ranges[0].dataSets[0]
 	}
-	need := func(rba uint64) facts.OldestRBA {
-		return facts.OldestRBA{Printed: true, From: rbaOf(rba), DataSet: firstDataSet(l.rangesFromRBA(rba))}
+	oldestRequired := func(rba uint64) observezos.OldestRBA {
+		return observezos.OldestRBA{Printed: true, From: rbaOf(rba), DataSet: firstDataSet(l.rangesFromRBA(rba))}
 	}
-	u := facts.LogUsage{Known: true, Restart: rbaOf(l.RestartRBA), RestartOffline: rbaOf(l.RestartRBA), HasOffline: true, PageSets: need(l.RestartRBA)}
+	u := observezos.LogUsage{Known: true, Restart: rbaOf(l.RestartRBA), RestartOffline: rbaOf(l.RestartRBA), HasOffline: true, PageSets: oldestRequired(l.RestartRBA)}
 	if rba, ok := l.oldestUnitRBA(); ok {
-		u.Unit = need(rba)
+		u.Unit = oldestRequired(rba)
 	}
 	var oldest []uint64
 	for _, s := range l.group.Structures {
@@ -146,59 +146,59 @@ func (l *memberLog) usage() facts.LogUsage {
 	}
 	if len(oldest) > 0 {
 		lrsn := slices.Min(oldest)
-		u.Structures = facts.OldestLRSN{Printed: true, From: lrsnOf(lrsn), DataSet: firstDataSet(l.rangesFromLRSN(lrsn))}
+		u.Structures = observezos.OldestLRSN{Printed: true, From: lrsnOf(lrsn), DataSet: firstDataSet(l.rangesFromLRSN(lrsn))}
 	}
 	return u
 }
 
-func (g *Group) connections(structure string, failed bool) []facts.StructureConnection {
-	var all []facts.StructureConnection
+func (g *Group) connections(structure string, failed bool) []observezos.StructureConnection {
+	var all []observezos.StructureConnection
 	for _, m := range g.Members {
-		c := facts.StructureConnection{Structure: structure, Member: m.Name, Image: "SYSA", Status: facts.Active}
+		c := observezos.StructureConnection{Structure: structure, Member: m.Name, Image: "SYSA", Status: observezos.Active}
 		if failed || !m.active() {
-			c.Status = facts.Failed
+			c.Status = observezos.Failed
 		}
 		all = append(all, c)
 	}
 	return all
 }
 
-func (s *structure) status() facts.Status {
+func (s *structure) status() observezos.Status {
 	switch {
 	case s.failed():
-		return facts.Failed
+		return observezos.Failed
 	case s.Task != nil:
-		return facts.InBackup
+		return observezos.InBackup
 	}
-	return facts.Active
+	return observezos.Active
 }
 
-func (s *structure) snapshot() facts.Structure {
+func (s *structure) snapshot() observezos.Structure {
 	g := s.group
-	f := facts.Structure{
+	observed := observezos.Structure{
 		Name: s.Name, Type: "APPL", Status: s.status(), FailedAt: g.wallClock(s.FailedAt), OffloadUse: s.offloadUse(),
-		SizeMaxKB: facts.KnownNumber(g.Spec.StructureSize >> 10), SizeUsed: facts.KnownNumber(s.percentUsed()),
-		EntriesMax: facts.KnownNumber(s.maxEntries()), EntriesUsed: facts.KnownNumber(s.entries), Connections: g.connections(s.Name, s.failed()),
-		Defined: facts.Definition{Known: true, Level: numberOf(s.Level), Recover: flagOf(s.Recover), Recauto: flagOf(s.RecAuto), Offload: "NONE"},
+		SizeMaxKB: observezos.KnownNumber(g.Spec.StructureSize >> 10), SizeUsed: observezos.KnownNumber(s.percentUsed()),
+		EntriesMax: observezos.KnownNumber(s.maxEntries()), EntriesUsed: observezos.KnownNumber(s.entries), Connections: g.connections(s.Name, s.failed()),
+		Defined: observezos.Definition{Known: true, Level: numberOf(s.Level), Recover: flagOf(s.Recover), Recauto: flagOf(s.RecAuto), Offload: "NONE"},
 	}
-	switch d := &f.Defined; s.Level {
+	switch d := &observed.Defined; s.Level {
 	case largeMessageCFLevel:
 		d.Offload = "DB2"
 	case maxCFLevel:
 		d.Conlos, d.Offload, d.DSGroup = s.ConLoss, s.Offload, s.DSGroup
-		d.DSBlock, d.DSBufs, d.DSExpand = facts.KnownNumber(s.DSBlock), numberOf(s.DSBufs), flagOf(s.DSExpand)
+		d.DSBlock, d.DSBufs, d.DSExpand = observezos.KnownNumber(s.DSBlock), numberOf(s.DSBufs), flagOf(s.DSExpand)
 		for i, rule := range s.Rules {
-			d.Rules[i] = facts.OffloadRule{Size: facts.KnownNumber(rule.Size), Threshold: facts.KnownNumber(rule.Threshold)}
+			d.Rules[i] = observezos.OffloadRule{Size: observezos.KnownNumber(rule.Size), Threshold: observezos.KnownNumber(rule.Threshold)}
 		}
 	}
-	f.Backup = facts.Backup{Known: s.Recover, Status: f.Status, FailedAt: f.FailedAt, SizeMB: numberOf(0), Start: rbaOf(0), End: rbaOf(0)}
+	observed.Backup = observezos.Backup{Known: s.Recover, Status: observed.Status, FailedAt: observed.FailedAt, SizeMB: numberOf(0), Start: rbaOf(0), End: rbaOf(0)}
 	if b := s.Backup; b != nil {
-		f.Backup.QueueManager, f.Backup.EndedAt, f.Backup.SizeMB = b.Member, g.wallClock(b.Ended), facts.KnownNumber(b.Bytes>>20)
-		f.Backup.Start, f.Backup.End, f.Backup.Logs = rbaOf(b.Start), rbaOf(b.End), g.Spec.QueueManagers()
-	} else if f.Status == facts.Active {
-		f.Backup.Status = facts.None
+		observed.Backup.QueueManager, observed.Backup.EndedAt, observed.Backup.SizeMB = b.Member, g.wallClock(b.Ended), observezos.KnownNumber(b.Bytes>>20)
+		observed.Backup.Start, observed.Backup.End, observed.Backup.Logs = rbaOf(b.Start), rbaOf(b.End), g.Spec.QueueManagers()
+	} else if observed.Status == observezos.Active {
+		observed.Backup.Status = observezos.None
 	}
-	return f
+	return observed
 }
 
 func (s *structure) offloadUse() string {
@@ -214,42 +214,42 @@ func (s *structure) offloadUse() string {
 	return "NONE"
 }
 
-func (s *smds) snapshot() facts.DataSet {
-	p, buffers := &s.Buffers, s.bufferCount()
-	saved, lowestFree := min(len(p.Saved), buffers), buffers
-	if p.Requests > 0 {
-		lowestFree = p.LowestFree
+func (s *smds) snapshot() observezos.DataSet {
+	pool, buffers := &s.Buffers, s.bufferCount()
+	saved, lowestFree := min(len(pool.Saved), buffers), buffers
+	if pool.Requests > 0 {
+		lowestFree = pool.LowestFree
 	}
-	f := facts.DataSet{
-		Structure: s.structure.Name, Owner: s.Owner, Status: facts.Active, Access: "ENABLED",
-		DSBufs: facts.Number{Value: int64(s.DSBufs), Known: s.DSBufs > 0},
-		Usage: facts.SpaceUsage{
+	observed := observezos.DataSet{
+		Structure: s.structure.Name, Owner: s.Owner, Status: observezos.Active, Access: "ENABLED",
+		DSBufs: observezos.Number{Value: int64(s.DSBufs), Known: s.DSBufs > 0},
+		Usage: observezos.SpaceUsage{
 			Known: s.availableTo(s.owner()), Messages: numberOf(s.messages), Total: numberOf(len(s.refs)), Data: numberOf(s.dataBlocks()),
 			Used: numberOf(s.usedBlocks), UsedPercent: numberOf(s.percentUsed()),
 		},
-		Buffers: facts.BufferUsage{
-			Known: true, BlockBytes: facts.KnownNumber(s.structure.DSBlock), Total: numberOf(buffers), InUse: numberOf(0), Saved: numberOf(saved), Empty: numberOf(buffers - saved),
-			ReadsSaved: numberOf(p.ReadsSaved * 100 / max(p.Reads, 1)), LowestFree: numberOf(lowestFree),
-			WaitRate: numberOf((p.Waits*100 + max(p.Requests, 1) - 1) / max(p.Requests, 1)), // rounded up, so that any wait shows
+		Buffers: observezos.BufferUsage{
+			Known: true, BlockBytes: observezos.KnownNumber(s.structure.DSBlock), Total: numberOf(buffers), InUse: numberOf(0), Saved: numberOf(saved), Empty: numberOf(buffers - saved),
+			ReadsSaved: numberOf(pool.ReadsSaved * 100 / max(pool.Reads, 1)), LowestFree: numberOf(lowestFree),
+			WaitRate: numberOf((pool.Waits*100 + max(pool.Requests, 1) - 1) / max(pool.Requests, 1)), // rounded up, so that any wait shows
 		},
 	}
 	if s.DSExpand != "" {
-		f.DSExpand = flagOf(s.DSExpand == "YES")
+		observed.DSExpand = flagOf(s.DSExpand == "YES")
 	}
 	if s.failed() {
-		f.Status, f.Access = facts.Failed, "SUSPENDED"
+		observed.Status, observed.Access = observezos.Failed, "SUSPENDED"
 	}
 	if s.Disabled {
-		f.Access = "DISABLED"
+		observed.Access = "DISABLED"
 	}
 	for _, m := range s.structure.group.Members {
-		f.Connections = append(f.Connections, s.connection(m))
+		observed.Connections = append(observed.Connections, s.connection(m))
 	}
-	return f
+	return observed
 }
 
-func (s *smds) connection(m *member) facts.DataSetConnection {
-	c := facts.DataSetConnection{Member: m.Name, OpenMode: "NONE", Status: "CLOSED", Available: "NORMAL", Expansion: "NORMAL"}
+func (s *smds) connection(m *member) observezos.DataSetConnection {
+	c := observezos.DataSetConnection{Member: m.Name, OpenMode: "NONE", Status: "CLOSED", Available: "NORMAL", Expansion: "NORMAL"}
 	switch {
 	case !s.connectedTo(m):
 		c.Available = "STOPPED"
@@ -274,11 +274,11 @@ func (g *Group) wallClock(t time.Time) mq.Timestamp {
 	return mq.LocalTimestamp(t.In(g.now().Location()))
 }
 
-func numberOf(n int) facts.Number { return facts.KnownNumber(int64(n)) }
+func numberOf(n int) observezos.Number { return observezos.KnownNumber(int64(n)) }
 
-func flagOf(yes bool) facts.Flag {
+func flagOf(yes bool) observezos.Flag {
 	if yes {
-		return facts.Yes
+		return observezos.Yes
 	}
-	return facts.No
+	return observezos.No
 }

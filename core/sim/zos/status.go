@@ -3,7 +3,7 @@ package zos
 import (
 	"time"
 
-	facts "github.com/mqhk/mqhk/core/observe/zos"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
 )
 
 // Status summarizes the state of a group.
@@ -16,11 +16,11 @@ type Status struct {
 
 // MemberStatus describes a queue manager, its log and its private queues.
 type MemberStatus struct {
-	Name       string             `json:"name"`
-	State      facts.MemberStatus `json:"state"`
-	LogBytes   uint64             `json:"log_bytes"` // written since it was created
-	RestartRBA uint64             `json:"restart_rba"`
-	Archives   int                `json:"archives"` // entries per copy in the BSDS
+	Name       string                  `json:"name"`
+	State      observezos.MemberStatus `json:"state"`
+	LogBytes   uint64                  `json:"log_bytes"` // written since it was created
+	RestartRBA uint64                  `json:"restart_rba"`
+	Archives   int                     `json:"archives"` // entries per copy in the BSDS
 	QueueStatus
 	UnitsOfWork int       `json:"units_of_work"`
 	OldestUnit  time.Time `json:"oldest_unit_of_work,omitzero"`
@@ -28,9 +28,9 @@ type MemberStatus struct {
 
 // StructureStatus describes a structure and its shared queues.
 type StructureStatus struct {
-	Name        string       `json:"name"`
-	State       facts.Status `json:"state"`
-	PercentUsed int64        `json:"percent_used"`
+	Name        string            `json:"name"`
+	State       observezos.Status `json:"state"`
+	PercentUsed int64             `json:"percent_used"`
 	QueueStatus
 	BackupMember string       `json:"backup_member,omitempty"` // of the last backup
 	BackupTime   time.Time    `json:"backup_time,omitzero"`

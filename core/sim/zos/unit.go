@@ -67,6 +67,8 @@ func (g *Group) unitsUsing(s *structure) []*unit {
 	})
 }
 
+// logFor appends a record of unit u to the log, and remembers the RBA of the unit's first
+// record.
 func (m *member) logFor(u *unit, r *record) error {
 	r.unit = u.ID
 	if err := m.log.append(r); err != nil {
@@ -134,6 +136,7 @@ func (m *member) get(u *unit, queueName string) (engine.Message, error) {
 	return out, nil
 }
 
+// export returns the message as an application connected to reader receives it.
 func (m *message) export(reader *member) (engine.Message, error) {
 	if m.Offload == offloadDB2 && reader.DB2Down {
 		return engine.Message{}, ErrDB2Unavailable
@@ -142,7 +145,7 @@ func (m *message) export(reader *member) (engine.Message, error) {
 	return engine.Message{Sequence: m.ID, Persistent: m.Persistent, Put: lrsnTime(m.ID), Body: body}, err
 }
 
-func (u *unit) prepareRecord(kind recordKind) *record {
+func (u *unit) newPrepareRecord(kind recordKind) *record {
 	return &record{kind: kind, unit: u.ID, unitRBA: u.FirstRBA, member: u.Member, changes: u.Changes}
 }
 
@@ -150,7 +153,7 @@ func (m *member) prepare(u *unit) error {
 	if !u.Logged {
 		u.FirstRBA = m.EndRBA
 	}
-	if err := m.logFor(u, u.prepareRecord(prepareRecord)); err != nil {
+	if err := m.logFor(u, u.newPrepareRecord(prepareRecord)); err != nil {
 		return err
 	}
 	u.InDoubt = true
@@ -212,6 +215,7 @@ func (g *Group) finish(u *unit, committed bool) {
 	for _, c := range u.Changes {
 		switch msg := g.messages[c.Message]; {
 		case msg == nil: // its structure has failed; recovery reads the outcome from the log
+		// a committed get, or a put that was backed out
 		case c.Get == committed:
 			g.dequeue(msg)
 		case c.Get:

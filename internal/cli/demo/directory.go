@@ -72,23 +72,23 @@ func acquireDirectory(opts options) (workDir *directory, replaced string, err er
 	if err := checkOwnership(opts.dir); err != nil { // before the lock file is created
 		return nil, "", err
 	}
-	workDirectory := &directory{dir: opts.dir, lock: flock.New(filepath.Join(opts.dir, demoLockFile), flock.SetPermissions(0o600))}
-	workDirectory.marker = marker{Schema: demoSchema, Version: opts.version, Seed: opts.seed, Nights: opts.nights}
-	locked, err := workDirectory.lock.TryLock()
+	workDir = &directory{dir: opts.dir, lock: flock.New(filepath.Join(opts.dir, demoLockFile), flock.SetPermissions(0o600))}
+	workDir.marker = marker{Schema: demoSchema, Version: opts.version, Seed: opts.seed, Nights: opts.nights}
+	locked, err := workDir.lock.TryLock()
 	switch {
 	case err != nil:
 		return nil, "", cliutil.Failed(fmt.Errorf("locking the demo directory: %w", err))
 	case !locked:
 		return nil, "", cliutil.Failed(fmt.Errorf("another demo is running in %s; wait for it or choose another directory with --dir", opts.dir))
 	}
-	if replaced, err = workDirectory.describePrevious(); err == nil {
-		err = workDirectory.setState(stateRunning)
+	if replaced, err = workDir.describePrevious(); err == nil {
+		err = workDir.setState(stateRunning)
 	}
 	if err != nil {
-		workDirectory.release()
+		workDir.release()
 		return nil, "", err
 	}
-	return workDirectory, replaced, nil
+	return workDir, replaced, nil
 }
 
 // checkOwnership returns an error unless dir has a marker file, or contains only files

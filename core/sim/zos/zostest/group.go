@@ -115,31 +115,32 @@ func (s *scenario) run(spec simzos.Spec, size Size) {
 	structures := []string{simzos.DefaultStructure}
 	for i := 1; i < size.Structures-1; i++ {
 		structures = append(structures, structureName(i))
-		s.command(backupMember, "DEFINE CFSTRUCT(%s) CFLEVEL(5) RECOVER(YES) DSGROUP('MQ.*.%[1]s.SMDS')", structureName(i))
+		s.runCommand(backupMember, "DEFINE CFSTRUCT(%s) CFLEVEL(5) RECOVER(YES) DSGROUP('MQ.*.%[1]s.SMDS')", structureName(i))
 	}
 	structures = append(structures, zos.SystemStructure)
-	s.command(backupMember, "ALTER CFSTRUCT(%s) CFLEVEL(5) OFFLOAD(SMDS) DSGROUP('MQ.*.SYSAPPL.SMDS')", zos.SystemStructure)
-	s.command(backupMember, "DEFINE QLOCAL(ORDERS) QSGDISP(SHARED) CFSTRUCT(%s)", simzos.DefaultStructure)
+	s.runCommand(backupMember, "ALTER CFSTRUCT(%s) CFLEVEL(5) OFFLOAD(SMDS) DSGROUP('MQ.*.SYSAPPL.SMDS')", zos.SystemStructure)
+	s.runCommand(backupMember, "DEFINE QLOCAL(ORDERS) QSGDISP(SHARED) CFSTRUCT(%s)", simzos.DefaultStructure)
 	for hours := size.Archives; hours > 0; hours-- {
 		for i, member := range spec.QueueManagers() { // at different times, so that their logs overlap
-			s.advanceTo(time.Duration(hours)*time.Hour - time.Duration(i)*11*time.Minute)
+			s.advanceToBeforeNow(time.Duration(hours)*time.Hour - time.Duration(i)*11*time.Minute)
 			if member != backupMember {
 				s.putAndGet(member, size.Traffic)
 			}
-			s.command(member, "ARCHIVE LOG")
+			s.runCommand(member, "ARCHIVE LOG")
 		}
 	}
 	for i, name := range structures {
 		ends := time.Duration(1+len(structures)-i) * time.Minute
-		s.advanceTo(ends + 30*time.Second)
-		s.command(backupMember, "BACKUP CFSTRUCT(%s)", name)
-		s.advanceTo(ends)
+		s.advanceToBeforeNow(ends + 30*time.Second)
+		s.runCommand(backupMember, "BACKUP CFSTRUCT(%s)", name)
+		s.advanceToBeforeNow(ends)
 	}
-	s.advanceTo(0)
+	s.advanceToBeforeNow(0)
 }
 
-// advanceTo sets the clock to a duration before Now.
-func (s *scenario) advanceTo(before time.Duration) {
+// advanceToBeforeNow sets the clock to the given duration before [Now] and runs the
+// background work that is due.
+func (s *scenario) advanceToBeforeNow(before time.Duration) {
 	if s.err == nil {
 		s.now = Now.Add(-before)
 		s.err = s.group.Tick()
@@ -156,7 +157,7 @@ func (s *scenario) putAndGet(member string, size int) {
 	}
 }
 
-func (s *scenario) command(member, format string, args ...any) {
+func (s *scenario) runCommand(member, format string, args ...any) {
 	if s.err != nil {
 		return
 	}

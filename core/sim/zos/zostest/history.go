@@ -30,7 +30,9 @@ type PageSetBackup struct {
 	content map[string][]byte
 }
 
-// History is a group on a simulated disk, with its model.
+// History runs a random sequence of operations and failures on a group with a simulated
+// disk. It keeps a model of the messages that must survive, which [History.Verify]
+// compares with the queues.
 type History struct {
 	Group *zos.Group
 	Disk  *crashtest.Disk
@@ -38,11 +40,13 @@ type History struct {
 	// PageSetBackups are sorted oldest first. Verify restores from the newest two.
 	PageSetBackups []PageSetBackup
 
-	t       testing.TB
-	rand    *rand.Rand
-	model   model
+	t     testing.TB
+	rand  *rand.Rand
+	model model
+	// false from an injected disk failure until the group is reopened
 	powerOK bool
-	// getPercent is the share of gets. Above 50, messages are got soon after their commit.
+	// getPercent is the percentage of queue operations that are gets. Above 50, messages
+	// are removed soon after their commit.
 	getPercent int
 	trace      []string
 }
@@ -58,12 +62,12 @@ func New(tb testing.TB, r *rand.Rand) *History {
 		StructureSize: 256 << 10, SMDS: zos.SMDSSpec{BlockSize: 16 << 10, Primary: 256 << 10, Secondary: 128 << 10},
 	})
 	h.check(err)
-	h.must("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(4) RECOVER(YES)")
-	h.must("QM01", "DEFINE QLOCAL(A) QSGDISP(SHARED) CFSTRUCT(APP1)")
-	h.must("QM01", "DEFINE QLOCAL(B) QSGDISP(SHARED) CFSTRUCT(APP1)")
-	h.must("QM01", "DEFINE QLOCAL(C) QSGDISP(SHARED) CFSTRUCT(APP2)")
+	h.mustCommand("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(4) RECOVER(YES)")
+	h.mustCommand("QM01", "DEFINE QLOCAL(A) QSGDISP(SHARED) CFSTRUCT(APP1)")
+	h.mustCommand("QM01", "DEFINE QLOCAL(B) QSGDISP(SHARED) CFSTRUCT(APP1)")
+	h.mustCommand("QM01", "DEFINE QLOCAL(C) QSGDISP(SHARED) CFSTRUCT(APP2)")
 	for _, m := range members {
-		h.must(m, "DEFINE QLOCAL("+privateQueue(m)+")")
+		h.mustCommand(m, "DEFINE QLOCAL("+privateQueue(m)+")")
 	}
 	h.backUpPageSets()
 	return h
@@ -93,8 +97,8 @@ func (h *History) check(err error, expected ...error) {
 	}
 }
 
-// try issues a command that may be rejected.
-func (h *History) try(name, command string) zos.Result {
+// tryCommand issues a command that may be rejected.
+func (h *History) tryCommand(name, command string) zos.Result {
 	h.t.Helper()
 	result, err := h.Group.Console(name, command)
 	h.logf("%s %s: %v", name, command, result.OK)
@@ -102,9 +106,9 @@ func (h *History) try(name, command string) zos.Result {
 	return result
 }
 
-func (h *History) must(name, command string) {
+func (h *History) mustCommand(name, command string) {
 	h.t.Helper()
-	if result := h.try(name, command); !result.OK && h.powerOK {
+	if result := h.tryCommand(name, command); !result.OK && h.powerOK {
 		h.fatalf("%s %s failed:\n%s", name, command, strings.Join(result.Lines, "\n"))
 	}
 }
@@ -124,27 +128,28 @@ func (h *History) Run(steps int) {
 	}
 }
 
+// step performs one random operation. The case limits are cumulative percentages.
 func (h *History) step() {
 	h.t.Helper()
 	member := pick(h.rand, members)
 	switch n := h.rand.IntN(100); {
 	case n < 60:
-		h.traffic()
+		h.runApplicationStep()
 	case n < 75:
 		h.Advance(time.Duration(1+h.rand.IntN(1<<h.rand.IntN(12))) * time.Second)
 	case n < 82:
-		h.try("QSG1", fmt.Sprintf("BACKUP CFSTRUCT(%s) EXCLINT(%d) CMDSCOPE(%s)",
+		h.tryCommand("QSG1", fmt.Sprintf("BACKUP CFSTRUCT(%s) EXCLINT(%d) CMDSCOPE(%s)",
 			pick(h.rand, []string{"APP1", "APP2", "*", "*"}), pick(h.rand, []int{30, 30, 600}), pick(h.rand, []string{member, "QMBK"})))
 	case n < 86:
-		h.try(member, "ARCHIVE LOG")
+		h.tryCommand(member, "ARCHIVE LOG")
 	case n < 88:
 		for range 10 { // leaves commits that are not forced
-			h.traffic()
+			h.runApplicationStep()
 		}
 		h.logf("%s crashes", member)
 		h.check(h.Group.Crash(member))
 	case n < 89:
-		h.try(member, "STOP QMGR")
+		h.tryCommand(member, "STOP QMGR")
 	case n < 94:
 		h.startMembers()
 		h.recoverStructures()
@@ -155,6 +160,7 @@ func (h *History) step() {
 	case n < 97:
 		h.backUpPageSets()
 	default:
+		// Suspend and reopen the group, as happens between two simulator commands.
 		h.logf("next command")
 		if err := h.Group.Suspend(); err != nil {
 			h.check(err)
@@ -223,7 +229,7 @@ func (h *History) startMembers() {
 	h.t.Helper()
 	for _, m := range members {
 		if !h.Group.Active(m) {
-			h.must(m, "START QMGR")
+			h.mustCommand(m, "START QMGR")
 		}
 	}
 }
@@ -238,7 +244,7 @@ func (h *History) recoverStructures() {
 		}
 	}
 	for names := range slices.Chunk(failed, 1+h.rand.IntN(3)) {
-		h.must("QSG1", "RECOVER CFSTRUCT("+strings.Join(names, ",")+")")
+		h.mustCommand("QSG1", "RECOVER CFSTRUCT("+strings.Join(names, ",")+")")
 	}
 }
 
@@ -256,7 +262,7 @@ func (h *History) Verify() int {
 	h.t.Helper()
 	h.logf("verify")
 	if !h.Group.Active("QSG1") {
-		h.must(pick(h.rand, members), "START QMGR")
+		h.mustCommand(pick(h.rand, members), "START QMGR")
 	}
 	for _, s := range structures {
 		h.check(h.Group.FailStructure(s), zos.ErrInvalid)

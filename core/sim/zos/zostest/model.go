@@ -16,7 +16,7 @@ type model struct {
 	bodies    map[string][]byte // of every message ever put, by name
 	committed map[string]bool   // put and not got
 	open      []*unit
-	parked    []*unit // open, but idle for long, across backups and log switches
+	parked    []*unit // open units that are left idle for a long time, so that they span backups and log switches
 	// uncertain holds the units whose commit was not acknowledged as durable, by
 	// message. Either outcome is correct, provided it applies to the whole unit.
 	uncertain map[string]*unit
@@ -27,7 +27,7 @@ type unit struct {
 	number     uint64
 	puts, gets []string // persistent messages
 	prepared   bool
-	decision   string // of a prepared unit, repeated until it is acknowledged
+	decision   string // "commit", "deferred commit" or "backout"; a prepared unit retries it until it is acknowledged
 }
 
 func newModel() model {
@@ -40,6 +40,7 @@ func messageName(body []byte) string {
 	return string(name)
 }
 
+// resolve applies the known outcome of a unit of work to the model.
 func (m *model) resolve(u *unit, committed bool) {
 	for _, name := range slices.Concat(u.puts, u.gets) {
 		if m.uncertain[name] == u {
@@ -75,8 +76,8 @@ var workErrors = []error{
 	engine.ErrStopped, engine.ErrEnded, engine.ErrNoMessage, zos.ErrMemberInactive, zos.ErrStructureFailed, zos.ErrMediumFull,
 }
 
-// traffic begins, continues or ends one unit of work.
-func (h *History) traffic() {
+// runApplicationStep begins, continues or ends one unit of work.
+func (h *History) runApplicationStep() {
 	h.t.Helper()
 	if len(h.model.parked) > 0 && h.rand.IntN(60) == 0 {
 		h.model.open, h.model.parked = append(h.model.open, h.model.parked[0]), h.model.parked[1:]
@@ -179,13 +180,14 @@ func (h *History) end(u *unit) {
 		h.model.resolve(u, true)
 	default:
 		h.model.markUncertain(u)
-		h.deferForce(u, err == nil)
+		h.maybeForce(u, err == nil)
 	}
 	h.model.open = slices.DeleteFunc(h.model.open, func(other *unit) bool { return other == u })
 }
 
-// deferForce sometimes forces a deferred commit at once, which makes it certain.
-func (h *History) deferForce(u *unit, logged bool) {
+// maybeForce forces the log after one in three deferred commits, which makes the outcome
+// certain. logged reports whether the commit was accepted.
+func (h *History) maybeForce(u *unit, logged bool) {
 	h.t.Helper()
 	if logged && h.rand.IntN(3) == 0 {
 		err := h.Group.Connect(u.member).Force(h.t.Context())

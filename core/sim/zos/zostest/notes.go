@@ -10,11 +10,14 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// NotePageSets adds a page set backup note for every member, made at the start of
-// an archive log: the newest if back is 0, the one before it if 1, and so on.
+// NotePageSets adds a note to every member, saying that its page sets were backed up. (A
+// note is an operator's record of an event that mqhk cannot observe.) The backup is dated
+// at the start of an archive log: the newest if back is 0, the one before it if back is
+// 1, and so on.
 func NotePageSets(g *zos.Group, back int) { addNotes(g, zos.NotePageSets, back) }
 
-// NoteShipped is like [NotePageSets] for a shipped recovery set.
+// NoteShipped is like [NotePageSets], but the notes say that a recovery set was shipped
+// to another site.
 func NoteShipped(g *zos.Group, back int) { addNotes(g, zos.NoteShipped, back) }
 
 func addNotes(g *zos.Group, kind string, back int) {
@@ -44,8 +47,8 @@ func addHistory(g *zos.Group, days int) {
 		at := g.Observed.Add(-time.Duration(hours) * time.Hour)
 		for i := range g.DataSets {
 			d := &g.DataSets[i]
-			part := 0.3 + float64(i%5)/10 + 0.1*math.Sin(2*math.Pi*float64(hours)/24) + noise.Float64()/50
-			used := zos.KnownNumber(int64(part * float64(d.Usage.Data.Value)))
+			fractionUsed := 0.3 + float64(i%5)/10 + 0.1*math.Sin(2*math.Pi*float64(hours)/24) + noise.Float64()/50
+			used := zos.KnownNumber(int64(fractionUsed * float64(d.Usage.Data.Value)))
 			if hours == 0 {
 				d.Usage.Used, d.Usage.UsedPercent = used, zos.KnownNumber(used.Value*100/d.Usage.Data.Value)
 			} else {

@@ -69,11 +69,13 @@ func appendCopies[T any](list []T, from, to string, key func(T) string) []T {
 // clone returns a deep copy of value with from replaced by to in every string.
 // Unexported fields are copied as they are.
 func clone[T any](value T, from, to string) T {
-	unshare(reflect.ValueOf(&value).Elem(), from, to)
+	copyInPlace(reflect.ValueOf(&value).Elem(), from, to)
 	return value
 }
 
-func unshare(v reflect.Value, from, to string) {
+// copyInPlace replaces everything that v refers to with a copy, and replaces from with to
+// in every string.
+func copyInPlace(v reflect.Value, from, to string) {
 	if !v.CanSet() || v.IsZero() {
 		return
 	}
@@ -83,25 +85,25 @@ func unshare(v reflect.Value, from, to string) {
 	case reflect.Pointer:
 		p := reflect.New(v.Type().Elem())
 		p.Elem().Set(v.Elem())
-		unshare(p.Elem(), from, to)
+		copyInPlace(p.Elem(), from, to)
 		v.Set(p)
 	case reflect.Slice:
 		v.Set(reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v))
 		fallthrough
 	case reflect.Array:
 		for i := range v.Len() {
-			unshare(v.Index(i), from, to)
+			copyInPlace(v.Index(i), from, to)
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			unshare(v.Field(i), from, to)
+			copyInPlace(v.Field(i), from, to)
 		}
 	case reflect.Map:
 		m := reflect.MakeMap(v.Type())
 		for key, value := range v.Seq2() {
 			element := reflect.New(value.Type()).Elem()
 			element.Set(value)
-			unshare(element, from, to)
+			copyInPlace(element, from, to)
 			m.SetMapIndex(key, element)
 		}
 		v.Set(m)

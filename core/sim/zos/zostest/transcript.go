@@ -42,9 +42,9 @@ func Transcript(g zos.Group, layout Layout) []byte {
 		}
 		fmt.Fprintf(&w.out, ">>> MEMBER %s %s %s\n", m.Name, g.Name, state)
 	}
-	w.displays()
-	w.utilities()
-	w.agentState()
+	w.writeDisplays()
+	w.writeUtilities()
+	w.writeAgentState()
 	return w.out.Bytes()
 }
 
@@ -55,7 +55,9 @@ type writer struct {
 	out    bytes.Buffer
 }
 
-func (w *writer) block(language, name, query string, lines []string) {
+// writeBlock writes one transcript block: a header line that names the query, then the
+// response lines.
+func (w *writer) writeBlock(language, name, query string, lines []string) {
 	fmt.Fprintf(&w.out, ">>> %s\n", strings.TrimSuffix(language+" "+name+": "+query, ": "))
 	for _, line := range lines {
 		w.out.WriteString(line)
@@ -63,7 +65,7 @@ func (w *writer) block(language, name, query string, lines []string) {
 	}
 }
 
-func (w *writer) displays() {
+func (w *writer) writeDisplays() {
 	if len(w.active) == 0 {
 		return
 	}
@@ -103,18 +105,18 @@ func (w *writer) displayOnce(command string) {
 	if w.layout == ByMember {
 		name = replies[0].Member
 	}
-	w.block("MQSC", name, command, w.decorate(output.Direct(replies[0], w.layout != CommandServer)))
+	w.writeBlock("MQSC", name, command, w.decorate(output.Direct(replies[0], w.layout != CommandServer)))
 }
 
 // displayOnAll writes the replies of all active members.
 func (w *writer) displayOnAll(command string) {
 	cmd, replies := w.replies(command, w.active)
 	if w.layout != ByMember {
-		w.block("MQSC", w.group.Name, command+" CMDSCOPE(*)", w.decorate(output.Routed(replies[0].Prefix, cmd, "*", replies, w.layout != CommandServer)))
+		w.writeBlock("MQSC", w.group.Name, command+" CMDSCOPE(*)", w.decorate(output.Routed(replies[0].Prefix, cmd, "*", replies, w.layout != CommandServer)))
 		return
 	}
 	for _, r := range replies {
-		w.block("MQSC", r.Member, command, r.Lines)
+		w.writeBlock("MQSC", r.Member, command, r.Lines)
 	}
 }
 
@@ -125,18 +127,18 @@ func (w *writer) decorate(lines []string) []string {
 		return lines
 	}
 	const firstID, ids = 100, 900
-	starts := func(line string) bool { return strings.HasPrefix(line, "CSQ") }
+	startsMessage := func(line string) bool { return strings.HasPrefix(line, "CSQ") }
 	id := firstID
 	for i, line := range lines {
-		continued := i+1 < len(lines) && !starts(lines[i+1])
-		if starts(line) && continued {
+		continued := i+1 < len(lines) && !startsMessage(lines[i+1])
+		if startsMessage(line) && continued {
 			id = firstID + (id+1-firstID)%ids
 			line += fmt.Sprintf(" %03d", id)
 		}
 		switch {
 		case w.layout == Console:
 			lines[i] = line
-		case starts(line):
+		case startsMessage(line):
 			messageID, text, _ := strings.Cut(line, " ")
 			lines[i] = output.Syslog([]zos.Event{{At: w.group.Now, ID: messageID, Text: text}})[0]
 		case continued:
@@ -148,7 +150,7 @@ func (w *writer) decorate(lines []string) []string {
 	return lines
 }
 
-func (w *writer) utilities() {
+func (w *writer) writeUtilities() {
 	g := w.group
 	var catalog idcams.Listing
 	for _, d := range g.DataSets {
@@ -158,34 +160,35 @@ func (w *writer) utilities() {
 			catalog.Missing = append(catalog.Missing, d.Name)
 		}
 	}
-	w.listcat(g.Name, catalog)
+	w.writeListcat(g.Name, catalog)
 	if g.Repository != nil {
-		w.block("DB2", g.Name, zos.BackupTable, output.BackupTable(g.Name, g.Repository))
+		w.writeBlock("DB2", g.Name, zos.BackupTable, output.BackupTable(g.Name, g.Repository))
 	}
 	for _, m := range g.Members {
 		if m.BSDS != nil {
-			w.block("JOB", m.Name, "CSQJU004", []string{strings.TrimRight(m.BSDS.String(), "\n")})
+			w.writeBlock("JOB", m.Name, "CSQJU004", []string{strings.TrimRight(m.BSDS.String(), "\n")})
 		}
 		if m.HasArchives {
-			w.listcat(m.Name, m.Archives)
+			w.writeListcat(m.Name, m.Archives)
 		}
 		if events := slices.DeleteFunc(slices.Clone(g.Log), func(e zos.Event) bool { return e.Member != m.Name }); len(events) > 0 {
-			w.block("SYSLOG", m.Name, "", output.Syslog(events))
+			w.writeBlock("SYSLOG", m.Name, "", output.Syslog(events))
 		}
 	}
 }
 
-// listcat writes one block that answers every form of LISTCAT.
-func (w *writer) listcat(name string, catalog idcams.Listing) {
+// writeListcat writes one block that answers every form of LISTCAT.
+func (w *writer) writeListcat(name string, catalog idcams.Listing) {
 	lines := output.Listcat(catalog, "LISTCAT ALL", w.group.Now.Time)
 	for _, missing := range catalog.Missing {
 		lines = append(lines, output.Listcat(idcams.Listing{}, "LISTCAT ENTRIES("+missing+") ALL", w.group.Now.Time)...)
 	}
-	w.block("IDCAMS", name, "LISTCAT", lines)
+	w.writeBlock("IDCAMS", name, "LISTCAT", lines)
 }
 
-// agentState writes the history, notes and holds, which come from the ledger.
-func (w *writer) agentState() {
+// writeAgentState writes the usage history, notes and holds. These come from the agent's
+// ledger, not from z/OS.
+func (w *writer) writeAgentState() {
 	history, notes, holds := map[string][][]string{}, map[string][][]string{}, map[string][][]string{}
 	for _, s := range w.group.History {
 		row := []string{s.At.Format(time.RFC3339), s.Kind, s.Structure, s.Owner, strconv.FormatInt(s.Value.Value, 10)}
@@ -201,14 +204,14 @@ func (w *writer) agentState() {
 		}
 		holds[h.On] = append(holds[h.On], []string{h.ID, until, "", h.Segment, h.Reason})
 	}
-	w.tables("HISTORY", "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION", history)
-	w.tables("NOTE", "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT", notes)
-	w.tables("HOLD", "holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON", holds)
+	w.writeTables("HISTORY", "segments", "AT,KIND,LIBRARY,SEGMENT,POSITION", history)
+	w.writeTables("NOTE", "notes", "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT", notes)
+	w.writeTables("HOLD", "holds", "ID,UNTIL,LIBRARY,SEGMENT,REASON", holds)
 }
 
-func (w *writer) tables(language, query, header string, rowsByTarget map[string][][]string) {
+func (w *writer) writeTables(language, query, header string, rowsByTarget map[string][][]string) {
 	for _, name := range slices.Sorted(maps.Keys(rowsByTarget)) {
-		w.block(language, name, query, []string{header})
+		w.writeBlock(language, name, query, []string{header})
 		_ = csv.NewWriter(&w.out).WriteAll(rowsByTarget[name]) // writing to a bytes.Buffer cannot fail
 	}
 }

@@ -25,6 +25,7 @@ func mustProfile(tb testing.TB, name string) Profile {
 	return p
 }
 
+// mustRun runs the workload s on m until the given time and returns its report.
 func mustRun(tb testing.TB, s *State, m *fakeManager, until time.Time) Report {
 	tb.Helper()
 	r, err := s.Run(tb.Context(), m, until, m.setClock)
@@ -34,6 +35,7 @@ func mustRun(tb testing.TB, s *State, m *fakeManager, until time.Time) Report {
 	return r
 }
 
+// monday is the default start time of test workloads.
 var monday = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 
 // eventfulProfile returns a small profile in which every kind of event is frequent.
