@@ -20,6 +20,7 @@ func TestParseAuthority(t *testing.T) {
 	}{
 		{words: "*USE", want: ObjOpr | Read | Execute},
 		{words: "*CHANGE", want: AutChange},
+		// all ten authority bits
 		{words: "*ALL", want: 1<<10 - 1},
 		{words: "*EXCLUDE", want: 0},
 		{words: "*READ *OBJOPR", want: ObjOpr | Read, text: "*OBJOPR *READ"},

@@ -35,8 +35,9 @@ func TestReplyWithoutWaitingJob(t *testing.T) {
 	}
 }
 
-// The reply I covers only its own inquiry: a remote journal may fall behind while the job
-// waits.
+// Replying I (ignore) to CPA7025, "receiver never fully saved", overrides only that
+// check. If a remote journal falls behind while the job waits, the deletion still fails
+// or raises another inquiry.
 func TestReplyCoversOneInquiry(t *testing.T) {
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
 	replyWithRemoteBehind := func(t *testing.T, active bool) error {
@@ -44,6 +45,7 @@ func TestReplyCoversOneInquiry(t *testing.T) {
 		fx.must(fx.sys.AddRemote(testJournal, remote))
 		fx.writeReceivers(2)
 		key := deleteUntilInquiry(fx, "CPA7025")
+		// The remote journal now lacks up to 1000 entries, that is, all of them.
 		fx.must(fx.sys.SetRemote(testJournal, remote.ID, active, 1000))
 		err := fx.sys.Reply(t.Context(), key, "I")
 		fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
@@ -59,6 +61,8 @@ func TestReplyCoversOneInquiry(t *testing.T) {
 	}
 }
 
+// After a reply of I (ignore) to CPA7025, the same deletion does not raise CPA7025 again,
+// even if another inquiry and a reopen come in between.
 func TestInquiryIsNotRepeated(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}

@@ -11,6 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// incrementName generates the next receiver name by counting in the last five or six
+// digits. restoredName generates the name of the receiver that is attached when a journal
+// is restored.
 func TestNextName(t *testing.T) {
 	for _, c := range []struct {
 		name, wantFiveDigits, wantSixDigits string
@@ -49,6 +52,8 @@ func TestGeneratedNamesAreValid(t *testing.T) {
 	})
 }
 
+// Receivers stay in attach order when their names wrap around to 000000. Each item of
+// want is a receiver's name without the AMQA prefix, and its status.
 func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 	for _, c := range []struct {
 		first     string
@@ -104,8 +109,8 @@ func TestAttachAndDetach(t *testing.T) {
 	}
 }
 
-// A receiver is attached when it is started, not when it is reserved. Until then entries
-// go to the previous one.
+// A writer reserves the next receiver with Log.Next and later starts writing to it. The
+// attach time is that of the start; until then, entries go to the previous receiver.
 func TestAttachTimeIsStartTime(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	w := fx.startWriter()
@@ -125,8 +130,8 @@ func TestAttachTimeIsStartTime(t *testing.T) {
 	}
 }
 
-// If the writer did not report its count, the entries are counted on demand and when the
-// next receiver is started.
+// A writer that crashes does not report how many entries it wrote. They are then counted
+// from the receiver's file, on demand and when the next receiver is started.
 func TestEntryCountsSurviveCrash(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
@@ -152,7 +157,9 @@ func TestEntryCountsSurviveCrash(t *testing.T) {
 	}
 }
 
-func TestNameClash(t *testing.T) {
+// If a receiver with the next generated name already exists, the system sends CPI70E3 and
+// suspends automatic receiver changes until a receiver is attached by name.
+func TestNextReceiverNameTaken(t *testing.T) {
 	for name, queue := range map[string]ID{"operator queue is notified": {}, "journal's queue is notified": {library, "QMQMMSG"}} {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{MessageQueue: queue}, Settings{})
@@ -214,6 +221,8 @@ func TestDetachNotification(t *testing.T) {
 	}
 }
 
+// With MNGRCV(*USER), the system does not change receivers at the threshold; it only
+// sends CPF7099, once.
 func TestUserManaged(t *testing.T) {
 	fx := newFixture(t, JournalSpec{UserManaged: true}, Settings{})
 	w := fx.startWriter()
@@ -262,6 +271,7 @@ func TestSequenceNumbers(t *testing.T) {
 	}
 	fx.wantEscape(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Reset: true}), "CPF7018")
 	fx.wantEscape(fx.sys.SetSequence(testJournal, 1), "CPF7018")
+	// Start one below the journal's maximum sequence number.
 	fx.must(fx.sys.SetSequence(testJournal, 2_147_483_135))
 	fx.must(fx.writer.log.CheckSequence())
 	fx.must(fx.writer.put("a"))
@@ -331,6 +341,8 @@ func TestJournalAttributes(t *testing.T) {
 	}
 }
 
+// With DLTRCV(*YES), the system deletes detached receivers after a delay. If an exit
+// program vetoes a deletion, it sends CPI70E6 and tries again ten minutes later.
 func TestAutomaticDeletion(t *testing.T) {
 	fx := newFixture(t, JournalSpec{DeleteReceivers: true}, Settings{})
 	allowed := map[string]bool{}
@@ -364,8 +376,9 @@ func TestAutomaticDeletion(t *testing.T) {
 	fx.wantDirectory("000002:ATTACHED") // deleted unsaved, without an inquiry
 }
 
-// CPF7019 and CPI70E7 have separate limits, which apply to the first sequence number of a
-// new receiver.
+// As sequence numbers near their maximum, the system first advises a reset (CPF7019) and
+// later warns (CPI70E7). Each message has its own limit, which depends on the journal's
+// size option and is compared with the first sequence number of a new receiver.
 func TestSequenceAdvice(t *testing.T) {
 	for _, c := range []struct {
 		option                   string

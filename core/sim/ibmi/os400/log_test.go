@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// crashBeforeBegun kills the writer after it has written to the next receiver but before
-// it calls Log.RecordStart.
-func crashBeforeBegun(fx *fixture) {
+// crashBeforeRecordStart kills the writer after it has written to the next receiver but
+// before it reports this with Log.RecordStart, then reopens the system.
+func crashBeforeRecordStart(fx *fixture) {
 	fx.t.Helper()
 	w := fx.writer
 	layout, err := w.log.Next(fx.t.Context())
@@ -25,8 +25,9 @@ func crashBeforeBegun(fx *fixture) {
 	fx.must(err)
 }
 
-// Whichever operation comes first detects the started receiver: no entry is lost and the
-// receiver is not attached twice.
+// A writer crashes after writing to the next receiver without telling the system.
+// Whichever operation runs first afterwards must detect this, so that no entry is lost
+// and the receiver is not attached twice. See fixture.directory for the notation of want.
 func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 	for name, c := range map[string]struct {
 		afterCrash func(*fixture)
@@ -41,7 +42,7 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
 			fx.writeReceivers(1)
-			crashBeforeBegun(fx)
+			crashBeforeRecordStart(fx)
 			c.afterCrash(fx)
 			fx.startWriter()
 			fx.must(fx.writer.put("on"))
@@ -56,6 +57,8 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 	}
 }
 
+// An IPL attaches a receiver, and the next writer crashes after writing to it without
+// telling the system. The entry must survive a later receiver change.
 func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
@@ -98,6 +101,8 @@ func attachByName(fx *fixture) {
 	fx.must(fx.sys.ChangeJournal(fx.t.Context(), testJournal, Change{Receiver: "AMQA000009"}))
 }
 
+// deleteAndRestore deletes the journal and restores it from a save of another journal
+// with the same name.
 func deleteAndRestore(fx *fixture) {
 	fx.must(fx.sys.CreateSaveFile(testSaveFile))
 	fx.must(fx.sys.DeleteJournal(testJournal))
@@ -115,8 +120,9 @@ func deleteAndRestore(fx *fixture) {
 	fx.must(fx.delete("OTHER20000", ignoreInquiry))
 }
 
-// A receiver that cannot be started because the ASP is full is not attached, and neither
-// it nor its predecessor can be deleted.
+// A receiver that has been reserved but cannot be written to, because the auxiliary
+// storage pool (ASP) is full, is not attached. Neither it nor the receiver that is still
+// attached can be deleted.
 func TestPendingReceiverOnFullASP(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
@@ -128,6 +134,7 @@ func TestPendingReceiverOnFullASP(t *testing.T) {
 	fx.wantEscape(fx.delete("AMQA000001", ignoreInquiry), "CPF7022")
 	fx.wantEscape(fx.delete("AMQA000002", ignoreInquiry), "CPF7022")
 	fx.wantEscape(fx.sys.Remove(receiverID("AMQA000002")), "CPF7022")
+	// A capacity of 0 removes the limit.
 	fx.must(fx.sys.SetCapacity(0))
 	fx.must(fx.sys.CreateReceiver(receiverID("AMQA000009"), 64))
 	fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000009"}))
@@ -135,7 +142,7 @@ func TestPendingReceiverOnFullASP(t *testing.T) {
 	if _, err := fx.sys.Receiver(receiverID("AMQA000002")); err == nil {
 		t.Error("superseded pending receiver still exists")
 	}
-	fx.must(fx.sys.CreateReceiver(receiverID("AMQA000002"), 64)) // its file is gone too
+	fx.must(fx.sys.CreateReceiver(receiverID("AMQA000002"), 64)) // This succeeds only if the old receiver's file was removed too.
 	fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000002"}))
 	fx.must(fx.writer.put("on"))
 	if n, err := fx.writer.countReadable(); n != 4 || err != nil {

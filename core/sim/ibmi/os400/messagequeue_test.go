@@ -16,6 +16,7 @@ func newQueueFixture(t *testing.T) *fixture {
 	return fx
 }
 
+// send sends a message to QMQMMSG and returns its key.
 func (fx *fixture) send(text string) uint64 {
 	fx.t.Helper()
 	key, err := fx.sys.Send(qmqmmsg, Message{ID: "AMQ7460", Text: text})
@@ -23,6 +24,7 @@ func (fx *fixture) send(text string) uint64 {
 	return key
 }
 
+// wantTexts checks the texts of all messages on QMQMMSG, oldest first.
 func (fx *fixture) wantTexts(want ...string) {
 	fx.t.Helper()
 	all, err := fx.sys.Messages(qmqmmsg)
@@ -79,7 +81,8 @@ func TestQueueDropsOldestMessages(t *testing.T) {
 	}
 }
 
-// An acknowledged message survives a crash that tears the next one at any offset.
+// A message that was sent successfully survives a crash in which only part of the next
+// message reaches the disk.
 func TestTornMessage(t *testing.T) {
 	for survivingBytes := int64(0); ; survivingBytes += 7 {
 		fx := newQueueFixture(t)

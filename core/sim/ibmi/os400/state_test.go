@@ -46,6 +46,7 @@ func TestStateRoundTrip(t *testing.T) {
 	}
 }
 
+// Each case corrupts a valid encoded state by replacing old with new.
 func TestInvalidStateIsRejected(t *testing.T) {
 	valid, err := stateWithReceivers(3).encode()
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A crash either undoes an unsynced deletion completely or not at all, and never undoes a
-// synced one. Deletions take effect oldest first.
+// After a crash, each deletion that was not yet synced is either complete or undone, and
+// no synced deletion is undone. The receivers that remain are always the newest ones.
 func TestCrashAmongDeletions(t *testing.T) {
 	crashModes := map[string]func(*crashtest.Disk, int){
 		"killed":    func(d *crashtest.Disk, _ int) { d.Kill() },
@@ -28,7 +28,7 @@ func TestCrashAmongDeletions(t *testing.T) {
 	}
 	for name, crash := range crashModes {
 		t.Run(name, func(t *testing.T) {
-			for n, ended := 0, false; !ended; n++ {
+			for n, completed := 0, false; !completed; n++ {
 				fx := newFixture(t, JournalSpec{}, Settings{})
 				fx.writeReceivers(8)
 				fx.stopWriter()
@@ -39,8 +39,9 @@ func TestCrashAmongDeletions(t *testing.T) {
 					}
 					return nil
 				})
+				// Delete 8 receivers, syncing after every third.
 				synced, err := deleteInBatches(fx, 8, 3)
-				ended = err == nil
+				completed = err == nil
 				fx.disk.Fault(nil)
 				crash(fx.disk, n)
 				fx.checkAfterCrash(fmt.Sprintf("crash at %d", n), synced)
@@ -49,8 +50,8 @@ func TestCrashAmongDeletions(t *testing.T) {
 	}
 }
 
-// deleteInBatches deletes the n oldest receivers and returns how many deletions were
-// durable before the first error.
+// deleteInBatches deletes the n oldest receivers, syncing after every batchSize
+// deletions. It returns how many were synced before the first error.
 func deleteInBatches(fx *fixture, n, batchSize int) (synced int, err error) {
 	for i := range n {
 		if err := fx.sys.DeleteReceiverNoSync(fx.t.Context(), batchJob, receiverID(fmt.Sprintf("AMQA%06d", i)), ignoreInquiry); err != nil {
@@ -122,6 +123,8 @@ func TestChangeLogIsCompacted(t *testing.T) {
 	}
 }
 
+// Open replays the change log only up to the first invalid line. Here the log records the
+// creation of receivers X1 and X2; want lists those that exist after the replay.
 func TestReplayStopsAtInvalidLine(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	older := fx.readFile(changesFileName)
@@ -176,7 +179,8 @@ func (fx *fixture) readFile(name string) []byte {
 	return content
 }
 
-// A failed write leaves nothing that a later crash could bring back.
+// An operation that fails to write the change log must not take effect later, when the
+// log is replayed after a crash.
 func TestFailedWriteIsRolledBack(t *testing.T) {
 	for _, kind := range []crashtest.Kind{crashtest.Write, crashtest.Sync, crashtest.Open} {
 		t.Run(string(kind), func(t *testing.T) {

@@ -72,6 +72,8 @@ func TestReadOnly(t *testing.T) {
 	}
 }
 
+// When the auxiliary storage pool (ASP, the disk space) is full, writes that need more
+// space fail with ENOSPC until space is freed. A capacity of 0 means no limit.
 func TestFullASP(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
