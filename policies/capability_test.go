@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 )
 
-// A task's capabilities are its allow argument in canonical form, else the plugin's
-// default, else alert only.
+// A task's capabilities (the actions it may take) come from its allow argument, in
+// canonical form. Without that argument they are the plugin's default or, if there is
+// none, only "alert". The tasks are in testdata/valid.
 func TestAllow(t *testing.T) {
 	p, ok := loadValid(t).Policy("structures")
 	if !ok {
@@ -35,7 +36,8 @@ func TestAllow(t *testing.T) {
 	}
 }
 
-// Spelling out the default capabilities keeps the digest; any other change alters it.
+// Listing the default capabilities explicitly in allow does not change a policy's digest
+// (the hash of its meaning); allowing more does.
 func TestAllowAffectsDigest(t *testing.T) {
 	policyWith := func(allow string) Policy {
 		s, problem := newSource("p.hcl", []byte("policy \"p\" {\n task \"journal\" \"t\" {\n targets = [\"ibmi/*\"]\n strategy = \"conservative\"\n"+allow+"\n}\n}\n"))
@@ -97,8 +99,9 @@ func TestCapabilities(t *testing.T) {
 	})
 }
 
-// Only action kinds and known change commands parse, never commands that release logs or
-// are reserved for operators.
+// ParseCapability accepts only action kinds and the commands in classify.ChangeVerbs. It
+// never accepts a command that deletes or frees a log, such as DLTJRNRCV, or one that is
+// reserved for operators.
 func FuzzParseCapability(f *testing.F) {
 	for _, text := range []string{"delete", "command:bac cfstruct", "command:DLTJRNRCV", "custom:x", "command:", ":", "command"} {
 		f.Add(text)

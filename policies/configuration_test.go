@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// siteConservative is a user-defined policy with the same name as a bundled one.
 const siteConservative = `policy "conservative" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
@@ -80,8 +81,9 @@ func TestFindErrors(t *testing.T) {
 	}
 }
 
-// Checks the tasks of each bundled policy, and that all are in plan mode. Conservative
-// deletes unsaved extents, because it has no store and site backups do not cover extents.
+// TestBundled checks the tasks of each bundled policy, and that all are in plan mode,
+// which changes nothing. The conservative policy deletes extents that have no saved copy:
+// it has no store to copy them to, and a site's regular backups do not include extents.
 func TestBundled(t *testing.T) {
 	type task struct {
 		plugin, name, target string

@@ -18,7 +18,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// loadValid loads the valid fixtures.
+// loadValid loads the configuration in testdata/valid.
 func loadValid(t *testing.T) *Configuration {
 	t.Helper()
 	t.Setenv("MQHK_TEST_PASSWORD", testSecret)
@@ -308,7 +308,8 @@ func testChecks() Checks {
 	}
 }
 
-// Each fixture marks its expected errors on the offending lines; no others may occur.
+// Each file or directory in testdata/invalid marks its expected errors with "# ERROR:
+// text" on the offending lines. No other errors may occur.
 func TestInvalidFixtures(t *testing.T) {
 	t.Setenv("MQHK_TEST_PASSWORD", testSecret)
 	entries, err := os.ReadDir("testdata/invalid")

@@ -92,7 +92,8 @@ func TestLockTruncated(t *testing.T) {
 	}
 }
 
-// Adding or updating a plugin preserves everything else, including comments.
+// Lock.With adds or updates a plugin and preserves the rest of the file. The expected
+// strings that begin with # are comments in the validLock file.
 func TestLockWith(t *testing.T) {
 	lock, err := ReadLock(validLock)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 
 var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
 
-// Each example in the manual either loads without warnings or has exactly its marked
-// errors.
+// Each HCL example in docs/policies.md either loads without warnings or has exactly the
+// errors that it marks with "# ERROR: text".
 func TestManual(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {

@@ -31,7 +31,8 @@ func TestDecodeConfig(t *testing.T) {
 	}
 }
 
-// EXCLINT must be 30 to 600 seconds.
+// DecodeConfig enforces a field's Min and Max. The example is a setting that must be 30
+// to 600 seconds; an expected value of 0 means that the text is rejected.
 func TestDecodeConfigBounds(t *testing.T) {
 	exclint := schema.Schema{Fields: []schema.Field{
 		{Name: "exclint", Kind: schema.Duration, Min: int64(30 * time.Second), Max: int64(10 * time.Minute)},
@@ -49,6 +50,9 @@ func TestDecodeConfigBounds(t *testing.T) {
 	}
 }
 
+// A plugin names the setting that a diagnostic is about by its path. LocateDiagnostics
+// converts the path to a position (":line:column" in testdata/valid/orders.hcl), and
+// falls back to the enclosing list or block if the file does not contain that setting.
 func TestLocateDiagnostics(t *testing.T) {
 	p, _ := loadValid(t).Policy("orders")
 	got := map[string]string{}

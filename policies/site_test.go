@@ -105,8 +105,9 @@ func TestLoadSkipsLockFile(t *testing.T) {
 	}
 }
 
-// A task may use a locked plugin although its schema is unknown. For an unlisted plugin,
-// the error says how to add it.
+// A task may use a third-party plugin that is listed in the lock file, although its
+// schema is unknown. For an unlisted plugin, the error suggests a similar name or says
+// how to add it.
 func TestLockedPluginIsKnown(t *testing.T) {
 	writePolicyFor := func(plugin string) string {
 		return writeFiles(t, map[string]string{"p.hcl": `policy "p" {
@@ -138,8 +139,8 @@ func TestLockedPluginIsKnown(t *testing.T) {
 	}
 }
 
-// Relative paths are resolved against the file for every kind, and errors from
-// Checks.Store are reported at the store.
+// For every kind of store, a relative path is resolved against the directory of the
+// configuration file. An error from Checks.Store is reported at the store's block.
 func TestStorePathAndCheck(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "stores.hcl")

@@ -23,15 +23,19 @@ var (
 	optionalTools = []string{"base64", "iconv", "perl", "stat", "timeout"}
 )
 
-// fakeHost is a queue manager's directory tree with fake MQ commands.
+// fakeHost is a temporary directory tree that holds a queue manager's files and fake MQ
+// commands, against which tests run the collector's shell script.
 type fakeHost struct {
-	t                  *testing.T
+	t *testing.T
+	// MQ's data root, the directory of the fake commands, and the script's output file
 	root, bin, out     string
-	manager, data, log string // log includes the "active" directory
+	manager, data, log string // the queue manager's name, data directory and log directory (including "active")
 	path               string // PATH of the script
 	timeoutSeconds     int    // timeout per command; 0 for the script's default
 }
 
+// qmstatus is the output of DISPLAY QMSTATUS ALL. setResponse replaces %QM% with the
+// queue manager's name and %LOG% with its log directory.
 const qmstatus = `5724-H72 (C) Copyright IBM Corp. 1994, 2024.
 Starting MQSC for queue manager %QM%.
 
@@ -192,7 +196,8 @@ func (h *fakeHost) query(p *transcript.Player, language mq.Language, text string
 	return string(response.Body), err
 }
 
-// wantLogDir returns the expected LOGDIR fields by file name.
+// wantLogDir returns the "size mtime owner mode" text that the script's listing of dir (a
+// LOGDIR block) should have for each file name.
 func (h *fakeHost) wantLogDir(dir string) map[string]string {
 	h.t.Helper()
 	want := map[string]string{}
@@ -202,13 +207,13 @@ func (h *fakeHost) wantLogDir(dir string) map[string]string {
 		info, err := entry.Info()
 		h.must(err)
 		mode := info.Mode().String()
-		want[entry.Name()] = strconv.FormatInt(info.Size(), 10) + " " + info.ModTime().UTC().Format(time.RFC3339Nano) + " " + owner(h.t, info) + " " + mode
+		want[entry.Name()] = strconv.FormatInt(info.Size(), 10) + " " + info.ModTime().UTC().Format(time.RFC3339Nano) + " " + fileOwner(h.t, info) + " " + mode
 	}
 	return want
 }
 
-// owner returns a file's user:group.
-func owner(t *testing.T, info fs.FileInfo) string {
+// fileOwner returns a file's user:group.
+func fileOwner(t *testing.T, info fs.FileInfo) string {
 	t.Helper()
 	user, group := ownerIDs(info)
 	name := func(database, id string) string {

@@ -14,7 +14,8 @@ import (
 //go:embed ibmi.sql.tmpl
 var ibmiTemplate string
 
-// sqlQuery describes one transcript block that the IBM i script writes.
+// sqlQuery describes one block of the transcript (a query and its response) that the IBM
+// i script writes.
 type sqlQuery struct {
 	Language mq.Language
 	Text     string // query text in the block's header
@@ -63,8 +64,9 @@ func selectFrom(columns []column, from string) attempt {
 }
 
 // queriesBeforeReread returns the queries up to and including the receiver list. They
-// read the user space once; queriesFromReread reads it again, to detect a recovery point
-// that moved while the list was read.
+// include a read of the user space AMQJRNINF, in which MQ records the oldest receiver
+// that it needs. queriesFromReread reads it again, to detect whether it changed while the
+// list was read.
 func queriesBeforeReread(o Options) []sqlQuery {
 	return []sqlQuery{
 		{
@@ -77,7 +79,7 @@ func queriesBeforeReread(o Options) []sqlQuery {
 		recoveryMessages(o),
 		operatorMessages(),
 		journalMessages(o),
-		userSpace(o),
+		userSpaceQuery(o),
 		{
 			Language: mq.SQL,
 			Text:     "QSYS2.JOURNAL_RECEIVER_INFO",
@@ -92,7 +94,7 @@ func queriesBeforeReread(o Options) []sqlQuery {
 // user space.
 func queriesFromReread(o Options) []sqlQuery {
 	return []sqlQuery{
-		userSpace(o),
+		userSpaceQuery(o),
 		{
 			Language: mq.SQL,
 			Text:     "QSYS2.REMOTE_JOURNAL_INFO",
@@ -109,13 +111,15 @@ func queriesFromReread(o Options) []sqlQuery {
 	}
 }
 
-// withFallback tries all columns, then omits the newer ones.
+// withFallback returns two attempts: one selects all columns, and the other omits those
+// in the blank-separated list newer, which older IBM i releases lack.
 func withFallback(columns []column, newer, from string) []attempt {
 	return []attempt{selectFrom(columns, from), selectFrom(withoutColumns(columns, newer), from)}
 }
 
-// userSpace reads AMQJRNINF as bytes or, without BASE64_ENCODE, as 37 characters.
-func userSpace(o Options) sqlQuery {
+// userSpaceQuery reads the 37 bytes of the user space AMQJRNINF as BASE64 or, on a
+// release that lacks BASE64_ENCODE, as text.
+func userSpaceQuery(o Options) sqlQuery {
 	from := " FROM TABLE(QSYS2.USER_SPACE(USER_SPACE => 'AMQJRNINF', USER_SPACE_LIBRARY => '" + o.Library + "'))"
 	return sqlQuery{
 		Language: mq.UsrSpc,
@@ -167,8 +171,8 @@ func ibmiScript(o Options) (string, error) {
 	return out.String(), nil
 }
 
-// messageColumns are the columns of the view. The table function reads a single queue and
-// lacks the first two.
+// messageColumns are the columns of the QSYS2.MESSAGE_QUEUE_INFO view. The table function
+// of the same name reads a single queue and lacks the first two.
 var messageColumns = concatColumns(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY MESSAGE_QUEUE_NAME MESSAGE_ID MESSAGE_TYPE`),
 	columnsOf(numberCell, `SEVERITY`), columnsOf(timestampCell, `MESSAGE_TIMESTAMP`),
 	columnsOf(messageCell, `MESSAGE_TEXT`), columnsOf(tokensCell, `MESSAGE_TOKENS`), columnsOf(messageCell, `MESSAGE_SECOND_LEVEL_TEXT`),
@@ -187,8 +191,9 @@ const (
 // years.
 const maxMessages = 500
 
-// recoveryMessages reads the queue manager's own QMQMMSG, not the product's in library
-// QMQM. QMQMMSG may also be the journal's queue, and this block then serves both queries.
+// recoveryMessages reads the message queue QMQMMSG in the queue manager's library, not
+// the queue of the same name in the product library QMQM. The journal may send its
+// messages there too, so the query selects both kinds.
 func recoveryMessages(o Options) sqlQuery {
 	return queueMessages(o.Library, "QMQMMSG", "("+managerFilter+" OR "+journalFilter+")", "The recovery points as messages: AMQ7460 and AMQ7462.")
 }
@@ -198,8 +203,9 @@ func operatorMessages() sqlQuery {
 	return queueMessages("QSYS", "QSYSOPR", journalFilter, "Receivers that could not be changed: CPI70E3 on QSYSOPR.")
 }
 
-// journalMessages reads the journal's message queue if it is not QSYSOPR. Its name is
-// known only at run time, so the block matches every queue without a block of its own.
+// journalMessages reads the journal's message queue if it is not QSYSOPR. The queue's
+// name is known only when the script runs, so the transcript header names no queue. On
+// replay, such a block answers the query for any queue that has no block of its own.
 func journalMessages(o Options) sqlQuery {
 	journal := "QSYS2.JOURNAL_INFO J, "
 	filter := "J.JOURNAL_LIBRARY = '" + o.Library + "' AND J.JOURNAL_NAME LIKE 'AMQ%' AND J.MESSAGE_QUEUE <> 'QSYSOPR'"

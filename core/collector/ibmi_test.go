@@ -168,7 +168,9 @@ func expandMarkers(statement string) string {
 	return strings.ReplaceAll(statement, shortComma, comma)
 }
 
-// Markers expand to each column's expression, and nothing else looks like a marker.
+// The script abbreviates each column as a marker such as T<NAME>T (see cellFormat).
+// Markers must expand to the column's SQL expression, and other SQL, such as <>, must not
+// be mistaken for one.
 func TestColumnMarkers(t *testing.T) {
 	got := expandMarkers("SELECT " + rowExpression([]column{{"A", textCell}, {"B", numberCell}, {"C", timestampCell}}) + " FROM X WHERE D <> 'Q' AND E > 1")
 	want := `SELECT COALESCE('"' CONCAT REPLACE(RTRIM(A), '"', '""') CONCAT '"', '')` +
@@ -195,7 +197,8 @@ func TestColumnMarkers(t *testing.T) {
 	}
 }
 
-// Every attempt has a row limit, and only the last uses the slow view.
+// Every attempt to read a message queue has a row limit. Only the last attempt uses the
+// view, which is slow because it scans all queues on the system.
 func TestMessageQueuesAreBounded(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
 	for _, query := range []sqlQuery{recoveryMessages(o), operatorMessages(), journalMessages(o)} {
@@ -269,11 +272,10 @@ func TestEveryAttemptSelectsRequiredData(t *testing.T) {
 	}
 }
 
-// fakeIBMi emulates the script on an IBM i system. It holds the rows of each service, in
-// which missing cells are NULL, and the number of attempts that fail.
+// fakeIBMi emulates the script on an IBM i system. Both maps are keyed by query text.
 type fakeIBMi struct {
-	rows           map[string][]map[string]string
-	failedAttempts map[string]int
+	rows           map[string][]map[string]string // result rows; a missing cell is NULL
+	failedAttempts map[string]int                 // how many attempts fail before one succeeds
 }
 
 // ordersSystem has three receivers, a message with every character that is special in CSV
@@ -372,9 +374,9 @@ func formatsByColumn() map[string]cellFormat {
 	return all
 }
 
-// TestLayout maintains a sample of the script's output. The tests of core/transcript
-// parse it, so both packages agree on the format.
-func TestLayout(t *testing.T) {
+// TestSampleOutputGolden maintains a sample of the script's output. The tests of
+// core/transcript parse it, so both packages agree on the format.
+func TestSampleOutputGolden(t *testing.T) {
 	o, err := Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}.forIBMi()
 	if err != nil {
 		t.Fatal(err)

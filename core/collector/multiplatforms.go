@@ -25,7 +25,8 @@ const defaultRoot = "/var/mqm"
 const maxPathLength = 1023
 
 // displayCommands are sent to the queue manager in order. The first is repeated after the
-// extents are listed, to detect a recovery point that moved.
+// extents are listed, to detect whether the oldest required extents (RECLOG and MEDIALOG)
+// changed meanwhile.
 var displayCommands = []string{
 	"DISPLAY QMSTATUS ALL",
 	"DISPLAY QMGR QMID",

@@ -22,8 +22,8 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// In every shell, the transcript matches the files and command output, and only the
-// output file changes.
+// In every installed shell, the script writes a transcript that matches the host's files
+// and command output, and modifies none of the queue manager's files.
 func TestShellScript(t *testing.T) {
 	for name, shell := range shells(t) {
 		t.Run(name, func(t *testing.T) {
@@ -168,8 +168,9 @@ var trickyContents = map[string]string{
 	"long": strings.Repeat("\xfc0123456789", 40), "END": "END\nEND2\n$QM `x` $(x) %s \\n\n", "control": "\x1b[31mred\n", "cut": "gro\xc3",
 }
 
-// If the queue manager does not report its recovery points, the error logs are copied
-// byte for byte.
+// If DISPLAY QMSTATUS does not name the oldest required extents (here MEDIALOG is blank),
+// the script copies the error logs, which also name them. Their contents must be
+// preserved, apart from an added final newline.
 func TestShellScriptCopiesErrorLogs(t *testing.T) {
 	for name, extra := range map[string][]string{"all": optionalTools, "nothing": nil} {
 		t.Run(name, func(t *testing.T) {
@@ -289,8 +290,8 @@ func TestShellScriptNeverOverwritesOutput(t *testing.T) {
 	}
 }
 
-// Space reserved for root is neither used nor free, so usage matches df: 52% here, not
-// 82%.
+// The file system's size is reported as used plus available space, without the space
+// reserved for root. Usage then matches that of df: 52% here, not 82%.
 func TestShellScriptDiskSpace(t *testing.T) {
 	for name, line := range map[string]string{
 		"space reserved for root": "/dev/vda 264212084 49372500 46128764 52% /",

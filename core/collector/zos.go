@@ -103,7 +103,8 @@ func (g Group) applicationsQuery() jobQuery {
 	return q
 }
 
-// bsdsQueries prints each member's BSDS.
+// bsdsQueries returns the queries that print each member's bootstrap data set (BSDS), the
+// inventory of its logs.
 func (g Group) bsdsQueries() []jobQuery {
 	var list []jobQuery
 	for _, member := range g.Members {
@@ -114,8 +115,9 @@ func (g Group) bsdsQueries() []jobQuery {
 	return withComment(list, "Each member's log inventory.")
 }
 
-// catalogQueries lists the shared message data sets and each member's archive logs. The
-// data set names do not fit in a header, so the first block matches every LISTCAT.
+// catalogQueries lists the shared message data sets and each member's archive logs in the
+// catalog. The data set names do not fit in a transcript header, so the first block's
+// header is just LISTCAT, which on replay answers any LISTCAT query for the group.
 func (g Group) catalogQueries() []jobQuery {
 	var list []jobQuery
 	if len(g.DataSets) > 0 {

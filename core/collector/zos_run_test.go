@@ -24,16 +24,21 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// collectedData is the data that a job collects when given all names.
+// collectedData is the data that a job collects when it is given the names of all
+// members, structures and data sets. No job collects coupling facility allocations or the
+// agent's own state (notes, holds and history).
 const collectedData = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
 
-// testGroup returns a group in which every member has messages.
+// testGroup returns a generated queue-sharing group with the given numbers of members and
+// structures.
 func testGroup(members, structures int) zos.Group {
 	return zostest.Group(zostest.Size{Members: members, Structures: structures, Archives: 2})
 }
 
-// newSite returns a fake system that runs g, and a transcript of its direct responses.
-func newSite(t *testing.T, g zos.Group) (*jobtest.Site, *transcript.Transcript) {
+// newFakeSystem returns a fake z/OS system that hosts g and can run jobs. It also returns
+// a transcript of the responses that a direct connection to g would get, for comparison
+// with a job's output.
+func newFakeSystem(t *testing.T, g zos.Group) (*jobtest.Site, *transcript.Transcript) {
 	t.Helper()
 	direct, err := transcript.Parse("plain.mqt", bytes.NewReader(zostest.Transcript(g, zostest.CommandServer)), nil)
 	if err != nil {
@@ -93,9 +98,9 @@ var groupCmpOptions = []cmp.Option{
 // A job's output yields the same data as direct responses, both for a small group and for
 // one that needs several jobs.
 func TestJobCollectsSameData(t *testing.T) {
-	for _, size := range [][2]int{{2, 2}, {5, 63}} {
+	for _, size := range [][2]int{{2, 2}, {5, 63}} { // members, structures
 		g := testGroup(size[0], size[1])
-		s, direct := newSite(t, g)
+		s, direct := newFakeSystem(t, g)
 		got, want := readGroup(t, submit(t, s, optionsFor(t, g)), collectedData), readGroup(t, direct, collectedData)
 		if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
 			t.Error(diff)
@@ -109,8 +114,8 @@ func TestJobCollectsSameData(t *testing.T) {
 	}
 }
 
-// An uncataloged data set is data, not a failed step: LISTCAT reports IDC3012I and ends
-// with 4.
+// A data set that is missing from the catalog is reported as such, not as a failed job
+// step: LISTCAT prints IDC3012I and ends with condition code 4.
 func TestJobWithUncatalogedDataSets(t *testing.T) {
 	g := testGroup(2, 2)
 	o := optionsFor(t, g)
@@ -118,7 +123,7 @@ func TestJobWithUncatalogedDataSets(t *testing.T) {
 	m := &g.Members[0]
 	missing := m.Archives.NonVSAM[0].Name
 	m.Archives.NonVSAM, m.Archives.Missing = m.Archives.NonVSAM[1:], []string{missing}
-	s, direct := newSite(t, g)
+	s, direct := newFakeSystem(t, g)
 	got, want := readGroup(t, submit(t, s, o), collectedData), readGroup(t, direct, collectedData)
 	if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
 		t.Error(diff)
@@ -139,11 +144,12 @@ func (l *queryLogger) Query(ctx context.Context, q mq.Query) (mq.Response, error
 	return l.Querier.Query(ctx, q)
 }
 
-// The job's headers are exactly the queries of a plan, except that one general header
-// covers the data sets.
+// The job writes a transcript header for exactly the queries that a plan sends. The
+// exception is LISTCAT ENTRIES(...), whose header is just LISTCAT because the data set
+// names do not fit.
 func TestJobMatchesPlanQueries(t *testing.T) {
 	g := testGroup(3, 4)
-	_, direct := newSite(t, g)
+	_, direct := newFakeSystem(t, g)
 	logger := &queryLogger{Querier: direct.Player()}
 	if _, err := zos.Read(t.Context(), logger, direct.Targets()[0], collectedData); err != nil {
 		t.Fatal(err)
@@ -164,11 +170,11 @@ func TestJobMatchesPlanQueries(t *testing.T) {
 	}
 }
 
-// The job queries the backup member's connections with the same command as the observer,
-// wrapped to the JCL width.
+// The job lists the applications connected to the member that backs up structures. It
+// must use the same command as zos.Read, wrapped to the JCL width.
 func TestJobQueriesApplications(t *testing.T) {
 	g := testGroup(2, 2)
-	_, direct := newSite(t, g)
+	_, direct := newFakeSystem(t, g)
 	target := direct.Targets()[0]
 	target.Backup = g.Members[1].Name
 	logger := &queryLogger{Querier: direct.Player()}
@@ -182,11 +188,12 @@ func TestJobQueriesApplications(t *testing.T) {
 	}
 }
 
-// The first job needs no names, and its output supplies those for the second, except the
-// BSDS names, which no command shows.
+// An administrator can first run a job that knows only the group's name. Its output
+// supplies the member, structure and data set names for a second, complete job. Only the
+// bootstrap data set (BSDS) names are missing, because no command shows them.
 func TestFirstJobSuppliesNames(t *testing.T) {
 	g := testGroup(3, 4)
-	s, _ := newSite(t, g)
+	s, _ := newFakeSystem(t, g)
 	first := Options{Zone: "Europe/Berlin", Output: "/u/mqadm/first.mqt", Group: Group{Name: "QSG1"}}
 	observed := readGroup(t, submit(t, s, first), zos.Structures|zos.Archives)
 	if len(observed.Findings) > 0 {
@@ -221,12 +228,13 @@ func TestAddObservedKeepsExplicitNames(t *testing.T) {
 	}
 }
 
-// However a step fails, a finding or an unanswered query names it, and the missing
-// response is never mistaken for data.
+// Each step of the job is made to fail in each possible way. Reading the output must
+// report the failed query, as a finding or as unanswered, and must not mistake the
+// missing response for data.
 func TestFailedStepIsReported(t *testing.T) {
 	g := testGroup(2, 2)
 	o := optionsFor(t, g)
-	healthy, _ := newSite(t, g)
+	healthy, _ := newFakeSystem(t, g)
 	want := readGroup(t, submit(t, healthy, o), collectedData)
 	for _, q := range o.Group.queries() {
 		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "torn": jobtest.Truncated}
@@ -240,7 +248,7 @@ func TestFailedStepIsReported(t *testing.T) {
 		}
 		for name, failure := range failures {
 			t.Run(name+" "+q.Header, func(t *testing.T) {
-				s, _ := newSite(t, g)
+				s, _ := newFakeSystem(t, g)
 				s.Fails = map[string]jobtest.Failure{q.Header: failure}
 				got := readGroup(t, submit(t, s, o), collectedData)
 				if !slices.ContainsFunc(reportedProblems(got), func(text string) bool { return mentionsQuery(text, q.Header) }) {
@@ -283,7 +291,7 @@ func mentionsQuery(text, header string) bool {
 
 func TestJobNeverOverwritesOutput(t *testing.T) {
 	g := testGroup(2, 2)
-	s, _ := newSite(t, g)
+	s, _ := newFakeSystem(t, g)
 	o := optionsFor(t, g)
 	s.Files = map[string][]byte{o.Output: []byte("yesterday")}
 	if err := s.Submit(t.Context(), mustJCL(t, o)); !errors.Is(err, jobtest.ErrAllocation) || string(s.Files[o.Output]) != "yesterday" {

@@ -91,7 +91,8 @@ func TestGroupOptions(t *testing.T) {
 	}
 }
 
-// largestGroup returns the largest possible group, with names of maximum length.
+// largestGroup returns options for the largest possible queue-sharing group, with names
+// of maximum length.
 func largestGroup() Options {
 	const members, structures = 32, 63
 	o := Options{Zone: "America/Argentina/ComodRivadavia", Output: "/" + strings.Repeat("a", 57), Group: Group{Name: "QSG1", Libraries: strings.Repeat("A2345678.", 3) + "A2345678"}}

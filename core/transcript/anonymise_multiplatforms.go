@@ -25,9 +25,9 @@ func (s *scrubber) rewriteDirectoryLine(line string) string {
 		word, rest := cutField(line[len(blanks):])
 		line = rest
 		switch field {
-		case 0:
+		case 0: // name
 			word = rewriteQuoted(word, s.rewriteFileName)
-		case 3:
+		case 3: // owner
 			word = rewriteQuoted(word, s.rewriteOwner)
 		default: // only numbers, times and modes belong here
 			if !numberTimeOrMessageID.MatchString(word) && !fileMode.MatchString(word) {

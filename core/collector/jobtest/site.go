@@ -32,7 +32,8 @@ type Site struct {
 	Querier mq.Querier
 	// Now is the system time.
 	Now time.Time
-	// Fails maps query headers to injected failures.
+	// Fails maps a query's transcript header, without the ">>> " prefix, to the failure
+	// to inject into its step.
 	Fails map[string]Failure
 	// Files holds the z/OS UNIX files by path.
 	Files map[string][]byte

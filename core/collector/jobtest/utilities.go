@@ -16,7 +16,8 @@ const (
 	pageLines  = 60
 )
 
-// paginate adds carriage control characters, page headings and record padding.
+// paginate formats lines as a z/OS print file: it adds page headings, pads each record,
+// and prefixes a carriage control character ("1" starts a page, a blank a line).
 func paginate(heading, lines []string) []string {
 	var all []string
 	record := func(text string) { all = append(all, fmt.Sprintf("%-*s", printWidth, text)) }
