@@ -186,8 +186,8 @@ func (m *stateMachine) check(t *rapid.T) {
 	}
 }
 
-// hasStartedExtent reports whether the log has started a new extent since it was opened.
-// Until then it may have more files than its current settings allow.
+// hasStartedExtent reports whether the log has started a new extent since the last
+// checkpoint. If it has not, it may have more files than its current settings allow.
 func (m *stateMachine) hasStartedExtent() bool { return m.log.started > 0 }
 
 func (m *stateMachine) deletedNames() (names []string) {
