@@ -79,7 +79,8 @@ var mqscChanges = map[string][]string{
 // any other library is a user program.
 var clLibraries = []string{"", "QSYS", "QMQM", "*LIBL", "*SYSTEM", "*NLVLIBL"}
 
-// clRelease lists commands that always release receivers.
+// clRelease lists commands that always release receivers, that is, delete them or free
+// their storage.
 var clRelease = []string{"DLTJRNRCV"}
 
 // clReleaseOptions lists the values with which other commands release receivers.

@@ -106,8 +106,8 @@ func checkAllowable(verb Verb) error {
 	return nil
 }
 
-// checkNotDestructive returns an error if text is a Release or Never command in any of
-// the languages.
+// checkNotDestructive returns an error if text has the class [Release] or [Never] in any
+// of the languages.
 func checkNotDestructive(text string, languages ...mq.Language) error {
 	for _, language := range languages {
 		if class, verb, _ := Classify(language, text); class == Release || class == Never {

@@ -78,8 +78,8 @@ func TestChangeVerbRefuses(t *testing.T) {
 	}
 }
 
-// Every change verb resolves to itself, belongs to one language, and is not Release or
-// Never in any language.
+// Every verb that a task can allow resolves to itself and belongs to one language. In no
+// language does it delete a log (class Release) or require an operator (class Never).
 func TestChangeVerbs(t *testing.T) {
 	verbs := ChangeVerbs()
 	for _, want := range []Verb{"BACKUP CFSTRUCT", "CHGJRN", "RCDMQIMG", "RCDMQMIMG"} {
@@ -102,7 +102,7 @@ func TestChangeVerbs(t *testing.T) {
 		}
 		for _, language := range mq.Languages() {
 			if language == mq.IDCAMS {
-				continue // every IDCAMS DELETE is a Release, and IDCAMS changes are never sent
+				continue // every IDCAMS DELETE has class Release, and IDCAMS changes are never sent
 			}
 			if class, _, _ := Classify(language, string(verb)); class == Release || class == Never {
 				t.Errorf("%s of %s is a %s", verb, language, class)

@@ -18,8 +18,8 @@ func classifyCL(text string) (result, error) {
 	return res, err
 }
 
-// clClass classifies a CL command. Release and Never are checked first, whichever library
-// qualifies the command.
+// clClass classifies a CL command. The classes [Release] and [Never] are checked first,
+// whichever library qualifies the command.
 func clClass(command cl.Command, text string) (Class, error) {
 	name := command.Name
 	switch {
@@ -90,9 +90,9 @@ func checkNoOutputObject(command cl.Command) error {
 	return err
 }
 
-// clReleasesByOption reports whether a command's options release receivers: DLTOBJ of
-// receivers, a save that frees storage, or DLTRCV(*YES), with which the system deletes
-// receivers regardless of MQ's recovery points.
+// clReleasesByOption reports whether a command's options delete receivers or free their
+// storage: DLTOBJ of receivers, a save with STG(*FREE), or DLTRCV(*YES), with which the
+// system deletes receivers regardless of MQ's recovery points.
 func clReleasesByOption(command cl.Command) bool {
 	words := clReleaseOptions[command.Name]
 	releases := false

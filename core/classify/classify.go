@@ -18,7 +18,7 @@ const (
 	Unknown Class = iota
 	Display       // read-only
 	Change        // changes something that recovery does not depend on; the task must allow it
-	Release       // releases a log segment; sent only by an action on a named segment
+	Release       // deletes a log segment or lets the system remove it; sent only by an action on a named segment
 	Never         // never run automatically, only printed for an operator
 )
 
@@ -121,8 +121,9 @@ func outsideQuotes(text string) string {
 	return b.String()
 }
 
-// releaseKeywords matches words that release a log segment in some language. It only
-// improves the error message; wrappers are refused regardless.
+// releaseKeywords matches words that delete or free a log segment in some language. It
+// only improves the error message; commands that run another command are refused
+// regardless.
 var releaseKeywords = regexp.MustCompile(`(?i)\b(DLTJRNRCV|DELETE_OLD_JOURNAL_RECEIVERS|DLTRCV|SET\s+LOG|ARCHIVED|ARCHLOG|DELETE|DLTOBJ|UNLINK|ERASE|RM|DEL)\b`)
 
 // wrapperError returns the error for a command that runs another command.

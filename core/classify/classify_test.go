@@ -7,7 +7,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// classifyCase is a command and its expected classification.
+// classifyCase is a command and its expected classification: Display (read-only), Change,
+// Release (deletes or frees a log segment), Never (only an operator may run it) or
+// Unknown (refused).
 type classifyCase struct {
 	language mq.Language
 	text     string
@@ -189,6 +191,8 @@ func TestClassifyZOS(t *testing.T) {
 	}
 }
 
+// Besides SQL and Db2, these "languages" are simple requests: reading a file, a directory
+// or the system log, and reading the agent's own stores, notes, holds and history.
 func TestClassifyOtherLanguages(t *testing.T) {
 	for _, test := range []classifyCase{
 		{mq.SQL, "QSYS2.JOURNAL_INFO", Display, "QSYS2.JOURNAL_INFO", ""},

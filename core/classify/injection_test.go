@@ -80,8 +80,9 @@ func TestNoSecondCommand(t *testing.T) {
 	}
 }
 
-// findSeparator is a language-independent check of an accepted command. It describes
-// anything that could start a second command, or returns "".
+// findSeparator looks for anything in an accepted command that could start a second
+// command, without using the package's parsers. It describes what it found, or returns
+// "".
 func findSeparator(language mq.Language, text string) string {
 	for i, c := range text {
 		after := text[i+len(string(c)):]

@@ -86,8 +86,8 @@ func mqscVerb(word string) string {
 	return match
 }
 
-// mqscClass classifies an MQSC command. Never and Release must be checked before the
-// allowed changes.
+// mqscClass classifies an MQSC command. The classes [Never] and [Release] must be checked
+// before the allowed changes.
 func mqscClass(command mqsc.Command) (Class, error) {
 	verb, object := command.Verb, command.Object()
 	has := func(keyword string) bool { _, ok := command.Get(keyword); return ok }

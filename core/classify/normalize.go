@@ -31,8 +31,10 @@ func Canonical(language mq.Language, text string) string {
 // allByDefault lists the objects for which DISPLAY shows all attributes by default.
 var allByDefault = []string{"CFSTATUS", "SMDS", "SMDSCONN"}
 
-// VerbObject reduces a command to its verb and object. A transcript block whose header
-// has only these ([IsVerbObject]) matches every query with the same result.
+// VerbObject reduces a command to its verb and object. When a recorded session (a
+// transcript) is replayed, a response whose header has only these ([IsVerbObject])
+// answers every query with the same verb and object. The result is, by language:
+//
 //   - MQSC: the full verb and object type, and TYPE unless it is the default: DISPLAY
 //     QMSTATUS, DISPLAY CFSTATUS TYPE(BACKUP)
 //   - SQL, DB2: the service with its schema, by default QSYS2 or CSQ

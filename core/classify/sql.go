@@ -24,10 +24,10 @@ func ParseService(text string) (service string, conditions []Condition, err erro
 	}
 	scanner := serviceScanner{text}
 	scanner.skipBlanks()
-	service = scanner.name()
+	service = scanner.scanName()
 	if strings.HasPrefix(scanner.rest, ".") && service != "" {
 		scanner.rest = scanner.rest[1:]
-		name := scanner.name()
+		name := scanner.scanName()
 		if name == "" {
 			return "", nil, errors.New("a schema without a service")
 		}
@@ -40,7 +40,7 @@ func ParseService(text string) (service string, conditions []Condition, err erro
 		return "", nil, fmt.Errorf("%s begins a statement; give only the name of a service", service)
 	}
 	for scanner.skipBlanks() && scanner.rest != "" {
-		condition, err := scanner.condition(len(conditions) > 0)
+		condition, err := scanner.scanCondition(len(conditions) > 0)
 		if err != nil {
 			return "", nil, fmt.Errorf("%s: %w", service, err)
 		}
@@ -69,8 +69,9 @@ func (s *serviceScanner) skipBlanks() bool {
 	return skipped
 }
 
-// name scans an unquoted SQL name and returns it in upper case, or "" if there is none.
-func (s *serviceScanner) name() string {
+// scanName consumes an unquoted SQL name and returns it in upper case, or "" if there is
+// none.
+func (s *serviceScanner) scanName() string {
 	end := 0
 	for end < len(s.rest) {
 		c := s.rest[end]
@@ -85,11 +86,11 @@ func (s *serviceScanner) name() string {
 	return name
 }
 
-// condition scans COLUMN='value', preceded by an optional AND if allowAnd is set.
-func (s *serviceScanner) condition(allowAnd bool) (Condition, error) {
-	column := s.name()
+// scanCondition consumes COLUMN='value', preceded by an optional AND if allowAnd is set.
+func (s *serviceScanner) scanCondition(allowAnd bool) (Condition, error) {
+	column := s.scanName()
 	if column == "AND" && allowAnd && s.skipBlanks() {
-		column = s.name()
+		column = s.scanName()
 	}
 	if column == "" {
 		return Condition{}, fmt.Errorf("%.8q where a column was expected", s.rest)

@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// classifyIDCAMS classifies an access method services command. Every DELETE counts as a
-// Release, whichever data set it names.
+// classifyIDCAMS classifies an access method services command. Every DELETE is assumed to
+// delete a log ([Release]), whichever data set it names.
 func classifyIDCAMS(text string) (result, error) {
 	command, err := joinIDCAMSLines(text)
 	if err != nil {
@@ -137,7 +137,7 @@ func classifyConsole(text string) (result, error) {
 	case verb == "DISPLAY" && object != "":
 		res.class = Display
 	case verb == "REPLY", verb == "SETXCF" && object == "FORCE":
-		res.class = Never // it could be the reply to CSQJ245D
+		res.class = Never // a REPLY could answer CSQJ245D; SETXCF FORCE deletes a structure or connection
 	case slices.Contains(consoleWrappers, verb):
 		return res, wrapperError(verb, text)
 	default:

@@ -28,7 +28,7 @@ func ParseExtent(name string) (ExtentKind, int, error) {
 	if len(name) != len("S0000000.LOG") || !strings.EqualFold(name[8:], ".LOG") {
 		return 0, 0, fmt.Errorf("%q is not a log extent name", name)
 	}
-	// upper case
+	// Clearing bit 0x20 converts an ASCII letter to upper case.
 	kind := ExtentKind(name[0] &^ 0x20)
 	number := 0
 	for _, digit := range []byte(name[1:8]) {

@@ -2,7 +2,7 @@ package mq
 
 import "testing"
 
-func TestPaths(t *testing.T) {
+func TestPathHelpers(t *testing.T) {
 	for text, want := range map[string][2]string{
 		"/var/mqm/log/QM1/active":     {"/var/mqm/log/QM1", "active"},
 		"/active":                     {"/", "active"},

@@ -30,8 +30,8 @@ const (
 	Space  Language = "SPACE"  // size and free bytes of a file system or ASP
 
 	Store   Language = "STORE"   // verified manifests
-	Note    Language = "NOTE"    // notes recorded by the site's own jobs
-	Hold    Language = "HOLD"    // operator holds
+	Note    Language = "NOTE"    // backups and similar events that the site's own jobs reported to the agent
+	Hold    Language = "HOLD"    // holds, with which an operator prevents deletion
 	History Language = "HISTORY" // observations of earlier runs
 )
 

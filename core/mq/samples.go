@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Selector chooses which samples of a kind a [Selection] returns.
+// Selector chooses which samples of a kind a [Selection] returns. A sample is a
+// measurement that an earlier run recorded, such as the usage of a structure.
 type Selector string
 
 // Selectors. A series is the set of samples with the same KIND, LIBRARY and SEGMENT.

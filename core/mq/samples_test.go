@@ -11,10 +11,12 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-func selections(text string) []mq.Selection {
+func parseSelections(text string) []mq.Selection {
 	return mq.Query{Language: mq.History, Text: text}.Selections()
 }
 
+// allSelectors is a HISTORY query that uses every selector. Each word after "samples" has
+// the form kind:selector[:argument].
 const allSelectors = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
 
 func TestSamplesQuery(t *testing.T) {
@@ -29,12 +31,12 @@ func TestSamplesQuery(t *testing.T) {
 		t.Errorf("SamplesQuery = %q", got)
 	}
 	for _, text := range []string{allSelectors, strings.ToLower(allSelectors), classify.Fold(allSelectors)} {
-		if diff := cmp.Diff(want, selections(text)); diff != "" {
+		if diff := cmp.Diff(want, parseSelections(text)); diff != "" {
 			t.Errorf("%s: %s", text, diff)
 		}
 	}
 	for _, text := range []string{"", "segments", "samples", "samples a", "samples :all", "samples a:all:b", "samples a:of:B", "samples a:before:noon", "samples a:all b:some"} {
-		if got := selections(text); got != nil {
+		if got := parseSelections(text); got != nil {
 			t.Errorf("%q is read as %v", text, got)
 		}
 	}
@@ -47,8 +49,8 @@ func TestSamplesQuery(t *testing.T) {
 func FuzzSelections(f *testing.F) {
 	f.Add(allSelectors)
 	f.Fuzz(func(t *testing.T, text string) {
-		read := selections(text)
-		if diff := cmp.Diff(read, selections(mq.SamplesQuery(read...))); diff != "" {
+		read := parseSelections(text)
+		if diff := cmp.Diff(read, parseSelections(mq.SamplesQuery(read...))); diff != "" {
 			t.Error(diff)
 		}
 	})

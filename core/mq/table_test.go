@@ -9,7 +9,7 @@ import (
 func TestReadTable(t *testing.T) {
 	tests := []struct {
 		name, body string
-		want       string // each row as "A|B@line"
+		want       string // each row as "A|B@line": the cells of columns A and B, and the line number
 	}{
 		{"plain", "A,B\n1,2\n3,4\n", "1|2@2 3|4@3"},
 		{"no line end at the end", "A,B\n1,2", "1|2@2"},

@@ -92,8 +92,8 @@ func TimestampOrZero(text string) Timestamp {
 	return s
 }
 
-// Bounds returns the earliest and latest instant that s can denote in zone. They differ
-// when clocks are set back. If zone is nil, both are s itself.
+// Bounds returns the earliest and latest instant that t can denote in zone. They differ
+// when clocks are set back. If zone is nil, both are t itself.
 func (t Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
 	if zone == nil {
 		return t.Time, t.Time

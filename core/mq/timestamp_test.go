@@ -75,10 +75,12 @@ func TestParseTimestampRoundTrip(t *testing.T) {
 		{"20060102150405", time.Second},
 	}
 	rapid.Check(t, func(t *rapid.T) {
+		// The seconds range from the year 1900 to 2100.
 		at := time.Unix(rapid.Int64Range(-2208988800, 4102444800).Draw(t, "second"), rapid.Int64Range(0, 999999999).Draw(t, "nano")).UTC()
 		form := rapid.SampledFrom(forms).Draw(t, "form")
 		text := at.Format(form.layout)
 		if form.precision == time.Millisecond {
+			// remove the decimal point
 			text = text[:14] + text[15:]
 		}
 		got, err := ParseTimestamp(text)

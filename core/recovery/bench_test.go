@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// BenchmarkDecide uses a chain of n receivers, half of them needed. The budget per
-// receiver is one microsecond and 200 bytes.
+// BenchmarkDecide decides on n journal receivers, half of which are needed for recovery.
+// The budget per receiver is one microsecond and 200 bytes.
 func BenchmarkDecide(b *testing.B) {
 	for _, n := range []int{1e4, 1e5, 1e6} {
 		inventory := longChain(n)

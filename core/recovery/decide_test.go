@@ -10,8 +10,15 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// chain builds segments, named by index, from one state letter each: c current, o online,
-// s saved, f freed, p partial, e empty, r reuse, a absent, u unknown.
+// chain builds a log for a test, oldest segment first. Each letter gives the state of one
+// segment:
+//
+//	c current   o online (not saved)   s saved
+//	f freed     p partial              e empty
+//	r reuse     a absent               u unknown
+//
+// Segment i is named LIB/i, has 100 bytes and the fingerprint "fi" (f0, f1, ...). Segment
+// 0 covers positions 10 to 19, segment 1 covers 20 to 29, and so on.
 func chain(letters string) []Segment {
 	states := map[rune]State{'c': Current, 'o': Online, 's': Saved, 'f': Freed, 'p': Partial, 'e': Empty, 'r': Reuse, 'a': Absent, 'u': StateUnknown}
 	var segments []Segment
@@ -25,13 +32,16 @@ func chain(letters string) []Segment {
 	return segments
 }
 
-// rangeAt returns a required range that starts in segment i of a chain.
+// rangeAt returns a required range that starts in the middle of segment i of a log built
+// by chain. Its source, which appears in messages, is "a test".
 func rangeAt(kind RangeKind, i int) RequiredRange {
 	return RequiredRange{Kind: kind, From: Position(10*(i+1) + 5), Source: "a test"}
 }
 
-// verdictLetters returns one letter per verdict: k keep, x archive, d delete, a
-// archive+delete, h hold, A archived, L lost.
+// verdictLetters returns one letter per verdict, oldest segment first:
+//
+//	k Keep       x Archive    d Delete   a ArchiveDelete
+//	h HoldBack   A Archived   L Lost
 func verdictLetters(verdicts []Verdict) string {
 	var b strings.Builder
 	for _, v := range verdicts {
@@ -47,17 +57,17 @@ func TestDecide(t *testing.T) {
 	aggressive := RetentionRule{Strategy: Aggressive}
 	tests := []struct {
 		name string
-		// see chain for the notation
+		// one state letter per segment; see chain
 		chain          string
 		restart, media int // index of the recovery point's segment; -1 if unknown
 		rule           RetentionRule
 		change         func(*Inventory)
-		// see verdictLetters for the notation
+		// one verdict letter per segment; see verdictLetters
 		want     string
 		findings string // space-separated codes
 	}{
 		{name: "conservative keeps from the older point", chain: "sssssc", restart: 4, media: 2, rule: conservative, want: "ddkkkk"},
-		{name: "conservative keeps from the older point, restart", chain: "sssssc", restart: 2, media: 4, rule: conservative, want: "ddkkkk"},
+		{name: "conservative keeps from the restart point if it is the older", chain: "sssssc", restart: 2, media: 4, rule: conservative, want: "ddkkkk"},
 		{name: "fast-startup keeps from restart and archives the media range", chain: "sssssc", restart: 4, media: 2, rule: fast, want: "ddaakk"},
 		{name: "fast-startup deletes archived segments", chain: "sssssc", restart: 4, media: 2, rule: fast,
 			change: withCopies(2, 3), want: "ddddkk"},
@@ -65,7 +75,7 @@ func TestDecide(t *testing.T) {
 		{name: "unsaved is held", chain: "ooosc", restart: 4, media: 3, rule: conservative, want: "hhhkk", findings: "not-saved"},
 		{name: "unsaved is saved", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved}, want: "aaakk"},
 		{name: "unsaved is deleted", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "dddkk"},
-		{name: "blocked by an older held segment", chain: "sossc", restart: 4, media: 4, rule: conservative, want: "dhhhk", findings: "not-saved"},
+		{name: "an unsaved segment blocks newer ones", chain: "sossc", restart: 4, media: 4, rule: conservative, want: "dhhhk", findings: "not-saved"},
 		{name: "partial counts as unsaved", chain: "spsc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "not-saved"},
 		{name: "freed is deleted", chain: "sfsc", restart: 3, media: 3, rule: conservative, want: "dddk"},
 		{name: "an unknown status is never deleted", chain: "susc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "state-unknown"},
@@ -75,12 +85,12 @@ func TestDecide(t *testing.T) {
 		{name: "reuse segments are kept", chain: "rssc", restart: 3, media: 3, rule: conservative, want: "kddk"},
 		{name: "margin", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, Margin: 2}, want: "ddkkkk"},
 		{name: "margin does not count what is absent or empty", chain: "ssasesc", restart: 6, media: 6, rule: RetentionRule{Strategy: Conservative, Margin: 3}, want: "dkkkkkk"},
-		{name: "margin beyond the chain", chain: "sssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, Margin: 9}, want: "kkkk"},
+		{name: "margin exceeds the number of segments", chain: "sssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, Margin: 9}, want: "kkkk"},
 		{name: "keep newest only ever keeps more", chain: "sssssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, KeepNewest: 1}, want: "ddkkkk"},
 		{name: "keep newest", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, KeepNewest: 4}, want: "ddkkkk"},
 		{name: "keep newest does not count what is absent or empty", chain: "ssasce", restart: 4, media: 4,
 			rule: RetentionRule{Strategy: Conservative, KeepNewest: 3}, want: "dkkkkk"},
-		{name: "keep newest above the chain", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
+		{name: "keep newest exceeds the number of segments", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
 		{name: "min age, not known", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour}, want: "hhk"},
 		{name: "min age, old enough and just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour},
 			change: func(inv *Inventory) {
@@ -111,7 +121,7 @@ func TestDecide(t *testing.T) {
 		{name: "gap before the needed range", chain: "sassc", restart: 3, media: 3, rule: conservative, want: "dkdkk"},
 		{name: "no restart point, fast", chain: "sssc", restart: -1, media: 1, rule: fast, want: "hkkk", findings: "recovery-point-missing"},
 		{name: "no media point, conservative", chain: "sssc", restart: 2, media: -1, rule: conservative, want: "hhkk", findings: "recovery-point-missing"},
-		{name: "no media point, fast saves all", chain: "sssc", restart: 2, media: -1, rule: fast, want: "aakk"},
+		{name: "no media point, fast-startup archives before every deletion", chain: "sssc", restart: 2, media: -1, rule: fast, want: "aakk"},
 		{name: "no media point, aggressive", chain: "sssc", restart: 2, media: -1, rule: aggressive, want: "hhkk", findings: "recovery-point-missing"},
 		{name: "the published point is enough for conservative", chain: "sssc", restart: -1, media: -1, rule: conservative,
 			change: withRanges(rangeAt(Published, 1)), want: "dkkk"},
@@ -121,7 +131,7 @@ func TestDecide(t *testing.T) {
 			change: withRanges(rangeAt(Published, 1)), want: "hkkk", findings: "recovery-point-missing"},
 		{name: "fast never keeps from the published point", chain: "sssc", restart: 2, media: 2, rule: fast,
 			change: withRanges(rangeAt(Published, 1)), want: "dakk"},
-		{name: "a unit of work keeps, fast", chain: "ssssc", restart: 3, media: 3, rule: fast, change: withRanges(rangeAt(UnitOfWork, 2)), want: "ddkkk"},
+		{name: "fast-startup keeps the range of a unit of work", chain: "ssssc", restart: 3, media: 3, rule: fast, change: withRanges(rangeAt(UnitOfWork, 2)), want: "ddkkk"},
 		{name: "no strategy", chain: "sssc", restart: 2, media: 2, want: "hhkk", findings: "recovery-point-missing"},
 		{name: "an operator's hold", chain: "sssc", restart: 3, media: 3, rule: conservative, change: withRanges(RequiredRange{Kind: Hold}), want: "hhhk", findings: "on-hold"},
 		{name: "a hold does not require archived segments on the system", chain: "asssc", restart: 1, media: 0, rule: aggressive,
@@ -143,7 +153,7 @@ func TestDecide(t *testing.T) {
 		{name: "point older than all segments", chain: "ssc", restart: 2, media: 2, rule: fast, change: withRanges(RequiredRange{Kind: Media, From: 1}), want: "kkk", findings: "receiver-lost"},
 		{name: "no segments", chain: "", restart: -1, media: -1, rule: conservative, want: "", findings: "current-segment-unknown recovery-point-missing"},
 		{name: "only the current segment", chain: "c", restart: 0, media: 0, rule: aggressive, want: "k"},
-		{name: "unordered: a held segment blocks no others", chain: "sossc", restart: 4, media: 4, rule: conservative,
+		{name: "unordered: an unsaved segment blocks no others", chain: "sossc", restart: 4, media: 4, rule: conservative,
 			change: func(inv *Inventory) { inv.Ordered = false }, want: "dhddk", findings: "not-saved"},
 	}
 	for _, test := range tests {
@@ -178,6 +188,8 @@ func TestDecide(t *testing.T) {
 	}
 }
 
+// withCopies returns a function that gives the segments at the indices a verified copy in
+// a store.
 func withCopies(indices ...int) func(*Inventory) {
 	return func(inv *Inventory) {
 		for _, i := range indices {

@@ -1,4 +1,6 @@
-// Package recovery decides which segments of a queue manager's log can be deleted.
+// Package recovery decides which segments of a queue manager's log can be deleted. A
+// segment is a journal receiver (IBM i), a log extent (Multiplatforms) or a log data set
+// (z/OS).
 //
 // A recovery reads the log without gaps from its recovery point to the newest entry: a
 // [RequiredRange]. [Decide] keeps everything from the oldest range that the

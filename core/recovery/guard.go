@@ -45,7 +45,8 @@ func GuardFor(decisions ...Decision) Guard {
 	return g
 }
 
-// addNotify records whether a rule allows reporting segment i as archived.
+// addNotify records whether a rule allows reporting segment i to the queue manager as
+// archived (SET LOG ARCHIVED).
 func (g Guard) addNotify(m ManagerDecision, i int, strategy Strategy) {
 	s := m.Inventory.Segments[i]
 	combined := g.segments[s.ID]

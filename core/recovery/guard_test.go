@@ -8,6 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// The tests in this file describe a log with one letter per segment, oldest first: s is
+// saved and c is current (see chain in decide_test.go). Segment 1 is named "1" and has
+// the fingerprint "f1".
+//
+// In TestGuard, the media recovery point is in segment 2, the restart point in segment 4,
+// and segment 5 is being written.
 func TestGuard(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	fast := RetentionRule{Strategy: FastStartup}
@@ -18,7 +24,7 @@ func TestGuard(t *testing.T) {
 		change      func(*Inventory)
 		segment     string
 		fingerprint string
-		refused     string // empty if allowed
+		refused     string // substring of the refusal; empty if deletion is allowed
 	}{
 		{"not needed", []RetentionRule{conservative}, nil, "1", "f1", ""},
 		{"needed", []RetentionRule{conservative}, nil, "2", "f2", "conservative: needed by the media point"},

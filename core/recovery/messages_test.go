@@ -8,7 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// A verdict names every recovery point that keeps the segment.
+// The tests in this file describe a log with one letter per segment, oldest first: s
+// saved, o online (not saved), p partial, a absent, c current. Segment 0 covers positions
+// 10 to 19, segment 1 covers 20 to 29, and so on. See chain in decide_test.go.
+//
+// TestVerdictReasons checks that a verdict names every recovery point that keeps the
+// segment.
 func TestVerdictReasons(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{
 		{Kind: Media, From: 25, Name: "1", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"},
@@ -44,11 +49,12 @@ func TestReasonNamesOldestRange(t *testing.T) {
 	}
 }
 
-// The order of the ranges does not matter, and holds are ignored.
+// The finding for a missing segment names the oldest recovery point that needs it,
+// whatever the order of the required ranges. It does not name holds.
 func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	media := RequiredRange{Kind: Media, From: 15, Name: "0", Entry: "2026-05-02 00:10:00", Source: "AMQ7462"}
 	published := RequiredRange{Kind: Published, From: 15, Source: "AMQJRNINF"}
-	before := RequiredRange{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
+	mediaBeforeLog := RequiredRange{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
 	restart, hold := RequiredRange{Kind: Restart, From: 35, Source: "AMQ7460"}, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"}
 	lost := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
 	tests := []struct {
@@ -60,8 +66,8 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 		{[]RequiredRange{hold, restart, media}, lost},
 		{[]RequiredRange{media, published, restart}, lost},
 		{[]RequiredRange{published, restart}, "needed by the older of restart and media recovery point (AMQJRNINF)"},
-		{[]RequiredRange{before, restart}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
-		{[]RequiredRange{restart, before}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
+		{[]RequiredRange{mediaBeforeLog, restart}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
+		{[]RequiredRange{restart, mediaBeforeLog}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
 		{[]RequiredRange{restart}, ""},
 	}
 	for _, test := range tests {
@@ -74,6 +80,8 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 			t.Errorf("%v:\n got %s\nwant %s", test.required, got, test.want)
 		}
 	}
+	// Without a media recovery point, fast-startup assumes that media recovery needs
+	// every segment.
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: []RequiredRange{restart}}
 	found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
 	if len(found) != 1 || !strings.Contains(found[0].Text, "LIB/1 is needed by an unknown recovery point, but neither on") {
@@ -92,8 +100,9 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 		chain    string
 		required []RequiredRange
 		strategy Strategy
-		copied   []int
-		want     string
+		// indexes of the segments that have a copy in a store
+		copied []int
+		want   string
 	}{
 		{"the restart range is only in the store", "ssasc", []RequiredRange{media, restart}, FastStartup, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG), but only in a store, although fast-startup guarantees recovery without a restore: the next start of the queue manager would fail"},
@@ -120,7 +129,9 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 	}
 }
 
-func TestExtentCodes(t *testing.T) {
+// On Multiplatforms, recognized by names such as S0000001.LOG, the finding codes refer to
+// extents instead of receivers.
+func TestExtentFindingCodes(t *testing.T) {
 	for _, test := range []struct {
 		chain  string
 		copied []int
@@ -142,7 +153,10 @@ func TestExtentCodes(t *testing.T) {
 	}
 }
 
-func TestBlockedByNamesOldestHeldSegment(t *testing.T) {
+// Segments 0 and 3 were never saved, so they are kept. Segments are deleted oldest first,
+// so the saved segments 1, 2 and 4 must name segment 0 as the one that blocks them.
+// Segment 3 (i == 2 in the loop) has its own reason.
+func TestBlockedVerdictNamesOldestUnsavedSegment(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 5)}}
 	for i, v := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts[1:5] {
 		if want := "blocked by LIB/0: segments are deleted oldest first"; i != 2 && v.Why != want {

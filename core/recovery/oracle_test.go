@@ -18,16 +18,16 @@ type oracle struct {
 	RetentionRule
 }
 
-func (o oracle) present(i int) bool {
+func (o oracle) isPresent(i int) bool {
 	return !slices.Contains([]State{Absent, Empty, Reuse}, o.Segments[i].State)
 }
 
-func (o oracle) copied(i int) bool {
+func (o oracle) hasCopy(i int) bool {
 	return slices.ContainsFunc(o.Copies, func(c Copy) bool { return c.Verified && c.Segment == o.Segments[i].ID })
 }
 
-// covered reports whether a range of a wanted kind includes segment i.
-func (o oracle) covered(i int, wanted func(RangeKind) bool) bool {
+// isCovered reports whether a range of a wanted kind includes segment i.
+func (o oracle) isCovered(i int, wanted func(RangeKind) bool) bool {
 	return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) && n.From <= o.Segments[i].To })
 }
 
@@ -51,7 +51,7 @@ func (o oracle) hasKind(kind RangeKind) bool {
 // isRead reports whether any recovery reads segment i.
 func (o oracle) isRead(i int) bool {
 	mediaPointUnknown := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
-	return mediaPointUnknown || o.covered(i, func(kind RangeKind) bool { return kind != Hold })
+	return mediaPointUnknown || o.isCovered(i, func(kind RangeKind) bool { return kind != Hold })
 }
 
 // isKept reports whether segment i is in a range that the strategy keeps, or is not older
@@ -64,18 +64,20 @@ func (o oracle) mustBeOnSystem(i int) bool {
 	return o.keptBy(i, func(kind RangeKind) bool { return kind != Hold && o.keepsKind(kind) })
 }
 
+// keptBy reports whether segment i is in a range of a wanted kind, or is not older than
+// the current segment.
 func (o oracle) keptBy(i int, wanted func(RangeKind) bool) bool {
 	for j := range o.Segments[:i+1] {
 		if o.Segments[j].State == Current {
 			return true
 		}
 	}
-	return o.covered(i, wanted)
+	return o.isCovered(i, wanted)
 }
 
-// valid reports whether the required recovery points are known and every recovery is
+// isValid reports whether the required recovery points are known and every recovery is
 // possible.
-func (o oracle) valid() bool {
+func (o oracle) isValid() bool {
 	current := 0
 	for i, s := range o.Segments {
 		if s.State == Current {
@@ -87,7 +89,7 @@ func (o oracle) valid() bool {
 		if s.State == Empty || s.State == Reuse || readable || !o.isRead(i) {
 			continue
 		}
-		if !o.copied(i) || o.mustBeOnSystem(i) {
+		if !o.hasCopy(i) || o.mustBeOnSystem(i) {
 			return false
 		}
 	}
@@ -107,7 +109,7 @@ func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
 	newerUnneeded, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
-		if o.present(j) {
+		if o.isPresent(j) {
 			newer++
 			if !o.isKept(j) {
 				newerUnneeded++
@@ -116,9 +118,9 @@ func (o oracle) verdict(i int) VerdictKind {
 	}
 	oldEnough := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
 	switch {
-	case !o.present(i) || o.isKept(i) || newerUnneeded < o.Margin || newer < o.KeepNewest:
+	case !o.isPresent(i) || o.isKept(i) || newerUnneeded < o.Margin || newer < o.KeepNewest:
 	case s.State == StateUnknown || s.Pin != "" || !oldEnough:
-	case o.copied(i):
+	case o.hasCopy(i):
 		return Delete
 	case o.isRead(i):
 		return ArchiveDelete
@@ -133,25 +135,26 @@ func (o oracle) verdict(i int) VerdictKind {
 // awaitsNotify reports whether the queue manager waits for segment i to be archived.
 func (o oracle) awaitsNotify(i int) bool {
 	beforeCurrent := slices.ContainsFunc(o.Segments[i:], func(s Segment) bool { return s.State == Current })
-	return o.Remover == ByManagerOnceArchived && o.Segments[i].State == Online && beforeCurrent && o.valid()
+	return o.Remover == ByManagerOnceArchived && o.Segments[i].State == Online && beforeCurrent && o.isValid()
 }
 
-// notified reports whether segment i is reported as archived in this run.
-func (o oracle) notified(i int) bool {
+// isReported reports whether this run tells the queue manager that segment i is archived.
+func (o oracle) isReported(i int) bool {
 	older := 0
 	for j := range i {
-		if o.awaitsNotify(j) && o.releasable(j) {
+		if o.awaitsNotify(j) && o.mayBeRemoved(j) {
 			older++
 		}
 	}
-	return o.awaitsNotify(i) && o.releasable(i) && (o.MaxDeletes == 0 || older < o.MaxDeletes)
+	return o.awaitsNotify(i) && o.mayBeRemoved(i) && (o.MaxDeletes == 0 || older < o.MaxDeletes)
 }
 
-// releasable reports whether the queue manager may be allowed to remove segment i.
-func (o oracle) releasable(i int) bool {
+// mayBeRemoved reports whether holds, replays and the rule's counts and ages allow the
+// queue manager to remove segment i.
+func (o oracle) mayBeRemoved(i int) bool {
 	newerUnneeded, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
-		if o.present(j) {
+		if o.isPresent(j) {
 			newer++
 			if !o.isKept(j) {
 				newerUnneeded++
@@ -159,13 +162,13 @@ func (o oracle) releasable(i int) bool {
 		}
 	}
 	age := o.Observed.Sub(o.Segments[i].UnneededSince)
-	return !o.covered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
+	return !o.isCovered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
 		(o.Margin == 0 || !o.isKept(i) && newerUnneeded >= o.Margin) && newer >= o.KeepNewest &&
 		(o.MinAge == 0 || !o.Segments[i].UnneededSince.IsZero() && age >= o.MinAge)
 }
 
-// copiedForSite reports whether segment i must be copied because the site needs it and
-// the queue manager may remove it.
+// copiedForSite reports whether segment i must be copied because the queue manager may
+// remove it although a backup, a replay or a hold needs it.
 func (o oracle) copiedForSite(i int) bool {
 	site := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
 	beforeCurrent := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
@@ -173,18 +176,18 @@ func (o oracle) copiedForSite(i int) bool {
 	// With a restart point from the error log, only older segments are known to be
 	// complete.
 	maybeIncomplete := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
-	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.copied(i) && o.covered(i, site) && o.valid()
+	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, site) && o.isValid()
 }
 
 // plan returns the verdicts of all segments.
 func (o oracle) plan() []VerdictKind {
 	plan := make([]VerdictKind, len(o.Segments))
-	if !o.valid() || o.Remover != ByHousekeeper || o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy {
+	if !o.isValid() || o.Remover != ByHousekeeper || o.WeakestStrategy != NoStrategy && o.Strategy > o.WeakestStrategy {
 		return plan
 	}
 	eligible, present, olderKept := 0, 0, false
 	for i := range plan {
-		if !o.present(i) {
+		if !o.isPresent(i) {
 			continue
 		}
 		present++
@@ -226,6 +229,8 @@ func TestDecideAgainstOracle(t *testing.T) {
 	}
 }
 
+// checkPlan compares Decide and the guard with the oracle, and returns the oracle's
+// verdicts.
 func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 	before := inv
 	before.Segments, before.Required = slices.Clone(inv.Segments), slices.Clone(inv.Required)
@@ -244,7 +249,7 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
 		}
 		o := oracle{inv, rule}
-		reported, copyOnly := o.notified(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.copied(i)
+		reported, copyOnly := o.isReported(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.hasCopy(i)
 		allowed := guard.AllowNotify(inv.Segments[i].ID, "f") == nil
 		if (verdict.Kind == Archive) != (reported || copyOnly) || got.ShouldNotify(i) != reported || allowed != reported {
 			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, reported, copyOnly, allowed)
@@ -291,13 +296,15 @@ func checkOutlook(t *rapid.T, o oracle, plan []VerdictKind, got Outlook) {
 	}
 }
 
+// recovery counts the segments that the ranges of the wanted kinds include, by where they
+// are after the plan is applied.
 func (o oracle) recovery(plan []VerdictKind, wanted func(RangeKind) bool) Recovery {
 	var r Recovery
 	if slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) && n.From < o.Segments[0].From }) {
 		r.Total, r.Missing = 1, 1
 	}
 	for i, s := range o.Segments {
-		if s.State == Empty || s.State == Reuse || !o.covered(i, wanted) {
+		if s.State == Empty || s.State == Reuse || !o.isCovered(i, wanted) {
 			continue
 		}
 		r.Total++
@@ -305,7 +312,7 @@ func (o oracle) recovery(plan []VerdictKind, wanted func(RangeKind) bool) Recove
 		switch {
 		case readable && !plan[i].Deletes():
 			r.OnSystem++
-		case o.copied(i) || readable && plan[i] == ArchiveDelete:
+		case o.hasCopy(i) || readable && plan[i] == ArchiveDelete:
 			r.InStore++
 			r.Last = s.ID.Name
 			if r.First == "" {
@@ -325,8 +332,9 @@ func (o oracle) recovery(plan []VerdictKind, wanted func(RangeKind) bool) Recove
 	return r
 }
 
-// upTo draws uniformly from 0 to n, using splitmix64. rapid's own generators favour small
-// numbers, with which nothing would be deleted.
+// upTo draws a number uniformly from 0 to n by scrambling a random value with splitmix64.
+// rapid's own generators favour small numbers, which would rarely produce a deletable
+// segment.
 func upTo(t *rapid.T, n int, label string) int {
 	x := rapid.Uint64().Draw(t, label) + 0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -376,7 +384,8 @@ func drawInventory(t *rapid.T) Inventory {
 	return inv
 }
 
-// drawRanges draws the current segment and the required ranges.
+// drawRanges draws the current segment and the required ranges of an inventory with n
+// segments.
 func drawRanges(t *rapid.T, inv *Inventory, n int) {
 	if !oneIn(t, 20, "no current") {
 		inv.Segments[n-1].State = Current

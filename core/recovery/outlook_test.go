@@ -4,22 +4,25 @@ import (
 	"testing"
 )
 
-// Each case gives the expected restart, media and startup-damage recoveries.
+// Each case gives the expected restart, media and startup-damage recoveries. The helpers
+// ready, restore and impossible build them from the number of segments on the system, in
+// a store and missing, and the names of the first and last segment to restore.
 func TestOutlook(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	fast := RetentionRule{Strategy: FastStartup}
 	aggressive := RetentionRule{Strategy: Aggressive}
 	ready := func(n int) Recovery { return Recovery{Readiness: Immediate, Total: n, OnSystem: n} }
-	restore := func(system, store int, first, last string) Recovery {
-		return Recovery{RestoreFirst, system + store, system, store, 0, first, last}
+	restore := func(onSystem, inStore int, first, last string) Recovery {
+		return Recovery{RestoreFirst, onSystem + inStore, onSystem, inStore, 0, first, last}
 	}
-	impossible := func(system, store, missing int, first, last string) Recovery {
-		return Recovery{Impossible, system + store + missing, system, store, missing, first, last}
+	impossible := func(onSystem, inStore, missing int, first, last string) Recovery {
+		return Recovery{Impossible, onSystem + inStore + missing, onSystem, inStore, missing, first, last}
 	}
 	tests := []struct {
-		name           string
+		name string
+		// one state letter per segment; see chain in decide_test.go
 		chain          string
-		restart, media int // -1 if unknown
+		restart, media int // index of the recovery point's segment; -1 if unknown
 		rule           RetentionRule
 		change         func(*Inventory)
 		want           Outlook
@@ -77,8 +80,8 @@ func TestOutlook(t *testing.T) {
 	}
 }
 
-// With a healthy chain and an older media recovery point, the outlook equals the
-// guarantee.
+// If no segment is missing and the media recovery point is older than the restart point,
+// the outlook equals the strategy's guarantee.
 func TestOutlookMatchesGuarantee(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{rangeAt(Restart, 4), rangeAt(Media, 2)}}
 	for _, strategy := range []Strategy{Conservative, FastStartup, Aggressive} {

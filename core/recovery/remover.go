@@ -11,14 +11,15 @@ import (
 // leaveToManager adjusts the verdicts if the queue manager removes segments itself. mqhk
 // then deletes nothing, whatever the strategy.
 //
-// If the queue manager waits for archive notifications, every complete segment that has
-// not been reported is archived, needed or not, so that it can be removed as soon as it
-// is superfluous. Segments that the rule or the site still wants are copied but not
-// reported.
+// With LogManagement=Archive, the queue manager keeps a segment until it is notified that
+// the segment is archived (SET LOG ARCHIVED). Every complete segment that has not been
+// reported in this way is archived, needed or not, so that it can be removed as soon as
+// it is superfluous. Segments that the rule, a hold or a replay still keeps are copied
+// but not reported.
 //
 // The queue manager considers only restart and media recovery, so it may remove a segment
-// that the site needs for another reason. Such a segment is copied, even if it was
-// already reported as archived.
+// that the site needs for another reason, such as rolling a backup forward (see
+// isSiteDefined). Such a segment is copied, even if it was already reported as archived.
 func (d *decider) leaveToManager() {
 	if d.Remover == ByHousekeeper {
 		return

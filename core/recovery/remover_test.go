@@ -8,13 +8,19 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// See verdictLetters for the notation.
+// The tests in this file write a log as one state letter per segment (o online, s saved,
+// c current) and the result as one verdict letter per segment (k keep, d delete, x
+// archive). See chain and verdictLetters in decide_test.go for all letters.
+//
+// In TestRemover, "manual", "automatic" and "archive" are the queue manager's
+// LogManagement setting. The media recovery point is in segment 2 and the restart point
+// in segment 4. Backups and other extra ranges start in segment 1.
 func TestRemover(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}
 	fast := RetentionRule{Strategy: FastStartup, Unsaved: SaveUnsaved}
 	aggressive := RetentionRule{Strategy: Aggressive, Unsaved: SaveUnsaved}
-	backup := func(inv *Inventory) { inv.Required = append(inv.Required, rangeAt(DataBackup, 1)) }
-	requires := func(kind RangeKind, more ...func(*Inventory)) func(*Inventory) {
+	withDataBackup := func(inv *Inventory) { inv.Required = append(inv.Required, rangeAt(DataBackup, 1)) }
+	withRange := func(kind RangeKind, more ...func(*Inventory)) func(*Inventory) {
 		return func(inv *Inventory) {
 			inv.Required = append(inv.Required, rangeAt(kind, 1))
 			for _, change := range more {
@@ -22,11 +28,11 @@ func TestRemover(t *testing.T) {
 			}
 		}
 	}
-	damaged := func(inv *Inventory) { withCopies(1, 2, 3, 4)(inv); inv.Copies[1].Verified = false }
-	held := func(inv *Inventory) {
+	withDamagedCopy := func(inv *Inventory) { withCopies(1, 2, 3, 4)(inv); inv.Copies[1].Verified = false }
+	withHoldOnAll := func(inv *Inventory) {
 		inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"})
 	}
-	fromErrorLog := func(inv *Inventory) { inv.Required[1].FromErrorLog = true }
+	withMediaPointFromErrorLog := func(inv *Inventory) { inv.Required[1].FromErrorLog = true }
 	tests := []struct {
 		name     string
 		chain    string
@@ -38,36 +44,36 @@ func TestRemover(t *testing.T) {
 	}{
 		{"manual, conservative", "oooooc", ByHousekeeper, conservative, nil, "ddkkkk", ""},
 		{"manual, fast-startup", "oooooc", ByHousekeeper, fast, nil, "aaaakk", ""},
-		{"manual, aggressive is only reported", "oooooc", ByHousekeeper, aggressive, nil, "hhhhhk", "report-only"},
+		{"manual, aggressive is report-only", "oooooc", ByHousekeeper, aggressive, nil, "hhhhhk", "report-only"},
 		{"automatic, conservative", "oooooc", ByManager, conservative, nil, "kkkkkk", ""},
-		{"automatic, held as never saved", "oooooc", ByManager, RetentionRule{Strategy: Conservative}, nil, "kkkkkk", ""},
+		{"automatic, segments were never saved", "oooooc", ByManager, RetentionRule{Strategy: Conservative}, nil, "kkkkkk", ""},
 		{"automatic, fast-startup", "oooooc", ByManager, fast, nil, "kkkkkk", ""},
 		{"automatic, aggressive", "oooooc", ByManager, aggressive, nil, "kkkkkk", ""},
 		{"archive: all unreported segments, needed or not", "ssoooc", ByManagerOnceArchived, conservative, nil, "kkxxxk", ""},
 		{"archive: any strategy", "ssoooc", ByManagerOnceArchived, aggressive, nil, "kkxxxk", ""},
 		{"archive: a critical finding blocks notifications", "ssoooc", ByManagerOnceArchived, conservative,
 			func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, "hhkkkk", ""},
-		{"a data backup requires a copy", "oooooc", ByHousekeeper, conservative, backup, "dakkkk", ""},
-		{"a data backup, copied", "oooooc", ByHousekeeper, conservative, func(inv *Inventory) { backup(inv); withCopies(1)(inv) }, "ddkkkk", ""},
-		{"archive: a data backup requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, backup, "kxxxxk", ""},
-		{"archive: a replay requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, requires(Replay), "kxxxxk", ""},
-		{"archive: existing copies are not repeated", "sssooc", ByManagerOnceArchived, conservative, requires(DataBackup, withCopies(1, 2)), "kkkxxk", ""},
-		{"archive: a copy that became damaged is made again", "sssssc", ByManagerOnceArchived, conservative, requires(DataBackup, damaged), "kkxkkk", ""},
-		{"archive: incomplete segments are not copied", "spssoc", ByManagerOnceArchived, conservative, requires(Hold), "khxxxk", "on-hold"},
-		{"automatic: a data backup", "oooooc", ByManager, conservative, backup, "kxxxxk", ""},
-		{"automatic: under any strategy", "oooooc", ByManager, aggressive, backup, "kxxxxk", ""},
-		{"automatic: a recovery set", "oooooc", ByManager, fast, requires(RecoverySet), "kxxxxk", ""},
-		{"automatic: copied", "oooooc", ByManager, conservative, requires(DataBackup, withCopies(1, 2, 3, 4)), "kkkkkk", ""},
-		{"automatic: all is held", "oooooc", ByManager, conservative, held, "xxxxxk", ""},
-		{"automatic: a unit of work requires no copy", "oooooc", ByManager, conservative, requires(UnitOfWork), "kkkkkk", ""},
-		{"automatic: segment needed by a backup is missing", "oaoooc", ByManager, conservative, backup, "hLkkkk", "receiver-lost"},
+		{"a data backup requires a copy", "oooooc", ByHousekeeper, conservative, withDataBackup, "dakkkk", ""},
+		{"a data backup, copied", "oooooc", ByHousekeeper, conservative, func(inv *Inventory) { withDataBackup(inv); withCopies(1)(inv) }, "ddkkkk", ""},
+		{"archive: a data backup requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, withDataBackup, "kxxxxk", ""},
+		{"archive: a replay requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, withRange(Replay), "kxxxxk", ""},
+		{"archive: existing copies are not repeated", "sssooc", ByManagerOnceArchived, conservative, withRange(DataBackup, withCopies(1, 2)), "kkkxxk", ""},
+		{"archive: a copy that became damaged is made again", "sssssc", ByManagerOnceArchived, conservative, withRange(DataBackup, withDamagedCopy), "kkxkkk", ""},
+		{"archive: incomplete segments are not copied", "spssoc", ByManagerOnceArchived, conservative, withRange(Hold), "khxxxk", "on-hold"},
+		{"automatic: a data backup", "oooooc", ByManager, conservative, withDataBackup, "kxxxxk", ""},
+		{"automatic: under any strategy", "oooooc", ByManager, aggressive, withDataBackup, "kxxxxk", ""},
+		{"automatic: a recovery set", "oooooc", ByManager, fast, withRange(RecoverySet), "kxxxxk", ""},
+		{"automatic: a data backup whose segments are already copied", "oooooc", ByManager, conservative, withRange(DataBackup, withCopies(1, 2, 3, 4)), "kkkkkk", ""},
+		{"automatic: a hold on all segments", "oooooc", ByManager, conservative, withHoldOnAll, "xxxxxk", ""},
+		{"automatic: a unit of work requires no copy", "oooooc", ByManager, conservative, withRange(UnitOfWork), "kkkkkk", ""},
+		{"automatic: segment needed by a backup is missing", "oaoooc", ByManager, conservative, withDataBackup, "hLkkkk", "receiver-lost"},
 		{"automatic: current segment inferred from the error log", "oooooc", ByManager, RetentionRule{Strategy: Conservative, TrustErrorLog: true},
-			requires(DataBackup, func(inv *Inventory) { inv.Required[0].FromErrorLog = true }), "kxxxkk", ""},
-		{"archive: segment needed by a backup is missing", "sasooc", ByManagerOnceArchived, conservative, backup, "hLkkkk", "receiver-lost"},
+			withRange(DataBackup, func(inv *Inventory) { inv.Required[0].FromErrorLog = true }), "kxxxkk", ""},
+		{"archive: segment needed by a backup is missing", "sasooc", ByManagerOnceArchived, conservative, withDataBackup, "hLkkkk", "receiver-lost"},
 		{"automatic: a critical finding blocks copies", "oooooc", ByManager, conservative,
-			requires(DataBackup, func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }), "hkkkkk", ""},
-		{"a point of the error log is not trusted", "oooooc", ByHousekeeper, conservative, fromErrorLog, "hhkkkk", "error-log-not-trusted"},
-		{"a point of the error log is trusted", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, fromErrorLog, "ddkkkk", ""},
+			withRange(DataBackup, func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }), "hkkkkk", ""},
+		{"a recovery point from the error log is not trusted", "oooooc", ByHousekeeper, conservative, withMediaPointFromErrorLog, "hhkkkk", "error-log-not-trusted"},
+		{"a recovery point from the error log is trusted", "oooooc", ByHousekeeper, RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved, TrustErrorLog: true}, withMediaPointFromErrorLog, "ddkkkk", ""},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -91,8 +97,10 @@ func TestRemover(t *testing.T) {
 	}
 }
 
-// Segments that were already reported, or that the queue manager removes without
-// notification, are only copied.
+// Only segments that the queue manager is waiting for are reported to it as archived.
+// Segments that were already reported (state saved), or that it removes without
+// notification, are only copied. want lists the names of the reported segments: "34"
+// means segments 3 and 4.
 func TestNotifyOnlyAwaitedSegments(t *testing.T) {
 	for remover, want := range map[Remover]string{ByManager: "", ByManagerOnceArchived: "34"} {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssooc"), Remover: remover,
@@ -120,20 +128,20 @@ func TestNotifyOnlyAwaitedSegments(t *testing.T) {
 	}
 }
 
-// SET LOG lets the queue manager remove a segment immediately, so holds, replays, counts
-// and ages apply to it as they do to a delete. In want, x is copied and r is copied and
-// reported.
+// Reporting a segment as archived (SET LOG) lets the queue manager remove it immediately,
+// so holds, replays, counts and ages delay the report as they delay a delete. In want, x
+// means copied only, and r means copied and reported.
 func TestNotifyDelayed(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
-	with := func(change func(*RetentionRule)) RetentionRule {
+	conservativeWith := func(change func(*RetentionRule)) RetentionRule {
 		p := conservative
 		change(&p)
 		return p
 	}
-	requires := func(kind RangeKind, index int) func(*Inventory) {
+	withRange := func(kind RangeKind, index int) func(*Inventory) {
 		return func(inv *Inventory) { inv.Required = append(inv.Required, rangeAt(kind, index)) }
 	}
-	aged := func(inv *Inventory) {
+	withAges := func(inv *Inventory) {
 		inv.Observed = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 		inv.Segments[0].UnneededSince = inv.Observed.Add(-2 * time.Hour)
 		inv.Segments[1].UnneededSince = inv.Observed.Add(-time.Minute)
@@ -147,22 +155,22 @@ func TestNotifyDelayed(t *testing.T) {
 		findings string
 	}{
 		{"all unreported segments, needed or not", conservative, nil, "rrrrrk", "", ""},
-		{"a hold", conservative, requires(Hold, 0), "xxxxxk", "conservative: held: ", ""},
-		{"a hold from segment 3", conservative, requires(Hold, 3), "rrrxxk", "conservative: held: ", ""},
+		{"a hold", conservative, withRange(Hold, 0), "xxxxxk", "conservative: held: ", ""},
+		{"a hold from segment 3", conservative, withRange(Hold, 3), "rrrxxk", "conservative: held: ", ""},
 		{"a hold older than all segments", conservative, func(inv *Inventory) {
 			inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"})
 		},
 			"xxxxxk", "conservative: held: hold 7", ""},
-		{"a hold on copied segments", conservative, func(inv *Inventory) { requires(Hold, 0)(inv); withCopies(0, 1, 2, 3, 4)(inv) }, "hhhhhk", "held", "on-hold"},
-		{"another queue manager replays it", conservative, requires(Replay, 2), "rrxxxk", "needed by a test", ""},
-		{"a data backup needs only a copy", conservative, requires(DataBackup, 0), "rrrrrk", "", ""},
-		{"a margin", with(func(p *RetentionRule) { p.Margin = 1 }), nil, "rxxxxk", "margin of 1 kept beyond", ""},
+		{"a hold on copied segments", conservative, func(inv *Inventory) { withRange(Hold, 0)(inv); withCopies(0, 1, 2, 3, 4)(inv) }, "hhhhhk", "held", "on-hold"},
+		{"another queue manager replays it", conservative, withRange(Replay, 2), "rrxxxk", "needed by a test", ""},
+		{"a data backup needs only a copy", conservative, withRange(DataBackup, 0), "rrrrrk", "", ""},
+		{"a margin", conservativeWith(func(p *RetentionRule) { p.Margin = 1 }), nil, "rxxxxk", "margin of 1 kept beyond", ""},
 		{"a margin under fast-startup", RetentionRule{Strategy: FastStartup, Margin: 1}, nil, "rrrxxk", "margin of 1 kept beyond", ""},
-		{"a margin, copied", with(func(p *RetentionRule) { p.Margin = 1 }), withCopies(1, 2, 3, 4), "rkkkkk", "margin of 1 kept beyond", ""},
-		{"keep_newest", with(func(p *RetentionRule) { p.KeepNewest = 3 }), nil, "rrrxxk", "one of the 3 newest", ""},
-		{"min_age", with(func(p *RetentionRule) { p.MinAge = time.Hour }), aged, "rxxxxk", "unneeded for 1h", ""},
-		{"max_deletes", with(func(p *RetentionRule) { p.MaxDeletes = 2 }), nil, "rrxxxk", "not among the oldest 2", "limit-reached"},
-		{"max_deletes, copied", with(func(p *RetentionRule) { p.MaxDeletes = 2 }), withCopies(2, 3, 4), "rrhhhk", "not among the oldest 2", "limit-reached"},
+		{"a margin, copied", conservativeWith(func(p *RetentionRule) { p.Margin = 1 }), withCopies(1, 2, 3, 4), "rkkkkk", "margin of 1 kept beyond", ""},
+		{"keep_newest", conservativeWith(func(p *RetentionRule) { p.KeepNewest = 3 }), nil, "rrrxxk", "one of the 3 newest", ""},
+		{"min_age", conservativeWith(func(p *RetentionRule) { p.MinAge = time.Hour }), withAges, "rxxxxk", "unneeded for 1h", ""},
+		{"max_deletes", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), nil, "rrxxxk", "not among the oldest 2", "limit-reached"},
+		{"max_deletes, copied", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), withCopies(2, 3, 4), "rrhhhk", "not among the oldest 2", "limit-reached"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -200,7 +208,8 @@ func TestNotifyDelayed(t *testing.T) {
 	}
 }
 
-// If both a hold and a count apply, the verdict names the hold.
+// If both a hold and KeepNewest delay the report to the queue manager, the verdict names
+// the hold.
 func TestNotifyDelayReason(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("oc"), Remover: ByManagerOnceArchived,
 		Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1), {Kind: Hold, From: 1, Source: "hold 1"}}}

@@ -141,9 +141,10 @@ func (s segmentSummary) String() string {
 	return fmt.Sprintf("%s segments from %s to %s are", count, s.first, s.last)
 }
 
-// keepNeeded sets the verdicts of absent segments and of those at or after the cut.
+// keepNeeded sets the verdicts of absent segments and of all segments from d.cut, the
+// oldest one that the strategy keeps.
 func (d *decider) keepNeeded() {
-	reasons := d.keepRuns()
+	reasons := d.keptVerdictRuns()
 	next := 0
 	verdict := Verdict{Keep, "newest", "not older than the current segment"}
 	for i := range d.Segments {
@@ -186,8 +187,8 @@ type verdictRun struct {
 	verdict Verdict
 }
 
-// keepRuns returns the verdicts of the kept segments, by increasing index.
-func (d *decider) keepRuns() []verdictRun { return d.verdictRuns(d.keepVerdict, max(d.cut, 0)) }
+// keptVerdictRuns returns the verdicts of the kept segments, by increasing index.
+func (d *decider) keptVerdictRuns() []verdictRun { return d.verdictRuns(d.keepVerdict, max(d.cut, 0)) }
 
 // verdictRuns evaluates verdictAt at the given indexes and at the start of each required
 // range, the only places where the verdict can change.
@@ -284,8 +285,9 @@ func (d *decider) otherCopy(i int) (SegmentID, bool) {
 	return SegmentID{}, false
 }
 
-// firstCopy returns the index of the first copy of segment i.
-func (d *decider) firstCopy(i int) int {
+// firstCopyIndex returns the index of the first segment that starts at the same position
+// as segment i.
+func (d *decider) firstCopyIndex(i int) int {
 	for i > 0 && d.Segments[i-1].From == d.Segments[i].From {
 		i--
 	}

@@ -7,8 +7,9 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// dualChain builds segments from a spec such as "ss sa c", in which each word holds the
-// copies of one range in the notation of chain.
+// dualChain builds a z/OS log with dual archiving from a spec such as "ss sa c". Each
+// word is one log range, oldest first, and each letter is the state of one copy of it: s
+// saved, a absent, u unknown, c current (see chain in decide_test.go).
 func dualChain(spec string) []Segment {
 	var segments []Segment
 	for i, group := range strings.Fields(spec) {
@@ -28,8 +29,9 @@ func TestDualCopies(t *testing.T) {
 		name          string
 		spec          string
 		firstRequired int // index of the oldest needed range
-		want          string
-		code          finding.Code
+		// one letter per copy: d delete, k keep, h hold back, L lost
+		want string
+		code finding.Code
 	}{
 		{"both needed copies are kept", "ss ss ss c", 1, "ddkkkkk", ""},
 		{"one absent, one readable", "ss sa as c", 1, "ddkkkkk", ""},
@@ -81,7 +83,8 @@ func TestDualCopiesOutlook(t *testing.T) {
 }
 
 func TestMovedBack(t *testing.T) {
-	inventory := func(names string, required ...RequiredRange) Inventory {
+	// Each character of names is the name of one segment, oldest first.
+	newInventory := func(names string, required ...RequiredRange) Inventory {
 		inv := Inventory{Required: required}
 		for _, n := range names {
 			inv.Segments = append(inv.Segments, Segment{ID: SegmentID{"QM", "LIB", string(n)}})
@@ -98,27 +101,27 @@ func TestMovedBack(t *testing.T) {
 	tests := []struct {
 		name           string
 		earlier, later Inventory
-		back           bool
+		wantMovedBack  bool
 	}{
-		{"nothing known", inventory(""), inventory(""), false},
-		{"unchanged", inventory("123", media("2")), inventory("123", media("2")), false},
-		{"forward", inventory("123", media("1")), inventory("123", media("3")), false},
-		{"forward, and the old segment is deleted", inventory("123", media("1")), inventory("23", media("3")), false},
-		{"back", inventory("123", media("3")), inventory("123", media("2")), true},
-		{"back to a deleted segment", inventory("123", media("3")), inventory("23", media("1")), true},
-		{"by chain order, not by name", inventory("890", media("9")), inventory("890", media("0")), false},
-		{"by chain order, back", inventory("890", media("0")), inventory("890", media("9")), true},
-		{"both segments are deleted", inventory("12", media("1")), inventory("34", media("2")), false},
-		{"the same entry, read another way", inventory("123", mediaAt("3", "12.30.00.100")), inventory("123", mediaAt("2", "12.30.00.100")), false},
-		{"an older entry", inventory("123", mediaAt("3", "12.30.00.100")), inventory("123", mediaAt("2", "12.30.00.099")), true},
-		{"another kind", inventory("123", media("3")), inventory("123", restart("1", "AMQ7460")), false},
-		{"another source", inventory("123", restart("3", "AMQ7460 x")), inventory("123", restart("1", "RECLOG x")), false},
-		{"the same source", inventory("123", restart("3", "RECLOG x")), inventory("123", restart("1", "RECLOG y")), true},
-		{"without a name", inventory("123", media("")), inventory("123", media("2")), false},
-		{"a hold is not a recovery point", inventory("123", RequiredRange{Kind: Hold, Name: "3"}), inventory("123", RequiredRange{Kind: Hold, Name: "1"}), false},
+		{"nothing known", newInventory(""), newInventory(""), false},
+		{"unchanged", newInventory("123", media("2")), newInventory("123", media("2")), false},
+		{"forward", newInventory("123", media("1")), newInventory("123", media("3")), false},
+		{"forward, and the old segment is deleted", newInventory("123", media("1")), newInventory("23", media("3")), false},
+		{"back", newInventory("123", media("3")), newInventory("123", media("2")), true},
+		{"back to a deleted segment", newInventory("123", media("3")), newInventory("23", media("1")), true},
+		{"by chain order, not by name", newInventory("890", media("9")), newInventory("890", media("0")), false},
+		{"by chain order, back", newInventory("890", media("0")), newInventory("890", media("9")), true},
+		{"both segments are deleted", newInventory("12", media("1")), newInventory("34", media("2")), false},
+		{"the same entry, read another way", newInventory("123", mediaAt("3", "12.30.00.100")), newInventory("123", mediaAt("2", "12.30.00.100")), false},
+		{"an older entry", newInventory("123", mediaAt("3", "12.30.00.100")), newInventory("123", mediaAt("2", "12.30.00.099")), true},
+		{"another kind", newInventory("123", media("3")), newInventory("123", restart("1", "AMQ7460")), false},
+		{"another source", newInventory("123", restart("3", "AMQ7460 x")), newInventory("123", restart("1", "RECLOG x")), false},
+		{"the same source", newInventory("123", restart("3", "RECLOG x")), newInventory("123", restart("1", "RECLOG y")), true},
+		{"without a name", newInventory("123", media("")), newInventory("123", media("2")), false},
+		{"a hold is not a recovery point", newInventory("123", RequiredRange{Kind: Hold, Name: "3"}), newInventory("123", RequiredRange{Kind: Hold, Name: "1"}), false},
 	}
 	for _, test := range tests {
-		if got := MovedBack(test.earlier, test.later); (got != "") != test.back {
+		if got := MovedBack(test.earlier, test.later); (got != "") != test.wantMovedBack {
 			t.Errorf("%s: %q", test.name, got)
 		}
 	}

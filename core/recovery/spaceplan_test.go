@@ -15,7 +15,8 @@ import (
 
 // formatSteps formats each step as "cost:segments/save", and appends "!" if the goal is
 // met. For example, "limits:12/0" means that relaxing the limits frees segments 1 and 2,
-// none of which must be archived first.
+// none of which must be archived first. The cost "nothing" is the unchanged rule, and
+// "rebuild" gives up immediate media recovery.
 func formatSteps(plan SpacePlan) string {
 	var list []string
 	for _, s := range plan.Steps {
@@ -50,12 +51,15 @@ func TestPlanSpace(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	multiplatforms := func(inv *Inventory) { inv.WeakestStrategy = FastStartup }
 	tests := []struct {
-		name            string
-		chain           string // 100 bytes each
-		restart, media  int
-		rule            RetentionRule
-		goal            int64
-		change          func(*Inventory)
+		name  string
+		chain string // one state letter per 100-byte segment; see chain in decide_test.go
+		// index of the recovery point's segment
+		restart, media int
+		rule           RetentionRule
+		// bytes to free
+		goal   int64
+		change func(*Inventory)
+		// see formatSteps and formatRetained
 		steps, retained string
 	}{
 		{name: "the policy alone is enough", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 200,
@@ -124,6 +128,8 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	for i := range inv.Segments {
 		inv.Segments[i].Bytes = int64(100 * (i + 1))
 	}
+	// For each goal in bytes, enough is the expected Step.Enough of the two steps. The
+	// first step frees 100 bytes and the second 1400.
 	for goal, enough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
 		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal)
 		if len(plan.Steps) != 2 {
@@ -145,12 +151,12 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 func TestPlanSpaceRelaxesMinimally(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssosssc"),
 		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 4)}}
-	task := RetentionRule{Strategy: Conservative, MaxDeletes: 3, MaxPercent: 90, KeepNewest: 2, Margin: 1}
+	original := RetentionRule{Strategy: Conservative, MaxDeletes: 3, MaxPercent: 90, KeepNewest: 2, Margin: 1}
 	var rules []RetentionRule
-	for _, step := range PlanSpace([]Inventory{inv}, task, 1).Steps {
+	for _, step := range PlanSpace([]Inventory{inv}, original, 1).Steps {
 		rules = append(rules, step.Rule)
 	}
-	archiveUnsaved, unchanged, fastStartup := task, task, task
+	archiveUnsaved, unchanged, fastStartup := original, original, original
 	archiveUnsaved.Margin = 0 // frees nothing by itself: 3 is blocked by 2, which was never saved
 	archiveUnsaved.Unsaved = SaveUnsaved
 	archiveUnsaved.MaxDeletes = 0
@@ -184,7 +190,8 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 	}
 }
 
-// A relaxation that lacks its recovery point is skipped, but weaker ones are still tried.
+// A relaxed rule is skipped if its strategy needs a recovery point that is unknown (here
+// fast-startup, which needs the restart point). Weaker rules are still tried.
 func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
 	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 restart:12/2 !" {
@@ -224,7 +231,7 @@ func TestPlanSpaceProperties(t *testing.T) {
 }
 
 func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, plan SpacePlan) {
-	if !(oracle{inv, rule}).valid() {
+	if !(oracle{inv, rule}).isValid() {
 		if plan.Blocked == "" || len(plan.Steps) > 0 {
 			t.Fatalf("invalid inventory does not block deletion: %+v", plan)
 		}
@@ -279,7 +286,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan SpacePlan
 	if inv.WeakestStrategy == NoStrategy {
 		weakest.Strategy = Aggressive
 	}
-	valid := (oracle{inv, weakest}).valid()
+	valid := (oracle{inv, weakest}).isValid()
 	retainedCount, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]

@@ -79,7 +79,7 @@ func TestLRSNAt(t *testing.T) {
 
 // Sub undoes Add, order follows the numeric value, the width is preserved, and overflow
 // is an error.
-func TestArithmetic(t *testing.T) {
+func TestRBAArithmetic(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		width := rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width")
 		highest := ^uint64(0) >> (64 - 8*uint(width))
@@ -151,11 +151,13 @@ func TestTextMarshaling(t *testing.T) {
 	}
 }
 
+// lrsns parses log record sequence numbers. An empty text yields the unknown LRSN.
 func lrsns(t *testing.T, texts ...string) []bsds.LRSN {
 	t.Helper()
 	return parseAll(t, bsds.ParseLRSN, texts)
 }
 
+// rbas parses relative byte addresses. An empty text yields the unknown RBA.
 func rbas(t *testing.T, texts ...string) []bsds.RBA {
 	t.Helper()
 	return parseAll(t, bsds.ParseRBA, texts)

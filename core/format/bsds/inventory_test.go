@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// wrappedReport returns a BSDS whose oldest archive entries were overwritten. It has a
-// gap in the middle and a current active log.
+// wrappedReport returns the report of a bootstrap data set (BSDS) whose oldest archive
+// entries were overwritten. It has a gap in the middle and a current active log. The
+// empty arguments of newLog (parse_test.go) leave times and status unknown.
 func wrappedReport(t *testing.T) bsds.Report {
 	return bsds.Report{
 		HighestWritten: rbas(t, "000000062ABC")[0],
@@ -46,7 +47,7 @@ func TestFind(t *testing.T) {
 		{"000000050000", bsds.InArchive, 3}, // both copies, and the active log it came from
 		{"000000055FFF", bsds.InArchive, 3},
 		{"000000056000", bsds.InActive, 1},
-		{"000000062ABD", bsds.InActive, 1}, // the BSDS records the highest RBA written late
+		{"000000062ABD", bsds.InActive, 1}, // the highest RBA in the BSDS can lag behind the log
 		{"00000006FFFF", bsds.InActive, 1},
 		{"000000070000", bsds.Ahead, 0},
 		{"0000000000050000", bsds.UnknownLocation, 0},
@@ -167,7 +168,8 @@ const archivedBSDS = `     LOG MAP OF BSDS DATA SET COPY 1, DSN=MQP.MEMBER.BSDS0
 CSQJ200I CSQJU004 UTILITY PROCESSING COMPLETED SUCCESSFULLY
 `
 
-// archivedReport returns the report of a member whose newest log spans two LRSNs.
+// archivedReport returns archivedBSDS for a member whose newest log runs from LRSN start
+// to LRSN end.
 func archivedReport(t *testing.T, member, start, end string) bsds.Report {
 	t.Helper()
 	startLRSN := lrsns(t, start)[0]
@@ -193,10 +195,12 @@ func TestNewestInArchivedBSDS(t *testing.T) {
 
 func TestEntryLifetime(t *testing.T) {
 	cases := []struct {
+		// number of archive log entries that the BSDS holds
 		capacity int
-		perHour  float64
-		want     time.Duration
-		ok       bool
+		// archive logs written per hour
+		perHour float64
+		want    time.Duration
+		ok      bool
 	}{
 		{1000, 60, 16*time.Hour + 40*time.Minute, true},
 		{500, 1, 500 * time.Hour, true},
@@ -222,6 +226,7 @@ func TestInventoryAndArchiveRate(t *testing.T) {
 		report.Archive[0] = append(report.Archive[0], bsds.Log{DataSet: "A", Start: start, End: end,
 			EndTime: time.Date(2026, 1, 28, 0, 0, 0, 0, time.UTC).Add(time.Duration(i) * time.Minute)})
 	}
+	// The first argument of ArchivesPerHour and Inventory selects log copy 1.
 	rate, ok := report.ArchivesPerHour(1, 2*time.Hour)
 	if !ok || rate != 60 {
 		t.Fatalf("ArchivesPerHour = %g, %v, want 60", rate, ok)

@@ -19,9 +19,12 @@ var ignoreLineNumbers = cmp.Options{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }), cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
 }
 
-// The known layouts of CSQJU004 and Db2's DSNJU004: labelled values; two lines per entry
-// with ASA control characters; three lines with LRSNs, in either order; and LRSN columns
-// without values.
+// The files in testdata have the known layouts of CSQJU004 and Db2's DSNJU004:
+//
+//   - labelled: every value has a label
+//   - twolines: two lines per entry, with ASA control characters
+//   - lrsn, lrsnfirst: three lines per entry, with LRSNs in either order
+//   - nolrsn: LRSN columns without values
 func TestParseLayouts(t *testing.T) {
 	cases := map[string]bsds.Report{
 		"labelled":  labelledReport(t),
@@ -122,7 +125,8 @@ func TestParseErrors(t *testing.T) {
 	const ending = "CHECKPOINT QUEUE\n"
 	cases := []struct {
 		name, text string
-		line       int
+		// line on which the error must be reported
+		line int
 	}{
 		{"empty input", "", 1},
 		{"a job that did not run", "IEF453I MQJOB - JOB FAILED - JCL ERROR\n", 2},

@@ -41,6 +41,7 @@ func TestWriteParseRoundTrip(t *testing.T) {
 	})
 }
 
+// distortions lists the ways in which a report may be reformatted before mqhk reads it.
 var distortions = []struct {
 	name   string
 	change func(t *rapid.T, text string) string
@@ -139,7 +140,8 @@ func FuzzParseLRSN(f *testing.F) {
 	})
 }
 
-// A plan parses one such report for each of up to 32 members.
+// BenchmarkParse parses a report with 1,000 archive logs in each copy. Planning for a
+// queue-sharing group parses one such report for each of up to 32 members.
 func BenchmarkParse(b *testing.B) {
 	var report bsds.Report
 	for logCopy := range bsds.Copies {
@@ -163,14 +165,14 @@ func BenchmarkParse(b *testing.B) {
 // drawReport generates the BSDS of a queue manager with a gapless log in data sets of
 // varying size, most of them archived.
 func drawReport(t *rapid.T) bsds.Report {
-	generator := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width"), grouped: rapid.Bool().Draw(t, "grouped")}
-	generator.next = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
-	generator.clock = rapid.Uint64Range(0xE00000000000, 0xE10000000000).Draw(t, "clock")
+	generator := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width"), inGroup: rapid.Bool().Draw(t, "grouped")}
+	generator.nextRBA = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
+	generator.nextLRSN = rapid.Uint64Range(0xE00000000000, 0xE10000000000).Draw(t, "clock")
 	report := bsds.Report{
 		DataSet: "QMA1.BSDS01", Member: "QMA1", Raw: rapid.Bool().Draw(t, "raw"), Version: rapid.IntRange(0, 2).Draw(t, "version"),
 		System: baseTime.Add(time.Duration(rapid.IntRange(0, 1e9).Draw(t, "system")) * 10 * time.Millisecond),
 	}
-	if generator.grouped {
+	if generator.inGroup {
 		report.Group, report.Number = "QSG1", rapid.IntRange(1, 32).Draw(t, "number")
 	}
 	count := rapid.IntRange(0, 12).Draw(t, "archives")
@@ -206,25 +208,25 @@ var baseTime = time.Date(2026, 1, 28, 7, 1, 19, 4e8, time.UTC)
 // logGenerator generates consecutive log data sets.
 type logGenerator struct {
 	*rapid.T
-	width       bsds.Width
-	grouped     bool   // the queue manager is in a group, so its logs have LRSNs
-	next, clock uint64 // next RBA and LRSN
-	tenths      int    // tenths of a second since baseTime
+	width             bsds.Width
+	inGroup           bool   // the queue manager is in a group, so its logs have LRSNs
+	nextRBA, nextLRSN uint64 // where the next log data set starts
+	tenths            int    // tenths of a second since baseTime
 }
 
 // nextLog generates the next log data set.
 func (g *logGenerator) nextLog(name string) bsds.Log {
 	size := rapid.Uint64Range(2, 1<<20).Draw(g.T, "size")
-	log := bsds.Log{DataSet: name, Start: g.rba(g.next), End: g.rba(g.next + size - 1), Created: baseTime.Truncate(time.Minute)}
-	g.next += size
+	log := bsds.Log{DataSet: name, Start: g.rba(g.nextRBA), End: g.rba(g.nextRBA + size - 1), Created: baseTime.Truncate(time.Minute)}
+	g.nextRBA += size
 	log.StartTime = baseTime.Add(time.Duration(g.tenths) * 100 * time.Millisecond)
 	g.tenths += rapid.IntRange(0, 36000).Draw(g.T, "tenths")
 	log.EndTime = baseTime.Add(time.Duration(g.tenths) * 100 * time.Millisecond)
-	if g.grouped {
-		log.StartLRSN = g.lrsn(g.clock)
-		g.clock += rapid.Uint64Range(1, 1<<30).Draw(g.T, "span")
-		log.EndLRSN = g.lrsn(g.clock)
-		g.clock += rapid.Uint64Range(0, 1<<20).Draw(g.T, "pause")
+	if g.inGroup {
+		log.StartLRSN = g.lrsn(g.nextLRSN)
+		g.nextLRSN += rapid.Uint64Range(1, 1<<30).Draw(g.T, "span")
+		log.EndLRSN = g.lrsn(g.nextLRSN)
+		g.nextLRSN += rapid.Uint64Range(0, 1<<20).Draw(g.T, "pause")
 	}
 	return log
 }

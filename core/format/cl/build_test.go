@@ -36,26 +36,26 @@ func TestBuilders(t *testing.T) {
 		"save file, long text": {func() (Command, error) {
 			return CreateSaveFile(Qualified{"VAULT", "N0528"}, strings.Repeat("x", 51))
 		}, "error: at most 50 characters"},
-		"save file, lines": {func() (Command, error) { return CreateSaveFile(Qualified{"VAULT", "N0528"}, "a\nb") }, "error: is not allowed"},
-		"save file, bad":   {func() (Command, error) { return CreateSaveFile(Qualified{"VAULT", "*ALL"}, "x") }, "error: must begin with an upper-case letter"},
-		"save none":        {func() (Command, error) { return SaveReceivers("A", nil, Qualified{"A", "B"}) }, "error: got 0"},
-		"save too many":    {func() (Command, error) { return SaveReceivers("A", make([]string, 301), Qualified{"A", "B"}) }, "error: got 301"},
-		"save all":         {func() (Command, error) { return SaveReceivers("A", []string{"*ALL"}, Qualified{"A", "B"}) }, "error: must begin with an upper-case letter"},
+		"save file, line break in the text": {func() (Command, error) { return CreateSaveFile(Qualified{"VAULT", "N0528"}, "a\nb") }, "error: is not allowed"},
+		"save file, invalid name":           {func() (Command, error) { return CreateSaveFile(Qualified{"VAULT", "*ALL"}, "x") }, "error: must begin with an upper-case letter"},
+		"save none":                         {func() (Command, error) { return SaveReceivers("A", nil, Qualified{"A", "B"}) }, "error: got 0"},
+		"save too many":                     {func() (Command, error) { return SaveReceivers("A", make([]string, 301), Qualified{"A", "B"}) }, "error: got 301"},
+		"save all":                          {func() (Command, error) { return SaveReceivers("A", []string{"*ALL"}, Qualified{"A", "B"}) }, "error: must begin with an upper-case letter"},
 		"restore": {func() (Command, error) {
 			return RestoreReceivers("QMTEST", []string{"AMQA000001"}, Qualified{"VAULT", "AMQA000001"})
 		}, "RSTOBJ OBJ(AMQA000001) SAVLIB(QMTEST) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(VAULT/AMQA000001)"},
-		"restore none":    {func() (Command, error) { return RestoreReceivers("A", nil, Qualified{"A", "B"}) }, "error: got 0"},
-		"restore generic": {func() (Command, error) { return RestoreReceivers("A", []string{"AMQA*"}, Qualified{"A", "B"}) }, "error: '*' is not allowed"},
-		"restore, bad":    {func() (Command, error) { return RestoreReceivers("A", []string{"B"}, Qualified{"*LIBL", "B"}) }, "error: must begin with an upper-case letter"},
-		"delete file":     {func() (Command, error) { return DeleteFile(Qualified{"VAULT", "AMQA000001"}) }, "DLTF FILE(VAULT/AMQA000001)"},
-		"delete files":    {func() (Command, error) { return DeleteFile(Qualified{"VAULT", "AMQA*"}) }, "error: '*' is not allowed"},
-		"delete anywhere": {func() (Command, error) { return DeleteFile(Qualified{"*ALL", "AMQA000001"}) }, "error: must begin with an upper-case letter"},
-		"generate":        {func() (Command, error) { return GenerateReceiver("QMTEST", "AMQAJRN") }, "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)"},
-		"images":          {func() (Command, error) { return RecordImages("ORDERS") }, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"},
-		"images, mixed":   {func() (Command, error) { return RecordImages("saturn.queue.manager") }, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME('saturn.queue.manager') DSPJRNDTA(*YES)"},
-		"images, slash":   {func() (Command, error) { return RecordImages("A/B") }, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME('A/B') DSPJRNDTA(*YES)"},
-		"images, default": {func() (Command, error) { return RecordImages("*DFT") }, "error: '*' is not allowed"},
-		"images, none":    {func() (Command, error) { return RecordImages("") }, "error: 1 to 48 characters"},
+		"restore none":               {func() (Command, error) { return RestoreReceivers("A", nil, Qualified{"A", "B"}) }, "error: got 0"},
+		"restore generic":            {func() (Command, error) { return RestoreReceivers("A", []string{"AMQA*"}, Qualified{"A", "B"}) }, "error: '*' is not allowed"},
+		"restore, invalid library":   {func() (Command, error) { return RestoreReceivers("A", []string{"B"}, Qualified{"*LIBL", "B"}) }, "error: must begin with an upper-case letter"},
+		"delete file":                {func() (Command, error) { return DeleteFile(Qualified{"VAULT", "AMQA000001"}) }, "DLTF FILE(VAULT/AMQA000001)"},
+		"delete file, generic name":  {func() (Command, error) { return DeleteFile(Qualified{"VAULT", "AMQA*"}) }, "error: '*' is not allowed"},
+		"delete file, all libraries": {func() (Command, error) { return DeleteFile(Qualified{"*ALL", "AMQA000001"}) }, "error: must begin with an upper-case letter"},
+		"generate receiver":          {func() (Command, error) { return GenerateReceiver("QMTEST", "AMQAJRN") }, "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)"},
+		"images":                     {func() (Command, error) { return RecordImages("ORDERS") }, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"},
+		"images, mixed":              {func() (Command, error) { return RecordImages("saturn.queue.manager") }, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME('saturn.queue.manager') DSPJRNDTA(*YES)"},
+		"images, slash":              {func() (Command, error) { return RecordImages("A/B") }, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME('A/B') DSPJRNDTA(*YES)"},
+		"images, default":            {func() (Command, error) { return RecordImages("*DFT") }, "error: '*' is not allowed"},
+		"images, none":               {func() (Command, error) { return RecordImages("") }, "error: 1 to 48 characters"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -78,7 +78,7 @@ func TestBuildersPreventInjection(t *testing.T) {
 	texts := rapid.OneOf(rapid.String(), rapid.StringMatching(`[A-Za-z0-9$#@_.*/'"() +;\n-]{0,12}`))
 	rapid.Check(t, func(t *rapid.T) {
 		library, name := texts.Draw(t, "library"), texts.Draw(t, "name")
-		commands := map[string][]string{"DLTJRNRCV": {"JRNRCV", "DLTOPT"}, "CHGJRN": {"JRN", "JRNRCV"}, "RCDMQMIMG": {"OBJ", "OBJTYPE", "MQMNAME", "DSPJRNDTA"},
+		wantKeywords := map[string][]string{"DLTJRNRCV": {"JRNRCV", "DLTOPT"}, "CHGJRN": {"JRN", "JRNRCV"}, "RCDMQMIMG": {"OBJ", "OBJTYPE", "MQMNAME", "DSPJRNDTA"},
 			"DLTF": {"FILE"}, "CRTSAVF": {"FILE", "TEXT"}, "RSTOBJ": {"OBJ", "SAVLIB", "DEV", "OBJTYPE", "SAVF"}}
 		for want, build := range map[string]func() (Command, error){
 			"DLTJRNRCV": func() (Command, error) { return DeleteReceiver(library, name) },
@@ -100,7 +100,7 @@ func TestBuildersPreventInjection(t *testing.T) {
 			for _, param := range parsed.Params {
 				keywords = append(keywords, param.Keyword)
 			}
-			if !slices.Equal(keywords, commands[want]) {
+			if !slices.Equal(keywords, wantKeywords[want]) {
 				t.Fatalf("%q has %v", built, keywords)
 			}
 		}

@@ -16,24 +16,24 @@ func TestParse(t *testing.T) {
 		text string
 		want Command
 	}{
-		"lower case":          {"dltjrnrcv jrnrcv(qmtest/amqa000007)", Command{Name: "DLTJRNRCV", Params: []Param{param("JRNRCV", "QMTEST/AMQA000007")}}},
-		"qualifier":           {"QSYS/DSPOBJD OBJ(A)", Command{Library: "QSYS", Name: "DSPOBJD", Params: []Param{param("OBJ", "A")}}},
-		"library list":        {"*LIBL/DSPOBJD A", Command{Library: "*LIBL", Name: "DSPOBJD", Params: []Param{param("", "A")}}},
-		"label":               {"AGAIN: CHGJRN A/B *GEN", Command{Label: "AGAIN", Name: "CHGJRN", Params: []Param{param("", "A/B"), param("", "*GEN")}}},
-		"label without blank": {"AGAIN:CHGJRN", Command{Label: "AGAIN", Name: "CHGJRN"}},
-		"dotted library":      {"DSPLIB LIB(QMSATURN.Q)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "QMSATURN.Q")}}},
-		"generic":             {"SAVOBJ OBJ(AMQA0000*)", Command{Name: "SAVOBJ", Params: []Param{param("OBJ", "AMQA0000*")}}},
-		"not a comment":       {"DSPOBJD OBJ(QMTEST/*ALL) OBJTYPE(*JRNRCV)", Command{Name: "DSPOBJD", Params: []Param{param("OBJ", "QMTEST/*ALL"), param("OBJTYPE", "*JRNRCV")}}},
-		"comments":            {"/* first */ DSPLIB /* it's */ LIB(A/* b*/) /**/", Command{Name: "DSPLIB", Params: []Param{param("LIB", "A")}}},
-		"plus":                {"DSPLIB LIB(QM+\n     TEST)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "QMTEST")}}},
-		"minus":               {"DSPLIB LIB(A -\r\n B)", Command{Name: "DSPLIB", Params: []Param{{"LIB", []Value{word("A"), word("B")}}}}},
-		"in quotes":           {"SNDMSG MSG('a+\n  b -\n  c''s')", Command{Name: "SNDMSG", Params: []Param{{"MSG", []Value{{Kind: Text, Text: "ab   c's"}}}}}},
-		"sign, comment":       {"DSPLIB + /* the */ /* library */\n  LIB(A)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "A")}}},
-		"long comment":        {"DSPLIB /* the +\n  library */ LIB(A)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "A")}}},
-		"empty value":         {"CHGJRN MNGRCV()", Command{Name: "CHGJRN", Params: []Param{{Keyword: "MNGRCV"}}}},
-		"hex":                 {"CALL PARM(x'c1C2')", Command{Name: "CALL", Params: []Param{{"PARM", []Value{{Kind: Hex, Text: "C1C2"}}}}}},
-		"quoted name":         {`DSPLIB LIB("a/b")`, Command{Name: "DSPLIB", Params: []Param{param("LIB", `"a/b"`)}}},
-		"unnecessary quotes":  {`"DSPLIB" LIB("A"/B)`, Command{Name: "DSPLIB", Params: []Param{param("LIB", "A/B")}}},
+		"lower case":           {"dltjrnrcv jrnrcv(qmtest/amqa000007)", Command{Name: "DLTJRNRCV", Params: []Param{param("JRNRCV", "QMTEST/AMQA000007")}}},
+		"qualifier":            {"QSYS/DSPOBJD OBJ(A)", Command{Library: "QSYS", Name: "DSPOBJD", Params: []Param{param("OBJ", "A")}}},
+		"library list":         {"*LIBL/DSPOBJD A", Command{Library: "*LIBL", Name: "DSPOBJD", Params: []Param{param("", "A")}}},
+		"label":                {"AGAIN: CHGJRN A/B *GEN", Command{Label: "AGAIN", Name: "CHGJRN", Params: []Param{param("", "A/B"), param("", "*GEN")}}},
+		"label without blank":  {"AGAIN:CHGJRN", Command{Label: "AGAIN", Name: "CHGJRN"}},
+		"dotted library":       {"DSPLIB LIB(QMSATURN.Q)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "QMSATURN.Q")}}},
+		"generic":              {"SAVOBJ OBJ(AMQA0000*)", Command{Name: "SAVOBJ", Params: []Param{param("OBJ", "AMQA0000*")}}},
+		"not a comment":        {"DSPOBJD OBJ(QMTEST/*ALL) OBJTYPE(*JRNRCV)", Command{Name: "DSPOBJD", Params: []Param{param("OBJ", "QMTEST/*ALL"), param("OBJTYPE", "*JRNRCV")}}},
+		"comments":             {"/* first */ DSPLIB /* it's */ LIB(A/* b*/) /**/", Command{Name: "DSPLIB", Params: []Param{param("LIB", "A")}}},
+		"continued with plus":  {"DSPLIB LIB(QM+\n     TEST)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "QMTEST")}}},
+		"continued with minus": {"DSPLIB LIB(A -\r\n B)", Command{Name: "DSPLIB", Params: []Param{{"LIB", []Value{word("A"), word("B")}}}}},
+		"continued in quotes":  {"SNDMSG MSG('a+\n  b -\n  c''s')", Command{Name: "SNDMSG", Params: []Param{{"MSG", []Value{{Kind: Text, Text: "ab   c's"}}}}}},
+		"comment after plus":   {"DSPLIB + /* the */ /* library */\n  LIB(A)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "A")}}},
+		"long comment":         {"DSPLIB /* the +\n  library */ LIB(A)", Command{Name: "DSPLIB", Params: []Param{param("LIB", "A")}}},
+		"empty value":          {"CHGJRN MNGRCV()", Command{Name: "CHGJRN", Params: []Param{{Keyword: "MNGRCV"}}}},
+		"hex":                  {"CALL PARM(x'c1C2')", Command{Name: "CALL", Params: []Param{{"PARM", []Value{{Kind: Hex, Text: "C1C2"}}}}}},
+		"quoted name":          {`DSPLIB LIB("a/b")`, Command{Name: "DSPLIB", Params: []Param{param("LIB", `"a/b"`)}}},
+		"unnecessary quotes":   {`"DSPLIB" LIB("A"/B)`, Command{Name: "DSPLIB", Params: []Param{param("LIB", "A/B")}}},
 		"nested": {"X1 A((B C)(D) 'e')", Command{Name: "X1", Params: []Param{{"A", []Value{
 			{Kind: List, Values: []Value{word("B"), word("C")}}, {Kind: List, Values: []Value{word("D")}}, {Kind: Text, Text: "e"}}}}}},
 		"nested command": {"SBMJOB CMD(DLTJRNRCV JRNRCV(A/B))", Command{Name: "SBMJOB", Params: []Param{{"CMD", []Value{
@@ -60,6 +60,7 @@ func TestParse(t *testing.T) {
 }
 
 func TestParseErrors(t *testing.T) {
+	// want is "line:column: message".
 	tests := map[string]struct{ text, want string }{
 		"no command":           {" /* only */ \n", "1:1: no command found"},
 		"second command":       {"DSPLIB LIB(A)\n\n  DLTLIB LIB(A)", "3:3: unexpected second command"},
@@ -73,7 +74,7 @@ func TestParseErrors(t *testing.T) {
 		"duplicate keyword":    {"DSPLIB LIB(A) LIB(B)", "1:21: duplicate keyword LIB"},
 		"no continuation line": {"DSPLIB +", "1:9: missing continuation line"},
 		"prompt":               {"?DSPLIB", "1:1: prompting requires an interactive session"},
-		"continued":            {"DSPLIB +\n  LIB(A +\n  'b'c)", "3:6: missing blank between values"},
+		"continued line":       {"DSPLIB +\n  LIB(A +\n  'b'c)", "3:6: missing blank between values"},
 		"no name":              {"1DSP", "1:5: invalid command name"},
 		"two qualifiers":       {"A/B/C", "1:6: invalid command name"},
 		"not ASCII":            {"DSPLIB LIB(Ä)", "1:12: expected a value or name"},

@@ -80,11 +80,11 @@ func TestResolveDate(t *testing.T) {
 		"repeated day is skipped":             {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
 	}
 	for name, test := range tests {
-		ser := newCollector("QM1").seriesFor(fileName{before: "x"})
+		logSeries := newCollector("QM1").seriesFor(fileName{before: "x"})
 		for _, r := range test.seen {
-			ser.learnDateOrder(r)
+			logSeries.learnDateOrder(r)
 		}
-		at, clock := ser.resolve(test.date)
+		at, clock := logSeries.resolve(test.date)
 		got := ""
 		if clock == Local {
 			got = at.Format(time.DateTime)

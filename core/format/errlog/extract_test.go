@@ -5,14 +5,15 @@ import (
 	"testing"
 )
 
-// The extent can wrap to the second line, at a position that depends on the length of the
-// queue manager name.
+// In a wrapped message, the extent name can land on the second line, at a position that
+// depends on the length of the queue manager name. The test covers the layouts of MQ 7.0,
+// 7.5 and 9.1.
 func TestExtentWrapped(t *testing.T) {
 	for length := 1; length <= 48; length++ {
 		manager := strings.Repeat("QM.A_%/1", 6)[:length]
-		for _, level := range []int{70, 75, 91} {
+		for _, release := range []int{70, 75, 91} {
 			style := modernStyle
-			style.release = level
+			style.release = release
 			first, second := restartMessage(manager, "2026-05-01 10:00:00", "S0000128.LOG"), mediaMessage(manager, "2026-05-01 10:00:00", "S0000104.LOG")
 			got := scanAll(t, first.asText(style)+second.asText(style))
 			if len(got.records) != 2 || len(got.damage) > 0 {
@@ -30,29 +31,31 @@ func TestExtentWrapped(t *testing.T) {
 
 func TestExtent(t *testing.T) {
 	tests := map[string]struct {
-		text   string
+		text string
+		// a CommentInsert value of the record
 		insert string
-		want   string
+		// empty if Extent must fail
+		want string
 	}{
-		"full stop":                  {"QM1 is S0000104.LOG.", "", "S0000104.LOG"},
-		"end":                        {"QM1 is S0000104.LOG", "", "S0000104.LOG"},
+		"followed by a full stop":    {"QM1 is S0000104.LOG.", "", "S0000104.LOG"},
+		"at the end":                 {"QM1 is S0000104.LOG", "", "S0000104.LOG"},
 		"quoted":                     {"'QM1' is 'S0000104.LOG'.", "", "S0000104.LOG"},
-		"first":                      {"S0000104.LOG: QM1", "", "S0000104.LOG"},
+		"at the start":               {"S0000104.LOG: QM1", "", "S0000104.LOG"},
 		"lower case":                 {"QM1 is s0000104.log.", "", "S0000104.LOG"},
 		"insert alone":               {"QM1", "S0000104.LOG", "S0000104.LOG"},
 		"the same in both":           {"QM1 is S0000104.LOG.", "S0000104.LOG", "S0000104.LOG"},
 		"the same twice":             {"S0000104.LOG, S0000104.LOG", "", "S0000104.LOG"},
 		"last number":                {"S9999999.LOG", "", "S9999999.LOG"},
-		"none":                       {"QM1 is .", "", ""},
-		"two":                        {"S0000104.LOG S0000105.LOG", "", ""},
+		"no extent":                  {"QM1 is .", "", ""},
+		"two extents":                {"S0000104.LOG S0000105.LOG", "", ""},
 		"another in an insert":       {"S0000104.LOG", "S0000105.LOG", ""},
 		"R extent":                   {"QM1 is R0000104.LOG.", "", ""},
 		"broken over two lines":      {"QM1 is S00001 04.LOG.", "", ""},
 		"six digits":                 {"S000104.LOG", "", ""},
 		"eight digits":               {"S00000104.LOG", "", ""},
 		"within a longer name":       {"QM.S0000104.LOG", "", ""},
-		"a longer name begins":       {"S0000104.LOG.QM", "", ""},
-		"name and extension run":     {"S0000104.LOGS", "", ""},
+		"starts a longer name":       {"S0000104.LOG.QM", "", ""},
+		"longer extension":           {"S0000104.LOGS", "", ""},
 		"a path":                     {"/var/mqm/log/QM1/active/S0000104.LOG", "", ""},
 		"queue manager of that name": {"queue manager S0000128.LOG is S0000104.LOG.", "", ""},
 	}
@@ -65,6 +68,8 @@ func TestExtent(t *testing.T) {
 	}
 }
 
+// A record belongs to queue manager QM1 if its header, an insert or its message names
+// QM1.
 func TestOwner(t *testing.T) {
 	tests := map[string]struct {
 		record Record
@@ -77,7 +82,7 @@ func TestOwner(t *testing.T) {
 		"message":                       {Record{Text: "of queue manager QM1."}, ownerSelf},
 		"quoted in the message":         {Record{Text: "'QM1'"}, ownerSelf},
 		"a longer name":                 {Record{Text: "QM10 QM1.A /QM1 QM1_"}, ownerUnknown},
-		"a longer one, then ours":       {Record{Text: "QM1.A QM1"}, ownerSelf},
+		"a longer name, then QM1":       {Record{Text: "QM1.A QM1"}, ownerSelf},
 		"nothing":                       {Record{}, ownerUnknown},
 		"another in the message":        {Record{Text: "of queue manager QM2."}, ownerUnknown},
 		"after a double-byte character": {Record{Text: "\x83\x58QM1 "}, ownerSelf},
@@ -95,11 +100,11 @@ func TestStatistics(t *testing.T) {
 		want  [3]int64
 		found bool
 	}{
-		"English": {"AMQ7490I: Log extent statistics: 55 created. 3 reused. 12 deleted.", [3]int64{55, 3, 12}, true},
-		"German":  {"AMQ7490I: Statistik: 55 erstellt. 0 wiederverwendet. 0 gelöscht.", [3]int64{55, 0, 0}, true},
-		"two":     {"AMQ7490I: 55 created. 3 reused.", [3]int64{}, false},
-		"four":    {"AMQ7490I: 1 2 3 4", [3]int64{}, false},
-		"huge":    {"AMQ7490I: 99999999999999999999 2 3", [3]int64{}, false},
+		"English":      {"AMQ7490I: Log extent statistics: 55 created. 3 reused. 12 deleted.", [3]int64{55, 3, 12}, true},
+		"German":       {"AMQ7490I: Statistik: 55 erstellt. 0 wiederverwendet. 0 gelöscht.", [3]int64{55, 0, 0}, true},
+		"two numbers":  {"AMQ7490I: 55 created. 3 reused.", [3]int64{}, false},
+		"four numbers": {"AMQ7490I: 1 2 3 4", [3]int64{}, false},
+		"huge":         {"AMQ7490I: 99999999999999999999 2 3", [3]int64{}, false},
 	}
 	for name, test := range tests {
 		if got, found := (Record{Text: test.text}).statistics(); got != test.want || found != test.found {

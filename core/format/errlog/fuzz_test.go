@@ -19,7 +19,7 @@ func addScanSeeds(f *testing.F) {
 		f.Add([]byte(text[:len(text)/3] + b.format(layout, modernStyle)))
 		f.Add([]byte(text[:len(text)/2] + "\x00\x00" + text))
 	}
-	f.Add([]byte(a.asText(textStyle{30, 22, "02.01.2006 15:04:05", 70, "\r\n"})))
+	f.Add([]byte(a.asText(textStyle{width: 30, indent: 22, date: "02.01.2006 15:04:05", release: 70, eol: "\r\n"})))
 	f.Add([]byte("\ufeff{\"ibm_messageId\":\"AMQ7467I\",\"message\":\"\\u00e4\\\\\"}"))
 	f.Add([]byte("\xff\xfea\x00\n\x00\x00\xd8"))
 	f.Add([]byte(strings.Repeat(`{"host":`, 50)))
@@ -75,7 +75,8 @@ func FuzzScan(f *testing.F) {
 	})
 }
 
-// For any input, a mark is the extent named in one of the queue manager's messages.
+// For any input, a mark (the restart or media recovery point that Watermarks finds) is
+// the extent named in one of the queue manager's messages.
 func FuzzWatermarks(f *testing.F) {
 	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)), []byte(mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)))
 	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asConsole(true)), []byte("\x00"))

@@ -13,10 +13,12 @@ type testMessage struct {
 	id, severity string
 	at           time.Time
 	manager      string
-	arith        [2]string
-	comment      [3]string
-	text         string // after the ID
-	explanation  string
+	// the ArithInsert values
+	arith [2]string
+	// the CommentInsert values
+	comment     [3]string
+	text        string // after the ID
+	explanation string
 }
 
 func newMessage(id, manager, at, text string, comments ...string) testMessage {
@@ -47,7 +49,8 @@ type textStyle struct {
 	eol     string
 }
 
-var modernStyle = textStyle{79, 20, "01/02/06 15:04:05", 91, "\n"}
+// modernStyle is the text layout of MQ 9.1 on UNIX.
+var modernStyle = textStyle{width: 79, indent: 20, date: "01/02/06 15:04:05", release: 91, eol: "\n"}
 
 // wrap breaks text at blanks, as MQ does at 79 columns.
 func wrap(text string, width int) []string {

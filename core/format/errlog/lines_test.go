@@ -27,8 +27,8 @@ func TestScanUsesBoundedMemory(t *testing.T) {
 	} {
 		s := &scanner{lineReader: newLineReader(io.MultiReader(strings.NewReader(header), io.LimitReader(repeatReader{text}, 8<<20))), yield: func(Record, error) bool { return true }}
 		s.run()
-		if held := cap(s.buf) + cap(s.pendingBuf.text); held > 4<<20 {
-			t.Errorf("%s: %d bytes are held", name, held)
+		if buffered := cap(s.buf) + cap(s.pendingBuf.text); buffered > 4<<20 {
+			t.Errorf("%s: %d bytes are held", name, buffered)
 		}
 	}
 }

@@ -13,7 +13,10 @@ import (
 // logFiles maps file names to contents.
 type logFiles map[string]string
 
-func (f logFiles) read(tb testing.TB, manager string) Marks {
+// watermarks returns the result of Watermarks for the files: the marks, that is, the
+// restart and media recovery points that the error logs report. It also checks that the
+// order of the files does not matter.
+func (f logFiles) watermarks(tb testing.TB, manager string) Marks {
 	tb.Helper()
 	marks, err := Watermarks(manager, f.files()...)
 	if err != nil {
@@ -42,7 +45,8 @@ func (f logFiles) files() []File {
 }
 
 // formatMark summarizes a mark as "EXTENT or ALTERNATIVE", or "missing" if it is nil. It
-// appends ", damaged" for Damaged and ", unread" for NewerRejected.
+// appends ", damaged" if Mark.Damaged is set, and ", unread" if a newer message could not
+// be used (Mark.NewerRejected).
 func formatMark(m *Mark) string {
 	if m == nil {
 		return "missing"
@@ -65,6 +69,7 @@ func formatMark(m *Mark) string {
 	return text
 }
 
+// The error logs of QM1. log1 is the newest and log3 the oldest.
 const (
 	log1  = "/var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"
 	log2  = "/var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
@@ -72,6 +77,8 @@ const (
 	json1 = "/var/mqm/qmgrs/QM1/errors/AMQERR01.json"
 )
 
+// See formatMark for the notation of the expected marks. Slices such as [:200] cut a
+// record short, as a crash would ("torn").
 func TestWatermarks(t *testing.T) {
 	restartAt := func(at, extent string) string {
 		return restartMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
@@ -79,7 +86,7 @@ func TestWatermarks(t *testing.T) {
 	mediaAt := func(at, extent string) string {
 		return mediaMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
 	}
-	style70 := textStyle{79, 20, "01/02/2006 03:04:05 PM", 70, "\n"}
+	style70 := textStyle{width: 79, indent: 20, date: "01/02/2006 03:04:05 PM", release: 70, eol: "\n"}
 	unrelatedAt := func(at string) string {
 		return newMessage("AMQ6206", "QM1", "2026-05-01 "+at, "Command strmqm was issued.").asText(modernStyle)
 	}
@@ -130,7 +137,7 @@ func TestWatermarks(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			marks := test.logs.read(t, "QM1")
+			marks := test.logs.watermarks(t, "QM1")
 			got := [2]string{formatMark(marks.Restart), formatMark(marks.Media)}
 			want := [2]string{test.restart, test.media}
 			// It is unspecified which of two tied messages becomes the mark.
@@ -173,7 +180,7 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 		record("10:07:00", "AMQ6206", "Command strmqm was issued.") +
 		"04/30/26 10:0"
 	marks := logFiles{log1: log, log2: "", log3: "", "/var/mqm/errors/AMQERR01.LOG": newMessage("AMQ8001", "", "2026-05-01 08:00:00", "IBM MQ queue manager 'QM1' created.", "", "", "QM1").asText(modernStyle) +
-		newMessage("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modernStyle)}.read(t, "QM1")
+		newMessage("AMQ6206", "", "2026-05-01 12:00:00", "Command endmqm was issued.").asText(modernStyle)}.watermarks(t, "QM1")
 	timeOf := func(s *FileRecord) string {
 		if s == nil {
 			return ""
@@ -230,7 +237,7 @@ func TestWatermarksMissingFiles(t *testing.T) {
 		"Windows":                  {logFiles{`C:\MQ\errors\AMQERR02.LOG`: complete, `C:\MQ\errors\AMQERR01.LOG`: complete}, "", true, false},
 	}
 	for name, test := range tests {
-		marks := test.logs.read(t, "QM1")
+		marks := test.logs.watermarks(t, "QM1")
 		if got := strings.Join(marks.Gaps, " "); got != test.gaps || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
 			t.Errorf("%s: gaps %q, complete %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
 		}
@@ -246,7 +253,7 @@ func TestWatermarksErrors(t *testing.T) {
 	if !errors.Is(err, readErr) || !strings.Contains(err.Error(), log1) {
 		t.Error(err)
 	}
-	marks := logFiles{log1: strings.Repeat(restartMessage("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modernStyle)+strings.Repeat("\x00", 3), 300)}.read(t, "QM1")
+	marks := logFiles{log1: strings.Repeat(restartMessage("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modernStyle)+strings.Repeat("\x00", 3), 300)}.watermarks(t, "QM1")
 	if marks.Rejects != 300 || len(marks.Rejected) != maxListed || marks.Damages != 300 || len(marks.Damage) != maxListed {
 		t.Errorf("%d and %d rejected, %d and %d damages", marks.Rejects, len(marks.Rejected), marks.Damages, len(marks.Damage))
 	}
@@ -262,8 +269,9 @@ func localRecord(at, text string) string {
 		"----- amqzxma0.c : 1 ----------------------------------------------------------\n"
 }
 
-// A mark is current only if it follows every lifecycle event by both position and time.
-// Clocks can go back; local ones do every autumn.
+// A mark is current only if it follows every lifecycle event (creation, start or end of
+// the queue manager) both in the file and in time. Clocks can go back; local ones do
+// every autumn.
 func TestLaterLifecycleEvent(t *testing.T) {
 	bothPoints := func(at string) string {
 		return localRecord(at, "AMQ7467: The oldest log file required to start queue manager QM1 is S0000126.LOG.") +
@@ -288,7 +296,7 @@ func TestLaterLifecycleEvent(t *testing.T) {
 		{"the newer file has the start, of an earlier time", logFiles{"AMQERR02.LOG": bothPoints(middle), "AMQERR01.LOG": event(early, "AMQ8003")}, "AMQ8003"},
 		{"the older file has the start, of a later time", logFiles{"AMQERR02.LOG": event(late, "AMQ8003"), "AMQERR01.LOG": bothPoints(middle)}, "AMQ8003"},
 	} {
-		marks := c.log.read(t, "QM1")
+		marks := c.log.watermarks(t, "QM1")
 		for _, mark := range []*Mark{marks.Restart, marks.Media} {
 			if got := laterEventID(mark); got != c.wantID {
 				t.Errorf("%s: later event = %q, want %q", c.name, got, c.wantID)
@@ -298,30 +306,33 @@ func TestLaterLifecycleEvent(t *testing.T) {
 	// The log replay messages also indicate a start, because AMQ8003 may be excluded from
 	// the log or rotated away.
 	for _, id := range []string{"AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233", "AMQ7374"} {
-		marks := logFiles{"AMQERR01.LOG": bothPoints(early) + event(middle, id)}.read(t, "QM1")
+		marks := logFiles{"AMQERR01.LOG": bothPoints(early) + event(middle, id)}.watermarks(t, "QM1")
 		if got := laterEventID(marks.Restart); got != id {
 			t.Errorf("start indicated by %s: later event = %q", id, got)
 		}
 	}
 }
 
-// Records of different series can only be ordered by time.
+// A series is one set of rotating log files. Records of different series, here in
+// directories a and b, can only be ordered by time.
 func TestLaterLifecycleEventInOtherSeries(t *testing.T) {
 	record := func(at, id string) string {
 		return fmt.Sprintf(`{"ibm_messageId":"%s","ibm_datetime":"2026-05-27T%s:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"%s: x"}`+"\n", id, at, id)
 	}
 	marks := func(at string) string { return record(at, "AMQ7467I") + record(at, "AMQ7468I") }
 	for at, want := range map[string]string{"09:59": "", "10:00": "AMQ8003", "10:01": "AMQ8003"} {
-		got := logFiles{"a/AMQERR01.json": marks("10:00"), "b/AMQERR01.json": record(at, "AMQ8003I")}.read(t, "QM1")
+		got := logFiles{"a/AMQERR01.json": marks("10:00"), "b/AMQERR01.json": record(at, "AMQ8003I")}.watermarks(t, "QM1")
 		if id := laterEventID(got.Media); id != want {
 			t.Errorf("start at %s: later event = %q, want %q", at, id, want)
 		}
 	}
-	if got := (logFiles{"a/AMQERR01.json": record("09:00", "AMQ8003I") + marks("10:00")}).read(t, "QM1"); got.Restart.LaterLifecycleEvent != nil {
+	if got := (logFiles{"a/AMQERR01.json": record("09:00", "AMQ8003I") + marks("10:00")}).watermarks(t, "QM1"); got.Restart.LaterLifecycleEvent != nil {
 		t.Errorf("later event = %v, want none", got.Restart.LaterLifecycleEvent)
 	}
 }
 
+// laterEventID returns the message ID of the mark's later lifecycle event without its
+// severity letter, or "" if there is none.
 func laterEventID(m *Mark) string {
 	if m == nil || m.LaterLifecycleEvent == nil {
 		return ""

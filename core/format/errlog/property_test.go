@@ -39,7 +39,7 @@ func drawMessage(t *rapid.T) testMessage {
 }
 
 // Scan returns exactly the complete records, for any mix of layouts, line widths and torn
-// records.
+// (partly written) records.
 func TestScanReturnsCompleteRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var log strings.Builder
@@ -105,8 +105,8 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 	})
 }
 
-// format formats the message in the given layout. The Windows indent of 22 also selects
-// the variants of the JSON and console layouts.
+// format formats the message in the given layout. If style.indent is 22, as on Windows,
+// it uses the alternative JSON and console forms too, so that random styles cover them.
 func (m testMessage) format(layout Layout, style textStyle) string {
 	switch layout {
 	case JSON:
@@ -124,8 +124,10 @@ func TestWatermarksReturnsNewest(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		manager := genManagerName.Draw(t, "manager")
 		at := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
-		var marks [2]string
+		// expected extents of the restart and media recovery points
+		var wantExtents [2]string
 		var logs [3]strings.Builder
+		// index into logs; starts at the oldest file
 		file := 2
 		for range rapid.IntRange(1, 30).Draw(t, "messages") {
 			at = at.Add(time.Duration(rapid.IntRange(1, 1e7).Draw(t, "ms")) * time.Millisecond)
@@ -142,7 +144,7 @@ func TestWatermarksReturnsNewest(t *testing.T) {
 			if strings.Contains(manager, "S0") || strings.Contains(manager, "s0") {
 				return // TestExtent covers names that look like extents
 			}
-			marks[kind] = extent
+			wantExtents[kind] = extent
 			file = max(0, file-rapid.SampledFrom([]int{0, 0, 0, 1}).Draw(t, "rotate"))
 		}
 		var files []File
@@ -154,7 +156,7 @@ func TestWatermarksReturnsNewest(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, mark := range []*Mark{got.Restart, got.Media} {
-			want := marks[i]
+			want := wantExtents[i]
 			if want == "" {
 				want = "missing"
 			}

@@ -17,30 +17,30 @@ func TestScanLayouts(t *testing.T) {
 	m := newMessage("AMQ9202", "QM1", "2021-03-17 06:40:30", "Remote host 'gua (10.1.1.36) (1480)' not available, retry later.",
 		"gua (10.1.1.36) (1480)", "TCP/IP", "TO.GUA, [x]")
 	m.severity, m.arith = "E", [2]string{"79", "80"}
-	windows, old, oldest, crlf := modernStyle, modernStyle, modernStyle, modernStyle
+	windows, v75, v70, crlf := modernStyle, modernStyle, modernStyle, modernStyle
 	windows.indent, windows.date = 22, "02.01.2006 15:04:05"
-	old.release, old.date = 75, "01/02/2006 03:04:05 PM"
-	oldest.release, oldest.date = 70, "1/2/2006 15:04:05"
+	v75.release, v75.date = 75, "01/02/2006 03:04:05 PM"
+	v70.release, v70.date = 70, "1/2/2006 15:04:05"
 	crlf.eol = "\r\n"
 	tests := map[string]struct {
 		log  string
 		want Record
 	}{
-		"9.1":                      {m.asText(modernStyle), m.wantRecord(Text, modernStyle)},
-		"9.1, Windows":             {m.asText(windows), m.wantRecord(Text, windows)},
-		"9.1, CRLF":                {m.asText(crlf), m.wantRecord(Text, crlf)},
-		"7.5":                      {m.asText(old), m.wantRecord(Text, old)},
-		"7.0":                      {m.asText(oldest), m.wantRecord(Text, oldest)},
-		"JSON":                     {m.asJSON(false), m.wantRecord(JSON, modernStyle)},
-		"JSON, documented":         {m.asJSON(true), m.wantRecord(JSON, modernStyle)},
-		"console":                  {m.asConsole(false), m.wantRecord(Console, modernStyle)},
-		"console, collected":       {m.asConsole(true), m.wantRecord(Console, modernStyle)},
-		"JSON, collected":          {"2021-03-17T06:40:31Z stdout F " + m.asJSON(false), m.wantRecord(JSON, modernStyle)},
-		"dashes above":             {strings.Repeat("-", 79) + "\n" + m.asText(oldest), m.wantRecord(Text, oldest)},
-		"byte order mark":          {"\ufeff" + m.asText(modernStyle), m.wantRecord(Text, modernStyle)},
-		"trailer without its end":  {strings.TrimSuffix(m.asText(modernStyle), "\n"), m.wantRecord(Text, modernStyle)},
-		"object without its end":   {strings.TrimSuffix(m.asJSON(false), "\n"), m.wantRecord(JSON, modernStyle)},
-		"inserts without line end": {strings.TrimSuffix(m.asConsole(true), "\n"), m.wantRecord(Console, modernStyle)},
+		"9.1":                          {m.asText(modernStyle), m.wantRecord(Text, modernStyle)},
+		"9.1, Windows":                 {m.asText(windows), m.wantRecord(Text, windows)},
+		"9.1, CRLF":                    {m.asText(crlf), m.wantRecord(Text, crlf)},
+		"7.5":                          {m.asText(v75), m.wantRecord(Text, v75)},
+		"7.0":                          {m.asText(v70), m.wantRecord(Text, v70)},
+		"JSON":                         {m.asJSON(false), m.wantRecord(JSON, modernStyle)},
+		"JSON, documented":             {m.asJSON(true), m.wantRecord(JSON, modernStyle)},
+		"console":                      {m.asConsole(false), m.wantRecord(Console, modernStyle)},
+		"console, collected":           {m.asConsole(true), m.wantRecord(Console, modernStyle)},
+		"JSON, collected":              {"2021-03-17T06:40:31Z stdout F " + m.asJSON(false), m.wantRecord(JSON, modernStyle)},
+		"dashes above":                 {strings.Repeat("-", 79) + "\n" + m.asText(v70), m.wantRecord(Text, v70)},
+		"byte order mark":              {"\ufeff" + m.asText(modernStyle), m.wantRecord(Text, modernStyle)},
+		"text without a final newline": {strings.TrimSuffix(m.asText(modernStyle), "\n"), m.wantRecord(Text, modernStyle)},
+		"JSON without a final newline": {strings.TrimSuffix(m.asJSON(false), "\n"), m.wantRecord(JSON, modernStyle)},
+		"inserts without line end":     {strings.TrimSuffix(m.asConsole(true), "\n"), m.wantRecord(Console, modernStyle)},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -86,36 +86,37 @@ func TestScanMixed(t *testing.T) {
 	}
 }
 
-// Modelled on real logs: a text log with 61 headers, 59 messages and 2 torn records, and
-// a JSON log with 58 lines, 2 of which start with a torn object.
+// A torn record was only partly written. The input is modelled on real logs: a text log
+// with 61 headers, 59 messages and 2 torn records, and a JSON log with 58 lines, 2 of
+// which start with a torn object.
 func TestScanTorn(t *testing.T) {
-	var text, object strings.Builder
+	var textLog, jsonLog strings.Builder
 	at := time.Date(2023, 3, 20, 18, 53, 38, 0, time.UTC)
 	for i := range 61 {
 		m := newMessage("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
 		complete := m.asText(modernStyle)
 		if i == 13 || i == 40 { // torn inside the header, after 18 blanks
 			header := strings.Join(m.header(modernStyle), "\n")
-			text.WriteString(header[:len(header)-1])
+			textLog.WriteString(header[:len(header)-1])
 			continue
 		}
-		text.WriteString(complete)
+		textLog.WriteString(complete)
 	}
 	lines := 0
 	for i := range 60 {
 		m := newMessage("AMQ6206", "", at.Add(time.Duration(i)*time.Hour).Format(time.DateTime), "Command strmqm was issued.", "strmqm", "strmqm -x QM1")
 		if i == 14 || i == 30 {
 			m.id, m.severity = "AMQ6119", "S"
-			object.WriteString(`{"ibm_messageId":"AMQ6119S","ibm_ar`)
+			jsonLog.WriteString(`{"ibm_messageId":"AMQ6119S","ibm_ar`)
 			continue
 		}
-		object.WriteString(m.asJSON(false))
+		jsonLog.WriteString(m.asJSON(false))
 		lines++
 	}
-	if headers := strings.Count(text.String(), "- Process("); headers != 61 || strings.Count(text.String(), "\nAMQ") != 59 || lines != 58 {
+	if headers := strings.Count(textLog.String(), "- Process("); headers != 61 || strings.Count(textLog.String(), "\nAMQ") != 59 || lines != 58 {
 		t.Fatalf("unexpected test input: %d headers, %d lines", headers, lines)
 	}
-	got := scanAll(t, text.String())
+	got := scanAll(t, textLog.String())
 	if len(got.records) != 59 || len(got.damage) != 2 {
 		t.Fatalf("text: %d records, damage %v", len(got.records), got.damage)
 	}
@@ -123,7 +124,7 @@ func TestScanTorn(t *testing.T) {
 	if first := got.damage[0]; first.Kind != Torn || second.Line != first.Line+6 || second.Clock != UTC || second.Date == "" {
 		t.Errorf("torn at %v, then %+v", first, second)
 	}
-	got = scanAll(t, object.String())
+	got = scanAll(t, jsonLog.String())
 	if len(got.records) != 58 || len(got.damage) != 2 {
 		t.Fatalf("JSON: %d records, damage %v", len(got.records), got.damage)
 	}
@@ -136,13 +137,15 @@ func TestScanDamage(t *testing.T) {
 	restart := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
 	media := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asText(modernStyle)
 	message := media[:strings.Index(media, "\n\nEXPLANATION")]
-	object := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)
-	line := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
-	line.comment = [3]string{"QM1", "S0000104.LOG"}
-	console := line.asConsole(true)
+	jsonRecord := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)
+	withInserts := mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
+	withInserts.comment = [3]string{"QM1", "S0000104.LOG"}
+	console := withInserts.asConsole(true)
 	tests := map[string]struct {
-		log    string
-		ids    string
+		log string
+		// message IDs of the complete records
+		ids string
+		// descriptions of the reported damage
 		damage string
 	}{
 		"nothing":                        {"", "", ""},
@@ -152,7 +155,7 @@ func TestScanDamage(t *testing.T) {
 		"a lost block":                   {restart[:len(restart)/2] + strings.Repeat("\x00", 4096) + restart[len(restart)/2:] + media, "AMQ7468", "a torn record, zero bytes"},
 		"a lost block within a message":  {restart + message[:len(message)-6] + "\x00\x00\x00" + media + restart, "AMQ7467 AMQ7468 AMQ7467", "a torn record (AMQ7468), zero bytes"},
 		"zeros between":                  {restart + "\x00\x00" + media, "AMQ7467 AMQ7468", "zero bytes"},
-		"zeros in an object":             {object[:50] + "\x00" + object[50:], "", "a torn record (AMQ7468), zero bytes"},
+		"zeros in an object":             {jsonRecord[:50] + "\x00" + jsonRecord[50:], "", "a torn record (AMQ7468), zero bytes"},
 		"stray text":                     {"hello\nworld\n" + restart, "AMQ7467", "text that belongs to no record"},
 		"the end of a record":            {restart[len(restart)/2:] + media, "AMQ7468", "text that belongs to no record"},
 		"stops at the end of a line":     {restart[:strings.Index(restart, "EXPLANATION")] + media, "AMQ7468", "a torn record (AMQ7467)"},
@@ -163,16 +166,16 @@ func TestScanDamage(t *testing.T) {
 		"still being written":            {restart + message, "AMQ7467", "an unfinished record (AMQ7468)"},
 		"header being written":           {restart + media[:100], "AMQ7467", "an unfinished record"},
 		"trailer being written":          {restart + media[:len(media)-10], "AMQ7467", "an unfinished record (AMQ7468)"},
-		"object being written":           {object + object[:200], "AMQ7468", "an unfinished record (AMQ7468)"},
+		"object being written":           {jsonRecord + jsonRecord[:200], "AMQ7468", "an unfinished record (AMQ7468)"},
 		"console being written":          {console + console[:len(console)-2], "AMQ7468", "a torn record (AMQ7468)"},
 		"no message":                     {"05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\n" + strings.Repeat("-", 79) + "\n" + restart, "AMQ7467", "a torn record"},
-		"an object within a text record": {restart[:len(restart)-90] + "\n" + object, "AMQ7468", "a torn record (AMQ7467)"},
+		"an object within a text record": {restart[:len(restart)-90] + "\n" + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
 		"a console line within one":      {restart[:len(restart)-90] + "\n" + console, "AMQ7468", "a torn record (AMQ7467)"},
-		"object after object":            {strings.TrimSuffix(object, "\n") + object, "AMQ7468 AMQ7468", ""},
-		"object torn after a colon":      {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + object, "AMQ7468", "a torn record (AMQ7467)"},
-		"object torn after a quote":      {`{"ibm_messageId":"AMQ7467I","message":"` + object, "AMQ7468", "a torn record (AMQ7467)"},
-		"another id in the message":      {strings.Replace(object, "AMQ7468I: ", "AMQ7467I: ", 1), "", "a record that contradicts itself (AMQ7468)"},
-		"two ids":                        {`{"ibm_messageId":"AMQ7467I",` + object[1:], "", "a record that contradicts itself (AMQ7468)"},
+		"object after object":            {strings.TrimSuffix(jsonRecord, "\n") + jsonRecord, "AMQ7468 AMQ7468", ""},
+		"object torn after a colon":      {`{"ibm_messageId":"AMQ7467I","ibm_arithInsert1":` + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
+		"object torn after a quote":      {`{"ibm_messageId":"AMQ7467I","message":"` + jsonRecord, "AMQ7468", "a torn record (AMQ7467)"},
+		"another id in the message":      {strings.Replace(jsonRecord, "AMQ7468I: ", "AMQ7467I: ", 1), "", "a record that contradicts itself (AMQ7468)"},
+		"two ids":                        {`{"ibm_messageId":"AMQ7467I",` + jsonRecord[1:], "", "a record that contradicts itself (AMQ7468)"},
 		"console torn":                   {console[:60] + console, "AMQ7468", "a torn record (AMQ7468)"},
 		"console torn in its inserts":    {console[:len(console)-5] + "\n" + console, "AMQ7468", "a torn record (AMQ7468)"},
 		"line too long":                  {strings.Repeat("x", 3<<20) + "\n" + restart, "AMQ7467", "a record that is too long"},
@@ -239,7 +242,7 @@ func TestScanLanguages(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := newMessage("AMQ7467", "", "2026-05-01 10:00:00", text[0]+"S0000128.LOG"+text[1])
 			m.explanation = "ERKL\x8eRUNG: \xff\xfe { } -----"
-			for _, log := range []string{m.asText(modernStyle), m.asText(textStyle{20, 22, "02.01.2006 15:04:05", 75, "\r\n"}), m.asConsole(true)} {
+			for _, log := range []string{m.asText(modernStyle), m.asText(textStyle{width: 20, indent: 22, date: "02.01.2006 15:04:05", release: 75, eol: "\r\n"}), m.asConsole(true)} {
 				got := scanAll(t, log)
 				if len(got.records) != 1 || len(got.damage) > 0 {
 					t.Fatalf("%d records, damage %v", len(got.records), got.damage)

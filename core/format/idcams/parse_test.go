@@ -22,6 +22,7 @@ func dayOfYear(year, day int) time.Time { return time.Date(year, 1, day, 0, 0, 0
 
 func number(value int64) idcams.Number { return idcams.Number{Value: value, Known: true} }
 
+// Each key names a file of LISTCAT output in testdata.
 func TestParse(t *testing.T) {
 	cases := map[string]idcams.Listing{
 		"archives": {
@@ -92,8 +93,9 @@ func TestVolumes(t *testing.T) {
 	}
 }
 
-// Extent constraint removal can be inferred only from more than 255 extents or from a
-// format that excludes it.
+// A listing does not show whether extent constraint removal is enabled. It must be if
+// there are more than 255 extents, and is reported as disabled if the data set is not in
+// extended format.
 func TestConstraintRemoval(t *testing.T) {
 	text := string(readSample(t, "smds"))
 	cases := []struct {
@@ -116,7 +118,8 @@ func TestParseErrors(t *testing.T) {
 	text := string(readSample(t, "smds"))
 	cases := []struct {
 		name, text string
-		line       int
+		// line on which the error must be reported
+		line int
 	}{
 		{"empty input", "", 1},
 		{"a job that did not run", "IEF453I MQJOB - JOB FAILED - JCL ERROR\n", 2},

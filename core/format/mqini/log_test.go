@@ -86,7 +86,8 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// checkProblems compares problems in any order.
+// checkProblems checks that got has exactly the problems in want, which separates them
+// with "; ". Their order does not matter.
 func checkProblems(t *testing.T, got []Problem, want string) {
 	t.Helper()
 	remaining := want

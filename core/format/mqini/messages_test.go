@@ -16,6 +16,8 @@ func TestMessageServices(t *testing.T) {
 	if diff := cmp.Diff([]string{"7234"}, errorLog.Exclude); diff != "" || errorLog.FileSize.Value != 262144 || errorLog.SuppressInterval.Value != 30 {
 		t.Errorf("error log service: %+v", errorLog)
 	}
+	// reason is part of the explanation why the service hides the message; empty if it
+	// does not.
 	for _, test := range []struct {
 		service    MessageService
 		id, reason string
@@ -45,21 +47,21 @@ func TestMessageServiceVariants(t *testing.T) {
 		hides string // part of the reason why AMQ7467I is hidden
 		file  string // the first file; "" for none, "?" for unknown
 	}{
-		"nothing":          {"Log:\n", "", "/qm/errors/AMQERR01.LOG"},
-		"excluded":         {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
-		"suppressed":       {"QMErrorLog:\n  SuppressMessage=amq7467\n", "SuppressMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
-		"named twice":      {"QMErrorLog:\n  ExcludeMessage=7234\n  ExcludeMessage=7467\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
-		"invalid list":     {"QMErrorLog:\n  ExcludeMessage=746*\n", "is invalid", "/qm/errors/AMQERR01.LOG"},
-		"second":           {"DiagnosticMessages:\n Name=A\n Service=FILE\n Format=JSON\n Severities=all\n FilePrefix=QMLOG\n", "", "/qm/errors/QMLOG01.json"},
-		"from warnings":    {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=W+\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
-		"from information": {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=I+\n", "", "/qm/errors/AMQERR01.LOG"},
-		"words":            {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=Info, Warning\n", "", "/qm/errors/AMQERR01.LOG"},
-		"unknown severity": {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=loud\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
-		"syslog":           {"DiagnosticMessages:\n Name=A\n Service=Syslog\n Ident=qm\n", "", ""},
-		"MQ data path":     {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_DATA_PATH+/x\n", "", "/mq/x/AMQERR01.LOG"},
-		"unknown insert":   {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_NEW+/x\n", "", "?"},
-		"two paths":        {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=/x\n FilePath=/y\n", "", "?"},
-		"no service":       {"DiagnosticMessages:\n Name=A\n", "", "?"},
+		"no stanza":               {"Log:\n", "", "/qm/errors/AMQERR01.LOG"},
+		"excluded":                {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"suppressed":              {"QMErrorLog:\n  SuppressMessage=amq7467\n", "SuppressMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"named twice":             {"QMErrorLog:\n  ExcludeMessage=7234\n  ExcludeMessage=7467\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"invalid list":            {"QMErrorLog:\n  ExcludeMessage=746*\n", "is invalid", "/qm/errors/AMQERR01.LOG"},
+		"JSON with a file prefix": {"DiagnosticMessages:\n Name=A\n Service=FILE\n Format=JSON\n Severities=all\n FilePrefix=QMLOG\n", "", "/qm/errors/QMLOG01.json"},
+		"warnings and above":      {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=W+\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
+		"information and above":   {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=I+\n", "", "/qm/errors/AMQERR01.LOG"},
+		"severities as words":     {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=Info, Warning\n", "", "/qm/errors/AMQERR01.LOG"},
+		"unknown severity":        {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=loud\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
+		"syslog":                  {"DiagnosticMessages:\n Name=A\n Service=Syslog\n Ident=qm\n", "", ""},
+		"MQ data path":            {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_DATA_PATH+/x\n", "", "/mq/x/AMQERR01.LOG"},
+		"unknown insert":          {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_NEW+/x\n", "", "?"},
+		"two paths":               {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=/x\n FilePath=/y\n", "", "?"},
+		"no service":              {"DiagnosticMessages:\n Name=A\n", "", "?"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -14,19 +14,19 @@ func TestParseCommand(t *testing.T) {
 		text string
 		want Command
 	}{
-		"display":     {"DISPLAY QMSTATUS ALL", Command{"DISPLAY", []Param{{"QMSTATUS", nil}, {"ALL", nil}}}},
-		"lower case":  {"dis cfstatus(appl1) type(backup)", Command{"DIS", []Param{{"CFSTATUS", []string{"APPL1"}}, {"TYPE", []string{"BACKUP"}}}}},
-		"quotes":      {"ALTER QLOCAL('Orders.In') DESCR('don''t (purge)')", Command{"ALTER", []Param{{"QLOCAL", []string{"Orders.In"}}, {"DESCR", []string{"don't (purge)"}}}}},
-		"list":        {"RECOVER CFSTRUCT(A, B C)", Command{"RECOVER", []Param{{"CFSTRUCT", []string{"A", "B", "C"}}}}},
-		"where":       {"DIS CFSTRUCT(*) WHERE(RECOVER EQ YES)", Command{"DIS", []Param{{"CFSTRUCT", []string{"*"}}, {"WHERE", []string{"RECOVER", "EQ", "YES"}}}}},
-		"blank value": {"DIS USAGE CMDSCOPE(' ') PSID( )", Command{"DIS", []Param{{"USAGE", nil}, {"CMDSCOPE", []string{" "}}, {"PSID", []string{}}}}},
-		"blanks":      {"DIS  QUEUE (X)ALL", Command{"DIS", []Param{{"QUEUE", []string{"X"}}, {"ALL", nil}}}},
-		"brackets":    {"DEF CHL(A) CONNAME(10.0.0.42(1414))", Command{"DEF", []Param{{"CHL", []string{"A"}}, {"CONNAME", []string{"10.0.0.42(1414)"}}}}},
-		"plus":        {"SET LOG ARCH+\n   IVED(S0000001.LOG)", Command{"SET", []Param{{"LOG", nil}, {"ARCHIVED", []string{"S0000001.LOG"}}}}},
-		"minus":       {"DIS QMGR -\r\nDESCR", Command{"DIS", []Param{{"QMGR", nil}, {"DESCR", nil}}}},
-		"in a string": {"ALTER QMGR DESCR('a +\n   b-\n * c')", Command{"ALTER", []Param{{"QMGR", nil}, {"DESCR", []string{"a b * c"}}}}},
-		"comments":    {"* first\n\n  DIS QMGR +\n* between\n  DESCR;\n*last", Command{"DIS", []Param{{"QMGR", nil}, {"DESCR", nil}}}},
-		"semicolons":  {";; END ;", Command{Verb: "END"}},
+		"display":               {"DISPLAY QMSTATUS ALL", Command{"DISPLAY", []Param{{"QMSTATUS", nil}, {"ALL", nil}}}},
+		"lower case":            {"dis cfstatus(appl1) type(backup)", Command{"DIS", []Param{{"CFSTATUS", []string{"APPL1"}}, {"TYPE", []string{"BACKUP"}}}}},
+		"quotes":                {"ALTER QLOCAL('Orders.In') DESCR('don''t (purge)')", Command{"ALTER", []Param{{"QLOCAL", []string{"Orders.In"}}, {"DESCR", []string{"don't (purge)"}}}}},
+		"list":                  {"RECOVER CFSTRUCT(A, B C)", Command{"RECOVER", []Param{{"CFSTRUCT", []string{"A", "B", "C"}}}}},
+		"where":                 {"DIS CFSTRUCT(*) WHERE(RECOVER EQ YES)", Command{"DIS", []Param{{"CFSTRUCT", []string{"*"}}, {"WHERE", []string{"RECOVER", "EQ", "YES"}}}}},
+		"blank value":           {"DIS USAGE CMDSCOPE(' ') PSID( )", Command{"DIS", []Param{{"USAGE", nil}, {"CMDSCOPE", []string{" "}}, {"PSID", []string{}}}}},
+		"blanks":                {"DIS  QUEUE (X)ALL", Command{"DIS", []Param{{"QUEUE", []string{"X"}}, {"ALL", nil}}}},
+		"brackets":              {"DEF CHL(A) CONNAME(10.0.0.42(1414))", Command{"DEF", []Param{{"CHL", []string{"A"}}, {"CONNAME", []string{"10.0.0.42(1414)"}}}}},
+		"continued with plus":   {"SET LOG ARCH+\n   IVED(S0000001.LOG)", Command{"SET", []Param{{"LOG", nil}, {"ARCHIVED", []string{"S0000001.LOG"}}}}},
+		"continued with minus":  {"DIS QMGR -\r\nDESCR", Command{"DIS", []Param{{"QMGR", nil}, {"DESCR", nil}}}},
+		"continued in a string": {"ALTER QMGR DESCR('a +\n   b-\n * c')", Command{"ALTER", []Param{{"QMGR", nil}, {"DESCR", []string{"a b * c"}}}}},
+		"comments":              {"* first\n\n  DIS QMGR +\n* between\n  DESCR;\n*last", Command{"DIS", []Param{{"QMGR", nil}, {"DESCR", nil}}}},
+		"semicolons":            {";; END ;", Command{Verb: "END"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -45,6 +45,7 @@ func TestParseCommand(t *testing.T) {
 }
 
 func TestParseCommandErrors(t *testing.T) {
+	// want is "line:column: message".
 	tests := map[string]struct{ text, want string }{
 		"no command":                      {"* only a comment\n", "1:1: no command found"},
 		"second line":                     {"DIS QMGR\n  ALTER QMGR", "2:3: unexpected second command"},

@@ -65,9 +65,11 @@ func TestParseReplies(t *testing.T) {
 	}
 	unscoped := "CSQM201I M60A CSQMDRTC DIS CFSTATUS DETAILS 284\nCFSTATUS(APLC4)\nTYPE(BACKUP)\nEND CFSTATUS DETAILS\nCSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"
 	tests := map[string]struct {
-		body         string
-		want         []string
-		sets         int
+		body string
+		want []string
+		// number of CSQN205I headers
+		sets int
+		// queue managers the command was sent to; -1 if not reported
 		sentTo       int
 		unresponsive string
 		failed       bool
@@ -80,7 +82,7 @@ func TestParseReplies(t *testing.T) {
 		"carriage returns":   {body: strings.ReplaceAll(scopedResponse, "\n", "\r\n"), want: bothMembers, sets: 4, sentTo: 3},
 		"a highlighted line": {body: strings.Replace(scopedResponse, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: bothMembers, sets: 4, sentTo: 3},
 		"one queue manager":  {body: unscoped, want: []string{"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},
-		"by prefix alone": {body: unscoped + strings.ReplaceAll(unscoped, "M60A", "M60B"), want: []string{
+		"members identified by prefix": {body: unscoped + strings.ReplaceAll(unscoped, "M60A", "M60B"), want: []string{
 			"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP", "/M60B: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP",
 		}, sentTo: -1},
 		"no prefix":             {body: strings.ReplaceAll(unscoped, "M60A ", ""), want: []string{"/: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},

@@ -63,7 +63,7 @@ func TestLogStatus(t *testing.T) {
 	}{
 		"as in the manual": {logReport, complete},
 		"in capitals":      {strings.ToUpper(logReport), complete},
-		"12 digits": {strings.ReplaceAll(logReport, "RBA=0000", "RBA="), modified(func(s *LogStatus) {
+		"RBAs of 12 digits": {strings.ReplaceAll(logReport, "RBA=0000", "RBA="), modified(func(s *LogStatus) {
 			s.RestartRBA, s.LatestRBA = "000012345000", "000012390ADD"
 		})},
 		"wrapped": {strings.Replace(logReport, " using RBA=", "\nusing RBA=", 1), complete},
@@ -74,7 +74,7 @@ func TestLogStatus(t *testing.T) {
 		"offloading": {strings.Replace(logReport, "is AVAILABLE", "is BUSY, allocating archive data set", 1), modified(func(s *LogStatus) {
 			s.Offload = "BUSY, ALLOCATING ARCHIVE DATA SET"
 		})},
-		"two words": {strings.Replace(logReport, "is AVAILABLE", "is ALLOCATING ARCHIVE", 1), modified(func(s *LogStatus) {
+		"offload status of two words": {strings.Replace(logReport, "is AVAILABLE", "is ALLOCATING ARCHIVE", 1), modified(func(s *LogStatus) {
 			s.Offload = "ALLOCATING ARCHIVE"
 		})},
 		"logging suspended": {strings.Replace(logReport, "Latest RBA", "Logging suspended at 2026-01-10 10:00:00\nLatest RBA", 1), modified(func(s *LogStatus) {

@@ -25,6 +25,7 @@ const statusBody = `   QMNAME(ORDERS)                          TYPE(QMGR)
    STANDBY(NOPERMIT)                       STARTDA(2026-05-27)
 `
 
+// statusWant is statusBody in the notation of formatObjects (response_test.go).
 const statusWant = "QMNAME=ORDERS TYPE=QMGR STATUS=RUNNING ARCHLOG=S0000104.LOG ARCHSZ=48 CHKPTCNT=893 CURRLOG=S0000130.LOG " +
 	"DISKLSN=<0:0:79:38170> GRPLSN= INSTANCE= INSTDESC= INSTNAME=Installation1 INSTPATH=/opt/ibm/messaging/mq/installations/9.4.2.0/production " +
 	"LOGEXTSZ=16392 LOGFSSZ=SHARED LOGPATH=/var/mqm/log/ORDERS/active/ LOGPRIM=3 LOGSTRDA=2026-05-26 LOGSTRL=<0:0:8:65136> " +
@@ -65,7 +66,8 @@ func TestStatusInEveryLanguage(t *testing.T) {
 	}
 }
 
-// onePerLine puts every attribute on its own line.
+// onePerLine puts every attribute on its own line. The second column of runmqsc starts at
+// offset 43.
 func onePerLine(body string) string {
 	var b strings.Builder
 	for _, line := range strings.Split(strings.TrimSuffix(body, "\n"), "\n") {
@@ -84,6 +86,7 @@ func onePerLine(body string) string {
 func TestMultiplatformsResponses(t *testing.T) {
 	tests := map[string]struct {
 		body string
+		// one per object; see formatObjects in response_test.go
 		want []string
 	}{
 		"circular, or stopped logs": {"AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(ORDERS)                          CURRLOG( )\n   LOGTYPE(CIRCULAR)                       MEDIALOG( )\n   RECLOG( )\n",
@@ -103,7 +106,7 @@ func TestMultiplatformsResponses(t *testing.T) {
 		"Native HA": {"AMQ8705I: Display Queue Manager Status Details.\n   INSTANCE(mq-0)                          TYPE(NATIVEHA)\n   ROLE(ACTIVE)                            HAINITL(<0:0:9:13456>)\n   REPLADDR(mq-replica-0(9414))\n" +
 			"AMQ8705I: Display Queue Manager Status Details.\n   INSTANCE(mq-1)                          TYPE(NATIVEHA)\n   ROLE(REPLICA)                           BACKLOG(0)\n",
 			[]string{"AMQ8705I INSTANCE=mq-0 TYPE=NATIVEHA ROLE=ACTIVE HAINITL=<0:0:9:13456> REPLADDR=mq-replica-0(9414)", "AMQ8705I INSTANCE=mq-1 TYPE=NATIVEHA ROLE=REPLICA BACKLOG=0"}},
-		"older level": {"     1 : DISPLAY QMSTATUS LOGTYPE\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS LOGTYPE\n\nOne MQSC command read.\nOne command has a syntax error.\n", nil},
+		"older MQ rejects an attribute": {"     1 : DISPLAY QMSTATUS LOGTYPE\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS LOGTYPE\n\nOne MQSC command read.\nOne command has a syntax error.\n", nil},
 		"two responses": {"     1 : DIS QMSTATUS RECLOG\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(A)                               RECLOG(S0000001.LOG)\n     2 : DIS QMSTATUS RECLOG\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(A)                               RECLOG(S0000002.LOG)\n",
 			[]string{"AMQ8705I QMNAME=A RECLOG=S0000001.LOG", "AMQ8705I QMNAME=A RECLOG=S0000002.LOG"}},
 

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The regular expressions that the functions in scan.go implement.
+// The functions in scan.go are handwritten equivalents of these regular expressions.
 var (
 	messageIDPattern     = regexp.MustCompile(`^[^a-z()'"]{0,64}?\b(AMQ[0-9]{4}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z])(?::|[ \t]|$)`)
 	showsObjectPattern   = regexp.MustCompile(`^(AMQ[0-9]{4}I?|CSQM[24][0-9]{2}I)$`)
@@ -77,7 +77,7 @@ var sampleLines = []string{
 	"   1 : DISPLAY", "  : x", "  :", "NR 0000000 12:00:00 X", "A 1 ", "AB\t12.00 X",
 }
 
-func TestScan(t *testing.T) {
+func TestScanMatchesPatterns(t *testing.T) {
 	for _, line := range sampleLines {
 		checkAgainstPatterns(t, line)
 	}

@@ -12,7 +12,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// formatScript formats each statement as "first-last: command" or "first-last: ! error".
+// formatScript formats each statement as "first-last: command", where first and last are
+// its line numbers. An invalid statement appears as "first-last: ! line:column: message".
 func formatScript(body []byte) []string {
 	var lines []string
 	for statement, err := range Script(body) {
@@ -83,9 +84,9 @@ func TestScriptContinuesAfterError(t *testing.T) {
 		"forgotten plus":    {"DEF QL(A)\n   DESCR('x') +\n   REPLACE\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-3: ! 2:9: missing blank after the verb", "4-4: DEF QL(B)"}},
 		"banner":            {"5724-H72 (C) Copyright IBM Corp.\nDEF QL(A)\nAMQ8006I: IBM MQ queue created.", []string{"1-1: ! 1:1: expected a keyword", "2-2: DEF QL(A)", "3-3: ! 3:9: missing blank after the verb"}},
 		"password":          {"s3cret!\nDEF QL(A)", []string{"1-1: ! 1:7: missing blank after the verb", "2-2: DEF QL(A)"}},
-		"twice":             {"DEF QL(A) DESCR('a') descr('b'); DEF QL(B)", []string{"1-1: ! 1:1: duplicate keyword DESCR", "1-1: DEF QL(B)"}},
-		"control":           {"DEF QL(A) +\n DESCR('\x01') +\n REPLACE\n* \x02\nDEF QL(B)", []string{"1-3: ! 2:9: unexpected control character", "5-5: DEF QL(B)"}},
-		"torn":              {"DEF QL(A)\nDEF QL(B) +\n", []string{"1-1: DEF QL(A)", "2-2: ! 2:12: missing continuation line"}},
+		"duplicate keyword": {"DEF QL(A) DESCR('a') descr('b'); DEF QL(B)", []string{"1-1: ! 1:1: duplicate keyword DESCR", "1-1: DEF QL(B)"}},
+		"control character": {"DEF QL(A) +\n DESCR('\x01') +\n REPLACE\n* \x02\nDEF QL(B)", []string{"1-3: ! 2:9: unexpected control character", "5-5: DEF QL(B)"}},
+		"truncated":         {"DEF QL(A)\nDEF QL(B) +\n", []string{"1-1: DEF QL(A)", "2-2: ! 2:12: missing continuation line"}},
 		"blank lines":       {"DEF QL(A) +\n\n  \t\n   REPLACE", []string{"1-4: DEF QL(A) REPLACE"}},
 		"semicolon ends":    {"DEF QL(A) +\n;\nDEF QL(B)", []string{"1-2: DEF QL(A)", "3-3: DEF QL(B)"}},
 		"commas":            {",DEF, QL (A,) ,,NAMES(,B,,C ,)", []string{"1-1: DEF QL(A) NAMES(B,C)"}},
@@ -106,7 +107,7 @@ func TestScriptContinuesAfterError(t *testing.T) {
 	}
 }
 
-func TestScriptStops(t *testing.T) {
+func TestScriptStopsOnBreak(t *testing.T) {
 	for statement := range Script([]byte("DEF QL(A); DEF QL(B)\nDEF QL(C)")) {
 		if statement.Name() != "A" {
 			t.Fatal(statement)

@@ -18,6 +18,7 @@ func TestReadTable(t *testing.T) {
 		"_APPL1        256K    100      0     98       2    12%      45    0%\n" +
 		"End of SMDS buffer usage report\n"
 	tests := map[string]struct {
+		// ID of the message that contains the table
 		id      string
 		lines   string
 		row     int
@@ -70,10 +71,10 @@ func TestReadTable(t *testing.T) {
 
 func TestNoTable(t *testing.T) {
 	for name, lines := range map[string]string{
-		"nothing":       "",
-		"no heading":    "_APPL1 12 13",
-		"no row":        "Application  Total\nEnd of report",
-		"two in a cell": "Structure  Total  Used\n_APPL1       12    13\n_A  1  14  15  16\n _B 1",
+		"nothing":                "",
+		"no heading":             "_APPL1 12 13",
+		"no row":                 "Application  Total\nEnd of report",
+		"two values in one cell": "Structure  Total  Used\n_APPL1       12    13\n_A  1  14  15  16\n _B 1",
 	} {
 		t.Run(name, func(t *testing.T) {
 			if table, ok := (Message{Lines: strings.Split(lines, "\n")}).ReadTable(); ok {

@@ -50,7 +50,8 @@ func withControlChars(text string) string {
 	return b.String()
 }
 
-// Headings, control characters and echoed statements do not affect the objects.
+// Page headings, control characters and echoed statements do not affect the objects. See
+// formatReplies in replies_test.go for the notation of want.
 func TestUtilityOutput(t *testing.T) {
 	want := []string{"/!QMA1: CSQM201I CFSTATUS=APPSTR1 TYPE=BACKUP LOGS=QMBK,QMA1"}
 	page := "1CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5                PAGE  2\n-\n"
@@ -92,7 +93,8 @@ func TestNonUtilityOutput(t *testing.T) {
 	}
 }
 
-// Truncated output and utility errors are faults. A failed command is not.
+// ZOSResponse.Fault reports truncated output and errors of the utility itself. A command
+// that failed sets Failed instead.
 func TestUtilityFaults(t *testing.T) {
 	refused := strings.NewReplacer(
 		"RETURN=00000000, REASON=00000000", "RETURN=00000020, REASON=FFFFFFFF",
