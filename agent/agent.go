@@ -1,9 +1,9 @@
 // Package agent is the daemon that runs the tasks of policies on their schedules.
 //
-// A scheduled run executes one task on all targets it matches. The work itself is done by
-// a [Runner], which claims the run in the ledger by its key, so that it runs once even if
-// there are several agents. Missed runs are also recorded in the ledger, which the agent
-// reads at startup.
+// A scheduled run executes one task on all targets it matches, and is identified by a key
+// derived from its scheduled time. The work itself is done by a [Runner], which first
+// claims that key in the ledger, so that the run happens once even if there are several
+// agents. Missed runs are also recorded in the ledger, which the agent reads at startup.
 package agent
 
 import (
@@ -53,7 +53,7 @@ func (e *StopTimeoutError) Error() string {
 // ledger cannot be read at startup. Any other failure is logged and affects only one run.
 func (a *Agent) Serve(ctx context.Context) error {
 	h := newHandler(a)
-	entries, err := h.entries(ctx)
+	entries, err := h.loadEntries(ctx)
 	if err != nil {
 		return err
 	}
@@ -79,9 +79,9 @@ func (a *Agent) Serve(ctx context.Context) error {
 	}
 }
 
-// entries returns a schedule entry for each task that has targets, with its last run from
-// the ledger.
-func (h *handler) entries(ctx context.Context) ([]schedule.Entry, error) {
+// loadEntries returns a schedule entry for each task that has targets, with its last run
+// from the ledger. It also stores the keys of unfinished runs in h.unfinished.
+func (h *handler) loadEntries(ctx context.Context) ([]schedule.Entry, error) {
 	var entries []schedule.Entry
 	now := h.Clock.Now()
 	for _, t := range h.Tasks {

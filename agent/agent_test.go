@@ -17,8 +17,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// checkLines compares lines such as those of fakeRunner.runs and ledgerRows, which
-// describe their formats.
+// checkLines compares got with the wanted lines. The tests in this file start at
+// 2000-01-01 00:00 UTC on a fake clock and compare two kinds of line:
+//
+//   - fakeRunner.runs has one for each run that started, such as "01T05:30:00
+//     2000-01-01T03:00 late 2h30m0s coalesced": the day of the month and time of the
+//     start, the run's key (its scheduled time), any delay, and "coalesced" if it
+//     replaces earlier missed runs.
+//   - ledgerRows has one for each run in the ledger, such as "2000-01-01T01:00 done
+//     planned": the key, the state, and the outcome or the reason why the run was missed.
 func checkLines(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -26,8 +33,8 @@ func checkLines(t *testing.T, got []string, want ...string) {
 	}
 }
 
-// Every night of a year has exactly one run, including the nights on which 02:30 is
-// skipped or repeated.
+// Every night of a year has exactly one run, including the nights on which a daylight
+// saving change skips or repeats 02:30.
 func TestOneRunPerNight(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "30 2 * * *"
 timezone = "Europe/Berlin"
@@ -287,7 +294,7 @@ timezone = "UTC"`)
 				if !test.ignoresCancel && len(logs.lines("level=WARN", "run stopped", "context canceled: terminated")) != 1 {
 					t.Errorf("log: %q", logs.lines())
 				}
-				time.Sleep(3 * time.Hour) // let the stuck run end before the bubble does
+				time.Sleep(3 * time.Hour) // let the stuck run end; synctest fails if goroutines remain
 			})
 		})
 	}

@@ -62,8 +62,8 @@ func (h *handler) trackRun(scheduled ScheduledRun) (untrack func()) {
 	}
 }
 
-// Fire executes a scheduled run. It retries once if a lease that may belong to a dead
-// process blocked it.
+// Fire executes a scheduled run. A target may be locked by a lease in the ledger that a
+// dead process left behind; Fire then waits for the lease to expire and retries once.
 func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 	scheduled := h.tasks[due.Entry].newScheduledRun(due, h.Clock.Now())
 	defer h.trackRun(scheduled)()
@@ -86,12 +86,13 @@ func (h *handler) Fire(ctx context.Context, due schedule.Due) {
 		scheduled = scheduled.Task.newScheduledRun(due, h.Clock.Now())
 		rec = h.runOnce(ctx, scheduled)
 	}
-	h.recordLocked(ctx, scheduled, rec)
+	h.recordMissedOnLockedTargets(ctx, scheduled, rec)
 }
 
-// lockTargets waits until no other task of this agent applies on the targets of
-// t. Without it, all but one of the tasks that are due at the same time would
-// find the target's lease taken and could miss their run.
+// lockTargets waits until no other task of this agent is running in apply mode on the
+// targets of t. A dry run does not wait. Without these locks, all but one of the tasks
+// that are due at the same time would find the target's lease in the ledger taken and
+// could miss their run.
 func (h *handler) lockTargets(ctx context.Context, t Task) (unlock func(), err error) {
 	var names []string
 	if t.Mode() == connect.Apply {
@@ -134,8 +135,9 @@ func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Re
 	return rec
 }
 
-// shouldRetry reports whether to repeat a run after the leases that blocked it have had
-// time to expire. Otherwise the lease of a dead process would cost a whole run.
+// shouldRetry reports whether to repeat a run that skipped locked targets, once their
+// leases have had time to expire. Without the retry, a lease left by a dead process would
+// make the task miss this run entirely.
 //
 // An on-time run that has appeared in the ledger since startup is not retried: another
 // agent is executing it or has recorded it as missed.

@@ -201,8 +201,8 @@ func serve(t *testing.T, duration time.Duration, a *Agent) error {
 	return a.Serve(ctx)
 }
 
-// withLedger calls test in a synctest bubble with a new ledger, which the runner also
-// uses.
+// withLedger calls test with a new ledger, which the runner also uses. It runs under
+// synctest, so the clock is fake and starts at 2000-01-01 00:00 UTC.
 func withLedger(t *testing.T, tasks []Task, runner *fakeRunner, test func(*testing.T, *ledger.Ledger)) {
 	t.Helper()
 	dir := t.TempDir()

@@ -21,8 +21,9 @@ const (
 
 // taskHistory is the state of a task in the ledger at startup.
 type taskHistory struct {
-	// last is the scheduled time of the latest run that was handled on every target that
-	// has a history. It is zero if none has, in which case nothing was missed.
+	// last is the scheduled time up to which runs were executed or recorded as missed on
+	// all targets, ignoring targets that have no rows in the ledger. It is zero if no
+	// target has any, in which case nothing was missed.
 	last time.Time
 	// unfinished holds the keys of runs that were started but did not end. Another agent
 	// is executing them, or their process died.
@@ -52,11 +53,12 @@ func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHi
 	return history, nil
 }
 
-// handledUntil returns the time up to which a ledger row covers the schedule: the run's
-// scheduled time or, if it never ended, just before that. Its process may have died, and
-// the run can then be claimed again.
+// handledUntil returns the time up to which a ledger row covers the schedule. That is the
+// run's scheduled time or, if the run never ended, one nanosecond earlier, so that a run
+// whose process died is due again.
 //
-// The ledger stores the key and the time of the claim. If the schedule has changed and no
+// The row holds only the run's key and the time at which it was claimed, so the scheduled
+// time is found by searching the schedule for the key. If the schedule has changed and no
 // longer has the key, the time of the claim is used.
 func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.Time {
 	at := row.At
@@ -139,11 +141,12 @@ func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
 	}
 }
 
-// recordLocked records the run as missed on the targets that stayed locked. Where the
-// lock holder executed this same run, the ledger already has it and is unchanged. A run
-// that failed before claiming anything is not recorded as missed, so an agent that starts
-// within catch_up_within retries it.
-func (h *handler) recordLocked(ctx context.Context, scheduled ScheduledRun, rec record.Record) {
+// recordMissedOnLockedTargets records the run as missed on the targets that another
+// process kept locked. If that process executed this same run, the ledger already has it
+// and is unchanged. A run that failed before claiming any target is not recorded as
+// missed, so an agent that starts within the schedule's catch_up_within setting retries
+// it.
+func (h *handler) recordMissedOnLockedTargets(ctx context.Context, scheduled ScheduledRun, rec record.Record) {
 	for _, s := range lockedTargets(rec) {
 		h.recordMissed(ctx, scheduled.Task, s.Target, scheduled.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))
 	}

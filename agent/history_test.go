@@ -21,6 +21,7 @@ func TestHandledUntil(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// a time from 2010 to 2030
 		from := time.Unix(rapid.Int64Range(1262304000, 1893456000).Draw(t, "from"), 0)
 		occurrence, ok := sched.Next(from)
 		next, more := sched.Next(occurrence.At)

@@ -123,7 +123,7 @@ func (a *Agent) logSchedules(ctx context.Context, entries []schedule.Entry) {
 			continue
 		}
 		attrs := []any{"mode", t.modeName(), "cron", t.Schedule.Cron, "timezone", t.Schedule.Timezone}
-		for _, due := range entry.Upcoming(a.Clock.Now().Add(1), 1) {
+		for _, due := range entry.Upcoming(a.Clock.Now().Add(time.Nanosecond), 1) {
 			attrs = append(attrs, "next", due.Start.Format(time.RFC3339), "next_utc", due.Start.UTC().Format(time.RFC3339))
 		}
 		level := slog.LevelInfo

@@ -39,6 +39,8 @@ func checkGolden(t *testing.T, name, got string) {
 	}
 }
 
+// TestLog runs the agent for 110 minutes with the results of cannedResults and compares
+// its log with testdata/log.txt. sitePolicies is defined in task_test.go.
 func TestLog(t *testing.T) {
 	tasks, err := Tasks(loadPolicies(t, strings.Replace(sitePolicies, `"0 2 * * *"`, `"37 2 * * *"`, 1)+`
 policy "late" {

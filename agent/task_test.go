@@ -29,6 +29,8 @@ func loadPolicies(t *testing.T, text string) []policies.Policy {
 	return found
 }
 
+// sitePolicies defines the policy "site", which has two scheduled tasks, and the policy
+// "hand", which has no schedule and can only be run manually.
 const sitePolicies = `policy "site" {
   schedule {
     cron     = "0 2 * * *"

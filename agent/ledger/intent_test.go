@@ -34,7 +34,8 @@ func assertGolden(t *testing.T, name, got string) {
 	}
 }
 
-// deleteBatch returns n delete actions for consecutively numbered receivers.
+// deleteBatch returns n delete actions for journal receivers, numbered consecutively
+// starting at from.
 func deleteBatch(from, n int) []plugins.Action {
 	actions := make([]plugins.Action, n)
 	for i := range actions {
@@ -43,7 +44,7 @@ func deleteBatch(from, n int) []plugins.Action {
 	return actions
 }
 
-// fullAction has a value in every field.
+// fullAction returns an action that has a value in every field.
 func fullAction() plugins.Action {
 	return plugins.Action{
 		ID: "1", QueueManager: "ORDERS", Kind: plugins.KindCustom,
@@ -113,7 +114,8 @@ func TestOpenIntentsOfAllTargets(t *testing.T) {
 	}
 }
 
-// An intent stays open until it has a final outcome, and its action round-trips.
+// An intent is the record that an action is about to be performed. It stays open until it
+// has a final outcome, and its action is read back unchanged.
 func TestOutcomes(t *testing.T) {
 	ctx := context.Background()
 	for state, staysOpen := range map[plugins.State]bool{

@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// Only one process at a time holds the lease on a task and target. a and b stand for two
+// processes that share a ledger.
 func TestLeaseIsExclusive(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
@@ -83,7 +85,8 @@ func TestSuspendedHolder(t *testing.T) {
 	}
 }
 
-// A lease expires as soon as either the wall clock or the monotonic clock says so.
+// A lease has expired as soon as its time has passed on either the wall clock or the
+// monotonic clock.
 func TestTimeUntil(t *testing.T) {
 	now := time.Now() // has both a wall clock and a monotonic reading; Round(0) strips the latter
 	until := now.Add(time.Minute)

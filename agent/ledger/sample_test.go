@@ -64,8 +64,8 @@ func TestSampleRetention(t *testing.T) {
 	}
 }
 
-// The daily sample is the one nearest to noon for usage, and the minimum for free
-// buffers.
+// Only one sample per day is kept in the long term. For blocks in use it is the one
+// nearest to noon, and for free buffers it is the day's minimum.
 func TestDailySample(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	begin := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
@@ -91,6 +91,8 @@ func TestDailySample(t *testing.T) {
 	}
 }
 
+// Only the attributes listed in sampledMetrics become samples, and only from a successful
+// observation of a z/OS target.
 func TestSampledMetrics(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)

@@ -22,7 +22,7 @@ func TestSavedPlanIsConsumedOnce(t *testing.T) {
 		t.Errorf("consumed an unknown plan: %v", err)
 	}
 	var won atomic.Int32
-	if err := b.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) { // a run saves the plan first and ignores this error
+	if err := b.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) { // a run saves the plan before consuming it and ignores this error
 		t.Errorf("saved again: %v", err)
 	}
 	var wg sync.WaitGroup

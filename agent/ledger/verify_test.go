@@ -143,7 +143,8 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 	}
 }
 
-// A mismatched head file is preserved as evidence until Accept.
+// The head file records the end of the audit log. If it does not match the log, later
+// writes leave it unchanged, as evidence, until an operator calls Accept.
 func TestMismatchedHeadIsPreserved(t *testing.T) {
 	ctx := context.Background()
 	l, dir := populatedLedger(t)

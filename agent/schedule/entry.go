@@ -21,8 +21,9 @@ const (
 type Entry struct {
 	Name     string // see [Name]; also seeds the jitter
 	Schedule Schedule
-	// Jitter is the maximum delay of a run. The delay always ends before the next
-	// occurrence, so runs stay in order.
+	// Jitter is the maximum pseudo-random delay of a run, which spreads the load of tasks
+	// with the same schedule. The delay always ends before the next occurrence, so runs
+	// stay in order.
 	Jitter  time.Duration
 	Overlap Overlap
 	// CatchUp is how late a missed run may still start. 0 disables catching up.

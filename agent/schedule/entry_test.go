@@ -7,7 +7,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// For any jitter, runs stay in order and start within the jitter.
+// Jitter is a pseudo-random delay of each run. Whatever its maximum, runs stay in order
+// and are delayed by no more than that maximum.
 func TestJitterKeepsOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, err := Parse(drawExpression(t, rapid.Bool().Draw(t, "fixed")), rapid.SampledFrom(oracleZones).Draw(t, "zone"))

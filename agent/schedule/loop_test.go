@@ -144,8 +144,8 @@ func TestLoopCatchesUp(t *testing.T) {
 	checkLines(t, runLoop(t, &recorder{}, []Entry{e}, oneMinute))
 }
 
-// A run whose jitter has not elapsed when the loop starts is not missed, whether or not
-// Last is set.
+// A run that is scheduled before the loop starts, but whose random delay (jitter) ends
+// afterwards, is not missed. This holds whether or not Entry.Last is set.
 func TestLoopStartsDuringJitter(t *testing.T) {
 	e := newEntry(t, "30 23 * * *")
 	e.Jitter = 20 * time.Hour
@@ -157,7 +157,8 @@ func TestLoopStartsDuringJitter(t *testing.T) {
 	}
 }
 
-// Without Last, runs that started before the loop do not count as missed.
+// If Entry.Last is zero, runs that were due before the loop started do not count as
+// missed.
 func TestLoopFirstStart(t *testing.T) {
 	e := newEntry(t, "0 * * * *")
 	e.Jitter = time.Hour
@@ -193,8 +194,8 @@ func TestLoopOverlap(t *testing.T) {
 		"01T00:39:00 nightly/a ends, stopped: true")
 }
 
-// A panic ends one run. It neither blocks the entry, as it can in the cron library, nor
-// ends the process.
+// A panic ends one run. It neither blocks the entry, as it can in robfig/cron, nor ends
+// the process.
 func TestLoopSurvivesPanic(t *testing.T) {
 	calls := &recorder{panicKey: "2000-01-01T00:10:00Z"}
 	checkLines(t, runLoop(t, calls, []Entry{newEntry(t, "*/5 * * * *")}, func(*adjustableClock) { advance(16 * time.Minute) }),
@@ -252,7 +253,8 @@ func TestLoopClockSetForward(t *testing.T) {
 		"01T00:30:00 nightly/a runs 2000-01-01T00:30:00Z")
 }
 
-// A Last far in the future, from a wrong clock, does not disable the schedule.
+// An Entry.Last far in the future, recorded while the clock was wrong, does not disable
+// the schedule.
 func TestLoopLastInFuture(t *testing.T) {
 	e := newEntry(t, "0 1 * * *")
 	e.Last = time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC)

@@ -12,13 +12,17 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// oracleZones includes zones that change at night, at midnight, by half an hour, at two
-// weeks' notice, around Ramadan, never, and no longer.
+// oracleZones are the time zones in which Next is compared with a brute-force search (the
+// test oracle). They include zones whose clocks change at night, at midnight, by half an
+// hour, at two weeks' notice or around Ramadan, zones that never change, and zones that
+// have abolished daylight saving time.
 var oracleZones = []string{"Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Beirut", "America/Havana",
 	"America/Sao_Paulo", "Pacific/Apia", "Asia/Kathmandu", "Africa/Casablanca", "Asia/Tehran", "UTC"}
 
 // refSchedule is a reference schedule that is defined by bit sets, independently of the
-// parser. For days and weekdays, 0 means *.
+// parser: bit n is set if the value n matches. For days and weekdays, 0 means *. elapsed
+// is set if the hour field is * or */n, so that the schedule runs in both passes of a
+// repeated hour.
 type refSchedule struct {
 	minutes, hours, days, weekdays uint64
 	elapsed                        bool
@@ -139,8 +143,9 @@ func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, f
 	}
 }
 
-// Next agrees with a minute-by-minute search. Each zone is checked for a different year
-// and ten days, or for twelve years in the nightly test run.
+// Next agrees with a minute-by-minute search. Normally each zone is checked over one year
+// and ten days, a different year for each zone. The nightly test run checks twelve years
+// (the second argument of testrun.Pick).
 func TestOracle(t *testing.T) {
 	for n, name := range oracleZones {
 		t.Run(name, func(t *testing.T) {
@@ -166,6 +171,8 @@ func TestOracleFutureYears(t *testing.T) {
 	}
 }
 
+// checkOracle compares Next with findByMinute in the named zone between from and to, for
+// commonRefSchedules and randomCount random schedules.
 func checkOracle(t *testing.T, name string, randomCount int, from, to time.Time) {
 	t.Helper()
 	zone, err := time.LoadLocation(name)

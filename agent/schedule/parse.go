@@ -19,8 +19,9 @@ var macros = map[string]string{
 	"@hourly":   "0 * * * *",
 }
 
-// cronParser is given only numbers. Seconds, descriptors and zone prefixes are disabled
-// because the library guesses or panics on them.
+// cronParser is given only numbers. Seconds, descriptors such as @daily, and zone
+// prefixes are disabled because robfig/cron misinterprets some of them and panics on
+// others.
 var cronParser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
 
 // parseFields parses a five-field expression or a macro such as @daily. It also returns a
@@ -141,7 +142,7 @@ func (s valueSet) String() string {
 	return strings.Join(numbers, ",")
 }
 
-// parse parses a list of numbers, ranges and steps. Unlike the library, it rejects an
+// parse parses a list of numbers, ranges and steps. Unlike robfig/cron, it rejects an
 // empty element, which would give a field that never matches.
 func (f field) parse(text string) (valueSet, error) {
 	var all valueSet
@@ -202,7 +203,7 @@ func (f field) parseRange(text string, stepped bool) (low, high int, err error) 
 	return low, high, nil
 }
 
-// parseStep rejects a step larger than the range. The library would treat */90 minutes as
+// parseStep rejects a step larger than the range. robfig/cron would treat */90 minutes as
 // every hour.
 func (f field) parseStep(text string, low, high int) (int, error) {
 	step, err := parseDigits(text)
@@ -280,7 +281,7 @@ func parseZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// parseEvery parses "@every 90m". The library would accept zero and negative intervals
+// parseEvery parses "@every 90m". robfig/cron would accept zero and negative intervals
 // and run them every second.
 func parseEvery(expression string) (rule, error) {
 	text := strings.TrimSpace(strings.TrimPrefix(expression, "@every"))

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// testStart is a Wednesday.
+// testStart is the time from which the tests look for the next run: Wednesday 01:00 UTC.
 var testStart = time.Date(2026, 5, 27, 1, 0, 0, 0, time.UTC)
 
 func TestParseNext(t *testing.T) {
@@ -25,7 +25,7 @@ func TestParseNext(t *testing.T) {
 		{"0 0 30 2 1", "UTC", "2027-02-01T00:00:00Z"}, // Mondays in February still match
 		{"@daily", "UTC", "2026-05-28T00:00:00Z"},
 		{"@weekly", "UTC", "2026-05-31T00:00:00Z"},
-		{"@every 90m", "UTC", "2026-05-27T01:30:00Z"}, // counted from the Unix epoch; 90m divides a day, so 00:00, 01:30, ...
+		{"@every 90m", "UTC", "2026-05-27T01:30:00Z"}, // multiples of 90 minutes since 1970 fall on 00:00, 01:30, 03:00, ... UTC
 	}
 	for _, test := range tests {
 		s, err := Parse(test.expression, test.zone)
@@ -43,7 +43,7 @@ func TestParseErrors(t *testing.T) {
 	tests := []struct{ expression, zone, want string }{
 		{"", "UTC", "empty"},
 		{" ", "UTC", "empty"},
-		{"TZ=UTC", "UTC", "timezone ="}, // this and the next three would make robfig/cron panic
+		{"TZ=UTC", "UTC", "timezone ="}, // this and the next three would panic in the library robfig/cron
 		{"CRON_TZ=Europe/Berlin", "UTC", "timezone ="},
 		{"TZ=", "UTC", "timezone ="},
 		{"TZ=0", "UTC", "timezone ="},
@@ -93,10 +93,12 @@ func TestParseErrors(t *testing.T) {
 	}
 }
 
+// Parse warns if both the day of month and the day of week are restricted, because cron
+// then runs when either one matches.
 func TestWarning(t *testing.T) {
 	for expression, warns := range map[string]bool{
 		"0 3 13 * 5":  true,
-		"0 3 */2 * 5": true, // the library treats */2 as a restriction
+		"0 3 */2 * 5": true, // */2 restricts the day of month, unlike a plain *
 		"0 3 13 * *":  false,
 		"0 3 * * 5":   false,
 		"0 3 13 * ?":  false,

@@ -10,8 +10,9 @@ import (
 type rule interface {
 	// next returns the first occurrence after the given time, if there is one.
 	next(after time.Time, zone *time.Location) (Occurrence, bool)
-	// repeats reports whether the rule runs on elapsed time, and so runs again when the
-	// clock repeats a time.
+	// repeats reports whether the rule runs again when the clock shows a time for the
+	// second time, as at the end of daylight saving time. Such a rule is said to run on
+	// elapsed time.
 	repeats() bool
 }
 
@@ -28,8 +29,9 @@ type fixedHours struct{ calendar }
 
 func (fixedHours) repeats() bool { return false }
 
-// next finds the first nominal time that the clock has not reached yet. All times within
-// a gap are merged into one occurrence at its end, keyed by the last of them.
+// next finds the first nominal time that the clock has not reached yet. If the clock
+// jumps forward, all scheduled times in the gap are merged into one occurrence at the end
+// of the gap, keyed by the last of them.
 func (h fixedHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
 	nominal := h.after(maxWallClock(after, zone))
 	if nominal.IsZero() {
@@ -94,9 +96,9 @@ type calendar struct {
 
 // after returns the first matching minute after wall, or the zero time.
 func (c calendar) after(wall time.Time) time.Time {
-	// The library steps by seconds, so start at the last second of the minute.
+	// robfig/cron searches second by second, so start at the last second of the minute.
 	wall = wall.Truncate(time.Minute).Add(59 * time.Second)
-	// The library gives up after five years, but around 2100, which is not a leap year,
+	// robfig/cron gives up after five years, but around 2100, which is not a leap year,
 	// there are eight years between two 29 Februarys.
 	for range 3 {
 		if next := c.dates.Next(wall); !next.IsZero() {

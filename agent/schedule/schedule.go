@@ -65,10 +65,10 @@ type Occurrence struct {
 	// At is the time in the schedule's zone, without jitter.
 	At time.Time
 	// Key identifies the occurrence by its wall-clock time. It is unique within the
-	// schedule and the same on every agent, so the ledger uses it to claim runs. With
-	// fixed hours it is the nominal time ("2026-03-29T02:30", even if the clock skipped
-	// from 02:00 to 03:00). On elapsed time it includes the offset
-	// ("2026-10-25T02:30:00+02:00").
+	// schedule and the same on every agent, so the ledger uses it to claim runs. For a
+	// schedule with fixed hours it is the time that the schedule names
+	// ("2026-03-29T02:30", even if the clock skipped from 02:00 to 03:00). For other
+	// schedules it includes the UTC offset ("2026-10-25T02:30:00+02:00").
 	Key string
 }
 

@@ -32,7 +32,7 @@ func mustParseTime(t *testing.T, text string) time.Time {
 func TestNextAcrossClockChanges(t *testing.T) {
 	tests := []struct {
 		name, expression, zone, from string
-		want                         []string // time and key
+		want                         []string // each run as its actual time, a space, and its Occurrence.Key
 	}{
 		{"time in a skipped hour", "30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z",
 			[]string{"2026-03-29T03:00:00+02:00 2026-03-29T02:30", "2026-03-30T02:30:00+02:00 2026-03-30T02:30"}},
@@ -83,7 +83,7 @@ func TestZeroSchedule(t *testing.T) {
 }
 
 // 2100 is not a leap year, so from March 2096 the next 29 February is eight years away,
-// beyond the library's search limit.
+// beyond the five years that robfig/cron searches.
 func TestLeapDayAround2100(t *testing.T) {
 	occurrence, _ := mustParse(t, "0 0 29 2 *", "UTC").Next(time.Date(2096, 3, 1, 0, 0, 0, 0, time.UTC))
 	if got := occurrence.At.Format(time.DateOnly); got != "2104-02-29" {

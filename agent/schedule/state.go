@@ -49,7 +49,8 @@ func (state *entryState) rewind(now time.Time) {
 	state.findNext()
 }
 
-// findNext updates next.
+// findNext sets state.next to the first run after state.handled. It advances
+// state.handled past occurrences that already ran before the clock was set back.
 func (state *entryState) findNext() {
 	state.next = nil
 	for {
@@ -96,9 +97,10 @@ func (state *entryState) takeDue(now time.Time) (due []Due, truncated bool) {
 const historySize = 1024
 
 // runHistory records the scheduled times of an entry's latest runs. When the clock is set
-// back, times recur and are treated like a repeated DST hour: a fixed-hour schedule does
-// not run again, and an elapsed-time schedule runs again under a new key. (The cron
-// library does not run at all until the clock has caught up; see its issue 480.)
+// back, times recur and are treated like the repeated hour at the end of daylight saving
+// time: a schedule with fixed hours does not run again, and any other schedule runs again
+// under a new key. (robfig/cron does not run at all until the clock has caught up; see
+// its issue 480.)
 type runHistory struct {
 	counts map[int64]int // number of runs by Unix time
 	order  []int64       // oldest first

@@ -73,16 +73,17 @@ func maxWallClock(t time.Time, zone *time.Location) time.Time {
 // saving time has one within a little over a year.
 const dstLookahead = 400 * 24 * time.Hour
 
-// Warnings returns [Schedule.Warning] and [Schedule.ClockChangeWarning] combined, or "".
+// Warnings returns [Schedule.Warning], about the expression, and
+// [Schedule.ClockChangeWarning] combined, or "".
 func (s Schedule) Warnings(from time.Time) string {
 	texts := []string{s.Warning(), s.ClockChangeWarning(from)}
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
 }
 
 // ClockChangeWarning describes the scheduled times in the year after from that a clock
-// change skips or repeats. A skipped time runs at the end of the gap and a repeated time
-// runs the first time only. It returns "" if there are none or the schedule runs on
-// elapsed time.
+// change skips or repeats. A skipped time runs as soon as the clock has jumped, and a
+// repeated time runs the first time only. It returns "" if there are none or the schedule
+// has no fixed hours.
 func (s Schedule) ClockChangeWarning(from time.Time) string {
 	var parts []string
 	for _, change := range s.transitions(from) {
