@@ -15,9 +15,9 @@ import (
 // small segments. A record with a single message may be longer.
 const partBytes = 8 << 10
 
-// Checkpoint hardens all committed changes and advances the restart point. It blocks
-// other calls. After an error the previous checkpoint remains valid and the call can be
-// retried.
+// Checkpoint writes all committed changes to the object files ("hardens" them) and
+// advances the restart point. It blocks other calls. After an error the previous
+// checkpoint remains valid and the call can be retried.
 func (e *Engine) Checkpoint(ctx context.Context) (RecoveryPoints, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -30,8 +30,9 @@ func (e *Engine) Checkpoint(ctx context.Context) (RecoveryPoints, error) {
 	return e.recoveryPoints(), nil
 }
 
-// checkpoint requires e.mu. The write order makes a crash at any step safe: the log up to
-// the begin record, the object files, the end record, and last the control file.
+// checkpoint implements Checkpoint. The caller holds e.mu. It makes things durable in an
+// order that is safe if a crash interrupts any step: first the log up to the checkpoint's
+// begin record, then the object files, then the end record, and last the control file.
 func (e *Engine) checkpoint(ctx context.Context) error {
 	begin, err := e.write(ctx, &record{kind: recCheckpoint, next: e.nextUnitID})
 	if err != nil {
@@ -202,7 +203,7 @@ type objectEntry struct {
 	id       uint64
 	ref      Ref
 	media    LogPoint
-	hardened wal.LSN // minimum hardened LSN of its file; 0 if it was damaged
+	hardened wal.LSN // its file must be current at least up to this LSN; 0 if it was damaged
 	// noImage means that no log is retained for the object. It is stored only in the
 	// control file.
 	noImage bool

@@ -78,8 +78,9 @@
 // present. An object is identified by the LSN of its definition, so a reused
 // name is a different object.
 //
-// Each object has a file with the changes committed before its hardened LSN;
-// see objectfile.go for the format. The file never holds uncommitted data, so
+// Each object has a file; writing committed changes to it is called hardening.
+// The file holds the changes committed before its hardened LSN. See
+// objectfile.go for the format. The file never holds uncommitted data, so
 // recovery needs no undo: it redoes each change committed at or after that LSN.
 //
 // A checkpoint writes its begin record, forces the log, hardens all objects,

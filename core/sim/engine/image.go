@@ -78,7 +78,8 @@ func (e *Engine) imagePartSize() int {
 	return partBytes
 }
 
-// opBytes is the maximum size of an op in an image, excluding the message body.
+// opBytes is the maximum size of an op (one put or get) in an image, excluding the
+// message body.
 const opBytes = 40
 
 // imageParts groups the ops of an image into records.

@@ -126,7 +126,7 @@ func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 	point := LogPoint{LSN: at, Time: r.time}
 	switch {
 	case m.object == nil:
-		return m.begin(point, &r)
+		return m.processFirstRecord(point, &r)
 	case !m.imageComplete:
 		return m.readImageRecord(&r)
 	case r.kind.isUnitRecord():
@@ -139,8 +139,9 @@ func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 	return nil
 }
 
-// begin processes the record at the media recovery point.
-func (m *mediaReplay) begin(at LogPoint, r *record) error {
+// processFirstRecord processes the record at the media recovery point, which is the start
+// of the object's image or its definition.
+func (m *mediaReplay) processFirstRecord(at LogPoint, r *record) error {
 	switch {
 	case r.kind == recDefine && uint64(at.LSN) == m.id:
 		m.imageComplete = true
@@ -178,7 +179,7 @@ func (m *mediaReplay) readImageRecord(r *record) error {
 			}
 			continue
 		}
-		u := m.tracker.unit(change.unit, m.media)
+		u := m.tracker.trackUnit(change.unit, m.media)
 		u.ops = append(u.ops, *change)
 	}
 	return nil

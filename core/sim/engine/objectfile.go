@@ -12,8 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// An object file is a magic string followed by batches, each with the changes between two
-// hardenings:
+// An object file is a magic string followed by batches. A batch is appended each time
+// committed changes are written to the file ("hardened"), and holds the changes since the
+// previous batch:
 //
 //	0  4  n, the length of the payload
 //	4  4  CRC-32C of n and payload, seeded with that of the previous batch

@@ -65,7 +65,7 @@ type Costs struct {
 	// Checkpoint is per checkpoint; CheckpointUnit is added for each active unit of work.
 	Checkpoint, CheckpointUnit int
 	// Part is the overhead of each part of a split message, including the first.
-	// ImagePartSize is the overhead of each part of an image.
+	// ImagePart is the overhead of each part of an image.
 	Part, ImagePart int
 }
 

@@ -141,7 +141,7 @@ func (q *queue) remove(m *message) {
 		q.removedFromFile = append(q.removedFromFile, m.Sequence)
 	}
 	m.putBy, m.gotBy, m.removed, m.Body = nil, nil, true, nil
-	q.byPriority[m.Priority].noteRemoved()
+	q.byPriority[m.Priority].countRemoved()
 }
 
 // clear removes all messages. The queue must have no uncommitted changes.
@@ -213,8 +213,8 @@ func (l *priorityList) rewind(m *message) {
 	}
 }
 
-// noteRemoved counts a removed message and compacts the list when there are many.
-func (l *priorityList) noteRemoved() {
+// countRemoved counts a removed message and compacts the list when there are many.
+func (l *priorityList) countRemoved() {
 	l.removed++
 	if l.removed > 64 && l.removed > len(l.slots)/2 {
 		l.slots = slices.DeleteFunc(l.slots, func(m *message) bool { return m.removed })

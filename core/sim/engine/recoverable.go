@@ -35,8 +35,9 @@ func (e *Engine) managerAttrs() map[string]string {
 	}
 }
 
-// releaseUnneededImages stops retaining the log for early images and for objects with
-// media recovery disabled.
+// releaseUnneededImages stops retaining the log for objects with media recovery disabled,
+// and for early images: those recorded for an Alter that was to enable it (see
+// [Engine.ImageBeforeAlter]).
 func (e *Engine) releaseUnneededImages() {
 	for _, o := range e.objects {
 		o.hasEarlyImage = false
@@ -53,13 +54,13 @@ func (e *Engine) retainsLog(o *object) bool { return o.hasEarlyImage || e.isReco
 // which can only be deleted.
 func (e *Engine) discardUncommittedWork(o *object) {
 	for _, u := range e.units {
-		kept := u.ops[:0]
+		remaining := u.ops[:0]
 		for _, change := range u.ops {
 			if change.object != o.id {
-				kept = append(kept, change)
+				remaining = append(remaining, change)
 			}
 		}
-		u.ops = kept
+		u.ops = remaining
 	}
 }
 
@@ -95,7 +96,7 @@ func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) er
 			needImage = append(needImage, candidate.ref)
 		}
 	}
-	if err = e.recordImages(ctx, needImage, true); err == nil {
+	if err = e.recordImages(ctx, needImage, true /* early */); err == nil {
 		_, err = e.write(ctx, &record{kind: recAlter, object: o.id, attrs: attrs})
 	}
 	if err != nil {
@@ -160,7 +161,7 @@ func (e *Engine) ImageBeforeAlter(ctx context.Context, objects ...Ref) error {
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	return e.recordImages(ctx, objects, true)
+	return e.recordImages(ctx, objects, true /* early */)
 }
 
 // DiscardEarlyImages releases the log retained by [Engine.ImageBeforeAlter] when the

@@ -50,7 +50,7 @@ func (re *replay) process(at wal.LSN, payload []byte) error {
 	}
 	switch r.kind {
 	case recCheckpoint, recCheckpointPart, recCheckpointEnd:
-		return re.checkpoint(at, &r)
+		return re.collectCheckpoint(at, &r)
 	case recImage:
 		re.image, re.imageStart = r.object, point
 	case recImageEnd:
@@ -86,8 +86,9 @@ func (re *replay) applyValue(at wal.LSN, r *record) {
 	}
 }
 
-// checkpoint collects the records of the checkpoint named in the control file.
-func (re *replay) checkpoint(at wal.LSN, r *record) error {
+// collectCheckpoint collects the records of the checkpoint named in the control file, and
+// loads the objects at its end.
+func (re *replay) collectCheckpoint(at wal.LSN, r *record) error {
 	switch r.kind {
 	case recCheckpoint:
 		re.inCheckpoint = at == re.control.begin.LSN

@@ -68,7 +68,7 @@ func (e *Engine) recover(ctx context.Context) (RestartReport, wal.Tail, error) {
 		return RestartReport{}, wal.Tail{}, err
 	}
 	report := RestartReport{From: c.restart}
-	replayed, tail, err := e.replay(ctx, c)
+	replayed, tail, err := e.replayLog(ctx, c)
 	if err != nil {
 		return report, tail, err
 	}
@@ -85,9 +85,9 @@ func (e *Engine) recover(ctx context.Context) (RestartReport, wal.Tail, error) {
 	return report, tail, err
 }
 
-// replay reads the log from the restart point to its end and redoes the committed
+// replayLog reads the log from the restart point to its end and redoes the committed
 // changes. The result holds the unfinished units of work.
-func (e *Engine) replay(ctx context.Context, c control) (*replay, wal.Tail, error) {
+func (e *Engine) replayLog(ctx context.Context, c control) (*replay, wal.Tail, error) {
 	e.id, e.control = c.id, c.positions()
 	replayed := newReplay(&e.store, c)
 	errInfo := LogError{Purpose: ForRestart, From: c.restart}

@@ -163,7 +163,8 @@ func (s *store) remove(name string) error {
 }
 
 // removeUnknownFiles cleans up a [flatLayout] directory: it removes the files of
-// nonexistent objects, temporary files and memory files.
+// nonexistent objects, temporary files, and the memory files in which [Engine.Suspend]
+// saves messages.
 func (s *store) removeUnknownFiles(wanted map[string]bool) error {
 	names, err := s.disk.List(s.path("."))
 	if err != nil {

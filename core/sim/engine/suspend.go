@@ -38,9 +38,10 @@ func (e *Engine) Suspend(ctx context.Context) error {
 	return nil
 }
 
-// saveState writes the suspension files. The memory files are made durable first, so that
-// those of an earlier suspension cannot be mistaken for them. The caller must sync the
-// directory for the file "suspended". On error the files are removed.
+// saveState writes the suspension files. The memory files, which hold the messages (see
+// memoryFile), are made durable first, so that those of an earlier suspension cannot be
+// mistaken for them. The caller must sync the directory for the file "suspended". On
+// error the files are removed.
 func (e *Engine) saveState() error {
 	s := e.suspension()
 	err := e.saveObjects(s)

@@ -147,14 +147,16 @@ func (u *Unit) CommitAsync(ctx context.Context) (wal.LSN, error) {
 // Backout removes the messages put and restores the messages got. It waits for the disk
 // only if the unit of work was prepared, because a restart backs out open ones anyway.
 func (u *Unit) Backout(ctx context.Context) error {
-	at, force, err := u.backOut(ctx)
+	at, force, err := u.logBackout(ctx)
 	if err != nil || !force {
 		return err
 	}
 	return u.engine.force(ctx, at)
 }
 
-func (u *Unit) backOut(ctx context.Context) (wal.LSN, bool, error) {
+// logBackout backs out u without waiting for the disk. It returns the LSN of the backout
+// record and whether the caller must force the log up to it.
+func (u *Unit) logBackout(ctx context.Context) (wal.LSN, bool, error) {
 	force := false
 	at, err := u.engine.update(ctx, func() (*record, error) {
 		if u.acknowledgeBackout() {

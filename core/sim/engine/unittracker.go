@@ -59,17 +59,17 @@ func (t *unitTracker) dispatch(at LogPoint, r *record) error {
 			t.pendingPut = &longPut{*r, at}
 		}
 		if r.unit != 0 {
-			t.unit(r.unit, at)
+			t.trackUnit(r.unit, at)
 		}
 	case recPutPart:
 		if r.unit != 0 {
-			t.unit(r.unit, at)
+			t.trackUnit(r.unit, at)
 		}
 		return t.appendPart(r)
 	case recBegin:
-		t.unit(r.unit, at).xid = r.xid
+		t.trackUnit(r.unit, at).xid = r.xid
 	case recPrepare:
-		u := t.unit(r.unit, at)
+		u := t.trackUnit(r.unit, at)
 		u.prepared, u.xid = true, r.xid
 	case recCommit:
 		return t.commit(at.LSN, r.unit)
@@ -84,7 +84,7 @@ func (t *unitTracker) putOrGet(at LogPoint, r *record) error {
 	if r.unit == 0 {
 		return t.redo(at.LSN, &p)
 	}
-	u := t.unit(r.unit, at)
+	u := t.trackUnit(r.unit, at)
 	if t.wanted(r.object) {
 		u.ops = append(u.ops, p)
 	}
@@ -111,9 +111,9 @@ func (t *unitTracker) appendPart(r *record) error {
 	return t.putOrGet(p.at, &p.record)
 }
 
-// unit returns the unit of work with an ID, adding it if it is new, and records at as its
-// latest log record.
-func (t *unitTracker) unit(id uint64, at LogPoint) *logUnit {
+// trackUnit returns the unit of work with an ID, adding it if it is new, and records at
+// as its latest log record.
+func (t *unitTracker) trackUnit(id uint64, at LogPoint) *logUnit {
 	u := t.units[id]
 	if u == nil {
 		u = &logUnit{id: id, first: at}
