@@ -12,8 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Queries that the agent serves. docs/transcript.md lists their columns. An empty
-// response means no rows.
+// Queries that the agent answers from its own records instead of sending them to the
+// queue manager. The trailing comments give their [mq.Language]. docs/transcript.md lists
+// their columns. An empty response means no rows.
 const (
 	ManifestsQuery = "manifests" // STORE
 	HoldsQuery     = "holds"     // HOLD
@@ -21,7 +22,7 @@ const (
 	SegmentsQuery  = "segments"  // HISTORY
 )
 
-// HoldRow is an active hold.
+// HoldRow is an active hold: an operator's request to keep log segments.
 type HoldRow struct {
 	id, reason    string
 	Library, Name string // empty for a hold on the whole target
@@ -207,14 +208,16 @@ type PastPoint struct {
 }
 
 // Kinds of HISTORY rows that report a log reverted to an older state
-// (docs/transcript.md).
+// (docs/transcript.md). The first run with --apply after a revert refuses to delete
+// anything, so that the operator notices it. Later runs continue with the reverted log.
 const (
-	RevertedKind   = "put-back"      // detected by an apply, which stopped
-	RevertSeenKind = "put-back-seen" // detected by a dry run; the next apply must still stop
+	RevertedKind   = "put-back"      // recorded by the run with --apply that refused to delete
+	RevertSeenKind = "put-back-seen" // recorded by a dry run; the next run with --apply must still refuse
 )
 
 // LastRevert returns the newest history row that reports a reverted log; ok is false if
-// there is none. pending is true if no apply has stopped for it yet.
+// there is none. pending is true if only a dry run has seen the revert; see
+// [RevertSeenKind].
 func (o *Observer) LastRevert() (last HistoryRow, pending, ok bool) {
 	return o.lastRevert, o.lastRevert.Kind == RevertSeenKind, !o.lastRevert.At.IsZero()
 }
@@ -226,9 +229,9 @@ func (o *Observer) BeforeRevert(at time.Time) bool {
 	return ok && at.Before(last.At)
 }
 
-// ReportPendingRevert adds a finding and returns true if a dry run detected a reverted
-// log and no apply has stopped for it yet. This keeps an unattended dry run from clearing
-// the alarm.
+// ReportPendingRevert adds a finding and returns true if so far only a dry run has seen
+// that the log was reverted. The finding blocks the next run with --apply, so that an
+// unattended dry run cannot hide the revert from the operator.
 func (o *Observer) ReportPendingRevert() bool {
 	last, pending, _ := o.LastRevert()
 	if pending {

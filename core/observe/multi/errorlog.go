@@ -23,7 +23,7 @@ const maxLoggedPointAge = 24 * time.Hour
 // it is certainly the newest and was logged after the last start.
 func (r *logReader) readLoggedPoints() {
 	var reason string
-	if r.loggedMarks, reason = r.readValidMarks(); reason != "" {
+	if r.loggedMarks, reason = r.readValidLoggedPoints(); reason != "" {
 		r.AddFinding(finding.RecoveryPointMissing, "DISPLAY QMSTATUS does not report the recovery points (%s), and the error log cannot be used: %s", r.noPointsReason(), reason)
 		return
 	}
@@ -31,12 +31,12 @@ func (r *logReader) readLoggedPoints() {
 	r.AddFinding(finding.PointsFromErrorLog, "DISPLAY QMSTATUS does not report the recovery points (%s); using %s and %s", r.noPointsReason(), r.restart.source, r.media.source)
 }
 
-// readValidMarks reads and validates the recovery point messages (AMQ7467, AMQ7468) in
-// the error logs. If they cannot be used, it returns the reason.
-func (r *logReader) readValidMarks() (errlog.Marks, string) {
+// readValidLoggedPoints reads and validates the recovery point messages (AMQ7467,
+// AMQ7468) in the error logs. If they cannot be used, it returns the reason.
+func (r *logReader) readValidLoggedPoints() (errlog.Marks, string) {
 	marks, reason := r.readErrorLogs()
 	if reason == "" {
-		reason = r.marksProblem(marks)
+		reason = r.whyPointsUnusable(marks)
 	}
 	return marks, reason
 }
@@ -135,9 +135,9 @@ func jsonOnlyProblem(m errlog.Marks) string {
 	return ""
 }
 
-// marksProblem returns the reason why the recovery points in an error log cannot be used,
-// or "" if they can.
-func (r *logReader) marksProblem(marks errlog.Marks) string {
+// whyPointsUnusable returns the reason why the recovery points in an error log cannot be
+// used, or "" if they can.
+func (r *logReader) whyPointsUnusable(marks errlog.Marks) string {
 	switch {
 	case len(marks.Missing()) > 0:
 		return "it has no " + strings.Join(marks.Missing(), " and ") + " message for " + r.Target.Name
@@ -147,15 +147,16 @@ func (r *logReader) marksProblem(marks errlog.Marks) string {
 		return "its newest record is incomplete"
 	}
 	for _, mark := range []*errlog.Mark{marks.Restart, marks.Media} {
-		if reason := r.markProblem(marks, mark); reason != "" {
+		if reason := r.whyRecordUnreliable(marks, mark); reason != "" {
 			return reason
 		}
 	}
 	return ""
 }
 
-// markProblem is like marksProblem for one recovery point.
-func (r *logReader) markProblem(marks errlog.Marks, mark *errlog.Mark) string {
+// whyRecordUnreliable returns the reason why the message that reports one recovery point
+// may not be the current one, or "" if it is.
+func (r *logReader) whyRecordUnreliable(marks errlog.Marks, mark *errlog.Mark) string {
 	record := mark.Source
 	switch {
 	case len(mark.Alternatives) > 0:
@@ -215,7 +216,7 @@ func (r *logReader) recheckErrorLog() {
 				"directory listing (%s) but responded differently after it", r.noPointsReason())
 		}
 	}
-	marks, reason := r.readValidMarks()
+	marks, reason := r.readValidLoggedPoints()
 	if reason != "" {
 		r.AddFinding(finding.RecoveryPointMissing, "cannot read the recovery points from the error log after the directory listing: %s", reason)
 		return

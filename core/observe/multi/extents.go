@@ -23,7 +23,7 @@ type ExtentFacts struct {
 	Reuse      []Extent            // R files, sorted by name
 	Foreign    []Extent            // files that do not belong to the queue manager, sorted by name
 	PastPoints []observe.PastPoint // recovery points observed by earlier runs, oldest first
-	Reverted   bool                // the log was reverted to an older state, and no applying run has stopped for that yet
+	Reverted   bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
 
 	// Damaged maps extent names to the incarnation of a damaged copy of this log.
 	Damaged map[string]string
@@ -100,27 +100,27 @@ func (e Extent) Fingerprint() string {
 // A circular log has no segments. If the queue manager is not running on this host, the
 // recovery points come from earlier runs and deletion is blocked.
 func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
-	g := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
-	g.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, WeakestStrategy: recovery.FastStartup}
-	g.facts.Log.InUse, g.facts.Log.Utilised = -1, -1
-	g.Inventory = &g.facts.Inventory
-	g.SetZone()
-	g.status = g.readStatus(statusQuery, logStatusQuery)
-	g.readSettings()
-	g.readLogType()
-	if g.facts.Log.Type == Circular {
-		g.facts.Inventory.Remover = recovery.ByManager
-		g.AddFinding(finding.CircularLog, "the log is circular: all its files are in use and must not be deleted")
-		g.checkCircular()
+	reader := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
+	reader.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, WeakestStrategy: recovery.FastStartup}
+	reader.facts.Log.InUse, reader.facts.Log.Utilised = -1, -1
+	reader.Inventory = &reader.facts.Inventory
+	reader.SetZone()
+	reader.status = reader.readStatus(statusQuery, logStatusQuery)
+	reader.readSettings()
+	reader.readLogType()
+	if reader.facts.Log.Type == Circular {
+		reader.facts.Inventory.Remover = recovery.ByManager
+		reader.AddFinding(finding.CircularLog, "the log is circular: all its files are in use and must not be deleted")
+		reader.checkCircular()
 	} else {
-		g.readLinearLog()
+		reader.readLinearLog()
 	}
-	g.reportLogFailures()
-	g.facts.Inventory.Observed = g.Observed
+	reader.reportLogFailures()
+	reader.facts.Inventory.Observed = reader.Observed
 	if err := ctx.Err(); err != nil {
-		return g.facts, fmt.Errorf("reading the log of %s: %w", target.Name, err)
+		return reader.facts, fmt.Errorf("reading the log of %s: %w", target.Name, err)
 	}
-	return g.facts, nil
+	return reader.facts, nil
 }
 
 func (r *logReader) readLinearLog() {
@@ -161,7 +161,7 @@ type logReader struct {
 	stored         []storedExtent    // usable copies, sorted by offset
 	otherLogCopies []int             // offsets of copies of another log with the same name
 	preResetCopies []int             // offsets of copies made before this log was reset
-	notes          []note            // notes recorded by the site's own jobs
+	notes          []note            // operators' records of backups, replays and saved extents
 	required       []requiredExtents // required ranges, excluding operator holds
 	gaps           []extentRange     // missing extents that no recovery needs
 	unchecked      []string          // checks that could not be made

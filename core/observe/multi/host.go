@@ -146,12 +146,12 @@ func (r *logReader) hostState(state string) HostState {
 // ReadHost determines where a queue manager runs, as [ReadExtents] does. The reason is
 // empty if it is running on this host.
 func ReadHost(ctx context.Context, querier mq.Querier, target mq.Target) (state HostState, reason string) {
-	g := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
-	g.Inventory = &g.facts.Inventory
-	g.SetZone()
-	g.status = g.readStatus(statusQuery, logStatusQuery)
-	g.checkRunning()
-	return g.facts.Log.Host, g.facts.Log.NotRunningReason
+	reader := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
+	reader.Inventory = &reader.facts.Inventory
+	reader.SetZone()
+	reader.status = reader.readStatus(statusQuery, logStatusQuery)
+	reader.checkRunning()
+	return reader.facts.Log.Host, reader.facts.Log.NotRunningReason
 }
 
 func hasAnyPrefix(state string, prefixes []string) bool {

@@ -102,8 +102,8 @@ func (i identity) sameManager(other identity) (same, known bool) {
 	return true, i.logStart != "" && i.logStart == other.logStart
 }
 
-// predates reports whether the identity was recorded before the reset at since.
-// An identity without a log start counts as older.
+// predates reports whether the identity was recorded before a reset at the time since,
+// which is in sinceLayout. An identity without a log start counts as older.
 func (i identity) predates(since string) bool {
 	return since != "" && i.inferredReset < since && parseLogStart(i.logStart).at.Format(sinceLayout) < since
 }

@@ -272,9 +272,9 @@ func (s extentStates) stateOf(extent placedExtent) recovery.State {
 	return recovery.Online
 }
 
-// isNotedSaved reports whether a note says that the extent was saved after it was last
-// written. Extent names are reused, so without a modification time the note proves
-// nothing.
+// isNotedSaved reports whether an operator recorded, with "mqhk note saved", that the
+// extent was saved after it was last written. Extent names are reused, so without a
+// modification time such a note proves nothing.
 func (s extentStates) isNotedSaved(extent placedExtent) bool {
 	at, noted := s.savedAt[extent.Number]
 	return noted && !extent.Modified.IsZero() && !at.Before(extent.Modified)

@@ -21,7 +21,8 @@ const (
 	shippedNote    = "shipped"
 )
 
-// note records something that one of the site's own jobs did.
+// note is a record, made with "mqhk note", of something that an operator or a script did
+// outside mqhk, such as taking a backup.
 type note struct {
 	id, kind string
 	at       time.Time
@@ -128,7 +129,8 @@ func (r *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
 	}
 }
 
-// holdForNote holds the whole log for a note whose position is unknown.
+// holdForNote prevents deletion of the whole log, because it is unknown which extents a
+// note requires.
 func (r *logReader) holdForNote(n note, reason string) {
 	r.AddFinding(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason)
 	r.required = append(r.required, requiredExtents{0, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}})

@@ -14,7 +14,8 @@ import (
 )
 
 // resetJustDetected is the identity.recordedReset of a log whose reset this run detected.
-// It matches no existing copy.
+// It matches no existing copy. A reset is a cold start or a restore from a backup, after
+// which extent numbers are used again.
 const resetJustDetected = "reset just detected"
 
 // maxOffsetAhead is how far ahead of the current extent a copy can be and still indicate
@@ -55,8 +56,8 @@ func (r *logReader) detectReset() {
 		r.identity.recordedReset = since.UTC().Format(time.RFC3339Nano)
 	}
 	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedReset != r.identity.recordedReset })
-	r.findPastReset(groups)
-	r.findLogCreation(assumed.qmid)
+	r.inferPastReset(groups)
+	r.setCreationTime(assumed.qmid)
 	switch {
 	case r.ReportPendingRevert():
 		r.facts.Reverted = true
@@ -154,10 +155,10 @@ func (s logStart) after(earlier logStart) bool {
 // order of two log starts that are closer than this is not certain.
 const maxZoneDifference = 26 * time.Hour
 
-// findPastReset sets identity.inferredReset if the manifests span a reset that no run
-// recorded. Earlier versions of mqhk recorded none, because they treated every
-// restart as a new log. Copies made after such a reset must remain usable.
-func (r *logReader) findPastReset(groups []copyGroup) {
+// inferPastReset sets identity.inferredReset if the manifests span a reset that no run
+// recorded. Earlier versions of mqhk recorded none, because they treated every restart as
+// a new log. Copies made after such a reset must remain usable.
+func (r *logReader) inferPastReset(groups []copyGroup) {
 	slices.SortStableFunc(groups, func(a, b copyGroup) int { return a.start.at.Compare(b.start.at.Time) })
 	digests := make(map[string]string)
 	conflicts := func(c recovery.Copy) bool {
@@ -209,9 +210,9 @@ func (r *logReader) copiesShowReset(groups []copyGroup) bool {
 	return false
 }
 
-// findLogCreation sets the time before which history and notes belong to an
+// setCreationTime sets r.created, the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
-func (r *logReader) findLogCreation(qmid string) {
+func (r *logReader) setCreationTime(qmid string) {
 	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(r.identity.inferredReset)} {
 		if at.After(r.created.Time) && !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
 			r.created = at

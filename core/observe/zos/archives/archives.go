@@ -17,11 +17,12 @@ const RequiredData = zos.Structures | zos.Backups | zos.Logs | zos.Archives | zo
 
 // Rules determine for which page set backups the log is retained.
 type Rules struct {
-	// Generations is the number of page set backups that the site keeps per member. 0
-	// means every backup that was noted and not ended.
+	// Generations is the number of page set backups that the installation keeps per
+	// member. 0 means every backup that an operator has recorded with "mqhk note" and not
+	// yet marked as ended (no longer kept).
 	Generations int
-	// Spare retains one more generation. If Generations is 0, that is the ended backup
-	// before the oldest one that is kept.
+	// Spare retains the log for one more backup. If Generations is 0, that is the ended
+	// backup just before the oldest one that is still kept.
 	Spare bool
 }
 

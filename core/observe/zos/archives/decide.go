@@ -126,7 +126,7 @@ func (f Facts) inventories(blocking []finding.Finding) []recovery.Inventory {
 	return list
 }
 
-// restrict turns a verdict that releases the data set into Keep if op must not be
+// restrict changes a verdict that would delete the data set into Keep if op must not be
 // applied to it. now is the group's local time, or zero if that is unknown.
 func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time) recovery.Verdict {
 	if verdict.Kind != recovery.Delete {

@@ -22,7 +22,9 @@ const earlierLogs = 3
 // note's time.
 const maxClockDifference = 15 * time.Hour
 
-// addNotes adds the requirements that follow from notes.
+// addNotes adds the required ranges that follow from notes. A note is an operator's
+// record, made with "mqhk note", of a page set backup or of data that was saved or
+// shipped to another site.
 func (b *builder) addNotes() {
 	for _, n := range b.group.Notes {
 		l := b.byName[n.On]
@@ -49,9 +51,9 @@ func (b *builder) addNotes() {
 	}
 }
 
-// addPageSetBackups adds the requirements of a member's retained page set backups. If
-// fewer are noted than the site keeps, the requirements of the others are unknown and
-// deletion is blocked.
+// addPageSetBackups adds the required ranges of a member's retained page set backups. If
+// there are notes for fewer backups than Rules.MaxBackups, the logs that the others need
+// are unknown and deletion is blocked.
 func (b *builder) addPageSetBackups(l *memberLog) {
 	notes, noted := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
 	switch {
@@ -105,8 +107,9 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	}
 }
 
-// addSpare keeps the log of the page set backup that ended last, as a spare generation.
-// No recovery depends on it, so it is dropped if its log is already incomplete.
+// addSpare keeps the log for one extra page set backup: the one before the oldest that
+// the installation still keeps. No recovery depends on it, so it is ignored if its log is
+// already incomplete.
 func (l *memberLog) addSpare(n zos.Note) {
 	rba := l.noteRBA(n)
 	index, loc := l.locate(rba)

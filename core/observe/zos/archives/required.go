@@ -127,11 +127,14 @@ func (l *memberLog) requireRestart() {
 	l.requireFromRBA(recovery.Restart, rba, fmt.Sprintf("%s %s", source, rba))
 }
 
-// requireRestartWhileStopped adds the restart requirement of a member that cannot answer
-// DISPLAY USAGE. Restart reads from the last checkpoint, and further back for units of
-// work that were in flight or in doubt and for offline page sets. The BSDS shows neither.
-// A note taken from DISPLAY USAGE bounds both: each was either included in the noted RBA
-// or started after it.
+// requireRestartWhileStopped adds the log that a stopped member needs to restart. Such a
+// member cannot answer DISPLAY USAGE.
+//
+// A restart reads from the last checkpoint, which the BSDS shows. It reads further back
+// for units of work that were in flight or in doubt and for offline page sets, which the
+// BSDS does not show. The RBA in a page set backup note that was taken from DISPLAY USAGE
+// is a safe lower bound for both: each was either accounted for in that RBA or began
+// after it.
 func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 	m := l.member
 	var last bsds.RBA

@@ -104,8 +104,8 @@ func logRanges(sorted []*archiveLog, actives []*bsds.Log) []logRange {
 }
 
 // startOfEarlierLog returns the start of the oldest existing range among the one that
-// contains p and the count before it. A missing range in between does not release older
-// ones: it may only be uncatalogued, and must be searched for.
+// contains p and the count ranges before it. Older ranges are kept even if one in between
+// is missing, because its data sets may only be uncatalogued and could still be found.
 func (l *memberLog) startOfEarlierLog(p recovery.Position, count int) recovery.Position {
 	index := sort.Search(len(l.ranges), func(i int) bool { return l.ranges[i].from > p }) - 1
 	if index < 0 || l.ranges[index].to < p {
