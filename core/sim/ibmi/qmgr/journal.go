@@ -19,13 +19,14 @@ type journalWriter struct {
 	journal os400.ID
 	log     *os400.Log
 
-	// base is the engine's record count when the attached receiver began. It is negative
-	// if the receiver already had entries when the journal was opened.
-	base          atomic.Int64
-	engine        atomic.Pointer[engine.Engine] // nil until the engine has started
-	initialFile   string                        // file of the receiver that was attached when the journal was opened
-	manualChange  bool                          // the change in progress is a CHGJRN; guarded by the engine's lock
-	checkpointDue atomic.Bool                   // the system changed receivers, so a checkpoint is due
+	// recordsAtAttach is the engine's record count when writing to the attached receiver
+	// began. It is negative if the receiver already had entries when the journal was
+	// opened.
+	recordsAtAttach atomic.Int64
+	engine          atomic.Pointer[engine.Engine] // nil until the engine has started
+	initialFile     string                        // file of the receiver that was attached when the journal was opened
+	manualChange    bool                          // the change in progress is a CHGJRN; guarded by the engine's lock
+	checkpointDue   atomic.Bool                   // the system changed receivers, so a checkpoint is due
 }
 
 var (
@@ -36,7 +37,7 @@ var (
 // openJournal registers the queue manager as the journal's writer.
 func (m *Manager) openJournal() (*journalWriter, error) {
 	writer := &journalWriter{sys: m.sys, journal: m.Journal()}
-	attached, entries, err := writer.attached()
+	attached, entries, err := writer.attachedReceiver()
 	if err != nil {
 		return nil, fmt.Errorf("opening journal %s: %w", writer.journal, err)
 	}
@@ -48,18 +49,18 @@ func (m *Manager) openJournal() (*journalWriter, error) {
 		return nil, errors.Join(err, writer.log.Close(entries))
 	}
 	if j.Attached != attached {
-		// A crash occurred after the next receiver was begun but before it was attached.
-		// An unreadable receiver counts as empty.
+		// A crash occurred after writing to the next receiver began but before it was
+		// attached. An unreadable receiver counts as empty.
 		entries, _ = m.sys.CountEntries(j.Attached)
 	}
 	writer.initialFile = m.sys.FileOf(j.Attached)
-	writer.base.Store(-int64(entries))
+	writer.recordsAtAttach.Store(-int64(entries))
 	return writer, nil
 }
 
-// attached returns the attached receiver and its entry count, which is accurate only
-// while the journal has no writer.
-func (w *journalWriter) attached() (os400.ID, uint64, error) {
+// attachedReceiver returns the attached receiver and its entry count, which is accurate
+// only while the journal has no writer.
+func (w *journalWriter) attachedReceiver() (os400.ID, uint64, error) {
 	j, err := w.sys.Journal(w.journal)
 	if err != nil {
 		return os400.ID{}, 0, err
@@ -94,9 +95,9 @@ func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
 		return err
 	}
 	if s.Name == w.initialFile && records == 0 {
-		return nil // its start was lost in a crash; its entries are already counted
+		return nil // A crash lost only the record of the start; the entries are counted already.
 	}
-	w.base.Store(int64(records))
+	w.recordsAtAttach.Store(int64(records))
 	if !w.manualChange {
 		w.checkpointDue.Store(true)
 	}
@@ -106,7 +107,7 @@ func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
 // CheckpointCompleted does nothing: the recovery points are read when they are published.
 func (w *journalWriter) CheckpointCompleted(engine.RecoveryPoints) {}
 
-// ImageRecorded does nothing, for the same reason as Checkpointed.
+// ImageRecorded does nothing: the recovery points are read when they are published.
 func (w *journalWriter) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
 // manualChangeKey is the context key that marks a receiver change requested by CHGJRN.
@@ -125,21 +126,21 @@ func (w *journalWriter) Change(ctx context.Context) error {
 // with the engine locked.
 func (w *journalWriter) Entries() uint64 {
 	for {
-		base, e := w.base.Load(), w.engine.Load()
+		base, e := w.recordsAtAttach.Load(), w.engine.Load()
 		if e == nil {
 			return uint64(max(0, -base))
 		}
 		_, written := e.RecordCounts()
 		records := int64(written)
-		if base == w.base.Load() && records >= base {
+		if base == w.recordsAtAttach.Load() && records >= base {
 			return uint64(records - base)
 		}
 	}
 }
 
 // checkWritable returns an error if the journal's sequence numbers are exhausted. A newly
-// attached, empty receiver may reset them, so in that case the check is left until the
-// receiver is begun.
+// attached, empty receiver may reset them, so in that case the check is postponed until
+// writing to that receiver begins.
 func (w *journalWriter) checkWritable() error {
 	segments := w.log.Segments()
 	if n := len(segments); n > 0 && segments[n-1].Start == 0 {
@@ -151,8 +152,9 @@ func (w *journalWriter) checkWritable() error {
 // close releases the journal after a clean end.
 func (w *journalWriter) close() error { return w.log.Close(w.Entries()) }
 
-// closeAfterCrash releases the journal after a crash. Unforced records never became
-// entries, so the entries are counted in the receiver itself.
+// closeAfterCrash releases the journal after a crash. Records that were not forced to
+// disk are lost, so it counts the entries in the receiver's file instead of relying on
+// the engine's count.
 func (w *journalWriter) closeAfterCrash() error {
 	n := w.Entries()
 	if j, err := w.sys.Journal(w.journal); err == nil {

@@ -42,7 +42,7 @@ func (m *Manager) reportUnavailable(logErr *engine.LogError, err error) error {
 	if broken.since.After(when) {
 		when = broken.since
 	}
-	values := messageFields{"detail": broken.detail(logErr), "purpose": describePurpose(logErr)}.withTime(m.localTime(when).Truncate(time.Millisecond))
+	values := messageFields{"detail": broken.describeProblem(logErr), "purpose": describePurpose(logErr)}.addTime(m.localTime(when).Truncate(time.Millisecond))
 	object := os400.ID{Library: broken.library, Name: cmp.Or(broken.name, m.Journal().Name)}
 	escape := &os400.Error{ID: "AMQ7432", Text: newMessage("AMQ7432", values, false).Text, Object: object, Err: err}
 	return errors.Join(escape, m.send("AMQ7432", values)) // sending fails only on a disk error
@@ -73,7 +73,7 @@ func (m *Manager) reportJournalFull(escape *os400.Error, err error) error {
 	}
 	inquiry := os400.Message{
 		ID: escape.ID, Kind: os400.Inquiry, Severity: 99, Text: escape.Text,
-		Job: m.job(checkpointProgram, 0), User: mqUser, Program: checkpointProgram,
+		Job: m.qualifiedJobName(checkpointProgram, 0), User: mqUser, Program: checkpointProgram,
 	}
 	if _, err := m.sys.Send(operatorQueue, inquiry); err != nil {
 		m.fullReported.Store(false) // no space for the message either; retry next time
@@ -88,8 +88,8 @@ func (m *Manager) noSpaceError(err error) *os400.Error {
 	return os400.NotJournaled(m.Journal(), j.Attached, os400.NoStorage, errors.Join(err, journalErr))
 }
 
-// chainBreak describes the first receiver at which the journal cannot be read.
-type chainBreak struct {
+// unreadableReceiver describes the first receiver at which reading the journal fails.
+type unreadableReceiver struct {
 	name, library string
 	// receiver is its directory entry, or zero if it is not on the system.
 	receiver os400.Receiver
@@ -103,15 +103,15 @@ type chainBreak struct {
 
 // findBreak returns the receiver at which reading from position pos fails. A restored,
 // unassociated receiver is not the cause if the chain ends at a later one.
-func (m *Manager) findBreak(pos wal.LSN) chainBreak {
+func (m *Manager) findBreak(pos wal.LSN) unreadableReceiver {
 	candidates := m.sys.Associable(m.Journal())
-	broken := m.receiverAt(pos)
+	broken := m.describeReceiverAt(pos)
 	for broken.isIntact() && !broken.receiver.Associated {
 		r := broken.receiver
 		if broken.associable = slices.Contains(candidates, r.ID); broken.associable || r.End == 0 {
 			return broken
 		}
-		next := m.receiverAt(r.End)
+		next := m.describeReceiverAt(r.End)
 		if next.receiver.Associated {
 			return broken // the break is between the two
 		}
@@ -126,9 +126,9 @@ func (m *Manager) findBreak(pos wal.LSN) chainBreak {
 	return broken
 }
 
-// receiverAt returns the receiver that holds or held position pos.
-func (m *Manager) receiverAt(pos wal.LSN) chainBreak {
-	found := chainBreak{library: m.spec.Library}
+// describeReceiverAt describes the receiver that holds, or held, log position pos.
+func (m *Manager) describeReceiverAt(pos wal.LSN) unreadableReceiver {
+	found := unreadableReceiver{library: m.spec.Library}
 	starts := m.receiverStarts()
 	for _, start := range starts {
 		if start.Start <= pos {
@@ -157,14 +157,15 @@ func (m *Manager) receiverAt(pos wal.LSN) chainBreak {
 
 // isIntact reports whether the receiver is on the system with all its entries, according
 // to the directory.
-func (b *chainBreak) isIntact() bool {
+func (b *unreadableReceiver) isIntact() bool {
 	r := &b.receiver
 	return r.Name != "" && !r.Damaged && r.Status != os400.Freed && r.Status != os400.Partial
 }
 
-// detail describes the problem with the receiver. CHGJRN JRNRCV(*ASSOC) is the
-// simulator's substitute for the interactive option 9 of WRKJRN.
-func (b *chainBreak) detail(logErr *engine.LogError) string {
+// describeProblem returns the part of AMQ7432 that says why the receiver cannot be read.
+// CHGJRN JRNRCV(*ASSOC) is the simulator's substitute for the interactive option 9 of
+// WRKJRN.
+func (b *unreadableReceiver) describeProblem(logErr *engine.LogError) string {
 	receiver := fmt.Sprintf("receiver %s in library %s ", b.name, b.library)
 	switch r := &b.receiver; {
 	case b.name == "":

@@ -192,9 +192,9 @@ func (m *Manager) suspend(ctx context.Context) error {
 		return errors.Join(err, writer.closeAfterCrash(), m.recordStop(Crashed))
 	}
 	m.engine, m.writer = nil, nil
-	due := writer.checkpointDue.Load()
+	checkpointDue := writer.checkpointDue.Load()
 	return errors.Join(writer.close(), m.updateState(func(saved *savedState) {
-		saved.Suspended, saved.ChangeDue, saved.Queues, saved.Transactions = true, due, queues, transactions
+		saved.Suspended, saved.ChangeDue, saved.Queues, saved.Transactions = true, checkpointDue, queues, transactions
 	}))
 }
 

@@ -49,14 +49,14 @@ type Manager struct {
 	// runMu is held exclusively to start or stop the queue manager, and shared by
 	// operations that need it running.
 	runMu  sync.RWMutex
-	engine *engine.Engine // nil if not in memory
+	engine *engine.Engine // nil while stopped or suspended
 	writer *journalWriter // set while engine is set
 
 	checkpointMu sync.Mutex  // held while taking a checkpoint that is due
 	fullReported atomic.Bool // CPA7090 has been sent to the operator
 
-	// applications names the applications of open units of work. saved holds a copy as of
-	// the last write.
+	// applications holds the application name of each open unit of work. updateState
+	// copies the names to sim.json.
 	applications *engine.ApplicationTable
 
 	mu    sync.Mutex
@@ -100,20 +100,21 @@ func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
 	return fn(m.engine)
 }
 
-// job returns a qualified job name, NUMBER/USER/NAME. The number argument is 0 for the
-// queue manager's own jobs and the unit of work number for applications. The job number
-// is derived from the queue manager name so that runs are reproducible.
-func (m *Manager) job(name string, number uint64) string {
+// qualifiedJobName returns a job name in the form NUMBER/USER/NAME. unitNumber is the
+// unit of work number for an application's job, and 0 for the queue manager's own jobs.
+// The job number is derived from it and the queue manager name, so that runs are
+// reproducible.
+func (m *Manager) qualifiedJobName(name string, unitNumber uint64) string {
 	jobUser := mqUser
-	if number != 0 {
+	if unitNumber != 0 {
 		jobUser = "QUSER"
 	}
 	base := uint64(crc32.ChecksumIEEE([]byte(m.Name()))) % 400_000
-	return fmt.Sprintf("%06d/%s/%s", 100_000+(base+number)%900_000, jobUser, jobName(name))
+	return fmt.Sprintf("%06d/%s/%s", 100_000+(base+unitNumber)%900_000, jobUser, sanitizeJobName(name))
 }
 
-// jobName converts an application name to a valid job name.
-func jobName(application string) string {
+// sanitizeJobName converts an application name to a valid job name.
+func sanitizeJobName(application string) string {
 	name := strings.Map(func(c rune) rune {
 		switch {
 		case c >= 'A' && c <= 'Z', c >= '0' && c <= '9', strings.ContainsRune("$#@_.", c):
@@ -213,8 +214,8 @@ func checkName(name string) error {
 		return fmt.Errorf("%w: %q", ErrName, name)
 	}
 	for _, c := range []byte(name) {
-		letter := c|0x20 >= 'a' && c|0x20 <= 'z'
-		if !letter && !strings.ContainsRune("0123456789./_%", rune(c)) {
+		isLetter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		if !isLetter && !strings.ContainsRune("0123456789./_%", rune(c)) {
 			return fmt.Errorf("%w: %q", ErrName, name)
 		}
 	}
@@ -224,7 +225,7 @@ func checkName(name string) error {
 // libraryFor returns the library name for MQMLIB(*AUTO): QM and the upper-case name,
 // truncated to 10 characters (for example QMTEST, QMSATURN.Q). If that is taken, a number
 // replaces its end; how MQ makes the name unique is not documented.
-func libraryFor(name string, taken func(string) bool) string {
+func libraryFor(name string, isTaken func(string) bool) string {
 	base := "QM" + strings.Map(func(c rune) rune {
 		if c == '/' || c == '%' {
 			return '_' // not valid in an object name
@@ -233,7 +234,7 @@ func libraryFor(name string, taken func(string) bool) string {
 	}, strings.ToUpper(name))
 	base = base[:min(len(base), maxObjectNameLength)]
 	for library, n := base, 1; ; n++ {
-		if !taken(library) {
+		if !isTaken(library) {
 			return library
 		}
 		suffix := strconv.Itoa(n)
@@ -244,10 +245,10 @@ func libraryFor(name string, taken func(string) bool) string {
 // directoryFor returns the name of the queue manager's directory. Dots become exclamation
 // marks and slashes become ampersands. The integrated file system ignores case, so names
 // can collide; a number is then appended.
-func directoryFor(name string, taken func(string) bool) string {
+func directoryFor(name string, isTaken func(string) bool) string {
 	base := strings.NewReplacer(".", "!", "/", "&").Replace(name)
 	for directory, n := base, 0; ; n++ {
-		if !taken(directory) {
+		if !isTaken(directory) {
 			return directory
 		}
 		directory = fmt.Sprintf("%s.%03d", base, n)

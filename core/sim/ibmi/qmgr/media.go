@@ -53,9 +53,9 @@ func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, selection S
 		return m.handleEvent(ctx, onSomeImages, e)
 	}
 	// This checkpoint also covers any receiver changes that the images caused.
-	changed := m.writer.checkpointDue.Swap(false)
+	wasDue := m.writer.checkpointDue.Swap(false)
 	err := m.handleEvent(ctx, onAllImages, e)
-	if err != nil && changed {
+	if err != nil && wasDue {
 		m.writer.checkpointDue.Store(true)
 	}
 	return err
@@ -101,8 +101,8 @@ type Selection struct {
 	Name string
 	// Type is *ALL, *Q, *LCLQ, *MQM, *CTLG or another value of OBJTYPE.
 	Type string
-	// Checkpoint is DSPJRNDTA(*YES): with *ALL and *ALL it takes a checkpoint
-	// and publishes the recovery points.
+	// Checkpoint is DSPJRNDTA(*YES). If Name and Type are both *ALL, RecordImages then
+	// takes a checkpoint and publishes the recovery points.
 	Checkpoint bool
 }
 
@@ -220,8 +220,8 @@ func (m *Manager) Damage(ctx context.Context, object string) error {
 }
 
 // CountNonPersistent returns the number of non-persistent messages, which [Manager.Crash]
-// would lose. Messages hidden by a unit of work are not counted. It returns 0 if the
-// queue manager is not in memory.
+// would lose. Uncommitted messages are not counted. It returns 0 if the queue manager is
+// stopped or suspended.
 func (m *Manager) CountNonPersistent() int {
 	n := 0
 	count := func(msg engine.Message) bool {
@@ -233,7 +233,7 @@ func (m *Manager) CountNonPersistent() int {
 	_ = m.withEngine("counting messages", func(e *engine.Engine) error { // a stopped queue manager has no messages
 		for _, o := range e.Objects() {
 			if o.Ref.Kind == engine.Queue {
-				_ = e.Browse(o.Ref.Name, count) // nor has a damaged or deleted queue
+				_ = e.Browse(o.Ref.Name, count) // a damaged or deleted queue counts as empty
 			}
 		}
 		return nil

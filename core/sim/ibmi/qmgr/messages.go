@@ -20,8 +20,9 @@ const (
 // msgtable.
 type messageFields map[string]string
 
-// withTime adds t, formatted both for message text and for substitution data.
-func (f messageFields) withTime(t time.Time) messageFields {
+// addTime adds t to f, formatted both for message text and for substitution data, and
+// returns f.
+func (f messageFields) addTime(t time.Time) messageFields {
 	f["stamp"] = t.Format("2006-01-02 15.04.05.000")
 	f["date"] = t.Format("20060102")
 	f["time"] = t.Format("150405") + milliseconds(t)
@@ -43,7 +44,7 @@ func newMessage(id string, values messageFields, oldFormat bool) os400.Message {
 // must not stop the queue manager.
 func (m *Manager) send(id string, values messageFields) error {
 	msg := newMessage(id, values, m.spec.OldMessages)
-	msg.Job = m.job(checkpointProgram, 0)
+	msg.Job = m.qualifiedJobName(checkpointProgram, 0)
 	_, err := m.sys.Send(m.MessageQueue(), msg)
 	var escape *os400.Error
 	if errors.As(err, &escape) && escape.ID == "CPF9801" {

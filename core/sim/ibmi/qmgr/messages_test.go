@@ -65,7 +65,7 @@ func TestMessagePlaceholdersFilled(t *testing.T) {
 	for _, name := range []string{"receiver", "library", "object", "type", "detail", "purpose"} {
 		f[name] = strings.ToUpper(name)
 	}
-	f = f.withTime(sampleTime(0))
+	f = f.addTime(sampleTime(0))
 	for _, id := range []string{"AMQ7432", "AMQ7460", "AMQ7461", "AMQ7462", "AMQ7472"} {
 		for _, old := range []bool{false, true} {
 			m := newMessage(id, f, old)

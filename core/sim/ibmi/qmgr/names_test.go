@@ -71,11 +71,11 @@ func TestJobNames(t *testing.T) {
 	for application, want := range map[string]string{
 		"payroll run": "PAYROLL_RU", "": "QMQJOB", "1.x": "X", "ORDERS": "ORDERS",
 	} {
-		if got := m.job(application, 7); !strings.HasSuffix(got, "/QUSER/"+want) || got[6] != '/' {
+		if got := m.qualifiedJobName(application, 7); !strings.HasSuffix(got, "/QUSER/"+want) || got[6] != '/' {
 			t.Errorf("job of %q: %s", application, got)
 		}
 	}
-	if got := m.job(checkpointProgram, 0); !strings.HasSuffix(got, "/QMQM/AMQALMPX") || got != m.job(checkpointProgram, 0) {
+	if got := m.qualifiedJobName(checkpointProgram, 0); !strings.HasSuffix(got, "/QMQM/AMQALMPX") || got != m.qualifiedJobName(checkpointProgram, 0) {
 		t.Errorf("job of the queue manager: %s", got)
 	}
 }

@@ -103,7 +103,7 @@ func (m *Manager) publish(e *engine.Engine) error {
 
 // fields returns the substitution values for AMQ7460 and AMQ7462.
 func (p Point) fields() messageFields {
-	return messageFields{"receiver": p.Receiver, "library": p.Library}.withTime(p.Time)
+	return messageFields{"receiver": p.Receiver, "library": p.Library}.addTime(p.Time)
 }
 
 // receiverStarts returns the start positions of the current receivers and of those

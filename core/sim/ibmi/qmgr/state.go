@@ -30,10 +30,11 @@ type savedState struct {
 	Suspended bool
 	Started   time.Time // time of the last start
 	Points    Points
-	// ChangeDue is set if the checkpoint for an automatic receiver change is pending.
+	// ChangeDue is set if the checkpoint that follows an automatic receiver change has
+	// not been taken yet.
 	ChangeDue bool `json:",omitempty"`
-	// Receivers lists the receivers from the older recovery point on, so that a deleted
-	// one can still be named.
+	// Receivers lists the receivers that recovery needed when the recovery points were
+	// last published, so that AMQ7432 can name one even after it was deleted.
 	Receivers []receiverStart
 	// Applications names the applications of open units of work.
 	Applications map[uint64]string

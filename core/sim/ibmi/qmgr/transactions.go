@@ -49,7 +49,7 @@ func (m *Manager) currentTransactions() []Transaction {
 	var all []Transaction
 	for _, u := range units {
 		t := Transaction{
-			Number: u.ID, State: stateActive, Application: names[u.ID], Job: m.job(names[u.ID], u.ID),
+			Number: u.ID, State: stateActive, Application: names[u.ID], Job: m.qualifiedJobName(names[u.ID], u.ID),
 			Changes: u.Changes, XID: u.XID,
 		}
 		if u.Prepared {
@@ -82,8 +82,8 @@ func (m *Manager) Resolve(ctx context.Context, number uint64, commit bool) error
 	return u.Backout(ctx)
 }
 
-// Unit is an application's unit of work. It is valid while the queue manager is in
-// memory; after Resume, get it again with [Manager.Unit].
+// Unit is an application's unit of work. It becomes invalid when the queue manager stops
+// or is suspended; after Resume, get it again with [Manager.Unit].
 type Unit struct {
 	manager *Manager
 	unit    *engine.Unit
@@ -146,6 +146,7 @@ func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 		if err := u.unit.Prepare(ctx, xid); err != nil {
 			return err
 		}
+		// Writing sim.json, even with an empty update, saves the application names.
 		return u.manager.updateState(func(*savedState) {})
 	})
 }
@@ -169,6 +170,7 @@ func (u *Unit) Backout(ctx context.Context) error {
 	return u.end(ctx, "backing out", func() error { return u.unit.Backout(ctx) })
 }
 
+// end runs fn, a commit or backout, and then forgets the unit's application name.
 func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	return u.manager.write(ctx, op, func(*engine.Engine) error {
 		if err := fn(); err != nil {
