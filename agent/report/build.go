@@ -81,8 +81,8 @@ func changeSummary(rec record.Record) cell {
 }
 
 // applyEffect describes the effect of an apply. done is the number of completed actions
-// other than alerts. A failed action is assumed to have changed nothing; one with an
-// unknown outcome may have.
+// other than alerts. A failed action is assumed to have changed nothing, but one with an
+// unknown outcome may have changed a system.
 func applyEffect(states map[plugins.State]int, done int) string {
 	unresolved := states[plugins.Unknown] + states[plugins.Pending] + states[plugins.Retry]
 	switch {
@@ -145,7 +145,7 @@ func highlights(rec record.Record) [][]cell {
 		switch n := countCustomActions(target); {
 		case n > 0:
 			add(toneWarning, target, fmt.Sprintf("%s planned: the deletion guard does not check custom actions.", humanize.Count(n, "custom action")))
-		case slices.Contains(target.Allow, string(plugins.KindCustom)): // a later planning round may add one
+		case slices.Contains(target.Allow, string(plugins.KindCustom)): // a plugin can plan again during an apply, and may then add one
 			add(toneWarning, target, fmt.Sprintf("the task allows plugin %s to run custom actions: the deletion guard does not check custom actions.", target.Plugin))
 		}
 	}

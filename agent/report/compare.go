@@ -35,6 +35,7 @@ func comparisonTable(g summary.Group, plans []record.Target) table {
 		t.flexible = append(t.flexible, i+1)
 	}
 	t.rows = append(t.rows, metricRows(plans, noneManagesLog(g.Plans))...)
+	// The outlooks of an empty target supply only the names of the kinds of recovery.
 	for i, kind := range outlooks(record.Target{}) {
 		if noneManagesLog(g.Plans) {
 			break

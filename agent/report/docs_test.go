@@ -29,7 +29,9 @@ var (
 	fieldLine   = regexp.MustCompile("^\\| `([a-z0-9_]+)` \\|")
 )
 
-// documentedFields returns the fields that the documentation lists for each JSON path.
+// documentedFields returns the fields that docs/report.md lists for each JSON path. A
+// level 3 heading names one or more paths in backquotes, and each table row below it
+// starts with a field name.
 func documentedFields(text string) map[string][]string {
 	result := map[string][]string{}
 	var jsonPaths []string

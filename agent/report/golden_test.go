@@ -15,8 +15,8 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files")
 
-// goldenRecords maps the name of each golden file to its record.
-// goldenRecords maps the name of each golden file to its record.
+// goldenRecords maps the name of each golden file in testdata to the function that builds
+// its record.
 var goldenRecords = map[string]func() record.Record{
 	"figure1":      fixture.Figure1,
 	"sidebyside":   fixture.ThreePolicies,

@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// addReclaim shows the options for freeing the requested space, ordered by their impact
-// on recovery.
+// addReclaim adds the section that answers a request to free a given amount of space. It
+// lists steps that retain less and less of the log, ordered by their impact on recovery.
 func addReclaim(d *document, target record.Target) {
 	reclaim := target.Reclaim
 	if reclaim == nil {
@@ -30,7 +30,9 @@ func addReclaim(d *document, target record.Target) {
 		"current policy. Each step includes the steps before it."))
 }
 
-// reclaimSummary states which step, if any, frees enough space.
+// reclaimSummary states which step, if any, frees enough space. A step's Enough is the
+// number of its segments that must be deleted to reach the requested amount, or 0 if the
+// step does not reach it.
 func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 	if reclaim.Blocked != "" {
 		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, "deletion blocked: "))

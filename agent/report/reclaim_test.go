@@ -8,6 +8,9 @@ import (
 )
 
 func TestReclaimSummary(t *testing.T) {
+	// enough is how many of the step's segments must be deleted to free the requested
+	// space, or 0 if the step does not free enough. cost is its impact on recovery, as
+	// stored in the record.
 	step := func(cost string, segments, enough int) record.ReclaimStep {
 		return record.ReclaimStep{Cost: cost, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: enough, Bytes: 1 << 20, TotalBytes: 2 << 20}
 	}

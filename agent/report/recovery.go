@@ -83,8 +83,9 @@ const (
 		"queue manager: the queue manager object and queues with uncommitted persistent work."
 )
 
-// outlook holds the readiness that the policy guarantees for one kind of recovery, and
-// the readiness that is expected after the plan.
+// outlook holds, for one kind of recovery, the readiness that the policy guarantees and
+// the readiness that is expected after the plan. Readiness says whether the recovery can
+// start at once, needs a restore first, or is impossible.
 type outlook struct {
 	name        string
 	guaranteed  string

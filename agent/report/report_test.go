@@ -70,8 +70,9 @@ func TestBannerUsesActionOutcomes(t *testing.T) {
 	}
 }
 
-// Only completed actions count as changes; those with an unknown outcome are possible
-// changes.
+// The banner, the first line of a report, counts only completed actions as changes, and
+// those with an unknown outcome as possible changes. Each case gives the kind of the
+// first action and the outcomes of both.
 func TestBannerAfterFailures(t *testing.T) {
 	for _, test := range []struct{ kind, first, second, want string }{
 		{"delete", "failed", "failed", "APPLY: no known changes: all attempted changes failed. Of 2 actions: 0 done, 2 failed."},
@@ -101,8 +102,9 @@ func TestCustomActionWarning(t *testing.T) {
 	}
 }
 
-// The warning appears even if no custom action is planned yet, since a later round may
-// plan one.
+// A custom action is one that the plugin performs itself, so mqhk cannot check it. The
+// warning appears as soon as the task allows such actions, because the plugin may plan
+// one later in the run.
 func TestCustomActionAllowedWarning(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Allow = []string{"command:BACKUP CFSTRUCT", "delete", "custom"}
@@ -119,6 +121,8 @@ func TestCustomActionAllowedWarning(t *testing.T) {
 	}
 }
 
+// Plans of different policies for one target are alternatives, so their totals must not
+// be added up. Totals of different targets are.
 func TestNoTotalsForAlternatives(t *testing.T) {
 	if !strings.Contains(render(t, fixture.NewRecord(append(fixture.ThreePolicies().Targets, fixture.Figure1().Targets...)...), Options{}), "No totals:") {
 		t.Error("alternative plans were summed")

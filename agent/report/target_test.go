@@ -13,7 +13,7 @@ import (
 const longDir = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHARS/active"
 
 // extentPlan returns a plan for ten 4 KiB extents: two to delete, four to archive and
-// delete, and four to keep.
+// delete, and four to keep. All its actions have the given outcome.
 func extentPlan(outcome string) record.Target {
 	t := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "fast-startup", Task: "extents", Plugin: "archive", Strategy: "fast-startup"}
 	t.Recovery.Guarantee = record.Guarantee{Restart: "at once", MediaRecovery: "restore first", StartUpDamage: "restore first"}
@@ -96,8 +96,8 @@ func TestUnsentCommandsHidden(t *testing.T) {
 	}
 }
 
-// If a run deleted segments before its last plan, the totals say that they cover only
-// that plan.
+// A run can plan more than once. If it deleted more segments (7) than its last plan lists
+// (6), the report says that the totals cover only that plan.
 func TestReplanNote(t *testing.T) {
 	for deleted, want := range map[int]bool{6: false, 7: true} {
 		target := extentPlan("done")
@@ -110,8 +110,8 @@ func TestReplanNote(t *testing.T) {
 	}
 }
 
-// Without a store, segments to be archived and all newer ones remain. Every affected
-// section must say so.
+// If no store is available, the segments that must be archived first cannot be deleted,
+// and neither can any newer ones. Every affected section of the report must say so.
 func TestNoStore(t *testing.T) {
 	for name, change := range map[string]func(*record.Target){
 		"extents":   func(*record.Target) {},
@@ -162,8 +162,9 @@ func queuePlan(policy string) record.Target {
 	}
 }
 
-// If a task does not manage a log, its report has no log sections. Unknown finding codes
-// are listed once per plan.
+// If a task does not manage a log, its report has no log sections. Finding codes that are
+// not in mqhk's catalogue are listed once per plan, with a pointer to the plugin's
+// documentation.
 func TestPlanWithoutLog(t *testing.T) {
 	failed := queuePlan("third")
 	failed.NoLog, failed.Error, failed.Failure, failed.Findings = false, "plugin dlq: it is not locked", "plugin", nil

@@ -40,10 +40,11 @@ func totalsTable(t record.Totals, noun string, noStore bool) table {
 	return table{rows: rows}
 }
 
-// addReplanNote points out that the totals cover only the last plan if the run deleted
-// segments and then planned again after recording media images. Without the note, the
-// totals would seem to contradict the verification section (Target.ReadBack), which counts
-// all deletions of the run.
+// addReplanNote adds a paragraph saying that the totals cover only the last plan, if the
+// run deleted more segments than that plan lists. This happens when a run deletes
+// segments, records media images and then plans again. The totals would otherwise seem to
+// contradict the verification section (Target.ReadBack), which counts all deletions of
+// the run.
 func addReplanNote(d *document, targets []record.Target) {
 	if slices.ContainsFunc(targets, func(t record.Target) bool { return t.ReadBack != nil && t.ReadBack.Deleted > t.Totals.Delete }) {
 		d.addParagraph(plain("These totals cover only the last plan of this run. Earlier deletions are counted in the verification section."))
@@ -64,7 +65,7 @@ func addGrandTotals(d *document, rec record.Record, groups []summary.Group) {
 		}
 	}
 	addReplanNote(d, rec.Targets)
-	d.addTable(totalsTable(rec.Totals, commonNoun(rec.Targets), false))
+	d.addTable(totalsTable(rec.Totals, commonNoun(rec.Targets), false /* noStore */))
 }
 
 // commonNoun returns the term for a log segment that all targets share, or "segment".
