@@ -38,7 +38,7 @@ type attachRequest struct {
 	reset bool
 }
 
-// receiverStart holds the arguments of a call to Log.RecordStart.
+// receiverStart holds the arguments of a call to Log.Begun.
 type receiverStart struct {
 	segment wal.Segment
 	records uint64

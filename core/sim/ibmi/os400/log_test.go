@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// crashBeforeRecordStart kills the writer after it has written to the next receiver but
-// before it reports this with Log.RecordStart, then reopens the system.
-func crashBeforeRecordStart(fx *fixture) {
+// crashBeforeBegun kills the writer after it has written to the next receiver but
+// before it reports this with Log.Begun, then reopens the system.
+func crashBeforeBegun(fx *fixture) {
 	fx.t.Helper()
 	w := fx.writer
 	layout, err := w.log.Next(fx.t.Context())
@@ -42,7 +42,7 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
 			fx.writeReceivers(1)
-			crashBeforeRecordStart(fx)
+			crashBeforeBegun(fx)
 			c.afterCrash(fx)
 			fx.startWriter()
 			fx.must(fx.writer.put("on"))

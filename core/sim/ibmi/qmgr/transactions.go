@@ -181,7 +181,7 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	})
 }
 
-// Force makes earlier calls of [Unit.CommitAsync] durable.
+// Force makes earlier calls of [Unit.CommitLater] durable.
 func (m *Manager) Force(ctx context.Context) error {
 	return m.withEngine("forcing the journal", func(e *engine.Engine) error { return m.toEscape(e.Force(ctx, 0)) })
 }
