@@ -54,7 +54,7 @@ func (b *block) argument(name string, want valueKind) (value, bool) {
 	if !ok {
 		return value{}, false
 	}
-	v := evaluator{source: b.source, hint: hintFor(name, want), ds: b.ds}.value(attribute.Expr)
+	v := evaluator{source: b.source, hint: hintFor(name, want), ds: b.ds}.readValue(attribute.Expr)
 	if v.kind != invalidValue && v.kind != want {
 		b.ds.add(v.at, "wrong type", "%s must be a %s, not a %s", name, want, v.kind)
 	}
@@ -87,7 +87,7 @@ func (b *block) hasKind(name string, kind valueKind) bool {
 		return false
 	}
 	var ignored Diagnostics
-	return evaluator{source: b.source, ds: &ignored}.value(attribute.Expr).kind == kind
+	return evaluator{source: b.source, ds: &ignored}.readValue(attribute.Expr).kind == kind
 }
 
 // require reports an error if the argument is absent.
@@ -167,7 +167,7 @@ func (b *block) duration(name string, fallback, low, high time.Duration) time.Du
 	if !b.has(name) {
 		return fallback
 	}
-	v := evaluator{source: b.source, hint: durationHint, ds: b.ds}.value(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, hint: durationHint, ds: b.ds}.readValue(b.body.Attributes[name].Expr)
 	d, problem, detail := v.asDuration()
 	if problem != "" {
 		b.ds.add(v.at, problem, "%s", detail)
@@ -187,7 +187,7 @@ func (b *block) size(name string, low, high int64) int64 {
 	if !b.has(name) {
 		return 0
 	}
-	v := evaluator{source: b.source, hint: sizeHint, ds: b.ds}.value(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, hint: sizeHint, ds: b.ds}.readValue(b.body.Attributes[name].Expr)
 	n, problem, detail := v.asSize()
 	switch {
 	case problem != "":

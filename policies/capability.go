@@ -19,8 +19,9 @@ const (
 	AllowAlert        = "alert"
 	AllowCustom       = "custom"
 
-	// On z/OS, "delete" and "archive" only let a plugin report statements. These
-	// also let mqhk run them. No plugin has them by default.
+	// On z/OS, "delete" and "archive" only let a plugin report the statements that would
+	// delete or migrate archive logs. These two also let mqhk run the statements. No
+	// plugin has them by default.
 	AllowDeleteArchiveLogs  = "delete-archive-logs"
 	AllowMigrateArchiveLogs = "migrate-archive-logs"
 )
@@ -42,8 +43,9 @@ func (c Capability) String() string {
 	return c.Kind + ":" + string(c.Verb)
 }
 
-// ParseCapability parses a capability in policy syntax. It rejects commands that release
-// log segments or are reserved for operators, however they are spelled.
+// ParseCapability parses a capability in policy syntax. It rejects commands that delete
+// or free log segments, such as DLTJRNRCV, and commands reserved for operators, however
+// they are spelled.
 func ParseCapability(text string) (Capability, error) {
 	kind, name, hasName := strings.Cut(text, ":")
 	switch {

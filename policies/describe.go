@@ -82,7 +82,8 @@ func (d describer) zosArchiveLogs() string {
 	return text
 }
 
-// describer writes the sentences about one task.
+// describer builds the English description of one task. Most of its methods return the
+// sentences on one topic, or "" if the topic does not apply.
 type describer struct {
 	Task
 	// the platform's term for a segment

@@ -80,8 +80,8 @@ func (ds *Diagnostics) warn(at Position, summary, format string, args ...any) {
 	*ds = append(*ds, newDiagnostic(at, true, summary, fmt.Sprintf(format, args...)))
 }
 
-func newDiagnostic(at Position, warning bool, summary, detail string) Diagnostic {
-	d := Diagnostic{Warning: warning, File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
+func newDiagnostic(at Position, isWarning bool, summary, detail string) Diagnostic {
+	d := Diagnostic{Warning: isWarning, File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
 	d.Source, d.before, d.marked = at.line()
 	return d
 }

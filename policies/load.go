@@ -101,19 +101,19 @@ func Fingerprint(paths ...string) string {
 func readAll(checks Checks, paths []string) *reader {
 	var ds Diagnostics
 	r := &reader{checks: checks, ds: &ds, config: &Configuration{checks: checks}}
-	complete := true
+	allFilesRead := true
 	for _, name := range r.listFiles(paths) {
 		s, problem := readSource(name)
 		if problem != nil {
 			ds = append(ds, *problem)
-			complete = false
+			allFilesRead = false
 			continue
 		}
-		complete = r.readFile(s) && complete
+		allFilesRead = r.readFile(s) && allFilesRead
 	}
 	r.checkDuplicates()
 	r.config.sort()
-	if complete { // an unreadable file may define the names that seem to be missing
+	if allFilesRead { // an unreadable file may define the names that seem to be missing
 		r.checkStores()
 		r.checkMembers()
 		r.warnUnknownTargets()

@@ -74,7 +74,7 @@ func parseLock(s *source) (Lock, error) {
 	l := Lock{File: s.name, text: s.text}
 	top := &block{kind: "a lock file", body: body, source: s, ds: &ds}
 	for _, raw := range top.blocks("plugin") {
-		p, ok := readLocked(s, raw, &ds)
+		p, ok := readLockedPlugin(s, raw, &ds)
 		if !ok {
 			continue
 		}
@@ -108,8 +108,8 @@ func (l Lock) Names() []string {
 // Platforms returns the sorted platforms for which the plugin is locked.
 func (p LockedPlugin) Platforms() []string { return slices.Sorted(maps.Keys(p.SHA256)) }
 
-// readLocked reads a plugin block. It returns false if the name cannot be read.
-func readLocked(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin, bool) {
+// readLockedPlugin reads a plugin block. It returns false if the name cannot be read.
+func readLockedPlugin(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin, bool) {
 	b := openBlock(s, raw, ds, "name")
 	if b == nil {
 		return LockedPlugin{}, false

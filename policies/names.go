@@ -39,8 +39,8 @@ func checkName(name string) string {
 	return ""
 }
 
-// checkManager returns why a queue manager name is invalid, or "".
-func checkManager(name string, platform mq.Platform) string {
+// checkManagerName returns why a queue manager name is invalid, or "".
+func checkManagerName(name string, platform mq.Platform) string {
 	switch {
 	case platform == mq.ZOS && !zosName.MatchString(name):
 		return fmt.Sprintf("%q: on z/OS a queue manager name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", name)

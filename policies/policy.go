@@ -122,5 +122,5 @@ type Schedule struct {
 // DefaultTimeout limits scheduled and manual runs if the policy sets no timeout.
 const DefaultTimeout = 2 * time.Hour
 
-// defaultCatchUp is how late a missed run may still start.
-const defaultCatchUp = 6 * time.Hour
+// defaultCatchUpWithin is how late a missed run may still start.
+const defaultCatchUpWithin = 6 * time.Hour

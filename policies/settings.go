@@ -26,8 +26,9 @@ type setting struct {
 	value   value
 }
 
-// settings collects all arguments that have not been read yet. They may contain secrets.
-func (b *block) settings(blockType string) Settings {
+// remainingSettings reads all arguments of the block that have not been read yet, and
+// marks them as known. They may contain secrets.
+func (b *block) remainingSettings(blockType string) Settings {
 	s := Settings{blockType: blockType, at: b.at, dir: b.source.dir()}
 	// Only the schema knows the expected type.
 	const hint = "write a string in quotes, or a number in digits"
@@ -40,7 +41,7 @@ func (b *block) settings(blockType string) Settings {
 		s.arguments = append(s.arguments, setting{
 			name:    name,
 			namePos: b.source.pos(attribute.NameRange),
-			value:   eval.value(attribute.Expr),
+			value:   eval.readValue(attribute.Expr),
 		})
 	}
 	for _, argument := range s.arguments {
@@ -118,7 +119,7 @@ func ReadSettings(name string) (Settings, error) {
 	}
 	b := &block{kind: "a settings file", body: body, source: s, ds: &ds}
 	b.at = Position{File: s.name, Line: 1, Column: 1, source: s}
-	settings := b.settings("config")
+	settings := b.remainingSettings("config")
 	b.finish()
 	return settings, ds.err()
 }

@@ -36,7 +36,7 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 	t.Name = b.labels[0]
 	b.require("platform", `write platform = "ibmi", "multiplatforms" or "zos"`)
 	t.Platform = mq.Platform(b.enum("platform", platformNames...))
-	if problem := checkManager(t.Name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || t.Name == "") {
+	if problem := checkManagerName(t.Name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || t.Name == "") {
 		r.ds.add(t.At, "invalid queue manager name", "%s", problem)
 	}
 	t.Library = b.text("library")
@@ -84,7 +84,7 @@ func (r *reader) readGroup(raw *hclsyntax.Block) {
 func (r *reader) readMembers(b *block) []string {
 	var members []string
 	for _, v := range b.list("members") {
-		switch problem := checkManager(v.text, mq.ZOS); {
+		switch problem := checkManagerName(v.text, mq.ZOS); {
 		case v.kind != stringValue:
 			continue
 		case problem != "":
@@ -120,7 +120,7 @@ func (r *reader) readConnection(b *block) *Connection {
 	if c == nil {
 		return nil
 	}
-	connection := &Connection{Kind: c.labels[0], Settings: c.settings("connection"), At: c.labelPos(raw, 0)}
+	connection := &Connection{Kind: c.labels[0], Settings: c.remainingSettings("connection"), At: c.labelPos(raw, 0)}
 	c.finish()
 	if problem := checkName(connection.Kind); problem != "" {
 		r.ds.add(connection.At, "invalid name", "%s", problem)
@@ -169,12 +169,12 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 	}
 	b.require("kind", `write kind = "directory", "savf", "external" or "command"`)
 	s.Kind = b.enum("kind", storeKinds...)
-	s.Path = r.storePath(b, s.Kind)
+	s.Path = r.readStorePath(b, s.Kind)
 	s.SameFilesystem = b.flag("same_filesystem")
 	if r.checks.Stores == nil {
 		r.checkTypos(b)
 	}
-	s.Settings = b.settings("store")
+	s.Settings = b.remainingSettings("store")
 	b.finish()
 	valid := r.checkSettings(s.Settings, s.Kind, b.pos("kind"), "store", r.checks.Stores)
 	if valid && s.Path != "" && r.checks.Store != nil {
@@ -192,8 +192,8 @@ var pathHints = map[string]string{
 	"command":   "specify the directory for the manifests",
 }
 
-// storePath reads a store's path and resolves it against the file's directory.
-func (r *reader) storePath(b *block, kind string) string {
+// readStorePath reads a store's path and resolves it against the file's directory.
+func (r *reader) readStorePath(b *block, kind string) string {
 	path := b.text("path")
 	hint, required := pathHints[kind]
 	if !b.has("kind") {
@@ -214,8 +214,8 @@ func (r *reader) storePath(b *block, kind string) string {
 	return path
 }
 
-// checkTypos reports near misses of the common store arguments, which would otherwise be
-// accepted as settings when there is no schema.
+// checkTypos reports arguments that look like misspellings of the arguments common to all
+// stores. Without a schema, they would be accepted as kind-specific settings.
 func (r *reader) checkTypos(b *block) {
 	known := slices.Clone(b.knownArgs)
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
@@ -287,7 +287,7 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 		return
 	}
 	r.config.Plugins = PluginSettings{
-		Directory:  r.pluginDirectory(b),
+		Directory:  r.readPluginDirectory(b),
 		StartLimit: b.duration("start_limit", 0, time.Second, maxStartLimit),
 		CallLimit:  b.duration("call_limit", 0, time.Second, maxCallLimit),
 		StopLimit:  b.duration("stop_limit", 0, 100*time.Millisecond, maxStopLimit),
@@ -301,10 +301,10 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 	b.finish()
 }
 
-// pluginDirectory reads the directory of third-party plugins. A relative path is resolved
-// against the file's directory, never the working directory; otherwise whoever chooses
-// the working directory could choose the plugins.
-func (r *reader) pluginDirectory(b *block) string {
+// readPluginDirectory reads the directory of third-party plugins. A relative path is
+// resolved against the file's directory, never the working directory; otherwise whoever
+// chooses the working directory could choose the plugins.
+func (r *reader) readPluginDirectory(b *block) string {
 	path := b.text("directory")
 	switch {
 	case !b.hasKind("directory", stringValue):

@@ -101,7 +101,7 @@ func (r *reader) readTaskBlocks(b *block, t *Task) {
 	t.Config = Settings{at: b.at, blockType: "config"}
 	if raw := b.single("config"); raw != nil {
 		if c := openBlock(r.source, raw, r.ds); c != nil {
-			t.Config = c.settings("config")
+			t.Config = c.remainingSettings("config")
 			c.finish()
 		}
 	}
@@ -194,7 +194,7 @@ func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
 		Timeout:  b.duration("timeout", DefaultTimeout, time.Minute, 7*day),
 		At:       b.at,
 	}
-	s.CatchUpWithin = b.duration("catch_up_within", defaultCatchUp, time.Minute, 7*day)
+	s.CatchUpWithin = b.duration("catch_up_within", defaultCatchUpWithin, time.Minute, 7*day)
 	if s.CatchUp == Skip {
 		if b.has("catch_up_within") {
 			r.ds.add(b.pos("catch_up_within"), "argument has no effect", `with catch_up = "skip" missed runs are never started`)

@@ -44,20 +44,21 @@ type evaluator struct {
 	ds           *Diagnostics
 }
 
-// value reads one expression. On failure it reports an error and returns an invalidValue.
-func (e evaluator) value(expr hclsyntax.Expression) value {
+// readValue reads one expression. On failure it reports an error and returns an
+// invalidValue.
+func (e evaluator) readValue(expr hclsyntax.Expression) value {
 	at := e.source.pos(expr.Range())
 	switch expr := expr.(type) {
 	case *hclsyntax.LiteralValueExpr:
-		return e.literal(at, expr.Val)
+		return e.readLiteral(at, expr.Val)
 	case *hclsyntax.TemplateExpr:
-		return e.string(at, expr)
+		return e.readString(at, expr)
 	case *hclsyntax.TupleConsExpr:
-		return e.tuple(at, expr)
+		return e.readList(at, expr)
 	case *hclsyntax.FunctionCallExpr:
-		return e.call(at, expr)
+		return e.readSecretCall(at, expr)
 	case *hclsyntax.UnaryOpExpr:
-		if inner := e.negative(expr); inner != nil {
+		if inner := e.negatedNumber(expr); inner != nil {
 			return value{at: at, kind: numberValue, number: -*inner}
 		}
 		return e.reportInvalid(at, "not a plain value", "operators are not supported")
@@ -88,7 +89,7 @@ func (e evaluator) reportInvalid(at Position, summary, format string, args ...an
 	return value{at: at}
 }
 
-func (e evaluator) literal(at Position, v cty.Value) value {
+func (e evaluator) readLiteral(at Position, v cty.Value) value {
 	switch {
 	case !v.IsKnown(): // cty panics when asked for such a value
 		return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
@@ -108,9 +109,9 @@ func (e evaluator) literal(at Position, v cty.Value) value {
 	return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
 }
 
-// string joins the parts of a quoted string or a heredoc; the parser splits
-// it at every escape.
-func (e evaluator) string(at Position, expr *hclsyntax.TemplateExpr) value {
+// readString joins the parts of a quoted string or a heredoc; the parser splits it at
+// every escape.
+func (e evaluator) readString(at Position, expr *hclsyntax.TemplateExpr) value {
 	joined := ""
 	for _, part := range expr.Parts {
 		literal, ok := part.(*hclsyntax.LiteralValueExpr)
@@ -123,10 +124,10 @@ func (e evaluator) string(at Position, expr *hclsyntax.TemplateExpr) value {
 	return value{at: at, kind: stringValue, text: joined}
 }
 
-func (e evaluator) tuple(at Position, expr *hclsyntax.TupleConsExpr) value {
+func (e evaluator) readList(at Position, expr *hclsyntax.TupleConsExpr) value {
 	v := value{at: at, kind: listValue}
 	for _, element := range expr.Exprs {
-		item := e.value(element)
+		item := e.readValue(element)
 		if item.kind != invalidValue && item.kind != stringValue {
 			item = e.reportInvalid(item.at, "wrong type", "a list element must be a string, not a %s", item.kind)
 		}
@@ -138,9 +139,9 @@ func (e evaluator) tuple(at Position, expr *hclsyntax.TupleConsExpr) value {
 	return v
 }
 
-// negative returns the number after a minus sign, or nil. Negative numbers are parsed so
-// that the range check can reject them with a clear message.
-func (e evaluator) negative(expr *hclsyntax.UnaryOpExpr) *int64 {
+// negatedNumber returns the number after a minus sign, or nil. Negative numbers are
+// parsed so that the range check can reject them with a clear message.
+func (e evaluator) negatedNumber(expr *hclsyntax.UnaryOpExpr) *int64 {
 	literal, ok := expr.Val.(*hclsyntax.LiteralValueExpr)
 	if !ok || expr.Op != hclsyntax.OpNegate || !literal.Val.IsKnown() || literal.Val.IsNull() || literal.Val.Type() != cty.Number {
 		return nil
@@ -152,8 +153,8 @@ func (e evaluator) negative(expr *hclsyntax.UnaryOpExpr) *int64 {
 	return &n
 }
 
-// call reads env("NAME") or file("path").
-func (e evaluator) call(at Position, expr *hclsyntax.FunctionCallExpr) value {
+// readSecretCall reads env("NAME") or file("path").
+func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr) value {
 	switch {
 	case expr.Name != "env" && expr.Name != "file":
 		return e.reportInvalid(e.source.pos(expr.NameRange), fmt.Sprintf("unknown function %q", expr.Name),
@@ -166,7 +167,7 @@ func (e evaluator) call(at Position, expr *hclsyntax.FunctionCallExpr) value {
 	}
 	noSecrets := e
 	noSecrets.allowSecrets = false
-	argument := noSecrets.value(expr.Args[0])
+	argument := noSecrets.readValue(expr.Args[0])
 	switch {
 	case argument.kind == invalidValue:
 		return argument
