@@ -25,8 +25,9 @@ const (
 // queue manager with deep queues is slow to save.
 const extraShutdownGrace = 15 * time.Second
 
-// demoSize holds the walkthrough's workload profile, the queue of that profile to
-// damage, the receiver threshold and the extent size. Tests reduce it.
+// demoSize holds the settings that determine how much work the walkthrough does: the
+// workload profile, the queue of that profile to damage, the journal receiver threshold,
+// and the extent size in pages. [UseSmallWorkload] reduces them for tests.
 var demoSize = struct{ profile, queue, threshold, pages string }{"deep", "ARCHIVE", "1MiB", "256"}
 
 // options holds the flags of mqhk demo.

@@ -16,7 +16,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// Lost, added, changed and reordered messages are detected, as are changed units of work.
+// differences must detect each kind of change between two snapshots of a queue manager: a
+// lost, added, changed or reordered message, a missing queue, and a change to the open or
+// in-doubt units of work. Each kind is tried on 12 random snapshots.
 func TestDifferences(t *testing.T) {
 	random := testrun.Rand(0)
 	for _, change := range slices.Repeat([]string{"lost", "added", "body", "time", "order", "queue", "open", "doubt"}, 12) {
@@ -32,28 +34,28 @@ func TestDifferences(t *testing.T) {
 		if found := differences(snap, cloneSnapshot(snap)); len(found) > 0 {
 			t.Fatalf("identical snapshots differ: %v", found)
 		}
-		other := cloneSnapshot(snap)
-		a := other.queues["A"]
-		i := random.IntN(len(a) - 1)
+		changed := cloneSnapshot(snap)
+		queueA := changed.queues["A"]
+		i := random.IntN(len(queueA) - 1)
 		switch change {
 		case "lost":
-			other.queues["A"] = append(a[:i:i], a[i+1:]...)
+			changed.queues["A"] = append(queueA[:i:i], queueA[i+1:]...)
 		case "added":
-			other.queues["A"] = append(a, message{sequence: 99})
+			changed.queues["A"] = append(queueA, message{sequence: 99})
 		case "body":
-			a[i].body[31] ^= 1
+			queueA[i].body[31] ^= 1
 		case "time":
-			a[i].put = a[i].put.Add(time.Nanosecond)
+			queueA[i].put = queueA[i].put.Add(time.Nanosecond)
 		case "order":
-			a[i], a[i+1] = a[i+1], a[i]
+			queueA[i], queueA[i+1] = queueA[i+1], queueA[i]
 		case "queue":
-			delete(other.queues, "B")
+			delete(changed.queues, "B")
 		case "open":
-			other.open = []string{"8"}
+			changed.open = []string{"8"}
 		case "doubt":
-			other.inDoubt = nil
+			changed.inDoubt = nil
 		}
-		if found := differences(snap, other); len(found) == 0 {
+		if found := differences(snap, changed); len(found) == 0 {
 			t.Fatalf("change %q is not detected", change)
 		}
 	}
@@ -67,7 +69,8 @@ func cloneSnapshot(snap snapshot) snapshot {
 	return c
 }
 
-// Only a new, empty or demo directory is used; any other is left unchanged.
+// The demo uses only a directory that is new, is empty or holds an earlier demo, which it
+// recognizes by a marker file. It refuses any other directory and leaves it unchanged.
 func TestAcquireDirectory(t *testing.T) {
 	markerJSON := func(state string) string {
 		content, err := json.Marshal(marker{Schema: demoSchema, State: state, Seed: 3, Nights: 2})
@@ -77,10 +80,12 @@ func TestAcquireDirectory(t *testing.T) {
 		return string(content)
 	}
 	for _, test := range []struct {
-		name     string
-		files    map[string]string // nil if the directory does not exist
+		name  string
+		files map[string]string // nil if the directory does not exist
+		// expected in the description of the earlier demo; empty if there is none
 		replaced string
-		status   int
+		// the expected exit status
+		status int
 	}{
 		{"new", nil, "", 0},
 		{"empty", map[string]string{}, "", 0},
@@ -124,11 +129,11 @@ func TestAcquireDirectory(t *testing.T) {
 				t.Errorf("acquiring a locked directory: %v", err)
 			}
 			workDir.release()
-			again, _, err := acquireDirectory(options{dir: dir})
+			reacquired, _, err := acquireDirectory(options{dir: dir})
 			if err != nil {
 				t.Fatal(err)
 			}
-			again.release()
+			reacquired.release()
 		})
 	}
 }
@@ -156,6 +161,8 @@ func TestThousandsSeparators(t *testing.T) {
 	}
 }
 
+// Output of up to seven lines is shown in full. Longer output is cut to its first four
+// and last two lines.
 func TestAbridged(t *testing.T) {
 	if got := abridged("1\n2\n3\n4\n5\n6\n7\n"); got != "1\n2\n3\n4\n5\n6\n7\n" {
 		t.Error(got)

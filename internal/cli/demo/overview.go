@@ -53,14 +53,15 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	if err != nil {
 		return err
 	}
-	// No step depends on the simulated systems surviving a power failure, and their
-	// 10,000 syncs would take most of the time. The ledger and the stores do sync.
+	// Use --no-sync: no step depends on the simulated systems surviving a power failure,
+	// and their 10,000 syncs would take most of the time. mqhk's own ledger and stores
+	// are still synced.
 	for _, args := range [][]string{
-		s.sim("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", "512KiB", "--no-sync"),
-		s.cl("CRTLIB LIB(MQVAULT)"),
-		s.sim("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
-		s.initGroup("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"),
-		s.sim("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)"), // for smdsexpand to correct
+		s.simArgs("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", "512KiB", "--no-sync"),
+		s.clArgs("CRTLIB LIB(MQVAULT)"),
+		s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", "128", "--primaries", "10", "--secondaries", "10"),
+		s.initGroupArgs("--log-size", "1MiB", "--active-logs", "20", "--dsblock", "32KiB", "--smds-primary", "2560KiB", "--smds-secondary", "1MiB"),
+		s.simArgs("mqsc", "QM01", "ALTER CFSTRUCT("+demoStructure+") DSEXPAND(NO)"), // the smdsexpand plugin will turn expansion back on
 	} {
 		if _, err := s.runQuietly(ctx, args...); err != nil {
 			return err
@@ -89,7 +90,7 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 
 // runAgent runs the agent on the simulated clock and prints a line for each run.
 func (s *session) runAgent(ctx context.Context) error {
-	if err := s.section(fmt.Sprintf("The agent runs its schedule for %d nights of simulated time", s.nights)); err != nil {
+	if err := s.printSection(fmt.Sprintf("The agent runs its schedule for %d nights of simulated time", s.nights)); err != nil {
 		return err
 	}
 	zone, err := time.LoadLocation(demoZone)
@@ -107,15 +108,15 @@ func (s *session) runAgent(ctx context.Context) error {
 	silentApp.ConfigPath, silentApp.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
 	run := simcli.AgentSimulation{App: silentApp, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
 	for day := range s.nights {
-		backup, err := simcli.ParseLocalTime(demoTime(day, 23), zone)
+		backupTime, err := simcli.ParseLocalTime(demoTime(day, 23), zone)
 		if err != nil {
 			return err
 		}
-		run.Jobs = append(run.Jobs, simcli.SiteJob{At: backup, Run: func(ctx context.Context) error {
+		run.Jobs = append(run.Jobs, simcli.SiteJob{At: backupTime, Run: func(ctx context.Context) error {
 			if _, err := s.runQuietly(ctx, s.withConfig("note", "pageset-backup", demoGroup)...); err != nil {
 				return err
 			}
-			return s.Print(formatRunLine(backup.Format(runTimeLayout), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
+			return s.Print(formatRunLine(backupTime.Format(runTimeLayout), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
 		}})
 	}
 	return run.Run(ctx)
@@ -226,22 +227,22 @@ func (s *session) drills() []drill {
 	rcrmqmobj := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + ibmiManager + ")"
 	return []drill{
 		{ibmiManager, "(IBM i): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.cl(rcrmqmobj)},
+			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.clArgs(rcrmqmobj)},
 		}},
 		{linuxManager, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.control(recreate...), wantMessageID: "AMQ6767"},
+			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.controlArgs(recreate...), wantMessageID: "AMQ6767"},
 			{text: "mqhk archive restore brings them back", args: s.withConfig("archive", "restore", linuxManager, "--for", "media")},
-			{text: "rcrmqobj re-creates the queue", args: s.control(recreate...)},
+			{text: "rcrmqobj re-creates the queue", args: s.controlArgs(recreate...)},
 		}},
 		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", []string{"fail-structure", demoStructure}, []drillStep{
-			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.sim("mqsc", demoBackupMember, recoverStructure)},
+			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.simArgs("mqsc", demoBackupMember, recoverStructure)},
 		}},
 	}
 }
 
 // recoverSystems causes a failure on each system, recovers, and compares the messages.
 func (s *session) recoverSystems(ctx context.Context) error {
-	if err := s.section("Each system fails and is recovered"); err != nil {
+	if err := s.printSection("Each system fails and is recovered"); err != nil {
 		return err
 	}
 	for i, d := range s.drills() {
@@ -260,7 +261,7 @@ func (s *session) runDrill(ctx context.Context, d drill) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.runQuietly(ctx, s.sim(append([]string{"fault", d.target}, d.fault...)...)...); err != nil {
+	if _, err := s.runQuietly(ctx, s.simArgs(append([]string{"fault", d.target}, d.fault...)...)...); err != nil {
 		return err
 	}
 	for _, step := range d.steps {

@@ -24,8 +24,8 @@ type session struct {
 	sections int // number of sections printed
 }
 
-// section prints a numbered heading.
-func (s *session) section(title string) error {
+// printSection prints a numbered heading.
+func (s *session) printSection(title string) error {
 	s.sections++
 	heading := fmt.Sprintf("%d. %s", s.sections, title)
 	return s.Print("\n" + heading + "\n" + strings.Repeat("=", len(heading)) + "\n")
@@ -67,8 +67,8 @@ func (s *session) runQuietly(ctx context.Context, args ...string) (string, error
 type outputFilter func(string) string
 
 // run prints a command line, runs it and prints its filtered output. An exit status other
-// than want is an error.
-func (s *session) run(ctx context.Context, want int, filter outputFilter, args ...string) (commandResult, error) {
+// than wantStatus is an error.
+func (s *session) run(ctx context.Context, wantStatus int, filter outputFilter, args ...string) (commandResult, error) {
 	if err := s.Print("\n  $ " + commandLine(args) + "\n"); err != nil {
 		return commandResult{}, err
 	}
@@ -83,8 +83,8 @@ func (s *session) run(ctx context.Context, want int, filter outputFilter, args .
 	if err := s.Print(indent(text)); err != nil {
 		return result, err
 	}
-	if result.status != want {
-		return result, fmt.Errorf("%s: exit status %d, expected %d: %s", commandLine(args), result.status, want, strings.TrimSpace(result.stderr))
+	if result.status != wantStatus {
+		return result, fmt.Errorf("%s: exit status %d, expected %d: %s", commandLine(args), result.status, wantStatus, strings.TrimSpace(result.stderr))
 	}
 	return result, nil
 }

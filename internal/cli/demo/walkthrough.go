@@ -55,7 +55,7 @@ store "vault" {
 // walkthrough is the demo of --verbose.
 func (s *session) walkthrough(ctx context.Context) error {
 	steps := []func(context.Context) error{
-		s.printIntroduction, s.createIBMi, s.simulateNights, s.comparePolicies, s.applyConservative, s.nextDay, s.applyAggressive,
+		s.printIntroduction, s.createIBMi, s.simulateNights, s.comparePolicies, s.applyConservative, s.simulateNextDay, s.applyAggressive,
 		s.createLinux, s.applyFastStartup, s.recoverLinuxQueue, s.zosWalkthrough,
 	}
 	for _, step := range steps {
@@ -71,14 +71,14 @@ func (s *session) updateEstate(ctx context.Context, update func(*sim.Estate) err
 	return simcli.Update(ctx, s.App, s.workDir.path(estateDir), update)
 }
 
-// sim returns an mqhk sim command line.
-func (s *session) sim(args ...string) []string {
+// simArgs returns the arguments of an mqhk sim command on the demo's estate.
+func (s *session) simArgs(args ...string) []string {
 	return append([]string{"sim", "--estate", s.workDir.path(estateDir)}, args...)
 }
 
-// cl returns a command line that runs CL commands.
-func (s *session) cl(commands ...string) []string {
-	return s.sim(append([]string{"cl", ibmiManager}, commands...)...)
+// clArgs returns the mqhk arguments that run CL commands on the IBM i queue manager.
+func (s *session) clArgs(commands ...string) []string {
+	return s.simArgs(append([]string{"cl", ibmiManager}, commands...)...)
 }
 
 // withConfig adds the demo's configuration and state directories to a command line.
@@ -112,20 +112,20 @@ You can type each command after $ yourself. It affects only this directory.
 
 // createIBMi creates the IBM i queue manager, its workload and the configuration.
 func (s *session) createIBMi(ctx context.Context) error {
-	if err := s.section("A queue manager on IBM i"); err != nil {
+	if err := s.printSection("A queue manager on IBM i"); err != nil {
 		return err
 	}
-	initArgs := s.sim("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", demoSize.threshold)
+	initArgs := s.simArgs("init", ibmiManager, "--zone", demoZone, "--start", demoTime(0, 6), "--threshold", demoSize.threshold)
 	if s.noSync {
 		initArgs = append(initArgs, "--no-sync")
 	}
 	if _, err := s.run(ctx, 0, firstLine, initArgs...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.sim("workload", ibmiManager, demoSize.profile, "--seed", fmt.Sprint(s.seed))...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.simArgs("workload", ibmiManager, demoSize.profile, "--seed", fmt.Sprint(s.seed))...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.cl("CRTLIB LIB(MQVAULT)")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.clArgs("CRTLIB LIB(MQVAULT)")...); err != nil {
 		return err
 	}
 	if err := s.workDir.write(ibmiConfiguration, configDir, "demo.hcl"); err != nil {
@@ -138,12 +138,12 @@ WARNING: the store is on the same disk as the log (same_filesystem = true).
 That is acceptable only in a demo: a disk failure would destroy both.`, s.workDir.path(configDir, "demo.hcl"))
 }
 
-// simulateNights runs the site's own nightly jobs. They change receivers every night and
-// record media images every second night, which advances the recovery points. The last
-// images are recorded on the second-to-last night; on the last night all receivers are
-// saved.
+// simulateNights runs the nightly jobs that an IBM i installation would have without
+// mqhk. They change receivers every night and record media images every second night,
+// which advances the recovery points. The last images are recorded on the second-to-last
+// night; on the last night all receivers are saved.
 func (s *session) simulateNights(ctx context.Context) error {
-	if err := s.section(fmt.Sprintf("Normal operation for %d nights, with site jobs at 02:00", s.nights)); err != nil {
+	if err := s.printSection(fmt.Sprintf("Normal operation for %d nights, with site jobs at 02:00", s.nights)); err != nil {
 		return err
 	}
 	for n := 1; n <= s.nights; n++ {
@@ -160,7 +160,7 @@ func (s *session) simulateNights(ctx context.Context) error {
 		if err := s.advanceTo(ctx, night(n)); err != nil {
 			return err
 		}
-		if _, err := s.run(ctx, 0, abridged, s.cl(commands...)...); err != nil {
+		if _, err := s.run(ctx, 0, abridged, s.clArgs(commands...)...); err != nil {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (s *session) simulateNights(ctx context.Context) error {
 }
 
 func (s *session) advanceTo(ctx context.Context, when string) error {
-	_, err := s.run(ctx, 0, abridged, s.sim("advance", "--until", when)...)
+	_, err := s.run(ctx, 0, abridged, s.simArgs("advance", "--until", when)...)
 	return err
 }
 
@@ -183,15 +183,15 @@ func (s *session) openUnits(ctx context.Context, manager string, day, hour int) 
 	if err := s.advanceTo(ctx, demoTime(day, hour)); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.sim("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.simArgs("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
 		return err
 	}
-	_, err := s.run(ctx, 0, abridged, s.sim("fault", manager, "open-unit", "ORDERS.OUT", "prepared")...)
+	_, err := s.run(ctx, 0, abridged, s.simArgs("fault", manager, "open-unit", "ORDERS.OUT", "prepared")...)
 	return err
 }
 
 func (s *session) comparePolicies(ctx context.Context) error {
-	if err := s.section("The three bundled policies compared"); err != nil {
+	if err := s.printSection("The three bundled policies compared"); err != nil {
 		return err
 	}
 	if err := s.savePlans(ctx); err != nil {
@@ -203,7 +203,7 @@ func (s *session) comparePolicies(ctx context.Context) error {
 
 // printWalkthroughSummary lists the demo's files and commands to try next.
 func (s *session) printWalkthroughSummary() error {
-	if err := s.section("Files and commands to explore"); err != nil {
+	if err := s.printSection("Files and commands to explore"); err != nil {
 		return err
 	}
 	estateNote := "the running queue managers; every commit was synced to disk"
@@ -226,7 +226,7 @@ func (s *session) printWalkthroughSummary() error {
 	b.WriteString("\n")
 	for _, args := range [][]string{
 		s.withConfig("plan"), s.withConfig("history"), s.withConfig("status"), s.withConfig("archive", "list", ibmiManager),
-		s.withLinuxConfig("plan"), s.sim("mqsc", linuxManager, "DISPLAY QMSTATUS LOG"), s.sim("status"),
+		s.withLinuxConfig("plan"), s.simArgs("mqsc", linuxManager, "DISPLAY QMSTATUS LOG"), s.simArgs("status"),
 	} {
 		fmt.Fprintf(&b, "  %s\n", commandLine(args))
 	}
@@ -237,11 +237,11 @@ func (s *session) printWalkthroughSummary() error {
 // applyConservative applies the policy that guarantees restart and media recovery without
 // a restore, and tests both.
 func (s *session) applyConservative(ctx context.Context) error {
-	if err := s.section("Policy conservative: apply, crash and restart"); err != nil {
+	if err := s.printSection("Policy conservative: apply, crash and restart"); err != nil {
 		return err
 	}
 	args := s.withConfig("run", "--policy", "conservative", "--apply")
-	if err := s.firstRun(ctx, "first-run", args); err != nil {
+	if err := s.showFirstRun(ctx, "first-run", args); err != nil {
 		return err
 	}
 	if err := s.apply(ctx, "conservative", args); err != nil {
@@ -251,7 +251,7 @@ func (s *session) applyConservative(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.cl(startManager)...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.clArgs(startManager)...); err != nil {
 		return fmt.Errorf("policy conservative guarantees a restart without a restore: %w", err)
 	}
 	if err := s.verifyRestart(ctx, ibmiManager, before); err != nil {
@@ -260,9 +260,9 @@ func (s *session) applyConservative(ctx context.Context) error {
 	return s.recoverIBMiQueue(ctx)
 }
 
-// firstRun shows that the first apply on a target deletes nothing, because there is no
-// earlier observation to compare with.
-func (s *session) firstRun(ctx context.Context, name string, args []string) error {
+// showFirstRun shows that the first apply on a target deletes nothing, because there is
+// no earlier observation to compare with. It saves the report under name.
+func (s *session) showFirstRun(ctx context.Context, name string, args []string) error {
 	if _, err := s.run(ctx, cliutil.ExitCritical, silent, args...); err != nil {
 		return err
 	}
@@ -305,7 +305,7 @@ func (s *session) crash(ctx context.Context, manager string, day int) (snapshot,
 	if len(before.open) == 0 || len(before.inDoubt) == 0 {
 		return before, errNoUnits
 	}
-	_, err = s.run(ctx, 0, abridged, s.sim("fault", manager, "crash")...)
+	_, err = s.run(ctx, 0, abridged, s.simArgs("fault", manager, "crash")...)
 	return before, err
 }
 
@@ -324,18 +324,18 @@ func (s *session) recoverIBMiQueue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.sim("fault", ibmiManager, "damage", demoSize.queue)...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.simArgs("fault", ibmiManager, "damage", demoSize.queue)...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.cl("RCRMQMOBJ OBJ("+demoSize.queue+") OBJTYPE(*LCLQ) MQMNAME("+ibmiManager+")")...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.clArgs("RCRMQMOBJ OBJ("+demoSize.queue+") OBJTYPE(*LCLQ) MQMNAME("+ibmiManager+")")...); err != nil {
 		return fmt.Errorf("policy conservative guarantees media recovery without a restore: %w", err)
 	}
 	return s.verifyAndPrint(ctx, ibmiManager, before, "the damage", "media recovery")
 }
 
-// nextDay commits the in-doubt units of work and advances to the next night.
-func (s *session) nextDay(ctx context.Context) error {
-	if err := s.section("Another day"); err != nil {
+// simulateNextDay commits the in-doubt units of work and advances to the next night.
+func (s *session) simulateNextDay(ctx context.Context) error {
+	if err := s.printSection("Another day"); err != nil {
 		return err
 	}
 	before, err := s.takeSnapshot(ctx, ibmiManager)
@@ -343,7 +343,7 @@ func (s *session) nextDay(ctx context.Context) error {
 		return err
 	}
 	for _, number := range before.inDoubt {
-		if _, err := s.run(ctx, 0, abridged, s.cl("RSVMQMTRN TRANNUM('0,"+number+"') MQMNAME("+ibmiManager+") RESOLVE(*COMMIT)")...); err != nil {
+		if _, err := s.run(ctx, 0, abridged, s.clArgs("RSVMQMTRN TRANNUM('0,"+number+"') MQMNAME("+ibmiManager+") RESOLVE(*COMMIT)")...); err != nil {
 			return err
 		}
 	}
@@ -360,14 +360,14 @@ func (s *session) nextDay(ctx context.Context) error {
 	if err := s.advanceTo(ctx, night(s.nights+1)); err != nil {
 		return err
 	}
-	_, err = s.run(ctx, 0, abridged, s.cl(changeReceivers)...)
+	_, err = s.run(ctx, 0, abridged, s.clArgs(changeReceivers)...)
 	return err
 }
 
 // applyAggressive applies the policy that keeps the least. It guarantees a restart only
 // after the receivers are restored from the store.
 func (s *session) applyAggressive(ctx context.Context) error {
-	if err := s.section("Policy aggressive: apply, crash, restore and restart"); err != nil {
+	if err := s.printSection("Policy aggressive: apply, crash, restore and restart"); err != nil {
 		return err
 	}
 	if err := s.apply(ctx, "aggressive", s.withConfig("run", "--policy", "aggressive", "--apply")); err != nil {
@@ -377,7 +377,7 @@ func (s *session) applyAggressive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	failed, err := s.run(ctx, cliutil.ExitFailed, abridged, s.cl(startManager)...)
+	failed, err := s.run(ctx, cliutil.ExitFailed, abridged, s.clArgs(startManager)...)
 	if err != nil {
 		return err
 	}
@@ -391,7 +391,7 @@ func (s *session) applyAggressive(ctx context.Context) error {
 	if _, err := s.run(ctx, 0, abridged, s.withConfig("archive", "restore", ibmiManager, "--needed")...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.cl(startManager)...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.clArgs(startManager)...); err != nil {
 		return fmt.Errorf("policy aggressive guarantees a restart after archive restore: %w", err)
 	}
 	return s.verifyRestart(ctx, ibmiManager, before)

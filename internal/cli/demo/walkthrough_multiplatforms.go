@@ -40,25 +40,25 @@ func (s *session) withLinuxConfig(args ...string) []string {
 	return append(args, "--config", s.workDir.path(linuxConfigDir), "--state", s.workDir.path(stateDir))
 }
 
-// control returns a command line that runs a control command.
-func (s *session) control(argv ...string) []string {
-	return s.sim(append([]string{"control", "--"}, argv...)...)
+// controlArgs returns the mqhk arguments that run an MQ control command, such as strmqm.
+func (s *session) controlArgs(argv ...string) []string {
+	return s.simArgs(append([]string{"control", "--"}, argv...)...)
 }
 
 // createLinux creates the Linux queue manager on the morning after the last IBM i crash
 // and runs its workload until the night.
 func (s *session) createLinux(ctx context.Context) error {
-	if err := s.section("A second queue manager, on Linux, with a linear log"); err != nil {
+	if err := s.printSection("A second queue manager, on Linux, with a linear log"); err != nil {
 		return err
 	}
-	initArgs := s.sim("init", linuxManager, "--platform", "multiplatforms", "--pages", demoSize.pages, "--primaries", "40")
+	initArgs := s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", demoSize.pages, "--primaries", "40")
 	if _, err := s.run(ctx, 0, firstLine, initArgs...); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
-		s.sim("workload", linuxManager, demoSize.profile, "--seed", fmt.Sprint(s.seed)),
-		s.sim("advance", "--until", demoTime(s.nights+1, 13)),
-		s.control("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
+		s.simArgs("workload", linuxManager, demoSize.profile, "--seed", fmt.Sprint(s.seed)),
+		s.simArgs("advance", "--until", demoTime(s.nights+1, 13)),
+		s.controlArgs("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
 	} {
 		if _, err := s.run(ctx, 0, firstAndLastLine, args...); err != nil {
 			return err
@@ -85,7 +85,7 @@ func firstAndLastLine(text string) string {
 // applyFastStartup applies the policy that keeps the extents required for restart and
 // archives the rest, then crashes and restarts the queue manager.
 func (s *session) applyFastStartup(ctx context.Context) error {
-	if err := s.section("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
+	if err := s.printSection("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
 		return err
 	}
 	result, err := s.run(ctx, 0, comparisonOnly, s.withLinuxConfig("plan")...)
@@ -96,7 +96,7 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 		return err
 	}
 	args := s.withLinuxConfig("run", "--policy", "fast-startup", "--apply")
-	if err := s.firstRun(ctx, "linux-first-run", args); err != nil {
+	if err := s.showFirstRun(ctx, "linux-first-run", args); err != nil {
 		return err
 	}
 	if err := s.apply(ctx, "linux-fast-startup", args); err != nil {
@@ -106,7 +106,7 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.control("strmqm", linuxManager)...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.controlArgs("strmqm", linuxManager)...); err != nil {
 		return fmt.Errorf("policy fast-startup guarantees a restart without a restore: %w", err)
 	}
 	return s.verifyRestart(ctx, linuxManager, before)
@@ -115,7 +115,7 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 // recoverLinuxQueue damages a queue and re-creates it after restoring the required
 // extents from the store.
 func (s *session) recoverLinuxQueue(ctx context.Context) error {
-	if err := s.section("Media recovery on Linux"); err != nil {
+	if err := s.printSection("Media recovery on Linux"); err != nil {
 		return err
 	}
 	queue := demoSize.queue
@@ -123,10 +123,10 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.sim("fault", linuxManager, "damage", queue)...); err != nil {
+	if _, err := s.run(ctx, 0, abridged, s.simArgs("fault", linuxManager, "damage", queue)...); err != nil {
 		return err
 	}
-	recreate := s.control("rcrmqobj", "-m", linuxManager, "-t", "qlocal", queue)
+	recreate := s.controlArgs("rcrmqobj", "-m", linuxManager, "-t", "qlocal", queue)
 	failed, err := s.run(ctx, exitExtentMissing, abridged, recreate...)
 	if err != nil {
 		return err

@@ -26,9 +26,9 @@ const (
 	recoverStructure = "RECOVER CFSTRUCT(" + demoStructure + ")"
 )
 
-// initGroup returns the command line that creates the group.
-func (s *session) initGroup(flags ...string) []string {
-	return append(s.sim("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), flags...)
+// initGroupArgs returns the mqhk arguments that create the queue-sharing group.
+func (s *session) initGroupArgs(flags ...string) []string {
+	return append(s.simArgs("init", demoGroup, "--platform", "zos", "--members", "QM01,QM02", "--backup-member", demoBackupMember), flags...)
 }
 
 // readGroup reads the messages on the shared queues of the demo's workload.
@@ -109,29 +109,29 @@ func describeDataSets(t record.Target) string {
 
 // zosWalkthrough backs up the structures of a group and recovers one.
 func (s *session) zosWalkthrough(ctx context.Context) error {
-	if err := s.section("A queue-sharing group on z/OS: structure backup and recovery"); err != nil {
+	if err := s.printSection("A queue-sharing group on z/OS: structure backup and recovery"); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, firstLine, s.initGroup("--configure", "--config", s.workDir.path(zosConfigDir))...); err != nil {
+	if _, err := s.run(ctx, 0, firstLine, s.initGroupArgs("--configure", "--config", s.workDir.path(zosConfigDir))...); err != nil {
 		return err
 	}
 	for _, step := range []struct {
-		args   []string
-		status int
-		show   outputFilter
-		note   string
+		args        []string
+		wantStatus  int
+		filter      outputFilter
+		explanation string
 	}{
-		{s.sim("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, abridged, ""},
-		{s.sim("advance", "3h"), 0, firstLine, ""},
+		{s.simArgs("workload", demoGroup, demoGroupProfile, "--seed", fmt.Sprint(s.seed)), 0, abridged, ""},
+		{s.simArgs("advance", "3h"), 0, firstLine, ""},
 		{s.withZOSConfig("note", "pageset-backup", demoGroup), 0, silent, ""},
 		{s.withZOSConfig("run", "--policy", "conservative"), cliutil.ExitCritical, silent, "The dry run reports a critical finding: the structures have never been backed up."},
 		{s.withZOSConfig("run", "--policy", "conservative", "--apply"), 0, silent, "The structures were backed up on the dedicated member."},
-		{s.sim("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
-		{s.sim("advance", "1h"), 0, firstLine, ""},
+		{s.simArgs("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
+		{s.simArgs("advance", "1h"), 0, firstLine, ""},
 	} {
-		_, err := s.run(ctx, step.status, step.show, step.args...)
-		if err == nil && step.note != "" {
-			err = s.explain("%s", step.note)
+		_, err := s.run(ctx, step.wantStatus, step.filter, step.args...)
+		if err == nil && step.explanation != "" {
+			err = s.explain("%s", step.explanation)
 		}
 		if err != nil {
 			return err
@@ -141,7 +141,7 @@ func (s *session) zosWalkthrough(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, args := range [][]string{s.sim("fault", demoGroup, "fail-structure", demoStructure), s.sim("mqsc", demoBackupMember, recoverStructure)} {
+	for _, args := range [][]string{s.simArgs("fault", demoGroup, "fail-structure", demoStructure), s.simArgs("mqsc", demoBackupMember, recoverStructure)} {
 		if _, err := s.run(ctx, 0, abridged, args...); err != nil {
 			return err
 		}

@@ -59,27 +59,27 @@ type checkResult struct {
 }
 
 func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
-	pluginUnderTest, options := a.newSubject(binary), conformance.Options{Tree: opts.tree}
+	pluginUnderTest, suiteOptions := a.newSubject(binary), conformance.Options{Tree: opts.tree}
 	if pluginUnderTest.source.Path != "" {
-		options.ReservedNames = a.Builtins.Names()
+		suiteOptions.ReservedNames = a.Builtins.Names()
 	}
 	if opts.transcript != "" {
 		recorded, err := transcript.Open(opts.transcript)
 		if err != nil {
 			return cliutil.Usage(err)
 		}
-		options.Transcript = recorded
+		suiteOptions.Transcript = recorded
 	}
 	var result checkResult
 	if process, err := pluginhost.Start(ctx, pluginUnderTest.source, pluginUnderTest.settings); err == nil {
 		result.Plugin, result.Version, result.SHA256 = process.Describe().Name, process.Describe().Version, process.SHA256()
-		options.Settings, err = loadSettings(opts.settings, process.Describe())
+		suiteOptions.Settings, err = loadSettings(opts.settings, process.Describe())
 		stopErr := process.Stop() //nolint:contextcheck // stop the plugin even if ctx is cancelled
 		if err != nil {
 			return errors.Join(cliutil.Usage(err), stopErr)
 		}
 	} // otherwise the first check reports the error
-	result.Checks = conformance.Run(ctx, pluginUnderTest, options)
+	result.Checks = conformance.Run(ctx, pluginUnderTest, suiteOptions)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}

@@ -63,8 +63,8 @@ func openTranscript(t *testing.T, path string) *transcript.Transcript {
 	return recorded
 }
 
-// Every built-in plugin passes the conformance checks on a transcript of each platform
-// that it supports.
+// Every built-in plugin passes the conformance checks on a transcript (recorded queries
+// and responses) of each platform that it supports.
 func TestBuiltinsConform(t *testing.T) {
 	skipIfShort(t)
 	recordImages := map[string]any{"record_images": true}
@@ -157,8 +157,8 @@ func (p faultyPlugin) Plan(ctx context.Context, request plugins.Request, h plugi
 	return plan, err
 }
 
-// serveFaulty serves a [faultyPlugin]. With the defect "does not stop", the process stays
-// alive afterwards.
+// serveFaulty serves a [faultyPlugin]. With the defect "does not stop", the process
+// ignores signals and stays alive after serving has ended.
 func serveFaulty(defect string, serve func(plugins.Plugin)) {
 	serve(faultyPlugin(defect))
 	if defect == "does not stop" {
@@ -171,6 +171,7 @@ func serveFaulty(defect string, serve func(plugins.Plugin)) {
 func TestFaultyProcessesFailChecks(t *testing.T) {
 	skipIfShort(t)
 	recorded := openTranscript(t, "examples/qm1.mqt")
+	// Each defect must fail the named check, with a problem that contains message.
 	for defect, want := range map[string]struct{ check, message string }{
 		"prints":                    {"standard-output", `"got here"`},
 		"writes to descriptor 1":    {"standard-output", `"got there"`},

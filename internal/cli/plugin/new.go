@@ -74,7 +74,7 @@ The directory must be new or empty; no file is overwritten.`,
 }
 
 func (a *app) pluginNew(ctx context.Context, opts scaffold) error {
-	if err := opts.complete(); err != nil {
+	if err := opts.validateAndSetDefaults(); err != nil {
 		return err
 	}
 	files, err := opts.files()
@@ -87,8 +87,8 @@ func (a *app) pluginNew(ctx context.Context, opts scaffold) error {
 	return a.Print(opts.nextSteps())
 }
 
-// complete validates the arguments and fills in defaults.
-func (s *scaffold) complete() error {
+// validateAndSetDefaults checks the arguments and fills in those that were omitted.
+func (s *scaffold) validateAndSetDefaults() error {
 	if problem := plugins.CheckName(s.Name); problem != "" {
 		return cliutil.Usagef("%s", problem)
 	}

@@ -80,7 +80,7 @@ func (a *app) pluginList(ctx context.Context) error {
 func formatList(list []registry.Entry) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.DiscardEmptyColumns)
-	notes := make(map[int]string)
+	detailsByRow := make(map[int]string)
 	for i, p := range list {
 		name, origin := p.Name, p.Origin
 		if plugins.CheckName(name) != "" {
@@ -94,16 +94,16 @@ func formatList(list []registry.Entry) string {
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", name, orDash(p.Version), p.State, orDash(p.SHA256), origin)
 		if p.Reason != "" {
-			notes[i] = "    " + p.Reason + "\n"
+			detailsByRow[i] = "    " + p.Reason + "\n"
 		}
 		if p.Fix != "" {
-			notes[i] += "    to trust it, run: " + p.Fix + "\n"
+			detailsByRow[i] += "    to trust it, run: " + p.Fix + "\n"
 		}
 	}
 	_ = w.Flush() // cannot fail
 	var text strings.Builder
 	for i, line := range strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n") {
-		text.WriteString(strings.TrimRight(line, " ") + "\n" + notes[i])
+		text.WriteString(strings.TrimRight(line, " ") + "\n" + detailsByRow[i])
 	}
 	return text.String()
 }
@@ -138,7 +138,7 @@ func formatDescription(description plugins.Description, hash string) string {
 		fmt.Fprintf(&b, "\nconfig {    # %s\n", description.Schema.Doc)
 		w := tabwriter.NewWriter(&b, 0, 0, 1, ' ', 0)
 		for _, f := range description.Schema.Fields {
-			fmt.Fprintf(w, "  %s\t# %s%s: %s\n", f.Name, f.Kind, fieldNotes(f), f.Doc)
+			fmt.Fprintf(w, "  %s\t# %s%s: %s\n", f.Name, f.Kind, formatFieldConstraints(f), f.Doc)
 		}
 		_ = w.Flush() // cannot fail
 		b.WriteString("}\n")
@@ -148,13 +148,13 @@ func formatDescription(description plugins.Description, hash string) string {
 
 func joinStrings[T ~string](list []T) string {
 	texts := make([]string, len(list))
-	for i, w := range list {
-		texts[i] = string(w)
+	for i, item := range list {
+		texts[i] = string(item)
 	}
 	return strings.Join(texts, ", ")
 }
 
-func fieldNotes(f schema.Field) string {
+func formatFieldConstraints(f schema.Field) string {
 	var notes string
 	if f.Required {
 		notes += ", required"

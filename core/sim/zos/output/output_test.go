@@ -20,23 +20,24 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-const formatted = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
+// formattedData selects the observed data that package output can format.
+const formattedData = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
 
-// example returns the group recorded in examples/qsg1.mqt.
-func example(t *testing.T) (zos.Group, mq.Target) {
+// readExampleGroup returns the group recorded in examples/qsg1.mqt.
+func readExampleGroup(t *testing.T) (zos.Group, mq.Target) {
 	t.Helper()
 	file, err := os.Open("../../../../examples/qsg1.mqt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	script, err := transcript.Parse(file.Name(), file, nil)
+	recorded, err := transcript.Parse(file.Name(), file, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := script.Targets()[0]
+	target := recorded.Targets()[0]
 	target.Backup = "QMBK"
-	g, err := zos.Read(t.Context(), script.Player(), target, formatted)
+	g, err := zos.Read(t.Context(), recorded.Player(), target, formattedData)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,15 +104,18 @@ func (p printer) display(cmd mqsc.Command) []string {
 	return output.Routed(p.group.Members[0].Prefix, cmd, scope[0], replies, p.console)
 }
 
+// Formatting a group's state and parsing the result with the production parsers must
+// yield the same state.
 func TestOutputRoundTrip(t *testing.T) {
-	want, target := example(t)
+	want, target := readExampleGroup(t)
+	// Add some state that the example lacks.
 	backup, _ := want.Member(target.Backup)
 	backup.HasApplications = true
 	backup.Applications = []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
 	backup.Log.Suspended, backup.Log.Offload = zos.Yes, "BUSY, ALLOCATING ARCHIVE DATA SET"
 	backup.Archive["ARCPFX2"], backup.Searched[1] = "UNUSED.PREFIX", "UNUSED.PREFIX"
 	for _, console := range []bool{false, true} {
-		got, err := zos.Read(t.Context(), printer{t, &want, console}, target, formatted)
+		got, err := zos.Read(t.Context(), printer{t, &want, console}, target, formattedData)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +130,7 @@ func TestOutputRoundTrip(t *testing.T) {
 }
 
 func TestDisplayRejectsBadCommands(t *testing.T) {
-	g, _ := example(t)
+	g, _ := readExampleGroup(t)
 	standalone := zos.Group{}
 	for _, tc := range []struct {
 		group       *zos.Group
@@ -159,6 +163,7 @@ func TestDisplayRejectsBadCommands(t *testing.T) {
 }
 
 func TestObjectsSelection(t *testing.T) {
+	// Each queue is a list of alternating attribute names and values.
 	queues := [][]string{
 		{"QUEUE", "APP.IN", "TYPE", "QLOCAL", "QSGDISP", "SHARED", "CURDEPTH", "10", "DESCR", ""},
 		{"QUEUE", "APP.OUT", "TYPE", "QLOCAL", "QSGDISP", "QMGR", "CURDEPTH", "9", "DESCR", ""},
@@ -205,8 +210,10 @@ func TestListcatSelection(t *testing.T) {
 		NonVSAM:  []idcams.NonVSAM{{Name: "MQ.ARC1.A1"}, {Name: "MQ.ARC10.A1"}},
 	}
 	for _, tc := range []struct {
+		// the LISTCAT command, and the names it must list, separated by spaces
 		command, names string
-		code           int
+		// the expected IDCAMS condition code
+		code int
 	}{
 		{"LISTCAT", "MQ.QM01.SMDS MQ.ARC1.A1 MQ.ARC10.A1", 0},
 		{"LISTCAT LEVEL(MQ.ARC1) ALL", "MQ.ARC1.A1", 0},
