@@ -222,7 +222,7 @@ func (i *archiveIndex) beforeGap(next boundary) *archivedReceiver {
 	return nil
 }
 
-// leavesGap reports whether k ended before next began, with something missing in between.
+// leavesGap reports whether r ended before next began, with something missing in between.
 // If the times match, only the sequence numbers can show a gap.
 func (r *archivedReceiver) leavesGap(next boundary) bool {
 	if r.key.Opened > next.stamp.UnixOrZero() || r.key.Closed > next.stamp.UnixOrZero()+1 {

@@ -22,7 +22,7 @@ type JournalState struct {
 	Receivers  []Receiver          // in attach order, excluding those never attached
 	Breaks     []int               // each index i marks a gap between Receivers[i-1] and Receivers[i]
 	PastPoints []observe.PastPoint // recovery points that earlier runs observed, oldest first
-	Reverted   bool                // a recovery point moved back, and no apply has stopped for it yet
+	Reverted   bool                // a recovery point moved back, and no run with --apply has recorded that yet
 	Messages   Notices
 }
 
@@ -274,8 +274,9 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 	return true
 }
 
-// pinForRemotes pins every receiver while a remote journal is inactive, lagging or in an
-// unknown state. The system would refuse the delete or raise inquiry CPA705E.
+// pinForRemotes sets Segment.Pin, which prevents deletion, on every receiver while a
+// remote journal is inactive, lagging or in an unknown state. The system would refuse the
+// delete or raise inquiry CPA705E.
 func (jr *journalReader) pinForRemotes() {
 	reason := jr.remoteLagReason()
 	segments := jr.state.Inventory.Segments

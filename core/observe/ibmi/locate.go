@@ -15,8 +15,9 @@ import (
 // beforeAll is the index of a recovery point that is older than every slot.
 const beforeAll = -1
 
-// locatePoints returns the slot index of each recovery point, and the timeline with gaps
-// prepended for points that are older than every slot.
+// locatePoints returns the index of the timeline slot (see [slot]) that holds each
+// recovery point. It also returns the timeline, with gaps prepended for points that are
+// older than every slot.
 func (jr *journalReader) locatePoints(timeline []slot) ([]int, []slot) {
 	lifetimes := make([]lifetime, len(timeline))
 	for i, s := range timeline {

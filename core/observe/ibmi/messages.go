@@ -70,8 +70,8 @@ func filterMessages(table *mq.Table, library, queue string, ids ...string) ([]me
 }
 
 // newestPair returns the recovery points of the newest AMQ7460 and AMQ7462 that were sent
-// together, followed by those of any newer unpaired message. The oldest point takes
-// effect.
+// together, followed by those of any newer unpaired message. All of them become required
+// ranges, so the oldest determines what is kept.
 func newestPair(messages []message, library string) ([]recoveryPoint, error) {
 	startup := lastMessage(messages, startupMessage)
 	media := lastMessage(messages, mediaMessage)

@@ -135,8 +135,9 @@ func openInquiries(table *mq.Table, messages []message, queue recovery.SegmentID
 	return waiting
 }
 
-// reportJournalingStopped reports a CPA7090 or CPF7091 that no later recovery point
-// supersedes. It does not block deletion, which may be the cure.
+// reportJournalingStopped reports a CPA7090 or CPF7091, unless a later recovery point
+// shows that journaling has resumed. It does not block deletion, because freeing space
+// may fix the problem.
 func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	var newest inquiry
 	count := 0

@@ -195,9 +195,10 @@ func (jr *journalReader) compareSources() {
 	}
 }
 
-// recheckUserSpace reads AMQJRNINF again after the receivers were listed. Moving forward
-// is harmless, since the first reading is used. Moving back indicates another incarnation
-// and blocks deletion, as does a needed receiver that has disappeared.
+// recheckUserSpace reads AMQJRNINF again after the receivers were listed. A recovery
+// point that moved forward is harmless, since the first reading is used. One that moved
+// back means that the queue manager was restored or re-created, and blocks deletion. So
+// does a needed receiver that has disappeared.
 func (jr *journalReader) recheckUserSpace() {
 	if jr.firstReading.source == "" {
 		return
@@ -319,8 +320,9 @@ func (p recoveryPoint) String() string {
 
 // compareWithEarlier checks that no recovery point has moved back since the last run,
 // which would indicate a failover or restore. It compares the receivers that MQ named,
-// not the older ones chosen after a tie or an ambiguous time. An unchanged entry whose
-// receiver name has turned into asterisks has not moved.
+// not the older ones that are kept when an entry's time fits several receivers. A point
+// has not moved if its entry time is the same and only its receiver name has turned into
+// asterisks.
 func (jr *journalReader) compareWithEarlier() {
 	inv := &jr.state.Inventory
 	if jr.ReportPendingRevert() {

@@ -44,7 +44,7 @@ func (jr *journalReader) buildInventory() {
 	for i, point := range jr.points {
 		inv.Required = append(inv.Required, recovery.RequiredRange{
 			Kind: point.kind, From: recovery.Position(pointSlots[i] - dropped + 1), Entry: point.entry.String(), Source: point.source,
-			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), // after a tie, From may be in an older receiver
+			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), // From may be in an older receiver than this one; see breakTie
 		})
 	}
 	jr.compareWithEarlier()
@@ -70,7 +70,7 @@ func (jr *journalReader) presentSlots() []slot {
 		steppedBack := jr.clock.unexplainedStep(lifetime{start: r.Attach, end: end})
 		if i+1 < len(jr.chain.receivers) {
 			if next := jr.chain.receivers[i+1].Attach; next.After(end.Time) {
-				end = next // extend over any mismatch or gap, which keeps more
+				end = next // cover any time until the next attach, so that more is kept
 			}
 		}
 		if r.State == recovery.Current {

@@ -96,7 +96,7 @@ const (
 	Everything DataKinds = 1<<iota - 1
 )
 
-// Has reports whether w includes any of the kinds.
+// Has reports whether k includes any of the kinds.
 func (k DataKinds) Has(kinds DataKinds) bool { return k&kinds != 0 }
 
 // Number is an optional integer. The zero value means unknown.

@@ -19,7 +19,8 @@ const (
 	NoteSaved         = "saved"                 // one data set
 )
 
-// Note records something that one of the site's own jobs did (mqhk note).
+// Note is a record, made with "mqhk note", of something that an operator or a job did
+// outside mqhk, such as backing up page sets.
 type Note struct {
 	On       string // group or member name
 	ID, Kind string // data-backup, pageset-backup, saved, shipped, replayed
