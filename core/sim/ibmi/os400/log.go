@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// ErrSuspended is wrapped by the error of [Log.NextSegment] when no receiver can be attached.
+// ErrSuspended is wrapped by the error of [Log.Next] when no receiver can be attached.
 // The writer continues in the current receiver.
 var ErrSuspended = errors.New("receiver changes are suspended")
 
@@ -278,7 +278,7 @@ func (st *state) isPending(id ID) bool {
 	return false
 }
 
-// Begun records that the writer has started the receiver returned by [Log.NextSegment]. records
+// Begun records that the writer has started the receiver returned by [Log.Next]. records
 // is the number of records the writer had written before that, since it opened the
 // journal. The receiver becomes the attached one. Unless the change was requested with
 // CHGJRN, CPF7020 is sent to the journal's message queue.

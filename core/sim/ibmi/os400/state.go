@@ -52,7 +52,7 @@ type journal struct {
 	NextAutoDelete time.Time `json:"Retry,omitzero"`
 }
 
-// pendingReceiver is a receiver reserved by Log.NextSegment.
+// pendingReceiver is a receiver reserved by Log.Next.
 type pendingReceiver struct {
 	ID      ID
 	Created bool `json:"Made"` // created for this reservation; deleted if it is canceled
