@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 )
 
-// The media recovery entry (13:09:07) is in the third receiver. The startup entry
-// (15:09:48) is in the fourth, shortly before the fifth was attached.
+// In fixture.Figure1, the entry needed for media recovery (13:09:07) is in the third
+// journal receiver. The entry needed for restart (15:09:48) is in the fourth, shortly
+// before the fifth was attached. The marks must be drawn at those positions.
 func TestTimelineFigure1(t *testing.T) {
 	target := fixture.Figure1().Targets[0]
 	lines := Timeline(target.Charts[0], target.Segments, 78)
@@ -20,6 +21,7 @@ func TestTimelineFigure1(t *testing.T) {
 	if axis != "|...........|...........#===========|===========|===========|==========>" {
 		t.Errorf("axis is %q", axis)
 	}
+	// the columns at which these receivers start
 	third, fourth, fifth := 24, 36, 48
 	for _, l := range lines[3:6] {
 		column := strings.IndexAny(l, "^#")

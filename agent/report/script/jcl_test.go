@@ -58,7 +58,7 @@ func TestJCLNewJobAfterBackup(t *testing.T) {
 	r := fixture.SharingGroup()
 	r.Targets = r.Targets[:1]
 	text := Render(r, testBanner)
-	if countJobs(text) != 3 { // APPSTR1; CSQSYSAPPL; the archives of both members
+	if countJobs(text) != 3 { // one for each of the two backups, and one for the ARCHIVE LOG commands
 		t.Errorf("%d jobs:\n%s", countJobs(text), text)
 	}
 	want := []string{
@@ -131,6 +131,7 @@ func TestJCLFoldsLongCommands(t *testing.T) {
 	}
 }
 
+// A new job starts every maxJobSteps (200) steps, so 450 deletes need three jobs.
 func TestJCLStepLimit(t *testing.T) {
 	r := fixture.SharingGroup()
 	archive := r.Targets[1]

@@ -69,10 +69,10 @@ func planBlocker(g summary.Group, plan record.Target) string {
 	}
 }
 
-// isRemedial reports whether a plan does not manage a log and has only planned commands,
-// and so deletes no log. Critical findings do not block such a plan, because its commands
-// resolve them: a structure that was never backed up needs its backup most. A command
-// that the agent refused is marked skipped and stays commented out.
+// isRemedial reports whether a plan deletes no log: it does not manage one, and all its
+// actions are commands in the planned state. Critical findings do not block such a plan,
+// because its commands are what resolves them, as when a structure has never been backed
+// up. A command that the agent refused is marked skipped and stays commented out.
 func isRemedial(plan record.Target) bool {
 	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
 		return plugins.Kind(a.Kind) != plugins.KindCommand || summary.Outcome(a) != plugins.Planned

@@ -127,9 +127,10 @@ func (s sequence) blocker(i int) string {
 	return s.deleteBlocker(i)
 }
 
-// deleteBlocker applies the additional checks for deletes. Whatever dependencies the plan
-// declares, no segment is deleted after an older one that remains. A file that recovery
-// needs is deleted only right after its copy is verified.
+// deleteBlocker returns the reason why action i, if it is a delete, must not be
+// submitted, or "". Whatever dependencies the plan declares, a segment is not deleted
+// while an older one remains. A file that recovery needs is deleted only right after its
+// copy is verified, which a script cannot do.
 func (s sequence) deleteBlocker(i int) string {
 	action := s.actions[i]
 	if plugins.Kind(action.Kind) != plugins.KindDelete {

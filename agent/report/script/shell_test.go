@@ -21,6 +21,8 @@ type shellEnv struct {
 	dir, log, bin string
 }
 
+// newShellEnv creates the five extents S0000100.LOG to S0000104.LOG in a directory whose
+// path contains a space.
 func newShellEnv(t *testing.T) shellEnv {
 	t.Helper()
 	root := filepath.Join(t.TempDir(), "with blanks")
@@ -47,8 +49,9 @@ func (e shellEnv) path(number int) string {
 	return filepath.Join(e.log, fmt.Sprintf("S%07d.LOG", number))
 }
 
-// addAction adds an action on an extent to a plan. A delete depends on all earlier
-// deletes, and every action on an earlier archive of its extent.
+// addAction adds to a plan an action on the extent with the given number. A delete
+// depends on all earlier deletes, and every action depends on any earlier archive action
+// for the same extent.
 func (e shellEnv) addAction(target *record.Target, kind, language string, number int, command string) {
 	action := record.Action{ID: fmt.Sprintf("%s-%d", kind, number), Kind: kind, QueueManager: "QM1", Language: language, Object: e.path(number), Command: command}
 	for _, earlier := range target.Actions {
@@ -124,7 +127,7 @@ func TestShellScriptRuns(t *testing.T) {
 func TestShellScriptDoesNotArchive(t *testing.T) {
 	for name, test := range map[string]struct {
 		plan func(shellEnv, *record.Target)
-		// nil means all five extents
+		// the extents left after the script has run; nil means all five
 		remaining []string
 	}{
 		"archive first": {func(e shellEnv, t *record.Target) {
@@ -182,7 +185,7 @@ func TestShellScriptDoesNotArchive(t *testing.T) {
 func TestShellScriptStopsAtFirstFailure(t *testing.T) {
 	for name, test := range map[string]struct {
 		setup     func(shellEnv) error
-		remaining int // extents
+		remaining int // number of extents left after the script has run
 	}{
 		"second extent missing": {func(e shellEnv) error { return os.Remove(e.path(101)) }, 3},
 		"extent is a symlink": {func(e shellEnv) error {
