@@ -42,8 +42,8 @@ type entryRef struct {
 
 func (r entryRef) toEntry() Entry { return Entry{r.archived, r.copy, *r.log} }
 
-// logs iterates over the non-empty log data sets, archive logs first.
-func (r *Report) logs(yield func(entryRef) bool) {
+// entryRefs iterates over the non-empty log data sets, archive logs first.
+func (r *Report) entryRefs(yield func(entryRef) bool) {
 	for _, table := range []struct {
 		archived bool
 		copies   *[Copies][]Log
@@ -62,7 +62,7 @@ func (r *Report) logs(yield func(entryRef) bool) {
 
 // Logs iterates over the log data sets that have been written to, archive logs first.
 func (r *Report) Logs(yield func(*Log) bool) {
-	r.logs(func(ref entryRef) bool { return yield(ref.log) })
+	r.entryRefs(func(ref entryRef) bool { return yield(ref.log) })
 }
 
 // isEmpty reports whether the data set has never been written to.
@@ -79,7 +79,7 @@ func (l *Log) contains(rba RBA) bool {
 // (manual topic q022440_).
 func (r *Report) Containing(rba RBA) []Entry {
 	var entries []Entry
-	for ref := range r.logs {
+	for ref := range r.entryRefs {
 		if ref.log.contains(rba) {
 			entries = append(entries, ref.toEntry())
 		}
@@ -99,7 +99,7 @@ func (r *Report) Find(rba RBA) Location {
 		return InActive
 	}
 	below, above := false, false
-	for ref := range r.logs {
+	for ref := range r.entryRefs {
 		order, ok := ref.log.Start.Compare(rba)
 		if !ok {
 			return UnknownLocation
@@ -123,7 +123,7 @@ func (r *Report) Find(rba RBA) Location {
 // no log is closed.
 func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
-	for ref := range r.logs {
+	for ref := range r.entryRefs {
 		if !ref.archived && !r.isClosed(ref) {
 			continue
 		}
@@ -169,7 +169,7 @@ func (r *Report) Cover(from, to RBA) (Coverage, bool) {
 	}
 	cover := Coverage{Range: Range{from, to}}
 	var overlapping []entryRef
-	for ref := range r.logs {
+	for ref := range r.entryRefs {
 		startOrder, ok := ref.log.Start.Compare(to)
 		endOrder, endOK := ref.log.End.Compare(from)
 		switch {

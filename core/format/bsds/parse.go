@@ -233,7 +233,7 @@ func (p *parser) finish() error {
 // checkWidths rejects addresses of different widths, which cannot come from one BSDS.
 func (p *parser) checkWidths() error {
 	rbaWidth, lrsnWidth := p.report.HighestWritten.width, Width(0)
-	for ref := range p.report.logs {
+	for ref := range p.report.entryRefs {
 		log := ref.log
 		for _, width := range []Width{log.Start.width, log.End.width} {
 			if rbaWidth == 0 {

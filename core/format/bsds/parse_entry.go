@@ -16,7 +16,7 @@ type pendingEntry struct {
 	log          Log
 	addresses    [4]string // start RBA, end RBA, start LRSN, end LRSN
 	addressCount int       // number of addresses
-	namePosition int       // addressCount+1 when the name was read; 0 before that
+	namePosition int       // number of addresses read before the name, plus 1; 0 until the name is read
 	nameLine     int
 	shifted      bool // its RBAs were first parsed as the LRSNs of the previous entry
 	times        []time.Time
@@ -52,7 +52,7 @@ func (p *parser) parseLogLine(text string) error {
 		if err := p.flush(); err != nil {
 			return err
 		}
-		p.current().log.Status, text = New, rest
+		p.ensureEntry().log.Status, text = New, rest
 	}
 	if hasEquals && (strings.Contains(text, " =") || strings.Contains(text, "= ")) {
 		text = spacedEquals.ReplaceAllString(text, "=")
@@ -138,7 +138,7 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 			return err
 		}
 	}
-	e := p.current()
+	e := p.ensureEntry()
 	if e.addresses[index] != "" {
 		return p.errorAtLine("duplicate RBA or LRSN in one entry")
 	}
@@ -156,7 +156,7 @@ func (p *parser) addAddress(value string, lineHasName bool) error {
 			return err
 		}
 	}
-	e := p.current()
+	e := p.ensureEntry()
 	if e.addresses[e.addressCount] != "" {
 		return p.errorAtLine("entry mixes labelled and unlabelled addresses")
 	}
@@ -168,8 +168,8 @@ func (p *parser) addAddress(value string, lineHasName bool) error {
 	return nil
 }
 
-// current returns the pending entry, starting one if necessary.
-func (p *parser) current() *pendingEntry {
+// ensureEntry returns the pending entry, starting one if necessary.
+func (p *parser) ensureEntry() *pendingEntry {
 	if p.entry == nil {
 		p.entryBuf = pendingEntry{log: Log{Line: p.lineNumber}, times: p.entryBuf.times[:0]}
 		p.entry = &p.entryBuf
@@ -251,7 +251,7 @@ func (p *parser) parseName(value string) error {
 		}
 		p.entry = next
 	}
-	e := p.current()
+	e := p.ensureEntry()
 	e.log.DataSet, e.namePosition, e.nameLine = strings.Clone(value), e.addressCount+1, p.lineNumber
 	return nil
 }

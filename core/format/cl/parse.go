@@ -71,10 +71,10 @@ func parseLine(line logicalLine) (Command, error) {
 	if len(line.text) > maxLength {
 		return Command{}, p.errorHere("command is longer than 32702 characters")
 	}
-	command, err := p.labelAndName()
+	command, err := p.parseLabelAndName()
 	for err == nil && p.skipSeparator() {
 		var param Param
-		if param, err = p.param(); err != nil {
+		if param, err = p.parseParam(); err != nil {
 			break
 		}
 		if problem := command.add(param); problem != "" {
@@ -104,13 +104,13 @@ func (c *Command) add(param Param) (problem string) {
 	return ""
 }
 
-// labelAndName parses the optional label and the command name.
-func (p *parser) labelAndName() (command Command, err error) {
+// parseLabelAndName parses the optional label and the command name.
+func (p *parser) parseLabelAndName() (command Command, err error) {
 	p.skipBlanks()
 	if p.peek() == '?' {
 		return command, p.errorHere("prompting requires an interactive session")
 	}
-	first, err := p.word(':')
+	first, err := p.parseWord(':')
 	if err != nil {
 		return command, err
 	}
@@ -121,7 +121,7 @@ func (p *parser) labelAndName() (command Command, err error) {
 		command.Label = first
 		p.pos++
 		p.skipBlanks()
-		if first, err = p.word(0); err != nil {
+		if first, err = p.parseWord(0); err != nil {
 			return command, err
 		}
 	}
@@ -140,9 +140,9 @@ func isLibrary(name string) bool {
 	return CheckName(name) == nil || strings.HasPrefix(name, "*") && isKeyword(name[1:])
 }
 
-// param parses KEYWORD(values), a word, a quoted string or a list.
-func (p *parser) param() (Param, error) {
-	value, err := p.value(0)
+// parseParam parses KEYWORD(values), a word, a quoted string or a list.
+func (p *parser) parseParam() (Param, error) {
+	value, err := p.parseValue(0)
 	if err != nil {
 		return Param{}, err
 	}
@@ -189,34 +189,34 @@ func (p *parser) errorHere(text string) error {
 	return &Error{at.line, at.column, text}
 }
 
-// value parses one value. depth is the number of enclosing parentheses.
-func (p *parser) value(depth int) (Value, error) {
+// parseValue parses one value. depth is the number of enclosing parentheses.
+func (p *parser) parseValue(depth int) (Value, error) {
 	switch c := p.peek(); {
 	case depth > maxDepth:
 		return Value{}, p.errorHere("parentheses are nested too deeply")
 	case c == '(':
-		values, err := p.list(depth)
+		values, err := p.parseList(depth)
 		return Value{Kind: List, Values: values}, err
 	case c == '\'':
-		text, err := p.quoted()
+		text, err := p.parseQuoted()
 		return Value{Kind: Text, Text: text}, err
 	}
-	word, err := p.word(0)
+	word, err := p.parseWord(0)
 	switch {
 	case err != nil:
 		return Value{}, err
 	case word == "X" && p.peek() == '\'':
-		return p.hex()
+		return p.parseHex()
 	case p.peek() == '(' && isKeyword(strings.TrimPrefix(word, "%")):
-		values, err := p.list(depth)
+		values, err := p.parseList(depth)
 		return Value{Kind: Keyed, Text: word, Values: values}, err
 	}
 	return Value{Kind: Word, Text: word}, nil
 }
 
-// list parses ( value ... ). Values are separated by blanks, which are optional next to a
-// parenthesis.
-func (p *parser) list(depth int) ([]Value, error) {
+// parseList parses ( value ... ). Values are separated by blanks, which are optional next
+// to a parenthesis.
+func (p *parser) parseList(depth int) ([]Value, error) {
 	open := p.pos
 	p.pos++
 	var values []Value
@@ -232,7 +232,7 @@ func (p *parser) list(depth int) ([]Value, error) {
 		case len(values) > 0 && !separated && c != '(' && p.text[p.pos-1] != ')':
 			return nil, p.errorHere("missing blank between values")
 		}
-		value, err := p.value(depth + 1)
+		value, err := p.parseValue(depth + 1)
 		if err != nil {
 			return nil, err
 		}
@@ -240,8 +240,8 @@ func (p *parser) list(depth int) ([]Value, error) {
 	}
 }
 
-// quoted parses a quoted string, in which a doubled quote stands for one.
-func (p *parser) quoted() (string, error) {
+// parseQuoted parses a quoted string, in which a doubled quote stands for one.
+func (p *parser) parseQuoted() (string, error) {
 	open := p.pos
 	var b strings.Builder
 	for p.pos++; p.pos < len(p.text); p.pos++ {
@@ -258,8 +258,8 @@ func (p *parser) quoted() (string, error) {
 	return "", p.errorHere("unterminated string")
 }
 
-func (p *parser) hex() (Value, error) {
-	digits, err := p.quoted()
+func (p *parser) parseHex() (Value, error) {
+	digits, err := p.parseQuoted()
 	if err != nil {
 		return Value{}, err
 	}
@@ -270,9 +270,9 @@ func (p *parser) hex() (Value, error) {
 	return Value{Kind: Hex, Text: digits}, nil
 }
 
-// word parses a word up to stop or the first non-word character, converting text outside
-// double quotes to upper case.
-func (p *parser) word(stop rune) (string, error) {
+// parseWord parses a word up to stop (0 for none) or the first non-word character,
+// converting text outside double quotes to upper case.
+func (p *parser) parseWord(stop rune) (string, error) {
 	start := p.pos
 	var b strings.Builder
 	for c := p.peek(); c == '"' || c != stop && isWordChar(c); c = p.peek() {
@@ -281,7 +281,7 @@ func (p *parser) word(stop rune) (string, error) {
 			p.pos++
 			continue
 		}
-		name, err := p.quotedName()
+		name, err := p.parseQuotedName()
 		if err != nil {
 			return "", err
 		}
@@ -294,9 +294,9 @@ func (p *parser) word(stop rune) (string, error) {
 	return b.String(), nil
 }
 
-// quotedName parses a name in double quotes and removes the quotes if they are
+// parseQuotedName parses a name in double quotes and removes the quotes if they are
 // unnecessary.
-func (p *parser) quotedName() (string, error) {
+func (p *parser) parseQuotedName() (string, error) {
 	for end := p.pos + 1; end < len(p.text); end++ {
 		if p.text[end] != '"' {
 			continue

@@ -10,7 +10,8 @@ import (
 // maxSeenRecords limits the number of record hashes kept for duplicate detection.
 const maxSeenRecords = 1 << 16
 
-// collector accumulates the results from the error logs of one queue manager.
+// collector accumulates the results from the error logs of one queue manager. It groups
+// the files into series: a log together with its rotated copies (see series.go).
 type collector struct {
 	manager string
 	series  []*series
@@ -151,8 +152,8 @@ func (c *collector) isDuplicate(ser *series, record *candidate) bool {
 	return false
 }
 
-// marks builds the result.
-func (c *collector) marks() Marks {
+// buildMarks builds the result.
+func (c *collector) buildMarks() Marks {
 	// Sort so that ties do not depend on the order in which the files were passed.
 	slices.SortFunc(c.series, func(a, b *series) int { return cmp.Compare(a.name.withNumber(0), b.name.withNumber(0)) })
 	marks := &c.result

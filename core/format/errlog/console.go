@@ -49,7 +49,7 @@ func trailingTimestamp(text []byte) int {
 }
 
 // scanConsole reports the messages in a console line and whether there were any. If there
-// are several, all but the last are torn.
+// are several, all but the last are torn (only partly written).
 func (s *scanner) scanConsole(l line) bool {
 	s.starts = appendMessageStarts(s.starts[:0], l.text)
 	starts := s.starts

@@ -6,8 +6,8 @@
 // without a log collector's timestamp. The layout is detected per record, so a file may
 // mix them. Parsing does not depend on language, encoding, line width or name length.
 //
-// A torn record is skipped and reported as [Damage], and scanning continues after it.
-// This includes the last record of a log that is still being written.
+// A torn (partly written) record is skipped and reported as [Damage], and scanning
+// continues after it. This includes the last record of a log that is still being written.
 //
 // [Watermarks] reads all logs of a queue manager. It returns the newest restart and media
 // recovery points (AMQ7467, AMQ7468), the evidence needed to judge whether they are

@@ -7,7 +7,7 @@ import (
 )
 
 // A JSON log has one object per line; the file as a whole is not valid JSON. After a torn
-// object, the next one starts on the same line.
+// (partly written) object, the next one starts on the same line.
 
 // maxRestarts limits how often parsing restarts within one line.
 const maxRestarts = 64
@@ -89,11 +89,11 @@ func (r *Record) parseObject(text string) (end int, state objectState) {
 		if !first && !o.accept(',') {
 			return 0, r.markTorn(&fields)
 		}
-		key, ok := o.quoted()
+		key, ok := o.readQuoted()
 		if !ok || !o.accept(':') {
 			return 0, r.markTorn(&fields)
 		}
-		value, ok := o.value()
+		value, ok := o.readValue()
 		if !ok || !fields.set(key, value) {
 			return 0, r.markTorn(&fields)
 		}
@@ -222,8 +222,8 @@ func (o *objectReader) accept(c byte) bool {
 	return false
 }
 
-// quoted returns the contents of a string without unescaping them.
-func (o *objectReader) quoted() (string, bool) {
+// readQuoted consumes a string and returns its contents without unescaping them.
+func (o *objectReader) readQuoted() (string, bool) {
 	if !o.accept('"') {
 		return "", false
 	}
@@ -243,11 +243,12 @@ func (o *objectReader) quoted() (string, bool) {
 	}
 }
 
-// value returns the contents of a string, or the raw text of any other value.
-func (o *objectReader) value() (string, bool) {
+// readValue consumes a value. It returns the contents of a string, or the raw text of any
+// other value.
+func (o *objectReader) readValue() (string, bool) {
 	if o.accept('"') {
 		o.pos--
-		return o.quoted()
+		return o.readQuoted()
 	}
 	start := o.pos
 	if o.pos < len(o.text) && (o.text[o.pos] == '{' || o.text[o.pos] == '[') {
@@ -265,7 +266,7 @@ func (o *objectReader) skipNested() bool {
 	for depth := 0; o.pos < len(o.text); {
 		switch o.text[o.pos] {
 		case '"':
-			if _, ok := o.quoted(); !ok {
+			if _, ok := o.readQuoted(); !ok {
 				return false
 			}
 			continue

@@ -103,15 +103,17 @@ type Marks struct {
 	FileSystems []FileSystem
 	Notices     []Notice
 
-	Records    int        // records of this queue manager, or that name none
-	Foreign    int        // skipped records of other queue managers
-	Rejected   []Rejected // at most 100
-	Rejects    int
-	Damage     []FileDamage // at most 100
+	Records  int        // records of this queue manager, or that name none
+	Foreign  int        // skipped records of other queue managers
+	Rejected []Rejected // at most 100
+	// number of rejected messages, including those not listed
+	Rejects int
+	Damage  []FileDamage // at most 100
+	// number of damaged parts, including those not listed
 	Damages    int
 	Complete   bool     // the logs go back to the very first record; nothing was rotated away
 	Gaps       []string // files that must exist, because an older one does, but were not passed
-	Unfinished bool     // the newest file of a series ends inside a record
+	Unfinished bool     // the newest file of a log ends inside a record
 }
 
 // Missing returns the IDs of the recovery point messages that no log contains. A missing
@@ -145,5 +147,5 @@ func Watermarks(queueManager string, files ...File) (Marks, error) {
 			errs = append(errs, fmt.Errorf("%s: %w", file.Name, err))
 		}
 	}
-	return c.marks(), errors.Join(errs...)
+	return c.buildMarks(), errors.Join(errs...)
 }

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// candidate is a record with the data needed to order it.
+// candidate is a record with the data needed to order it. Records can be ordered by
+// position only within one series, that is, a log and its rotated copies.
 type candidate struct {
 	FileRecord
 	series *series

@@ -40,7 +40,7 @@ func forEachCommand(text string, visit func(*commandParser, Command, int) error)
 		parser := &commandParser{logicalLine: line}
 		for parser.next() {
 			start := parser.pos
-			command, err := parser.command()
+			command, err := parser.parseCommand()
 			if err == nil {
 				err = visit(parser, command, start)
 			}
@@ -67,8 +67,8 @@ func (p *commandParser) next() bool {
 	return p.pos < len(p.text)
 }
 
-func (p *commandParser) command() (Command, error) {
-	verb, err := p.keyword()
+func (p *commandParser) parseCommand() (Command, error) {
+	verb, err := p.parseKeyword()
 	if err != nil {
 		return Command{}, err
 	}
@@ -81,7 +81,7 @@ func (p *commandParser) command() (Command, error) {
 		if !separated && len(command.Params) == 0 {
 			return Command{}, p.errorHere("missing blank after the verb")
 		}
-		param, err := p.param()
+		param, err := p.parseParam()
 		if err != nil {
 			return Command{}, err
 		}
@@ -89,9 +89,9 @@ func (p *commandParser) command() (Command, error) {
 	}
 }
 
-// param parses KEYWORD or KEYWORD(values). Blanks may precede the parenthesis.
-func (p *commandParser) param() (Param, error) {
-	keyword, err := p.keyword()
+// parseParam parses KEYWORD or KEYWORD(values). Blanks may precede the parenthesis.
+func (p *commandParser) parseParam() (Param, error) {
+	keyword, err := p.parseKeyword()
 	if err != nil {
 		return Param{}, err
 	}
@@ -100,12 +100,12 @@ func (p *commandParser) param() (Param, error) {
 		p.pos = saved
 		return Param{Keyword: keyword}, nil
 	}
-	values, err := p.values()
+	values, err := p.parseValues()
 	return Param{keyword, values}, err
 }
 
-// keyword parses a letter followed by letters and digits.
-func (p *commandParser) keyword() (string, error) {
+// parseKeyword parses a letter followed by letters and digits.
+func (p *commandParser) parseKeyword() (string, error) {
 	start := p.pos
 	var b strings.Builder
 	for c := upperASCII(p.peek()); 'A' <= c && c <= 'Z' || p.pos > start && '0' <= c && c <= '9'; c = upperASCII(p.peek()) {
@@ -118,8 +118,8 @@ func (p *commandParser) keyword() (string, error) {
 	return b.String(), nil
 }
 
-// values parses ( value ... ), separated by blanks or single commas.
-func (p *commandParser) values() ([]string, error) {
+// parseValues parses ( value ... ), separated by blanks or single commas.
+func (p *commandParser) parseValues() ([]string, error) {
 	open := p.pos
 	p.pos++
 	values := []string{}
@@ -143,7 +143,7 @@ func (p *commandParser) values() ([]string, error) {
 		case !separated:
 			return nil, p.errorHere("missing comma or blank between values")
 		}
-		value, err := p.value()
+		value, err := p.parseValue()
 		if err != nil {
 			return nil, err
 		}
@@ -151,9 +151,9 @@ func (p *commandParser) values() ([]string, error) {
 	}
 }
 
-func (p *commandParser) value() (string, error) {
+func (p *commandParser) parseValue() (string, error) {
 	if p.peek() == '\'' {
-		return p.quoted()
+		return p.parseQuoted()
 	}
 	var b strings.Builder
 	depth := 0
@@ -179,8 +179,8 @@ func (p *commandParser) value() (string, error) {
 	return b.String(), nil
 }
 
-// quoted parses a quoted string, in which a doubled quote stands for one.
-func (p *commandParser) quoted() (string, error) {
+// parseQuoted parses a quoted string, in which a doubled quote stands for one.
+func (p *commandParser) parseQuoted() (string, error) {
 	open := p.pos
 	var b strings.Builder
 	for p.pos++; p.pos < len(p.text); p.pos++ {

@@ -67,9 +67,10 @@ var (
 	responder = regexp.MustCompile(`(?i)(?:FROM|MANAGER|TO) +([A-Z][A-Z0-9]{0,3})\b`)
 )
 
-// ParseReplies parses a z/OS response and splits it by queue manager. It ignores connect
-// IDs, action markers and console log prefixes. Errors are those of [ParseResponse], with
-// line numbers relative to body.
+// ParseReplies parses a z/OS response and splits it by queue manager. It ignores console
+// log prefixes, markers for operator action, and connect IDs (the numbers that link the
+// lines of a multiline message). Errors are those of [ParseResponse], with line numbers
+// relative to body.
 func ParseReplies(body []byte) (ZOSResponse, error) {
 	p := replySplitter{result: ZOSResponse{SentTo: -1}}
 	body, p.result.Utility = stripUtilityOutput(body)

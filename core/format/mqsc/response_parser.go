@@ -72,7 +72,8 @@ func (p *responseParser) parseLine(text string) error {
 	return nil
 }
 
-// parsePart parses one message or one run of attributes and returns the rest of the line.
+// parsePart parses one message or one run (a blank-separated sequence) of attributes and
+// returns the rest of the line.
 func (p *responseParser) parsePart(text string) (string, error) {
 	if from, to, ok := findMessageID(text); ok {
 		return p.startMessage(text[from:to], text[to:])

@@ -38,20 +38,21 @@ func Script(body []byte) iter.Seq2[Statement, error] {
 	return func(yield func(Statement, error) bool) {
 		ended := false
 		for _, line := range joinLines(decodeScript(body), true) {
-			if !line.statements(&ended, yield) {
+			if !line.yieldStatements(&ended, yield) {
 				return
 			}
 		}
 	}
 }
 
-// statements yields the commands in a logical line and reports whether to continue.
-func (l logicalLine) statements(ended *bool, yield func(Statement, error) bool) bool {
+// yieldStatements yields the commands in a logical line and reports whether to continue.
+// It sets *ended when it reads END.
+func (l logicalLine) yieldStatements(ended *bool, yield func(Statement, error) bool) bool {
 	parser := &commandParser{logicalLine: l, script: true}
 	for parser.next() || l.err != nil {
 		start := parser.pos
 		statement := parser.statementAt(start)
-		command, err := parser.command()
+		command, err := parser.parseCommand()
 		var syntaxErr *Error
 		switch {
 		case *ended:
@@ -99,7 +100,7 @@ func (p *commandParser) verbAt(start int) string {
 	saved := p.pos
 	defer func() { p.pos = saved }()
 	p.pos = start
-	word, err := p.keyword()
+	word, err := p.parseKeyword()
 	if err != nil {
 		return ""
 	}
