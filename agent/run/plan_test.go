@@ -104,7 +104,7 @@ func (p fakePlugin) Plan(ctx context.Context, request plugins.Request, querier m
 	return plan, nil
 }
 
-// fakeStarter starts fakePlugins and counts the starts.
+// fakeStarter starts fakePlugin values and counts the starts.
 type fakeStarter struct {
 	fakePlugin
 	starts *atomic.Int64

@@ -154,7 +154,7 @@ func sendInjectedQueries(ctx context.Context, qmgr string, querier mq.Querier) e
 	return nil
 }
 
-// processStarter starts externalPlugins and counts the starts.
+// processStarter starts externalPlugin values and counts the starts.
 type processStarter struct {
 	behaviour string
 	env       []string

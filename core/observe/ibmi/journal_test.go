@@ -158,7 +158,6 @@ func TestRemoteJournals(t *testing.T) {
 		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
 		{name: "no remote journals", system: none.without("remote"), deletes: defaultDeletes},
 		{name: "the journal says there are none, the service shows one", system: none.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
-		{name: "no remote journals", system: none.without("remote"), deletes: defaultDeletes},
 		{name: "existence unknown: unsaved receivers are held", system: uncounted, deletes: "006 delete", findings: "recovery-point-by-time"},
 		{name: "count unknown, one is behind", system: uncounted.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
 	})
