@@ -28,7 +28,7 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := newLogDriver(t, load, size)
-		s.run(t, 3*(load.Longest+s.size.Checkpoint)+2*load.Images)
+		s.run(t, 3*(load.LongestUnitOfWork+s.size.Checkpoint)+2*load.ImageInterval)
 		if s.maxRestartExtents > size.Primary {
 			t.Errorf("a restart needed %d extents, but there are %d primary files: %+v", s.maxRestartExtents, size.Primary, size)
 		}
@@ -36,31 +36,31 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 }
 
 // drawLoad generates a small workload, with limits that allow one-page files.
-func drawLoad(t *rapid.T) logsize.Load {
-	l := logsize.Load{
-		Puts:       float64(rapid.IntRange(1, 20).Draw(t, "puts")),
-		Gets:       float64(rapid.IntRange(0, 20).Draw(t, "gets")),
-		Units:      float64(rapid.IntRange(1, 20).Draw(t, "units")),
-		Backouts:   float64(rapid.IntRange(0, 2).Draw(t, "backouts")),
-		Length:     int64(rapid.IntRange(0, 20_000).Draw(t, "length")),
-		Burst:      float64(rapid.IntRange(1, 3).Draw(t, "burst")),
-		Longest:    time.Duration(rapid.IntRange(0, 15).Draw(t, "longest")) * time.Second,
-		Checkpoint: time.Duration(rapid.IntRange(1, 10).Draw(t, "checkpoint")) * time.Second,
-		Linear:     rapid.Bool().Draw(t, "linear"),
-		Release:    rapid.SampledFrom([]string{"5.3", "9.4.0"}).Draw(t, "release"),
+func drawLoad(t *rapid.T) logsize.Workload {
+	l := logsize.Workload{
+		Puts:               float64(rapid.IntRange(1, 20).Draw(t, "puts")),
+		Gets:               float64(rapid.IntRange(0, 20).Draw(t, "gets")),
+		CommitsPerSecond:   float64(rapid.IntRange(1, 20).Draw(t, "units")),
+		Backouts:           float64(rapid.IntRange(0, 2).Draw(t, "backouts")),
+		MessageLength:      int64(rapid.IntRange(0, 20_000).Draw(t, "length")),
+		PeakFactor:         float64(rapid.IntRange(1, 3).Draw(t, "burst")),
+		LongestUnitOfWork:  time.Duration(rapid.IntRange(0, 15).Draw(t, "longest")) * time.Second,
+		CheckpointInterval: time.Duration(rapid.IntRange(1, 10).Draw(t, "checkpoint")) * time.Second,
+		Linear:             rapid.Bool().Draw(t, "linear"),
+		Release:            rapid.SampledFrom([]string{"5.3", "9.4.0"}).Draw(t, "release"),
 	}
 	l.Limits = logsize.LimitsOf(l.Release, false)
 	l.Limits.MinPages, l.Limits.Pages = 1, 8
 	if rapid.Bool().Draw(t, "images") {
-		l.Images = time.Duration(rapid.IntRange(2, 30).Draw(t, "every")) * time.Second
-		l.Depth = int64(rapid.IntRange(0, 100).Draw(t, "depth"))
+		l.ImageInterval = time.Duration(rapid.IntRange(2, 30).Draw(t, "every")) * time.Second
+		l.QueueDepth = int64(rapid.IntRange(0, 100).Draw(t, "depth"))
 	}
 	return l
 }
 
 // logDriver writes the records that a queue manager would write under a load.
 type logDriver struct {
-	load              logsize.Load
+	load              logsize.Workload
 	size              logsize.Size
 	overhead          logsize.Overhead
 	disk              fsys.FS
@@ -71,7 +71,7 @@ type logDriver struct {
 	maxRestartExtents int // most extents that a restart has needed
 }
 
-func newLogDriver(t *rapid.T, load logsize.Load, size logsize.Size) *logDriver {
+func newLogDriver(t *rapid.T, load logsize.Workload, size logsize.Size) *logDriver {
 	s := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
 	set := extents.Settings{Kind: extents.Circular, Primary: size.Primary, Secondary: size.Secondary, FilePages: size.FilePages, Limits: load.Limits}
 	if load.Linear {
@@ -124,7 +124,7 @@ func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 
 // put writes a message, splitting a long one into segments.
 func (l *logDriver) put(t *rapid.T) {
-	left, head := l.load.Length, l.overhead.Put
+	left, head := l.load.MessageLength, l.overhead.Put
 	for left > l.overhead.Segment {
 		l.write(t, head+l.overhead.Segment+l.overhead.PutSegment)
 		left, head = left-l.overhead.Segment, 0
@@ -164,11 +164,13 @@ func (l *logDriver) trackRestartExtents() {
 	l.maxRestartExtents = max(l.maxRestartExtents, n)
 }
 
-func (l *logDriver) activeUnits() int64 { return int64(math.Ceil(l.load.Units*l.load.Burst)) + 1 }
+func (l *logDriver) activeUnits() int64 {
+	return int64(math.Ceil(l.load.CommitsPerSecond*l.load.PeakFactor)) + 1
+}
 
 // image writes a media image of all queues.
 func (l *logDriver) image(t *rapid.T) {
-	bytes := l.load.Depth * (l.overhead.Put + l.load.Length)
+	bytes := l.load.QueueDepth * (l.overhead.Put + l.load.MessageLength)
 	l.media = l.write(t, l.overhead.Image)
 	for ; bytes > 0; bytes -= l.overhead.ImagePart {
 		l.write(t, min(bytes, l.overhead.ImagePart)+l.overhead.ImageSegment)
@@ -180,20 +182,20 @@ func (l *logDriver) run(t *rapid.T, d time.Duration) {
 	const step = 100 * time.Millisecond
 	var puts, gets, units, backouts float64
 	for at := time.Duration(0); at < d; at += step {
-		if every := max(step, l.load.Longest); at%every == 0 {
+		if every := max(step, l.load.LongestUnitOfWork); at%every == 0 {
 			l.unitStart = l.w.End()
 		}
-		runDue(&puts, l.load.Puts*l.load.Burst*step.Seconds(), func() { l.put(t) })
-		runDue(&gets, l.load.Gets*l.load.Burst*step.Seconds(), func() { l.write(t, l.overhead.Get) })
-		runDue(&units, l.load.Units*l.load.Burst*step.Seconds(), func() { l.write(t, l.overhead.Commit) })
-		runDue(&backouts, l.load.Backouts*l.load.Burst*step.Seconds(), func() {
-			undone := (l.load.Puts + l.load.Gets) / (l.load.Units + l.load.Backouts)
+		runDue(&puts, l.load.Puts*l.load.PeakFactor*step.Seconds(), func() { l.put(t) })
+		runDue(&gets, l.load.Gets*l.load.PeakFactor*step.Seconds(), func() { l.write(t, l.overhead.Get) })
+		runDue(&units, l.load.CommitsPerSecond*l.load.PeakFactor*step.Seconds(), func() { l.write(t, l.overhead.Commit) })
+		runDue(&backouts, l.load.Backouts*l.load.PeakFactor*step.Seconds(), func() {
+			undone := (l.load.Puts + l.load.Gets) / (l.load.CommitsPerSecond + l.load.Backouts)
 			l.write(t, l.overhead.Backout+int64(float64(l.overhead.BackoutEach)*undone))
 		})
-		if l.load.Linear && l.load.Images > 0 && at%l.load.Images == 0 {
+		if l.load.Linear && l.load.ImageInterval > 0 && at%l.load.ImageInterval == 0 {
 			l.image(t)
 		}
-		if at%l.load.Checkpoint == 0 {
+		if at%l.load.CheckpointInterval == 0 {
 			l.checkpoint(t)
 		}
 	}

@@ -47,8 +47,8 @@ type Step struct {
 // IBM recommends a few large files rather than many small ones.
 const preferredMaxPrimary = 8
 
-// Calculate returns the log size for a workload. Errors wrap [ErrLoad] or [ErrTooLarge].
-func Calculate(load Load) (Size, error) {
+// Calculate returns the log size for a workload. Errors wrap [ErrInvalidWorkload] or [ErrTooLarge].
+func Calculate(load Workload) (Size, error) {
 	l, err := load.withDefaults()
 	if err != nil {
 		return Size{}, err
@@ -64,7 +64,7 @@ func Calculate(load Load) (Size, error) {
 }
 
 type calculation struct {
-	load       Load
+	load       Workload
 	overhead   Overhead
 	size       Size
 	imageBytes int64 // bytes of one image of all queues
@@ -92,43 +92,43 @@ const (
 // computeRates calculates the average and peak log bytes per second.
 func (c *calculation) computeRates() {
 	l, o := c.load, c.overhead
-	put := o.PutBytes(l.Length)
-	if l.Length > o.Segment {
+	put := o.PutBytes(l.MessageLength)
+	if l.MessageLength > o.Segment {
 		c.addStep("a put", "put + length + segments x segment", ruleTable, formatBytes(put),
-			"%d + %d + %d x %d", o.Put, l.Length, ceilDiv(l.Length, o.Segment), o.PutSegment)
+			"%d + %d + %d x %d", o.Put, l.MessageLength, ceilDiv(l.MessageLength, o.Segment), o.PutSegment)
 	} else {
-		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", o.Put, l.Length)
+		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", o.Put, l.MessageLength)
 	}
-	opsPerUnit := (l.Puts + l.Gets) / (l.Units + l.Backouts)
+	opsPerUnit := (l.Puts + l.Gets) / (l.CommitsPerSecond + l.Backouts)
 	backout := float64(o.Backout) + float64(o.BackoutEach)*opsPerUnit
-	c.messageRate = l.Puts*float64(put) + l.Gets*float64(o.Get) + l.Units*float64(o.Commit) + l.Backouts*backout
+	c.messageRate = l.Puts*float64(put) + l.Gets*float64(o.Get) + l.CommitsPerSecond*float64(o.Commit) + l.Backouts*backout
 	c.addStep("messages and units of work", "puts x put + gets x get + commits x commit + backouts x backout", ruleTable, formatRate(c.messageRate),
-		"%g x %d + %g x %d + %g x %d + %g x %.0f", l.Puts, put, l.Gets, o.Get, l.Units, o.Commit, l.Backouts, backout)
-	checkpointBytes := o.CheckpointBytes(l.Active)
-	checkpointRate := float64(checkpointBytes) / l.Checkpoint.Seconds()
+		"%g x %d + %g x %d + %g x %d + %g x %.0f", l.Puts, put, l.Gets, o.Get, l.CommitsPerSecond, o.Commit, l.Backouts, backout)
+	checkpointBytes := o.CheckpointBytes(l.ConcurrentUnits)
+	checkpointRate := float64(checkpointBytes) / l.CheckpointInterval.Seconds()
 	c.addStep("a checkpoint", "checkpoint + active units x unit, in each interval", ruleCheckpoint, formatRate(checkpointRate),
-		"(%d + %d x %d) / %s", o.Checkpoint, l.Active, o.ActiveUnit, l.Checkpoint.Round(time.Millisecond))
+		"(%d + %d x %d) / %s", o.Checkpoint, l.ConcurrentUnits, o.ActiveUnit, l.CheckpointInterval.Round(time.Millisecond))
 	imageRate := 0.0
-	if l.Images > 0 {
+	if l.ImageInterval > 0 {
 		// A queued message's size is unknown; its put record is an upper bound.
-		c.imageBytes = o.ImageBytes(l.Depth * (o.Put + l.Length))
-		imageRate = float64(c.imageBytes) / l.Images.Seconds()
+		c.imageBytes = o.ImageBytes(l.QueueDepth * (o.Put + l.MessageLength))
+		imageRate = float64(c.imageBytes) / l.ImageInterval.Seconds()
 		c.addStep("an image of all queues", "image + depth x (length + put) + segments x segment, in each interval", ruleTable, formatRate(imageRate),
-			"(%d + %d x (%d + %d) + %d x %d) / %s", o.Image, l.Depth, l.Length, o.Put,
-			ceilDiv(l.Depth*(o.Put+l.Length), o.ImagePart), o.ImageSegment, l.Images)
+			"(%d + %d x (%d + %d) + %d x %d) / %s", o.Image, l.QueueDepth, l.MessageLength, o.Put,
+			ceilDiv(l.QueueDepth*(o.Put+l.MessageLength), o.ImagePart), o.ImageSegment, l.ImageInterval)
 	}
 	c.size.Average = roundUp(c.messageRate + checkpointRate + imageRate)
-	c.size.Peak = roundUp(c.messageRate*l.Burst + checkpointRate)
-	c.size.Checkpoint = l.Checkpoint
+	c.size.Peak = roundUp(c.messageRate*l.PeakFactor + checkpointRate)
+	c.size.Checkpoint = l.CheckpointInterval
 	c.addStep("B, the peak rate", "burst x messages and units of work + checkpoints", rulePeak, formatRate(float64(c.size.Peak)),
-		"%g x %.0f + %.0f", l.Burst, c.messageRate, checkpointRate)
+		"%g x %.0f + %.0f", l.PeakFactor, c.messageRate, checkpointRate)
 }
 
 // computeSpan calculates the log read by a restart and the required active log size.
 func (c *calculation) computeSpan() {
 	l := c.load
-	n, interval := l.Longest.Seconds(), l.Checkpoint.Seconds()
-	checkpointBytes := c.overhead.CheckpointBytes(l.Active)
+	n, interval := l.LongestUnitOfWork.Seconds(), l.CheckpointInterval.Seconds()
+	checkpointBytes := c.overhead.CheckpointBytes(l.ConcurrentUnits)
 	// Allow one second for the checkpoint to complete.
 	span := c.bytesWritten("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleRestart,
 		n+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", n, round(interval), c.size.Peak, checkpointBytes)
@@ -145,7 +145,7 @@ func (c *calculation) computeSpan() {
 func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, fixed int64, numbers string, args ...any) float64 {
 	bytes := seconds*float64(c.size.Peak) + float64(fixed)
 	if c.imageBytes > 0 {
-		images := 1 + math.Floor(seconds/c.load.Images.Seconds())
+		images := 1 + math.Floor(seconds/c.load.ImageInterval.Seconds())
 		bytes += images * float64(c.imageBytes)
 		formula, numbers, args = formula+" + images in that time x image", numbers+" + %.0f x %d", append(args, images, c.imageBytes)
 	}
@@ -156,7 +156,7 @@ func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, 
 // chooseFiles chooses the size and number of the log files.
 func (c *calculation) chooseFiles() error {
 	limits := c.load.Limits
-	largest := max(c.overhead.PutBytes(min(c.load.Length, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files
+	largest := max(c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files
 	for pages := limits.Pages; ; pages = min(2*pages, limits.MaxPages) {
 		usable := int64(pages)*PageSize - largest
 		if usable > 0 {
@@ -206,8 +206,8 @@ func (c *calculation) computeSpace() {
 	extent := int64(s.FilePages) * PageSize
 	s.PerDay = float64(s.Average) * (24 * time.Hour).Seconds() / float64(extent)
 	s.Files = int64(s.Primary + s.Secondary)
-	if c.load.Linear && c.load.Images > 0 {
-		kept := c.load.Images + c.load.Keep
+	if c.load.Linear && c.load.ImageInterval > 0 {
+		kept := c.load.ImageInterval + c.load.ExtentRetention
 		media := (float64(s.Average)*kept.Seconds() + float64(c.imageBytes)) / float64(extent)
 		held := roundUp(math.Ceil(media)) + 1
 		s.Files = max(s.Files, held+int64(s.Secondary))

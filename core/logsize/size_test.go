@@ -88,7 +88,7 @@ func TestLimits(t *testing.T) {
 //	(750 + 21 x 200) every 500 s         =      9.9
 //	(60 + 500 + 1) x 45,590 + 4950       = 25,580,940 for a restart
 //	2 x (60 + 1) x 45,590                =  5,561,980 by the active log formula
-var office = logsize.Load{Puts: 10, Gets: 10, Length: 2048, Longest: time.Minute}
+var office = logsize.Workload{Puts: 10, Gets: 10, MessageLength: 2048, LongestUnitOfWork: time.Minute}
 
 // bank has long units of work and a peak of three times its typical rate:
 //
@@ -96,27 +96,27 @@ var office = logsize.Load{Puts: 10, Gets: 10, Length: 2048, Longest: time.Minute
 //	3 x 1,275,000 + 120,950 / 16.667 s   = 3,832,257 at the peak
 //	(3600 + 16.667 + 1) x 3,832,257 + 120,950 = 13,863,949,357
 //	2 x 3601 x 3,832,257                 = 27,599,914,914
-var bank = logsize.Load{Puts: 100, Gets: 100, Length: 10_240, Longest: time.Hour, Burst: 3}
+var bank = logsize.Workload{Puts: 100, Gets: 100, MessageLength: 10_240, LongestUnitOfWork: time.Hour, PeakFactor: 3}
 
-func modified(l logsize.Load, change func(*logsize.Load)) logsize.Load {
+func modified(l logsize.Workload, change func(*logsize.Workload)) logsize.Workload {
 	change(&l)
 	return l
 }
 
 func TestWorkedExamples(t *testing.T) {
 	for name, c := range map[string]struct {
-		load                      logsize.Load
+		load                      logsize.Workload
 		pages, primary, secondary int
 		peak, span, need          int64
 	}{
 		// 25.6 MB needs 2+1 files of 16 MiB, which the defaults cover.
 		"an office": {office, 4096, 3, 2, 45_590, 25_580_940, 25_580_940},
 		// 7+1 primary files of 4 MiB, and half as many secondary files.
-		"in release 5.3": {modified(office, func(l *logsize.Load) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		"in release 5.3": {modified(office, func(l *logsize.Workload) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
 		// The default of 1 MiB would need 26 files, so the size is quadrupled.
-		"on Windows": {modified(office, func(l *logsize.Load) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		"on Windows": {modified(office, func(l *logsize.Workload) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
 		// Checkpoints add 4950/10 bytes per second, over a span of 71 seconds.
-		"frequent checkpoints": {modified(office, func(l *logsize.Load) { l.Checkpoint = 10 * time.Second }), 4096, 3, 2,
+		"frequent checkpoints": {modified(office, func(l *logsize.Workload) { l.CheckpointInterval = 10 * time.Second }), 4096, 3, 2,
 			46_075, 71*46_075 + 4950, 2 * 61 * 46_075},
 		// At the maximum file size, a restart needs 52+1 files and the active log 104.
 		"a bank": {bank, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
@@ -146,8 +146,8 @@ func TestWorkedExamples(t *testing.T) {
 //	45,580 + 9.9 + 2,802,100 / 3600      = 46,369 a second
 //	(46,369 x 3 h + 2,802,100) / 16 MiB  = 30.02 extents
 func TestLinearLogIncludesMediaImages(t *testing.T) {
-	s, err := logsize.Calculate(modified(office, func(l *logsize.Load) {
-		l.Linear, l.Depth, l.Images, l.Keep = true, 1000, time.Hour, 2*time.Hour
+	s, err := logsize.Calculate(modified(office, func(l *logsize.Workload) {
+		l.Linear, l.QueueDepth, l.ImageInterval, l.ExtentRetention = true, 1000, time.Hour, 2*time.Hour
 	}))
 	if err != nil {
 		t.Fatal(err)
@@ -158,35 +158,35 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 	if s.Files != 32+2 || s.FileSystem != 34*4098*4096 {
 		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystem)
 	}
-	circular, err := logsize.Calculate(modified(office, func(l *logsize.Load) { l.Depth, l.Images = 1000, time.Hour }))
+	circular, err := logsize.Calculate(modified(office, func(l *logsize.Workload) { l.QueueDepth, l.ImageInterval = 1000, time.Hour }))
 	if err != nil || circular.Average != 45_590 {
 		t.Errorf("a circular log has no images: %d, %v", circular.Average, err)
 	}
 }
 
 func TestInvalidLoad(t *testing.T) {
-	for name, l := range map[string]logsize.Load{
-		"zero rates":        {Length: 100},
+	for name, l := range map[string]logsize.Workload{
+		"zero rates":        {MessageLength: 100},
 		"negative rate":     {Puts: -1, Gets: 2},
 		"NaN":               {Puts: math.NaN(), Gets: 1},
 		"infinite":          {Puts: 1e300},
-		"burst below 1":     {Puts: 1, Burst: 0.5},
-		"negative length":   {Puts: 1, Length: -5},
-		"negative time":     {Puts: 1, Longest: -time.Second},
-		"negative messages": {Puts: 1, Depth: -1},
+		"burst below 1":     {Puts: 1, PeakFactor: 0.5},
+		"negative length":   {Puts: 1, MessageLength: -5},
+		"negative time":     {Puts: 1, LongestUnitOfWork: -time.Second},
+		"negative messages": {Puts: 1, QueueDepth: -1},
 	} {
-		if _, err := logsize.Calculate(l); !errors.Is(err, logsize.ErrLoad) {
+		if _, err := logsize.Calculate(l); !errors.Is(err, logsize.ErrInvalidWorkload) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	_, err := logsize.Calculate(modified(bank, func(l *logsize.Load) { l.Longest = 100 * time.Hour }))
+	_, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.LongestUnitOfWork = 100 * time.Hour }))
 	if !errors.Is(err, logsize.ErrTooLarge) || !strings.Contains(err.Error(), "511 files") {
 		t.Errorf("%v", err)
 	}
 }
 
 func TestStepsAreComplete(t *testing.T) {
-	s, err := logsize.Calculate(modified(bank, func(l *logsize.Load) { l.Linear, l.Depth, l.Images = true, 10, time.Hour }))
+	s, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.Linear, l.QueueDepth, l.ImageInterval = true, 10, time.Hour }))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,16 +203,16 @@ func TestAnyLoad(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		rate := rapid.Float64Range(-1, 1e10)
 		d := rapid.Int64Range(-1, 1<<62)
-		l := logsize.Load{
-			Puts: rate.Draw(t, "puts"), Gets: rate.Draw(t, "gets"), Units: rate.Draw(t, "units"), Burst: rapid.Float64Range(0, 1e10).Draw(t, "burst"),
-			Length: rapid.Int64Range(0, 1<<40).Draw(t, "length"), Depth: rapid.Int64Range(0, 1<<40).Draw(t, "depth"),
-			Longest: time.Duration(d.Draw(t, "longest")), Checkpoint: time.Duration(d.Draw(t, "checkpoint")),
-			Images: time.Duration(d.Draw(t, "images")), Keep: time.Duration(d.Draw(t, "keep")),
+		l := logsize.Workload{
+			Puts: rate.Draw(t, "puts"), Gets: rate.Draw(t, "gets"), CommitsPerSecond: rate.Draw(t, "units"), PeakFactor: rapid.Float64Range(0, 1e10).Draw(t, "burst"),
+			MessageLength: rapid.Int64Range(0, 1<<40).Draw(t, "length"), QueueDepth: rapid.Int64Range(0, 1<<40).Draw(t, "depth"),
+			LongestUnitOfWork: time.Duration(d.Draw(t, "longest")), CheckpointInterval: time.Duration(d.Draw(t, "checkpoint")),
+			ImageInterval: time.Duration(d.Draw(t, "images")), ExtentRetention: time.Duration(d.Draw(t, "keep")),
 			Linear: rapid.Bool().Draw(t, "linear"), Release: rapid.SampledFrom([]string{"5.3", "8.0", "9.4.0"}).Draw(t, "release"),
 		}
 		s, err := logsize.Calculate(l)
 		if err != nil {
-			if !errors.Is(err, logsize.ErrLoad) && !errors.Is(err, logsize.ErrTooLarge) {
+			if !errors.Is(err, logsize.ErrInvalidWorkload) && !errors.Is(err, logsize.ErrTooLarge) {
 				t.Fatalf("unexpected error: %v", err)
 			}
 			return

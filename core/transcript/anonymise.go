@@ -33,29 +33,29 @@ func Anonymise(t *Transcript, key []byte) (*Transcript, error) {
 }
 
 // anonymise is like Anonymise but also returns the names and their pseudonyms.
-func anonymise(t *Transcript, key []byte) (*Transcript, *lexicon, error) {
+func anonymise(t *Transcript, key []byte) (*Transcript, *pseudonymTable, error) {
 	if len(key) == 0 {
 		return nil, nil, errors.New("anonymising transcript: no key")
 	}
-	s := &scrubber{lexicon: newLexicon(key), collecting: true, tokenCache: map[tokenKey]string{}}
-	s.lexicon.initZOS(t)
+	s := &scrubber{pseudonyms: newPseudonymTable(key), collecting: true, tokenCache: map[tokenKey]string{}}
+	s.pseudonyms.initZOS(t)
 	if _, err := s.rewriteTranscript(t); err != nil {
 		return nil, nil, err
 	}
-	if err := s.lexicon.assignAll(t); err != nil {
+	if err := s.pseudonyms.assignAll(t); err != nil {
 		return nil, nil, fmt.Errorf("anonymising transcript: %w", err)
 	}
 	s.collecting = false
 	clear(s.tokenCache)
 	out, err := s.rewriteTranscript(t)
-	return out, s.lexicon, err
+	return out, s.pseudonyms, err
 }
 
 // scrubber rewrites a transcript in two passes over the same code: the first only
 // collects names, the second replaces them. A "known name" is one collected in the first
 // pass.
 type scrubber struct {
-	lexicon    *lexicon
+	pseudonyms *pseudonymTable
 	collecting bool
 	tokenCache map[tokenKey]string // rewritten free-text tokens; logs are very repetitive
 }
@@ -85,7 +85,7 @@ func (s *scrubber) rewriteTranscript(t *Transcript) (*Transcript, error) {
 
 func (s *scrubber) rewriteBlock(b *block) (*block, error) {
 	out := &block{language: b.language, manager: s.rewriteName(b.manager), text: s.rewriteQuery(b), failed: b.failed}
-	s.lexicon.addWords(b)
+	s.pseudonyms.addWords(b)
 	var err error
 	switch {
 	case b.failed:
@@ -100,7 +100,7 @@ func (s *scrubber) rewriteBlock(b *block) (*block, error) {
 		out.body, err = s.rewriteLines(b.body, s.rewriteIDLine)
 	case b.language == mq.IDCAMS:
 		out.body, err = s.rewriteLines(b.body, s.rewriteListcatLine)
-	case s.lexicon.zos:
+	case s.pseudonyms.zos:
 		out.body, err = s.rewriteLines(b.body, s.rewriteZOSLine)
 	default:
 		out.body, err = s.rewriteLines(b.body, s.rewriteOutputLine)

@@ -47,7 +47,7 @@ func drawSecrets(t *rapid.T) secrets {
 		short: rapid.StringMatching(`[B-WZ][0-9][A-Z][B-WZ]`).Draw(t, "short"),
 	}
 	for _, name := range s.list() {
-		if strings.Trim(name, "X.") == "" || vocabulary[name] || numberTimeOrMessageID.MatchString(name) || newLexicon(nil).isExempt(name) || segmentNameLength([]rune("AMQ"+name)) > 0 {
+		if strings.Trim(name, "X.") == "" || vocabulary[name] || numberTimeOrMessageID.MatchString(name) || newPseudonymTable(nil).isExempt(name) || segmentNameLength([]rune("AMQ"+name)) > 0 {
 			t.Skip("name is an MQ keyword or message ID, or forms a receiver name after AMQ")
 		}
 	}
@@ -197,7 +197,7 @@ func drawInstallation(t *rapid.T) installation {
 	s.log = "/" + s.data + "/log/" + s.dir + "/active"
 	for _, name := range s.secrets() {
 		folded := strings.ToUpper(name)
-		if vocabulary[folded] || numberTimeOrMessageID.MatchString(folded) || attributeNames[folded] || standardPathParts[folded] || newLexicon(nil).isExempt(folded) || strings.Count(strings.ToUpper(strings.Join(s.secrets(), " ")), folded) > 2 {
+		if vocabulary[folded] || numberTimeOrMessageID.MatchString(folded) || attributeNames[folded] || standardPathParts[folded] || newPseudonymTable(nil).isExempt(folded) || strings.Count(strings.ToUpper(strings.Join(s.secrets(), " ")), folded) > 2 {
 			t.Skip("name is an MQ keyword or part of another name")
 		}
 	}

@@ -90,7 +90,7 @@ func (s *scrubber) rewriteStructuredValues(line string, rewriteGap func(string) 
 // MQ keyword is treated as a name.
 func (s *scrubber) rewriteValue(attribute, value string) string {
 	attribute = strings.ToUpper(attribute)
-	if pseudonym, known := s.lexicon.pseudonym(value); known && !enumeratedAttributes[attribute] { // check first: a name with a slash would be mistaken for a path
+	if pseudonym, known := s.pseudonyms.pseudonym(value); known && !enumeratedAttributes[attribute] { // check first: a name with a slash would be mistaken for a path
 		return pseudonym
 	}
 	if id := managerID.FindStringSubmatch(value); id != nil {

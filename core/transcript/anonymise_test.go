@@ -240,7 +240,7 @@ func TestPseudonyms(t *testing.T) {
 		}
 		for i, name := range names {
 			pseudonym := got[i].Name
-			kept := newLexicon(nil).isExempt(name)
+			kept := newPseudonymTable(nil).isExempt(name)
 			if kept != (pseudonym == name) || used[pseudonym] || !kept && known[pseudonym] || characterClasses(pseudonym) != characterClasses(name) {
 				t.Fatalf("%s became %s", name, pseudonym)
 			}

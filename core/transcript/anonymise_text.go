@@ -45,15 +45,15 @@ func (s *scrubber) rewriteName(name string) string {
 	switch {
 	case folded == "" || ibmSupplied[folded]:
 		return name
-	case s.lexicon.isExempt(folded):
+	case s.pseudonyms.isExempt(folded):
 		return s.rewriteKnownNames(name)
-	case s.lexicon.zos && dataSetForm.MatchString(bare):
+	case s.pseudonyms.zos && dataSetForm.MatchString(bare):
 		return strings.Replace(name, bare, s.rewriteDataSet(bare), 1)
 	case s.collecting:
-		s.lexicon.collect(folded)
+		s.pseudonyms.collect(folded)
 		return name
 	}
-	pseudonym, _ := s.lexicon.pseudonym(bare)
+	pseudonym, _ := s.pseudonyms.pseudonym(bare)
 	return strings.Replace(name, bare, pseudonym, 1)
 }
 
@@ -62,13 +62,13 @@ func (s *scrubber) rewriteName(name string) string {
 // is passed to rewriteName.
 func (s *scrubber) rewriteIfName(word string) string {
 	bare := strings.TrimSpace(word)
-	if pseudonym, known := s.lexicon.pseudonym(bare); known {
+	if pseudonym, known := s.pseudonyms.pseudonym(bare); known {
 		return strings.Replace(word, bare, pseudonym, 1)
 	}
 	if ipv4.MatchString(bare) {
 		return s.rewriteName(word)
 	}
-	if len([]rune(bare)) < 2 || s.lexicon.zos && isLogPositionOrSize(bare) || numberTimeOrMessageID.MatchString(bare) || vocabulary[strings.ToUpper(bare)] {
+	if len([]rune(bare)) < 2 || s.pseudonyms.zos && isLogPositionOrSize(bare) || numberTimeOrMessageID.MatchString(bare) || vocabulary[strings.ToUpper(bare)] {
 		return word
 	}
 	return s.rewriteName(word)
@@ -79,7 +79,7 @@ func (s *scrubber) rewriteKnownNames(text string) string {
 	if s.collecting {
 		return text
 	}
-	return s.lexicon.replaceKnownNames(text)
+	return s.pseudonyms.replaceKnownNames(text)
 }
 
 // rewriteSegment rewrites the name of a receiver, extent or archive log. The name is
@@ -91,7 +91,7 @@ func (s *scrubber) rewriteSegment(text string) string {
 		return s.rewriteFreeText(text, strict)
 	}
 	if s.collecting {
-		s.lexicon.segments[strings.ToUpper(strings.TrimSpace(name))] = true
+		s.pseudonyms.segments[strings.ToUpper(strings.TrimSpace(name))] = true
 	}
 	return innerPart.ReplaceAllStringFunc(qualifier, s.rewriteName) + s.rewriteKnownNames(name)
 }
@@ -143,7 +143,7 @@ func (s *scrubber) rewriteToken(token string, level strictness) string {
 	if strings.Contains(bare, "://") {
 		return s.rewriteURL(bare) + tail
 	}
-	if pseudonym, known := s.lexicon.pseudonym(bare); known {
+	if pseudonym, known := s.pseudonyms.pseudonym(bare); known {
 		return pseudonym + tail
 	}
 	if ip, ok := s.rewriteIPv6(bare); ok {
@@ -188,7 +188,7 @@ func (s *scrubber) rewriteWord(word string, level strictness) string {
 func (s *scrubber) rewriteBareWord(word string, level strictness) string {
 	bare := strings.TrimRight(word, ".!-")
 	tail := word[len(bare):]
-	if pseudonym, known := s.lexicon.pseudonym(bare); known {
+	if pseudonym, known := s.pseudonyms.pseudonym(bare); known {
 		return pseudonym + tail
 	}
 	folded := strings.ToUpper(bare)
@@ -199,7 +199,7 @@ func (s *scrubber) rewriteBareWord(word string, level strictness) string {
 		return word
 	case isDottedName(bare):
 		return s.rewriteName(bare) + tail
-	case s.lexicon.isExempt(folded), s.lexicon.segments[folded], level == lenient:
+	case s.pseudonyms.isExempt(folded), s.pseudonyms.segments[folded], level == lenient:
 		return s.rewriteKnownNames(bare) + tail
 	case s.collecting:
 		return word
@@ -211,10 +211,10 @@ func (s *scrubber) rewriteBareWord(word string, level strictness) string {
 // names, vocabulary words, IBM-supplied names and (unless level is personal) numbers.
 func (s *scrubber) maskUnknown(word string, level strictness) string {
 	var out strings.Builder
-	for _, part := range s.lexicon.finder.split(word) {
+	for _, part := range s.pseudonyms.finder.split(word) {
 		switch part.kind {
 		case knownName:
-			pseudonym, _ := s.lexicon.pseudonym(part.text)
+			pseudonym, _ := s.pseudonyms.pseudonym(part.text)
 			out.WriteString(pseudonym)
 		case segmentSpan:
 			out.WriteString(part.text)
@@ -222,7 +222,7 @@ func (s *scrubber) maskUnknown(word string, level strictness) string {
 			out.WriteString(wordRun.ReplaceAllStringFunc(part.text, func(run string) string {
 				folded := strings.ToUpper(run)
 				number := !strings.ContainsFunc(run, isLetter)
-				if vocabulary[folded] || ibmSupplied[folded] || s.lexicon.segments[folded] || number && level != personal {
+				if vocabulary[folded] || ibmSupplied[folded] || s.pseudonyms.segments[folded] || number && level != personal {
 					return run
 				}
 				return mask(run)

@@ -78,28 +78,28 @@ func (s *scrubber) rewriteQualifier(part string) string {
 	switch {
 	case part == "" || genericQualifier.MatchString(part) || ibmSupplied[part] || !strings.ContainsFunc(part, isLetter):
 		return part
-	case s.lexicon.managers[part]:
+	case s.pseudonyms.managers[part]:
 		return s.rewriteName(part)
 	}
-	for _, manager := range s.lexicon.managersLongestFirst {
+	for _, manager := range s.pseudonyms.managersLongestFirst {
 		if before, after, found := strings.Cut(part, manager); found {
 			return s.rewriteQualifier(before) + s.rewriteName(manager) + s.rewriteQualifier(after)
 		}
 	}
 	if s.collecting {
-		s.lexicon.collectQualifier(part)
+		s.pseudonyms.collectQualifier(part)
 		return part
 	}
-	if pseudonym := s.lexicon.pseudonyms[part]; pseudonym != "" {
+	if pseudonym := s.pseudonyms.pseudonyms[part]; pseudonym != "" {
 		return pseudonym
 	}
-	return s.lexicon.qualifierPseudonyms[part]
+	return s.pseudonyms.qualifierPseudonyms[part]
 }
 
 // collectQualifier records a qualifier that needs a pseudonym. A distinctive one is
 // replaced wherever it occurs in the transcript. A short or common one, such as PROD, is
 // replaced only in data set names, because elsewhere it is often an ordinary word.
-func (l *lexicon) collectQualifier(part string) {
+func (l *pseudonymTable) collectQualifier(part string) {
 	if len(part) >= minEmbeddedLength && !vocabulary[part] && !l.isExempt(part) {
 		l.fragments[part] = true
 		return
@@ -109,7 +109,7 @@ func (l *lexicon) collectQualifier(part string) {
 
 // assignQualifiers assigns pseudonyms to the qualifiers that are replaced only in data
 // set names.
-func (l *lexicon) assignQualifiers() {
+func (l *pseudonymTable) assignQualifiers() {
 	usedForQualifiers := map[string]bool{}
 	parts := make([]string, 0, len(l.qualifiers))
 	for part := range l.qualifiers {
@@ -129,7 +129,7 @@ func (l *lexicon) assignQualifiers() {
 }
 
 // initZOS records the queue manager and group names that may occur inside z/OS names.
-func (l *lexicon) initZOS(t *Transcript) {
+func (l *pseudonymTable) initZOS(t *Transcript) {
 	if l.groups, l.zos = t.groupNames(); !l.zos {
 		return
 	}
@@ -213,7 +213,7 @@ func (s *scrubber) rewriteXCFLine(line string) string {
 // rewriteXCFStructure rewrites a structure name as the coupling facility shows it: the
 // group name, padded with @ to four characters, followed by MQ's name for the structure.
 func (s *scrubber) rewriteXCFStructure(name string) string {
-	for _, group := range s.lexicon.groups {
+	for _, group := range s.pseudonyms.groups {
 		const groupWidth = 4
 		prefix := group + strings.Repeat("@", max(0, groupWidth-len(group)))
 		if rest, ok := strings.CutPrefix(name, prefix); ok {

@@ -19,7 +19,7 @@ const sizeSchema = "mqhk.size/v1"
 
 // sizeOptions holds the flags of mqhk size log.
 type sizeOptions struct {
-	load      logsize.Load
+	load      logsize.Workload
 	length    string
 	logType   string
 	durations map[string]*string // keyed by flag name
@@ -56,11 +56,11 @@ Give the rates of a typical busy hour, and count only persistent messages.`,
 	flags.Float64Var(&opts.load.Puts, "puts", 0, "`NUMBER` of puts per second (required)")
 	flags.Float64Var(&opts.load.Gets, "gets", 0, "`NUMBER` of gets per second (default the same as --puts)")
 	flags.StringVar(&opts.length, "length", "1KiB", "average `SIZE` of a message")
-	flags.Float64Var(&opts.load.Units, "units", 0, "`NUMBER` of units of work committed per second (default one for each put and get)")
+	flags.Float64Var(&opts.load.CommitsPerSecond, "units", 0, "`NUMBER` of units of work committed per second (default one for each put and get)")
 	flags.Float64Var(&opts.load.Backouts, "backouts", 0, "`NUMBER` of units of work backed out per second")
-	flags.Float64Var(&opts.load.Burst, "burst", 1, "peak rate, as a `MULTIPLE` of the typical rate")
-	flags.Int64Var(&opts.load.Active, "active", 0, "`NUMBER` of concurrent units of work (default the number per second, plus one)")
-	flags.Int64Var(&opts.load.Depth, "depth", 0, "`NUMBER` of messages on the queues when images are taken")
+	flags.Float64Var(&opts.load.PeakFactor, "burst", 1, "peak rate, as a `MULTIPLE` of the typical rate")
+	flags.Int64Var(&opts.load.ConcurrentUnits, "active", 0, "`NUMBER` of concurrent units of work (default the number per second, plus one)")
+	flags.Int64Var(&opts.load.QueueDepth, "depth", 0, "`NUMBER` of messages on the queues when images are taken")
 	for name, usage := range map[string]string{
 		"longest":    "`DURATION` of the longest unit of work (required)",
 		"checkpoint": "`DURATION` between checkpoints (default the queue manager's default)",
@@ -116,11 +116,11 @@ func (a *app) sizeLog(opts *sizeOptions) error {
 // parse validates the flags and fills in the remaining fields of load.
 func (s *sizeOptions) parse() error {
 	var err error
-	if s.load.Length, err = policies.ParseSize(s.length); err != nil {
+	if s.load.MessageLength, err = policies.ParseSize(s.length); err != nil {
 		return cliutil.Usagef("--length: %w", err)
 	}
 	for name, d := range map[string]*time.Duration{
-		"longest": &s.load.Longest, "checkpoint": &s.load.Checkpoint, "images": &s.load.Images, "keep": &s.load.Keep,
+		"longest": &s.load.LongestUnitOfWork, "checkpoint": &s.load.CheckpointInterval, "images": &s.load.ImageInterval, "keep": &s.load.ExtentRetention,
 	} {
 		if text := *s.durations[name]; text != "" {
 			if *d, err = policies.ParseDuration(text); err != nil {
@@ -142,11 +142,11 @@ func (s *sizeOptions) parse() error {
 		return cliutil.Usagef("--longest is required: the duration of the longest unit of " +
 			"work (N in the formulas), which determines the log size")
 	}
-	if s.load.Linear && s.load.Images == 0 {
+	if s.load.Linear && s.load.ImageInterval == 0 {
 		return cliutil.Usagef("--images is required for a linear log: the interval between media images of all " +
 			"queues. Without images, no extent can be deleted and the log grows without limit")
 	}
-	if !s.load.Linear && (s.load.Depth != 0 || s.load.Images != 0 || s.load.Keep != 0) {
+	if !s.load.Linear && (s.load.QueueDepth != 0 || s.load.ImageInterval != 0 || s.load.ExtentRetention != 0) {
 		return cliutil.Usagef("--depth, --images and --keep require --type linear: a circular log has no media images")
 	}
 	return nil

@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// windowSize is the flow-control window of one stream in bytes. Four parts let encoding,
-// sending and decoding overlap.
+// windowSize is the flow-control window of one stream in bytes. Four messages of
+// wire.PartSize let encoding, sending and decoding overlap.
 const windowSize = 4 * wire.PartSize
 
 // Option configures [Plugin].

@@ -53,7 +53,7 @@ func (s series) forecastStructure(structure zos.Structure, now time.Time, horizo
 }
 
 func newOutlook(history []forecast.Point, horizon time.Duration, options forecast.Options) outlook {
-	result, err := forecast.Predict(history, forecastSteps(horizon), options)
+	result, err := forecast.Predict(history, leadTimes(horizon), options)
 	if tooLittle := new(forecast.ShortHistoryError); errors.As(err, &tooLittle) {
 		return outlook{reason: err.Error(), lacksHistory: true}
 	}
@@ -63,9 +63,9 @@ func newOutlook(history []forecast.Point, horizon time.Duration, options forecas
 	return outlook{hasForecast: true, forecast: result}
 }
 
-// forecastSteps returns the lead times to forecast. There are few because each is
+// leadTimes returns the lead times to forecast. There are few because each is
 // expensive.
-func forecastSteps(horizon time.Duration) []time.Duration {
+func leadTimes(horizon time.Duration) []time.Duration {
 	var list []time.Duration
 	for _, lead := range []time.Duration{6 * time.Hour, day, 2 * day} {
 		if lead < horizon {

@@ -49,7 +49,7 @@ func TestForecastSteps(t *testing.T) {
 	for horizon, want := range map[time.Duration]string{
 		6 * time.Hour: "[6h0m0s]", day: "[6h0m0s 24h0m0s]", 7 * day: "[6h0m0s 24h0m0s 48h0m0s 168h0m0s]",
 	} {
-		if got := fmt.Sprint(forecastSteps(horizon)); got != want {
+		if got := fmt.Sprint(leadTimes(horizon)); got != want {
 			t.Errorf("%s: %s, want %s", horizon, got, want)
 		}
 	}

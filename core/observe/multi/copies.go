@@ -22,12 +22,13 @@ var extentCopyRules = observe.CopyRules{ValidName: func(id recovery.SegmentID) b
 
 // storedExtent is a verified copy of an extent of this log.
 type storedExtent struct {
-	offset int
+	offset int // extent number relative to logReader.origin; negative is older
 	recovery.Copy
 }
 
-// selectCopies selects the verified copies of this log. A copy whose log cannot be
-// identified is accepted by name and reported as not checked.
+// selectCopies selects the verified copies of this log. If a copy does not record which
+// log it came from, a matching extent name suffices, and the report says that its origin
+// was not checked.
 //
 // Only completed extents are copied, so copies at or after the current extent are
 // ignored.
@@ -74,11 +75,11 @@ func (r *logReader) selectCopies() {
 // reportUnusableCopies reports missing required extents whose only copies predate a log
 // reset or belong to another log of the same name. An operator who sees them in the store
 // would expect them to be usable.
-func (r *logReader) reportUnusableCopies(oldest, newest int) {
+func (r *logReader) reportUnusableCopies(oldestOffset, newestOffset int) {
 	countMissing := func(offsets []int) (count int) {
 		for _, offset := range offsets {
 			number := mq.WrapExtentNumber(r.origin + offset)
-			if offset >= oldest && offset <= newest && !r.isListed(number) && !r.hasCopy(offset) {
+			if offset >= oldestOffset && offset <= newestOffset && !r.isListed(number) && !r.hasCopy(offset) {
 				count++
 			}
 		}
@@ -103,17 +104,19 @@ func (r *logReader) hasCopy(offset int) bool {
 }
 
 // relevantCopies returns the copies of extents that are on disk or needed for recovery.
-func (r *logReader) relevantCopies(oldest int) []recovery.Copy {
+func (r *logReader) relevantCopies(oldestOffset int) []recovery.Copy {
 	var copies []recovery.Copy
-	size := int64(0)
+	currentExtentBytes := int64(0)
 	if i, ok := r.indexByNumber[r.origin]; ok {
-		size = r.listed[i].Bytes
+		currentExtentBytes = r.listed[i].Bytes
 	}
 	for _, stored := range r.stored {
 		i, listed := r.indexByNumber[mq.WrapExtentNumber(r.origin+stored.offset)]
 		switch {
-		case !listed && stored.offset < oldest:
-		case listed && r.listed[i].Bytes == size && !r.listed[i].matchesCopy(stored.Copy):
+		case !listed && stored.offset < oldestOffset:
+			// The extent is neither on disk nor needed.
+		case listed && r.listed[i].Bytes == currentExtentBytes && !r.listed[i].matchesCopy(stored.Copy):
+			// The extent on disk is complete, and the copy is of a different file.
 		default:
 			copies = append(copies, stored.Copy)
 		}

@@ -29,9 +29,9 @@ type fakePlatform struct {
 	published RecoveryPoints
 	images    []Ref
 	// makes NextSegment fail with ErrNoNextSegment
-	noNextSegment bool
-	grow          int64             // growth increment of new segments
-	recordsBefore map[string]uint64 // as passed to SegmentStarted, by segment
+	noNextSegment   bool
+	growthIncrement int64             // growth increment of new segments
+	recordsBefore   map[string]uint64 // as passed to SegmentStarted, by segment
 }
 
 func newFakePlatform(d fsys.FS, segmentSize int64) *fakePlatform {
@@ -68,7 +68,7 @@ func (p *fakePlatform) NextSegment(context.Context) (wal.Layout, error) {
 		p.segments = append(p.segments, wal.Segment{Name: fmt.Sprintf("log/S%07d.LOG", p.segmentCount)})
 		p.segmentCount++
 	}
-	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: p.segmentSize, Grow: p.grow}, nil
+	return wal.Layout{Name: p.segments[len(p.segments)-1].Name, Size: p.segmentSize, Grow: p.growthIncrement}, nil
 }
 
 func (p *fakePlatform) SegmentStarted(segment wal.Segment, records uint64) error {

@@ -50,7 +50,7 @@ func TestSegmentStartedRecordCount(t *testing.T) {
 // writes to a full segment. Writing continues once a segment is available.
 func TestNoNextSegment(t *testing.T) {
 	f := newFixture(t, 16<<10)
-	f.platform.grow = 16 << 10
+	f.platform.growthIncrement = 16 << 10
 	f.define("A")
 	f.must(f.engine.Rotate(t.Context()))
 	f.engine.opts.Threshold = 10_000
@@ -64,7 +64,7 @@ func TestNoNextSegment(t *testing.T) {
 	if err := f.engine.Rotate(t.Context()); !errors.Is(err, ErrNoNextSegment) {
 		t.Errorf("Rotate without a next segment: %v", err)
 	}
-	f.platform.noNextSegment, f.platform.grow, f.engine.opts.Threshold = false, 0, 0
+	f.platform.noNextSegment, f.platform.growthIncrement, f.engine.opts.Threshold = false, 0, 0
 	f.must(f.engine.Rotate(t.Context()))
 	f.platform.noNextSegment = true
 	var err error

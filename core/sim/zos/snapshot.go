@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
 
-// adminEntries is the size of the administration structure per member.
-const adminEntries = 1000
+// adminEntriesPerMember is the size of the administration structure per member.
+const adminEntriesPerMember = 1000
 
 // display answers a DISPLAY command from a snapshot of the group.
 func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Reply {
@@ -59,7 +59,7 @@ func (g *Group) snapshot() *observezos.Group {
 		return snapshot
 	}
 	snapshot.Name = g.Spec.Name
-	entries, used := adminEntries*len(g.Members), len(g.Members)+len(g.Units)
+	entries, used := adminEntriesPerMember*len(g.Members), len(g.Members)+len(g.Units)
 	snapshot.Admin = observezos.Structure{
 		Name: observezos.AdminStructure, Type: "ADMIN", Status: observezos.Active, OffloadUse: "NONE", Connections: g.connections(observezos.AdminStructure, false),
 		SizeMaxKB: numberOf(5376 + 768*len(g.Members)), SizeUsed: numberOf(min(100, used*100/entries)), EntriesMax: numberOf(entries), EntriesUsed: numberOf(used),

@@ -16,7 +16,7 @@ const (
 	// the memory is worth.
 	pluginGCPercent = 40
 
-	// maxGarbage is the garbage allowed beside a large transcript, in bytes.
+	// maxGarbage is the uncollected heap allowed in addition to a large transcript, in bytes.
 	maxGarbage = 12 << 20
 )
 

@@ -95,7 +95,7 @@ func (sel selection) matches(kind string, object []string) bool {
 	if !mqsc.MatchName(sel.name, object[1]) {
 		return false
 	}
-	passes := sel.where == nil
+	matchesWhere := sel.where == nil
 	for i := 2; i < len(object); i += 2 {
 		name, value := object[i], strings.Trim(object[i+1], " '")
 		wanted, selected := sel.selectors[name]
@@ -103,9 +103,9 @@ func (sel selection) matches(kind string, object []string) bool {
 		if selected && !matchesAny && !mqsc.MatchName(wanted, value) {
 			return false
 		}
-		passes = passes || name == sel.where.Attribute && sel.where.Match(value)
+		matchesWhere = matchesWhere || name == sel.where.Attribute && sel.where.Match(value)
 	}
-	return passes
+	return matchesWhere
 }
 
 // format returns the reply without its completion message.

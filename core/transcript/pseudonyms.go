@@ -14,17 +14,17 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// lexicon holds the names of one transcript and their pseudonyms. Names are stored in
+// pseudonymTable holds the names of one transcript and their pseudonyms. Names are stored in
 // upper case, because paths and headers may spell a queue manager differently.
-type lexicon struct {
+type pseudonymTable struct {
 	key        []byte
 	names      map[string]bool   // names to replace
 	fragments  map[string]bool   // parts of names, replaced only as whole words
-	segments   map[string]bool   // segment names, kept except for names inside them
+	segments   map[string]bool   // segment names; only a name embedded in one is replaced
 	words      map[string]bool   // every word of the transcript; pseudonyms avoid these
 	pseudonyms map[string]string // by name
 	assigned   map[string]bool   // pseudonyms in use
-	finder     *finder           // for names and fragments; built after the first pass
+	finder     *finder           // searches for names and fragments; built once all are collected
 
 	// z/OS only: whether any target is on z/OS, the group names, and the queue manager
 	// and group names that may occur inside data set names.
@@ -38,8 +38,8 @@ type lexicon struct {
 	qualifierPseudonyms map[string]string
 }
 
-func newLexicon(key []byte) *lexicon {
-	return &lexicon{
+func newPseudonymTable(key []byte) *pseudonymTable {
+	return &pseudonymTable{
 		key: key, names: map[string]bool{}, fragments: map[string]bool{}, segments: map[string]bool{}, words: map[string]bool{},
 		pseudonyms: map[string]string{}, assigned: map[string]bool{}, finder: &finder{},
 		managers: map[string]bool{}, qualifiers: map[string]bool{}, qualifierPseudonyms: map[string]string{},
@@ -55,13 +55,13 @@ var ibmSupplied = wordSet(`QSYS QSYS2 QMQM QMQMADM QMQMMSG QSYSOPR QGPL QTEMP QU
 var ibmSuppliedForm = regexp.MustCompile(`^(\*.*|AMQ[A-Z][0-9]{6}|AMQ[A-Z]JRN|AMQJRNINF|[SR][0-9]{7}\.LOG|SYSTEM\..*|[^\pL\pN]*)$`)
 
 // isExempt reports whether an upper-case name is exempt from replacement.
-func (l *lexicon) isExempt(name string) bool {
+func (l *pseudonymTable) isExempt(name string) bool {
 	return ibmSupplied[name] || ibmSuppliedForm.MatchString(name)
 }
 
 // collect adds an upper-case name and those of its parts that are long enough to be
 // revealing, such as SIEMENS in TO.SIEMENS.
-func (l *lexicon) collect(name string) {
+func (l *pseudonymTable) collect(name string) {
 	l.names[name] = true
 	parts := strings.FieldsFunc(name, func(r rune) bool { return !isWordRune(r) })
 	for _, part := range parts {
@@ -73,7 +73,7 @@ func (l *lexicon) collect(name string) {
 }
 
 // addWords records every word of a block.
-func (l *lexicon) addWords(b *block) {
+func (l *pseudonymTable) addWords(b *block) {
 	for _, text := range []string{b.manager, b.text, string(b.body)} {
 		for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isWordRune(r) }) {
 			l.words[strings.ToUpper(word)] = true
@@ -83,7 +83,7 @@ func (l *lexicon) addWords(b *block) {
 
 // assignAll assigns a pseudonym to every collected name, starting with the queue managers
 // and their libraries and directories.
-func (l *lexicon) assignAll(t *Transcript) error {
+func (l *pseudonymTable) assignAll(t *Transcript) error {
 	managers := t.managers()
 	for manager, hasLibrary := range managers {
 		l.names[directoryOf(manager)] = true
@@ -109,7 +109,7 @@ func (l *lexicon) assignAll(t *Transcript) error {
 }
 
 // buildFinder adds all names to be replaced to the finder.
-func (l *lexicon) buildFinder() {
+func (l *pseudonymTable) buildFinder() {
 	for name := range l.names {
 		if !l.isExempt(name) {
 			l.finder.add(name, false)
@@ -145,7 +145,7 @@ func (t *Transcript) managers() map[string]bool {
 
 // assignManager assigns a queue manager's pseudonym and derives those of its library and
 // directory from it, as MQ derives the real names.
-func (l *lexicon) assignManager(manager string) error {
+func (l *pseudonymTable) assignManager(manager string) error {
 	hasLibrary := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isExempt(libraryOf(manager))
 	err := l.assignName(manager, func(pseudonym string) bool {
 		return !hasLibrary || l.isFree(libraryOf(manager), libraryOf(pseudonym), true)
@@ -184,7 +184,7 @@ func directoryOf(manager string) string {
 
 // replaceKnownNames replaces the collected names in text with their pseudonyms. Segment
 // names are kept.
-func (l *lexicon) replaceKnownNames(text string) string {
+func (l *pseudonymTable) replaceKnownNames(text string) string {
 	var out strings.Builder
 	for _, part := range l.finder.split(text) {
 		if part.kind == knownName {
@@ -204,7 +204,7 @@ const (
 )
 
 // assignName assigns a free pseudonym for which accept returns true.
-func (l *lexicon) assignName(name string, accept func(string) bool) error {
+func (l *pseudonymTable) assignName(name string, accept func(string) bool) error {
 	if l.pseudonyms[name] != "" || l.isExempt(name) {
 		return nil
 	}
@@ -220,13 +220,13 @@ func (l *lexicon) assignName(name string, accept func(string) bool) error {
 
 // isFree reports whether a pseudonym is unused, contains no real name and has no special
 // meaning.
-func (l *lexicon) isFree(name, pseudonym string, avoidWords bool) bool {
+func (l *pseudonymTable) isFree(name, pseudonym string, avoidWords bool) bool {
 	return pseudonym != name && !l.names[pseudonym] && !l.fragments[pseudonym] && !l.assigned[pseudonym] && !l.segments[pseudonym] &&
 		!l.isExempt(pseudonym) && !vocabulary[pseudonym] && !(avoidWords && l.words[pseudonym]) && !l.finder.containsName(pseudonym) &&
 		strings.Contains(pseudonym, journalMark) == strings.Contains(name, journalMark) && segmentNameLength([]rune(pseudonym)) == 0
 }
 
-func (l *lexicon) assign(name, pseudonym string) {
+func (l *pseudonymTable) assign(name, pseudonym string) {
 	l.pseudonyms[name], l.assigned[pseudonym] = pseudonym, true
 }
 
@@ -235,7 +235,7 @@ func (l *lexicon) assign(name, pseudonym string) {
 const journalMark = "JRN"
 
 // generate derives a pseudonym with the name's length and character classes from the key.
-func (l *lexicon) generate(name string, attempt uint32) string {
+func (l *pseudonymTable) generate(name string, attempt uint32) string {
 	sum := hmac.New(sha256.New, l.key)
 	sum.Write([]byte(name))
 	seed := binary.BigEndian.AppendUint32(nil, attempt)
@@ -261,7 +261,7 @@ func (l *lexicon) generate(name string, attempt uint32) string {
 
 // pseudonym returns a name's pseudonym in the same letter case. It returns false for an
 // unknown or exempt name.
-func (l *lexicon) pseudonym(name string) (string, bool) {
+func (l *pseudonymTable) pseudonym(name string) (string, bool) {
 	folded := strings.ToUpper(name)
 	upper := l.pseudonyms[folded]
 	if upper == "" || l.isExempt(folded) {
