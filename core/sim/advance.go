@@ -12,9 +12,11 @@ import (
 )
 
 const (
-	// stepLength is the simulated time between two saves of the estate's state.
+	// stepLength is the length of a step: the simulated time between two saves of the
+	// estate's state. Advance moves time forward step by step.
 	stepLength = time.Hour
-	// tickLength is the interval at which systems run their background work.
+	// tickLength is the time between two ticks. At each tick, a system runs its
+	// background work, such as checkpoints.
 	tickLength = time.Minute
 	// commandDuration is the simulated time that an operator command takes.
 	commandDuration = 2 * time.Second
@@ -55,8 +57,8 @@ func (e *Estate) Advance(ctx context.Context, by time.Duration, progress func(ti
 	return results.all, nil
 }
 
-// step advances all systems to the given time. It saves the end of the step first, so
-// that after a crash the clock is not earlier than anything the systems wrote.
+// step advances all systems to the given time. It first saves that time as state.Until,
+// so that after a crash the clock is not earlier than anything the systems wrote.
 func (e *Estate) step(ctx context.Context, to time.Time, results *workloadResults) error {
 	e.state.Until, e.untilIsAhead = to, false
 	if err := e.saveState(); err != nil {
@@ -86,7 +88,7 @@ func (e *Estate) advanceSystem(ctx context.Context, s *system, to time.Time, res
 	ticker := &ticker{system: s, last: s.clock.estateTime()}
 	interval := to.Sub(s.clock.estateTime())
 	if len(withWorkload) != 1 {
-		interval = tickLength // keep several workloads in step with each other
+		interval = tickLength // alternate between the workloads, so that none gets ahead of the others
 	}
 	for now := s.clock.estateTime(); now.Before(to); {
 		if now = now.Add(interval); now.After(to) {
@@ -138,9 +140,10 @@ func (e *Estate) finishCommand(ctx context.Context) error {
 	return e.saveState()
 }
 
-// finishDeferredCommand is like finishCommand but avoids saving the state for every
-// command. It records a whole step as started and saves again only when that step is over
-// or the estate is closed. After a crash, the clock is at the end of the step.
+// finishDeferredCommand is like finishCommand but, for speed, does not save the state for
+// every command. It saves a state.Until that is a whole step in the future, and saves
+// again only when that time is reached or the estate is closed. After a crash, the clock
+// is at state.Until.
 func (e *Estate) finishDeferredCommand(ctx context.Context, by time.Duration) error {
 	to := e.state.Now.Add(by)
 	if !e.untilIsAhead || to.After(e.state.Until) {
@@ -212,8 +215,8 @@ func (w *workloadResults) get(name string) *WorkloadResult {
 // clock is the clock of one system. It advances only when it is set.
 type clock struct {
 	mu     sync.Mutex
-	now    time.Time // the estate's time
-	offset time.Duration
+	now    time.Time     // the estate's time
+	offset time.Duration // how far a fault has set this clock forward or back
 	zone   *time.Location
 }
 

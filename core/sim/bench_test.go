@@ -79,13 +79,6 @@ func createBacklog(tb testing.TB, dir string, receivers int) {
 	must(tb, os.WriteFile(name, []byte(strings.Replace(string(state), `"no_sync": true,`, "", 1)), 0o600))
 }
 
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
-
 // BenchmarkDeleteTenThousand deletes 10,000 receivers with DLTJRNRCV, oldest first,
 // forcing the deletions to disk in batches. For comparison it also times two other
 // things: the find program deleting the same files on the same file system, and reading

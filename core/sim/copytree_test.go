@@ -40,23 +40,23 @@ func TestCopyAndReplaceTree(t *testing.T) {
 		info, err := os.Stat(filepath.Join(from, name))
 		must(err)
 		if got := info.Mode().String() + " " + string(content); got != want {
-			t.Errorf("%s: %q", name, got)
+			t.Errorf("mode and content of %s = %q, want %q", name, got, want)
 		}
 	}
 	if info, err := os.Stat(filepath.Join(from, "empty")); err != nil || info.Mode().Perm() != 0o500 {
-		t.Errorf("empty directory: %v, %v", info, err)
+		t.Errorf("empty directory: %v, error %v; want mode 0500", info, err)
 	}
 	if _, err := os.Stat(filepath.Join(from, "queues", "late")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("file created after the copy: %v", err)
+		t.Errorf("file created after the copy: %v, want ErrNotExist", err)
 	}
 	if err := replaceTree(filepath.Join(dir, "nowhere"), from); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("missing source: %v", err)
+		t.Errorf("missing source: %v, want ErrNotExist", err)
 	}
 	if _, err := os.Stat(filepath.Join(from, "qm.ini")); err != nil {
-		t.Errorf("destination after a failed replace: %v", err)
+		t.Errorf("a failed replaceTree removed the destination: %v", err)
 	}
 	must(os.Symlink("qm.ini", filepath.Join(from, "link")))
 	if err := copyTree(from, filepath.Join(dir, "second")); err == nil {
-		t.Error("a link was copied")
+		t.Error("copying a tree with a symbolic link succeeded, want an error")
 	}
 }

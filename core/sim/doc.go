@@ -9,11 +9,13 @@
 //	systems/NAME    the disk of one system: receivers, queue files and so on
 //
 // An estate is opened for one command or one run. [Open] locks it exclusively and resumes
-// the queue managers that were running; [Estate.Close] suspends them. Time advances only
-// on request, while the estate is open. [OpenReadOnly] takes a shared lock and uses a
+// the queue managers that were running. [Estate.Close] suspends them: it saves their
+// in-memory state, so that they appear to have kept running. Time advances only on
+// request, while the estate is open. [OpenReadOnly] takes a shared lock and uses a
 // read-only file system.
 //
-// If a process dies with an estate open, its systems suffer a power failure: running
-// queue managers have crashed, the clock is at the end of the interrupted step, and
-// deletions by [Estate.CLDeferred] that were not forced are undone.
+// If a process dies with an estate open, the effect on its systems is that of a power
+// failure. Running queue managers have crashed. The clock is at the end of the
+// interrupted time step (see advance.go). Deletions by [Estate.CLDeferred] are undone
+// unless they were forced to disk.
 package sim

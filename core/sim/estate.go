@@ -25,8 +25,8 @@ var ErrNoEstate = errors.New("there is no estate")
 // ErrNoManager is returned for a queue manager name that is not in the estate.
 var ErrNoManager = errors.New("the estate has no such queue manager")
 
-// Estate is an estate opened by [Open] or [OpenReadOnly]. Except for [Estate.Query] and
-// [Estate.QueryAs], its methods are not safe for concurrent use.
+// Estate is a directory of simulated systems, opened by [Open] or [OpenReadOnly]. Except
+// for [Estate.Query] and [Estate.QueryAs], its methods are not safe for concurrent use.
 type Estate struct {
 	dir       string
 	lock      *flock.Flock
@@ -113,8 +113,8 @@ func Open(ctx context.Context, dir string) (*Estate, error) {
 	return e, nil
 }
 
-// resume resumes a suspended queue manager. If its files were damaged, it is marked as
-// crashed, so that the rest of the estate stays usable.
+// resume resumes a queue manager if [Estate.Close] suspended it. If its files were
+// damaged, it is marked as crashed, so that the rest of the estate stays usable.
 func (e *Estate) resume(ctx context.Context, m manager) error {
 	if !m.Suspended() {
 		return nil
@@ -178,7 +178,7 @@ func (e *Estate) load() error {
 		return err
 	}
 	for _, w := range e.workloads {
-		w.Pause(e.state.Now) // do not repeat an interrupted step
+		w.Pause(e.state.Now) // skip the work of a time step that a crash interrupted
 	}
 	for _, saved := range e.state.Systems {
 		s, err := e.openSystem(saved)
@@ -195,8 +195,8 @@ func (e *Estate) newClock(s systemState) *clock {
 }
 
 // usedOnOtherSystem returns a function that reports whether a queue manager name is used
-// on a system other than the named one. Names are unique across the estate. The named
-// system is skipped because it is the caller.
+// on a system other than the named one. Each system uses such a function to keep queue
+// manager names unique across the estate, and checks its own queue managers itself.
 func (e *Estate) usedOnOtherSystem(systemName string) func(string) bool {
 	return func(managerName string) bool {
 		return slices.ContainsFunc(e.systems, func(s *system) bool {
@@ -260,9 +260,9 @@ func (e *Estate) find(name string) (*system, manager, error) {
 	return nil, nil, fmt.Errorf("%w: %q", ErrNoManager, name)
 }
 
-// Engine returns the engine of a queue manager, or nil if the queue manager is unknown or
-// not running. Use it to compare messages: operations that bypass the queue manager do
-// not trigger checkpoints.
+// Engine returns the messaging engine of a queue manager, or nil if the queue manager is
+// unknown or not running. Use the engine only to inspect messages, because changes made
+// through it bypass the queue manager and do not trigger checkpoints.
 func (e *Estate) Engine(name string) *engine.Engine {
 	if _, m, err := e.find(name); err == nil {
 		return m.Engine()

@@ -65,6 +65,7 @@ func withEstate(t *testing.T, dir string, fn func(*sim.Estate)) {
 	}
 }
 
+// officeProfile returns the bundled workload profile "office".
 func officeProfile(t *testing.T) workload.Profile {
 	t.Helper()
 	p, err := workload.BundledProfile("office")
@@ -152,9 +153,9 @@ func TestOpenReadOnly(t *testing.T) {
 	_, faultErr := first.InjectFault(t.Context(), "ORDERS", "damage-receiver", "AMQA000000")
 	_, advanceErr := first.Advance(t.Context(), time.Hour, nil)
 	_, commandErr := first.CL(t.Context(), "ORDERS", first.NewJob(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-	for name, err := range map[string]error{"fault": faultErr, "time": advanceErr, "command": commandErr, "workload": first.SetWorkload("ORDERS", officeProfile(t), 1)} {
+	for name, err := range map[string]error{"InjectFault": faultErr, "Advance": advanceErr, "CL": commandErr, "SetWorkload": first.SetWorkload("ORDERS", officeProfile(t), 1)} {
 		if !errors.Is(err, fsys.ErrReadOnly) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s on a read-only estate: %v, want ErrReadOnly", name, err)
 		}
 	}
 	if err := first.Close(t.Context()); err != nil {
@@ -162,8 +163,8 @@ func TestOpenReadOnly(t *testing.T) {
 	}
 }
 
-// When daylight saving time ends on 25 October, an hour repeats and attach times go
-// backwards.
+// When daylight saving time ends on 25 October, the hour from 02:00 to 03:00 repeats. A
+// receiver can then have an earlier local attach time than its predecessor.
 func TestDaylightSavingTimeEnds(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-10-25 01:29:50")
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -183,11 +184,11 @@ func TestDaylightSavingTimeEnds(t *testing.T) {
 	withEstate(t, dir, func(e *sim.Estate) {
 		advance(t, e, time.Hour)
 		if got := e.Now().Format("15:04 MST"); got != "02:30 CEST" {
-			t.Errorf("after an hour it is %s", got)
+			t.Errorf("after an hour it is %s, want 02:30 CEST", got)
 		}
 		advance(t, e, time.Hour)
 		if got := e.Now().Format("15:04 MST"); got != "02:30 CET" {
-			t.Errorf("after two hours it is %s", got)
+			t.Errorf("after two hours it is %s, want 02:30 CET", got)
 		}
 	})
 }
@@ -239,10 +240,12 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 	})
 }
 
+// Open fails if estate.json is missing or corrupt, and Create fails in a directory that
+// is not empty.
 func TestDirectoryWithoutValidEstate(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := sim.Open(t.Context(), dir); !errors.Is(err, sim.ErrNoEstate) {
-		t.Error(err)
+		t.Errorf("opening an empty directory: %v, want ErrNoEstate", err)
 	}
 	d := fsys.Dir(dir)
 	if err := fsys.Replace(d, "something", []byte("else")); err != nil {
@@ -273,7 +276,7 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 	}
 	withEstate(t, dir, func(e *sim.Estate) {
 		if len(e.Problems()) != 1 || !strings.Contains(e.Problems()[0].Error(), "ORDERS") {
-			t.Error(e.Problems())
+			t.Errorf("problems = %v, want one about ORDERS", e.Problems())
 		}
 		states := e.Status().Managers
 		if states[0].State != string(qmgr.Crashed) || states[1].State != string(qmgr.Running) {
@@ -288,6 +291,8 @@ func TestFailedResumeCrashesOneManager(t *testing.T) {
 func TestFailedAddLeavesNothingBehind(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
+		// Each spec is rejected: for a duplicate name, an invalid name, a threshold that
+		// is too small and an invalid first receiver.
 		for _, spec := range []qmgr.Spec{{Name: "ORDERS"}, {Name: "not a name"}, {Name: "PAY", Threshold: 1}, {Name: "PAY", FirstReceiver: "AMQB000000"}} {
 			if err := e.Add(t.Context(), sim.IBMi{Spec: spec}); err == nil {
 				t.Errorf("Add(%+v) succeeded", spec)
@@ -295,7 +300,7 @@ func TestFailedAddLeavesNothingBehind(t *testing.T) {
 		}
 		names, err := fsys.Dir(dir).List("systems")
 		if err != nil || len(names) != 1 {
-			t.Errorf("systems %v, %v", names, err)
+			t.Errorf("system directories %v, error %v; want only the first system", names, err)
 		}
 		if err := e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "PAY"}}); err != nil {
 			t.Error(err)
@@ -312,8 +317,8 @@ func TestOpenRejectsInvalidState(t *testing.T) {
 	}
 	// Each edit replaces the first string with the second in estate.json.
 	edits := map[string][2]string{
-		"no zone": {`"Europe/Berlin"`, `""`}, "local zone": {`"Europe/Berlin"`, `"Local"`}, "platform": {`"ibmi"`, `"zos"`},
-		"path traversal": {`"SYS1"`, `"../x"`}, "jobs": {`"jobs": 0`, `"jobs": -7`}, "year out of range": {`"now": "2026`, `"now": "2326`},
+		"no zone": {`"Europe/Berlin"`, `""`}, "local zone": {`"Europe/Berlin"`, `"Local"`}, "wrong platform": {`"ibmi"`, `"zos"`},
+		"path traversal": {`"SYS1"`, `"../x"`}, "negative job count": {`"jobs": 0`, `"jobs": -7`}, "year out of range": {`"now": "2026`, `"now": "2326`},
 	}
 	for name, edit := range edits {
 		if err := fsys.Replace(d, "estate.json", []byte(strings.Replace(string(valid), edit[0], edit[1], 1))); err != nil {
@@ -380,5 +385,26 @@ func TestASPLimitSurvivesCrash(t *testing.T) {
 	limit := regexp.MustCompile(`"Capacity": ?\d+`)
 	if limitBefore, limitAfter := limit.Find(before), limit.Find(after); err != nil || limitBefore == nil || string(limitBefore) != string(limitAfter) {
 		t.Errorf("limit before the crash %s, after it %s, %v", limitBefore, limitAfter, err)
+	}
+}
+
+// countdownContext is canceled after a number of calls to Err.
+type countdownContext struct {
+	context.Context
+
+	remaining int
+}
+
+func (c *countdownContext) Err() error {
+	if c.remaining--; c.remaining < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
 	}
 }

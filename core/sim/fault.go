@@ -39,11 +39,14 @@ type faultTarget struct {
 
 // Faults lists the faults that can be injected on a platform.
 //
-// Other failures are produced as on a real system. On IBM i, a recovery point shows ten
-// asterisks after its receiver is lost, SAVOBJ and RSTOBJ produce a PARTIAL receiver,
-// DLTJRNRCV can leave an unanswered inquiry, the name of the first receiver determines
-// when names wrap, and daylight saving time follows from advancing the clock. On
-// Multiplatforms, use rm, cp and mv in the system's directory.
+// Other failures need no fault, because they can be produced as on a real system. On
+// Multiplatforms, use rm, cp and mv in the system's directory. On IBM i:
+//
+//   - For a recovery point that shows ten asterisks, lose its receiver.
+//   - For a PARTIAL receiver, save the attached receiver and restore it later.
+//   - For an unanswered inquiry, run DLTJRNRCV on an unsaved receiver.
+//   - For receiver names that wrap around, give the first receiver a high number.
+//   - For a daylight saving time change, advance the clock past it.
 func Faults(platform mq.Platform) []FaultKind { return platformDrivers()[platform].faults }
 
 // InjectFault injects the named fault on the system of a queue manager and returns a
@@ -124,11 +127,11 @@ func crashManager(ctx context.Context, target *faultTarget, _ []string) (string,
 	return fmt.Sprintf("%s has crashed; %d non-persistent messages are lost", target.manager.Name(), lost), target.manager.Crash(ctx)
 }
 
-// faultApplication is the application name of units of work started by faults.
+// faultApplication is the application name of units of work that faults start.
 const faultApplication = "APPHAND"
 
-// openUnit starts a unit of work that puts one message, and leaves it open or, with the
-// argument "prepared", in doubt.
+// openUnit starts a unit of work that puts one message to the queue args[0]. It leaves
+// the unit open or, if args[1] is "prepared", in doubt.
 func openUnit(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	prepared := len(args) > 1
 	if prepared && args[1] != "prepared" {
@@ -150,7 +153,8 @@ func openUnit(ctx context.Context, target *faultTarget, args []string) (string, 
 	return fmt.Sprintf("unit of work %d on %s is %s", u.Number(), args[0], state), qm.Force(ctx)
 }
 
-// endUnit commits or backs out the unit of work with the given number.
+// endUnit ends the unit of work whose number is args[0]. args[1] is "commit" or
+// "backout".
 func endUnit(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	n, err := parseCount("NUMBER", args[0])
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// CommandResult is the output and exit code of a control command.
+// CommandResult is the output and exit code of a control command, that is, an MQ
+// command-line program such as strmqm or runmqsc.
 type CommandResult struct {
 	Stdout, Stderr []byte
 	ExitCode       int
@@ -21,14 +22,14 @@ type CommandResult struct {
 // commandRunner is implemented by platforms that have control commands.
 type commandRunner interface {
 	run(ctx context.Context, argv []string, stdin []byte) CommandResult
-	// dataRoot returns the real path of the directory that holds mqs.ini.
+	// dataRoot returns the directory that holds mqs.ini, as a path on the real machine.
 	dataRoot() string
 	// diskSpace returns the size and free bytes of the file system, if it is limited.
 	diskSpace() (size, free int64, limited bool)
 }
 
-// Host is a system that has control commands. Its methods are not safe for concurrent use
-// unless stated otherwise.
+// Host is a simulated system that can run control commands: a Multiplatforms system. Its
+// methods are not safe for concurrent use unless stated otherwise.
 type Host struct {
 	estate *Estate
 	system *system
@@ -148,7 +149,7 @@ func ControlCommands() []string {
 // Name returns the name of the system.
 func (h Host) Name() string { return h.system.name }
 
-// DataRoot returns the real path of the directory that holds mqs.ini.
+// DataRoot returns the directory that holds mqs.ini, as a path on the real machine.
 func (h Host) DataRoot() string { return h.runner.dataRoot() }
 
 // Now returns the system's local time. It is safe for concurrent use.

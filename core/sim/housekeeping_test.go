@@ -24,6 +24,7 @@ import (
 // deleted. Then the queue manager crashes and restarts, and every queue is damaged and
 // recovered. No committed persistent message may be missing.
 func TestHousekeepingPreservesRecovery(t *testing.T) {
+	// A normal test run simulates 3 nights, and the nightly test run simulates 30.
 	nights := testrun.Pick(3, 30)
 	testrun.Checks(t, 2, 100)
 	deleted := 0
@@ -37,6 +38,8 @@ func TestHousekeepingPreservesRecovery(t *testing.T) {
 		for i := range settings.Queues {
 			settings.Queues[i].MinDepth = min(settings.Queues[i].MinDepth, 500)
 		}
+		// The first two start times are shortly before a daylight saving time change.
+		// After AMQA099995, receiver names soon wrap around.
 		start := rapid.SampledFrom([]string{"2026-03-27 06:00:00", "2026-10-23 06:00:00", "2026-06-01 21:00:00"}).Draw(rt, "start")
 		firstReceiver := rapid.SampledFrom([]string{"", "AMQA099995"}).Draw(rt, "first receiver")
 		dir := newIBMiEstate(t, qmgr.Spec{Threshold: 256, FirstReceiver: firstReceiver}, start)
@@ -83,11 +86,12 @@ func (n *nightlyRun) runCL(commands ...string) {
 	}
 }
 
-// simulateDay advances time, with random operator actions and crashes in between.
+// simulateDay advances time. In between, it randomly attaches receivers, records media
+// images, restarts the queue manager or the system, or crashes the queue manager.
 func (n *nightlyRun) simulateDay() {
 	const recordImages = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 	const attachNewReceiver = "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"
-	for range rapid.IntRange(1, 4).Draw(n.rt, "stretches") {
+	for range rapid.IntRange(1, 4).Draw(n.rt, "number of events") {
 		hours := rapid.IntRange(1, 14).Draw(n.rt, "hours")
 		if _, err := n.estate.Advance(n.t.Context(), time.Duration(hours)*time.Hour, nil); err != nil {
 			n.rt.Fatal(err)
@@ -116,7 +120,7 @@ func (n *nightlyRun) crash() {
 }
 
 // deleteEligible deletes the receivers that the conservative strategy allows, oldest
-// first, and returns their number.
+// first, and returns how many it deleted.
 func (n *nightlyRun) deleteEligible() int {
 	journal, err := ibmi.ReadJournal(n.t.Context(), estateQuerier{n.estate}, n.estate.Targets()[0])
 	n.must(err)

@@ -22,7 +22,7 @@ type IBMi struct {
 	// System names an existing or new system. If empty, a new system with a generated
 	// name is created.
 	System string
-	// Settings configure a new system. Their name is replaced by the system's.
+	// Settings configure a new system. Settings.Name is ignored; see System.
 	Settings os400.Settings
 }
 
@@ -208,9 +208,10 @@ func (e *Estate) NewJobAs(user string) *os400.Job {
 	return &os400.Job{Name: fmt.Sprintf("%06d/%s/MQHKSIM", e.state.Jobs%1_000_000, user), User: user}
 }
 
-// CL runs a CL command in a job on the queue manager's system. It takes two seconds of
-// simulated time. An escape message is returned as an *os400.Error, and an inquiry that
-// awaits a reply as an *os400.WaitError.
+// CL runs a command of the IBM i control language (CL) in a job on the queue manager's
+// system. It takes two seconds of simulated time. If the system rejects the command, the
+// error is an *os400.Error. If the job waits for an operator's reply, the error is an
+// *os400.WaitError.
 func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {
@@ -223,10 +224,10 @@ func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, te
 	return result, err
 }
 
-// CLDeferred is like [Estate.CL] but does not wait for the disk, which suits thousands of
-// DLTJRNRCV commands. A deletion becomes durable, and its storage is freed, when
-// [Estate.Force] returns nil or a later command or time step succeeds. Call Force before
-// reporting a deletion: until then, a crash restores the receivers intact.
+// CLDeferred is like [Estate.CL] but does not sync to disk, so that thousands of
+// receivers can be deleted quickly. A deletion becomes durable, and its storage is freed,
+// when [Estate.Force] returns nil or a later command or time step succeeds. Call Force
+// before reporting a deletion: until then, a crash restores the receivers intact.
 func (e *Estate) CLDeferred(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {
@@ -250,9 +251,9 @@ func (e *Estate) Force() error {
 	return nil
 }
 
-// ReadSaveFile opens a save file on the system of a queue manager and returns its raw
-// content and size. The estate may be used while the content is read. Errors from the
-// simulated system are *os400.Error.
+// ReadSaveFile opens a save file (an IBM i archive) on the system of a queue manager and
+// returns its raw content and size. The estate may be used while the content is read.
+// Errors from the simulated system are *os400.Error.
 func (e *Estate) ReadSaveFile(queueManager, library, name string) (io.ReadCloser, int64, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {

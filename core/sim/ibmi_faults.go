@@ -10,19 +10,19 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// vetoProgram is an exit program that rejects every deletion. defaultLockJob holds the
-// lock if the lock fault names no job.
 const (
-	vetoProgram    = "QGPL/VETO"
+	// vetoProgram is an exit program that rejects every receiver deletion.
+	vetoProgram = "QGPL/VETO"
+	// defaultLockJob is the job that holds the lock if the "lock" fault names no job.
 	defaultLockJob = "000000/QSECOFR/CDCREADER"
 )
 
 // ibmiFaultTarget is a [faultTarget] on IBM i.
 type ibmiFaultTarget struct {
 	*ibmiSystem
-	estate  *Estate
-	name    string // of the system
-	manager *qmgr.Manager
+	estate     *Estate
+	systemName string
+	manager    *qmgr.Manager
 }
 
 // onIBMi adapts an IBM i fault to [faultFunc].
@@ -44,6 +44,8 @@ func (t *ibmiFaultTarget) receiver(name string) os400.ID {
 	return os400.ID{Library: t.manager.Library(), Name: strings.ToUpper(name)}
 }
 
+// ibmiFaults lists the faults of IBM i. Each entry is a [FaultKind]: name, arguments,
+// description and the function that injects the fault.
 func ibmiFaults() []FaultKind {
 	return []FaultKind{
 		{"crash", nil, "the queue manager crashes; journal entries that were not forced are lost", crashManager},
@@ -68,7 +70,7 @@ func ibmiFaults() []FaultKind {
 
 func restartSystem(ctx context.Context, target *ibmiFaultTarget, _ []string) (string, error) {
 	_, err := target.machine.Run(ctx, target.estate.NewJob(), "PWRDWNSYS OPTION(*IMMED) RESTART(*YES)")
-	return "system " + target.name + " was restarted", err
+	return "system " + target.systemName + " was restarted", err
 }
 
 func damageIBMiObject(ctx context.Context, target *ibmiFaultTarget, args []string) (string, error) {
@@ -155,6 +157,8 @@ func setExitVeto(_ context.Context, target *ibmiFaultTarget, args []string) (str
 	}
 }
 
+// takeNextReceiverName creates a receiver with the name that the system would generate
+// next, so that the next receiver change fails.
 func takeNextReceiverName(_ context.Context, target *ibmiFaultTarget, _ []string) (string, error) {
 	journal, err := target.os.Journal(target.manager.Journal())
 	if err != nil {
@@ -172,6 +176,8 @@ func setSequence(_ context.Context, target *ibmiFaultTarget, args []string) (str
 	return fmt.Sprintf("the next entry of %s has the number %d", target.manager.Journal(), n), target.os.SetSequence(target.manager.Journal(), n)
 }
 
+// limitASP limits the free space in the auxiliary storage pool (ASP), the disk space of
+// an IBM i system, to args[0] KB.
 func limitASP(_ context.Context, target *ibmiFaultTarget, args []string) (string, error) {
 	if args[0] == "none" {
 		return "the ASP has no limit", target.os.SetCapacity(0)

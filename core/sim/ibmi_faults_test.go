@@ -1,7 +1,6 @@
 package sim_test
 
 import (
-	"context"
 	"errors"
 	"strconv"
 	"strings"
@@ -15,24 +14,15 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
+// These tests refer to the following IBM i messages: AMQ7432 (journal entry not found for
+// recovery), AMQ7472 (object damaged), CPA705E (receiver not replicated), CPA7090 (entry
+// not journaled), CPF7010 (object exists), CPF7021 (receiver is not the oldest), CPF7023
+// (exit program veto), CPF9803 (receiver locked) and CPI70E3 (receiver change failed).
+
 // ibmiFaultCase holds a fault's arguments and a check of its effect.
 type ibmiFaultCase struct {
 	args  []string
 	check func(*ibmiFixture)
-}
-
-// countdownContext is canceled after a number of calls to Err.
-type countdownContext struct {
-	context.Context
-
-	remaining int
-}
-
-func (c *countdownContext) Err() error {
-	if c.remaining--; c.remaining < 0 {
-		return context.Canceled
-	}
-	return nil
 }
 
 // ibmiFixture wraps an estate with the queue manager ORDERS. After prepareFault,
@@ -42,19 +32,19 @@ type ibmiFixture struct {
 	estate *sim.Estate
 }
 
-// expectCL runs a CL command. If id is empty, the command must succeed. Otherwise it must
-// fail with that message ID, or wait for a reply to the inquiry message with that ID.
-func (f *ibmiFixture) expectCL(id, text string) {
+// expectCL runs a CL command. If messageID is empty, the command must succeed. Otherwise
+// it must fail with that message, or wait for a reply to that inquiry message.
+func (f *ibmiFixture) expectCL(messageID, command string) {
 	f.Helper()
-	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.NewJob(), text)
+	_, err := f.estate.CL(f.Context(), "ORDERS", f.estate.NewJob(), command)
 	var escape *os400.Error
 	var inquiry *os400.WaitError
 	switch {
-	case id == "" && err != nil:
-		f.Errorf("%s: %v", text, err)
-	case id != "" && errors.As(err, &inquiry) && inquiry.Message == id:
-	case id != "" && (!errors.As(err, &escape) || escape.ID != id):
-		f.Errorf("%s: %v, want %s", text, err, id)
+	case messageID == "" && err != nil:
+		f.Errorf("%s: %v", command, err)
+	case messageID != "" && errors.As(err, &inquiry) && inquiry.Message == messageID:
+	case messageID != "" && (!errors.As(err, &escape) || escape.ID != messageID):
+		f.Errorf("%s: %v, want %s", command, err, messageID)
 	}
 }
 
@@ -74,7 +64,7 @@ const (
 	endManager          = "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"
 )
 
-// put puts a persistent message of the given size.
+// put puts a persistent message of the given size on APP.ORDERS.
 func (f *ibmiFixture) put(size int) error {
 	_, err := f.estate.IBMiManager("ORDERS").Put(f.Context(), "APP.ORDERS", engine.Message{Persistent: true, Body: make([]byte, size)})
 	return err
@@ -104,7 +94,7 @@ func TestIBMiFaults(t *testing.T) {
 				f.Errorf("%d damaged queues, want 1", got)
 			}
 			if err := f.put(1); !errors.Is(err, engine.ErrDamaged) {
-				f.Error(err)
+				f.Errorf("put to the damaged queue: %v, want ErrDamaged", err)
 			}
 			f.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS'", "AMQ7472")
 		}}},
@@ -143,7 +133,7 @@ func TestIBMiFaults(t *testing.T) {
 		},
 		"unlock": {{[]string{"AMQA000000"}, func(f *ibmiFixture) { f.expectCL("", deleteFirstReceiver) }}},
 		"remote": {
-			{[]string{"active", "100"}, func(f *ibmiFixture) { f.expectCL("", deleteFirstReceiver) }}, // it catches up at once
+			{[]string{"active", "100"}, func(f *ibmiFixture) { f.expectCL("", deleteFirstReceiver) }}, // an active remote journal catches up at once
 			{[]string{"inactive", "100"}, func(f *ibmiFixture) {
 				f.expectResponse(mq.SQL, "QSYS2.REMOTE_JOURNAL_INFO", "INACTIVE")
 				f.expectCL("CPA705E", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)")
@@ -160,22 +150,23 @@ func TestIBMiFaults(t *testing.T) {
 				}
 			}
 			if got := f.estate.Status().Managers[0].Attached; got != "AMQA000001" {
-				f.Errorf("attached receiver = %s", got)
+				f.Errorf("attached receiver = %s, want it to stay AMQA000001", got)
 			}
 			f.expectResponse(mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS'", "CPI70E3")
 		}}},
+		// 2147483136 is the journal's maximum sequence number.
 		"sequence": {{[]string{"2147483136"}, func(f *ibmiFixture) {
 			_ = f.put(1) // the last number may still be free
 			var escape *os400.Error
 			if err := f.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {
-				f.Error(err)
+				f.Errorf("put after the last sequence number: %v, want CPA7090", err)
 			}
 		}}},
 		"asp": {
 			{[]string{"128"}, func(f *ibmiFixture) {
 				var escape *os400.Error
 				if err := f.put(1 << 20); !errors.As(err, &escape) || escape.ID != "CPA7090" {
-					f.Error(err)
+					f.Errorf("put to a full disk: %v, want CPA7090", err)
 				}
 				if _, err := f.estate.InjectFault(f.Context(), "ORDERS", "asp", "none"); err != nil {
 					f.Error(err)
@@ -222,10 +213,10 @@ func TestIBMiFaults(t *testing.T) {
 					prepareFault(t, e, kind.Name)
 					result, err := e.InjectFault(t.Context(), "ORDERS", kind.Name, c.args...)
 					if err != nil || result == "" {
-						t.Errorf("%v: %q, %v", c.args, result, err)
+						t.Errorf("fault with arguments %v: result %q, error %v; want a description and no error", c.args, result, err)
 					}
 					if _, err := e.InjectFault(t.Context(), "ORDERS", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
-						t.Errorf("three arguments: %v", err)
+						t.Errorf("three arguments: %v, want ErrUsage", err)
 					}
 				})
 				withEstate(t, dir, func(e *sim.Estate) { c.check(&ibmiFixture{t, e}) }) // the effect survives reopening
@@ -238,10 +229,10 @@ func TestUnknownFaultOrManager(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
 		if _, err := e.InjectFault(t.Context(), "ORDERS", "meteor"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "crash") {
-			t.Error(err)
+			t.Errorf("unknown fault: %v, want ErrUsage and the list of faults", err)
 		}
 		if _, err := e.InjectFault(t.Context(), "PAYMENTS", "crash"); !errors.Is(err, sim.ErrNoManager) {
-			t.Error(err)
+			t.Errorf("unknown queue manager: %v, want ErrNoManager", err)
 		}
 	})
 }

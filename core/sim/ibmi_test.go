@@ -22,6 +22,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// The optional parameters of IBM i (CL) commands have their documented effect.
+// ibmiFixture, prepareFault and the command constants are in ibmi_faults_test.go. Before
+// each command, APP.ORDERS has one message and AMQA000001 is attached.
 func TestCLParametersTakeEffect(t *testing.T) {
 	// wantMediaPoint returns a check that restarts the queue manager and expects its
 	// media recovery point in the given receiver.
@@ -36,7 +39,7 @@ func TestCLParametersTakeEffect(t *testing.T) {
 	wantMessages := func(want int) func(*ibmiFixture) {
 		return func(f *ibmiFixture) {
 			if got := f.estate.Status().Managers[0].Work; got.Messages != want || got.UnitsOfWork != 0 {
-				f.Errorf("%+v, want %d messages", got, want)
+				f.Errorf("work status %+v, want %d messages and no units of work", got, want)
 			}
 		}
 	}
@@ -47,17 +50,17 @@ func TestCLParametersTakeEffect(t *testing.T) {
 		command string
 		check   func(*ibmiFixture)
 	}{
-		"ENDMQM records images":      {nil, endManager + " ENDCCTJOB(*YES)", wantMediaPoint("AMQA000001")},
-		"ENDMQM with RCDMQMIMG(*NO)": {nil, endManager + " ENDCCTJOB(*YES) RCDMQMIMG(*NO)", wantMediaPoint("AMQA000000")},
-		"ENDMQM without ENDCCTJOB":   {nil, endManager, wantMediaPoint("AMQA000000")},
-		"commit":                     {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*COMMIT)", wantMessages(2)},
-		"backout":                    {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*BACKOUT)", wantMessages(1)},
-		"ignore exit programs": {[]string{exitVeto, "on"}, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG *IGNEXITPGM)", func(f *ibmiFixture) {
+		"ENDMQM records images":               {nil, endManager + " ENDCCTJOB(*YES)", wantMediaPoint("AMQA000001")},
+		"ENDMQM with RCDMQMIMG(*NO)":          {nil, endManager + " ENDCCTJOB(*YES) RCDMQMIMG(*NO)", wantMediaPoint("AMQA000000")},
+		"ENDMQM without ENDCCTJOB":            {nil, endManager, wantMediaPoint("AMQA000000")},
+		"RSVMQMTRN commits an in-doubt put":   {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*COMMIT)", wantMessages(2)},
+		"RSVMQMTRN backs out an in-doubt put": {[]string{openUnit, "APP.ORDERS", "prepared"}, "RSVMQMTRN TRANNUM('0,1') MQMNAME(ORDERS) RESOLVE(*BACKOUT)", wantMessages(1)},
+		"DLTJRNRCV ignores exit programs": {[]string{exitVeto, "on"}, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*IGNINQMSG *IGNEXITPGM)", func(f *ibmiFixture) {
 			if got := f.estate.Status().Managers[0].Receivers; got != 1 {
-				f.Errorf("%d receivers", got)
+				f.Errorf("%d receivers remain, want 1", got)
 			}
 		}},
-		"reset sequence numbers": {nil, changeReceiver + " SEQOPT(*RESET)", func(f *ibmiFixture) {
+		"CHGJRN resets sequence numbers": {nil, changeReceiver + " SEQOPT(*RESET)", func(f *ibmiFixture) {
 			if err := f.put(10); err != nil {
 				f.Error(err)
 			}
@@ -145,15 +148,15 @@ func TestReadAndWriteSaveFile(t *testing.T) {
 		canceledCtx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if err := e.WriteSaveFile(canceledCtx, "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, context.Canceled) {
-			t.Error(err)
+			t.Errorf("write with a canceled context: %v, want context.Canceled", err)
 		}
 		for _, name := range []string{"NONE", ""} {
 			if _, _, err := e.ReadSaveFile("ORDERS", "QGPL", name); !errors.As(err, new(*os400.Error)) {
-				t.Error(err)
+				t.Errorf("reading the missing save file %q: %v, want an *os400.Error", name, err)
 			}
 		}
 		if _, _, err := e.ReadSaveFile("NOBODY", "QGPL", "S"); !errors.Is(err, sim.ErrNoManager) {
-			t.Error(err)
+			t.Errorf("unknown queue manager: %v, want ErrNoManager", err)
 		}
 	})
 	readOnly, err := sim.OpenReadOnly(t.Context(), dir)
@@ -161,7 +164,7 @@ func TestReadAndWriteSaveFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := readOnly.WriteSaveFile(t.Context(), "ORDERS", "QGPL", "T", bytes.NewReader(content)); !errors.Is(err, fsys.ErrReadOnly) {
-		t.Errorf("write to a read-only estate: %v", err)
+		t.Errorf("write to a read-only estate: %v, want ErrReadOnly", err)
 	}
 	if err := readOnly.Close(t.Context()); err != nil {
 		t.Error(err)
@@ -188,7 +191,7 @@ func TestUserAuthority(t *testing.T) {
 	withEstate(t, dir, func(e *sim.Estate) {
 		var escape *os400.Error
 		if err := runAs(e, "MQHK", "CHKOBJ OBJ(QGPL) OBJTYPE(*LIB)"); !errors.As(err, &escape) || escape.ID != "CPF2204" {
-			t.Errorf("unknown user: %v", err)
+			t.Errorf("unknown user: %v, want CPF2204", err)
 		}
 		for _, text := range []string{
 			"CRTUSRPRF USRPRF(MQHK)", "GRTOBJAUT OBJ(QMORDERS) OBJTYPE(*LIB) USER(MQHK) AUT(*EXECUTE)",
@@ -209,17 +212,10 @@ func TestUserAuthority(t *testing.T) {
 		if got, want := countVisible(e, "MQHK"), countVisible(e, ""); got != want || got == 0 {
 			t.Errorf("MQHK sees %d receiver names, want %d", got, want)
 		}
-		if err := runAs(e, "MQHK", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"); !strings.Contains(errText(err), "CPF2189") {
+		if err := runAs(e, "MQHK", "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000)"); err == nil || !strings.Contains(err.Error(), "CPF2189") {
 			t.Errorf("DLTJRNRCV without authority: %v, want CPF2189", err)
 		}
 	})
-}
-
-func errText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }
 
 // deleteDeferred deletes the receiver with the given number, without forcing the deletion
@@ -248,13 +244,13 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 		beforeCrash func(*sim.Estate) error // after four deletions, of which two were forced
 		want        string                  // the oldest receiver after the crash
 	}{
-		{"nothing", func(*sim.Estate) error { return nil }, "AMQA000002"},
-		{"force", (*sim.Estate).Force, "AMQA000004"},
-		{"another command", func(e *sim.Estate) error {
+		{"no further action", func(*sim.Estate) error { return nil }, "AMQA000002"},
+		{"Force is called", (*sim.Estate).Force, "AMQA000004"},
+		{"another command succeeds", func(e *sim.Estate) error {
 			_, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "CRTJRNRCV JRNRCV(QMORDERS/OTHER)")
 			return err
 		}, "AMQA000004"},
-		{"a rejected command", func(e *sim.Estate) error {
+		{"another command is rejected", func(e *sim.Estate) error {
 			_, err := e.CL(t.Context(), "ORDERS", e.NewJob(), "DLTJRNRCV JRNRCV(QMORDERS/NONE)")
 			if !errors.As(err, new(*os400.Error)) {
 				return fmt.Errorf("not refused: %w", err)
@@ -275,7 +271,7 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 				deleteDeferred(t, e, job, n)
 			}
 			if got := oldestReceiver(t, e); got != "AMQA000004" {
-				t.Fatalf("oldest receiver = %s", got)
+				t.Fatalf("oldest receiver before the crash = %s, want AMQA000004", got)
 			}
 			must(t, c.beforeCrash(e))
 			crashTime := e.Now()
@@ -283,7 +279,7 @@ func TestDeferredDeletesAfterCrash(t *testing.T) {
 			reopened, err := sim.Open(t.Context(), dir)
 			must(t, err)
 			if got := oldestReceiver(t, reopened); got != c.want {
-				t.Errorf("oldest receiver after the crash = %s", got)
+				t.Errorf("oldest receiver after the crash = %s, want %s", got, c.want)
 			}
 			if reopened.Now().Before(crashTime) {
 				t.Errorf("the clock went back from %s to %s", crashTime, reopened.Now())
@@ -304,7 +300,7 @@ func TestCloseForcesDeferredDeletes(t *testing.T) {
 		deleteDeferred(t, e, job, 0)
 		deleteDeferred(t, e, job, 1)
 		if closed = e.Now(); closed.Sub(begin) != 4*time.Second {
-			t.Errorf("two commands took %s", closed.Sub(begin))
+			t.Errorf("two commands took %s, want 4s", closed.Sub(begin))
 		}
 	})
 	withEstate(t, dir, func(e *sim.Estate) {

@@ -24,8 +24,8 @@ type Multi struct {
 	// System names an existing or new system. If empty, a new system with a generated
 	// name is created.
 	System string
-	// Settings configure a new system. Their name and time zone are replaced by the
-	// system's name and the estate's time zone.
+	// Settings configure a new system. Settings.Name and Settings.Zone are ignored: the
+	// name comes from System, and the time zone from the estate.
 	Settings multi.Settings
 }
 
@@ -74,8 +74,8 @@ func (s multiSystem) run(ctx context.Context, argv []string, stdin []byte) Comma
 func (s multiSystem) dataRoot() string                            { return s.DataRoot() }
 func (s multiSystem) diskSpace() (size, free int64, limited bool) { return s.DiskSpace() }
 
-// multiOptions returns the options and clock of a system. The root is absolute because
-// MQ's configuration files contain real paths.
+// multiOptions returns the options and clock of a system. The root directory is made
+// absolute because MQ's configuration files contain paths on the real machine.
 func (e *Estate) multiOptions(s systemState) (multi.Options, *clock) {
 	c := e.newClock(s)
 	root := e.systemDir(s.Name)
@@ -120,8 +120,8 @@ func (s multiSystem) tick(ctx context.Context) error    { return s.Tick(ctx) }
 func (s multiSystem) suspend(ctx context.Context) error { return s.Suspend(ctx) }
 func (s multiSystem) force() error                      { return nil }
 
-// query never responds: Multiplatforms is observed by running commands ([Host.Display])
-// and reading files.
+// query always fails with [mq.NoResponseError]. A Multiplatforms system is observed by
+// running commands ([Host.Display]) and reading files instead.
 func (s multiSystem) query(_ context.Context, _ string, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
@@ -192,7 +192,8 @@ func (m multiManager) workStatus() *WorkStatus {
 	return w
 }
 
-// countExtents returns the number and total size of the extents in a log directory.
+// countExtents returns the numbers of used and reusable extents in a log directory, and
+// their total size.
 func (s multiSystem) countExtents(logDir string) (used, reusable int, bytes int64) {
 	dir := path.Join(logDir, extents.ActiveName)
 	names, err := s.disk.List(dir)

@@ -15,6 +15,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// multiFaults lists the faults of Multiplatforms. Each entry is a [FaultKind]: name,
+// arguments, description and the function that injects the fault.
 func multiFaults() []FaultKind {
 	return []FaultKind{
 		{"crash", nil, "the queue manager crashes; log records that were not forced are lost", crashManager},
@@ -36,7 +38,7 @@ func multiFaults() []FaultKind {
 type multiFaultTarget struct {
 	host    multiSystem
 	disk    fsys.FS // the system's disk
-	root    string  // real path of disk
+	root    string  // the directory of disk on the real machine
 	manager *qmgr.Manager
 }
 
@@ -63,8 +65,9 @@ func damageMultiObject(ctx context.Context, target *multiFaultTarget, args []str
 	return args[0] + " is damaged", target.manager.Damage(ctx, ref)
 }
 
-// resolveFile converts an extent name, a path relative to the system's directory, or a
-// real path inside it to a name on v.disk.
+// resolveFile converts a fault's file argument to a name on t.disk. The argument is an
+// extent name, a path relative to the system's directory, or an absolute path inside that
+// directory.
 func (t *multiFaultTarget) resolveFile(name string) (string, error) {
 	if _, _, err := mq.ParseExtent(name); err == nil {
 		return t.extentPath(name), nil

@@ -40,7 +40,7 @@ func TestMultiFaults(t *testing.T) {
 					m.Errorf("%d damaged queues, want 1", got)
 				}
 				if err := m.put(1); !errors.Is(err, engine.ErrDamaged) {
-					m.Error(err)
+					m.Errorf("put to the damaged queue: %v, want ErrDamaged", err)
 				}
 				m.mustRun(recoverQueue...)
 				if m.depth() != 1 {
@@ -51,7 +51,7 @@ func TestMultiFaults(t *testing.T) {
 			// pre-emptively and recovers the object at restart.
 			{[]string{"*qmgr"}, func(m multiFixture) {
 				if got := m.estate.Status().Managers[0].State; got != "Ended preemptively" {
-					m.Errorf("state = %s", got)
+					m.Errorf("state = %s, want Ended preemptively", got)
 				}
 				m.mustRun("strmqm", "QM1")
 			}},
@@ -78,7 +78,7 @@ func TestMultiFaults(t *testing.T) {
 			}
 			m.injectFault("damage", "A")
 			if out := m.run(recoverQueue...); !strings.Contains(out, "exit code") {
-				m.Error(out)
+				m.Errorf("media recovery from a corrupted extent succeeded: %s", out)
 			}
 		}}},
 		"file-system": {{[]string{"64"}, func(m multiFixture) {
@@ -96,7 +96,7 @@ func TestMultiFaults(t *testing.T) {
 				m.Error(err)
 			}
 			if got := m.estate.Status().Managers[0].Free; got != nil {
-				m.Errorf("%d bytes are free", *got)
+				m.Errorf("%d bytes are free, want no limit", *got)
 			}
 		}}},
 		"backup":  {{nil, nil}}, // see TestBackupAndRestore
@@ -114,7 +114,7 @@ func TestMultiFaults(t *testing.T) {
 		"open-unit": {
 			{[]string{"A"}, func(m multiFixture) {
 				if out := m.runWithInput("DISPLAY CONN(*) UOWLOG APPLTAG\n", "runmqsc", "QM1"); !strings.Contains(out, "UOWLOG(S0000000.LOG)") || !strings.Contains(out, "APPLTAG(APPHAND)") {
-					m.Error(out)
+					m.Errorf("DISPLAY CONN does not show the open unit of work: %s", out)
 				}
 			}},
 			{[]string{"A", "prepared"}, func(m multiFixture) {
@@ -149,10 +149,10 @@ func TestMultiFaults(t *testing.T) {
 					}
 					m.prepareFault(kind.Name, c.args)
 					if result, err := e.InjectFault(t.Context(), "QM1", kind.Name, c.args...); err != nil || result == "" {
-						t.Errorf("%v: %q, %v", c.args, result, err)
+						t.Errorf("fault with arguments %v: result %q, error %v; want a description and no error", c.args, result, err)
 					}
 					if _, err := e.InjectFault(t.Context(), "QM1", kind.Name, "a", "b", "c"); !errors.Is(err, sim.ErrUsage) {
-						t.Errorf("three arguments: %v", err)
+						t.Errorf("three arguments: %v, want ErrUsage", err)
 					}
 				})
 				withEstate(t, dir, func(e *sim.Estate) { c.check(multiFixture{t, e}) }) // the effect survives reopening
@@ -187,7 +187,7 @@ func TestMultiFaultsRejectInvalidArguments(t *testing.T) {
 			{"flip-byte", filepath.Join(dir, "estate.json"), "1"}, {"flip-byte", "S0000000.LOG", "-1"}, {"file-system", "much"},
 		} {
 			if _, err := e.InjectFault(t.Context(), "QM1", c[0], c[1:]...); !errors.Is(err, sim.ErrUsage) {
-				t.Errorf("%q: %v", c, err)
+				t.Errorf("fault %q: %v, want ErrUsage", c, err)
 			}
 		}
 		if _, err := e.InjectFault(t.Context(), "QM1", "lose-file", "../../../estate.json"); err == nil {
@@ -197,8 +197,9 @@ func TestMultiFaultsRejectInvalidArguments(t *testing.T) {
 	})
 }
 
-// Restoring data and log returns the queue manager to the time of the backup. Old data
-// with the current log is rolled forward. An old log with newer data is rejected.
+// Restoring data and log returns the queue manager to the time of the backup. If only the
+// data is restored, the current log brings it up to date. If only the log is restored,
+// the queue manager does not start, because its data is newer.
 func TestBackupAndRestore(t *testing.T) {
 	dir := newMultiEstate(t, linearLog)
 	backup := filepath.Join(t.TempDir(), "backup")

@@ -22,7 +22,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// linearLog has small extents, so that a simulated day fills many of them.
+// linearLog configures a linear log with small extents, so that a simulated day fills
+// many of them.
 var linearLog = extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}
 
 // newMultiEstate creates a closed estate in the Berlin time zone with the queue manager
@@ -101,6 +102,7 @@ func (m multiFixture) put(size int) error {
 	return err
 }
 
+// depth returns the number of messages on the queue A.
 func (m multiFixture) depth() int {
 	m.Helper()
 	n, err := m.estate.MultiManager("QM1").Depth("A")
@@ -111,7 +113,7 @@ func (m multiFixture) depth() int {
 }
 
 // Closing and reopening the estate every hour must give the same result as advancing six
-// hours at once. Display commands take no time.
+// hours at once. Display commands take no simulated time.
 func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
 	queries := []string{"DISPLAY QMSTATUS ALL", "DISPLAY QSTATUS(*) TYPE(QUEUE) MEDIALOG CURDEPTH", "DISPLAY CONN(*) ALL", "DISPLAY QLOCAL(*) CURDEPTH"}
 	var outputs [2]map[string]string
@@ -137,12 +139,13 @@ func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
 		for _, q := range queries {
 			result, err := host.Run(t.Context(), []string{"runmqsc", "QM1"}, []byte(q+"\n"))
 			if err != nil || result.ExitCode != 0 {
-				t.Errorf("%s: %d, %s, %v", q, result.ExitCode, result.Stderr, err)
+				t.Errorf("%s: exit code %d, stderr %s, error %v", q, result.ExitCode, result.Stderr, err)
 			}
 			outputs[i][q] = strings.ReplaceAll(string(result.Stdout), dir, "ESTATE")
 		}
+		// The estate started at 06:00:00, and adding QM1 took two seconds.
 		if got := e.Now().Format(time.DateTime); got != "2026-03-10 12:00:02" {
-			t.Errorf("clock = %s", got)
+			t.Errorf("clock = %s, want 2026-03-10 12:00:02", got)
 		}
 		if err := e.Close(t.Context()); err != nil {
 			t.Fatal(err)
@@ -153,6 +156,8 @@ func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
 	}
 }
 
+// In a read-only estate, display commands work, all other commands and faults fail, and
+// no file changes.
 func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 	dir := newMultiEstate(t, linearLog)
 	before := snapshotFiles(t, dir)
@@ -173,16 +178,16 @@ func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 			t.Errorf("Display accepted %q: %v", argv, err)
 		}
 		if result, err := host.Control(t.Context(), argv, []byte(stdin)); err == nil && result.ExitCode == 0 {
-			t.Errorf("%q: %s", argv, result.Stdout)
+			t.Errorf("%q succeeded in a read-only estate: %s", argv, result.Stdout)
 		}
 	}
 	for _, argv := range [][]string{{"dspmq"}, {"dspmq", "-m", "QM1", "-o", "status", "-x"}, {"dspmqinf", "QM1"}, {"dspmqver"}} {
 		if result, err := host.Display(t.Context(), argv, nil); err != nil || result.ExitCode != 0 || len(result.Stdout) == 0 {
-			t.Errorf("%q: %d, %s, %v", argv, result.ExitCode, result.Stderr, err)
+			t.Errorf("%q: exit code %d, stderr %s, error %v; want success and output", argv, result.ExitCode, result.Stderr, err)
 		}
 	}
 	if _, err := e.InjectFault(t.Context(), "QM1", "lose-extent", "S0000000.LOG"); !errors.Is(err, fsys.ErrReadOnly) {
-		t.Errorf("fault: %v", err)
+		t.Errorf("fault: %v, want ErrReadOnly", err)
 	}
 	if err := e.Close(t.Context()); err != nil {
 		t.Error(err)
@@ -215,6 +220,8 @@ func snapshotFiles(t *testing.T, dir string) map[string]string {
 	return all
 }
 
+// After the process dies, the queue manager has ended unexpectedly. It can be restarted,
+// and its workload continues.
 func TestPowerFailureOnMultiplatforms(t *testing.T) {
 	dir := newMultiEstate(t, linearLog)
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -236,7 +243,7 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 	withEstate(t, dir, func(e *sim.Estate) {
 		m := multiFixture{t, e}
 		if out := m.run("dspmq", "-m", "QM1"); !strings.Contains(out, "STATUS(Ended unexpectedly)") {
-			t.Error(out)
+			t.Errorf("dspmq printed %q, want STATUS(Ended unexpectedly)", out)
 		}
 		m.mustRun("strmqm", "QM1")
 		if results := advance(t, e, 5*time.Hour); len(results) != 1 || results[0].Stopped != "" || results[0].Report.Puts == 0 {
@@ -261,13 +268,13 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 			}
 		}
 		if _, err := e.CL(t.Context(), "QM1", e.NewJob(), "DSPMQM"); !errors.Is(err, sim.ErrUsage) {
-			t.Errorf("a CL command: %v", err)
+			t.Errorf("CL command on Multiplatforms: %v, want ErrUsage", err)
 		}
 		if _, err := e.Control(t.Context(), "ORDERS", []string{"dspmq"}, nil); !errors.Is(err, sim.ErrUsage) {
-			t.Errorf("a control command: %v", err)
+			t.Errorf("control command on IBM i: %v, want ErrUsage", err)
 		}
 		if _, err := e.InjectFault(t.Context(), "QM1", "ipl"); !errors.Is(err, sim.ErrUsage) || !strings.Contains(err.Error(), "lose-extent") {
-			t.Errorf("an IBM i fault: %v", err)
+			t.Errorf("IBM i fault on Multiplatforms: %v, want ErrUsage and the list of faults", err)
 		}
 	})
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -300,7 +307,7 @@ func TestMoveMultiEstate(t *testing.T) {
 	withEstate(t, moved, func(e *sim.Estate) {
 		m := multiFixture{t, e}
 		if out := m.runWithInput("DISPLAY QMSTATUS LOG\n", "runmqsc", "QM1"); !strings.Contains(out, moved) || strings.Contains(out, dir) {
-			t.Error(out)
+			t.Errorf("DISPLAY QMSTATUS must show only the new location: %s", out)
 		}
 		host, err := e.HostOf("QM1")
 		if err != nil {
@@ -308,7 +315,7 @@ func TestMoveMultiEstate(t *testing.T) {
 		}
 		content, err := os.ReadFile(filepath.Join(host.DataRoot(), "mqs.ini"))
 		if err != nil || !strings.Contains(string(content), moved) || strings.Contains(string(content), dir) {
-			t.Errorf("%s, %v", content, err)
+			t.Errorf("mqs.ini must contain only the new location: %s, error %v", content, err)
 		}
 		m.mustRun("endmqm", "-i", "QM1")
 		m.mustRun("strmqm", "QM1")
@@ -407,9 +414,9 @@ func TestHostForCommand(t *testing.T) {
 		host, err := e.HostForCommand(strings.Fields(command))
 		switch {
 		case want == "" && !errors.Is(err, sim.ErrUsage):
-			t.Errorf("%s: %v", command, err)
+			t.Errorf("%s: %v, want ErrUsage", command, err)
 		case want != "" && (err != nil || host.Name() != want):
-			t.Errorf("%s: %v", command, err)
+			t.Errorf("%s: did not select system %s: error %v", command, want, err)
 		}
 	}
 }
@@ -437,7 +444,7 @@ func TestIsDisplayCommand(t *testing.T) {
 	}
 	for _, c := range cases {
 		if got := sim.IsDisplayCommand(c.argv, []byte(c.stdin)); got != c.want {
-			t.Errorf("%q with %q: %v", c.argv, c.stdin, got)
+			t.Errorf("IsDisplayCommand(%q, %q) = %v, want %v", c.argv, c.stdin, got, c.want)
 		}
 	}
 }

@@ -29,7 +29,7 @@ type platform interface {
 	tick(context.Context) error
 	// suspend saves and unloads the running queue managers.
 	suspend(context.Context) error
-	// force makes deferred changes durable.
+	// force makes the changes of [Estate.CLDeferred] durable.
 	force() error
 	// query runs a query with a user's authority; an empty user has full authority.
 	query(ctx context.Context, user string, q mq.Query) (mq.Response, error)
@@ -48,8 +48,10 @@ type manager interface {
 	// countNonPersistent returns the number of messages that a crash would lose.
 	countNonPersistent() int
 	// state returns the platform's name for the current state, and whether the queue
-	// manager is running. A suspended one counts as running.
+	// manager is running. A suspended queue manager counts as running.
 	state() (name string, running bool)
+	// target returns the target that the queue manager belongs to: the queue manager
+	// itself or its queue-sharing group.
 	target() mq.Target
 	// connect returns the interface that applications use. now is the system's clock.
 	connect(now func() time.Time) workload.QueueManager
@@ -78,7 +80,7 @@ func Platforms() []mq.Platform { return slices.Sorted(maps.Keys(platformDrivers(
 // Spec describes a queue manager to add to an estate: [IBMi], [Multi] or [ZOS].
 type Spec interface {
 	managerName() string
-	// systemName returns the system to use, or "" for a new one.
+	// systemName returns the name of the system to use, or "" for a new system.
 	systemName() string
 	platform() mq.Platform
 	// createSystem creates the named system in an empty directory.

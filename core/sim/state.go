@@ -31,8 +31,8 @@ type state struct {
 	Zone string `json:"zone"`
 	// Now is the estate's time.
 	Now time.Time `json:"now"`
-	// Until is the end of the step in progress. The systems may have written data with
-	// times up to it.
+	// Until is the end of the time step in progress; see advance.go. The systems may have
+	// written data with times up to Until, so after a crash the clock restarts there.
 	Until time.Time `json:"until"`
 	// NoSync disables all syncs.
 	NoSync bool `json:"no_sync,omitempty"`
@@ -41,6 +41,7 @@ type state struct {
 	Systems []systemState `json:"systems"`
 }
 
+// systemState is the entry of one system in estate.json.
 type systemState struct {
 	Name     string      `json:"name"`
 	Platform mq.Platform `json:"platform"`

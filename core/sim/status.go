@@ -32,12 +32,12 @@ type ManagerStatus struct {
 	ZOS *zos.Status `json:"zos,omitempty"`
 	// Bytes is the size of the log.
 	Bytes int64 `json:"bytes"`
-	// Free is the free bytes in the ASP or file system, or nil if unlimited.
+	// Free is the system's free disk space in bytes, or nil if it is unlimited.
 	Free *int64 `json:"free,omitempty"`
 
 	// Work is nil unless the queue manager is running.
 	Work *WorkStatus `json:"work,omitempty"`
-	// Waiting lists the jobs that wait for a reply.
+	// Waiting lists the IBM i jobs that wait for an operator's reply.
 	Waiting []string `json:"waiting,omitempty"`
 	// Workload is the name of the workload profile, if any.
 	Workload string `json:"workload,omitempty"`
@@ -51,22 +51,24 @@ type JournalStatus struct {
 	Receivers int    `json:"receivers"`
 	// Unsaved counts the receivers that have not been saved since they were detached.
 	Unsaved int `json:"unsaved"`
-	// Startup and Media are the most recently published recovery points.
+	// Startup and Media are the points from which restart recovery and media recovery
+	// begin, as the queue manager last reported them.
 	Startup RecoveryPoint `json:"startup"`
 	Media   RecoveryPoint `json:"media"`
 }
 
-// LogStatus describes the log of a Multiplatforms queue manager. Extent names are empty
-// for a circular log and for recovery points that have not been published yet.
+// LogStatus describes the log of a Multiplatforms queue manager. Current, Restart and
+// Media are extent names. They are empty for a circular log, and for recovery points that
+// the queue manager has not reported yet.
 type LogStatus struct {
 	Path       string `json:"path"`       // directory of the extents
 	Type       string `json:"type"`       // CIRCULAR or LINEAR
 	Management string `json:"management"` // for a linear log: Manual, Automatic or Archive
-	Current    string `json:"current"`
-	Extents    int    `json:"extents"` // S files
-	Reusable   int    `json:"reusable"`
-	Restart    string `json:"restart"`
-	Media      string `json:"media"`
+	Current    string `json:"current"`    // extent being written
+	Extents    int    `json:"extents"`    // number of extents in use (S*.LOG)
+	Reusable   int    `json:"reusable"`   // number of extents awaiting reuse (R*.LOG)
+	Restart    string `json:"restart"`    // oldest extent that restart recovery needs
+	Media      string `json:"media"`      // oldest extent that media recovery needs
 }
 
 // WorkStatus counts the queues, messages and units of work of a queue manager.
@@ -95,8 +97,8 @@ func (w *WorkStatus) addUnit(started time.Time) {
 	}
 }
 
-// RecoveryPoint is a published recovery point. Receiver is ten asterisks if the receiver
-// is no longer on the system.
+// RecoveryPoint is the oldest journal entry that a recovery needs, given by its receiver
+// and time. Receiver is ten asterisks if the receiver is no longer on the system.
 type RecoveryPoint struct {
 	Receiver string    `json:"receiver"`
 	Time     time.Time `json:"time,omitzero"`
@@ -118,7 +120,8 @@ func (e *Estate) Status() Status {
 	return st
 }
 
-// isTarget reports whether m is a target itself rather than a member of one.
+// isTarget reports whether m is a target itself. A member of a queue-sharing group is
+// not.
 func isTarget(m manager) bool { return m.target().Name == m.Name() }
 
 func (e *Estate) managerStatus(s *system, m manager) ManagerStatus {

@@ -15,7 +15,7 @@ import (
 // skip it.
 var ErrUnreadable = errors.New("its files cannot be read")
 
-// stateUnreadable is the state shown for such a queue manager.
+// stateUnreadable is the state shown for a queue manager whose files cannot be read.
 const stateUnreadable = "not readable"
 
 // unreadableManager is a queue manager whose files cannot be read.

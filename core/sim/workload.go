@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// SetWorkload starts a workload on a queue manager. It runs whenever time advances. The
-// same profile and seed always produce the same work.
+// SetWorkload starts a workload, that is, simulated application traffic, on a queue
+// manager. The workload runs whenever time advances. The same profile and seed always
+// produce the same work.
 func (e *Estate) SetWorkload(queueManager string, p workload.Profile, seed uint64) error {
 	if _, _, err := e.find(queueManager); err != nil {
 		return err
@@ -64,6 +65,7 @@ type workloadAdapter[U unitOfWork] struct {
 
 func (a workloadAdapter[U]) Now() time.Time { return a.now() }
 
+// Define creates a local queue unless it already exists, even if it is damaged.
 func (a workloadAdapter[U]) Define(ctx context.Context, queue string) error {
 	if _, err := a.Depth(queue); err == nil || errors.Is(err, engine.ErrDamaged) {
 		return nil

@@ -69,7 +69,8 @@ func openZOS(e *Estate, saved systemState) (*system, error) {
 	return &system{name: saved.Name, clock: c, platform: &zosSystem{opts, group}}, nil
 }
 
-// zosSystem is a sysplex with one group or stand-alone queue manager.
+// zosSystem implements [platform] for z/OS. It is a sysplex (a cluster of z/OS systems)
+// with one queue-sharing group or stand-alone queue manager. [zos.Group] represents both.
 type zosSystem struct {
 	opts  zos.Options
 	group *zos.Group
@@ -94,7 +95,7 @@ func (s *zosSystem) query(ctx context.Context, _ string, q mq.Query) (mq.Respons
 	return s.group.Query(ctx, q)
 }
 
-// zosManager is a group or one of its members.
+// zosManager implements [manager] for a group or one of its members.
 type zosManager struct {
 	group *zos.Group
 	name  string
@@ -131,8 +132,8 @@ func (m zosManager) fillStatus(st *ManagerStatus) {
 	st.ZOS = &status
 }
 
-// Group returns the z/OS group or stand-alone queue manager that has the given
-// name or member, or nil.
+// Group returns the z/OS group or stand-alone queue manager with the given name, or the
+// group that has a member with that name. It returns nil if there is none.
 func (e *Estate) Group(name string) *zos.Group {
 	if s, _, err := e.find(name); err == nil {
 		if z, ok := s.platform.(*zosSystem); ok {
@@ -142,8 +143,8 @@ func (e *Estate) Group(name string) *zos.Group {
 	return nil
 }
 
-// Submit is [zos.Group.Submit] on the group that q names. It takes two seconds
-// of simulated time.
+// Submit sends the command q to the group that q names; see [zos.Group.Submit]. It takes
+// two seconds of simulated time.
 func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 	group := e.Group(q.QueueManager)
 	if group == nil {
@@ -156,7 +157,7 @@ func (e *Estate) Submit(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return resp, e.finishCommand(ctx)
 }
 
-// Exit codes of [Estate.Console], as those of runmqsc.
+// The exit codes of [Estate.Console] match those of runmqsc.
 const (
 	exitCommandFailed = 10
 	exitNotActive     = 20

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
@@ -11,8 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
-// zosFaults lists the faults of z/OS. A fault of a member applies to all members
-// if it is given the group's name.
+// zosFaults lists the faults of z/OS. Each entry is a [FaultKind]: name, arguments,
+// description and the function that injects the fault. A fault that affects one member of
+// a queue-sharing group affects all members if it is injected into the group.
+//
+// A structure is a coupling facility structure, which holds the group's shared queues.
+// Its large messages are stored in shared message data sets (SMDS).
 func zosFaults() []FaultKind {
 	structure := []string{"STRUCTURE"}
 	return []FaultKind{
@@ -58,6 +63,8 @@ func onZOS(resultFormat string, inject func(g *zos.Group, name string) error) fa
 	}
 }
 
+// putSpike puts args[1] persistent messages of args[2] KB each to the queue args[0]. It
+// stops early if the storage is full.
 func putSpike(ctx context.Context, target *faultTarget, args []string) (string, error) {
 	const maxKB = 100 << 10
 	count, countErr := parseCount("COUNT", args[1])
@@ -80,16 +87,16 @@ func putSpike(ctx context.Context, target *faultTarget, args []string) (string, 
 }
 
 func drainQueue(ctx context.Context, target *faultTarget, args []string) (string, error) {
-	n, err := repeatInUnit(ctx, target.manager.connect(target.system.clock.Now), ^uint64(0), engine.ErrNoMessage, func(u workload.Unit) error {
+	n, err := repeatInUnit(ctx, target.manager.connect(target.system.clock.Now), math.MaxUint64, engine.ErrNoMessage, func(u workload.Unit) error {
 		_, err := u.Get(ctx, args[0])
 		return err
 	})
 	return fmt.Sprintf("Got %d messages from %s", n, args[0]), err
 }
 
-// repeatInUnit runs op in one unit of work, limit times or until it fails with stop, and
-// commits. It returns the number of successes.
-func repeatInUnit(ctx context.Context, qm workload.QueueManager, limit uint64, stop error, op func(workload.Unit) error) (uint64, error) {
+// repeatInUnit runs op in one unit of work, limit times or until op returns stopErr, and
+// then commits. It returns the number of successful calls.
+func repeatInUnit(ctx context.Context, qm workload.QueueManager, limit uint64, stopErr error, op func(workload.Unit) error) (uint64, error) {
 	u, err := qm.Begin(faultApplication)
 	if err != nil {
 		return 0, err
@@ -100,7 +107,7 @@ func repeatInUnit(ctx context.Context, qm workload.QueueManager, limit uint64, s
 			break
 		}
 	}
-	if err == nil || errors.Is(err, stop) {
+	if err == nil || errors.Is(err, stopErr) {
 		err = u.Commit(ctx)
 	}
 	if err != nil {

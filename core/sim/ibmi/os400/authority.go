@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// An authority is the IBM i term for a permission on an object. A private authority is
+// granted to one user or group. The public authority (*PUBLIC) applies to all other
+// users.
+
 // Authority is a set of the ten specific object authorities. The zero value is *EXCLUDE.
 type Authority uint16
 
@@ -16,15 +20,15 @@ const (
 	ObjOpr   Authority = 1 << iota // view the description; use the object as the data authorities allow
 	ObjMgt                         // grant and revoke authority
 	ObjExist                       // delete, save and restore
-	ObjAlter
-	ObjRef
-	Read
-	Add
-	Upd
-	Dlt
-	Execute // for a library: look up its objects
+	ObjAlter                       // change the attributes of a database file
+	ObjRef                         // use a database file in a referential constraint
+	Read                           // read entries; Read to Execute are the data authorities
+	Add                            // add entries
+	Upd                            // update entries
+	Dlt                            // delete entries
+	Execute                        // for a library: look up its objects
 
-	authorityEnd
+	authorityEnd // not an authority: the first unused bit
 )
 
 // The predefined sets (IBM Documentation, "Commonly used authorities").
@@ -42,7 +46,8 @@ var specificAuthorityNames = []string{
 
 var authoritySets = map[string]Authority{"*EXCLUDE": AutExclude, "*USE": AutUse, "*CHANGE": AutChange, "*ALL": AutAll}
 
-// AuthorityWords returns the values of the AUT parameter, predefined sets first.
+// AuthorityWords returns the values that the AUT parameter of GRTOBJAUT accepts,
+// predefined sets first.
 func AuthorityWords() []string {
 	return append([]string{"*USE", "*CHANGE", "*ALL", "*EXCLUDE"}, specificAuthorityNames...)
 }
@@ -99,6 +104,8 @@ type accessList string
 // public is the entry that applies to users without a private authority.
 const public = "*PUBLIC"
 
+// each calls visit for every entry. words holds the user's authorities, separated by
+// spaces.
 func (l accessList) each(visit func(user, words string)) {
 	for entry := range strings.SplitSeq(string(l), ";") {
 		if user, words, ok := strings.Cut(entry, "="); ok {
@@ -128,6 +135,8 @@ func (l accessList) with(user string, a Authority) accessList {
 // without returns a copy of the list with no entry for user.
 func (l accessList) without(user string) accessList { return l.replaceEntry(user, "") }
 
+// replaceEntry returns a copy of the list in which entry replaces the entry for user. An
+// empty entry removes the user.
 func (l accessList) replaceEntry(user, entry string) accessList {
 	var entries []string
 	l.each(func(name, words string) {
@@ -169,11 +178,13 @@ func (s *System) accessListOf(o Object) accessList {
 	return s.security.Load().Granted[o.String()]
 }
 
-// Access returns the authority of user to o. The first match wins, in this order:
-// *ALLOBJ, the user's private authority, the group's, and *PUBLIC. A private authority
-// can therefore be lower than the public one. defaults holds the authorities that the
-// object is shipped with, such as those of *PUBLIC and QMQMADM; they apply where nothing
-// was granted.
+// Access returns the authority of user to o. The first match wins, in this order: the
+// special authority *ALLOBJ (all objects), the user's private authority, the private
+// authority of the user's group, and the public authority. A private authority can
+// therefore be lower than the public one.
+//
+// defaults maps users, such as *PUBLIC and QMQMADM, to the authority that they have to a
+// newly installed object. A default applies if the user has no private authority.
 func (s *System) Access(user string, o Object, defaults map[string]Authority) Authority {
 	if s.HasSpecial(user, "*ALLOBJ") {
 		return AutAll
@@ -190,8 +201,9 @@ func (s *System) Access(user string, o Object, defaults map[string]Authority) Au
 	return AutExclude
 }
 
-// Grant implements GRTOBJAUT REPLACE(*NO) for one user or *PUBLIC. It adds a to the
-// existing private authority; *EXCLUDE replaces it.
+// Grant implements GRTOBJAUT REPLACE(*NO) (grant object authority) for one user or
+// *PUBLIC. It adds the given authority to the user's private authority. Granting *EXCLUDE
+// replaces the private authority instead.
 func (s *System) Grant(o Object, user string, a Authority) error {
 	return s.updateAccessList(o, func(list accessList) accessList {
 		if current, ok := list.lookup(user); ok && a != AutExclude {
@@ -201,8 +213,8 @@ func (s *System) Grant(o Object, user string, a Authority) error {
 	})
 }
 
-// Revoke implements RVKOBJAUT for one user or *PUBLIC. If no authority remains, a user's
-// entry is removed and *PUBLIC becomes *EXCLUDE.
+// Revoke implements RVKOBJAUT (revoke object authority) for one user or *PUBLIC. If no
+// authority remains, a user's entry is removed and *PUBLIC becomes *EXCLUDE.
 func (s *System) Revoke(o Object, user string, a Authority) error {
 	return s.updateAccessList(o, func(list accessList) accessList {
 		current, ok := list.lookup(user)
@@ -218,7 +230,8 @@ func (s *System) Revoke(o Object, user string, a Authority) error {
 }
 
 // ClearGrants removes all private authorities to a deleted object, so that a new object
-// of the same name does not inherit them. It is not needed for receivers.
+// of the same name does not inherit them. Receivers do not need it, because their
+// authorities are deleted with them.
 func (s *System) ClearGrants(o Object) error {
 	return s.updateAccessList(o, func(accessList) accessList { return "" })
 }

@@ -40,7 +40,7 @@ func TestParseAuthority(t *testing.T) {
 			want = test.words
 		}
 		if err != nil || got != test.want || got.String() != want {
-			t.Errorf("ParseAuthority(%s) = %v (%s), error %v", test.words, got, got.String(), err)
+			t.Errorf("ParseAuthority(%s) = %v (%s), error %v; want %s", test.words, got, got.String(), err, want)
 		}
 	}
 }
@@ -80,6 +80,7 @@ func TestAccessList(t *testing.T) {
 	})
 }
 
+// For any valid access list, storing a user's authority again does not change it.
 func FuzzAccessList(f *testing.F) {
 	for _, seed := range []string{"", "MQHK=*USE", "*PUBLIC=*EXCLUDE;MQHK=*OBJOPR *READ", "=;", "A=", "a=*USE", "A=*EXCLUDE *READ"} {
 		f.Add(seed)
@@ -98,6 +99,7 @@ func FuzzAccessList(f *testing.F) {
 	})
 }
 
+// User profiles, grants and revocations survive reopening the system.
 func TestGrantsPersist(t *testing.T) {
 	d := crashtest.New()
 	opts := Options{Disk: d, Now: func() time.Time { return time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC) }}
@@ -164,6 +166,7 @@ func TestOpenRejectsInvalidSecurityFile(t *testing.T) {
 	}
 }
 
+// A security file whose maps are JSON null can be opened and updated.
 func TestSecurityFileWithNullMaps(t *testing.T) {
 	d := crashtest.New()
 	opts := Options{Disk: d, Now: time.Now}

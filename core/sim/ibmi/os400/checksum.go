@@ -7,9 +7,9 @@ import (
 	"strconv"
 )
 
-// A crash can tear an append-only file, so each line consists of the CRC-32C of its text
-// in eight hexadecimal digits, a space, and the text. Where the order of lines matters,
-// each checksum continues from the previous one.
+// A crash can leave a partly written line in an append-only file. To detect this, each
+// line consists of the CRC-32C of its text in eight hexadecimal digits, a space, and the
+// text. Where the order of lines matters, each checksum continues from the previous one.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -20,8 +20,8 @@ func addChecksum(prev uint32, text []byte) (line []byte, sum uint32) {
 	return fmt.Appendf(make([]byte, 0, len(text)+10), "%08x %s\n", sum, text), sum
 }
 
-// verifyChecksum returns the text of a line given without its newline, and whether the
-// checksum matches.
+// verifyChecksum is the inverse of addChecksum. line must not include the newline. It
+// returns the text, its checksum, and whether that checksum matches the stored one.
 func verifyChecksum(prev uint32, line []byte) (text []byte, sum uint32, ok bool) {
 	digits, text, ok := bytes.Cut(line, []byte(" "))
 	if !ok || len(digits) != 8 {

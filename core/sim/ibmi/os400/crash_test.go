@@ -57,6 +57,7 @@ func (sc *crashScenario) restoreFreed() error {
 	return err
 }
 
+// deleteOldest deletes the oldest receiver, which holds two entries.
 func (sc *crashScenario) deleteOldest() error {
 	sc.deleted += 2
 	return sc.delete("AMQA000000", DeleteOptions{IgnoreInquiry: true})
@@ -70,6 +71,8 @@ func (sc *crashScenario) restoreOldest() error {
 	return err
 }
 
+// deleteWithInquiry deletes the oldest receiver, which is unsaved and holds two entries.
+// It replies I (ignore) to the inquiry that asks for confirmation.
 func (sc *crashScenario) deleteWithInquiry() error {
 	var waitErr *WaitError
 	err := sc.sys.DeleteReceiver(context.Background(), Job{Name: "J"}, receiverID("AMQA000000"), DeleteOptions{})
@@ -126,10 +129,11 @@ func TestCrashAnywhere(t *testing.T) {
 		"crashed":   func(sc *crashScenario, _ int) { sc.disk.Crash() },
 		"scattered": func(sc *crashScenario, n int) { sc.disk.CrashScattered(rand.New(rand.NewPCG(1, uint64(n)))) },
 	}
+	// A normal test run tries every third crash point; the nightly run tries them all.
 	stride := testrun.Pick(3, 1)
 	for name, crash := range crashModes {
 		for _, withSave := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, withSave), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s, withSave=%t", name, withSave), func(t *testing.T) {
 				for n := 0; ; n += stride {
 					sc := newCrashScenario(t, withSave, n)
 					err := sc.run()

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// DeleteReceiver implements DLTJRNRCV. It checks these conditions in order:
+// DeleteReceiver implements DLTJRNRCV (delete journal receiver). It checks these
+// conditions in order:
 //
 //	CPF2105  the receiver does not exist
 //	CPF9803  another job holds a lock on it
@@ -20,10 +21,10 @@ import (
 //	CPF7023  an exit program vetoes the deletion
 //	CPA7025  inquiry: it has not been saved since it was detached
 //
-// Inquiries are answered according to the job's INQMSGRPY; the reply C results in
-// CPF7024. If an inquiry is sent to QSYS/QSYSOPR, the error is a *[WaitError], and the
-// job stays in MSGW, holding a lock on the receiver, until [System.Reply] or
-// [System.EndJob].
+// An inquiry is a message that needs a reply; see inquiry.go. [Job.Inquiries] determines
+// who replies. The reply C (cancel) results in CPF7024. If the operator must reply, the
+// error is a *[WaitError], and the job waits, holding a lock on the receiver, until
+// [System.Reply] or [System.EndJob].
 func (s *System) DeleteReceiver(ctx context.Context, job Job, id ID, opts DeleteOptions) error {
 	if err := s.DeleteReceiverNoSync(ctx, job, id, opts); err != nil {
 		return err
@@ -80,7 +81,7 @@ func (s *System) checkDeletable(live liveCounts, job Job, id ID, opts DeleteOpti
 	if !ok {
 		return deleteWarnings{}, Escape("CPF2105", id, "JRNRCV")
 	}
-	if err := st.checkAllocate(id, job.Name); err != nil {
+	if err := st.checkNotLocked(id, job.Name); err != nil {
 		return deleteWarnings{}, err
 	}
 	j := st.journals[r.Journal]
@@ -115,8 +116,8 @@ func (st *state) isFirstInChain(j *journal, r *receiver) bool {
 	return !isLinked(&before, r)
 }
 
-// commitDelete deletes the receiver. It repeats under the lock the checks made without
-// it, except for exit programs and inquiries.
+// commitDelete deletes the receiver. The earlier checks ran without s.mu, so it repeats
+// them while holding s.mu. It does not repeat exit programs and inquiries.
 func (s *System) commitDelete(job Job, id ID, opts DeleteOptions) error {
 	live := s.queryWriters()
 	s.mu.Lock()
@@ -220,16 +221,17 @@ func (s *System) Exits() []string { return slices.Clone(s.state().Exits) }
 
 func programNotFound(program string) *Error { return notFound(parseID(program), "PGM") }
 
-// deleteDelay is DLTRCVDLY: the delay before automatic deletion, after a detach or a
-// failed attempt (the value is unverified).
+// deleteDelay is the time that automatic deletion waits after a receiver is detached or
+// after an attempt fails. It is the journal attribute DLTRCVDLY; the value has not been
+// verified on a real system.
 const deleteDelay = 10 * time.Minute
 
 // autoDeleteJob is the system job that deletes receivers automatically.
 const autoDeleteJob = "000000/QSYS/QJOURNALDLT"
 
 // Tick runs the system's background work: active remote journals catch up, and journals
-// with DLTRCV(*YES) delete their detached receivers. The system does not consider what
-// the writer needs for recovery.
+// with automatic deletion (DLTRCV(*YES)) delete their detached receivers. The system does
+// not consider which receivers the journal's [Writer] needs for recovery.
 func (s *System) Tick(ctx context.Context) error {
 	for _, j := range sortedValues(s.state().journals) {
 		if err := s.replicate(j); err != nil {
@@ -273,18 +275,19 @@ func oldestReceiver(directory []ID) ID {
 }
 
 // deferAutoDelete schedules a retry of a failed automatic deletion and notifies the
-// journal's message queue. It returns cause too unless that is an escape message.
-func (s *System) deferAutoDelete(id, receiver ID, cause error) error {
+// journal's message queue. If cause is an escape message (an *[Error]), the system merely
+// refused the deletion; any other cause is returned.
+func (s *System) deferAutoDelete(journalID, receiverID ID, cause error) error {
 	err := s.update(func(st *state) error {
-		j := st.journals[id]
+		j := st.journals[journalID]
 		j.NextAutoDelete = s.Now().Add(deleteDelay)
-		st.journals[id] = j
+		st.journals[journalID] = j
 		return nil
 	})
-	queue := s.state().journals[id].MessageQueue
+	queue := s.state().journals[journalID].MessageQueue
 	var refusal *Error
 	if errors.As(cause, &refusal) {
-		return errors.Join(err, s.notify(queue, "CPI70E6", receiver, refusal.Error()))
+		return errors.Join(err, s.notify(queue, "CPI70E6", receiverID, refusal.Error()))
 	}
-	return errors.Join(cause, err, s.notify(queue, "CPI70E1", receiver, cause.Error()))
+	return errors.Join(cause, err, s.notify(queue, "CPI70E1", receiverID, cause.Error()))
 }

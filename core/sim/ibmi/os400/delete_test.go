@@ -6,8 +6,14 @@ import (
 	"time"
 )
 
+// The comment on System.DeleteReceiver explains the message IDs in these tests. See
+// fixture.directory for the notation of wantDirectory.
+
 var ignoreInquiry = DeleteOptions{IgnoreInquiry: true}
 
+// DeleteReceiver refuses a deletion with the message that IBM i uses for the reason (see
+// its doc comment), and otherwise removes the receiver and its file. The journal has the
+// receivers AMQA000000 to AMQA000003, of which the last is attached.
 func TestDeleteReceiverRules(t *testing.T) {
 	remote := ID{"RMTLIB", "AMQBJRN"}
 	for _, test := range []struct {
@@ -152,6 +158,8 @@ func deleteUntilInquiry(fx *fixture, message string) uint64 {
 	return waitErr.Key
 }
 
+// A job that waits for the reply to an inquiry keeps its lock on the receiver, also after
+// the system is reopened. It stops waiting when it gets a valid reply or is ended.
 func TestWaitingJob(t *testing.T) {
 	// I (ignore) lets the deletion proceed and C cancels it. "end" stands for ending the
 	// job instead of replying.
@@ -241,7 +249,7 @@ func TestInactiveRemote(t *testing.T) {
 	}
 }
 
-func TestRemove(t *testing.T) {
+func TestRemoveBypassesDeletionRules(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(3)
 	fx.must(fx.sys.Remove(receiverID("AMQA000001")))
@@ -254,11 +262,13 @@ func TestRemove(t *testing.T) {
 }
 
 // A remote journal that is behind blocks automatic deletion, whether it is active or not.
+// The system reports each refused attempt with CPI70E6.
 func TestAutomaticDeletionAndRemotes(t *testing.T) {
 	fx := newFixture(t, JournalSpec{DeleteReceivers: true}, Settings{})
 	remote := Remote{ID: ID{library, "AMQBJRN"}, Database: "BACKUP", Active: true}
 	fx.must(fx.sys.AddRemote(testJournal, remote))
 	fx.writeReceivers(2)
+	// tick waits for longer than deleteDelay and runs the system's background work.
 	tick := func() {
 		fx.now = fx.now.Add(11 * time.Minute)
 		fx.must(fx.sys.Tick(t.Context()))
@@ -267,12 +277,12 @@ func TestAutomaticDeletionAndRemotes(t *testing.T) {
 	tick()
 	fx.wantDirectory("000001:ONLINE 000002:ATTACHED") // the remote has all of 000000 but lacks one entry of 000001
 	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 1 {
-		t.Errorf("CPI70E6 sent %d times", n)
+		t.Errorf("CPI70E6 sent %d times, want 1", n)
 	}
 	tick()
 	fx.wantDirectory("000001:ONLINE 000002:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 2 {
-		t.Errorf("CPI70E6 sent %d times", n)
+		t.Errorf("CPI70E6 sent %d times, want 2", n)
 	}
 	fx.must(fx.sys.SetRemote(testJournal, remote.ID, true, 3))
 	tick() // the remote catches up

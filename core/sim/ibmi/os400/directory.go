@@ -12,6 +12,12 @@ import (
 // The receiver directory of a journal lists its receivers from oldest to newest, by log
 // position. Names wrap around and sequence numbers are reset, so neither can be used for
 // ordering.
+//
+// A chain is a run of receivers in which each is linked to the next. A missing receiver
+// breaks the chain. A receiver is associated if it is part of a chain, so that its
+// entries can be read; a restored receiver is unassociated until it joins a chain. A
+// receiver is started once the journal's [Writer] has begun to write to it; until then
+// its Start position is zero.
 
 // isLinked reports whether b directly follows a in the same chain.
 func isLinked(a, b *receiver) bool {
@@ -26,8 +32,9 @@ func (st *state) renumber(j *journal) {
 	}
 }
 
-// renumberFrom renumbers a directory that changed only at the given index. A number
-// depends only on its predecessor, so it stops at the first unchanged one.
+// renumberFrom renumbers a directory that changed only at the given index. A receiver's
+// number depends only on its predecessor's, so renumbering stops at the first number that
+// does not change.
 func (st *state) renumberFrom(j *journal, index int) {
 	for index < len(j.Directory) && st.assignNumber(j, index) {
 		index++
@@ -41,12 +48,12 @@ func (st *state) assignNumber(j *journal, index int) bool {
 	old := r.Number
 	if index == 0 {
 		if old == (Number{}) {
-			r.Number = Number{0, 1}
+			r.Number = Number{Chain: 0, Place: 1}
 		}
 	} else if before := st.receivers.get(j.Directory[index-1]); isLinked(&before, &r) {
-		r.Number = Number{before.Number.Chain, before.Number.Place + 1}
+		r.Number = Number{Chain: before.Number.Chain, Place: before.Number.Place + 1}
 	} else if r.Number.Chain <= before.Number.Chain {
-		r.Number = Number{before.Number.Chain + 1, 1}
+		r.Number = Number{Chain: before.Number.Chain + 1, Place: 1}
 	}
 	if r.Number == old {
 		return false
@@ -202,9 +209,9 @@ func (st *state) indexByAge(directory []ID, r *receiver) int {
 	return index
 }
 
-// join associates a restored receiver with the chain if its successor is in the directory
-// and is itself associated. It reports whether the receiver was associated.
-func (st *state) join(j *journal, id ID) bool {
+// joinChain associates a restored receiver with the chain if its successor is in the
+// directory and is itself associated. It reports whether the receiver joined.
+func (st *state) joinChain(j *journal, id ID) bool {
 	r := st.receivers.get(id)
 	if r.Associated || r.Status == Partial {
 		return false
@@ -222,8 +229,10 @@ func (st *state) join(j *journal, id ID) bool {
 	return true
 }
 
-// joinLast handles the last receiver a journal had before it was restored. The log
-// continues after that receiver, in a new chain.
+// joinLast reports whether r, which has no successor, can be associated. That is the case
+// only if the journal itself was restored: r was then the last receiver of the saved
+// journal, and the log continues after r in a new chain. If r has no end position,
+// joinLast sets it.
 func (st *state) joinLast(j *journal, r *receiver) bool {
 	if j.Restored && r.Start != 0 && r.End == 0 {
 		r.End, _ = st.nextStart(j, slices.Index(j.Directory, r.ID)+1)
@@ -231,9 +240,9 @@ func (st *state) joinLast(j *journal, r *receiver) bool {
 	return j.Restored
 }
 
-// joinNext links r to its successor, moving it directly before the successor if
-// necessary. A receiver saved before its successor was started has no end position, so it
-// is given the successor's start.
+// joinNext links r to its successor and reports whether it could. If necessary, it moves
+// r directly before the successor. If r was saved before its successor was started, r has
+// no end position and is given the successor's start position.
 func (st *state) joinNext(j *journal, r *receiver) bool {
 	index := slices.Index(j.Directory, r.Next)
 	after := st.receivers.get(r.Next)
@@ -253,7 +262,8 @@ func (st *state) joinNext(j *journal, r *receiver) bool {
 	}
 	if r.Start != 0 && r.End == 0 {
 		end, known := st.nextStart(j, index)
-		// The log may have been restarted at this position while r was missing.
+		// Reject r if the log positions contradict its entry count. That happens if the
+		// writer reused r's log positions while r was missing.
 		if !known || end != 0 && (end > r.Start) != (r.Count > 0) {
 			return false
 		}
@@ -300,9 +310,9 @@ func (st *state) nextStart(j *journal, index int) (wal.LSN, bool) {
 	return 0, true
 }
 
-// Associate implements ASSOCIATE_JOURNAL_RECEIVER (WRKJRN option 9): restored receivers
-// whose successor is now in the directory join the chain. It returns their number. It
-// fails with CPF9801 if the journal does not exist.
+// Associate implements the SQL procedure ASSOCIATE_JOURNAL_RECEIVER (WRKJRN option 9):
+// restored receivers whose successor is now in the directory join the chain. It returns
+// how many receivers joined. It fails with CPF9801 if the journal does not exist.
 func (s *System) Associate(id ID) (int, error) {
 	var joined []ID
 	err := s.update(func(st *state) (err error) {
@@ -329,7 +339,7 @@ func (st *state) associate(id ID) ([]ID, error) {
 	}
 	var joined []ID
 	for _, member := range slices.Backward(j.Directory) {
-		if st.join(&j, member) {
+		if st.joinChain(&j, member) {
 			joined = append(joined, member)
 		}
 	}

@@ -3,6 +3,13 @@
 // files, authorities and storage. It is independent of IBM MQ; a journal is written
 // through the [Writer] interface.
 //
+// # Terms
+//
+// A journal is a log, and its receivers are the segments of that log. Entries go to the
+// attached receiver; older receivers are detached. The receiver directory lists the
+// receivers of a journal. IDs such as CPF7022 name IBM i messages: an escape message is an
+// error, and an inquiry is a message that needs a reply.
+//
 // # Files
 //
 // A receiver is a log segment written by package wal. Its metadata is stored in a

@@ -67,7 +67,8 @@ func (fx *fixture) must(err error) {
 	}
 }
 
-// wantEscape checks that err is the escape message id.
+// wantEscape checks that err is an escape message (an IBM i error) with the given message
+// ID.
 func (fx *fixture) wantEscape(err error, id string) {
 	fx.t.Helper()
 	var e *Error
@@ -102,7 +103,7 @@ func (fx *fixture) startWriter() *fakeWriter {
 	return w
 }
 
-// switchReceiver runs CHGJRN JRNRCV(*GEN).
+// switchReceiver attaches a new receiver with a generated name, like CHGJRN JRNRCV(*GEN).
 func (fx *fixture) switchReceiver() {
 	fx.t.Helper()
 	fx.must(fx.sys.ChangeJournal(fx.t.Context(), testJournal, Change{Receiver: "*GEN"}))
@@ -275,7 +276,8 @@ func (w *fakeWriter) rotate(ctx context.Context) error {
 	return w.log.Begun(seg, w.wal.Counts().Records)
 }
 
-// put durably writes an entry, switching receivers first if the threshold is reached.
+// put durably writes an entry. It first switches to a new receiver if the attached one
+// has reached its size threshold.
 func (w *fakeWriter) put(text string) error {
 	_, used := w.wal.Current()
 	if w.needsRotate || used >= w.log.Threshold() {

@@ -12,8 +12,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 )
 
-// WaitError reports that a job is waiting for a reply (MSGW). The job holds a lock on the
-// receiver.
+// An inquiry is an IBM i message that needs a reply before the job that raised it can
+// continue. Depending on [Job.Inquiries], the reply is the message's default, comes from
+// the system reply list (a table of automatic replies), or must be given by an operator.
+// In the last case, the inquiry is sent to the message queue QSYS/QSYSOPR and the job's
+// status is MSGW (message wait).
+
+// WaitError reports that a job is waiting for the reply to an inquiry. The job holds a
+// lock on the receiver.
 type WaitError struct {
 	Job     Job
 	Key     uint64 // key of the inquiry on QSYS/QSYSOPR
@@ -31,11 +37,12 @@ type deleteRequest struct {
 	job      Job
 	receiver ID
 	options  DeleteOptions
-	answered []string // inquiries that were answered with I
+	answered []string // IDs of the inquiries that were answered with I (ignore)
 }
 
-// inquire raises an inquiry if it is needed, not suppressed by the options and not yet
-// answered.
+// inquire raises the inquiry with the given message ID if needed is true, the options do
+// not suppress it and it has not been answered yet. It returns nil if the deletion may
+// proceed.
 func (s *System) inquire(req deleteRequest, message string, needed bool) error {
 	if !needed || req.options.IgnoreInquiry || slices.Contains(req.answered, message) {
 		return nil
@@ -63,7 +70,7 @@ func (s *System) replyFromList(message string) string {
 			if e.Reply == "*DFT" {
 				return msgtable.Lookup(message).Reply
 			}
-			return e.Reply // *RQD is not a valid reply, so the job waits
+			return e.Reply // *RQD (reply required) is neither I nor C, so the job waits
 		}
 	}
 	return ""
@@ -76,7 +83,7 @@ func (s *System) waitForReply(req deleteRequest, messageID string) error {
 	if _, ok := s.state().receivers.find(req.receiver); !ok {
 		return Escape("CPF2105", req.receiver, "JRNRCV")
 	}
-	if err := s.state().checkAllocate(req.receiver, req.job.Name); err != nil {
+	if err := s.state().checkNotLocked(req.receiver, req.job.Name); err != nil {
 		return err
 	}
 	m := newMessage(messageID, req.receiver)
@@ -106,7 +113,8 @@ func (s *System) WaitingJobs() []WaitingJob {
 	return all
 }
 
-// EndJob ends a job, releasing its locks and answering its pending inquiries with C.
+// EndJob ends a job, releasing its locks and answering its pending inquiries with C
+// (cancel).
 func (s *System) EndJob(name string) error {
 	ended, err := s.endJobs(func(job string) bool { return job == name })
 	for _, w := range ended {
@@ -148,13 +156,13 @@ const (
 	replyCancel = "C"
 )
 
-// validReplies lists the replies that each inquiry accepts. Other inquiries accept any
-// reply.
+// validReplies lists the replies that each inquiry accepts. G means go and R means retry.
+// Inquiries that are not listed accept any reply.
 var validReplies = map[string][]string{
-	"CPA4067": {replyCancel, "G"},
-	"CPA7025": {replyIgnore, replyCancel},
-	"CPA705E": {replyIgnore, replyCancel},
-	"CPA7090": {replyCancel, "R"},
+	"CPA4067": {replyCancel, "G"},         // save file already contains data
+	"CPA7025": {replyIgnore, replyCancel}, // receiver was never fully saved
+	"CPA705E": {replyIgnore, replyCancel}, // receiver was not fully replicated
+	"CPA7090": {replyCancel, "R"},         // entry was not journaled
 }
 
 // Reply answers the inquiry with the given key on QSYS/QSYSOPR. A job waiting for it
@@ -188,8 +196,9 @@ func (s *System) Reply(ctx context.Context, key uint64, text string) error {
 	return s.Sync()
 }
 
-// checkReply validates a reply. A job may still be waiting for an inquiry that was
-// removed from the queue.
+// checkReply checks that the inquiry with the given key is unanswered and accepts the
+// reply. It looks at the waiting jobs first, because a job may still be waiting for an
+// inquiry that was removed from the queue.
 func (s *System) checkReply(key uint64, reply string) error {
 	id := ""
 	if i := s.waiterIndex(key); i >= 0 {
@@ -263,9 +272,10 @@ func (s *System) recordReply(key uint64, reply string) error {
 	return err
 }
 
-// AddReplyEntry implements ADDRPYLE, for jobs with INQMSGRPY(*SYSRPYL). e.Message may be
-// *ANY, and e.Reply may be *DFT or *RQD. e.Sequence must be 1 to 9999; if it is in use
-// the error is CPF2555.
+// AddReplyEntry implements ADDRPYLE: it adds an entry to the system reply list, which
+// answers the inquiries of jobs with INQMSGRPY(*SYSRPYL). e.Message may be *ANY, and
+// e.Reply may be *DFT (the default reply) or *RQD (the operator must reply). e.Sequence
+// must be 1 to 9999; if it is in use, the error is CPF2555.
 func (s *System) AddReplyEntry(e ReplyEntry) error {
 	err := s.update(func(st *state) error {
 		if e.Sequence < 1 || e.Sequence > 9999 {
@@ -284,8 +294,8 @@ func (s *System) AddReplyEntry(e ReplyEntry) error {
 	return nil
 }
 
-// RemoveReplyEntry implements RMVRPYLE. It fails with CPF2556 if the entry does not
-// exist.
+// RemoveReplyEntry implements RMVRPYLE: it removes an entry from the system reply list.
+// It fails with CPF2556 if the entry does not exist.
 func (s *System) RemoveReplyEntry(sequence int) error {
 	err := s.update(func(st *state) error {
 		i, found := findReplyEntry(st.Replies, sequence)

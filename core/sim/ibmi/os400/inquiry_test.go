@@ -5,6 +5,9 @@ import (
 	"testing"
 )
 
+// An inquiry is a message that needs a reply; see inquiry.go. See fixture.directory for
+// the notation of wantDirectory.
+
 // sendInquiry sends an inquiry that no job waits for, as a queue manager does when it
 // cannot write its journal.
 func sendInquiry(fx *fixture) uint64 {
@@ -15,6 +18,9 @@ func sendInquiry(fx *fixture) uint64 {
 	return key
 }
 
+// An inquiry that no job waits for can be answered once, with a valid reply: R (retry) or
+// C (cancel), in either case and with spaces around it. System.Reply documents the
+// message IDs of the errors.
 func TestReplyWithoutWaitingJob(t *testing.T) {
 	for _, reply := range []string{"R", " c"} {
 		fx := newFixture(t, JournalSpec{}, Settings{})

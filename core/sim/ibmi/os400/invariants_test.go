@@ -15,9 +15,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// checkInvariants checks the receiver directory: receivers are in attach order, neighbors
-// are linked exactly when they are in the same chain, and only the last receiver is
-// attached.
+// checkInvariants checks the receiver directory (see directory.go for its terms):
+// receivers are in attach order, neighbors are linked exactly when they are in the same
+// chain, and only the last receiver is attached.
 func (fx *fixture) checkInvariants() error {
 	st := fx.sys.state()
 	if err := st.check(); err != nil {
@@ -39,9 +39,9 @@ func (fx *fixture) checkInvariants() error {
 		linked := prev.Next == r.ID && r.Previous == prev.ID && prev.Associated && r.Associated
 		switch sameChain := prev.Number.Chain == r.Number.Chain; {
 		case sameChain && !linked, sameChain && r.Number.Place != prev.Number.Place+1, r.Number.Chain < prev.Number.Chain:
-			return fmt.Errorf("%v %v is followed by %v %v", prev.ID, prev.Number, r.ID, r.Number)
+			return fmt.Errorf("%v %v is followed by %v %v: the directory numbers do not match the links", prev.ID, prev.Number, r.ID, r.Number)
 		case linked && (!sameChain || prev.End != r.Start && r.Start != 0 && prev.End != 0):
-			return fmt.Errorf("%v %v..%v %v is linked to %v %v %v", prev.ID, prev.Start, prev.End, prev.Number, r.ID, r.Start, r.Number)
+			return fmt.Errorf("%v %v..%v %v is linked to %v %v %v, but they are in different chains or their log positions do not meet", prev.ID, prev.Start, prev.End, prev.Number, r.ID, r.Start, r.Number)
 		}
 	}
 	if j, err := fx.sys.Journal(testJournal); err != nil || attached != 1 || all[len(all)-1].ID != j.Attached {
@@ -50,7 +50,8 @@ func (fx *fixture) checkInvariants() error {
 	return fx.checkReceiverAt(all)
 }
 
-// checkReceiverAt compares System.ReceiverAt with the directory.
+// checkReceiverAt checks that System.ReceiverAt finds the first entry of every receiver
+// that has readable entries.
 func (fx *fixture) checkReceiverAt(all []Receiver) error {
 	for _, r := range all {
 		got, ok := fx.sys.ReceiverAt(testJournal, r.Start)
@@ -67,7 +68,8 @@ func (fx *fixture) checkReceiverAt(all []Receiver) error {
 func TestRandomOperations(t *testing.T) {
 	testrun.Checks(t, 10, 300)
 	rapid.Check(t, func(rt *rapid.T) {
-		fx := newFixture(t, JournalSpec{First: receiverID("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six")})
+		// The first receiver name is close to the point where names wrap around.
+		fx := newFixture(t, JournalSpec{First: receiverID("AMQA099997")}, Settings{SixDigits: rapid.Bool().Draw(rt, "six digits")})
 		must := func(err error) {
 			if err != nil {
 				rt.Fatal(err)
@@ -142,7 +144,8 @@ func TestRandomOperations(t *testing.T) {
 	})
 }
 
-// A writer runs concurrently with queries, saves, deletions and messages.
+// The receiver directory stays consistent when a writer runs concurrently with queries,
+// saves, deletions and messages.
 func TestConcurrentUse(t *testing.T) {
 	sys, err := Create(Options{Disk: fsys.Dir(t.TempDir()), Now: time.Now, NoSync: true}, Settings{Name: "SYS1", Capacity: 1 << 30})
 	fx := &fixture{t: t, sys: sys}
@@ -155,7 +158,7 @@ func TestConcurrentUse(t *testing.T) {
 	stop := make(chan struct{})
 	loopInBackground := func(fn func() error) {
 		wg.Go(func() {
-			for n := 0; ; n++ {
+			for {
 				select {
 				case <-stop:
 					return

@@ -9,7 +9,12 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// CreateJournal implements CRTJRNRCV for the first receiver followed by CRTJRN. It fails
+// A journal writes its entries to one receiver at a time, the attached receiver. Each
+// entry has a sequence number. The journal's writer is the program that has opened it;
+// see [Writer]. log.go describes pending and started receivers, and directory.go
+// describes the order of receivers.
+
+// CreateJournal creates a journal (CRTJRN) and its first receiver (CRTJRNRCV). It fails
 // with CPF7010 if either object exists.
 func (s *System) CreateJournal(spec JournalSpec) error {
 	err := s.update(func(st *state) error {
@@ -26,7 +31,7 @@ func (s *System) CreateJournal(spec JournalSpec) error {
 			return err
 		}
 		j := journal{JournalSpec: spec, NextSequence: 1}
-		s.attach(st, &j, spec.First, false)
+		s.attach(st, &j, attachRequest{id: spec.First})
 		st.journals[spec.ID] = j
 		return nil
 	})
@@ -104,6 +109,7 @@ func (s *System) Journals(library string) []Journal {
 	return all
 }
 
+// journalView converts j to its exported form.
 func (s *System) journalView(st *state, j journal, live liveCounts) Journal {
 	view := Journal{
 		JournalSpec: j.JournalSpec, Remote: j.Remote, Attached: j.Attached, Suspended: j.Suspended, NextSequence: j.NextSequence,
@@ -117,13 +123,15 @@ func (s *System) journalView(st *state, j journal, live liveCounts) Journal {
 // generateName is the JRNRCV value that makes the system choose the name.
 const generateName = "*GEN"
 
-// ChangeJournal implements CHGJRN. If the journal has a writer, the new receiver is
-// attached when the writer switches to it. Otherwise it is attached at once and gets its
-// start position with the first write. Attaching a receiver ends a suspension (CPI70E3).
-// CPF7020 is not sent, because it is not the system that detaches the old receiver.
+// ChangeJournal implements CHGJRN: it changes the attributes of a journal, attaches a new
+// receiver, or both. If the journal has a writer, the new receiver is attached when the
+// writer switches to it. Otherwise the receiver is attached at once and gets its start
+// position with the first write. Attaching a receiver ends a suspension; see
+// [Journal.Suspended]. CPF7020 (receiver detached) is not sent, because it reports only
+// changes that the system makes by itself.
 //
 // It fails with CPF7010 if the generated name exists, CPF701A if the receiver was
-// attached before, and CPF7018 for SEQOPT(*RESET) without a new receiver.
+// attached before, and CPF7018 for a sequence number reset without a new receiver.
 func (s *System) ChangeJournal(ctx context.Context, id ID, change Change) error {
 	if err := s.changeJournal(ctx, id, change); err != nil {
 		return fmt.Errorf("changing journal %s: %w", id, err)
@@ -146,7 +154,7 @@ func (s *System) changeJournal(ctx context.Context, id ID, change Change) error 
 	l := s.logs[id]
 	if l == nil {
 		defer s.mu.Unlock()
-		if _, err := s.switchIdle(id, change); err != nil {
+		if _, err := s.switchWithoutWriter(id, change); err != nil {
 			return err
 		}
 		return s.warnAboutSequence(id)
@@ -206,9 +214,9 @@ func (s *System) resolveReceiver(j *journal, change Change) (attachRequest, erro
 	return attachRequest{id, change.Reset}, nil
 }
 
-// switchIdle attaches a new receiver to a journal that has no writer and returns the
-// previously attached one.
-func (s *System) switchIdle(id ID, change Change) (previous ID, err error) {
+// switchWithoutWriter attaches a new receiver to a journal that has no writer and returns
+// the previously attached receiver.
+func (s *System) switchWithoutWriter(id ID, change Change) (previous ID, err error) {
 	err = s.updateLocked(func(st *state) error {
 		j := st.journals[id]
 		if err := s.reconcile(st, &j); err != nil {
@@ -219,28 +227,29 @@ func (s *System) switchIdle(id ID, change Change) (previous ID, err error) {
 		if err != nil {
 			return err
 		}
-		return s.attachIdle(st, &j, req)
+		return s.attachWithoutWriter(st, &j, req)
 	})
 	return previous, err
 }
 
-func (s *System) attachIdle(st *state, j *journal, req attachRequest) error {
+func (s *System) attachWithoutWriter(st *state, j *journal, req attachRequest) error {
 	if j.Pending.ID == req.id {
-		j.Pending = pendingReceiver{} // keep it: it is the receiver being attached
+		j.Pending = pendingReceiver{} // so that cancelPending does not delete the receiver being attached
 	}
 	s.cancelPending(st, j)
 	if _, err := s.ensureEmptyReceiver(st, j, req.id); err != nil {
 		return err
 	}
 	s.countAttached(st, j)
-	s.attach(st, j, req.id, req.reset)
+	s.attach(st, j, req)
 	st.journals[j.ID] = *j
 	return nil
 }
 
 // switchReceiver makes the writer switch to the receiver that change asks for. The writer
-// may first switch to a receiver that was already pending, so it is asked up to twice. It
-// may also reach the threshold and start the requested receiver before being asked.
+// may first switch to a receiver that was already pending, so it is asked up to twice.
+// The writer may also reach the size threshold and start the requested receiver before it
+// is asked.
 func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 	select {
 	case <-l.switchToken:
@@ -271,11 +280,11 @@ func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 
 func (l *Log) isStarted(id ID) bool { return l.sys.state().receivers.get(id).Start != 0 }
 
-// requestReceiver records the receiver that Next must return.
+// requestReceiver records the receiver that [Log.Next] must return.
 func (l *Log) requestReceiver(change Change) (attachRequest, error) {
 	l.sys.mu.Lock()
 	defer l.sys.mu.Unlock()
-	if err := l.savePendingStart(); err != nil {
+	if err := l.saveReportedStart(); err != nil {
 		return attachRequest{}, err
 	}
 	j := l.sys.state().journals[l.journal]
@@ -290,7 +299,8 @@ func (l *Log) requestReceiver(change Change) (attachRequest, error) {
 // attach attaches an empty receiver to j and detaches the previous one. Times have a
 // resolution of one second; no entry in the old receiver is later than the attach time of
 // the new one.
-func (s *System) attach(st *state, j *journal, id ID, reset bool) {
+func (s *System) attach(st *state, j *journal, req attachRequest) {
+	id, reset := req.id, req.resetSequence
 	r := st.receivers.get(id)
 	r.Journal, r.Status, r.Associated, r.Attach = j.ID, Attached, true, s.nowTruncated()
 	r.FirstSequence, r.Reset = j.NextSequence, reset
@@ -318,19 +328,22 @@ func (s *System) detach(r *receiver) {
 	r.Size = s.asp.FileSize(s.FileOf(r.ID))
 }
 
-// recordStart records the start position of the attached receiver. That is also the end
-// of the previous started receiver, unless its end is already known: a receiver between
-// the two may have been deleted.
-func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64, counted bool) {
+// recordStart records the start position of the attached receiver. That position is also
+// the end of the previous started receiver, unless that receiver already has an end
+// position, as it does if a receiver between the two was deleted.
+//
+// count is the number of entries in the previous started receiver. If isCountExact is
+// false, the entries are counted from the receiver's file instead.
+func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64, isCountExact bool) {
 	old, ok := st.lastStarted(j)
 	r := st.receivers.get(j.Attached)
 	r.Start, r.Count, r.IsCountExact = start, 0, false
 	if ok && old.End == 0 {
 		old.End = start
-		if !counted {
-			count, counted = s.countOrEstimate(&old)
+		if !isCountExact {
+			count, isCountExact = s.countOrEstimate(&old)
 		}
-		old.Count, old.IsCountExact = count, counted
+		old.Count, old.IsCountExact = count, isCountExact
 		r.EntriesBefore = old.EntriesBefore + old.Count
 		if !r.Reset && r.Previous != (ID{}) {
 			r.FirstSequence = old.FirstSequence + old.Count
@@ -341,10 +354,11 @@ func (s *System) recordStart(st *state, j *journal, start wal.LSN, count uint64,
 	st.receivers.put(r)
 }
 
-// IPL restarts the system. It fails with SIM0101 if any journal has a writer. All jobs
-// end and release their locks. Every journal with MNGRCV(*SYSTEM) gets a new receiver and
-// its sequence number is reset to 1; with MAXOPT3 only if a reset is advised. If the
-// generated name exists, system management of the journal ends (CPI70E3).
+// IPL restarts the system (initial program load). It fails with SIM0101 if any journal
+// has a writer. All jobs end and release their locks. Every system-managed journal gets a
+// new receiver, and its sequence number is reset to 1. A journal with the size option
+// MAXOPT3 is reset only if its sequence number exceeds [JournalSpec.resetThreshold]. If a
+// receiver with the generated name exists, the journal is suspended (CPI70E3).
 func (s *System) IPL(ctx context.Context) error {
 	if err := s.ipl(ctx); err != nil {
 		return fmt.Errorf("IPL of system %s: %w", s.Settings().Name, err)
@@ -386,7 +400,7 @@ func (s *System) switchAtIPL(j journal) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	reset := j.SizeOption != "MAXOPT3" || j.NextSequence > j.resetThreshold()
-	previous, err := s.switchIdle(j.ID, Change{Receiver: generateName, Reset: reset})
+	previous, err := s.switchWithoutWriter(j.ID, Change{Receiver: generateName, Reset: reset})
 	var escape *Error
 	if errors.As(err, &escape) && escape.ID == "CPF7010" {
 		return s.suspend(j.ID, escape.Object)

@@ -11,6 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// In these tests, writeReceivers(n) creates n detached receivers with two entries each
+// and writes one entry to the attached receiver. See fixture.directory for the notation
+// of wantDirectory.
+
 // incrementName generates the next receiver name by counting in the last five or six
 // digits. restoredName generates the name of the receiver that is attached when a journal
 // is restored.
@@ -76,6 +80,8 @@ func TestDirectoryOrderSurvivesNameWrap(t *testing.T) {
 	}
 }
 
+// After several receiver changes, each detached receiver is linked to the next, with no
+// gap in log positions, sequence numbers or times.
 func TestAttachAndDetach(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(3)
@@ -93,8 +99,9 @@ func TestAttachAndDetach(t *testing.T) {
 			t.Errorf("%+v\nis followed by %+v", r, next)
 		}
 	}
+	// The three detached receivers hold the entries 1 to 6.
 	if last := all[3]; last.Entries() != 1 || last.First != 7 || !last.Detach.IsZero() || last.End != 0 {
-		t.Errorf("attached receiver: %+v", last)
+		t.Errorf("attached receiver: %+v, want one that holds only entry 7 and is not detached", last)
 	}
 	for _, r := range all {
 		if got, ok := fx.sys.ReceiverAt(testJournal, r.Start); !ok || got.ID != r.ID {
@@ -198,31 +205,31 @@ func TestNextReceiverNameTaken(t *testing.T) {
 	}
 }
 
-// CPF7020 is sent when the system detaches a receiver, at the threshold or an IPL, but
-// not when a user does.
+// CPF7020 (receiver detached) is sent when the system detaches a receiver, at the size
+// threshold or at an IPL (system restart), but not when a user does.
 func TestDetachNotification(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(2)
 	fx.stopWriter()
 	fx.switchReceiver()
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 0 {
-		t.Errorf("CPF7020 sent %d times after CHGJRN", n)
+		t.Errorf("CPF7020 sent %d times after CHGJRN, want 0", n)
 	}
 	fx.must(fx.sys.IPL(t.Context()))
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 1 {
-		t.Errorf("CPF7020 sent %d times after the IPL", n)
+		t.Errorf("CPF7020 sent %d times after the IPL, want 1", n)
 	}
 	w := fx.startWriter()
 	for before := len(fx.sys.Receivers(testJournal)); len(fx.sys.Receivers(testJournal)) < before+2; {
 		fx.must(w.put(string(make([]byte, 4000))))
 	}
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 3 {
-		t.Errorf("CPF7020 sent %d times after reaching the threshold", n)
+		t.Errorf("CPF7020 sent %d times after reaching the threshold twice, want 3", n)
 	}
 }
 
-// With MNGRCV(*USER), the system does not change receivers at the threshold; it only
-// sends CPF7099, once.
+// For a user-managed journal, the system does not change receivers at the size threshold.
+// It only sends CPF7099 (threshold reached), once.
 func TestUserManaged(t *testing.T) {
 	fx := newFixture(t, JournalSpec{UserManaged: true}, Settings{})
 	w := fx.startWriter()
@@ -231,15 +238,17 @@ func TestUserManaged(t *testing.T) {
 	}
 	fx.wantDirectory("000000:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPF7099"); n != 1 {
-		t.Errorf("CPF7099 sent %d times", n)
+		t.Errorf("CPF7099 sent %d times, want 1", n)
 	}
 	fx.switchReceiver()
 	fx.wantDirectory("000000:ONLINE 000001:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPF7020"); n != 0 {
-		t.Errorf("CPF7020 sent %d times", n)
+		t.Errorf("CPF7020 sent %d times, want 0", n)
 	}
 }
 
+// Receivers can be attached while the journal has no writer. The next writer continues
+// the log without a gap.
 func TestChangeJournalWithoutWriter(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
@@ -251,7 +260,7 @@ func TestChangeJournalWithoutWriter(t *testing.T) {
 	w := fx.startWriter()
 	fx.must(w.put("on"))
 	if n, err := w.countReadable(); n != 4 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 	}
 	if r := fx.receiver("AMQA000003"); r.First != 4 || r.Last != 4 {
 		t.Errorf("attached receiver: %+v, want entries 4 to 4", r)
@@ -261,6 +270,8 @@ func TestChangeJournalWithoutWriter(t *testing.T) {
 	}
 }
 
+// Sequence numbers can be reset only together with a receiver change. Once they reach
+// their maximum, no entry can be written (CPA7090) until they are reset.
 func TestSequenceNumbers(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(2)
@@ -287,6 +298,9 @@ func TestSequenceNumbers(t *testing.T) {
 	fx.must(fx.writer.log.CheckSequence())
 }
 
+// An IPL (system restart) is refused while a journal has a writer. Otherwise it releases
+// all locks and gives each system-managed journal a new receiver. If the new receiver's
+// name is taken, the journal is suspended instead (CPI70E3).
 func TestIPL(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	other := ID{library, "OTHER"}
@@ -318,6 +332,9 @@ func TestIPL(t *testing.T) {
 	}
 }
 
+// A journal's attributes can be changed, but automatic deletion cannot be enabled for a
+// journal that is user-managed or has detached receivers (CPF70E3). A journal that has a
+// writer cannot be opened again or deleted (SIM0101).
 func TestJournalAttributes(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	yes, no := true, false
@@ -367,7 +384,7 @@ func TestAutomaticDeletion(t *testing.T) {
 	tick(9 * time.Minute)
 	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
 	if n := fx.countMessages(operatorQueue, "CPI70E6"); n != 1 {
-		t.Errorf("CPI70E6 sent %d times", n)
+		t.Errorf("CPI70E6 sent %d times, want 1", n)
 	}
 	tick(2 * time.Minute)
 	fx.wantDirectory("000001:ONLINE 000002:ATTACHED")
@@ -410,7 +427,7 @@ func TestSequenceAdvice(t *testing.T) {
 			}
 			fx.must(fx.writer.put("next"))
 			if got := fx.receiver("AMQA000001").First; got != c.first {
-				t.Errorf("first %d, want %d", got, c.first)
+				t.Errorf("first sequence number %d, want %d", got, c.first)
 			}
 			if n := fx.countMessages(operatorQueue, "CPF7019"); n != c.wantAdvice {
 				t.Errorf("%s %d: CPF7019 sent %d times, want %d", c.option, c.first, n, c.wantAdvice)

@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// CreateLibrary implements CRTLIB. It fails with CPF2111 if the library exists.
+// CreateLibrary implements CRTLIB. A library is a container of IBM i objects. It fails
+// with CPF2111 if the library exists.
 func (s *System) CreateLibrary(name string) error {
 	if err := checkName(name); err != nil {
 		return fmt.Errorf("creating a library: %w", err)
@@ -58,8 +59,8 @@ func (s *System) checkLocation(id ID) error {
 	return nil
 }
 
-// PutSpace durably creates or replaces a user space, stored as
-// QSYS.LIB/LIBRARY.LIB/NAME.USRSPC.
+// PutSpace durably creates or replaces a user space, which is an IBM i object that holds
+// arbitrary bytes. It is stored as QSYS.LIB/LIBRARY.LIB/NAME.USRSPC.
 func (s *System) PutSpace(id ID, content []byte) error {
 	if err := s.checkLocation(id); err != nil {
 		return fmt.Errorf("writing user space %s: %w", id, err)
@@ -82,12 +83,12 @@ func (s *System) Space(id ID) ([]byte, error) {
 	return content, nil
 }
 
-// Path converts an absolute IFS path such as /QIBM/UserData/mqm/mqs.ini to a name on
-// [System.Disk].
+// Path converts an absolute path in the integrated file system (IFS), such as
+// /QIBM/UserData/mqm/mqs.ini, to a name on [System.Disk].
 func Path(name string) string { return path.Join("/", name)[1:] }
 
-// WriteFile atomically and durably writes a stream file, creating missing directories.
-// Only the growth in size needs free space in the ASP.
+// WriteFile atomically and durably writes a stream file (an ordinary file in the IFS),
+// creating missing directories. Only the growth in size needs free disk space.
 func (s *System) WriteFile(name string, content []byte) error {
 	diskPath := Path(name)
 	if err := s.Disk().MkdirAll(path.Dir(diskPath)); err != nil {
@@ -106,7 +107,8 @@ func (s *System) ReadFile(name string) ([]byte, error) {
 	return content, nil
 }
 
-// replaceFile creates or replaces a file, subject to the ASP limit.
+// replaceFile creates or replaces a file. It fails if the system has too little free disk
+// space.
 func (s *System) replaceFile(name string, content []byte) error {
 	if err := s.asp.CheckFree(name, int64(len(content))-s.asp.FileSize(name)); err != nil {
 		return fmt.Errorf("replacing %s: %w", name, err)

@@ -9,6 +9,12 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// A journal's [Writer] changes receivers in two steps. [Log.Next] reserves a receiver,
+// which is then "pending". After the writer has begun to write to it, the receiver is
+// "started": [Log.Begun] records its start position in the log and attaches it. A
+// receiver that is attached while the journal has no writer is started by the next
+// writer.
+
 // ErrSuspended is wrapped by the error of [Log.Next] when no receiver can be attached.
 // The writer continues in the current receiver.
 var ErrSuspended = errors.New("receiver changes are suspended")
@@ -26,16 +32,16 @@ type Log struct {
 	// The remaining fields are guarded by sys.mu.
 	request      *attachRequest // receiver requested by ChangeJournal
 	unsavedStart *receiverStart // reported to Begun but not yet saved
-	count        uint64         // entries in the current receiver when the writer's record count was base
-	counted      bool           // count is exact
-	base         uint64         // see count
+	baseEntries  uint64         // entries that the current receiver had at baseRecords
+	isCountExact bool           // whether baseEntries is exact
+	baseRecords  uint64         // the writer's record count when the current receiver was started or opened
 	closed       bool
 }
 
 // attachRequest identifies a receiver to attach.
 type attachRequest struct {
-	id    ID
-	reset bool
+	id            ID
+	resetSequence bool
 }
 
 // receiverStart holds the arguments of a call to Log.Begun.
@@ -60,7 +66,7 @@ func (s *System) OpenJournal(id ID, w Writer) (*Log, error) {
 		return nil, Escape("SIM0101", id)
 	}
 	if r, ok := s.state().lastStarted(&j); ok {
-		l.count, l.counted = r.Count, r.IsCountExact
+		l.baseEntries, l.isCountExact = r.Count, r.IsCountExact
 	}
 	if err := s.invalidateCount(id); err != nil {
 		return nil, fmt.Errorf("opening journal %s: %w", id, err)
@@ -92,7 +98,7 @@ func (l *Log) Close(entries uint64) error {
 	if l.closed {
 		return nil
 	}
-	err := l.savePendingStart()
+	err := l.saveReportedStart()
 	l.closed = true
 	delete(s.logs, l.journal)
 	if err == nil {
@@ -117,9 +123,9 @@ func (s *System) saveCount(id ID, entries uint64) error {
 	})
 }
 
-// Segments returns the associated, started receivers, oldest first, ending with the one
-// that is or will be written. The start of that one is zero until it is started. Lost and
-// deleted receivers are omitted.
+// Segments returns the receivers that are started and part of a chain, oldest first. The
+// last element is the receiver that is being written or will be written next; its Start
+// is zero until it is started. Lost and deleted receivers are omitted.
 func (l *Log) Segments() []wal.Segment {
 	st := l.sys.state()
 	j := st.journals[l.journal]
@@ -131,7 +137,7 @@ func (l *Log) Segments() []wal.Segment {
 	}
 	if pendingID := j.Pending.ID; pendingID != (ID{}) {
 		if n := len(chain); n > 0 && chain[n-1].Start == 0 {
-			chain = chain[:n-1] // never started, and now superseded
+			chain = chain[:n-1] // the attached receiver was never started, and the pending one replaces it
 		}
 		chain = append(chain, wal.Segment{Name: l.sys.FileOf(pendingID)})
 	}
@@ -188,7 +194,7 @@ func (l *Log) next() (ID, error) {
 	if l.closed {
 		return ID{}, errClosed
 	}
-	if err := l.savePendingStart(); err != nil {
+	if err := l.saveReportedStart(); err != nil {
 		return ID{}, err
 	}
 	st := l.sys.state()
@@ -203,13 +209,13 @@ func (l *Log) next() (ID, error) {
 		return j.Attached, nil
 	}
 	if l.request == nil {
-		return l.generate(&j)
+		return l.reserveGenerated(&j)
 	}
 	return l.request.id, l.setPending(*l.request, true)
 }
 
-// generate reserves a receiver with a generated name.
-func (l *Log) generate(j *journal) (ID, error) {
+// reserveGenerated reserves a receiver with a generated name.
+func (l *Log) reserveGenerated(j *journal) (ID, error) {
 	s := l.sys
 	switch {
 	case j.UserManaged:
@@ -227,7 +233,8 @@ func (l *Log) generate(j *journal) (ID, error) {
 	return id, l.setPending(attachRequest{id: id}, false)
 }
 
-// setPending records the next receiver, creating it if necessary.
+// setPending reserves the next receiver, creating it if necessary. isManual is true if a
+// user requested the receiver with CHGJRN.
 func (l *Log) setPending(req attachRequest, isManual bool) error {
 	return l.sys.updateLocked(func(st *state) error {
 		j := st.journals[l.journal]
@@ -236,14 +243,14 @@ func (l *Log) setPending(req attachRequest, isManual bool) error {
 		if err != nil {
 			return err
 		}
-		j.Pending = pendingReceiver{ID: req.id, Created: created, Reset: req.reset, Manual: isManual}
+		j.Pending = pendingReceiver{ID: req.id, Created: created, Reset: req.resetSequence, Manual: isManual}
 		st.journals[l.journal] = j
 		return nil
 	})
 }
 
-// cancelPending clears the pending receiver and deletes it if it was created for that
-// purpose.
+// cancelPending cancels the reservation of the pending receiver. It also deletes the
+// receiver if the receiver was created for the reservation.
 func (s *System) cancelPending(st *state, j *journal) {
 	if p := j.Pending; p.Created {
 		st.discard(p.ID)
@@ -278,23 +285,23 @@ func (st *state) isPending(id ID) bool {
 	return false
 }
 
-// Begun records that the writer has started the receiver returned by [Log.Next]. records
-// is the number of records the writer had written before that, since it opened the
-// journal. The receiver becomes the attached one. Unless the change was requested with
-// CHGJRN, CPF7020 is sent to the journal's message queue.
+// Begun records that the writer has started the receiver returned by [Log.Next], which
+// becomes the attached receiver. records is the number of records that the writer wrote
+// between opening the journal and starting this receiver. Unless the change was requested
+// with CHGJRN, CPF7020 (receiver detached) is sent to the journal's message queue.
 //
-// If the change cannot be saved, the writer may continue: Next retries before it returns
-// another receiver.
+// If the change cannot be saved, the writer may continue: Next saves the change before it
+// returns another receiver.
 func (l *Log) Begun(seg wal.Segment, records uint64) error {
 	l.sys.mu.Lock()
 	defer l.sys.mu.Unlock()
 	if l.closed {
 		return errClosed
 	}
-	err := l.savePendingStart()
+	err := l.saveReportedStart()
 	if err == nil {
 		l.unsavedStart = &receiverStart{seg, records}
-		err = l.savePendingStart()
+		err = l.saveReportedStart()
 	}
 	if err != nil {
 		return fmt.Errorf("attaching receiver %s to journal %s: %w", seg.Name, l.journal, err)
@@ -302,8 +309,9 @@ func (l *Log) Begun(seg wal.Segment, records uint64) error {
 	return nil
 }
 
-// savePendingStart saves the receiver start reported to Begun, if it is still unsaved.
-func (l *Log) savePendingStart() error {
+// saveReportedStart saves the receiver start that was reported to Begun, if it is still
+// unsaved.
+func (l *Log) saveReportedStart() error {
 	if l.unsavedStart == nil {
 		return nil
 	}
@@ -322,21 +330,22 @@ func (l *Log) savePendingStart() error {
 	case attached.Start != 0:
 		return fmt.Errorf("receiver starts at %s, not at %s: %w", attached.Start, seg.Start, fs.ErrInvalid)
 	}
-	// count belongs to the previous started receiver: the one this writer wrote or, if
-	// the new one was attached with no writer active, the one counted at that time.
-	count := l.count + l.unsavedStart.records - l.base
+	// count is the number of entries in the previous started receiver. Either this writer
+	// wrote that receiver, or its entries were counted when the new receiver was attached
+	// with no writer active.
+	count := l.baseEntries + l.unsavedStart.records - l.baseRecords
 	err := s.updateLocked(func(st *state) error {
 		if switched {
-			s.attach(st, &j, j.Pending.ID, j.Pending.Reset)
+			s.attach(st, &j, attachRequest{j.Pending.ID, j.Pending.Reset})
 		}
-		s.recordStart(st, &j, seg.Start, count, l.counted)
+		s.recordStart(st, &j, seg.Start, count, l.isCountExact)
 		st.journals[l.journal] = j
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	l.count, l.counted, l.base, l.unsavedStart = 0, true, l.unsavedStart.records, nil
+	l.baseEntries, l.isCountExact, l.baseRecords, l.unsavedStart = 0, true, l.unsavedStart.records, nil
 	if !switched {
 		return nil
 	}
@@ -373,7 +382,8 @@ func (l *Log) layout(id ID) wal.Layout {
 	return wal.Layout{Name: l.sys.FileOf(id), Size: initialReceiverSize, Grow: grow}
 }
 
-// warnThreshold sends CPF7099, once per receiver, and returns ErrSuspended.
+// warnThreshold sends CPF7099 (receiver threshold reached), once per receiver, and
+// returns ErrSuspended.
 func (l *Log) warnThreshold(j *journal) error {
 	if j.ThresholdWarned == j.Attached {
 		return ErrSuspended
@@ -390,8 +400,8 @@ func (l *Log) warnThreshold(j *journal) error {
 	return errors.Join(err, ErrSuspended)
 }
 
-// suspend ends system management of a journal's receivers because the generated name
-// exists.
+// suspend stops automatic receiver changes for a journal, because conflict, a receiver
+// with the next generated name, already exists.
 func (s *System) suspend(id, conflict ID) error {
 	err := s.updateLocked(func(st *state) error {
 		j := st.journals[id]
@@ -418,7 +428,7 @@ func (s *System) reconcile(st *state, j *journal) error {
 	if pending.ID == (ID{}) {
 		return nil
 	}
-	return s.reconcileStart(st, j, pending.ID, func() { s.attach(st, j, pending.ID, pending.Reset) })
+	return s.reconcileStart(st, j, pending.ID, func() { s.attach(st, j, attachRequest{pending.ID, pending.Reset}) })
 }
 
 // reconcileStart calls attach and records the start position if the receiver's file was

@@ -33,11 +33,11 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 		afterCrash func(*fixture)
 		want       string
 	}{
-		"start":          {func(*fixture) {}, "000000:ONLINE 000001:ONLINE 000002:ATTACHED"},
-		"change journal": {(*fixture).switchReceiver, "000000:ONLINE 000001:ONLINE 000002:ONLINE 000003:ATTACHED"},
-		"IPL":            {func(fx *fixture) { fx.must(fx.sys.IPL(fx.t.Context())) }, "000000:ONLINE 000001:ONLINE 000002:ONLINE 000003:ATTACHED"},
-		"attach by name": {attachByName, "000000:ONLINE 000001:ONLINE 000002:ONLINE 000009:ATTACHED"},
-		"restore":        {deleteAndRestore, "000000:ONLINE 000001:ONLINE 000002:ONLINE 100002:ATTACHED"},
+		"open the journal": {func(*fixture) {}, "000000:ONLINE 000001:ONLINE 000002:ATTACHED"},
+		"change journal":   {(*fixture).switchReceiver, "000000:ONLINE 000001:ONLINE 000002:ONLINE 000003:ATTACHED"},
+		"IPL":              {func(fx *fixture) { fx.must(fx.sys.IPL(fx.t.Context())) }, "000000:ONLINE 000001:ONLINE 000002:ONLINE 000003:ATTACHED"},
+		"attach by name":   {attachByName, "000000:ONLINE 000001:ONLINE 000002:ONLINE 000009:ATTACHED"},
+		"restore":          {deleteAndRestore, "000000:ONLINE 000001:ONLINE 000002:ONLINE 100002:ATTACHED"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
@@ -48,17 +48,17 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 			fx.must(fx.writer.put("on"))
 			fx.wantDirectory(c.want)
 			if n, err := fx.writer.countReadable(); n != 5 || err != nil {
-				t.Errorf("read %d entries, error %v", n, err)
+				t.Errorf("read %d entries, error %v; want 5 entries", n, err)
 			}
 			if r := fx.receiver("AMQA000002"); r.First != 4 || r.Entries() == 0 {
-				t.Errorf("receiver has status %v and first sequence number %d", r.Status, r.First)
+				t.Errorf("receiver has status %v and first sequence number %d; want entries from number 4 on", r.Status, r.First)
 			}
 		})
 	}
 }
 
-// An IPL attaches a receiver, and the next writer crashes after writing to it without
-// telling the system. The entry must survive a later receiver change.
+// An IPL (system restart) attaches a receiver, and the next writer crashes after writing
+// to it without telling the system. The entry must survive a later receiver change.
 func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
@@ -89,7 +89,7 @@ func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
 	fx.must(fx.writer.put("on"))
 	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ONLINE 000003:ATTACHED")
 	if n, err := fx.writer.countReadable(); n != 5 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 5 entries", n, err)
 	}
 	if r := fx.receiver("AMQA000002"); r.Entries() != 1 || r.End == 0 {
 		t.Errorf("receiver: %+v, want one entry and an end position", r)
@@ -102,7 +102,7 @@ func attachByName(fx *fixture) {
 }
 
 // deleteAndRestore deletes the journal and restores it from a save of another journal
-// with the same name.
+// with the same name, whose receiver is OTHER00000. It then attaches AMQA100002.
 func deleteAndRestore(fx *fixture) {
 	fx.must(fx.sys.CreateSaveFile(testSaveFile))
 	fx.must(fx.sys.DeleteJournal(testJournal))
@@ -111,8 +111,9 @@ func deleteAndRestore(fx *fixture) {
 	fx.must(fx.saveJournal(testSaveFile))
 	fx.must(fx.sys.DeleteJournal(testJournal))
 	fx.must(fx.sys.DeleteReceiver(fx.t.Context(), batchJob, receiverID("OTHER00000"), ignoreInquiry))
-	// The saved journal names a different last receiver; the receivers on the system take
-	// precedence.
+	// The restore would attach OTHER10000 (see restoredName). That name is taken, so it
+	// attaches OTHER20000. The AMQA receivers that are still on the system return to the
+	// directory, although the saved journal did not have them.
 	fx.must(fx.sys.CreateReceiver(receiverID("OTHER10000"), 64))
 	fx.must(fx.restoreJournal(testSaveFile))
 	fx.must(fx.sys.CreateReceiver(receiverID("AMQA100002"), 64))
@@ -146,6 +147,6 @@ func TestPendingReceiverOnFullASP(t *testing.T) {
 	fx.must(fx.sys.ChangeJournal(t.Context(), testJournal, Change{Receiver: "AMQA000002"}))
 	fx.must(fx.writer.put("on"))
 	if n, err := fx.writer.countReadable(); n != 4 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 	}
 }

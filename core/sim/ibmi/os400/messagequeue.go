@@ -14,7 +14,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// CreateQueue implements CRTMSGQ. It fails with CPF2112 if the queue exists.
+// CreateQueue implements CRTMSGQ: it creates an IBM i message queue, which holds messages
+// for operators and is unrelated to MQ queues. It fails with CPF2112 if the queue exists.
 func (s *System) CreateQueue(id ID) error {
 	if err := s.checkLocation(id); err != nil {
 		return fmt.Errorf("creating message queue %s: %w", id, err)
@@ -50,9 +51,9 @@ func (s *System) Queues(library string) []ID {
 	return all
 }
 
-// Send durably adds a message to a queue and returns its key. It sets m.Sent to the
-// current time. A queue retains its newest 5000 messages. Send fails with CPF9801 if the
-// queue does not exist.
+// Send durably adds a message to a queue and returns the message's key, a number that is
+// unique on the system. It sets m.Sent to the current time. A queue retains its newest
+// 5000 messages. Send fails with CPF9801 if the queue does not exist.
 func (s *System) Send(id ID, m Message) (uint64, error) {
 	m.Sent = s.Now()
 	if m.Kind == "" {
@@ -65,16 +66,16 @@ func (s *System) Send(id ID, m Message) (uint64, error) {
 	return key, nil
 }
 
-// notify sends a message from the message table, falling back to QSYSOPR if the queue
-// does not exist.
-func (s *System) notify(to ID, id string, object ID, args ...any) error {
-	if to == (ID{}) {
-		to = operatorQueue
+// notify sends the message with the given ID from package msgtable to a queue. If the
+// queue is not given or does not exist, the message goes to the operator queue.
+func (s *System) notify(queueID ID, messageID string, object ID, args ...any) error {
+	if queueID == (ID{}) {
+		queueID = operatorQueue
 	}
-	m := newMessage(id, object, args...)
-	_, err := s.Send(to, m)
+	m := newMessage(messageID, object, args...)
+	_, err := s.Send(queueID, m)
 	var e *Error
-	if errors.As(err, &e) && to != operatorQueue {
+	if errors.As(err, &e) && queueID != operatorQueue {
 		_, err = s.Send(operatorQueue, m)
 	}
 	return err
@@ -97,7 +98,8 @@ func (s *System) Messages(id ID) ([]Message, error) {
 	return all, nil
 }
 
-// ClearQueue implements CLRMSGQ. Inquiries that a job is waiting for are retained.
+// ClearQueue implements CLRMSGQ: it removes all messages, except for inquiries whose
+// reply a job is waiting for.
 func (s *System) ClearQueue(id ID) error {
 	awaited := map[uint64]bool{}
 	if id == operatorQueue {
@@ -114,7 +116,8 @@ func (s *System) ClearQueue(id ID) error {
 	return nil
 }
 
-// operatorQueue receives the inquiries of batch jobs.
+// operatorQueue is the system operator's message queue. It receives the inquiries of
+// batch jobs.
 var operatorQueue = ID{"QSYS", "QSYSOPR"}
 
 const (
@@ -234,11 +237,11 @@ func (q *queueStore) append(id ID, cached *queue, m Message) error {
 	return nil
 }
 
-// rewrite replaces the queue file. last is the highest key the queue has ever had.
-func (q *queueStore) rewrite(id ID, messages []Message, last uint64) error {
+// rewrite replaces the queue file. lastKey is the highest key the queue has ever had.
+func (q *queueStore) rewrite(id ID, messages []Message, lastKey uint64) error {
 	var b bytes.Buffer
-	if len(messages) == 0 || messages[len(messages)-1].Key < last {
-		text, err := encodeQueueRecord(queueRecord{Message: Message{Key: last}, Cleared: true})
+	if len(messages) == 0 || messages[len(messages)-1].Key < lastKey {
+		text, err := encodeQueueRecord(queueRecord{Message: Message{Key: lastKey}, Cleared: true})
 		if err != nil {
 			return err
 		}
@@ -255,7 +258,7 @@ func (q *queueStore) rewrite(id ID, messages []Message, last uint64) error {
 	if err := fsys.Replace(q.disk, queueFile(id), b.Bytes()); err != nil {
 		return err
 	}
-	q.cache[id] = &queue{queueContents: queueContents{messages: messages, lastKey: last, intact: true}, size: int64(b.Len())}
+	q.cache[id] = &queue{queueContents: queueContents{messages: messages, lastKey: lastKey, intact: true}, size: int64(b.Len())}
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// qmqmmsg is the IBM i message queue to which a queue manager sends operator messages.
 var qmqmmsg = ID{library, "QMQMMSG"}
 
 func newQueueFixture(t *testing.T) *fixture {
@@ -38,6 +39,9 @@ func (fx *fixture) wantTexts(want ...string) {
 	}
 }
 
+// Messages survive reopening the system, and message keys keep increasing even after the
+// queue is cleared. Creating a queue twice fails with CPF2112, and using a missing queue
+// fails with CPF9801.
 func TestQueue(t *testing.T) {
 	fx := newQueueFixture(t)
 	fx.wantEscape(fx.sys.CreateQueue(qmqmmsg), "CPF2112")
@@ -71,7 +75,7 @@ func TestQueueDropsOldestMessages(t *testing.T) {
 	all, err := fx.sys.Messages(qmqmmsg)
 	fx.must(err)
 	if len(all) != queueCapacity || all[0].Text != fmt.Sprint(queueSlack+3) {
-		t.Errorf("%d messages, the oldest is %s", len(all), all[0].Text)
+		t.Errorf("%d messages, the oldest is %s; want %d messages, the oldest being %d", len(all), all[0].Text, queueCapacity, queueSlack+3)
 	}
 	fx.reopen()
 	reloaded, err := fx.sys.Messages(qmqmmsg)
@@ -110,6 +114,7 @@ func TestTornMessage(t *testing.T) {
 	}
 }
 
+// Any file content decodes to messages that survive another encoding and decoding.
 func FuzzQueueFile(f *testing.F) {
 	for _, text := range []string{"one", "two \xff", ""} {
 		line, err := encodeQueueRecord(queueRecord{Message: Message{Key: 7, Text: text}})

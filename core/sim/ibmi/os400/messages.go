@@ -6,7 +6,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/msgtable"
 )
 
-// Error is an escape message, with which the system rejects a command.
+// Error is an escape message: the IBM i form of an error, with which the system rejects a
+// command.
 type Error struct {
 	ID     string // for example CPF7022
 	Text   string
@@ -21,9 +22,10 @@ func (e *Error) Error() string { return e.ID + ": " + e.Text }
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Escape builds an escape message from the message table. The substitution variables are
-// the object's name and library, each if not empty, followed by args. An argument that is
-// an error also becomes the cause.
+// Escape builds the escape message with the given ID from its template in package
+// msgtable. The placeholders of the template (substitution variables) are filled with the
+// object's name and library, each if not empty, followed by args. An argument that is an
+// error also becomes the cause.
 func Escape(id string, object ID, args ...any) *Error {
 	e := &Error{ID: id, Object: object}
 	for i, arg := range args {
@@ -46,7 +48,8 @@ func substitutionVariables(object ID, args []any) []any {
 	return append(all, args...)
 }
 
-// newMessage builds a queue message from the message table.
+// newMessage is like [Escape] but builds a message for a message queue. The message is an
+// inquiry if its template has a default reply.
 func newMessage(id string, object ID, args ...any) Message {
 	template := msgtable.Lookup(id)
 	kind := Informational
@@ -61,7 +64,7 @@ func newMessage(id string, object ID, args ...any) Message {
 
 func notFound(id ID, kind string) *Error { return Escape("CPF9801", id, kind) }
 
-// Reason is the reason code of CPA7090.
+// Reason is the reason code of CPA7090 (entry not journaled).
 type Reason int
 
 // The reason codes that the simulator uses.
@@ -81,8 +84,9 @@ func (r Reason) description() string {
 }
 
 // NotJournaled builds CPA7090, which reports that an entry could not be written to the
-// attached receiver. Variables 1 to 3 are the journal, its library and the reason; 8 and
-// 9 are the receiver. cause may be nil.
+// attached receiver. Substitution variables 1 to 3 are the journal, its library and the
+// reason code; 4 to 7 are unused; 8 and 9 are the receiver and its library. cause may be
+// nil.
 func NotJournaled(journal, receiver ID, reason Reason, cause error) *Error {
 	e := Escape("CPA7090", journal, int(reason), "", "", "", "", receiver.Name, receiver.Library, reason.description())
 	e.Err = cause

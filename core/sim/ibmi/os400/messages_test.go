@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// The default reply of every inquiry message is one of the replies that it accepts.
 func TestDefaultRepliesAreValid(t *testing.T) {
 	for id, allowed := range validReplies {
 		if reply := msgtable.Lookup(id).Reply; !slices.Contains(allowed, reply) {
@@ -19,6 +20,8 @@ func TestDefaultRepliesAreValid(t *testing.T) {
 	}
 }
 
+// An escape message (an IBM i error) consists of its ID and its filled-in template, and
+// wraps its cause.
 func TestEscape(t *testing.T) {
 	for _, c := range []struct {
 		err  *Error

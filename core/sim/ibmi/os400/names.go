@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	maxNameLength       = 10 // of a library or object name
+	maxNameLength       = 10 // maximum length of a library or object name
 	maxSystemNameLength = 8
 	pathRoot            = "QSYS.LIB/"
 )
@@ -74,9 +74,9 @@ func incrementName(name string, width int) string {
 	return name[:first] + string(digits)
 }
 
-// restoredName increments the restore digit of a receiver name: the sixth digit from the
-// end, or the first digit of a shorter number. After a journal restore, AMQA000044 is
-// followed by AMQA100044.
+// restoredName returns the name of the receiver that follows name after its journal is
+// restored: AMQA000044 is followed by AMQA100044. It increments the "restore digit",
+// which is the sixth digit from the end, or the first digit of a shorter number.
 func restoredName(name string) string {
 	digits := 0
 	for digits < min(6, len(name)) && name[len(name)-1-digits] >= '0' && name[len(name)-1-digits] <= '9' {

@@ -13,7 +13,12 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// maxThreshold is the largest THRESHOLD of a receiver in KB.
+// A journal receiver is one segment of a journal's log. This file creates, counts,
+// queries and locks receivers. A receiver whose Start is zero has never been written to.
+// The receiver directory and its chains are described in directory.go.
+
+// maxThreshold is the largest threshold of a receiver in KB. The threshold is the size at
+// which the journal switches to a new receiver.
 const maxThreshold = 1_000_000_000
 
 // CreateReceiver implements CRTJRNRCV. The receiver is empty and in no directory.
@@ -58,8 +63,8 @@ func (s *System) removeFile(name string) error {
 	return s.opts.Disk.SyncDir(path.Dir(name))
 }
 
-// MarkDamaged marks a receiver as damaged (CPF8136). It can then no longer be read, and
-// can be deleted at any position in its chain.
+// MarkDamaged marks a receiver as damaged (CPF8136). The receiver can then no longer be
+// read, and can be deleted even if it is not the oldest in its chain.
 func (s *System) MarkDamaged(id ID) error {
 	err := s.update(func(st *state) error {
 		r, ok := st.receivers.find(id)
@@ -77,8 +82,8 @@ func (s *System) MarkDamaged(id ID) error {
 }
 
 // Remove injects a fault: it removes a receiver, bypassing the deletion rules. It fails
-// with CPF7022 for the attached or pending receiver, because a real journal always has an
-// attached receiver.
+// with CPF7022 for the attached receiver and for the receiver reserved to follow it,
+// because a real journal always has an attached receiver.
 func (s *System) Remove(id ID) error {
 	err := s.update(func(st *state) error {
 		r, ok := st.receivers.find(id)
@@ -160,8 +165,8 @@ func (s *System) countAttached(st *state, j *journal) {
 	st.receivers.put(r)
 }
 
-// countOrEstimate counts the entries of a finished receiver. If the receiver is
-// unreadable, it returns the best known count and false.
+// countOrEstimate counts the entries of a receiver that is not being written. If the
+// receiver is unreadable, it returns the best known count and false.
 func (s *System) countOrEstimate(r *receiver) (uint64, bool) {
 	n, err := s.scan(r)
 	if err != nil {
@@ -327,8 +332,8 @@ func (st *state) unlock(id ID, match func(job string) bool) {
 	st.locks[id] = remaining
 }
 
-// checkAllocate returns CPF9803 if another job holds a lock on the receiver.
-func (st *state) checkAllocate(id ID, job string) error {
+// checkNotLocked returns CPF9803 if another job holds a lock on the receiver.
+func (st *state) checkNotLocked(id ID, job string) error {
 	if holders := without(st.locks[id], job); len(holders) > 0 {
 		return Escape("CPF9803", id, "held by "+strings.Join(holders, ", "))
 	}

@@ -9,14 +9,16 @@ import (
 // which matters because a system may have thousands of receivers and a command changes
 // only two or three.
 type receiverMap struct {
-	pages   [][]*receiver // sorted, non-empty and immutable
+	pages   [][]*receiver // all receivers in ID order, in chunks that are never empty or modified
 	touched []ID          // IDs stored or removed since the map was cloned
 }
 
+// maxPageLen is the number of receivers above which a page is split. A change copies only
+// the page that it affects.
 const maxPageLen = 256
 
 // newReceiverMap builds a map from unsorted receivers. If an ID occurs twice, it returns
-// that ID.
+// an empty map and that ID.
 func newReceiverMap(all []receiver) (m receiverMap, duplicate ID) {
 	sorted := make([]*receiver, len(all))
 	for i := range all {

@@ -19,7 +19,7 @@ func TestReceiverMap(t *testing.T) {
 			id := ID{rapid.SampledFrom([]string{"A", "B"}).Draw(rt, "library"), fmt.Sprint(rapid.IntRange(0, 800).Draw(rt, "name"))}
 			before := receivers.clone()
 			n := before.count()
-			if rapid.IntRange(0, 2).Draw(rt, "drop") == 0 {
+			if rapid.IntRange(0, 2).Draw(rt, "remove if 0") == 0 {
 				receivers.remove(id)
 				delete(want, id)
 			} else {

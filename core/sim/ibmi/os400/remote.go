@@ -5,6 +5,10 @@ import (
 	"slices"
 )
 
+// A remote journal is a replica of a local journal on another system. The simulator does
+// not copy entries; it only tracks how many entries each remote journal has received,
+// counted from the first entry of the local journal.
+
 // anyRemoteLacks reports whether any remote journal of j has received fewer than end
 // entries.
 func anyRemoteLacks(j *journal, end uint64) bool {
@@ -15,8 +19,9 @@ func anyRemoteLacks(j *journal, end uint64) bool {
 func (r *remote) lacks(end uint64) bool { return !r.Following && r.Received < end }
 
 // AddRemote starts replicating a local journal to a remote journal, from the next entry.
-// If the remote's library exists on this system, the remote journal is listed here too.
-// It fails with CPF2112 if the remote journal exists.
+// If the remote journal's library exists on this system, the remote journal also appears
+// among this system's journals. AddRemote fails with CPF2112 if the remote journal
+// exists.
 func (s *System) AddRemote(id ID, r Remote) error {
 	err := s.editRemotes(id, func(st *state, j *journal, total uint64) error {
 		if _, exists := st.journals[r.ID]; exists || j.remoteIndex(r.ID) >= 0 {
@@ -97,11 +102,15 @@ func (j *journal) remoteIndex(remoteID ID) int {
 	return slices.IndexFunc(j.Remotes, func(r remote) bool { return r.ID == remoteID })
 }
 
+// set records whether the remote journal is active and that it is behind by the given
+// number of entries. total is the number of entries ever written to the local journal.
 func (r *remote) set(active bool, behind, total uint64) {
 	r.Active, r.Following = active, active && behind == 0
 	r.Received = total - min(behind, total)
 }
 
+// remoteViews converts the remote journals of j to their exported form. total is the
+// number of entries ever written to j.
 func (j *journal) remoteViews(total uint64) []Remote {
 	var all []Remote
 	for _, r := range j.Remotes {

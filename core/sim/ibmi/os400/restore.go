@@ -15,17 +15,18 @@ func (s *System) RestoreReceivers(names []string, fromLibrary string, file ID, t
 	return s.RestoreObjects(names, ObjectTypes{Receivers: true}, fromLibrary, file, toLibrary)
 }
 
-// RestoreObjects implements RSTOBJ from a save file and returns the number of objects
-// restored. Names may be generic. Journals are restored first, then receivers, newest
-// first.
+// RestoreObjects implements RSTOBJ (restore object) from a save file and returns the
+// number of objects restored. Names may be patterns; see [MatchGeneric]. Journals are
+// restored first, then receivers, newest first. Receiver chains are described in
+// directory.go.
 //
-// A restored journal starts a new chain with a new receiver whose restore digit is
-// incremented (AMQA000044, then AMQA100044). Its receivers that are still on the system
-// return to its directory.
+// A restored journal starts a new chain with a new receiver; see [restoredName]. The
+// journal's receivers that are still on the system return to its directory.
 //
 // A restored receiver joins the chain if its successor is in the directory; otherwise it
-// forms its own chain until [System.Associate]. A FREED receiver becomes SAVED, or
-// PARTIAL if it was saved while attached. A complete copy replaces a PARTIAL receiver.
+// forms its own chain until [System.Associate]. A receiver whose storage was freed
+// (FREED) becomes SAVED, or PARTIAL if it was saved while attached. A complete copy
+// replaces a PARTIAL receiver.
 //
 // It fails with CPF707F if toLibrary is a different library, CPF3770 if no object
 // matches, and CPF3773 if some objects were skipped because their names exist.
@@ -99,7 +100,7 @@ func (s *System) restoreReceiver(r receiver, data *io.SectionReader, index saveI
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	existing, exists := s.state().receivers.find(r.ID)
-	restored := r.restored(index, data.Size())
+	restored := r.afterRestore(index, data.Size())
 	if exists {
 		restored.Granted = existing.Granted
 	}
@@ -142,9 +143,9 @@ func (s *System) writeReceiverFile(id ID, data io.Reader) error {
 	return s.opts.Disk.SyncDir(libraryDir(id.Library))
 }
 
-// restored returns r as it is after a restore. Private authorities are not saved and must
-// be granted again.
-func (r receiver) restored(index saveIndex, size int64) receiver {
+// afterRestore returns r as it is after a restore. Private authorities are not saved and
+// must be granted again.
+func (r receiver) afterRestore(index saveIndex, size int64) receiver {
 	r.Save, r.Size, r.Previous, r.Associated, r.Granted = index.Time, size, ID{}, false, ""
 	if r.Status == Attached || r.Status == Partial {
 		r.Status, r.IsCountExact = Partial, false
@@ -165,7 +166,7 @@ func (st *state) addRestored(r receiver) {
 		return
 	}
 	st.insert(&j, r)
-	st.join(&j, r.ID)
+	st.joinChain(&j, r.ID)
 	st.renumber(&j)
 	st.journals[j.ID] = j
 }
@@ -191,8 +192,9 @@ func (s *System) restoreJournal(entry *saveEntry) error {
 	})
 }
 
-// recreateJournal adds a saved journal to st and attaches a new receiver in the chain
-// after last.
+// recreateJournal adds a saved journal to st and attaches a new receiver, which starts a
+// new chain. last is the directory number of the receiver that was attached when the
+// journal was saved.
 func (s *System) recreateJournal(st *state, j journal, last Number) error {
 	id := st.nameAfterRestore(j.Attached)
 	if err := s.addReceiver(st, receiver{ID: id, Threshold: j.Threshold}); err != nil {
@@ -200,12 +202,12 @@ func (s *System) recreateJournal(st *state, j journal, last Number) error {
 	}
 	j.Attached, j.Directory, j.Restored = ID{}, st.orphans(j.ID), true
 	r := st.receivers.get(id)
-	r.Number = Number{last.Chain + 1, 1}
+	r.Number = Number{Chain: last.Chain + 1, Place: 1}
 	if old, ok := st.lastStarted(&j); ok {
 		r.EntriesBefore, j.NextSequence = old.EntriesBefore+old.Count, old.FirstSequence+old.Count
 	}
 	st.receivers.put(r)
-	s.attach(st, &j, id, false)
+	s.attach(st, &j, attachRequest{id: id})
 	st.journals[j.ID] = j
 	return nil
 }
@@ -213,6 +215,7 @@ func (s *System) recreateJournal(st *state, j journal, last Number) error {
 // nameAfterRestore returns the name of the first receiver attached after a journal
 // restore.
 func (st *state) nameAfterRestore(id ID) ID {
+	// The restore digit has ten values. Take the first name that is not in use.
 	for range 10 {
 		id.Name = restoredName(id.Name)
 		if _, exists := st.receivers.find(id); !exists {

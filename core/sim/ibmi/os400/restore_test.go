@@ -12,7 +12,13 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// restoreAll restores every receiver in the save file, skipping those that exist.
+// directory.go describes receiver chains and associated receivers. In these tests,
+// writeReceivers(n) creates n detached receivers with two entries each and writes one
+// entry to the attached receiver. See fixture.directory for the notation of
+// wantDirectory.
+
+// restoreAll restores every receiver in the save file. It ignores CPF3773, which reports
+// that some of the receivers already exist.
 func (fx *fixture) restoreAll() {
 	fx.t.Helper()
 	var e *Error
@@ -21,7 +27,8 @@ func (fx *fixture) restoreAll() {
 	}
 }
 
-// checkSingleChain checks that the directory is one valid chain in attach order.
+// checkSingleChain checks that the journal's receivers form one unbroken chain, in the
+// order in which they were attached.
 func (fx *fixture) checkSingleChain() error {
 	all := fx.sys.Receivers(testJournal)
 	for i, r := range all {
@@ -67,19 +74,19 @@ func TestRestoreEmptyReceivers(t *testing.T) {
 			fx.must(fx.checkSingleChain())
 			fx.must(fx.writer.put("on"))
 			if n, err := fx.writer.countReadable(); n != 4 || err != nil {
-				t.Errorf("read %d entries, error %v", n, err)
+				t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 			}
 		})
 	}
 }
 
-// An IPL detaches a receiver, but its end position is recorded only when the queue
-// manager next starts. A copy saved in between has no end position and must still rejoin
-// the chain when restored.
+// An IPL (system restart) detaches a receiver, but its end position is recorded only when
+// the journal's writer next starts. A copy saved in between has no end position and must
+// still rejoin the chain when restored.
 func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 	for _, ipls := range []int{1, 2, 4} {
 		for _, lost := range []string{"AMQA000001", "AMQA000000"} {
-			t.Run(fmt.Sprint(ipls, lost), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%d IPLs, %s lost", ipls, lost), func(t *testing.T) {
 				fx := newFixture(t, JournalSpec{}, Settings{})
 				fx.writeReceivers(1)
 				fx.stopWriter()
@@ -89,7 +96,7 @@ func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 				fx.must(fx.sys.CreateSaveFile(testSaveFile))
 				n, err := fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{})
 				if n != ipls+2 || err != nil {
-					t.Fatalf("%d saved, error %v", n, err)
+					t.Fatalf("%d receivers saved, error %v; want %d", n, err, ipls+2)
 				}
 				fx.startWriter()
 				fx.must(fx.writer.put("on"))
@@ -97,7 +104,7 @@ func TestRestoreReceiverSavedBeforeRestart(t *testing.T) {
 				fx.restoreAll()
 				fx.must(fx.checkSingleChain())
 				if n, err := fx.writer.countReadable(); n != 4 || err != nil {
-					t.Errorf("read %d entries, error %v", n, err)
+					t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 				}
 				if r := fx.receiver("AMQA000001"); r.End == 0 || r.First != 3 || r.Last != 3 {
 					t.Errorf("receiver: %+v, want entries 3 to 3 and an end position", r)
@@ -127,11 +134,11 @@ func TestRestoreReceiverLostBeforeRestart(t *testing.T) {
 	}
 	fx.restoreAll()
 	if n, err := fx.sys.Associate(testJournal); n != 0 || err != nil {
-		t.Errorf("%d associated, error %v", n, err)
+		t.Errorf("%d receivers associated, error %v; want none", n, err)
 	}
 	fx.must(fx.checkInvariants())
 	if n, err := fx.writer.countReadable(); n != 5 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 5 entries", n, err)
 	}
 	fx.reopen()
 }
@@ -155,7 +162,7 @@ func TestRestoreUnstartedReceiver(t *testing.T) {
 	fx.startWriter()
 	fx.must(fx.writer.put("on"))
 	if n, err := fx.writer.countReadable(); n != 4 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 4 entries", n, err)
 	}
 	for _, name := range []string{"AMQA000000", "AMQA000001", "AMQA000002"} {
 		fx.must(fx.delete(name, DeleteOptions{})) // saved, so no inquiry
@@ -199,7 +206,7 @@ func TestCopiesOfOneReceiver(t *testing.T) {
 		fx.wantDirectory("000000:ONLINE 000001:SAVED 000002:ATTACHED")
 		fx.must(fx.checkSingleChain())
 		if n, err := fx.writer.countReadable(); n != 5 || err != nil {
-			t.Errorf("read %d entries, error %v", n, err)
+			t.Errorf("read %d entries, error %v; want 5 entries", n, err)
 		}
 	})
 	t.Run("partial copy does not replace complete copy", func(t *testing.T) {
@@ -243,7 +250,7 @@ func (fx *fixture) writeRandomHistory(rt *rapid.T) {
 				fx.must(fx.writer.put("first"))
 			}
 		}
-		if rapid.Bool().Draw(rt, "later") {
+		if rapid.Bool().Draw(rt, "advance the clock") {
 			fx.now = fx.now.Add(time.Second)
 		}
 	}
@@ -259,8 +266,8 @@ func TestRestoreRebuildsChain(t *testing.T) {
 		fx.writeRandomHistory(rt)
 		entries, err := fx.writer.countReadable()
 		fx.must(err)
-		// The queue manager may be down during the save.
-		if rapid.Bool().Draw(rt, "down") {
+		// The writer may be stopped during the save.
+		if rapid.Bool().Draw(rt, "writer stopped") {
 			fx.stopWriter()
 			for range rapid.IntRange(0, 3).Draw(rt, "IPLs") {
 				fx.must(fx.sys.IPL(fx.t.Context()))
@@ -269,12 +276,12 @@ func TestRestoreRebuildsChain(t *testing.T) {
 		before := fx.sys.Receivers(testJournal)
 		_, err = fx.sys.SaveReceivers(library, []string{"AMQA*"}, testSaveFile, SaveOptions{Free: rapid.Bool().Draw(rt, "free")})
 		fx.must(err)
-		startFirst := fx.writer == nil && rapid.Bool().Draw(rt, "start first") && !slices.ContainsFunc(fx.sys.Receivers(testJournal), isFreed)
-		if startFirst {
+		startBeforeRestore := fx.writer == nil && rapid.Bool().Draw(rt, "start before the restore") && !slices.ContainsFunc(fx.sys.Receivers(testJournal), isFreed)
+		if startBeforeRestore {
 			fx.startWriter()
 		}
 		for _, r := range before[:len(before)-1] {
-			if rapid.Bool().Draw(rt, "gone") {
+			if rapid.Bool().Draw(rt, "lost") {
 				fx.must(fx.sys.Remove(r.ID))
 			}
 		}
@@ -286,7 +293,7 @@ func TestRestoreRebuildsChain(t *testing.T) {
 			fx.startWriter()
 		}
 		if err := fx.checkSingleChain(); err != nil {
-			rt.Fatal("started: ", err)
+			rt.Fatal("after starting the writer: ", err)
 		}
 		if n, err := fx.writer.countReadable(); n != entries || err != nil {
 			rt.Fatalf("%d entries of %d, %v: %s", n, entries, err, fx.describeReceivers(fx.sys.Receivers(testJournal)))

@@ -16,11 +16,13 @@ func (s *System) SaveReceivers(library string, names []string, file ID, opts Sav
 	return s.SaveObjects(library, names, ObjectTypes{Receivers: true}, file, opts)
 }
 
-// SaveObjects implements SAVOBJ to a save file and returns the number of objects saved.
-// Names may be generic. Saving a journal saves its attributes, not its receivers.
+// SaveObjects implements SAVOBJ (save object): it copies objects to a save file, the IBM
+// i archive format, and returns the number of objects saved. Names may be patterns; see
+// [MatchGeneric]. Saving a journal saves its attributes, not its receivers.
 //
-// A detached receiver becomes SAVED, or FREED with STG(*FREE). The attached receiver
-// stays ATTACHED, and its copy is PARTIAL when restored.
+// A detached receiver gets the status SAVED. With opts.Free, its data is deleted after
+// the save and its status is FREED. The attached receiver stays ATTACHED, and its copy is
+// PARTIAL when restored.
 //
 // It fails with CPA4067 if the save file has data and opts.Clear is not set, and CPF3770
 // if no object matches. CPF3771 reports partial success: some receivers were not saved
@@ -106,7 +108,7 @@ func (sa *saver) collect(st *state, names []string, types ObjectTypes) {
 func (sa *saver) add(r receiver) {
 	src, err := sa.sys.openReceiver(sa.sys.FileOf(r.ID))
 	if errors.Is(err, fs.ErrNotExist) && r.Start == 0 && r.Status != Freed {
-		src, err = emptySource{}, nil // detached by a second IPL before it was started
+		src, err = emptySource{}, nil // no file: the receiver was detached before any writer used it
 	}
 	var size int64
 	if err == nil {

@@ -11,6 +11,10 @@ import (
 	"time"
 )
 
+// These tests save receivers and journals to a save file (an IBM i archive) and restore
+// them. directory.go describes receiver chains and associated receivers. See
+// fixture.directory for the notation of wantDirectory.
+
 // newSavedFixture returns a fixture with n detached receivers and an attached one, all
 // saved to testSaveFile. Each detached receiver has two entries, and the attached
 // receiver has one.
@@ -43,6 +47,9 @@ func (fx *fixture) restoreJournal(file ID) error {
 	return err
 }
 
+// A save marks the detached receivers as saved and lists all saved receivers in the save
+// file. It fails if the save file has data (CPA4067), no object matches (CPF3770) or the
+// save file does not exist (CPF9801).
 func TestSave(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{})
 	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:ATTACHED")
@@ -69,6 +76,8 @@ func TestSave(t *testing.T) {
 	fx.wantEscape(fx.sys.DeleteSaveFile(testSaveFile), "CPF2105")
 }
 
+// A save with SaveOptions.Free deletes the data of the detached receivers. They cannot be
+// read or saved again until they are restored.
 func TestFreedStorage(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{Free: true})
 	fx.wantDirectory("000000:FREED 000001:FREED 000002:ATTACHED")
@@ -90,7 +99,7 @@ func TestFreedStorage(t *testing.T) {
 	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:ATTACHED")
 	fx.startWriter()
 	if n, err := fx.writer.countReadable(); n != 5 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 5 entries", n, err)
 	}
 }
 
@@ -113,7 +122,7 @@ func TestRestoreOrder(t *testing.T) {
 			}
 		}
 		if n, err := fx.writer.countReadable(); n != 9 || err != nil {
-			fx.t.Errorf("read %d entries, error %v", n, err)
+			fx.t.Errorf("read %d entries, error %v; want 9 entries", n, err)
 		}
 		fx.reopen()
 		fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 000003:SAVED 000004:ATTACHED")
@@ -142,11 +151,11 @@ func TestRestoreOrder(t *testing.T) {
 			t.Error("found an entry in an unassociated receiver")
 		}
 		if ids := fx.sys.Associable(testJournal); len(ids) != 2 || fx.receiver("AMQA000001").Associated {
-			t.Errorf("would be associated: %v", ids)
+			t.Errorf("Associable = %v, want two receivers that are still unassociated", ids)
 		}
 		n, err := fx.sys.Associate(testJournal)
 		if n != 2 || err != nil || fx.sys.Associable(testJournal) != nil {
-			t.Errorf("%d associated, error %v", n, err)
+			t.Errorf("%d receivers associated, error %v; want 2", n, err)
 		}
 		checkComplete(fx)
 	})
@@ -155,7 +164,7 @@ func TestRestoreOrder(t *testing.T) {
 		fx.must(fx.restore("AMQA000000"))
 		n, err := fx.sys.Associate(testJournal)
 		if n != 0 || err != nil {
-			t.Errorf("%d associated, error %v", n, err)
+			t.Errorf("%d receivers associated, error %v; want none", n, err)
 		}
 		fx.wantDirectory("000000:SAVED 000003:SAVED 000004:ATTACHED")
 		if fx.receiver("AMQA000000").Number.Chain == fx.receiver("AMQA000003").Number.Chain {
@@ -172,6 +181,8 @@ func TestRestoreOrder(t *testing.T) {
 	})
 }
 
+// A restore fails if the target is another library (CPF707F), no object matches
+// (CPF3770), the receiver exists (CPF3773) or the save file is empty (CPF3707).
 func TestRestoreRefused(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{})
 	fx.must(fx.sys.CreateLibrary("OTHER"))
@@ -212,6 +223,8 @@ func TestRestorePartialReceiver(t *testing.T) {
 	}
 }
 
+// A restored journal takes back its remaining receivers and starts a new chain with
+// AMQA100002 (see restoredName). The old receivers stay readable.
 func TestRestoreJournal(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{})
 	file := ID{"QGPL", "JOURNAL"}
@@ -238,14 +251,14 @@ func TestRestoreJournal(t *testing.T) {
 	fx.startWriter()
 	fx.must(fx.writer.put("on"))
 	if n, err := fx.writer.countReadable(); n != 6 || err != nil {
-		t.Errorf("read %d entries, error %v", n, err)
+		t.Errorf("read %d entries, error %v; want 6 entries", n, err)
 	}
 	fx.switchReceiver()
 	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:SAVED 100002:ONLINE 100003:ATTACHED")
 }
 
-// A save with UPDHST(*NO) does not mark receivers as saved, unless it also frees their
-// storage.
+// A save with SaveOptions.NoHistory does not mark receivers as saved, unless it also
+// frees their storage.
 func TestSaveWithoutHistory(t *testing.T) {
 	fx := newSavedFixture(t, 2, SaveOptions{NoHistory: true})
 	fx.wantDirectory("000000:ONLINE 000001:ONLINE 000002:ATTACHED")
@@ -272,12 +285,12 @@ func TestSaveAndRestoreAll(t *testing.T) {
 	fx.stopWriter()
 	n, err := fx.sys.SaveObjects(library, []string{"*ALL"}, all, testSaveFile, SaveOptions{})
 	if n != 4 || err != nil {
-		t.Fatalf("%d saved, error %v", n, err)
+		t.Fatalf("%d objects saved, error %v; want the journal and 3 receivers", n, err)
 	}
 	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, testSaveFile, library)
 	fx.wantEscape(err, "CPF3773")
 	if n != 0 || !strings.Contains(err.Error(), "0 objects restored. 4 not restored to QMTEST because they already exist: AMQAJRN, ") {
-		t.Errorf("%d restored, error %v", n, err)
+		t.Errorf("%d objects restored, error %v; want none, because all 4 exist", n, err)
 	}
 	fx.must(fx.sys.DeleteJournal(testJournal))
 	for _, name := range []string{"AMQA000000", "AMQA000001"} {
@@ -286,15 +299,16 @@ func TestSaveAndRestoreAll(t *testing.T) {
 	n, err = fx.sys.RestoreObjects([]string{"*ALL"}, all, library, testSaveFile, library)
 	fx.wantEscape(err, "CPF3773") // AMQA000002 still exists
 	if n != 3 {
-		t.Errorf("%d restored", n)
+		t.Errorf("%d objects restored, want 3", n)
 	}
 	fx.wantDirectory("000000:SAVED 000001:SAVED 000002:ONLINE 100002:ATTACHED")
 	fx.startWriter()
 	if got, err := fx.writer.countReadable(); got != 5 || err != nil {
-		t.Errorf("read %d entries, error %v", got, err)
+		t.Errorf("read %d entries, error %v; want 5 entries", got, err)
 	}
 }
 
+// A corrupt save file is rejected with CPF3782 until a save overwrites it.
 func TestCorruptSaveFile(t *testing.T) {
 	fx := newSavedFixture(t, 1, SaveOptions{})
 	f, err := fx.sys.Disk().OpenWrite(objectFile(testSaveFile, "SAVF"))
@@ -339,11 +353,11 @@ func TestFailedSendLeavesSaveFileUnchanged(t *testing.T) {
 	fx.must(err)
 	broken := errors.New("the line is broken")
 	if err := fx.sys.SendSaveFile(testSaveFile, io.MultiReader(strings.NewReader("half"), failingReader{broken})); !errors.Is(err, broken) {
-		t.Error(err)
+		t.Errorf("sending from a failing reader: got %v, want the reader's error", err)
 	}
 	fx.must(fx.sys.SetCapacity(1))
 	if err := fx.sys.SendSaveFile(testSaveFile, strings.NewReader("too much")); !errors.Is(err, syscall.ENOSPC) {
-		t.Error(err)
+		t.Errorf("sending to a full disk: got %v, want ENOSPC", err)
 	}
 	after, err := fx.sys.SaveFile(testSaveFile)
 	fx.must(err)
@@ -359,6 +373,7 @@ type failingReader struct{ err error }
 
 func (f failingReader) Read([]byte) (int, error) { return 0, f.err }
 
+// In any save file that readIndex accepts, no object is larger than the file.
 func FuzzSaveFile(f *testing.F) {
 	index := saveIndex{Library: library, Objects: []saveEntry{{Receiver: &receiver{ID: receiverID("AMQA000000")}, Size: 3}}}
 	head, err := index.encode()

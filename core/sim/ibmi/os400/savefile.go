@@ -16,7 +16,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A save file is stored as QSYS.LIB/LIBRARY.LIB/NAME.SAVF. An empty save file has zero
+// A save file is the IBM i archive format; it holds the saved objects of one library. The
+// simulator stores it as QSYS.LIB/LIBRARY.LIB/NAME.SAVF. An empty save file has zero
 // length. Otherwise it consists of a header line with the length and CRC-32C of the index
 // ("%08x %08x\n"), the index as JSON, and the receiver files concatenated.
 
@@ -43,7 +44,7 @@ func (e *saveEntry) name() string {
 }
 
 const (
-	saveHeaderSize = 18
+	saveHeaderSize = 18       // length of the header line in bytes
 	maxIndexSize   = 64 << 20 // far more than any real save needs
 )
 

@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// securityFileName is the file of user profiles and private authorities. It is created on
-// first use. Authorities to receivers are stored in system.json instead, because a
-// generated receiver inherits them from its predecessor.
+// securityFileName is the file of user profiles (accounts) and private authorities (the
+// permissions of individual users to an object; see authority.go). It is created on first
+// use. Authorities to receivers are stored in system.json instead, because a receiver
+// that the system creates inherits them from its predecessor.
 const securityFileName = "security.json"
 
 const securityFormat = 1
@@ -27,7 +28,9 @@ type Profile struct {
 	Special []string `json:",omitempty"`
 }
 
-// SpecialWords returns the special authorities that the simulator checks.
+// SpecialWords returns the special authorities that the simulator checks. A special
+// authority is a system-wide privilege: access to all objects (*ALLOBJ), job control
+// (*JOBCTL), saving the system (*SAVSYS) or security administration (*SECADM).
 func SpecialWords() []string {
 	return []string{"*ALLOBJ", "*JOBCTL", "*SAVSYS", "*SECADM"}
 }
@@ -50,7 +53,8 @@ type Object struct {
 // String returns "LIBRARY/NAME *TYPE".
 func (o Object) String() string { return o.ID.String() + " *" + o.Type }
 
-// security is the content of security.json. It is immutable once published.
+// security is the content of security.json. A value is never modified once it is stored
+// in System.security.
 type security struct {
 	Format   int
 	Profiles map[string]Profile    // excludes the built-in profiles

@@ -13,15 +13,16 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// state is the metadata of a system. It is immutable once published;
-// [System.updateLocked] modifies a clone. The exported fields, here and in nested types,
-// are stored in system.json, so a renamed field must keep its key in a json tag.
+// state is the metadata of a system. A state is never modified once it is published, that
+// is, stored in System.current for readers; [System.updateLocked] modifies a clone. The
+// exported fields, here and in nested types, are stored in system.json, so a renamed
+// field must keep its key in a json tag.
 type state struct {
 	Settings  Settings
-	Libraries []string // sorted
-	Exits     []string // sorted
-	Replies   []ReplyEntry
-	Jobs      []waiter
+	Libraries []string     // sorted
+	Exits     []string     // registered exit programs, sorted
+	Replies   []ReplyEntry // the system reply list; see inquiry.go
+	Jobs      []waiter     // jobs that are waiting for the reply to an inquiry
 	// Reclaim lists the files of deleted or freed receivers that are still to be removed.
 	Reclaim []string
 
@@ -30,7 +31,8 @@ type state struct {
 	locks     map[ID][]string // lock-holding jobs by receiver
 }
 
-// journal is the stored form of a journal.
+// journal is the stored form of a journal. Fields without a comment are described in
+// [Journal].
 type journal struct {
 	JournalSpec
 	Remote       bool     `json:",omitzero"`
@@ -40,11 +42,11 @@ type journal struct {
 	Remotes      []remote `json:",omitempty"`
 	// Directory lists the receivers from oldest to attached.
 	Directory []ID
-	// Pending is the receiver reserved for the writer. It enters the directory only once
-	// it is started.
+	// Pending is the receiver that is reserved to be attached next. It enters the
+	// directory only when the writer starts to write to it.
 	Pending pendingReceiver `json:",omitzero"`
-	// Restored is set if RSTOBJ created the journal, which then continues the saved
-	// journal's log.
+	// Restored is set if the journal was restored from a save file. It then continues the
+	// saved journal's log.
 	Restored bool `json:",omitzero"`
 	// ThresholdWarned is the receiver for which CPF7099 (threshold reached) was sent.
 	ThresholdWarned ID `json:"Warned,omitzero"`
@@ -56,7 +58,7 @@ type journal struct {
 type pendingReceiver struct {
 	ID      ID
 	Created bool `json:"Made"` // created for this reservation; deleted if it is canceled
-	Reset   bool // SEQOPT(*RESET)
+	Reset   bool // attaching it resets the sequence number to 1
 	Manual  bool `json:"Ordered"` // requested with CHGJRN
 }
 
@@ -68,8 +70,9 @@ type remote struct {
 	Following bool   // up to date and receiving each new entry
 }
 
-// receiver is the stored form of a journal receiver. It must stay comparable, so that
-// unchanged receivers can be left out of a delta.
+// receiver is the stored form of a journal receiver. Fields without a comment are
+// described in [Receiver]. The type must stay comparable, so that unchanged receivers can
+// be left out of a [stateDelta].
 type receiver struct {
 	ID
 	Journal    ID        `json:",omitzero"`
@@ -96,16 +99,17 @@ type receiver struct {
 	IsCountExact  bool   `json:"Counted,omitzero"`
 }
 
-// waiter is the stored form of a job in MSGW.
+// waiter is the stored form of a job that is waiting for the reply to an inquiry.
 type waiter struct {
 	WaitingJob
-	Message  string
-	Answered []string `json:",omitempty"` // earlier inquiries answered with I
+	Message  string   // message ID of the inquiry
+	Answered []string `json:",omitempty"` // earlier inquiries answered with I (ignore)
 }
 
 // clone returns a copy of st that can be modified. Reclaim and the slices inside journals
-// and locks are shared, so callers must replace or append to them. Appending is safe
-// because no published state sees beyond its own length.
+// and locks are shared, so callers may replace them or append to them, but must not
+// modify their elements. Appending is safe because it does not change the length of the
+// slice in the original state.
 func (st *state) clone() *state {
 	next := *st
 	next.Libraries, next.Exits = slices.Clone(st.Libraries), slices.Clone(st.Exits)
@@ -186,6 +190,7 @@ type stateFile struct {
 	Receivers []receiver
 }
 
+// stateHead is the part of system.json that precedes the receivers.
 type stateHead struct {
 	Format int
 	state

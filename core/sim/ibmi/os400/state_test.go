@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// stateWithReceivers returns a valid state in which testJournal has n receivers. The last
+// is attached and the others are saved.
 func stateWithReceivers(n int) *state {
 	st := &state{
 		Settings: Settings{Name: "SYS1"}, Libraries: []string{"QGPL", "QMTEST", "QSYS"},
@@ -53,11 +55,11 @@ func TestInvalidStateIsRejected(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ name, old, new string }{
-		{"truncated", `"Receivers":[`, ``},
+		{"invalid JSON", `"Receivers":[`, ``},
 		{"lock on an unknown receiver", `"Locks":null`, `"Locks":[{"Library":"A","Name":"B"}]`},
-		{"format", `"Format":2`, `"Format":9`},
-		{"two attached", `"Status":"SAVED"`, `"Status":"ATTACHED"`},
-		{"none attached", `"Status":"ATTACHED"`, `"Status":"ONLINE"`},
+		{"unsupported format", `"Format":2`, `"Format":9`},
+		{"two receivers are attached", `"Status":"SAVED"`, `"Status":"ATTACHED"`},
+		{"no receiver is attached", `"Status":"ATTACHED"`, `"Status":"ONLINE"`},
 		{"path traversal in a name", `"Name":"AMQA000000","Journal"`, `"Name":"../X","Journal"`},
 		{"duplicate receiver", `"Name":"AMQA000000","Journal"`, `"Name":"AMQA000001","Journal"`},
 		{"reclaimed file is in use", `"Reclaim":null`, `"Reclaim":["QSYS.LIB/QMTEST.LIB/AMQA000001.JRNRCV"]`},
@@ -70,11 +72,12 @@ func TestInvalidStateIsRejected(t *testing.T) {
 			err = st.check()
 		}
 		if err == nil || bad == string(valid) {
-			t.Errorf("%s: accepted", c.name)
+			t.Errorf("%s: the state was accepted, or the replacement did not match", c.name)
 		}
 	}
 }
 
+// Any state that decodes and is valid can be encoded and decoded again.
 func FuzzState(f *testing.F) {
 	valid, err := stateWithReceivers(3).encode()
 	if err != nil {

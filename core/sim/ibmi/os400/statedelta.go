@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// stateDelta is the difference between two states, stored as one line of system.changes.
-// Empty fields are unchanged. Some JSON keys differ from the field names so that existing
-// files stay readable.
+// stateDelta is the difference between two states. It is stored as one line of the change
+// log system.changes; see statestore.go. An empty field means that nothing changed. Some
+// JSON keys differ from the field names so that existing files stay readable.
 type stateDelta struct {
 	OtherFields     *state          `json:"Rest,omitempty"` // all state fields not listed below
 	Reclaim         *splice[string] `json:",omitempty"`

@@ -35,8 +35,8 @@ func TestDeltaRoundTrip(t *testing.T) {
 			rt.Fatal(err)
 		}
 		got, err := copied.encode()
-		want, err2 := current.encode()
-		if err := errors.Join(err, err2); err != nil {
+		want, wantErr := current.encode()
+		if err := errors.Join(err, wantErr); err != nil {
 			rt.Fatal(err)
 		}
 		if !bytes.Equal(got, want) {
@@ -48,7 +48,9 @@ func TestDeltaRoundTrip(t *testing.T) {
 	})
 }
 
-// randomEdit changes st as a command might.
+// randomEdit makes one random change to st. It deletes or creates a receiver, locks or
+// unlocks a receiver, changes a journal attribute, adds a reply list entry, or creates or
+// deletes a journal.
 func randomEdit(rt *rapid.T, st *state) {
 	j := st.journals[testJournal]
 	anyReceiver := func() ID { return rapid.SampledFrom(slices.Collect(st.receivers.all())).Draw(rt, "receiver").ID }

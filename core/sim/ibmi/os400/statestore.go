@@ -11,10 +11,13 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The state is stored in two files: a snapshot, and a log with one checksummed line per
-// later change. The checksums are chained, starting from that of the snapshot. This
-// invalidates lines that belong to an older snapshot or that follow a change lost in a
-// crash.
+// The state is stored in two files: a snapshot, and a change log with one checksummed
+// line per later change. Each checksum continues from the previous one, starting from
+// that of the snapshot. This invalidates lines that belong to an older snapshot or that
+// follow a change lost in a crash.
+//
+// A change is made in two steps: stage buffers it in memory, and flush makes all buffered
+// changes durable.
 const (
 	snapshotFileName = "system.json"
 	changesFileName  = "system.changes"
@@ -41,9 +44,9 @@ type stateStore struct {
 	stale bool
 }
 
-// createState durably creates an empty change log; the snapshot is written later. A
-// snapshot therefore never exists without a log, and a missing log means that changes
-// were lost.
+// createState durably creates an empty change log; the first flush writes the snapshot. A
+// snapshot therefore never exists without a change log, and a missing change log means
+// that changes were lost.
 func createState(d fsys.FS, initial *state) (*stateStore, error) {
 	f, err := d.Create(changesFileName)
 	if err == nil {
@@ -87,8 +90,9 @@ func readState(d fsys.FS) (*state, *stateStore, error) {
 	return st, store, nil
 }
 
-// replay applies a change log to st, stopping at the first line that is torn or fails the
-// checksum. It returns the number of valid bytes and the last checksum.
+// replay applies a change log to st, stopping at the first line that is incomplete or
+// fails the checksum. sum is the checksum of the snapshot. replay returns the number of
+// valid bytes and the last checksum.
 func replay(st *state, content []byte, sum uint32) (size int64, last uint32, err error) {
 	for {
 		line, rest, hasNewline := bytes.Cut(content, []byte("\n"))

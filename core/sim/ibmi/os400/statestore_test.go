@@ -20,6 +20,9 @@ import (
 // After a crash, each deletion that was not yet synced is either complete or undone, and
 // no synced deletion is undone. The receivers that remain are always the newest ones.
 func TestCrashAmongDeletions(t *testing.T) {
+	// The modes differ in how much unsynced data survives: all of it (killed), none
+	// (crashed), a prefix (torn) or a random part (scattered). n is the number of disk
+	// operations that succeed before the crash; it also varies the surviving part.
 	crashModes := map[string]func(*crashtest.Disk, int){
 		"killed":    func(d *crashtest.Disk, _ int) { d.Kill() },
 		"crashed":   func(d *crashtest.Disk, _ int) { d.Crash() },
@@ -98,6 +101,8 @@ func (fx *fixture) checkAfterCrash(when string, synced int) {
 	}
 }
 
+// Each change adds only a short line to the change log. The log is merged into the
+// snapshot before it exceeds maxChangesSize, without losing changes.
 func TestChangeLogIsCompacted(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(2)
@@ -108,12 +113,12 @@ func TestChangeLogIsCompacted(t *testing.T) {
 		fx.must(fx.sys.Lock(receiverID("AMQA000000"), fmt.Sprint("JOB", i%7)))
 		fx.must(fx.sys.Unlock(receiverID("AMQA000000"), fmt.Sprint("JOB", i%7)))
 		if after := size(changesFileName); after > before && after-before > 400 {
-			t.Fatalf("lock and unlock used %d bytes", after-before)
+			t.Fatalf("lock and unlock used %d bytes, want at most 400", after-before)
 		}
 		peak = max(peak, size(changesFileName))
 	}
 	if peak > maxChangesSize || peak < maxChangesSize/2 {
-		t.Errorf("change log peaked at %d bytes", peak)
+		t.Errorf("change log peaked at %d bytes, want %d to %d", peak, maxChangesSize/2, maxChangesSize)
 	}
 	want := fx.sys.state()
 	fx.reopen()
@@ -127,11 +132,11 @@ func TestChangeLogIsCompacted(t *testing.T) {
 // creation of receivers X1 and X2; want lists those that exist after the replay.
 func TestReplayStopsAtInvalidLine(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
-	older := fx.readFile(changesFileName)
+	initial := fx.readFile(changesFileName)
 	fx.must(fx.sys.CreateReceiver(receiverID("X1"), 64))
 	fx.must(fx.sys.CreateReceiver(receiverID("X2"), 64))
 	complete := fx.readFile(changesFileName)
-	lines := bytes.SplitAfter(complete[len(older):], []byte("\n"))
+	lines := bytes.SplitAfter(complete[len(initial):], []byte("\n"))
 	if len(lines) != 3 {
 		t.Fatalf("%d changes in %s", len(lines)-1, complete)
 	}
@@ -142,8 +147,8 @@ func TestReplayStopsAtInvalidLine(t *testing.T) {
 	}{
 		{"log is complete", complete, "X1 X2"},
 		{"last line is torn", complete[:len(complete)-1], "X1"},
-		{"all lines are torn", append(slices.Clone(older), bytes.Repeat([]byte{0}, 300)...), ""},
-		{"a line is missing", append(slices.Clone(older), lines[1]...), ""},
+		{"all lines are torn", append(slices.Clone(initial), bytes.Repeat([]byte{0}, 300)...), ""},
+		{"a line is missing", append(slices.Clone(initial), lines[1]...), ""},
 		{"a line is damaged", bytes.Replace(complete, []byte("X1"), []byte("X3"), 1), ""},
 		{"trailing garbage", append(slices.Clone(complete), "00000000 {}\n"...), "X1 X2"},
 	} {
@@ -210,6 +215,8 @@ func TestFailedWriteIsRolledBack(t *testing.T) {
 	}
 }
 
+// Replaying any line that has a valid checksum either fails or consumes exactly that
+// line. The initial checksum, 7, is arbitrary.
 func FuzzChanges(f *testing.F) {
 	st := stateWithReceivers(3)
 	head, err := st.encode()

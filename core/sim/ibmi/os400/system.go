@@ -16,11 +16,12 @@ import (
 
 // System is a simulated IBM i system. It is safe for concurrent use.
 //
-// Readers use an immutable snapshot of the state. Writers and exit programs are called
-// with no system lock held.
+// Queries read the current [state], which is never modified; a change publishes a
+// modified copy in its place. The methods of a journal's [Writer], and exit programs, are
+// called with no system lock held.
 type System struct {
 	opts   Options
-	asp    *quota.Disk // the system auxiliary storage pool (ASP): all files below the root
+	asp    *quota.Disk // the system's disk space, which IBM i calls the auxiliary storage pool (ASP)
 	queues *queueStore
 
 	current  atomic.Pointer[state]
@@ -28,7 +29,7 @@ type System struct {
 
 	mu    sync.Mutex // serializes changes
 	store *stateStore
-	logs  map[ID]*Log
+	logs  map[ID]*Log // journals that have a writer
 }
 
 // Create creates a system with the libraries QSYS and QGPL and the message queue
@@ -62,7 +63,7 @@ func create(opts Options, settings Settings) (*System, error) {
 		}
 	}
 	if err := s.queues.create(operatorQueue); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, err // ErrExist is left by an interrupted Create
+		return nil, err // ErrExist only means that an interrupted Create made the queue
 	}
 	var err error
 	if s.store, err = createState(s.privilegedDisk(), st); err != nil {
@@ -119,7 +120,7 @@ func (s *System) Settings() Settings { return s.state().Settings }
 // Now returns the system time in the system's zone. It can go backward.
 func (s *System) Now() time.Time { return s.opts.Now() }
 
-// nowTruncated returns the time at the resolution of the receiver directory.
+// nowTruncated returns the system time in whole seconds, as receivers record it.
 func (s *System) nowTruncated() time.Time { return s.Now().Truncate(time.Second) }
 
 // Storage returns the size and usage of the system ASP. Total and Free are zero if there
@@ -129,8 +130,8 @@ func (s *System) Storage() Storage {
 	return Storage{Total: total, Used: used, Free: max(0, total-used)}
 }
 
-// Unlimited calls fn with the ASP limit suspended, for files that only the
-// simulator needs. The saved limit is not changed, so it survives a crash.
+// Unlimited calls fn with the ASP limit suspended, for files that only the simulator
+// needs. The stored limit is not changed, so it still applies after a crash in fn.
 func (s *System) Unlimited(fn func() error) error { return s.asp.WithoutLimit(fn) }
 
 // SetCapacity sets the ASP size in bytes; zero removes the limit. A size below the
@@ -150,7 +151,7 @@ func (s *System) SetCapacity(bytes int64) error {
 	return nil
 }
 
-// update calls updateLocked with s.mu held.
+// update locks s.mu and calls updateLocked.
 func (s *System) update(fn func(*state) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

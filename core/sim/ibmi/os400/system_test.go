@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// Creating a system, library or journal twice fails, and so does creating a receiver in a
+// missing library. Receivers, user spaces and stream files survive reopening the system.
 func TestCreateAndOpen(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{Capacity: 0})
 	if _, err := Create(fx.opts, Settings{Name: "SYS1"}); err == nil {
@@ -53,6 +55,7 @@ func TestNamesAreChecked(t *testing.T) {
 	fx.must(fx.sys.CreateLibrary("QMSATURN.Q"))
 }
 
+// A system on a read-only disk can be queried but not changed.
 func TestReadOnly(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(2)
@@ -78,8 +81,9 @@ func TestFullASP(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	fx.writeReceivers(1)
 	before := fx.sys.Storage()
+	// Each of the two receivers has a file of 73728 bytes.
 	if before.Total != 0 || before.Used < 2*73728 {
-		t.Errorf("storage without a limit: %+v", before)
+		t.Errorf("storage without a limit: %+v, want no total and the usage of two receivers", before)
 	}
 	fx.must(fx.sys.SetCapacity(before.Used + 30_000))
 	fx.must(fx.writer.put("there is room in the receiver"))
@@ -122,6 +126,8 @@ func TestFullASP(t *testing.T) {
 	fx.must(fx.writer.put(string(make([]byte, 100_000))))
 }
 
+// The disk usage that the system tracks with each write equals the size of the files on
+// the disk.
 func TestTrackedUsageMatchesDisk(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{Capacity: 10 << 20})
 	fx.writeReceivers(3)

@@ -20,15 +20,16 @@ type Options struct {
 	Disk fsys.FS
 	// Now returns the system time in the system's zone. It can go backward.
 	Now func() time.Time
-	// NoSync disables syncing, for rehearsals.
+	// NoSync disables syncing to disk. It is for temporary systems that need not survive
+	// a crash.
 	NoSync bool
 	// Exits are the programs that may be registered for the exit point
 	// QIBM_QJO_DLT_JRNRCV, by LIBRARY/NAME.
 	Exits map[string]ExitProgram
 }
 
-// ExitProgram reports whether a receiver may be deleted (format DRCV0100). An error
-// counts as a veto.
+// ExitProgram is a user program that the system calls before it deletes a receiver. It
+// reports whether the receiver may be deleted. An error counts as a veto.
 type ExitProgram func(s *System, r Receiver) (bool, error)
 
 // Settings holds the stored properties of a system.
@@ -37,10 +38,11 @@ type Settings struct {
 	Name string
 	// SixDigits makes generated receiver names count in six digits, as in MQ V6:
 	// AMQA099999 is followed by AMQA100000, and AMQA999999 by AMQA000000. Otherwise they
-	// count in five digits and the restore digit is unchanged, as in 9.x: AMQA099999 is
-	// followed by AMQA000000.
+	// count in the last five digits only, as in MQ 9.x: AMQA099999 is followed by
+	// AMQA000000.
 	SixDigits bool
-	// Capacity is the size of the system ASP in bytes, or 0 for no limit.
+	// Capacity is the size of the system's disk space (auxiliary storage pool, ASP) in
+	// bytes, or 0 for no limit.
 	Capacity int64
 }
 
@@ -57,8 +59,9 @@ const (
 	Empty    Status = "EMPTY"   // never attached
 )
 
-// Number is a five-digit receiver directory number: a two-digit chain and a three-digit
-// place in that chain.
+// Number is the number of a receiver in its journal's directory. A chain is an unbroken
+// run of receivers, and Place is the receiver's position in its chain, from 1. IBM i
+// shows the number as five digits: two for the chain and three for the place.
 type Number struct{ Chain, Place int }
 
 // Receiver describes a journal receiver. Times are in the system's zone, have a
@@ -69,7 +72,7 @@ type Receiver struct {
 	Number    Number // zero if the receiver is in no directory
 	Status    Status
 	Damaged   bool  // CPF8136
-	Threshold int64 // KB
+	Threshold int64 // size in KB at which the journal switches to a new receiver
 	Attach    time.Time
 	Detach    time.Time
 	Save      time.Time
@@ -81,11 +84,11 @@ type Receiver struct {
 	// Associated is set if the receiver is part of a chain, so that its entries can be
 	// read. A restored receiver whose successor is missing is not.
 	Associated bool
-	// Start is the log position of the first entry, or zero if the receiver has not been
-	// started. End is the position after the last entry, or zero while the receiver is
-	// being written.
+	// Start is the log position of the first entry, or zero if no writer has started to
+	// write to the receiver. End is the position after the last entry, or zero while the
+	// receiver is being written.
 	Start, End wal.LSN
-	// LockedBy names the jobs that hold a lock on it.
+	// LockedBy names the jobs that hold a lock on the receiver.
 	LockedBy []string
 	// Behind is set if a remote journal has not yet received all entries.
 	Behind bool
@@ -101,7 +104,7 @@ func (r Receiver) Entries() uint64 {
 	return r.Last - r.First + 1
 }
 
-// JournalSpec holds the parameters of CRTJRN.
+// JournalSpec holds the parameters of CRTJRN (create journal).
 type JournalSpec struct {
 	ID
 	// First is the receiver to create and attach, such as AMQA000000.
@@ -110,7 +113,8 @@ type JournalSpec struct {
 	Threshold int64
 	// UserManaged is MNGRCV(*USER): the system does not attach receivers.
 	UserManaged bool
-	// DeleteReceivers is DLTRCV(*YES).
+	// DeleteReceivers is DLTRCV(*YES): the system deletes detached receivers
+	// automatically.
 	DeleteReceivers bool
 	// SizeOption is RCVSIZOPT without the asterisk: MAXOPT1 to MAXOPT3, or empty. It
 	// determines the maximum sequence number.
@@ -125,8 +129,9 @@ type Journal struct {
 	Remote bool // a remote journal, which cannot be written locally
 	// Attached is the attached receiver.
 	Attached ID
-	// Suspended is set after system management ended with CPI70E3. The attached receiver
-	// grows until a user attaches another.
+	// Suspended is set if the system stopped attaching receivers because a receiver with
+	// the next generated name exists (CPI70E3). The attached receiver grows until a user
+	// attaches another.
 	Suspended bool
 	// NextSequence is the sequence number of the next entry as of the last receiver
 	// change.
@@ -155,13 +160,14 @@ type Remote struct {
 	Behind   uint64 // entries not yet received
 }
 
-// Change holds the parameters of CHGJRN. Nil and empty fields are left unchanged.
+// Change holds the parameters of CHGJRN (change journal). Nil and empty fields are left
+// unchanged.
 type Change struct {
-	// Receiver is the receiver to attach: "*GEN", or the name of an empty receiver in
-	// Library.
+	// Receiver is the receiver to attach: "*GEN" for a new receiver with a generated
+	// name, or the name of an empty receiver in Library.
 	Receiver string
 	Library  string
-	Reset    bool // SEQOPT(*RESET)
+	Reset    bool // SEQOPT(*RESET): restart the sequence numbers at 1
 
 	UserManaged     *bool
 	DeleteReceivers *bool
@@ -190,14 +196,14 @@ const (
 // Message is a message on a queue.
 type Message struct {
 	Key        uint64 // unique on the system; assigned by Send
-	ID         string // AMQ7460, CPI70E3
+	ID         string // for example AMQ7460
 	Kind       MessageKind
 	Severity   int
 	Sent       time.Time
 	Text       string
 	Help       string // second-level text
 	Tokens     string // substitution data
-	Job        string // 123456/QMQM/AMQALMPX
+	Job        string // the sending job, for example 123456/QMQM/AMQALMPX
 	User       string
 	Program    string
 	InquiryKey uint64 `json:"Of"` // for a reply, the key of the inquiry
@@ -208,11 +214,12 @@ type Message struct {
 type Job struct {
 	Name string // NUMBER/USER/NAME
 	User string
-	// Inquiries determines how inquiries are answered (CHGJOB INQMSGRPY).
+	// Inquiries determines how the job's inquiries (messages that need a reply) are
+	// answered.
 	Inquiries InquiryReply
 }
 
-// InquiryReply is the value of INQMSGRPY.
+// InquiryReply is the value of the job attribute INQMSGRPY (inquiry message reply).
 type InquiryReply string
 
 // The INQMSGRPY values. The zero value means *RQD.
@@ -222,19 +229,22 @@ const (
 	ReplyList     InquiryReply = "*SYSRPYL" // the system reply list (ADDRPYLE)
 )
 
-// DeleteOptions is DLTOPT of DLTJRNRCV.
+// DeleteOptions is the DLTOPT parameter of DLTJRNRCV (delete journal receiver). The
+// options skip, in order, the inquiries, the check of remote (target) journals and the
+// exit programs.
 type DeleteOptions struct{ IgnoreInquiry, IgnoreTargets, IgnoreExits bool }
 
-// SaveOptions holds optional parameters of SAVOBJ.
+// SaveOptions holds optional parameters of SAVOBJ (save object).
 type SaveOptions struct {
-	Free  bool // STG(*FREE)
+	Free  bool // STG(*FREE): delete the data of detached receivers after saving it
 	Clear bool // CLEAR(*ALL): overwrite the save file
 	// NoHistory is UPDHST(*NO): the save time and status are not updated, except for
 	// receivers that are freed.
 	NoHistory bool
 }
 
-// ObjectTypes is OBJTYPE of SAVOBJ and RSTOBJ; *ALL is both.
+// ObjectTypes selects the types of objects to save or restore. OBJTYPE(*ALL) sets both
+// fields.
 type ObjectTypes struct{ Receivers, Journals bool }
 
 // SaveFile describes a save file and its contents.
@@ -255,7 +265,8 @@ type SavedObject struct {
 	Size     int64
 }
 
-// WaitingJob is a job in MSGW. It holds a lock on the receiver.
+// WaitingJob is a job that is waiting for the reply to an inquiry (status MSGW). It holds
+// a lock on the receiver that it is deleting.
 type WaitingJob struct {
 	Job      Job
 	Key      uint64 // key of the inquiry on QSYS/QSYSOPR
@@ -263,7 +274,7 @@ type WaitingJob struct {
 	Options  DeleteOptions
 }
 
-// ReplyEntry is an entry of the system reply list.
+// ReplyEntry is an entry of the system reply list, which answers inquiries automatically.
 type ReplyEntry struct {
 	Sequence int
 	Message  string
