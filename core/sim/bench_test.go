@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -58,26 +57,6 @@ const (
 	// imitates the agent, which deletes in batches.
 	deleteBatchSize = 256
 )
-
-// createBacklog creates an estate whose queue manager ORDERS has the given number of
-// detached receivers. Syncs are disabled during setup and enabled afterwards.
-func createBacklog(tb testing.TB, dir string, receivers int) {
-	tb.Helper()
-	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
-	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
-	must(tb, err)
-	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
-	job := e.NewJob()
-	for range receivers {
-		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-		must(tb, err)
-	}
-	must(tb, e.Close(tb.Context()))
-	name := filepath.Join(dir, "estate.json")
-	state, err := os.ReadFile(name)
-	must(tb, err)
-	must(tb, os.WriteFile(name, []byte(strings.Replace(string(state), `"no_sync": true,`, "", 1)), 0o600))
-}
 
 // BenchmarkDeleteTenThousand deletes 10,000 receivers with DLTJRNRCV, oldest first,
 // forcing the deletions to disk in batches. For comparison it also times two other

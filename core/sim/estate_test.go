@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -407,4 +408,24 @@ func must(tb testing.TB, err error) {
 	if err != nil {
 		tb.Fatal(err)
 	}
+}
+
+// createBacklog creates an estate whose queue manager ORDERS has the given number of
+// detached receivers. Syncs are disabled during setup and enabled afterwards.
+func createBacklog(tb testing.TB, dir string, receivers int) {
+	tb.Helper()
+	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
+	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
+	must(tb, err)
+	must(tb, e.Add(tb.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
+	job := e.NewJob()
+	for range receivers {
+		_, err := e.CLDeferred(tb.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+		must(tb, err)
+	}
+	must(tb, e.Close(tb.Context()))
+	name := filepath.Join(dir, "estate.json")
+	state, err := os.ReadFile(name)
+	must(tb, err)
+	must(tb, os.WriteFile(name, []byte(strings.Replace(string(state), `"no_sync": true,`, "", 1)), 0o600))
 }

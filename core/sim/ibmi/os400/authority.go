@@ -46,13 +46,13 @@ var specificAuthorityNames = []string{
 
 var authoritySets = map[string]Authority{"*EXCLUDE": AutExclude, "*USE": AutUse, "*CHANGE": AutChange, "*ALL": AutAll}
 
-// AuthorityWords returns the values that the AUT parameter of GRTOBJAUT accepts,
+// AuthorityNames returns the values that the AUT parameter of GRTOBJAUT accepts,
 // predefined sets first.
-func AuthorityWords() []string {
+func AuthorityWords /*rename:AuthorityWords:AuthorityNames*/ () []string {
 	return append([]string{"*USE", "*CHANGE", "*ALL", "*EXCLUDE"}, specificAuthorityNames...)
 }
 
-// ParseAuthority parses one or more of [AuthorityWords]. *EXCLUDE cannot be combined with
+// ParseAuthority parses one or more of [AuthorityNames]. *EXCLUDE cannot be combined with
 // other values.
 func ParseAuthority(words ...string) (Authority, error) {
 	var all Authority

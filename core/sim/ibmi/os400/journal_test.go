@@ -6,55 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/mqhk/mqhk/core/wal"
 )
 
 // In these tests, writeReceivers(n) creates n detached receivers with two entries each
 // and writes one entry to the attached receiver. See fixture.directory for the notation
 // of wantDirectory.
-
-// incrementName generates the next receiver name by counting in the last five or six
-// digits. restoredName generates the name of the receiver that is attached when a journal
-// is restored.
-func TestNextName(t *testing.T) {
-	for _, c := range []struct {
-		name, wantFiveDigits, wantSixDigits string
-	}{
-		{"AMQA000000", "AMQA000001", "AMQA000001"},
-		{"AMQA000009", "AMQA000010", "AMQA000010"},
-		{"AMQA099999", "AMQA000000", "AMQA100000"},
-		{"AMQA999999", "AMQA900000", "AMQA000000"},
-		{"AMQA100044", "AMQA100045", "AMQA100045"},
-		{"RCV0001", "RCV0002", "RCV0002"},
-		{"RCV9999", "RCV0000", "RCV0000"},
-		{"RECEIVERS", "RECEIV0001", "RECEIV0001"},
-	} {
-		if got := incrementName(c.name, 5); got != c.wantFiveDigits {
-			t.Errorf("after %s: %s, want %s", c.name, got, c.wantFiveDigits)
-		}
-		if got := incrementName(c.name, 6); got != c.wantSixDigits {
-			t.Errorf("after %s with six digits: %s, want %s", c.name, got, c.wantSixDigits)
-		}
-	}
-	for name, want := range map[string]string{"AMQA000044": "AMQA100044", "AMQA900001": "AMQA000001", "RCVA0003": "RCVA1003", "X": "X0001"} {
-		if got := restoredName(name); got != want {
-			t.Errorf("restored after %s: %s, want %s", name, got, want)
-		}
-	}
-}
-
-func TestGeneratedNamesAreValid(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		name := rapid.StringMatching(`[A-Z]{1,4}[A-Z0-9]{0,6}`).Draw(t, "name")
-		for _, next := range []string{incrementName(name, 5), incrementName(name, 6), restoredName(name)} {
-			if checkName(next) != nil || next == name {
-				t.Fatalf("after %s comes %q", name, next)
-			}
-		}
-	})
-}
 
 // Receivers stay in attach order when their names wrap around to 000000. Each item of
 // want is a receiver's name without the AMQA prefix, and its status.

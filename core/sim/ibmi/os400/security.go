@@ -24,14 +24,14 @@ type Profile struct {
 	Name string
 	// Group is the group profile, if any. Groups cannot be nested.
 	Group string `json:",omitempty"`
-	// Special lists the special authorities, sorted. See [SpecialWords].
+	// Special lists the special authorities, sorted. See [SpecialAuthorities].
 	Special []string `json:",omitempty"`
 }
 
-// SpecialWords returns the special authorities that the simulator checks. A special
+// SpecialAuthorities returns the special authorities that the simulator checks. A special
 // authority is a system-wide privilege: access to all objects (*ALLOBJ), job control
 // (*JOBCTL), saving the system (*SAVSYS) or security administration (*SECADM).
-func SpecialWords() []string {
+func SpecialWords /*rename:SpecialWords:SpecialAuthorities*/ () []string {
 	return []string{"*ALLOBJ", "*JOBCTL", "*SAVSYS", "*SECADM"}
 }
 
@@ -213,8 +213,8 @@ func (s *System) principals(user string) []string {
 	return names
 }
 
-// HasSpecial reports whether a user or its group has a special authority.
-func (s *System) HasSpecial(user, word string) bool {
+// HasSpecialAuthority reports whether a user or its group has a special authority.
+func (s *System) HasSpecial /*rename:HasSpecial:HasSpecialAuthority*/ (user, word string) bool {
 	return slices.ContainsFunc(s.principals(user), func(name string) bool {
 		p, err := s.Profile(name)
 		return err == nil && slices.Contains(p.Special, word)

@@ -130,9 +130,11 @@ func (s *System) Storage() Storage {
 	return Storage{Total: total, Used: used, Free: max(0, total-used)}
 }
 
-// Unlimited calls fn with the ASP limit suspended, for files that only the simulator
+// WithoutStorageLimit calls fn with the ASP limit suspended, for files that only the simulator
 // needs. The stored limit is not changed, so it still applies after a crash in fn.
-func (s *System) Unlimited(fn func() error) error { return s.asp.WithoutLimit(fn) }
+func (s *System) Unlimited /*rename:Unlimited:WithoutStorageLimit*/ (fn func() error) error {
+	return s.asp.WithoutLimit(fn)
+}
 
 // SetCapacity sets the ASP size in bytes; zero removes the limit. A size below the
 // current usage simulates a full ASP.

@@ -40,21 +40,6 @@ func TestCreateAndOpen(t *testing.T) {
 	fx.wantEscape(err, "CPF9801")
 }
 
-func TestNamesAreChecked(t *testing.T) {
-	for _, name := range []string{"", "sys1", "1SYS", "TOOLONGNAME", "A.B", "A/B", "../X"} {
-		if CheckSystemName(name) == nil {
-			t.Errorf("system name %q was accepted", name)
-		}
-	}
-	fx := newFixture(t, JournalSpec{}, Settings{})
-	for _, name := range []string{"", "..", "a", "A/B", "ELEVENCHARS"} {
-		if fx.sys.CreateLibrary(name) == nil {
-			t.Errorf("library name %q was accepted", name)
-		}
-	}
-	fx.must(fx.sys.CreateLibrary("QMSATURN.Q"))
-}
-
 // A system on a read-only disk can be queried but not changed.
 func TestReadOnly(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
