@@ -7,13 +7,21 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// requirement is an authority that a command needs to an object. It implies *EXECUTE
-// authority to the object's library.
+// This file checks whether a user may run a command. On IBM i an "authority" is a
+// permission. A user holds authorities to individual objects, such as *USE, *ADD, *OBJOPR
+// (operate), *OBJMGT (manage) and *OBJEXIST (delete or save); *EXCLUDE denies all access.
+// The public authority applies to users without a grant of their own. A "special
+// authority" is a system-wide privilege, such as *ALLOBJ (all objects) or *SECADM
+// (security administration). IDs such as CPF9802 are defined in package msgtable.
+
+// requirement is an authority that a command needs to an object. The user also needs
+// *EXECUTE authority to the library that contains the object.
 type requirement struct {
 	object    os400.Object
 	authority os400.Authority
 	needsData bool // also requires a data authority other than *EXECUTE
-	// forDelete selects the error messages of delete commands.
+	// forDelete is set for delete commands, which report missing authority with message
+	// IDs of their own; see [Machine.authorize].
 	forDelete bool
 }
 
@@ -28,18 +36,20 @@ func requireCreateIn(library string) requirement {
 }
 
 func (m *Machine) satisfies(user string, req requirement) bool {
-	a := m.access(user, req.object)
+	a := m.effectiveAuthority(user, req.object)
 	return a.Has(req.authority) && (!req.needsData || a.HasData())
 }
 
-// canSearch reports whether user may look up objects in library.
+// canSearch reports whether user may look up objects in library, which requires *EXECUTE
+// authority to the library.
 func (m *Machine) canSearch(user, library string) bool {
-	return m.access(user, libraryObject(library)).Has(os400.Execute)
+	return m.effectiveAuthority(user, libraryObject(library)).Has(os400.Execute)
 }
 
-// authorize checks that user meets all requirements. It fails with CPF9820 or CPF9802, or
-// for a delete with CPF2182 or CPF2189. Missing objects are left for the command to
-// report.
+// authorize checks that user meets all requirements. It fails with CPF9820 if the user
+// lacks authority to a library and with CPF9802 for any other object; delete commands use
+// CPF2182 and CPF2189 instead. Objects that do not exist are skipped, because the command
+// itself reports them.
 func (m *Machine) authorize(user string, reqs ...requirement) error {
 	if m.sys.HasSpecial(user, "*ALLOBJ") {
 		return nil
@@ -64,8 +74,9 @@ func (m *Machine) authorize(user string, reqs ...requirement) error {
 	return nil
 }
 
-// checkSpecial fails with CPF222E unless the user has all the special authorities.
-func (c *call) checkSpecial(authorities ...string) error {
+// checkSpecialAuthorities fails with CPF222E unless the user has all the given special
+// authorities.
+func (c *call) checkSpecialAuthorities(authorities ...string) error {
 	for _, authority := range authorities {
 		if !c.sys.HasSpecial(c.job.User, authority) {
 			return escape("CPF222E", os400.ID{}, authority)
@@ -74,8 +85,8 @@ func (c *call) checkSpecial(authorities ...string) error {
 	return nil
 }
 
-// authorizeCommand checks the user's authority to the command, then to the objects it
-// uses.
+// authorizeCommand checks the user's authority to the command, and then to the objects
+// that the command uses.
 func (c *call) authorizeCommand(cmd *command) error {
 	if _, err := c.sys.Profile(c.job.User); err != nil {
 		return err
@@ -84,8 +95,10 @@ func (c *call) authorizeCommand(cmd *command) error {
 		return nil
 	}
 	object := commandObject(cmd.name)
-	isService := c.args.has("JRNRCV", "*ASSOC") // simulates a QSYS2 service, so authority to CHGJRN is not needed
-	if !isService && !c.machine.access(c.job.User, object).Has(os400.AutUse) {
+	// CHGJRN JRNRCV(*ASSOC) stands in for the SQL service ASSOCIATE_JOURNAL_RECEIVER, which
+	// needs no authority to the CHGJRN command.
+	isService := c.args.has("JRNRCV", "*ASSOC")
+	if !isService && !c.machine.effectiveAuthority(c.job.User, object).Has(os400.AutUse) {
 		c.send(Diagnostic, "CPD0032", object.Name, object.Library)
 		return escape("CPF0006", os400.ID{}, cmd.name)
 	}
@@ -93,7 +106,7 @@ func (c *call) authorizeCommand(cmd *command) error {
 		return escape("AMQ8135", os400.ID{})
 	}
 	perm := permissions[cmd.name]
-	if err := c.checkSpecial(perm.special...); err != nil {
+	if err := c.checkSpecialAuthorities(perm.special...); err != nil {
 		return err
 	}
 	if perm.objects == nil {
@@ -114,24 +127,28 @@ func (c *call) setOwner(kind string, id os400.ID) error {
 // Predefined users and groups.
 const (
 	publicUser = "*PUBLIC"
-	mqGroup    = "QMQMADM"
-	mqProduct  = "QMQM" // both the product library and the profile that owns MQ's objects
+	// the group profile of MQ administrators
+	mqGroup   = "QMQMADM"
+	mqProduct = "QMQM" // both the product library and the profile that owns MQ's objects
 )
 
-// adminCommands (IBM's "group 1") require membership of QMQMADM or *ALLOBJ, regardless of
-// other grants (IBM MQ, "Access authorities for IBM MQ objects on IBM i"). So does MQSC,
-// because STRMQMMQSC is in this group.
+// adminCommands are the commands that only members of QMQMADM and users with *ALLOBJ may
+// run, regardless of other grants. IBM calls them "group 1" (IBM MQ, "Access authorities
+// for IBM MQ objects on IBM i"). MQSC commands have the same restriction, because
+// STRMQMMQSC, which runs them, is in group 1.
 var adminCommands = []string{"CRTMQM", "ENDMQM", "RCDMQMIMG", "RCRMQMOBJ", "RSVMQMTRN", "STRMQM", "WRKMQMTRN"}
 
-// restrictedCommands are the system commands shipped with public authority *EXCLUDE. Only
-// CHGJRN is confirmed by IBM. For RSTOBJ, the 5.4 documentation of RVKPUBAUT says it is
-// public, but the newer documentation of RSTLIB says it is not.
+// restrictedCommands are the system commands that IBM ships with public authority
+// *EXCLUDE. IBM's documentation confirms this only for CHGJRN. The sources disagree about
+// RSTOBJ: the 5.4 documentation of RVKPUBAUT says that it is public, but the newer
+// documentation of RSTLIB says that it is not.
 var restrictedCommands = []string{"ADDRPYLE", "CHGJRN", "PWRDWNSYS", "RMVRPYLE", "RSTOBJ"}
 
 func isMQCommand(command string) bool { return strings.Contains(command, "MQM") }
 
-// commandObject returns the object for a command. MQ commands are in QMQM; their QSYS
-// proxies have no authority of their own (IBM MQ, "IBM MQ authorities on IBM i").
+// commandObject returns the *CMD object of the named command. MQ commands are in library
+// QMQM; the proxy commands in QSYS that point to them have no authorities of their own
+// (IBM MQ, "IBM MQ authorities on IBM i").
 func commandObject(name string) os400.Object {
 	library := systemLib
 	if isMQCommand(name) {
@@ -173,8 +190,9 @@ func (m *Machine) isManagerLibrary(library string) bool {
 	return false
 }
 
-// access returns the user's effective authority to o.
-func (m *Machine) access(user string, o os400.Object) os400.Authority {
+// effectiveAuthority returns the authority that user has to o, taking grants and default
+// authorities into account.
+func (m *Machine) effectiveAuthority(user string, o os400.Object) os400.Authority {
 	return m.sys.Access(user, o, m.defaultAuthorities(o))
 }
 
@@ -229,7 +247,8 @@ type permission struct {
 // permissions lists the commands that require extra authority (IBM Documentation,
 // security reference: the tables "Journal commands", "Journal receiver commands", "Common
 // commands for most objects", "File commands" and "Message queue commands", and each
-// command's restrictions). DLTJRNRCV and SAVOBJ check each receiver separately.
+// command's restrictions). DLTJRNRCV and SAVOBJ check each receiver separately; see
+// [call.authorizeDelete] and [call.authorizeSave].
 var permissions = map[string]permission{
 	"ADDEXITPGM": {special: []string{"*ALLOBJ", "*SECADM"}},
 	"RMVEXITPGM": {special: []string{"*ALLOBJ", "*SECADM"}},
@@ -237,7 +256,7 @@ var permissions = map[string]permission{
 	"CHGUSRPRF":  {special: []string{"*SECADM"}},
 	"PWRDWNSYS":  {special: []string{"*JOBCTL"}},
 
-	"CHGJRN": {objects: changeJournalAuthority},
+	"CHGJRN": {objects: changeJournalRequirements},
 	"CRTJRN": {objects: func(c *call) []requirement {
 		id := c.args.object("JRN", defaultLib)
 		return []requirement{requireCreateIn(id.Library), requireAuthority("JRNRCV", c.args.object("JRNRCV", defaultLib), os400.ObjOpr|os400.ObjMgt|os400.Read)}
@@ -248,14 +267,14 @@ var permissions = map[string]permission{
 		return []requirement{req}
 	}},
 	"WRKJRNA": {objects: func(c *call) []requirement {
-		return []requirement{viewJournalAuthority(c.args.object("JRN", defaultLib))}
+		return []requirement{viewJournalRequirement(c.args.object("JRN", defaultLib))}
 	}},
 
 	"CRTJRNRCV": {objects: func(c *call) []requirement {
 		return []requirement{requireCreateIn(c.args.object("JRNRCV", defaultLib).Library)}
 	}},
 	"DSPJRNRCVA": {objects: func(c *call) []requirement {
-		return c.machine.viewReceiverAuthority(c.args.object("JRNRCV", defaultLib))
+		return c.machine.viewReceiverRequirements(c.args.object("JRNRCV", defaultLib))
 	}},
 
 	"CRTSAVF": {objects: func(c *call) []requirement {
@@ -269,14 +288,16 @@ var permissions = map[string]permission{
 	"SAVOBJ": {objects: func(c *call) []requirement {
 		return []requirement{requireAuthority("FILE", c.args.object("SAVF", defaultLib), os400.AutUse|os400.Add)}
 	}},
-	"RSTOBJ": {objects: restoreAuthority},
+	"RSTOBJ": {objects: restoreRequirements},
 
-	"DSPMSG": {objects: func(c *call) []requirement { return []requirement{requireAuthority("MSGQ", c.queue(), os400.AutUse)} }},
+	"DSPMSG": {objects: func(c *call) []requirement {
+		return []requirement{requireAuthority("MSGQ", c.selectedMessageQueue(), os400.AutUse)}
+	}},
 	"CLRMSGQ": {objects: func(c *call) []requirement {
-		return []requirement{requireAuthority("MSGQ", c.queue(), os400.ObjOpr|os400.Dlt)}
+		return []requirement{requireAuthority("MSGQ", c.selectedMessageQueue(), os400.ObjOpr|os400.Dlt)}
 	}},
 	"SNDRPY": {objects: func(c *call) []requirement {
-		return []requirement{requireAuthority("MSGQ", c.queue(), os400.AutUse|os400.Add)}
+		return []requirement{requireAuthority("MSGQ", c.selectedMessageQueue(), os400.AutUse|os400.Add)}
 	}},
 	"DSPF": {objects: func(c *call) []requirement {
 		id, isSpace := parseUserSpacePath(c.args.text("STMF"))
@@ -287,9 +308,9 @@ var permissions = map[string]permission{
 	}},
 }
 
-// changeJournalAuthority returns the requirements of CHGJRN: the journal, the attached
-// receiver, and the new receiver if one is named.
-func changeJournalAuthority(c *call) []requirement {
+// changeJournalRequirements returns the requirements of CHGJRN: authority to the journal,
+// to the attached receiver and, if the command names a new receiver, to that receiver.
+func changeJournalRequirements(c *call) []requirement {
 	id := c.args.object("JRN", defaultLib)
 	if c.args.has("JRNRCV", "*ASSOC") { // simulates ASSOCIATE_JOURNAL_RECEIVER
 		return []requirement{requireAuthority("JRN", id, os400.ObjOpr|os400.ObjMgt)}
@@ -304,10 +325,10 @@ func changeJournalAuthority(c *call) []requirement {
 	return reqs
 }
 
-// restoreAuthority returns the requirements of RSTOBJ: use of the save file, the right to
-// create objects in the library, and *ADD to the profile that owns MQ's objects. *SAVSYS
-// replaces the last two.
-func restoreAuthority(c *call) []requirement {
+// restoreRequirements returns the requirements of RSTOBJ: use of the save file, the right
+// to create objects in the library, and *ADD to the profile that owns MQ's objects. A
+// user with the special authority *SAVSYS needs only the use of the save file.
+func restoreRequirements(c *call) []requirement {
 	reqs := []requirement{requireAuthority("FILE", c.args.object("SAVF", defaultLib), os400.AutUse)}
 	if c.sys.HasSpecial(c.job.User, "*SAVSYS") {
 		return reqs
@@ -319,16 +340,17 @@ func restoreAuthority(c *call) []requirement {
 	return append(reqs, requireCreateIn(library), requireAuthority("USRPRF", os400.ID{Library: systemLib, Name: mqProduct}, os400.Add))
 }
 
-// viewJournalAuthority returns the requirement for displaying a journal.
-func viewJournalAuthority(id os400.ID) requirement {
+// viewJournalRequirement returns the requirement for displaying a journal.
+func viewJournalRequirement(id os400.ID) requirement {
 	req := requireAuthority("JRN", id, os400.ObjOpr)
 	req.needsData = true
 	return req
 }
 
-// viewReceiverAuthority returns the requirements for displaying a receiver, including
-// *OBJOPR to its journal if it has one.
-func (m *Machine) viewReceiverAuthority(id os400.ID) []requirement {
+// viewReceiverRequirements returns the requirements for displaying a receiver. The first
+// is for the receiver itself. If the receiver belongs to a journal, the second is *OBJOPR
+// to that journal.
+func (m *Machine) viewReceiverRequirements(id os400.ID) []requirement {
 	req := requireAuthority("JRNRCV", id, os400.ObjOpr)
 	req.needsData = true
 	reqs := []requirement{req}
@@ -338,19 +360,19 @@ func (m *Machine) viewReceiverAuthority(id os400.ID) []requirement {
 	return reqs
 }
 
-// authorizeDelete checks the user's authority to delete a receiver: to the receiver, to
-// its journal, and for DLTOPT(*IGNEXITPGM) *ALLOBJ and *SECADM (IBM Documentation,
-// DLTJRNRCV).
+// authorizeDelete checks the user's authority to delete a receiver. The user needs
+// authority to the receiver and to its journal. DLTOPT(*IGNEXITPGM), which bypasses exit
+// programs, also requires *ALLOBJ and *SECADM (IBM Documentation, DLTJRNRCV).
 func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 	if opts.IgnoreExits {
-		if err := c.checkSpecial("*ALLOBJ", "*SECADM"); err != nil {
+		if err := c.checkSpecialAuthorities("*ALLOBJ", "*SECADM"); err != nil {
 			return err
 		}
 	}
 	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") {
 		return nil
 	}
-	reqs := c.machine.viewReceiverAuthority(id)
+	reqs := c.machine.viewReceiverRequirements(id)
 	reqs[0].authority |= os400.ObjExist
 	for i := range reqs {
 		reqs[i].forDelete = true
@@ -358,9 +380,10 @@ func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 	return c.machine.authorize(c.job.User, reqs...)
 }
 
-// authorizeSave splits the named objects into those the user may and may not save. SAVOBJ
-// requires *OBJEXIST to each object and *EXECUTE to the library, or *SAVSYS. For a user
-// who may save everything, names is returned unexpanded.
+// authorizeSave splits the named objects into those that the user may and may not save.
+// SAVOBJ requires *OBJEXIST to each object and *EXECUTE to the library, or *SAVSYS.
+// Generic names such as AMQA* are expanded, except for a user who may save everything:
+// then names is returned as it is.
 func (c *call) authorizeSave(library string, names []string) (allowed []string, denied []string, err error) {
 	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") || c.sys.HasSpecial(c.job.User, "*SAVSYS") {
 		return names, nil, nil
@@ -372,7 +395,7 @@ func (c *call) authorizeSave(library string, names []string) (allowed []string, 
 		if !slices.ContainsFunc(names, func(pattern string) bool { return os400.MatchGeneric(pattern, o.Name) }) {
 			continue
 		}
-		if c.machine.access(c.job.User, o).Has(os400.ObjExist) {
+		if c.machine.effectiveAuthority(c.job.User, o).Has(os400.ObjExist) {
 			allowed = append(allowed, o.Name)
 			continue
 		}

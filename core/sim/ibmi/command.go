@@ -15,8 +15,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// command defines a CL command. Definitions list the fields in order, without their
-// names: name, number of positional parameters, parameters, implementation.
+// This file parses and runs CL commands. A command runs in a job (an IBM i process) and
+// reports its outcome by sending messages to that job. An "escape message" is the IBM i
+// equivalent of an exception: it ends the command with an error. Message IDs such as
+// CPF0006 are defined in package msgtable.
+
+// command defines a command of CL, the control language of IBM i. The definitions in
+// commands_*.go list the fields in order, without their names: name, number of positional
+// parameters, parameters, implementation.
 type command struct {
 	name string
 	// positional is the number of leading params that may be given without a keyword.
@@ -43,12 +49,13 @@ func (c *call) send(kind MessageKind, id string, args ...any) {
 // complete sends a completion message.
 func (c *call) complete(id string, args ...any) { c.send(Completion, id, args...) }
 
-// forward copies a message from a message queue to the job.
+// forward copies m, a message from a message queue, to the job.
 func (c *call) forward(kind MessageKind, m os400.Message) {
 	c.result.Messages = append(c.result.Messages, JobMessage{ID: m.ID, Text: m.Text, Kind: kind})
 }
 
-// sendDiagnostic sends an escape message to the job as a diagnostic message.
+// sendDiagnostic sends the escape message e to the job as a diagnostic message, so that
+// it does not end the command.
 func (c *call) sendDiagnostic(e *os400.Error) {
 	c.result.Messages = append(c.result.Messages, JobMessage{ID: e.ID, Text: e.Text, Kind: Diagnostic})
 }
@@ -56,24 +63,26 @@ func (c *call) sendDiagnostic(e *os400.Error) {
 // commandLibraries are the valid library qualifiers of a command name.
 var commandLibraries = map[string]bool{"": true, "QSYS": true, "QMQM": true, "*LIBL": true}
 
-// Run runs one CL command in job, which CHGJOB modifies. It returns an *os400.Error for
-// an escape message and an *os400.WaitError if the job waits for a reply; in both cases the
-// Result holds the messages and output so far. Any other error is a failure of the
-// simulator.
+// Run runs one CL command in job. The command CHGJOB modifies job.
 //
-// As on a real system, a failed command may have partial effects: a generic DLTJRNRCV
-// does not restore the receivers it has already deleted.
+// Run returns an *os400.Error if the command fails with an escape message, and an
+// *os400.WaitError if the job waits for an operator's reply; in both cases the Result
+// holds the messages and output so far. Any other error is a failure of the simulator.
+//
+// As on a real system, a failed command may have partial effects: a DLTJRNRCV for several
+// receivers does not restore the receivers that it has already deleted.
 func (m *Machine) Run(ctx context.Context, job *os400.Job, text string) (Result, error) {
 	result, err := m.RunUnsynced(ctx, job, text)
-	if forceErr := m.sys.Sync(); forceErr != nil && err == nil {
-		err = forceErr
+	if syncErr := m.sys.Sync(); syncErr != nil && err == nil {
+		err = syncErr
 	}
 	return result, err
 }
 
-// RunUnsynced is like Run, for batches of commands: deletions by DLTJRNRCV are durable,
-// and their storage is freed, only after [os400.System.Sync] succeeds. Any other command
-// is durable at once, and makes earlier deletions durable too.
+// RunUnsynced is like Run, but does not sync the disk afterwards, which makes batches of
+// commands faster. Deletions by DLTJRNRCV are durable, and their storage is freed, only
+// after [os400.System.Sync] succeeds. Any other command is durable at once, and makes
+// earlier deletions durable too.
 func (m *Machine) RunUnsynced(ctx context.Context, job *os400.Job, text string) (Result, error) {
 	var result Result
 	c := &call{machine: m, sys: m.sys, job: job, result: &result}
@@ -130,7 +139,7 @@ func (c *call) parse(text string) (*command, error) {
 	return cmd, nil
 }
 
-// commandTable caches the result of allCommands.
+// commandTable caches the result of buildCommandTable.
 var commandTable struct {
 	once sync.Once
 	all  []command
@@ -138,11 +147,11 @@ var commandTable struct {
 
 // commands returns all commands, sorted by name.
 func commands() []command {
-	commandTable.once.Do(func() { commandTable.all = allCommands() })
+	commandTable.once.Do(func() { commandTable.all = buildCommandTable() })
 	return commandTable.all
 }
 
-func allCommands() []command {
+func buildCommandTable() []command {
 	all := slices.Concat(managerCommands(), mediaCommands(), transactionCommands(), queueCommands(), remoteCommands(),
 		journalCommands(), receiverCommands(), saveCommands(), messageCommands(), jobCommands(), systemCommands(),
 		profileCommands(), authorityCommands())
@@ -182,8 +191,8 @@ func required(p parameter) parameter {
 	return p
 }
 
-// choice returns a parameter that takes one of values; the first is the default.
-func choice(keyword string, values ...string) parameter {
+// choiceParam returns a parameter that takes one of values; the first is the default.
+func choiceParam(keyword string, values ...string) parameter {
 	return parameter{keyword: keyword, kind: kindSpecial, specials: values, defaultValue: values[0]}
 }
 
@@ -213,7 +222,8 @@ type JobMessage struct {
 	Kind MessageKind
 }
 
-// String formats the message as the PASE system utility does.
+// String formats the message as "ID: text", like the utility "system" that runs CL
+// commands from an IBM i Unix shell (PASE).
 func (m JobMessage) String() string { return m.ID + ": " + m.Text }
 
 // Result holds the messages, in order, and the printed output of a command, even if it
@@ -233,14 +243,16 @@ func (r Result) String() string {
 	return b.String()
 }
 
-// escape returns an escape message of CL or MQ. [os400.Escape] returns those of the
-// operating system.
+// escape returns the escape message with the given ID, for errors of CL or MQ. The
+// message text is filled with args only. Errors of the operating system use
+// [os400.Escape] instead.
 func escape(id string, object os400.ID, args ...any) *os400.Error {
 	return &os400.Error{ID: id, Text: msgtable.Lookup(id).Fill(args...), Object: object}
 }
 
-// mqErrors maps queue manager errors to escape messages. The message data is the name of
-// the queue manager if namesManager is set, otherwise that of the object.
+// mqErrors maps queue manager errors to the IDs of escape messages. The message text
+// contains the name of the queue manager if namesManager is set, and otherwise the name
+// of the affected MQ object.
 var mqErrors = []struct {
 	err          error
 	id           string
@@ -264,7 +276,7 @@ var mqErrors = []struct {
 
 // mqEscape converts a queue manager error to an escape message. Escape messages and
 // unknown errors are returned unchanged.
-func mqEscape(err error, manager, name string) error {
+func mqEscape(err error, manager, objectName string) error {
 	if errors.As(err, new(*os400.Error)) {
 		return err
 	}
@@ -272,7 +284,7 @@ func mqEscape(err error, manager, name string) error {
 		if !errors.Is(err, row.err) {
 			continue
 		}
-		data := name
+		data := objectName
 		if row.namesManager {
 			data = manager
 		}

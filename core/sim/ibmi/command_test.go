@@ -14,19 +14,19 @@ import (
 func TestCommandDefinitions(t *testing.T) {
 	for _, c := range commands() {
 		if c.positional > len(c.params) {
-			t.Errorf("%s has %d positional parameters of %d", c.name, c.positional, len(c.params))
+			t.Errorf("%s has %d positional parameters, but only %d parameters in total", c.name, c.positional, len(c.params))
 		}
 		seen := map[string]bool{}
 		for _, p := range c.params {
 			if seen[p.keyword] {
-				t.Errorf("%s has %s twice", c.name, p.keyword)
+				t.Errorf("%s defines parameter %s twice", c.name, p.keyword)
 			}
 			seen[p.keyword] = true
 			if p.required && p.defaultValue != "" {
 				t.Errorf("%s: %s is required and has a default", c.name, p.keyword)
 			}
 			if p.defaultValue != "" && !p.accepts(cl.Value{Text: p.defaultValue}) {
-				t.Errorf("%s: %s does not take its default %s", c.name, p.keyword, p.defaultValue)
+				t.Errorf("%s: parameter %s does not accept its own default %s", c.name, p.keyword, p.defaultValue)
 			}
 			for _, word := range p.specials {
 				if word != strings.ToUpper(word) || word[0] != '*' {
@@ -37,10 +37,12 @@ func TestCommandDefinitions(t *testing.T) {
 	}
 }
 
+// Each case is a CL command, the errors that parseArgs must report for it, and the
+// arguments that it must return, defaults included.
 func TestParseArgs(t *testing.T) {
 	for _, test := range []struct {
 		text string
-		errs []string // expected message IDs; "(ID)" is an error that is detected but not shown
+		errs []string // expected message IDs; parentheses mark a silent error (see parameter.silent)
 		args map[string][]string
 	}{
 		{"DLTJRNRCV LIBA/AMQA000001", nil, map[string][]string{"JRNRCV": {"LIBA/AMQA000001"}, "DLTOPT": {"*NONE"}}},
@@ -94,7 +96,7 @@ func TestParseArgs(t *testing.T) {
 			got[keyword] = args.texts(keyword)
 		}
 		if diff := cmp.Diff(test.args, got); diff != "" {
-			t.Errorf("%s: %s", test.text, diff)
+			t.Errorf("%s: arguments differ (-want +got):\n%s", test.text, diff)
 		}
 	}
 }

@@ -8,17 +8,23 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
+// This file implements the CL commands for authorities (permissions) and user profiles
+// (accounts). See authority.go for IBM i's authority names, [command] for the layout of
+// the definitions, and package msgtable for message IDs such as CPF9801.
+
 // objectTypes are the supported values of OBJTYPE.
 var objectTypes = []string{"*CMD", "*FILE", "*JRN", "*JRNRCV", "*LIB", "*MSGQ", "*USRPRF", "*USRSPC"}
 
-// authorityCommands grant, revoke, show and test authority to objects.
+// authorityCommands returns the commands that grant, revoke, show and test authority to
+// objects.
 func authorityCommands() []command {
 	name := parameter{keyword: "OBJ", kind: kindObject, required: true}
 	names := parameter{keyword: "OBJ", kind: kindGeneric, specials: []string{"*ALL"}, required: true}
 	kind := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: objectTypes, required: true}
 	users := parameter{keyword: "USER", kind: kindName, specials: []string{publicUser}, maxValues: 50, required: true}
 	authority := parameter{keyword: "AUT", kind: kindSpecial, specials: os400.AuthorityWords(), maxValues: 10, required: true}
-	// CHKOBJ accepts *NONE instead of *EXCLUDE, which is at index 3.
+	// The AUT parameter of CHKOBJ is optional. It accepts *NONE, but not *EXCLUDE, which
+	// is at index 3 of authority.specials.
 	checkedAuthority := authority
 	checkedAuthority.required, checkedAuthority.specials, checkedAuthority.defaultValue = false, append([]string{"*NONE"}, authority.specials[:3]...), "*NONE"
 	checkedAuthority.specials = append(checkedAuthority.specials, authority.specials[4:]...)
@@ -30,9 +36,10 @@ func authorityCommands() []command {
 	}
 }
 
-// objects returns the objects selected by OBJ and OBJTYPE, or CPF9801 if there are none.
-// The library qualifier is ignored for libraries, profiles and commands.
-func (c *call) objects() ([]os400.Object, error) {
+// selectedObjects returns the objects selected by OBJ and OBJTYPE, or CPF9801 if there
+// are none. Only receivers can be selected by a generic name such as AMQA*. The library
+// qualifier is ignored for libraries, profiles and commands.
+func (c *call) selectedObjects() ([]os400.Object, error) {
 	kind := c.args.text("OBJTYPE")[1:]
 	id := c.args.object("OBJ", defaultLib)
 	if name := c.args.text("OBJ"); name == "*ALL" || kind != "JRNRCV" {
@@ -77,7 +84,7 @@ func revokeAuthority(_ context.Context, c *call) error {
 // changeAuthority calls apply for every selected object and user, and sends completion
 // message msgID each time.
 func (c *call) changeAuthority(msgID string, apply func(os400.Object, string, os400.Authority) error) error {
-	objects, err := c.objects()
+	objects, err := c.selectedObjects()
 	if err != nil {
 		return err
 	}
@@ -106,11 +113,12 @@ func (c *call) changeAuthority(msgID string, apply func(os400.Object, string, os
 	return nil
 }
 
-// canGrant reports whether the user may grant authority to o. A user with *OBJMGT may
-// grant any authority they hold except *OBJMGT (IBM Documentation, GRTOBJAUT). The owner,
-// modelled as any user with *ALL, may grant everything.
+// canGrant reports whether the user may grant authority to o. A user with the object
+// management authority *OBJMGT may grant any authority they hold except *OBJMGT (IBM
+// Documentation, GRTOBJAUT). The owner, modelled as any user with *ALL, may grant
+// everything.
 func (c *call) canGrant(o os400.Object, authority os400.Authority) bool {
-	a := c.machine.access(c.job.User, o)
+	a := c.machine.effectiveAuthority(c.job.User, o)
 	return a.Has(os400.AutAll) || a.Has(os400.ObjMgt) && a.Has(authority) && authority&os400.ObjMgt == 0
 }
 
@@ -118,10 +126,10 @@ func (c *call) canGrant(o os400.Object, authority os400.Authority) bool {
 // authority.
 func showAuthority(_ context.Context, c *call) error {
 	o := resolveObject(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", defaultLib))
-	if err := c.locate(o); err != nil {
+	if err := c.checkReachable(o); err != nil {
 		return err
 	}
-	own := c.machine.access(c.job.User, o)
+	own := c.machine.effectiveAuthority(c.job.User, o)
 	rows := [][]string{{"User", "Authority"}}
 	if !own.Has(os400.ObjMgt) {
 		rows = append(rows, []string{c.job.User, own.String()})
@@ -135,9 +143,9 @@ func showAuthority(_ context.Context, c *call) error {
 	return nil
 }
 
-// locate returns an error if o or its library does not exist, or the user is not
+// checkReachable returns an error if o or its library does not exist, or the user is not
 // authorized to the library.
-func (c *call) locate(o os400.Object) error {
+func (c *call) checkReachable(o os400.Object) error {
 	if o.Type != "LIB" && o.Type != "CMD" && o.Type != "USRPRF" {
 		library := libraryObject(o.Library)
 		if err := c.machine.checkExists(library); err != nil {
@@ -155,7 +163,7 @@ func (c *call) locate(o os400.Object) error {
 // authority.
 func checkObject(_ context.Context, c *call) error {
 	o := resolveObject(c.args.text("OBJTYPE")[1:], c.args.object("OBJ", defaultLib))
-	if err := c.locate(o); err != nil {
+	if err := c.checkReachable(o); err != nil {
 		return err
 	}
 	if c.args.has("AUT", "*NONE") {
@@ -165,14 +173,14 @@ func checkObject(_ context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	if !c.machine.access(c.job.User, o).Has(wanted) {
+	if !c.machine.effectiveAuthority(c.job.User, o).Has(wanted) {
 		return os400.Escape("CPF9802", o.ID, o.Type)
 	}
 	return nil
 }
 
-// profileCommands create, change and show user profiles. Only special authorities and the
-// group profile are modelled.
+// profileCommands returns the commands that create, change and show user profiles. Only
+// special authorities (SPCAUT) and the group profile (GRPPRF) are modelled.
 func profileCommands() []command {
 	name := parameter{keyword: "USRPRF", kind: kindName, required: true}
 	specialParam := func(extraValues ...string) parameter {
@@ -186,7 +194,7 @@ func profileCommands() []command {
 		{"CRTUSRPRF", 1, append([]parameter{name, specialParam("*NONE"), groupParam("*NONE")}, ignored...), createProfile},
 		{"CHGUSRPRF", 1, append([]parameter{name, specialParam("*SAME", "*NONE"), groupParam("*SAME", "*NONE")}, ignored...), changeProfile},
 		{"DSPUSRPRF", 2, []parameter{
-			{keyword: "USRPRF", kind: kindName, required: true, specials: []string{"*CURRENT"}}, choice("TYPE", "*BASIC"), outputParam,
+			{keyword: "USRPRF", kind: kindName, required: true, specials: []string{"*CURRENT"}}, choiceParam("TYPE", "*BASIC"), outputParam,
 		}, showProfile},
 	}
 }
@@ -240,7 +248,7 @@ func showProfile(_ context.Context, c *call) error {
 		return err
 	}
 	object := os400.Object{ID: os400.ID{Library: systemLib, Name: name}, Type: "USRPRF"}
-	if name != c.job.User && !c.sys.HasSpecial(c.job.User, "*SECADM") && !c.machine.access(c.job.User, object).Has(os400.Read) {
+	if name != c.job.User && !c.sys.HasSpecial(c.job.User, "*SECADM") && !c.machine.effectiveAuthority(c.job.User, object).Has(os400.Read) {
 		return os400.Escape("CPF2217", os400.ID{Name: name})
 	}
 	c.print("Display User Profile - Basic",

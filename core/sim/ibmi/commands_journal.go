@@ -11,6 +11,11 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// This file implements the CL commands for journals (JRN) and their receivers (JRNRCV). A
+// journal writes its entries to the attached receiver, and its "receiver directory" lists
+// its receivers, oldest first. See [command] for the layout of the definitions and
+// package msgtable for message IDs such as CPC7011.
+
 // Unqualified object names resolve to defaultLib, a new job's default library. System
 // objects are in systemLib.
 const (
@@ -18,32 +23,33 @@ const (
 	systemLib  = "QSYS"
 )
 
-// journalCommands work on journals.
+// journalCommands returns the commands that create, change, delete and show journals.
 func journalCommands() []command {
 	journal := parameter{keyword: "JRN", kind: kindObject, required: true}
 	firstReceiver := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
-	// *ASSOC is a simulator extension. IBM i associates restored receivers with the
-	// interactive option 9 of WRKJRN, or with QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
+	// *ASSOC is a simulator extension that links restored receivers to their journal
+	// again. IBM i does this with the interactive option 9 of WRKJRN, or with
+	// QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
 	nextReceiver := parameter{keyword: "JRNRCV", kind: kindObject, specials: []string{"*SAME", "*GEN", "*ASSOC"}, defaultValue: "*SAME"}
 	queue := parameter{keyword: "MSGQ", kind: kindObject, defaultValue: "QSYS/QSYSOPR"}
 	changedQueue := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SAME"}, defaultValue: "*SAME"}
 	return []command{
 		{"CRTJRN", 2, append([]parameter{
-			journal, firstReceiver, queue, choice("MNGRCV", "*SYSTEM", "*USER"), choice("DLTRCV", "*NO", "*YES"),
-			choice("RCVSIZOPT", "*SYSDFT", "*NONE", "*MAXOPT1", "*MAXOPT2", "*MAXOPT3"),
+			journal, firstReceiver, queue, choiceParam("MNGRCV", "*SYSTEM", "*USER"), choiceParam("DLTRCV", "*NO", "*YES"),
+			choiceParam("RCVSIZOPT", "*SYSDFT", "*NONE", "*MAXOPT1", "*MAXOPT2", "*MAXOPT3"),
 		}, ignoredParams("TEXT", "ASP", "AUT")...), createJournal},
 		{"CHGJRN", 2, []parameter{
-			journal, nextReceiver, choice("SEQOPT", "*CONT", "*RESET"), changedQueue,
-			choice("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choice("DLTRCV", "*SAME", "*NO", "*YES"), textParam,
+			journal, nextReceiver, choiceParam("SEQOPT", "*CONT", "*RESET"), changedQueue,
+			choiceParam("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choiceParam("DLTRCV", "*SAME", "*NO", "*YES"), textParam,
 		}, changeJournal},
 		{"DLTJRN", 1, []parameter{journal}, deleteJournal},
-		{"WRKJRNA", 1, []parameter{journal, outputParam, choice("DETAIL", "*CURATR", "*RCVDIR")}, showJournal},
+		{"WRKJRNA", 1, []parameter{journal, outputParam, choiceParam("DETAIL", "*CURATR", "*RCVDIR")}, showJournal},
 	}
 }
 
 // createJournal implements CRTJRN, which attaches an unused receiver created by
-// CRTJRNRCV. [os400.System.CreateJournal] creates the first receiver itself, so the empty
-// one is removed first.
+// CRTJRNRCV. [os400.System.CreateJournal] creates the first receiver itself, so the
+// unused receiver is removed beforehand, and created again if CreateJournal fails.
 func createJournal(_ context.Context, c *call) error {
 	first, err := c.sys.Receiver(c.args.object("JRNRCV", defaultLib))
 	if err != nil {
@@ -84,11 +90,13 @@ func (c *call) checkNewJournal(spec os400.JournalSpec, first os400.Receiver) err
 	}
 }
 
-// sizeOptions maps the values of RCVSIZOPT. *SYSDFT has the same sequence number limit as
+// sizeOptions maps the values of RCVSIZOPT (receiver size options) to those of
+// [os400.JournalSpec]. The system default *SYSDFT has the same sequence number limit as
 // *MAXOPT2.
 var sizeOptions = map[string]string{"*SYSDFT": "MAXOPT2", "*NONE": "", "*MAXOPT1": "MAXOPT1", "*MAXOPT2": "MAXOPT2", "*MAXOPT3": "MAXOPT3"}
 
-// deleteJournal implements DLTJRN. The receivers remain, in no receiver directory.
+// deleteJournal implements DLTJRN. The journal's receivers are not deleted; afterwards
+// they belong to no receiver directory.
 func deleteJournal(_ context.Context, c *call) error {
 	id := c.args.object("JRN", defaultLib)
 	if err := c.sys.DeleteJournal(id); err != nil {
@@ -106,7 +114,7 @@ func changeJournal(ctx context.Context, c *call) error {
 		return err
 	}
 	if c.args.has("JRNRCV", "*ASSOC") {
-		if err := c.associate(id); err != nil || change == (os400.Change{}) {
+		if err := c.associateReceivers(id); err != nil || change == (os400.Change{}) {
 			return err
 		}
 	}
@@ -176,8 +184,8 @@ func describeChanges(before, after os400.Journal) []string {
 	return all
 }
 
-// associate adds restored receivers to the journal's receiver chain.
-func (c *call) associate(journal os400.ID) error {
+// associateReceivers adds restored receivers to the journal's receiver chain.
+func (c *call) associateReceivers(journal os400.ID) error {
 	n, err := c.sys.Associate(journal)
 	if err != nil {
 		return err
@@ -186,7 +194,7 @@ func (c *call) associate(journal os400.ID) error {
 	return nil
 }
 
-// receiverCommands work on journal receivers.
+// receiverCommands returns the commands that create, delete and show journal receivers.
 func receiverCommands() []command {
 	name := parameter{keyword: "JRNRCV", kind: kindObject, required: true}
 	genericName := parameter{keyword: "JRNRCV", kind: kindGeneric, required: true}
@@ -212,9 +220,9 @@ func createReceiver(_ context.Context, c *call) error {
 	return c.setOwner("JRNRCV", id)
 }
 
-// deleteReceivers implements DLTJRNRCV. A generic name deletes in directory order and
-// stops at the first failure: receivers must be deleted in the order they were detached,
-// so the rest would fail too.
+// deleteReceivers implements DLTJRNRCV. With a generic name such as AMQA*, it deletes the
+// matching receivers in directory order and stops at the first failure: receivers must be
+// deleted in the order in which they were detached, so the rest would fail too.
 func deleteReceivers(ctx context.Context, c *call) error {
 	options := os400.DeleteOptions{
 		IgnoreInquiry: c.args.has("DLTOPT", "*IGNINQMSG"),
@@ -256,8 +264,8 @@ func (c *call) deleteReceiver(ctx context.Context, id os400.ID, options os400.De
 	return nil
 }
 
-// matchingReceivers returns the receivers that match a generic name: in directory order
-// for each journal, then those in no directory.
+// matchingReceivers returns the receivers that match a generic name: first those of each
+// journal in directory order, then those that belong to no receiver directory.
 func (c *call) matchingReceivers(pattern os400.ID) []os400.ID {
 	var found []os400.ID
 	seen := map[os400.ID]bool{}
@@ -277,15 +285,17 @@ func (c *call) matchingReceivers(pattern os400.ID) []os400.ID {
 	return found
 }
 
-// remoteCommands add and remove the remote journals of a queue manager.
+// remoteCommands returns the commands that add, remove and list the remote journals of a
+// queue manager. A remote journal is a replica of the journal on another system, which is
+// identified by the name of its relational database (RMTJRNRDB).
 func remoteCommands() []command {
 	database := parameter{keyword: "RMTJRNRDB", kind: kindName, required: true}
 	journal := parameter{keyword: "JRN", kind: kindName, specials: []string{"*DFT"}, defaultValue: "*DFT"}
 	return []command{
 		{"ADDMQMJRN", 2, []parameter{
 			required(managerParam), journal, database,
-			choice("RMTJRNSTS", "*ACTIVE", "*INACTIVE"),
-			choice("RMTJRNDLV", "*ASYNC", "*SYNC"),
+			choiceParam("RMTJRNSTS", "*ACTIVE", "*INACTIVE"),
+			choiceParam("RMTJRNDLV", "*ASYNC", "*SYNC"),
 			{keyword: "RMTJRNTIMO", kind: kindNumber, low: 1, high: 3600, specials: []string{"*DFT"}, defaultValue: "*DFT"},
 		}, addRemote},
 		{"RMVMQMJRN", 2, []parameter{required(managerParam), journal, database}, removeRemote},
@@ -293,9 +303,10 @@ func remoteCommands() []command {
 	}
 }
 
-// addRemote implements ADDMQMJRN. RMTJRNRDB is required because a queue manager library
-// holds only one local journal. The default name is the first unused AMQxJRN in the
-// library, as for another instance's journal.
+// addRemote implements ADDMQMJRN. The parameter RMTJRNRDB is required because only remote
+// journals can be added: a queue manager library holds only one local journal. The
+// default name is the first AMQxJRN (x is a letter) that is not used in the library,
+// which is also how MQ names the journal of another queue manager instance.
 func addRemote(_ context.Context, c *call) error {
 	manager, err := c.manager()
 	if err != nil {
@@ -358,7 +369,8 @@ func removeRemote(_ context.Context, c *call) error {
 	return nil
 }
 
-// listJournals implements WRKMQMJRN: the local journal, then its remote journals.
+// listJournals implements WRKMQMJRN. It lists the local journal first, then its remote
+// journals.
 func listJournals(_ context.Context, c *call) error {
 	manager, err := c.manager()
 	if err != nil {

@@ -14,7 +14,11 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// managerCommands create, start and end queue managers.
+// This file implements IBM MQ's own CL commands; "MQM" in their names stands for the
+// queue manager. See [command] for the layout of the definitions and package msgtable for
+// message IDs such as AMQ8146.
+
+// managerCommands returns the commands that create, start, end and show queue managers.
 func managerCommands() []command {
 	return []command{
 		{"CRTMQM", 1, append([]parameter{
@@ -23,31 +27,32 @@ func managerCommands() []command {
 			{keyword: "THRESHOLD", kind: kindNumber, low: minThreshold, high: maxThreshold, specials: []string{"*DFT", "*MIN", "*MAX"}, defaultValue: "*DFT"},
 			{keyword: "JRNBUFSIZ", kind: kindNumber, low: 32000, high: 15761440, specials: []string{"*DFT"}, defaultValue: "*DFT"},
 			{keyword: "ASP", kind: kindNumber, low: 1, high: 1, specials: []string{"*SYSTEM"}, defaultValue: "*SYSTEM"},
-			choice("DFTQMGR", "*NO", "*YES"),
+			choiceParam("DFTQMGR", "*NO", "*YES"),
 		}, ignoredParams("TEXT", "UDLMSGQ")...), createManager},
-		{"STRMQM", 1, append([]parameter{managerParam, choice("STANDBY", "*NO")}, ignoredParams("RDEFSYS", "STRSTSDTL", "FIXDIRS")...), startManager},
+		{"STRMQM", 1, append([]parameter{managerParam, choiceParam("STANDBY", "*NO")}, ignoredParams("RDEFSYS", "STRSTSDTL", "FIXDIRS")...), startManager},
 		{"ENDMQM", 2, []parameter{
 			{keyword: "MQMNAME", kind: kindText, high: 48, specials: []string{"*DFT", "*ALL"}, defaultValue: "*DFT"},
-			choice("OPTION", "*CNTRLD", "*IMMED", "*WAIT", "*PREEMPT"),
-			choice("INSTANCE", "*ALL"),
-			choice("ALWSWITCH", "*NO", "*YES"),
-			choice("RECONN", "*NO", "*YES"),
-			choice("ENDCCTJOB", "*NO", "*YES"),
-			choice("RCDMQMIMG", "*YES", "*NO"),
+			choiceParam("OPTION", "*CNTRLD", "*IMMED", "*WAIT", "*PREEMPT"),
+			choiceParam("INSTANCE", "*ALL"),
+			choiceParam("ALWSWITCH", "*NO", "*YES"),
+			choiceParam("RECONN", "*NO", "*YES"),
+			choiceParam("ENDCCTJOB", "*NO", "*YES"),
+			choiceParam("RCDMQMIMG", "*YES", "*NO"),
 			{keyword: "TIMEOUT", kind: kindNumber, high: 3600, defaultValue: "30"},
 		}, endManager},
 		{"DSPMQMSTS", 1, []parameter{managerParam, outputParam}, showManager},
 	}
 }
 
-// Limits of THRESHOLD in KB. *DFT is the minimum.
+// Limits, in KB, of the parameter THRESHOLD: the size at which a journal receiver is
+// replaced with a new one. THRESHOLD(*DFT) selects the minimum.
 const (
 	minThreshold = 100_000
 	maxThreshold = 1_000_000_000
 )
 
-// manager returns the queue manager named by MQMNAME. *DFT is the one created with
-// DFTQMGR(*YES).
+// manager returns the queue manager named by MQMNAME. The value *DFT selects the default
+// queue manager, which was created with DFTQMGR(*YES).
 func (c *call) manager() (*qmgr.Manager, error) {
 	name := c.args.text("MQMNAME")
 	if name == "*DFT" {
@@ -84,8 +89,8 @@ func createManager(ctx context.Context, c *call) error {
 	return nil
 }
 
-// endManager implements ENDMQM. ENDCCTJOB(*YES) records media images unless
-// RCDMQMIMG(*NO) is given.
+// endManager implements ENDMQM. With ENDCCTJOB(*YES) (end connected jobs), it records
+// media images first, unless RCDMQMIMG(*NO) is given.
 func endManager(ctx context.Context, c *call) error {
 	opts := qmgr.EndOptions{
 		Images:    c.args.has("ENDCCTJOB", "*YES") && c.args.has("RCDMQMIMG", "*YES"),
@@ -197,31 +202,37 @@ func unitsOfWork(n int) string {
 	return humanize.Count(n, "unit") + " of work"
 }
 
-// mediaTypes are the values of OBJTYPE.
+// mediaTypes are the MQ object types that the OBJTYPE parameter of RCDMQMIMG and
+// RCRMQMOBJ accepts.
 var mediaTypes = []string{
 	"*ALL", "*Q", "*ALSQ", "*LCLQ", "*MDLQ", "*RMTQ", "*AUTHINFO", "*CTLG", "*MQM", "*NMLIST", "*PRC", "*CHL", "*CLTCN",
 	"*LSR", "*SVC", "*SYNCFILE", "*TOPIC",
 }
 
-// mediaCommands record media images and recover objects from them.
+// mediaCommands returns the commands that record media images and recover objects from
+// them.
 func mediaCommands() []command {
 	name := parameter{keyword: "OBJ", kind: kindText, high: 48, required: true, specials: []string{"*ALL"}}
 	kinds := parameter{keyword: "OBJTYPE", kind: kindSpecial, required: true, specials: mediaTypes}
 	recreateKinds := kinds
 	recreateKinds.specials = append([]string{"*CLCHLTAB"}, mediaTypes...)
 	return []command{
-		// The default of DSPJRNDTA is undocumented; *NO is the conservative choice.
-		{"RCDMQMIMG", 3, []parameter{name, kinds, managerParam, choice("DSPJRNDTA", "*NO", "*YES")}, recordImages},
+		// IBM does not document the default of DSPJRNDTA (display journal data). *NO is
+		// the conservative choice, because it does not publish new recovery points.
+		{"RCDMQMIMG", 3, []parameter{name, kinds, managerParam, choiceParam("DSPJRNDTA", "*NO", "*YES")}, recordImages},
 		{"RCRMQMOBJ", 3, []parameter{name, recreateKinds, managerParam}, recreateObjects},
 	}
 }
 
+// selection returns the objects and options that the parameters of RCDMQMIMG or RCRMQMOBJ
+// select.
 func (c *call) selection() qmgr.Selection {
 	return qmgr.Selection{Name: c.args.text("OBJ"), Type: c.args.text("OBJTYPE"), Checkpoint: c.args.has("DSPJRNDTA", "*YES")}
 }
 
-// recordImages implements RCDMQMIMG. DSPJRNDTA(*YES) also writes the recovery points to
-// the job log, and is required for a full image to take a checkpoint.
+// recordImages implements RCDMQMIMG. With DSPJRNDTA(*YES), it also writes the recovery
+// points to the job log. Recording the images of all objects takes a checkpoint only with
+// that option.
 func recordImages(ctx context.Context, c *call) error {
 	manager, err := c.runningManager()
 	if err != nil {
@@ -244,7 +255,9 @@ func recordImages(ctx context.Context, c *call) error {
 	return nil
 }
 
-// reportDamaged sends AMQ8149 for each damaged object and returns the escape message.
+// reportDamaged reports the damaged objects whose images RCDMQMIMG could not record;
+// recorded is the number of images that it did record. It sends AMQ8149 for each damaged
+// object and returns the escape message.
 func (c *call) reportDamaged(recorded int, damaged []engine.Ref) error {
 	if recorded == 0 && len(damaged) == 1 {
 		return escape("AMQ8149", os400.ID{Name: damaged[0].Name}, damaged[0].Name)
@@ -269,21 +282,21 @@ func recreateObjects(ctx context.Context, c *call) error {
 	return nil
 }
 
-// transactionCommands list and resolve open units of work, which hold back the startup
-// recovery point.
+// transactionCommands returns the commands that list and resolve open units of work. An
+// open unit of work keeps the startup recovery point from advancing.
 func transactionCommands() []command {
 	return []command{
 		{"WRKMQMTRN", 1, append([]parameter{managerParam, outputParam}, ignoredParams("TYPE")...), listTransactions},
 		{"RSVMQMTRN", 3, []parameter{
 			{keyword: "TRANNUM", kind: kindText, high: 24, required: true},
 			managerParam,
-			required(choice("RESOLVE", "*COMMIT", "*BACKOUT")),
+			required(choiceParam("RESOLVE", "*COMMIT", "*BACKOUT")),
 		}, resolveTransaction},
 	}
 }
 
-// listTransactions implements WRKMQMTRN. A transaction without a time has no journal
-// entry yet and does not hold back the recovery point.
+// listTransactions implements WRKMQMTRN. A transaction whose "First entry" time is zero
+// has no journal entry yet, so it does not keep the recovery point from advancing.
 func listTransactions(_ context.Context, c *call) error {
 	manager, err := c.runningManager()
 	if err != nil {
@@ -299,6 +312,8 @@ func listTransactions(_ context.Context, c *call) error {
 	return nil
 }
 
+// resolveTransaction implements RSVMQMTRN, which commits or backs out an in-doubt unit of
+// work. TRANNUM has the form "0,N", as WRKMQMTRN lists it, or "N".
 func resolveTransaction(ctx context.Context, c *call) error {
 	manager, err := c.runningManager()
 	if err != nil {
@@ -319,7 +334,7 @@ func resolveTransaction(ctx context.Context, c *call) error {
 	return escape("SIM0001", os400.ID{Name: text}, text, manager.Name())
 }
 
-// queueCommands create, change, delete and list local queues.
+// queueCommands returns the commands that create, change, delete and list local queues.
 func queueCommands() []command {
 	name := parameter{keyword: "QNAME", kind: kindText, high: 48, required: true}
 	local := parameter{keyword: "QTYPE", kind: kindSpecial, specials: []string{"*LCL"}, defaultValue: "*LCL"}
@@ -331,7 +346,7 @@ func queueCommands() []command {
 	pattern := name
 	pattern.required, pattern.defaultValue, pattern.specials = false, "*ALL", []string{"*ALL"}
 	return []command{
-		{"CRTMQMQ", 3, append([]parameter{name, required(local), managerParam, choice("REPLACE", "*NO", "*YES")}, attributes...), createQueue},
+		{"CRTMQMQ", 3, append([]parameter{name, required(local), managerParam, choiceParam("REPLACE", "*NO", "*YES")}, attributes...), createQueue},
 		{"CHGMQMQ", 2, append([]parameter{name, managerParam, local}, attributes...), changeQueue},
 		{"DLTMQMQ", 2, []parameter{name, managerParam}, deleteQueue},
 		{"WRKMQMQ", 3, []parameter{pattern, {keyword: "QTYPE", kind: kindSpecial, specials: []string{"*ALL", "*LCL"}, defaultValue: "*ALL"}, managerParam, outputParam}, listQueues},
@@ -398,8 +413,8 @@ func deleteQueue(ctx context.Context, c *call) error {
 		return err
 	}
 	name := c.args.text("QNAME")
-	// false: do not purge its messages
-	if err := manager.DeleteQueue(ctx, name, false); err != nil {
+	const purgeMessages = false
+	if err := manager.DeleteQueue(ctx, name, purgeMessages); err != nil {
 		return mqEscape(err, manager.Name(), name)
 	}
 	c.complete("AMQ8007", name)
@@ -426,8 +441,8 @@ func listQueues(_ context.Context, c *call) error {
 	return nil
 }
 
-// matchName reports whether name matches pattern: *ALL, a prefix followed by an asterisk,
-// or an exact name.
+// matchName reports whether name matches pattern, which is "*", *ALL, a prefix followed
+// by an asterisk, or an exact name.
 func matchName(pattern, name string) bool {
 	return pattern == "*" || os400.MatchGeneric(pattern, name)
 }

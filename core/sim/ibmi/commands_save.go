@@ -8,10 +8,16 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// This file implements the CL commands that save objects (SAVOBJ) and restore them
+// (RSTOBJ). See [command] for the layout of the definitions and package msgtable for
+// message IDs such as CPF3771.
+
 // maxObjectNames is the number of names that SAVOBJ and RSTOBJ accept.
 const maxObjectNames = 300
 
-// saveCommands save receivers and journals to save files and restore them.
+// saveCommands returns the commands that save receivers and journals to save files and
+// restore them. A save file (SAVF) is a disk file that holds saved objects, like a tar
+// archive.
 func saveCommands() []command {
 	file := parameter{keyword: "FILE", kind: kindObject, required: true}
 	savf := parameter{keyword: "SAVF", kind: kindObject}
@@ -24,12 +30,12 @@ func saveCommands() []command {
 		{"DLTF", 1, []parameter{file}, deleteSaveFile},
 		{"SAVOBJ", 3, append([]parameter{
 			objects, {keyword: "LIB", kind: kindName, required: true}, dev, types, savf,
-			choice("STG", "*KEEP", "*FREE"), choice("CLEAR", "*NONE", "*ALL", "*AFTER", "*REPLACE"),
-			choice("UPDHST", "*YES", "*NO"), choice("OUTPUT", "*NONE"),
+			choiceParam("STG", "*KEEP", "*FREE"), choiceParam("CLEAR", "*NONE", "*ALL", "*AFTER", "*REPLACE"),
+			choiceParam("UPDHST", "*YES", "*NO"), choiceParam("OUTPUT", "*NONE"),
 		}, ignoredParams(ignored...)...), saveObjects},
 		{"RSTOBJ", 3, append([]parameter{
 			objects, {keyword: "SAVLIB", kind: kindName, required: true}, dev, types, savf,
-			{keyword: "RSTLIB", kind: kindName, specials: []string{"*SAVLIB"}, defaultValue: "*SAVLIB"}, choice("OUTPUT", "*NONE"),
+			{keyword: "RSTLIB", kind: kindName, specials: []string{"*SAVLIB"}, defaultValue: "*SAVLIB"}, choiceParam("OUTPUT", "*NONE"),
 		}, ignoredParams("VOL", "SEQNBR", "ENDOPT", "OPTION", "MBROPT", "ALWOBJDIF", "RSTASP", "RSTASPDEV")...), restoreObjects},
 	}
 }
@@ -67,11 +73,14 @@ func (c *call) saveFile() (os400.ID, error) {
 	return c.args.object("SAVF", defaultLib), nil
 }
 
+// selectedTypes returns the object types that the OBJTYPE parameter selects.
 func (c *call) selectedTypes() os400.ObjectTypes {
 	all := c.args.has("OBJTYPE", "*ALL")
 	return os400.ObjectTypes{Receivers: all || c.args.has("OBJTYPE", "*JRNRCV"), Journals: all || c.args.has("OBJTYPE", "*JRN")}
 }
 
+// saveObjects implements SAVOBJ. If the user may save only some of the objects, it saves
+// those and then fails with CPF3771.
 func saveObjects(_ context.Context, c *call) error {
 	file, err := c.saveFile()
 	if err != nil {
@@ -91,6 +100,8 @@ func saveObjects(_ context.Context, c *call) error {
 	return c.completeWithCount("CPC3722", n, err)
 }
 
+// restoreObjects implements RSTOBJ. Objects are restored to the library that they were
+// saved from (SAVLIB), unless RSTLIB names another.
 func restoreObjects(_ context.Context, c *call) error {
 	file, err := c.saveFile()
 	if err != nil {
@@ -105,8 +116,8 @@ func restoreObjects(_ context.Context, c *call) error {
 	return c.completeWithCount("CPC3703", n, err)
 }
 
-// completeWithCount sends completion message id with the object count, unless err is set:
-// the escape message has its own count.
+// completeWithCount sends completion message id with the number of objects n if err is
+// nil. Otherwise it only returns err, because the escape message contains its own count.
 func (c *call) completeWithCount(id string, n int, err error) error {
 	if err == nil {
 		c.complete(id, humanize.Count(n, "object"))

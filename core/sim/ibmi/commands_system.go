@@ -14,17 +14,22 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// systemCommands create libraries, show files and restart the system.
+// This file implements the operating system's CL commands for libraries, files, jobs and
+// message queues. See [command] for the layout of the definitions and package msgtable
+// for message IDs such as CPC2102.
+
+// systemCommands returns the commands that create libraries, show files and restart the
+// system.
 func systemCommands() []command {
 	return []command{
 		{"CRTLIB", 1, append([]parameter{
-			{keyword: "LIB", kind: kindName, required: true}, choice("AUT", "*LIBCRTAUT", "*USE", "*CHANGE", "*ALL", "*EXCLUDE"),
+			{keyword: "LIB", kind: kindName, required: true}, choiceParam("AUT", "*LIBCRTAUT", "*USE", "*CHANGE", "*ALL", "*EXCLUDE"),
 		}, ignoredParams("TYPE", "TEXT", "ASP", "CRTAUT")...), createLibrary},
 		{"DSPF", 1, []parameter{{keyword: "STMF", kind: kindText, high: 5000, required: true}}, showFile},
 		// Only RESTART(*YES) is supported, since a powered-off system takes no commands.
-		// It is required because CL's default is *NO.
+		// The parameter is required here because its default on a real system is *NO.
 		{"PWRDWNSYS", 1, append([]parameter{
-			choice("OPTION", "*CNTRLD", "*IMMED"), {keyword: "RESTART", kind: kindSpecial, specials: []string{"*YES"}, required: true},
+			choiceParam("OPTION", "*CNTRLD", "*IMMED"), {keyword: "RESTART", kind: kindSpecial, specials: []string{"*YES"}, required: true},
 		}, ignoredParams("DELAY", "CONFIRM", "IPLSRC", "ENDSBSOPT", "TIMOUTOPT")...), restartSystem},
 	}
 }
@@ -47,7 +52,8 @@ func createLibrary(_ context.Context, c *call) error {
 	return c.setOwner("LIB", os400.ID{Library: systemLib, Name: name})
 }
 
-// showFile prints a stream file, or a user space by its path.
+// showFile implements DSPF. It prints a stream file (an ordinary file) or a user space
+// (an object that holds raw bytes); both are named by a path.
 func showFile(_ context.Context, c *call) error {
 	path := c.args.text("STMF")
 	content, err := c.machine.readFile(path)
@@ -86,8 +92,9 @@ func parseUserSpacePath(path string) (os400.ID, bool) {
 	return os400.ID{Library: library, Name: name}, inLibrary && isSpace && library != "" && name != ""
 }
 
-// restartSystem implements PWRDWNSYS RESTART(*YES). Queue managers end, or crash with
-// OPTION(*IMMED), and are not restarted.
+// restartSystem implements PWRDWNSYS RESTART(*YES), which reboots the system (an IPL).
+// Running queue managers end normally with OPTION(*CNTRLD) and crash with OPTION(*IMMED).
+// They are not restarted.
 func restartSystem(ctx context.Context, c *call) error {
 	for _, manager := range c.machine.Managers() {
 		if !isRunning(manager) {
@@ -121,25 +128,27 @@ func (c *call) crash(ctx context.Context, manager *qmgr.Manager) error {
 	return nil
 }
 
-// jobCommands change and end jobs, and register exit programs.
+// jobCommands returns the commands that change and end jobs, and that register exit
+// programs. An exit program is a hook that the system calls before it deletes a receiver;
+// see [ExitPrograms].
 func jobCommands() []command {
 	point := parameter{keyword: "EXITPNT", kind: kindText, high: 20, required: true}
 	format := parameter{keyword: "FORMAT", kind: kindText, high: 8, required: true}
 	return []command{
 		{"CHGJOB", 1, []parameter{
-			choice("JOB", "*"), {keyword: "INQMSGRPY", kind: kindSpecial, specials: []string{"*SAME", "*RQD", "*DFT", "*SYSRPYL"}, defaultValue: "*SAME"},
+			choiceParam("JOB", "*"), {keyword: "INQMSGRPY", kind: kindSpecial, specials: []string{"*SAME", "*RQD", "*DFT", "*SYSRPYL"}, defaultValue: "*SAME"},
 		}, changeJob},
 		{"ENDJOB", 2, append([]parameter{
-			{keyword: "JOB", kind: kindText, high: 28, required: true}, choice("OPTION", "*CNTRLD", "*IMMED"),
+			{keyword: "JOB", kind: kindText, high: 28, required: true}, choiceParam("OPTION", "*CNTRLD", "*IMMED"),
 		}, ignoredParams("DELAY", "SPLFILE", "LOGLMT", "ADLINTJOBS")...), endJob},
 		{"ADDEXITPGM", 4, append([]parameter{
-			point, format, exitNumber("*LOW", "*HIGH"), {keyword: "PGM", kind: kindObject, required: true},
+			point, format, exitNumberParam("*LOW", "*HIGH"), {keyword: "PGM", kind: kindObject, required: true},
 		}, ignoredParams("TEXT", "PGMDTA", "THDSAFE", "MLTTHDACN", "REPLACE")...), addExit},
-		{"RMVEXITPGM", 3, []parameter{point, format, exitNumber()}, removeExit},
+		{"RMVEXITPGM", 3, []parameter{point, format, exitNumberParam()}, removeExit},
 	}
 }
 
-func exitNumber(specials ...string) parameter {
+func exitNumberParam(specials ...string) parameter {
 	return parameter{keyword: "PGMNBR", kind: kindNumber, low: 1, high: 1<<31 - 1, specials: specials, required: true}
 }
 
@@ -152,11 +161,12 @@ func changeJob(_ context.Context, c *call) error {
 	return nil
 }
 
-// endJob implements ENDJOB. Between commands, the only jobs are those that wait for a
-// reply or hold a lock. The job number and user may be omitted.
+// endJob implements ENDJOB. Between commands, the only jobs that exist are those that
+// wait for a reply or hold a lock. A job is named NUMBER/USER/NAME; the JOB parameter may
+// omit the number and the user.
 func endJob(_ context.Context, c *call) error {
 	name := c.args.text("JOB")
-	for _, job := range c.jobs() {
+	for _, job := range c.activeJobs() {
 		if job != name && !strings.HasSuffix(job, "/"+name) {
 			continue
 		}
@@ -169,19 +179,19 @@ func endJob(_ context.Context, c *call) error {
 	return escape("CPF1321", os400.ID{Name: name}, name)
 }
 
-// jobs returns the names of the jobs that wait for a reply or lock a receiver.
-func (c *call) jobs() []string {
+// activeJobs returns the names of the jobs that wait for a reply or lock a receiver.
+func (c *call) activeJobs() []string {
 	var names []string
 	for _, w := range c.sys.WaitingJobs() {
 		names = append(names, w.Job.Name)
 	}
-	for _, r := range c.machine.receivers() {
+	for _, r := range c.machine.allReceivers() {
 		names = append(names, r.LockedBy...)
 	}
 	return names
 }
 
-// The only supported exit point, and its format.
+// The only supported exit point, "delete journal receiver", and its parameter format.
 const (
 	exitPoint  = "QIBM_QJO_DLT_JRNRCV"
 	exitFormat = "DRCV0100"
@@ -196,8 +206,8 @@ func (c *call) checkExitPoint() error {
 	return os400.Escape("CPF9801", os400.ID{Library: systemLib, Name: name}, "EXITPNT")
 }
 
-// addExit implements ADDEXITPGM. It ignores PGMNBR: programs are numbered and called in
-// the order in which they were added.
+// addExit implements ADDEXITPGM. It ignores the program number PGMNBR: programs are
+// numbered and called in the order in which they were added.
 func addExit(_ context.Context, c *call) error {
 	if err := c.checkExitPoint(); err != nil {
 		return err
@@ -229,7 +239,9 @@ func removeExit(_ context.Context, c *call) error {
 // operatorQueue is the system operator's message queue.
 var operatorQueue = os400.ID{Library: systemLib, Name: "QSYSOPR"}
 
-// messageCommands show and answer messages.
+// messageCommands returns the commands that show, clear and answer messages, and that
+// edit the system reply list. An inquiry is a message whose job waits for a reply; the
+// reply list holds automatic replies to inquiries.
 func messageCommands() []command {
 	queue := parameter{keyword: "MSGQ", kind: kindObject, specials: []string{"*SYSOPR"}, defaultValue: "*SYSOPR"}
 	entry := parameter{keyword: "SEQNBR", kind: kindNumber, low: 1, high: 9999, required: true}
@@ -249,8 +261,8 @@ func messageCommands() []command {
 	}
 }
 
-// queue returns the message queue named by MSGQ.
-func (c *call) queue() os400.ID {
+// selectedMessageQueue returns the message queue named by MSGQ.
+func (c *call) selectedMessageQueue() os400.ID {
 	if c.args.has("MSGQ", "*SYSOPR") {
 		return operatorQueue
 	}
@@ -263,7 +275,7 @@ func (c *call) queue() os400.ID {
 
 // showMessages implements DSPMSG, oldest message first.
 func showMessages(_ context.Context, c *call) error {
-	queue := c.queue()
+	queue := c.selectedMessageQueue()
 	messages, err := c.sys.Messages(queue)
 	if err != nil {
 		return err
@@ -283,7 +295,7 @@ func showMessages(_ context.Context, c *call) error {
 }
 
 func clearMessages(_ context.Context, c *call) error {
-	queue := c.queue()
+	queue := c.selectedMessageQueue()
 	if err := c.sys.ClearQueue(queue); err != nil {
 		return err
 	}
@@ -304,12 +316,13 @@ func sendReply(ctx context.Context, c *call) error {
 	return nil
 }
 
+// inquiryKey returns the key of the inquiry message that SNDRPY answers.
 func (c *call) inquiryKey() (uint64, error) {
 	if !c.args.has("MSGKEY", "*NEWEST") {
 		msgKey, _ := parseMessageKey(c.args["MSGKEY"][0])
 		return msgKey, nil
 	}
-	queue := c.queue()
+	queue := c.selectedMessageQueue()
 	messages, err := c.sys.Messages(queue)
 	if err != nil {
 		return 0, err

@@ -10,7 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// ExitPrograms returns the programs that can be registered for exit point
+// This file holds the simulated exit programs: hooks that IBM i calls before it deletes a
+// journal receiver and that can veto the deletion. One of them imitates jrnmaint, a
+// published sample program that deletes the receivers that MQ no longer needs. It reads
+// AMQJRNINF, the user space (an object that holds raw bytes) in which MQ stores the time
+// of the oldest journal entry that it needs.
+
+// ExitPrograms returns the programs that can be registered for the exit point
 // QIBM_QJO_DLT_JRNRCV, keyed by LIBRARY/NAME:
 //
 //	QGPL/VETO           rejects every deletion
@@ -22,13 +28,14 @@ func ExitPrograms() map[string]os400.ExitProgram {
 	}
 }
 
-// journalMaintenance implements the published jrnmaint logic as an exit program. It keeps
-// the newest receiver attached before the time in AMQJRNINF and all later ones. Like the
-// original, it ignores receiver names, compares 13-character timestamps, and keeps one
-// more receiver on a tie.
+// journalMaintenance reports whether jrnmaint would delete receiver r. It keeps the
+// newest receiver that was attached before the time in AMQJRNINF, and all later
+// receivers. Like the original, it ignores receiver names and compares timestamps to the
+// second. If a receiver was attached in the very second that AMQJRNINF records, the
+// receiver before it is kept too.
 //
 // Receivers of non-MQ journals may always be deleted. If AMQJRNINF is missing or invalid,
-// none may.
+// no receiver of the queue manager's journal may be deleted.
 func journalMaintenance(s *os400.System, r os400.Receiver) (bool, error) {
 	if !strings.HasPrefix(r.Journal.Name, "AMQ") {
 		return true, nil
@@ -45,14 +52,15 @@ func journalMaintenance(s *os400.System, r os400.Receiver) (bool, error) {
 	return isDeletable(s.Receivers(r.Journal), r.ID, cutoff), nil
 }
 
-// isDeletable reports whether receiver id precedes the oldest one to keep. The cutoff has
-// the form CYYMMDDHHMMSS.
+// isDeletable reports whether receiver id precedes the oldest receiver to keep, which is
+// the newest receiver attached before cutoff. The receivers are sorted oldest first, and
+// cutoff has the form CYYMMDDHHMMSS.
 func isDeletable(receivers []os400.Receiver, id os400.ID, cutoff string) bool {
-	for oldest := len(receivers) - 1; oldest >= 0; oldest-- {
-		if formatAttachTime(receivers[oldest].Attach) >= cutoff {
+	for oldestKept := len(receivers) - 1; oldestKept >= 0; oldestKept-- {
+		if formatAttachTime(receivers[oldestKept].Attach) >= cutoff {
 			continue
 		}
-		for _, older := range receivers[:oldest] {
+		for _, older := range receivers[:oldestKept] {
 			if older.ID == id {
 				return true
 			}
@@ -62,9 +70,10 @@ func isDeletable(receivers []os400.Receiver, id os400.ID, cutoff string) bool {
 	return false
 }
 
-// parseCutoff converts the 37 characters of AMQJRNINF to the CYYMMDDHHMMSS timestamp that
-// jrnmaint compares. C is 0 if the year begins with 1, otherwise 1; milliseconds are
-// dropped.
+// parseCutoff returns the time in AMQJRNINF in the form CYYMMDDHHMMSS that jrnmaint
+// compares. The user space has 37 characters: the receiver name (10), its library (10)
+// and the time as YYYYMMDDHHMMSSmmm (17). The century digit C is 0 if the year begins
+// with 1, otherwise 1; milliseconds are dropped.
 func parseCutoff(space string) (string, error) {
 	const length, timeOffset = 37, 20
 	if len(space) < length {
@@ -93,7 +102,7 @@ func formatAttachTime(attach time.Time) string {
 	return century + attach.Format("060102150405")
 }
 
-// fromEBCDIC decodes CCSID 37, the CCSID of the queue manager's job.
+// fromEBCDIC decodes EBCDIC code page 37, the character set of the queue manager's job.
 func fromEBCDIC(content []byte) string {
 	text, err := charmap.CodePage037.NewDecoder().Bytes(content)
 	if err != nil {

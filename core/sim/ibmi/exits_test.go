@@ -11,8 +11,9 @@ import (
 )
 
 // parseCutoff converts the timestamp in the user space AMQJRNINF from YYYYMMDDHHMMSSmmm
-// to CYYMMDDHHMMSS, where C is 0 for 19xx and 1 for 20xx. The result for 2100 is wrong,
-// as it is in jrnmaint, the published exit program that is simulated here: it checks only
+// to CYYMMDDHHMMSS, where C is 0 for 19xx and 1 for 20xx. In the user space, the
+// timestamp follows a receiver name and a library name. The result for 2100 is wrong, as
+// it is in jrnmaint, the published program that is simulated here: jrnmaint checks only
 // the first digit of the year.
 func TestParseCutoff(t *testing.T) {
 	for stamp, want := range map[string]string{
@@ -33,9 +34,11 @@ func TestParseCutoff(t *testing.T) {
 	}
 }
 
-// The attach times, in CYYMMDDHHMMSS format (C is 1 for 20xx), are from a screenshot
-// published with the exit program jrnmaint. In it, receivers AMQA000008 to AMQA000010 are
-// kept. The cutoff is the time of the oldest required journal entry. If it equals a
+// isDeletable agrees with an example published with the program jrnmaint. The attach
+// times, in CYYMMDDHHMMSS format (C is 1 for 20xx), are from a screenshot in which
+// receivers AMQA000008 to AMQA000010 are kept.
+//
+// The cutoff is the time of the oldest required journal entry. If the cutoff equals a
 // receiver's attach time, the previous receiver is kept too; if it precedes every attach
 // time, all receivers are kept.
 func TestIsDeletablePublishedExample(t *testing.T) {
@@ -57,7 +60,7 @@ func TestIsDeletablePublishedExample(t *testing.T) {
 	} {
 		for i, r := range receivers {
 			if got := isDeletable(receivers, r.ID, cutoff); got != (i < firstKept) {
-				t.Errorf("cutoff %s: isDeletable(%s) = %v", cutoff, r.Name, got)
+				t.Errorf("cutoff %s: isDeletable(%s) = %v, want %v", cutoff, r.Name, got, i < firstKept)
 			}
 		}
 	}

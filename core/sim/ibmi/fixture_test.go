@@ -93,8 +93,8 @@ func (fx *fixture) startManager(name string) *qmgr.Manager {
 	return manager
 }
 
-// mustRun runs a CL command that must succeed, then advances the clock so that the next
-// event has a later timestamp.
+// mustRun runs a command of the IBM i control language (CL) that must succeed, then
+// advances the clock so that the next event has a later timestamp.
 func (fx *fixture) mustRun(text string) Result {
 	fx.t.Helper()
 	result, err := fx.machine.Run(fx.ctx, fx.job, text)
@@ -116,7 +116,7 @@ func (fx *fixture) fillReceivers(manager *qmgr.Manager, queue string, receivers 
 	}
 }
 
-// receivers returns the receiver directory of the queue manager's journal.
+// receivers returns the receivers of the queue manager's journal, oldest first.
 func (fx *fixture) receivers(manager *qmgr.Manager) []os400.Receiver {
 	return fx.machine.System().Receivers(manager.Journal())
 }

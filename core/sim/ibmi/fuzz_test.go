@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// FuzzCL checks that no input panics, that a successful command produces a message or
-// output, and that escape messages are complete. The disk is read-only, so commands that
-// write fail.
+// FuzzCL runs arbitrary text as an IBM i control language (CL) command. It checks that no
+// input panics, that a successful command produces a message or output, and that an
+// escape message (the error of a failed command) has an ID and a text. The disk is
+// read-only, so commands that write fail.
 func FuzzCL(f *testing.F) {
 	for _, seed := range []string{
 		"DLTJRNRCV JRNRCV(QMTEST/AMQA*) DLTOPT(*IGNINQMSG)", "WRKJRNA JRN(QMTEST/AMQAJRN) DETAIL(*RCVDIR)", "CHGJRN QMTEST/AMQAJRN *GEN",
@@ -43,7 +44,8 @@ func FuzzCL(f *testing.F) {
 	})
 }
 
-// FuzzQuery checks that no query panics and that only displays are accepted.
+// FuzzQuery checks that no query panics, and that a query is refused unless package
+// classify lists it as a read-only display.
 func FuzzQuery(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"MQSC", "DISPLAY QLOCAL(*) WHERE(CURDEPTH GT 0)"}, {"MQSC", "DIS QMSTATUS LOG"}, {"MQSC", "DISPLAY CONN(''')"},

@@ -23,8 +23,8 @@ type Machine struct {
 	NameInUse func(name string) bool
 }
 
-// Open opens the queue managers listed in the system's mqs.ini. It writes nothing;
-// suspended queue managers stay suspended until [Machine.Resume].
+// Open opens the queue managers listed in the system's mqs.ini file. It writes nothing;
+// suspended queue managers (see [Machine.Suspend]) stay suspended until [Machine.Resume].
 func Open(sys *os400.System) (*Machine, error) {
 	m := &Machine{sys: sys}
 	names, err := qmgr.List(sys)
@@ -94,14 +94,15 @@ func (m *Machine) Resume(ctx context.Context) error {
 	return m.forEach("resuming", (*qmgr.Manager).Suspended, func(manager *qmgr.Manager) error { return manager.Resume(ctx) })
 }
 
-// Suspend suspends the running queue managers between two runs of the simulator. Until
-// Resume, the Machine serves only queries.
+// Suspend saves the state of the running queue managers to disk, so that a later
+// simulator process can resume them as if they had never stopped. Until Resume, the
+// Machine serves only queries.
 func (m *Machine) Suspend(ctx context.Context) error {
 	return m.forEach("suspending", isInMemory, func(manager *qmgr.Manager) error { return manager.Suspend(ctx) })
 }
 
 // Tick runs the periodic work that is due on the system and its running queue managers.
-// Conditions such as a full ASP are reported on message queues, not as errors.
+// Conditions such as a full disk (ASP) are reported on message queues, not as errors.
 func (m *Machine) Tick(ctx context.Context) error {
 	if err := m.sys.Tick(ctx); err != nil {
 		return fmt.Errorf("running periodic work on system %s: %w", m.sys.Settings().Name, err)
@@ -115,7 +116,8 @@ func (m *Machine) Tick(ctx context.Context) error {
 	})
 }
 
-// forEach calls fn for every queue manager that matches, and joins the errors.
+// forEach calls fn for every queue manager for which match is true, and joins the errors.
+// The text op describes the operation in error messages.
 func (m *Machine) forEach(op string, match func(*qmgr.Manager) bool, fn func(*qmgr.Manager) error) error {
 	var errs error
 	for _, manager := range m.Managers() {
@@ -129,8 +131,8 @@ func (m *Machine) forEach(op string, match func(*qmgr.Manager) bool, fn func(*qm
 	return errs
 }
 
-// isRunning reports whether a queue manager is shown as running, which includes suspended
-// ones.
+// isRunning reports whether the status of a queue manager is RUNNING. A suspended queue
+// manager has that status too.
 func isRunning(manager *qmgr.Manager) bool { return manager.Status().State == string(qmgr.Running) }
 
 // isInMemory reports whether a queue manager is running and not suspended.

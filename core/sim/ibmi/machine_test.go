@@ -26,7 +26,7 @@ func TestSuspendAndResume(t *testing.T) {
 	fx.reopen()
 	fx.must(fx.machine.Tick(fx.ctx))
 	if _, err := fx.machine.Run(fx.ctx, fx.job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL)"); !isEscape(err, "AMQ8146") {
-		t.Errorf("a command to a suspended queue manager: %v", err)
+		t.Errorf("command to a suspended queue manager: got %v, want AMQ8146 (not available)", err)
 	}
 	fx.must(fx.machine.Resume(fx.ctx))
 	fx.must(fx.machine.Resume(fx.ctx))
@@ -42,26 +42,27 @@ func TestSuspendAndResume(t *testing.T) {
 	m, err = fx.machine.Manager("TEST")
 	fx.must(err)
 	if got := m.Status().State; got != string(qmgr.Crashed) {
-		t.Errorf("state after reopening without Suspend = %s", got)
+		t.Errorf("state after reopening without Suspend = %s, want %s", got, qmgr.Crashed)
 	}
 }
 
+// isEscape reports whether err is the escape message (IBM i error) with the given ID.
 func isEscape(err error, id string) bool {
 	var escaped *os400.Error
 	return errors.As(err, &escaped) && escaped.ID == id
 }
 
-func TestManagerNames(t *testing.T) {
+func TestManagerNameErrors(t *testing.T) {
 	fx := newFixture(t)
 	fx.startManager("TEST")
 	if _, err := fx.machine.Manager("OTHER"); !isEscape(err, "AMQ8118") {
-		t.Errorf("unknown queue manager: %v", err)
+		t.Errorf("unknown queue manager: got %v, want AMQ8118", err)
 	}
 	if _, err := fx.machine.Create(fx.ctx, qmgr.Spec{Name: "TEST"}); !isEscape(err, "AMQ8110") {
-		t.Errorf("duplicate queue manager: %v", err)
+		t.Errorf("duplicate queue manager: got %v, want AMQ8110", err)
 	}
 	if _, err := fx.machine.Create(fx.ctx, qmgr.Spec{Name: "a b"}); !isEscape(err, "AMQ7048") {
-		t.Errorf("invalid name: %v", err)
+		t.Errorf("invalid name: got %v, want AMQ7048", err)
 	}
 	if all := fx.machine.Managers(); len(all) != 1 {
 		t.Errorf("%d queue managers, want 1", len(all))
@@ -78,7 +79,7 @@ func TestTickWithFullASP(t *testing.T) {
 	isFull := false
 	for range 100 {
 		if _, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)}); err != nil {
-			isFull = isEscape(err, "CPA7090")
+			isFull = isEscape(err, "CPA7090") // "Entry not journaled"
 			break
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// attribute is an attribute shown by a DISPLAY command. An empty value is printed as
-// NAME( ).
+// attribute is an attribute that an MQSC DISPLAY command shows for an object of type T.
+// An empty value is printed as NAME( ).
 type attribute[T any] struct {
 	name  string
 	value func(T) string
@@ -30,18 +30,19 @@ type display struct {
 	takesName   bool                // the command takes an object name
 	types       []string            // values of TYPE
 	groups      map[string][]string // keywords that stand for several attributes
-	headline    string              // printed before each object
-	notFound    string              // printed when no object matches
-	// show returns the values of all attributes for each matching object.
-	show func(manager *qmgr.Manager, name string) [][]string
+	headline    string              // message printed before each object
+	notFound    string              // message printed when no object matches; &1 stands for the name
+	// values returns the values of all attributes for each matching object.
+	values func(manager *qmgr.Manager, name string) [][]string
 }
 
-// newDisplay completes d with the given attributes of the objects that list returns.
+// newDisplay returns d with its attributes and values fields set. The function list
+// returns the objects that match a name, and attributes says how to show each object.
 func newDisplay[T any](d display, list func(*qmgr.Manager, string) []T, attributes ...attribute[T]) display {
 	for _, a := range attributes {
 		d.attributes = append(d.attributes, a.name)
 	}
-	d.show = func(manager *qmgr.Manager, name string) [][]string {
+	d.values = func(manager *qmgr.Manager, name string) [][]string {
 		var objects [][]string
 		for _, object := range list(manager, name) {
 			values := make([]string, len(attributes))
@@ -85,6 +86,7 @@ func (v userView) queryMQSC(q mq.Query) ([]byte, error) {
 	return []byte(echo + shown), nil
 }
 
+// runDisplay returns the output of a DISPLAY command, or errSyntax.
 func runDisplay(command mqsc.Command, manager *qmgr.Manager) (string, error) {
 	d, known := findDisplay(command.Object())
 	if !known || d.takesName == (command.Name() == "") {
@@ -99,7 +101,7 @@ func runDisplay(command mqsc.Command, manager *qmgr.Manager) (string, error) {
 		return "", err
 	}
 	var b strings.Builder
-	for _, values := range d.show(manager, command.Name()) {
+	for _, values := range d.values(manager, command.Name()) {
 		if !filter(values) {
 			continue
 		}
@@ -112,7 +114,8 @@ func runDisplay(command mqsc.Command, manager *qmgr.Manager) (string, error) {
 	return b.String(), nil
 }
 
-// selectAttributes reports which attributes the command requests. The default is ALL.
+// selectAttributes reports, for each element of d.attributes, whether the command
+// requests it. A command that names no attribute requests all of them.
 func (d display) selectAttributes(command mqsc.Command) ([]bool, error) {
 	selected := make([]bool, len(d.attributes))
 	explicit := false
@@ -153,11 +156,11 @@ const columnWidth = 40
 // gets its own line.
 func (d display) layout(values []string, selected []bool) string {
 	var b strings.Builder
-	left := ""
+	pending := ""
 	flush := func() {
-		if left != "" {
-			b.WriteString("   " + left + "\n")
-			left = ""
+		if pending != "" {
+			b.WriteString("   " + pending + "\n")
+			pending = ""
 		}
 	}
 	for i, name := range d.attributes {
@@ -165,14 +168,14 @@ func (d display) layout(values []string, selected []bool) string {
 			continue
 		}
 		text := name + "(" + ifElse(values[i] == "", " ", values[i]) + ")"
-		gap := columnWidth - utf8.RuneCountInString(left)
-		if left != "" && gap > 0 {
-			left += strings.Repeat(" ", gap) + text
+		gap := columnWidth - utf8.RuneCountInString(pending)
+		if pending != "" && gap > 0 {
+			pending += strings.Repeat(" ", gap) + text
 			flush()
 			continue
 		}
 		flush()
-		left = text
+		pending = text
 	}
 	flush()
 	return b.String()
@@ -192,9 +195,10 @@ func (d display) filter(command mqsc.Command) (func(values []string) bool, error
 	return func(values []string) bool { return filter.Match(values[column]) }, nil
 }
 
-// displays holds the supported DISPLAY commands by object type and synonym.
+// displays returns the supported DISPLAY commands, keyed by object type and by its
+// abbreviations.
 var displays = sync.OnceValue(func() map[string]display {
-	status, manager, queueStatus, localQueue, connection := displayStatus(), displayManager(), displayQueueStatus(), displayLocal(), displayConnection()
+	status, manager, queueStatus, localQueue, connection := displayStatus(), displayManager(), displayQueueStatus(), displayLocalQueue(), displayConnection()
 	return map[string]display{
 		"QMSTATUS": status,
 		"QMGR":     manager,
@@ -223,8 +227,9 @@ func formatMQSCTime(t time.Time, layout string) string {
 	return t.Format(layout)
 }
 
-// displayStatus defines DISPLAY QMSTATUS. It shows the receivers of the last published
-// recovery points, or asterisks for a receiver that is not on the system.
+// displayStatus defines DISPLAY QMSTATUS. RECLOG and MEDIALOG are the receivers of the
+// recovery points that the queue manager last published (see package qmgr), or asterisks
+// for a receiver that is not on the system.
 func displayStatus() display {
 	type row struct {
 		qmgr.Status
@@ -293,11 +298,11 @@ func displayQueueStatus() display {
 	)
 }
 
-// displayLocal defines DISPLAY QLOCAL and DISPLAY QUEUE; all queues are local. Unset
+// displayLocalQueue defines DISPLAY QLOCAL and DISPLAY QUEUE; all queues are local. Unset
 // attributes show their defaults.
-func displayLocal() display {
+func displayLocalQueue() display {
 	type row = qmgr.Queue
-	stored := func(name, defaultValue string) attribute[row] {
+	withDefault := func(name, defaultValue string) attribute[row] {
 		return attribute[row]{name, func(q row) string {
 			if value, set := q.Attributes[name]; set {
 				return value
@@ -314,13 +319,14 @@ func displayLocal() display {
 		attribute[row]{"QUEUE", func(q row) string { return q.Name }},
 		attribute[row]{"TYPE", func(row) string { return "QLOCAL" }},
 		attribute[row]{"CURDEPTH", func(q row) string { return strconv.Itoa(q.Depth) }},
-		stored("DEFPSIST", "NO"), stored("DESCR", ""), stored("GET", "ENABLED"), stored("MAXDEPTH", "5000"),
-		stored("MAXMSGL", "4194304"), stored("PUT", "ENABLED"), stored("USAGE", "NORMAL"),
+		withDefault("DEFPSIST", "NO"), withDefault("DESCR", ""), withDefault("GET", "ENABLED"), withDefault("MAXDEPTH", "5000"),
+		withDefault("MAXMSGL", "4194304"), withDefault("PUT", "ENABLED"), withDefault("USAGE", "NORMAL"),
 	)
 }
 
-// displayConnection defines DISPLAY CONN, with one connection per open unit of work.
-// UOWLOG is blank until the unit has a journal entry.
+// displayConnection defines DISPLAY CONN, with one connection per open unit of work
+// (UOW). UOWLOG, the receiver of the unit's first journal entry, is blank until the unit
+// has such an entry.
 func displayConnection() display {
 	type row = qmgr.Transaction
 	return newDisplay(

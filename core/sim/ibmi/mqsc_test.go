@@ -18,10 +18,10 @@ func TestDisplays(t *testing.T) {
 	fx.must(m.DefineQueue(fx.ctx, "A", map[string]string{"DESCR": "orders (of the day)"}))
 	fx.must(m.DefineQueue(fx.ctx, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil))
 	for _, test := range []struct {
-		query   string
-		objects int               // number of objects shown
-		first   map[string]string // attributes of the first object
-		missing string            // an attribute that must not be shown
+		query       string
+		wantObjects int               // number of objects shown
+		wantFirst   map[string]string // attributes of the first object
+		wantAbsent  string            // an attribute that must not be shown
 	}{
 		{"DISPLAY QMSTATUS", 1, map[string]string{"QMNAME": "TEST", "STATUS": "RUNNING", "CURRLOG": "AMQA000000", "LOGPATH": "", "STARTDA": "2026-05-28", "STARTTI": "02.00.00"}, ""},
 		{"DISPLAY QMSTATUS ALL", 1, map[string]string{"RECLOG": "AMQA000000", "MEDIALOG": "AMQA000000"}, ""},
@@ -42,23 +42,23 @@ func TestDisplays(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", test.query, err)
 		}
-		if len(resp.Objects) != test.objects || resp.SyntaxError() {
+		if len(resp.Objects) != test.wantObjects || resp.SyntaxError() {
 			t.Errorf("%s: wrong number of objects, or a syntax error: %+v", test.query, resp)
 			continue
 		}
-		if test.objects == 0 {
+		if test.wantObjects == 0 {
 			if len(resp.Messages) != 1 {
-				t.Errorf("%s: messages %+v", test.query, resp.Messages)
+				t.Errorf("%s: got messages %+v, want one \"not found\" message", test.query, resp.Messages)
 			}
 			continue
 		}
-		for name, want := range test.first {
+		for name, want := range test.wantFirst {
 			if got, shown := resp.Objects[0].Get(name); got != want || !shown {
 				t.Errorf("%s: got %s(%s), want %s", test.query, name, got, want)
 			}
 		}
-		if _, shown := resp.Objects[0].Get(test.missing); shown {
-			t.Errorf("%s shows %s", test.query, test.missing)
+		if _, shown := resp.Objects[0].Get(test.wantAbsent); shown {
+			t.Errorf("%s shows %s", test.query, test.wantAbsent)
 		}
 	}
 }
@@ -102,7 +102,9 @@ func TestLayoutRoundTrip(t *testing.T) {
 	})
 }
 
-func TestTwoColumns(t *testing.T) {
+// display.layout prints two attributes per line, except that an attribute too wide for
+// the first column gets a line of its own.
+func TestLayoutTwoColumns(t *testing.T) {
 	d := display{attributes: []string{"QMNAME", "STATUS", "CURRLOG", "LOGPATH", "DESCR", "MEDIALOG"}}
 	wide := strings.Repeat("x", 40)
 	got := d.layout([]string{"PAYROLL", "RUNNING", "AMQA100045", "", wide, "AMQA000043"}, []bool{true, true, true, true, true, true})

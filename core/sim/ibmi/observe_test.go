@@ -32,8 +32,9 @@ func targetFor(m *qmgr.Manager) mq.Target {
 	return mq.Target{Name: m.Name(), Platform: mq.IBMi, Library: m.Library()}
 }
 
-// The observed recovery points and receivers match the machine's, and a healthy system
-// has no findings.
+// The recovery points and receivers that ReadJournal observes match those of the
+// simulated machine, and a healthy system has no findings. This holds while the queue
+// manager runs, while it is suspended, and after it is resumed in another process.
 func TestReadJournal(t *testing.T) {
 	fx := newFixture(t)
 	fx.clock.step = 1500 * time.Millisecond
@@ -59,8 +60,8 @@ func TestReadJournal(t *testing.T) {
 	fx.checkObserved(suspended)
 }
 
-// checkObserved reads the journal of m through queries and compares it with the actual
-// state.
+// checkObserved reads the journal of m through queries and compares the result with the
+// simulator's actual state.
 func (fx *fixture) checkObserved(m *qmgr.Manager) {
 	fx.t.Helper()
 	state, err := ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
@@ -88,9 +89,10 @@ func (fx *fixture) checkObserved(m *qmgr.Manager) {
 	}
 }
 
-// ReadJournal reports three problems, introduced one after the other: an inactive remote
-// journal, an existing receiver with the next generated name, and a crashed queue
-// manager.
+// ReadJournal reports three problems, which the test introduces one after the other: an
+// inactive remote journal, which pins every receiver (blocks its deletion); a name clash,
+// where a receiver already has the name that the system would generate next; and a
+// crashed queue manager.
 func TestReadJournalProblems(t *testing.T) {
 	fx := newFixture(t)
 	fx.clock.step = 1500 * time.Millisecond
@@ -102,11 +104,12 @@ func TestReadJournalProblems(t *testing.T) {
 	fx.must(err)
 	for _, segment := range state.Inventory.Segments {
 		if !strings.Contains(segment.Pin, "PAY2 is inactive") {
-			t.Errorf("%s is pinned by %q", segment.ID, segment.Pin)
+			t.Errorf("%s is pinned by %q, want a pin for the inactive remote journal", segment.ID, segment.Pin)
 		}
 	}
 	sys := fx.machine.System()
 	fx.must(sys.CreateReceiver(sys.NextName(fx.receivers(m)[1].ID), 64))
+	// Fill the attached receiver, so that the system tries to create the next one.
 	for range 40 {
 		_, err := m.Put(fx.ctx, "DEEP", engine.Message{Persistent: true, Body: make([]byte, 6000)})
 		fx.must(err)
@@ -114,13 +117,13 @@ func TestReadJournalProblems(t *testing.T) {
 	state, err = ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
 	fx.must(err)
 	if len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != finding.NameClash {
-		t.Errorf("findings after a name clash: %+v", state.Inventory.Findings)
+		t.Errorf("findings after a name clash = %+v, want only NameClash", state.Inventory.Findings)
 	}
 	fx.must(m.Crash(fx.ctx))
 	state, err = ibmi.ReadJournal(fx.ctx, agentQuerier{fx.machine}, targetFor(m))
 	fx.must(err)
 	if !slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.QueueManagerNotRunning }) {
-		t.Errorf("findings after a crash: %+v", state.Inventory.Findings)
+		t.Errorf("findings after a crash = %+v, want QueueManagerNotRunning", state.Inventory.Findings)
 	}
 }
 
@@ -158,7 +161,7 @@ func TestReadPins(t *testing.T) {
 	}
 	fx.must(unit.Commit(fx.ctx))
 	if pins := observe.ReadPins(fx.ctx, fx.machine, targetFor(m)); slices.ContainsFunc(pins, func(p observe.Pin) bool { return p.Kind == recovery.Restart }) {
-		t.Errorf("pins after the commit: %+v", pins)
+		t.Errorf("pins after the commit = %+v, want no restart pin", pins)
 	}
 }
 

@@ -10,11 +10,14 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// This file defines and validates the parameters of CL commands. Message IDs such as
+// CPD0084 are defined in package msgtable.
+
 // paramKind is the type of a parameter's values.
 type paramKind uint8
 
 const (
-	kindSpecial    paramKind = iota // special values only
+	kindSpecial    paramKind = iota // only the values in parameter.specials, such as *YES
 	kindName                        // an unqualified name
 	kindObject                      // a name, optionally qualified with a library
 	kindGeneric                     // like kindObject, or a generic name such as AMQA00*
@@ -24,12 +27,13 @@ const (
 	kindAny                         // any value; the parameter is ignored
 )
 
-// parameter defines a command parameter.
+// parameter defines a parameter of a CL command, written KEYWORD(value).
 type parameter struct {
 	keyword  string
 	kind     paramKind
 	required bool
-	// specials are the values starting with an asterisk that are also accepted.
+	// specials are the accepted special values: predefined words that start with an
+	// asterisk, such as *ALL. They are accepted in addition to the values of the kind.
 	specials []string
 	// defaultValue, if not empty, applies when the parameter is omitted.
 	defaultValue string
@@ -37,8 +41,8 @@ type parameter struct {
 	maxValues int
 	// low and high are the limits of a number; high also limits the length of text.
 	low, high int64
-	// silent suppresses the diagnostic for an invalid value, so that the caller sees only
-	// CPF0006, as on a real system.
+	// silent suppresses the diagnostic message for an invalid value, so that the caller
+	// sees only the general error CPF0006, as on a real system.
 	silent bool
 }
 
@@ -112,9 +116,12 @@ func isObjectName(v cl.Value, check func(string) error) bool {
 	return q.Library == "" || isJobLibrary(q.Library) || cl.CheckName(q.Library) == nil
 }
 
+// isJobLibrary reports whether library stands for the job's library list (*LIBL) or its
+// current library (*CURLIB).
 func isJobLibrary(library string) bool { return library == "*LIBL" || library == "*CURLIB" }
 
-// checkGeneric validates a name with an optional trailing asterisk.
+// checkGeneric validates a generic name: a name with an optional trailing asterisk as a
+// wildcard.
 func checkGeneric(name string) error { return cl.CheckName(strings.TrimSuffix(name, "*")) }
 
 // parseMessageKey parses a message key: a number, or four bytes in hexadecimal as shown
@@ -144,8 +151,8 @@ type paramError struct {
 	silent bool
 }
 
-// parseArgs validates the parsed parameters against the command's definition and returns
-// them with all errors found.
+// parseArgs validates the parsed parameters against the command's definition. It returns
+// their values and all errors that it found.
 func (c *command) parseArgs(parsed cl.Command) (arguments, []paramError) {
 	args, errs := arguments{}, []paramError(nil)
 	for i, param := range parsed.Params {
@@ -167,8 +174,8 @@ func (c *command) parseArgs(parsed cl.Command) (arguments, []paramError) {
 	return args, append(errs, c.applyDefaults(args)...)
 }
 
-// findParameter looks up a parameter by keyword, or by position if it was given without
-// one.
+// findParameter looks up a parameter by keyword, or by position if it was given without a
+// keyword.
 func (c *command) findParameter(position int, param cl.Param) (*parameter, *paramError) {
 	if param.Keyword == "" {
 		if position >= c.positional {
@@ -259,8 +266,8 @@ func (a arguments) number(keyword string) int64 {
 	return n
 }
 
-// object returns the object that a parameter names. An unqualified name, *LIBL and
-// *CURLIB resolve to library.
+// object returns the object that a parameter names. If the name has no library, or the
+// library is *LIBL or *CURLIB, the object is taken to be in the given library.
 func (a arguments) object(keyword, library string) os400.ID {
 	if !a.isSet(keyword) {
 		return os400.ID{}

@@ -10,7 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Date layouts of a job with DATFMT(*MDY).
+// This file formats the printed output of CL commands in IBM i's layouts, and implements
+// the two commands that print a journal and a receiver.
+
+// Date layouts of a job that uses the month/day/year format, DATFMT(*MDY).
 const (
 	dateLayout     = "01/02/06"
 	dateTimeLayout = "01/02/06  15:04:05"
@@ -32,13 +35,13 @@ func formatDateTime(t time.Time) string {
 	return t.Format(dateTimeLayout)
 }
 
-// field is a line of printed output: a name, a dotted leader and a value.
+// field is a line of printed output, such as "Journal . . . . : AMQAJRN".
 type field struct {
 	name  string
 	value any
 }
 
-// fieldWidth is the width of the name and its leader.
+// fieldWidth is the width of a field's name and the dots that follow it.
 const fieldWidth = 28
 
 func (f field) String() string {
@@ -96,8 +99,9 @@ func (c *call) printTable(title, noun string, rows [][]string) {
 	c.result.Output += b.String()
 }
 
-// showJournal implements WRKJRNA: the attributes followed by the receiver directory, or
-// only the directory with DETAIL(*RCVDIR).
+// showJournal implements WRKJRNA. It prints the journal's attributes followed by its
+// receiver directory (the list of its receivers). With DETAIL(*RCVDIR), it prints only
+// the directory.
 func showJournal(_ context.Context, c *call) error {
 	journal, err := c.sys.Journal(c.args.object("JRN", defaultLib))
 	if err != nil {
@@ -122,7 +126,8 @@ func showJournal(_ context.Context, c *call) error {
 	return nil
 }
 
-// formatDirectory formats the receiver directory, with dates only and sizes in KB.
+// formatDirectory formats the receiver directory. It shows dates without the time of day,
+// and sizes in KB.
 func formatDirectory(receivers []os400.Receiver) string {
 	var b strings.Builder
 	total := int64(0)
@@ -140,8 +145,9 @@ func formatDirectory(receivers []os400.Receiver) string {
 	return b.String()
 }
 
-// directoryNumber returns a receiver's five-digit number: the chain and its position in
-// the chain.
+// directoryNumber returns a receiver's five-digit number in the directory: two digits for
+// the chain (an unbroken sequence of receivers) and three for the receiver's position in
+// that chain.
 func directoryNumber(r os400.Receiver) string {
 	return fmt.Sprintf("%02d%03d", r.Number.Chain, r.Number.Place)
 }
@@ -183,7 +189,7 @@ func messageQueue(j os400.Journal) os400.ID {
 	return j.MessageQueue
 }
 
-// sizeOption returns the journal's RCVSIZOPT value.
+// sizeOption returns the journal's receiver size option (RCVSIZOPT).
 func sizeOption(j os400.Journal) string {
 	if j.SizeOption == "" {
 		return "*NONE"

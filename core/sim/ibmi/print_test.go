@@ -7,6 +7,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
+// formatDirectory prints a journal's receivers in the layout of the command WRKJRNA, with
+// sizes rounded up to whole KB.
 func TestDirectoryLayout(t *testing.T) {
 	date := func(month, dayOfMonth int) time.Time {
 		return time.Date(2024, time.Month(month), dayOfMonth, 3, 4, 5, 0, time.UTC)

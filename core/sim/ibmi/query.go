@@ -19,7 +19,7 @@ var _ mq.Querier = (*Machine)(nil)
 // defaultUser is the user profile for queries that do not name one.
 const defaultUser = "QMQM"
 
-// Query calls [Machine.QueryAs] as QMQM, which has all authorities.
+// Query calls [Machine.QueryAs] as the user QMQM, who has all authorities.
 func (m *Machine) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return m.QueryAs(ctx, defaultUser, q)
 }
@@ -76,8 +76,9 @@ func (v userView) query(ctx context.Context, q mq.Query) ([]byte, error) {
 	}
 }
 
-// readUserSpace returns the content of a user space. It fails with CPF9802 or CPF9820 if
-// the user is not authorized to the space or its library.
+// readUserSpace returns the content of a user space, an IBM i object that holds raw
+// bytes. It fails with CPF9802 or CPF9820 if the user is not authorized to the user space
+// or its library.
 func (v userView) readUserSpace(id os400.ID) ([]byte, error) {
 	if err := v.authorize(v.user, requireAuthority("USRSPC", id, os400.AutUse)); err != nil {
 		return nil, err
@@ -111,8 +112,9 @@ func queryError(q mq.Query, err error) error {
 	}
 }
 
-// queryCL runs a display command in its own job. Messages sent before an escape message
-// are appended to the error text, as the PASE system utility does.
+// queryCL runs a CL display command in its own job. If the command fails, the messages
+// that it sent before the final escape message are appended to the error text. The IBM i
+// utility "system", which runs CL commands from a shell, reports those messages too.
 func (v userView) queryCL(ctx context.Context, text string) ([]byte, error) {
 	result, err := v.RunUnsynced(ctx, &os400.Job{Name: "000000/" + v.user + "/MQHKASK", User: v.user}, text)
 	var escaped *os400.Error
@@ -124,8 +126,8 @@ func (v userView) queryCL(ctx context.Context, text string) ([]byte, error) {
 	return []byte(result.String()), err
 }
 
-// queryDiskSpace reports the size and free space of the system ASP in bytes, or *NOMAX if
-// it is unlimited.
+// queryDiskSpace reports the size and free space of the system's auxiliary storage pool
+// (ASP) in bytes, or *NOMAX if it is unlimited. The text names the ASP.
 func (m *Machine) queryDiskSpace(text string) ([]byte, error) {
 	switch name := strings.ToUpper(strings.TrimSpace(text)); name {
 	case "*SYSTEM", "*SYSBAS", "1":
@@ -139,8 +141,9 @@ func (m *Machine) queryDiskSpace(text string) ([]byte, error) {
 	return fmt.Appendf(nil, "size %d\nfree %d\n", storage.Total, storage.Free), nil
 }
 
-// userView is the system as one user sees it. QSYS2 services silently omit objects the
-// user is not authorized to, but still count them in a journal's number of receivers.
+// userView is the system as one user sees it. The SQL services silently omit objects that
+// the user is not authorized to, but a journal's number of receivers still includes the
+// omitted receivers.
 type userView struct {
 	*Machine
 	user string
@@ -149,13 +152,13 @@ type userView struct {
 func (v userView) isAuthorized(reqs ...requirement) bool { return v.authorize(v.user, reqs...) == nil }
 
 func (v userView) visibleJournals() []os400.Journal {
-	return slices.DeleteFunc(v.sys.Journals(""), func(j os400.Journal) bool { return !v.isAuthorized(viewJournalAuthority(j.ID)) })
+	return slices.DeleteFunc(v.sys.Journals(""), func(j os400.Journal) bool { return !v.isAuthorized(viewJournalRequirement(j.ID)) })
 }
 
 func (v userView) visibleReceivers() []os400.Receiver {
-	all := v.receivers()
+	all := v.allReceivers()
 	if v.sys.HasSpecial(v.user, "*ALLOBJ") {
 		return all
 	}
-	return slices.DeleteFunc(all, func(r os400.Receiver) bool { return !v.isAuthorized(v.viewReceiverAuthority(r.ID)...) })
+	return slices.DeleteFunc(all, func(r os400.Receiver) bool { return !v.isAuthorized(v.viewReceiverRequirements(r.ID)...) })
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
+// Queries that could modify the system are refused, queries that the machine cannot serve
+// get no response, and queries for missing objects fail with IBM's message ID.
 func TestQueryErrors(t *testing.T) {
 	fx := newFixture(t)
 	fx.startManager("TEST")
@@ -65,18 +67,19 @@ func TestQueryCanceledOrEnded(t *testing.T) {
 	cancel()
 	q := mq.Query{Language: mq.MQSC, QueueManager: "TEST", Text: "DISPLAY QMSTATUS"}
 	if _, err := fx.machine.Query(ctx, q); !errors.Is(err, context.Canceled) {
-		t.Errorf("canceled context: %v", err)
+		t.Errorf("query with a canceled context: got %v, want context.Canceled", err)
 	}
 	fx.mustRun("ENDMQM TEST OPTION(*IMMED)")
 	_, err := fx.machine.Query(fx.ctx, q)
 	var failed *mq.QueryError
 	if !errors.As(err, &failed) || !strings.HasPrefix(string(failed.Body), "AMQ8146E: ") {
-		t.Errorf("ended queue manager: %v", err)
+		t.Errorf("query to an ended queue manager: got %v, want AMQ8146E (not available)", err)
 	}
 }
 
-// A query of an IBM i SQL service is the view's name, optionally with its schema,
-// followed by COLUMN='value' conditions.
+// Each query of an IBM i SQL service (a system view) returns the expected number of rows.
+// A query is the view's name, optionally with its schema, followed by COLUMN='value'
+// conditions.
 func TestServiceRows(t *testing.T) {
 	fx := newFixture(t)
 	manager, other := fx.startManager("TEST"), fx.startManager("OTHER")
@@ -119,7 +122,7 @@ func TestReceiverColumns(t *testing.T) {
 	for i, r := range fx.receivers(m) {
 		row := rows[i]
 		if got := row.Text("SIZE"); got != nullIfZero(uint64(kilobytes(r.Size))) {
-			t.Errorf("%s: SIZE %s of %d bytes", r.Name, got, r.Size)
+			t.Errorf("%s: SIZE = %s, want %d bytes expressed in KB", r.Name, got, r.Size)
 		}
 		for column, value := range map[string]string{
 			"ATTACH_TIMESTAMP": sqlTimestamp(r.Attach), "DETACH_TIMESTAMP": sqlTimestamp(r.Detach), "SAVE_TIMESTAMP": "",
@@ -133,7 +136,8 @@ func TestReceiverColumns(t *testing.T) {
 	}
 }
 
-// SPACE reports bytes; ASP_INFO reports millions of bytes.
+// A query in the language mq.Space reports disk space in bytes; the SQL service ASP_INFO
+// reports it in millions of bytes.
 func TestQueryDiskSpace(t *testing.T) {
 	fx := newFixture(t)
 	fx.startManager("TEST")
@@ -145,10 +149,11 @@ func TestQueryDiskSpace(t *testing.T) {
 	table, err := mq.ReadTable([]byte(fx.mustQuery(mq.SQL, "TEST", "QSYS2.ASP_INFO ASP_NUMBER='1'")))
 	fx.must(err)
 	if row := table.Rows()[0]; row.Text("TOTAL_CAPACITY") != "64" || row.Text("TOTAL_CAPACITY_AVAILABLE") != strconv.FormatInt(storage.Free/1_000_000, 10) {
-		t.Errorf("ASP_INFO: %v of %+v", row, storage)
+		t.Errorf("ASP_INFO row = %v, want the capacities of %+v in millions of bytes", row, storage)
 	}
 }
 
+// Queries succeed while messages are being put and receivers are being changed.
 func TestConcurrentQueries(t *testing.T) {
 	fx := newFixture(t)
 	m := fx.startManager("TEST")
@@ -183,7 +188,7 @@ func TestQueryIsReadOnly(t *testing.T) {
 		fx.mustQuery(mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN) OUTPUT(*PRINT) DETAIL(*RCVDIR)")
 		after := fx.mustQuery(mq.MQSC, "TEST", "DISPLAY QSTATUS(*)") + fx.mustQuery(mq.SQL, "TEST", "MESSAGE_QUEUE_INFO")
 		if before != after {
-			t.Errorf("before\n%s\nafter\n%s", before, after)
+			t.Errorf("a display command changed the queue status or the messages; before:\n%s\nafter:\n%s", before, after)
 		}
 	}
 }

@@ -22,15 +22,16 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the expected output in the scripts")
 
-// TestScripts runs testdata/*.txt. Each action is followed by its expected output,
-// indented:
+// TestScripts runs the scripts testdata/*.txt and checks that together they use every CL
+// command. A script has the following kinds of line. Commands and queries are followed by
+// their expected output, indented:
 //
-//	> CL command        messages and output; "! " marks an escape message, "?? " a waiting job
-//	? LANGUAGE text     a query to the current queue manager; "! " marks an error
-//	$ verb arguments    an action that has no CL command; see script.step
+//	> CL command        "! " in the output marks an escape message, "?? " a job that waits for a reply
+//	? LANGUAGE text     a query to the current queue manager; "! " in the output marks an error
+//	$ verb arguments    an action that has no CL command; see script.runAction
 //	# comment
 //
-// Sizes depend on the log format and are replaced by #.
+// Sizes in the output depend on the log format and are replaced by #.
 func TestScripts(t *testing.T) {
 	names, err := filepath.Glob(filepath.Join("testdata", "*.txt"))
 	if err != nil || len(names) == 0 {
@@ -43,10 +44,10 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			fx := &script{fixture: newFixture(t), usedCommands: usedCommands}
-			got := fx.run(string(want))
+			runner := &script{fixture: newFixture(t), usedCommands: usedCommands}
+			got := runner.run(string(want))
 			if *update {
-				fx.must(os.WriteFile(name, []byte(got), 0o600))
+				runner.must(os.WriteFile(name, []byte(got), 0o600))
 			} else if diff := cmp.Diff(string(want), got); diff != "" {
 				t.Error(diff)
 			}
@@ -63,9 +64,9 @@ func TestScripts(t *testing.T) {
 type script struct {
 	*fixture
 	usedCommands map[string]bool
-	// the current queue manager, set by "$ manager" and "$ use"
+	// manager is the current queue manager, set by "$ manager" and "$ use".
 	manager *qmgr.Manager
-	units   []*qmgr.Unit
+	units   []*qmgr.Unit // units of work started by "$ begin", oldest first
 }
 
 var (
@@ -84,7 +85,7 @@ func (s *script) run(text string) string {
 		case strings.HasPrefix(line, "? "):
 			out.WriteString(line + "\n" + s.runQuery(line[2:]))
 		case strings.HasPrefix(line, "$ "):
-			s.step(strings.Fields(line[2:]))
+			s.runAction(strings.Fields(line[2:]))
 			out.WriteString(line + "\n")
 		case line == "" || line[0] == '#':
 			out.WriteString(line + "\n")
@@ -113,20 +114,20 @@ func (s *script) runCommand(text string) string {
 			s.t.Errorf("%s: message %s has the text %q", text, msg.ID, msg.Text)
 		}
 	}
-	return indent(out)
+	return normalizeOutput(out)
 }
 
 func (s *script) runQuery(text string) string {
 	language, rest, _ := strings.Cut(text, " ")
 	resp, err := s.machine.QueryAs(s.ctx, s.job.User, mq.Query{Language: mq.Language(language), QueueManager: s.manager.Name(), Text: rest})
 	if err != nil {
-		return indent("! " + err.Error())
+		return normalizeOutput("! " + err.Error())
 	}
-	return indent(string(resp.Body))
+	return normalizeOutput(string(resp.Body))
 }
 
-// indent masks sizes, trims each line and indents it by two spaces.
-func indent(text string) string {
+// normalizeOutput replaces sizes with #, trims each line and indents it by two spaces.
+func normalizeOutput(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(sizePattern.ReplaceAllString(strings.TrimRight(text, " \n"), "$1 #")) {
 		out.WriteString(strings.TrimRight("  "+strings.TrimSpace(line), " ") + "\n")
@@ -134,9 +135,9 @@ func indent(text string) string {
 	return out.String()
 }
 
-// step performs a "$" action. The first field is the verb; the comment on each case lists
-// its arguments and effect.
-func (s *script) step(fields []string) {
+// runAction performs a "$" line. The first field is the verb; the comment on each case
+// lists its arguments and effect.
+func (s *script) runAction(fields []string) {
 	s.t.Helper()
 	sys := s.machine.System()
 	var err error
@@ -160,13 +161,13 @@ func (s *script) step(fields []string) {
 		err = s.units[len(s.units)-1].Prepare(s.ctx, []byte("XID"))
 	case "volatile": // QUEUE: put a non-persistent message
 		_, err = s.manager.Put(s.ctx, args[0], engine.Message{Body: []byte("order")})
-	case "crash":
+	case "crash": // crash the current queue manager
 		err = s.manager.Crash(s.ctx)
-	case "damage": // OBJECT: damage a queue, *MQM or *CTLG
+	case "damage": // OBJECT: damage a queue, the queue manager object (*MQM) or the catalogue (*CTLG)
 		err = s.manager.Damage(s.ctx, args[0])
 	case "lock": // RECEIVER: lock it in another job
 		err = sys.Lock(os400.ID{Library: s.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
-	case "unlock":
+	case "unlock": // RECEIVER: release the lock taken by "lock"
 		err = sys.Unlock(os400.ID{Library: s.manager.Library(), Name: args[0]}, "000002/QSECOFR/CDC")
 	case "lose": // RECEIVER: remove it, bypassing the checks of DLTJRNRCV
 		err = sys.Remove(os400.ID{Library: s.manager.Library(), Name: args[0]})
@@ -180,7 +181,7 @@ func (s *script) step(fields []string) {
 	case "user": // NAME: run the following commands as this user
 		s.job = &os400.Job{Name: "000003/" + args[0] + "/NIGHTLY", User: args[0]}
 	default:
-		s.t.Fatalf("no step %q", fields)
+		s.t.Fatalf("unknown action %q", fields)
 	}
 	s.must(err)
 }

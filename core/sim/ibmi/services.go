@@ -16,13 +16,18 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// column is one column of a service. An empty value is null.
+// This file simulates IBM i's SQL services: read-only views in the schema QSYS2 that
+// describe the system. Each function named ...Info defines one view, with IBM's column
+// names.
+
+// column is one column of a service whose rows describe objects of type T. An empty value
+// stands for SQL NULL.
 type column[T any] struct {
 	name  string
 	value func(T) string
 }
 
-// service is a QSYS2 SQL service.
+// service is a simulated SQL service.
 type service struct {
 	columns []string
 	// rows returns the rows that match all conditions. The conditions must name existing
@@ -63,7 +68,7 @@ func newService[T any](list func(userView) ([]T, error), columns ...column[T]) s
 	return s
 }
 
-// services holds the supported QSYS2 services.
+// services returns the supported services by name.
 var services = sync.OnceValue(func() map[string]service {
 	return map[string]service{
 		"JOURNAL_INFO":          journalInfo(),
@@ -78,8 +83,9 @@ var services = sync.OnceValue(func() map[string]service {
 	}
 })
 
-// queryService returns the matching rows as CSV with a header. It fails with SQL0204 for
-// an unknown service and SQL0206 for an unknown column.
+// queryService runs a query that consists of a service name and optional COLUMN='value'
+// conditions. It returns the matching rows as CSV with a header. It fails with SQL0204
+// for an unknown service and SQL0206 for an unknown column.
 func (v userView) queryService(text string) ([]byte, error) {
 	name, where, err := classify.ParseService(text)
 	if err != nil {
@@ -110,7 +116,8 @@ func (v userView) queryService(text string) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// sqlTimestamp formats t as Db2 does. The zero time is null.
+// sqlTimestamp formats t as Db2 does. For the zero time it returns "", which stands for
+// NULL.
 func sqlTimestamp(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -118,7 +125,7 @@ func sqlTimestamp(t time.Time) string {
 	return t.Format("2006-01-02-15.04.05.000000")
 }
 
-// nullIfZero formats n, or returns null for 0.
+// nullIfZero formats n. For 0 it returns "", which stands for NULL.
 func nullIfZero(n uint64) string {
 	if n == 0 {
 		return ""
@@ -126,7 +133,7 @@ func nullIfZero(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// journalRow is a journal with its receiver directory.
+// journalRow is a journal with the list of its receivers.
 type journalRow struct {
 	os400.Journal
 	receivers []os400.Receiver
@@ -166,9 +173,9 @@ func journalInfo() service {
 	)
 }
 
-// receivers returns all receivers: in directory order for each journal, then those in no
-// directory.
-func (m *Machine) receivers() []os400.Receiver {
+// allReceivers returns the receivers of each journal in the order of its receiver
+// directory, followed by the receivers that belong to no journal.
+func (m *Machine) allReceivers() []os400.Receiver {
 	var all []os400.Receiver
 	seen := map[os400.ID]bool{}
 	add := func(receivers []os400.Receiver) {
@@ -320,8 +327,8 @@ func jobInfo() service {
 	)
 }
 
-// aspInfo defines ASP_INFO for the system ASP. Capacities are in millions of bytes
-// (unverified), and null if unlimited.
+// aspInfo defines ASP_INFO for the system's auxiliary storage pool (ASP). Capacities are
+// in millions of bytes (this unit is unverified), and null if unlimited.
 func aspInfo() service {
 	type row = os400.Storage
 	millions := func(s row, n int64) string {
@@ -357,7 +364,7 @@ func spaceInfo() service {
 				}
 				content, err := v.sys.Space(manager.Space())
 				if errors.As(err, new(*os400.Error)) {
-					continue // created at the first start
+					continue // the user space does not exist until the queue manager first starts
 				}
 				if err != nil {
 					return nil, fmt.Errorf("reading user space %s: %w", manager.Space(), err)
@@ -389,14 +396,14 @@ func (p privilege) authorityName() string {
 func (p privilege) yesOrNo(a os400.Authority) string { return ifElse(p.Authority.Has(a), "YES", "NO") }
 
 // privilegeInfo defines OBJECT_PRIVILEGES for commands and libraries (IBM Documentation,
-// OBJECT_PRIVILEGES view). A user without *OBJMGT sees only their own and the public
-// authority; this is an assumption.
+// OBJECT_PRIVILEGES view). A user without the object management authority *OBJMGT sees
+// only their own and the public authority; this is an assumption.
 func privilegeInfo() service {
 	type row = privilege
 	return newService(
 		func(v userView) (rows []row, _ error) {
 			for _, o := range v.commandsAndLibraries() {
-				own := v.access(v.user, o)
+				own := v.effectiveAuthority(v.user, o)
 				for _, g := range v.privileges(o) {
 					if own.Has(os400.ObjMgt) || g.User == publicUser || v.sys.InGroup(v.user, g.User) {
 						rows = append(rows, row{o, g})
@@ -427,8 +434,8 @@ func (m *Machine) commandsAndLibraries() []os400.Object {
 	return all
 }
 
-// privileges returns the explicit grants on o, plus the default authorities that they do
-// not override.
+// privileges returns the explicit grants on o, plus the default authorities that those
+// grants do not override.
 func (m *Machine) privileges(o os400.Object) []os400.Grant {
 	all := m.sys.Grants(o)
 	defaults := m.defaultAuthorities(o)

@@ -28,7 +28,8 @@ func (n *nopManager) CommitLater(context.Context) error     { return nil }
 func (n *nopManager) Backout(context.Context) error         { return nil }
 func (n *nopManager) Prepare(context.Context, []byte) error { return nil }
 
-// BenchmarkTenBusyNights puts and gets about a million persistent messages.
+// BenchmarkTenBusyNights runs the "busy" profile for ten days, which puts and gets about
+// a million persistent messages.
 func BenchmarkTenBusyNights(b *testing.B) {
 	profile := mustProfile(b, "busy")
 	b.ReportAllocs()

@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// platform is a minimal engine platform: a clock and numbered log segments of one size.
+// platform is a minimal [engine.Platform], the environment that the simulated queue
+// manager engine needs: a clock and numbered log segments of one size.
 type platform struct {
 	disk     *crashtest.Disk
 	now      time.Time
@@ -128,7 +129,7 @@ func Example() {
 	first, err := state.Run(ctx, manager{e, p}, monday.Add(15*time.Hour), p.setClock)
 	check(err)
 	openUnits := len(e.Units())
-	saved, err := json.Marshal(state) // for the next command
+	saved, err := json.Marshal(state) // the simulator saves the state between commands
 	check(err)
 
 	p.disk.Crash()

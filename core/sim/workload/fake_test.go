@@ -25,14 +25,14 @@ type fakeManager struct {
 	// onPut, if set, is called for each message put.
 	onPut  func(queue string, m engine.Message)
 	forces int
-	// unforced is set while a commit has not been forced.
+	// unforced is set while a commit has not been made durable by Force.
 	unforced bool
 }
 
 type fakeUnit struct {
 	manager *fakeManager
 	number  uint64
-	// messages put and got in this unit, by queue
+	// put and got count the messages that this unit has put and got, by queue.
 	put, got map[string]int
 	prepared bool
 	began    time.Time
@@ -42,6 +42,8 @@ func newFakeManager(tb testing.TB, zone *time.Location) *fakeManager {
 	return &fakeManager{t: tb, zone: zone, depth: map[string]int{}, open: map[uint64]*fakeUnit{}}
 }
 
+// setClock is the callback for State.Run. It fails the test if the clock goes back, or if
+// a commit from an earlier minute has not been forced.
 func (m *fakeManager) setClock(now time.Time) error {
 	if now.Before(m.clock) {
 		m.t.Errorf("the clock went back from %s to %s", m.clock, now)
@@ -129,7 +131,7 @@ func (m *fakeManager) Unit(number uint64) (Unit, error) {
 func (m *fakeManager) Force(context.Context) error {
 	m.forces++
 	m.unforced = false
-	if m.inject != nil { // not hashed, because each run ends with an extra force
+	if m.inject != nil { // Force is not hashed: each run ends with an extra force, so split runs would hash differently
 		return m.inject("force", "")
 	}
 	return nil

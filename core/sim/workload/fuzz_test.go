@@ -62,7 +62,7 @@ func FuzzState(f *testing.F) {
 			return
 		}
 		if p := s.Profile(); p.Messages.Persistent+p.Messages.NonPersistent > 1e6 || p.Bursts.PerDay+p.Long.PerDay > 1e4 || !s.saved.Initialized {
-			return // too slow
+			return // running this state would be too slow for a fuzz test
 		}
 		m := newFakeManager(t, time.UTC)
 		if _, err := s.Run(t.Context(), m, s.Until().Add(10*time.Second), m.setClock); err != nil {

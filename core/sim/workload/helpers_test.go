@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// berlin returns a zone with daylight saving. In 2026, March 29 has 23 hours and October
-// 25 has 25.
+// berlin returns a time zone with daylight saving time. In 2026, March 29 has 23 hours
+// and October 25 has 25.
 func berlin(tb testing.TB) *time.Location {
 	tb.Helper()
 	zone, err := time.LoadLocation("Europe/Berlin")
@@ -38,7 +38,8 @@ func mustRun(tb testing.TB, s *State, m *fakeManager, until time.Time) Report {
 // monday is the default start time of test workloads.
 var monday = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 
-// eventfulProfile returns a small profile in which every kind of event is frequent.
+// eventfulProfile returns a small profile in which every kind of work is frequent:
+// backouts, long and in-doubt units of work, bursts, and puts outside a unit of work.
 func eventfulProfile(tb testing.TB) Profile {
 	tb.Helper()
 	profile := mustProfile(tb, "office")

@@ -7,14 +7,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// QueueManager is the application interface of a simulated queue manager. It returns the
-// errors of package engine, possibly wrapped: [engine.ErrNoMessage] means that a queue is
-// empty, [engine.ErrStopped] ends the run, and any other error fails only one operation.
+// QueueManager is the interface through which the workload uses a simulated queue
+// manager. Its methods return the errors of package engine, possibly wrapped:
+// [engine.ErrNoMessage] means that a queue is empty, [engine.ErrStopped] ends the
+// workload run, and any other error fails only one operation.
 type QueueManager interface {
-	// Now returns the current time. Rates follow the wall clock in its location.
+	// Now returns the current time. Its location determines the local hour, and thus the
+	// message rate.
 	Now() time.Time
-	// Define creates a local queue unless it exists. Its MAXDEPTH must allow for
-	// [Queue.MinDepth].
+	// Define creates a local queue unless it exists. The queue must be able to hold at
+	// least [Queue.MinDepth] messages.
 	Define(ctx context.Context, queue string) error
 	// Depth returns the number of committed messages on a queue.
 	Depth(queue string) (int, error)
@@ -25,10 +27,11 @@ type QueueManager interface {
 	// Begin starts a unit of work for an application.
 	Begin(application string) (Unit, error)
 	// Unit returns an open unit of work, which an earlier simulator process may have
-	// begun. If it has ended, for example in a restart, the error wraps
+	// begun. If the unit has ended, for example in a restart, the error wraps
 	// [engine.ErrEnded].
 	Unit(number uint64) (Unit, error)
-	// Force makes the commits of [Unit.CommitAsync] durable.
+	// Force writes the log to disk, which makes the commits of [Unit.CommitLater]
+	// durable.
 	Force(ctx context.Context) error
 }
 
@@ -47,14 +50,15 @@ type Unit interface {
 	CommitLater(ctx context.Context) error
 	// Backout undoes the changes.
 	Backout(ctx context.Context) error
-	// Prepare puts the unit of work in doubt under the transaction manager's XID.
+	// Prepare performs the first phase of a two-phase commit, which leaves the unit of
+	// work in doubt. xid is the transaction manager's identifier for the unit.
 	Prepare(ctx context.Context, xid []byte) error
 }
 
 // Application names, short enough to be IBM i job names.
 const (
-	appPut  = "APPPUT"
-	appGet  = "APPGET"
-	appLoad = "APPLOAD"
-	appLong = "APPLONG"
+	appPut  = "APPPUT"  // puts messages
+	appGet  = "APPGET"  // gets messages
+	appLoad = "APPLOAD" // fills queues to their minimum depth
+	appLong = "APPLONG" // runs long units of work
 )

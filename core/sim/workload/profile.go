@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// Profile describes the applications of a site. See [Parse] for the file format and
+// Profile describes the simulated applications of a queue manager: how many messages they
+// put and get, when, and on which queues. See [Parse] for the file format and
 // [Profile.Validate] for the allowed ranges. Some JSON keys are shorter than the field
 // names, such as "alone" for NoSyncpoint; error messages use the keys.
 type Profile struct {
@@ -24,18 +25,19 @@ type Profile struct {
 	Description string `json:"description"`
 	// Messages is the volume on a working day.
 	Messages Messages `json:"messages"`
-	// Hours holds 24 relative weights, one for each hour of local time from 0:00. An hour
-	// that daylight saving repeats or skips has its messages repeated or skipped too.
+	// Hours holds 24 relative weights that distribute the messages over the hours of
+	// local time, starting at 0:00. If a daylight saving change repeats or skips an hour,
+	// that hour's messages are repeated or skipped too.
 	Hours []float64 `json:"hours"`
-	// Weekend scales all rates on Saturday and Sunday, by 0 to 10.
+	// Weekend is a factor from 0 to 10 that scales all rates on Saturday and Sunday.
 	Weekend float64 `json:"weekend"`
 	// Sizes is the distribution of body sizes in bytes.
 	Sizes Distribution `json:"sizes"`
 	// UnitSize is the distribution of persistent messages per unit of work.
 	UnitSize Distribution `json:"unit"`
 	// NoSyncpoint is the fraction of persistent puts done outside a unit of work. Each
-	// forces the log, as does its get. Nonpersistent messages are always put outside a
-	// unit of work.
+	// such put forces the log to disk, and so does the get of its message. Nonpersistent
+	// messages are always put outside a unit of work.
 	NoSyncpoint float64 `json:"alone"`
 	// Backouts is the fraction of units of work that are backed out.
 	Backouts float64 `json:"backouts"`
@@ -68,16 +70,17 @@ type Queue struct {
 	MinDepth int `json:"keep,omitempty"`
 }
 
-// LongUnits configures long-running units of work, which hold back the restart point.
-// They follow the same hourly weights as other work, and put a normal batch of messages
-// when they begin and another when they end.
+// LongUnits configures long-running units of work, which keep the restart recovery point
+// from advancing. They follow the same hourly weights as other work, and put a normal
+// batch of messages when they begin and another when they end.
 type LongUnits struct {
-	// PerDay is how many begin on a working day, on average.
+	// PerDay is the average number of long units that begin on a working day.
 	PerDay float64 `json:"per_day"`
-	// MeanDuration is the mean time that one stays open. Durations vary uniformly by up
-	// to 50%.
+	// MeanDuration is the mean time that a long unit stays open. Durations vary uniformly
+	// by up to 50%.
 	MeanDuration Duration `json:"lasts"`
-	// InDoubt is the fraction that is then prepared and waits for its coordinator.
+	// InDoubt is the fraction of long units that are prepared at the end of that time and
+	// then wait in doubt for their transaction manager.
 	InDoubt float64 `json:"in_doubt"`
 	// MeanInDoubt is the mean time spent in doubt. It varies like MeanDuration.
 	MeanInDoubt Duration `json:"prepared"`
@@ -86,9 +89,9 @@ type LongUnits struct {
 // Bursts configures periods of heavy traffic. They follow the same hourly weights as
 // other work and never overlap.
 type Bursts struct {
-	// PerDay is how many begin on a working day, on average.
+	// PerDay is the average number of bursts that begin on a working day.
 	PerDay float64 `json:"per_day"`
-	// Factor multiplies the message rate during a burst, by 1 to 1000.
+	// Factor, from 1 to 1000, multiplies the message rate during a burst.
 	Factor float64 `json:"times"`
 	// MeanDuration is the mean length of a burst. Lengths vary uniformly by up to 50%.
 	MeanDuration Duration `json:"lasts"`
@@ -219,8 +222,8 @@ func (d Distribution) mean() float64 {
 const (
 	maxPerDay          = 100_000_000
 	maxWeight          = 1e9
-	maxBody            = 4 << 20 // MAXMSGL of a new queue and queue manager
-	maxUnit            = 3000    // a get may cover three such units, and MAXUMSGS is 10000
+	maxBody            = 4 << 20 // the default maximum message length (MAXMSGL)
+	maxUnit            = 3000    // one unit of work may get three times as many messages, and MQ's default limit (MAXUMSGS) is 10000
 	maxMinDepth        = 1_000_000
 	maxDuration        = Duration(366 * 24 * time.Hour)
 	maxQueues          = 1000
@@ -262,7 +265,8 @@ func (v *validator) add(field, format string, values ...any) {
 	*v = append(*v, fmt.Errorf(field+": "+format, values...))
 }
 
-// number checks that n is in range, which NaN never is.
+// number checks that n is between low and high and reports whether it is. NaN is always
+// out of range.
 func (v *validator) number(field string, n, low, high float64) bool {
 	if n >= low && n <= high {
 		return true
@@ -290,7 +294,7 @@ func (v *validator) distribution(field string, dist Distribution, low, high int)
 	}
 }
 
-// weights checks that at least one weight is positive.
+// weights checks that at least one weight is positive, given the sum of the weights.
 func (v *validator) weights(field string, sum float64) {
 	if sum == 0 {
 		v.add(field, "at least one weight must be positive")
@@ -305,7 +309,7 @@ func (v *validator) hours(weights []float64) {
 	sum := 0.0
 	for i, w := range weights {
 		if !v.number(fmt.Sprintf("hours[%d]", i), w, 0, maxWeight) {
-			w = math.Inf(1)
+			w = math.Inf(1) // already reported; avoid a second error about the sum
 		}
 		sum += w
 	}

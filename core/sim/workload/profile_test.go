@@ -12,6 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// Each bundled profile has a name and a description, and survives a round trip through
+// JSON. The error for an unknown name lists the valid names.
 func TestBundledProfiles(t *testing.T) {
 	want := []string{"busy", "deep", "documents", "night-batch", "office", "quiet"}
 	if got := Profiles(); !slices.Equal(got, want) {
@@ -106,7 +108,7 @@ func TestValidate(t *testing.T) {
 			t.Errorf("got  %q\nwant %q", got, c.want)
 		}
 		if _, err := New(p, 1, time.Now()).Run(t.Context(), newFakeManager(t, time.UTC), time.Now(), nil); (err == nil) != (c.want == "") {
-			t.Errorf("%s: running it: %v", c.want, err)
+			t.Errorf("case %q: Run = %v; want an error exactly if the profile is invalid", c.want, err)
 		}
 	}
 }

@@ -8,13 +8,19 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// putPersistent puts persistent messages and schedules their gets.
+// This file puts and gets messages. The parameter queueIndex is always an index into
+// Profile.Queues. An operation that fails is counted in the report and returns a nil
+// error; a non-nil error ends the whole run (see [runner.recordFailure]).
+
+// putPersistent puts one persistent message outside a unit of work, or a batch of them in
+// a unit of work, and schedules their gets.
 func (r *runner) putPersistent(ctx context.Context) error {
 	queueIndex := r.rates.pickQueue(r.rng)
 	if r.rng.Float64() < r.state.Profile.NoSyncpoint {
-		ok, err := r.putNoSyncpoint(ctx, queueIndex, true)
+		const persistent, noSyncpoint = true, true
+		ok, err := r.putNoSyncpoint(ctx, queueIndex, persistent)
 		if ok {
-			r.scheduleGet(queueIndex, 1, true)
+			r.scheduleGet(queueIndex, 1, noSyncpoint)
 		}
 		return err
 	}
@@ -22,7 +28,8 @@ func (r *runner) putPersistent(ctx context.Context) error {
 	committed, err := r.runUnit(ctx, appPut, queueIndex, func(u Unit) (bool, error) { return r.putAll(ctx, u, queueIndex, n) })
 	if committed {
 		r.report.Units.Put++
-		r.scheduleGet(queueIndex, n, false)
+		const noSyncpoint = false
+		r.scheduleGet(queueIndex, n, noSyncpoint)
 	}
 	return err
 }
@@ -30,11 +37,13 @@ func (r *runner) putPersistent(ctx context.Context) error {
 // putNonPersistent puts one nonpersistent message and schedules its get.
 func (r *runner) putNonPersistent(ctx context.Context) error {
 	queueIndex := r.rates.pickQueue(r.rng)
-	ok, err := r.putNoSyncpoint(ctx, queueIndex, false)
+	const persistent = false
+	ok, err := r.putNoSyncpoint(ctx, queueIndex, persistent)
 	if ok {
-		// Get in a unit of work, because the first message on the queue may be persistent
-		// by then.
-		r.scheduleGet(queueIndex, 1, false)
+		// The get uses a unit of work, because it removes whichever message is first on
+		// the queue by then, and that message may be persistent.
+		const noSyncpoint = false
+		r.scheduleGet(queueIndex, 1, noSyncpoint)
 	}
 	return err
 }
@@ -81,13 +90,15 @@ func (r *runner) countPut(m *engine.Message) {
 	}
 }
 
-// scheduleGet schedules a get of count messages after a random wait.
+// scheduleGet schedules a get of count messages after a random wait. If noSyncpoint is
+// set, the get is done outside a unit of work.
 func (r *runner) scheduleGet(queueIndex, count int, noSyncpoint bool) {
 	at := r.now.add(r.state.Profile.Queues[queueIndex].MeanWait.exponential(r.rng))
 	r.state.Due.push(scheduledGet{At: at, Order: r.state.nextOrder(), Queue: queueIndex, Count: count, NoSyncpoint: noSyncpoint})
 }
 
-// runGet performs a scheduled get and works off part of the queue's backlog.
+// runGet performs a scheduled get. It also gets some of the queue's backlog: messages
+// that are still on the queue because an earlier get failed or was backed out.
 func (r *runner) runGet(ctx context.Context, due scheduledGet) error {
 	n := due.Count + min(r.state.Backlog[due.Queue], r.state.Profile.UnitSize.Max)
 	n, err := r.limitGets(ctx, due.Queue, n)
@@ -149,7 +160,8 @@ func (r *runner) getNoSyncpoint(ctx context.Context, queueIndex int) error {
 	return nil
 }
 
-// getAll gets up to n messages in u. If got < n and empty is false, a get failed.
+// getAll gets up to n messages in u and reports whether it found the queue empty. If it
+// got fewer than n messages although the queue was not empty, a get failed.
 func (r *runner) getAll(ctx context.Context, u Unit, queueIndex, n int) (got int, empty bool, err error) {
 	name := r.state.Profile.Queues[queueIndex].Name
 	for got < n {

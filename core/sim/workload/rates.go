@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// The arrival streams, one for each kind of work that starts at random times.
+// A stream is a sequence of random start times ("arrivals") for one kind of work. Each
+// stream is a Poisson process whose rate depends on the profile and the time of day.
 const (
 	streamPersistent = iota
 	streamNonPersistent
@@ -98,7 +99,8 @@ func nextArrival(rng *rand.Rand, rate float64, from, limit timestamp) timestamp 
 	return from + timestamp(math.Round(gap))
 }
 
-// drawStream draws the next arrival of a stream.
+// drawStream picks the random time of a stream's next arrival after from, or 0 if there
+// is none before the next redraw (see savedState.NextRedraw).
 func (r *runner) drawStream(stream int, from timestamp) {
 	state := r.state
 	state.Streams[stream] = 0
@@ -107,8 +109,8 @@ func (r *runner) drawStream(stream int, from timestamp) {
 	}
 }
 
-// drawAll redraws all streams after a rate change. This is unbiased because a Poisson
-// process is memoryless.
+// drawAll picks new arrival times for all streams after a rate change. Discarding the old
+// times causes no bias, because a Poisson process is memoryless.
 func (r *runner) drawAll(from timestamp) {
 	for i := range numStreams {
 		r.drawStream(i, from)

@@ -35,6 +35,8 @@ func checkNear(t *testing.T, label any, got, want, tolerance float64) {
 	}
 }
 
+// The puts of five working days, 80000 a day, are distributed over the hours according to
+// Profile.Hours.
 func TestHourlyWeights(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "office"))
 	p.Messages = Messages{Persistent: 60000, NonPersistent: 20000}
@@ -57,6 +59,7 @@ func TestHourlyWeights(t *testing.T) {
 	checkNear(t, "all", total, 80000*days, 0.01)
 }
 
+// Profile.Weekend scales the number of puts on Saturday and Sunday.
 func TestWeekend(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "office"))
 	p.Weekend = 0.25
@@ -74,8 +77,8 @@ func TestWeekend(t *testing.T) {
 	}
 }
 
-// On 23-hour and 25-hour days the rate follows the wall clock. The fake queue manager
-// checks that time never goes backward.
+// On the 23-hour and 25-hour days of a daylight saving change, the message rate follows
+// the local hour. The fake queue manager checks that time never goes backward.
 func TestDaylightSaving(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "office"))
 	p.Weekend = 1
@@ -111,6 +114,7 @@ func TestDaylightSaving(t *testing.T) {
 	}
 }
 
+// During a burst, the message rate is Bursts.Factor times the normal rate.
 func TestBursts(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "busy"))
 	p.Bursts = Bursts{PerDay: 24, Factor: 20, MeanDuration: Duration(10 * time.Minute)}
@@ -121,24 +125,25 @@ func TestBursts(t *testing.T) {
 	counts := countPuts(t, p, from, from.AddDate(0, 0, 2), func(at time.Time) time.Time { return at.Truncate(time.Minute) })
 	// The profile has 130000 messages a day.
 	perMinute := 130000.0 / 24 / 60
-	var high, low []float64
+	var burstMinutes, normalMinutes []float64
 	for _, n := range counts {
 		switch {
 		case n > 10*perMinute:
-			high = append(high, n)
+			burstMinutes = append(burstMinutes, n)
 		case n < 3*perMinute:
-			low = append(low, n)
+			normalMinutes = append(normalMinutes, n)
 		}
 	}
-	if len(high) < 150 || len(high) > 600 {
-		t.Errorf("%d minutes of bursts", len(high))
+	if len(burstMinutes) < 150 || len(burstMinutes) > 600 {
+		t.Errorf("%d minutes of bursts, want 150 to 600", len(burstMinutes))
 	}
-	slices.Sort(high)
-	slices.Sort(low)
-	checkNear(t, "in a burst", high[len(high)/2], 20*perMinute, 0.2)
-	checkNear(t, "outside", low[len(low)/2], perMinute, 0.2)
+	slices.Sort(burstMinutes)
+	slices.Sort(normalMinutes)
+	checkNear(t, "median puts per minute in a burst", burstMinutes[len(burstMinutes)/2], 20*perMinute, 0.2)
+	checkNear(t, "median puts per minute outside bursts", normalMinutes[len(normalMinutes)/2], perMinute, 0.2)
 }
 
+// Message sizes stay within Profile.Sizes and have its median and mean.
 func TestSizes(t *testing.T) {
 	p := messagesOnly(mustProfile(t, "office"))
 	p.Sizes = Distribution{Min: 100, Typical: 1000, Max: 5000}
@@ -154,10 +159,11 @@ func TestSizes(t *testing.T) {
 	checkNear(t, "median", float64(sizes[len(sizes)/2]), 1000, 0.03)
 	checkNear(t, "mean", float64(r.Bytes)/float64(r.Puts), p.Sizes.mean(), 0.02)
 	if r.Puts != len(sizes) {
-		t.Errorf("%d puts, %d seen", r.Puts, len(sizes))
+		t.Errorf("the report counts %d puts, but the queue manager saw %d", r.Puts, len(sizes))
 	}
 }
 
+// Drawn values stay within Min and Max, and their average matches Distribution.mean.
 func TestDistribution(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	// Each distribution is {Min, Typical, Max}.

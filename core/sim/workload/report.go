@@ -2,8 +2,8 @@ package workload
 
 import "slices"
 
-// Report summarizes a run. Puts and gets count even if they were later backed out, but
-// not if they failed.
+// Report summarizes one call of [State.Run]. Puts and gets count even if they were later
+// backed out, but not if they failed.
 type Report struct {
 	// Units counts the committed units of work.
 	Units Units `json:"units"`
@@ -20,14 +20,14 @@ type Report struct {
 	// EmptyGets counts gets that found no message.
 	EmptyGets int `json:"empty"`
 	Bursts    int `json:"bursts"`
-	// These count the long units of work that were begun, prepared, ended and lost. One
-	// is lost if it no longer exists at its next step, usually because a restart backed
-	// it out.
+	// These fields count the long-running units of work (see [LongUnits]) that were
+	// begun, prepared, ended and lost. A unit is lost if it no longer exists when the
+	// workload wants to continue it, usually because a restart backed it out.
 	LongBegun    int `json:"long_begun"`
 	LongPrepared int `json:"long_prepared"`
 	LongEnded    int `json:"long_ended"`
 	LongLost     int `json:"long_lost"`
-	// Failures is in order of first occurrence.
+	// Failures lists the failed operations in order of first occurrence.
 	Failures []Failure `json:"failures,omitempty"`
 }
 
@@ -35,15 +35,15 @@ type Report struct {
 type Units struct {
 	Put int `json:"put"`
 	Get int `json:"get"`
-	// Load counts those that filled a queue to its minimum depth.
+	// Load counts the units of work that filled a queue to its minimum depth.
 	Load int `json:"load"`
 	Long int `json:"long"`
 }
 
 // Failure counts the failures of one operation on one queue.
 type Failure struct {
-	// Operation is define, depth, begin, put, get, commit, backout, prepare, unit or
-	// force.
+	// Operation names the method of [QueueManager] or [Unit] that failed: define, depth,
+	// begin, put, get, commit, backout, prepare, unit or force.
 	Operation string `json:"operation"`
 	// Queue is the queue used by the operation or its unit of work, if any.
 	Queue string `json:"queue,omitempty"`

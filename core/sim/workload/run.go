@@ -21,16 +21,17 @@ type runner struct {
 	bodies   *bodyGenerator
 	report   Report
 	now      timestamp
-	// unforced is set while the log has commits that are not yet forced.
+	// unforced is set while the log has commits that are not yet forced (synced) to disk.
 	unforced bool
 }
 
-// Run performs the workload up to the given time. A final partial second is left to the
-// next run, so that a run never splits work that is done together.
+// Run performs the workload up to the given time, rounded down to a whole second. The
+// rest of that second is left to the next run, so that work that is done together is
+// never split between runs.
 //
 // Run calls setClock before each event, with times that never decrease; setClock may also
-// run any platform work that is due. Afterward the clock is at the last event, and the
-// caller must advance it to until.
+// run any periodic work of the simulated system that is due. Afterward the clock is at
+// the last event, and the caller must advance it to until.
 //
 // Failed operations are counted in the report and do not end the run. Run returns an
 // error only for an invalid profile, an error from setClock or ctx, or
@@ -83,7 +84,8 @@ func (r *runner) stop(ctx context.Context, cause error) error {
 	return r.force(context.WithoutCancel(ctx))
 }
 
-// runEvents processes all events before limit.
+// runEvents processes all events before limit (see [eventKind]). It forces the log at the
+// end of each simulated minute and at the end of the run.
 func (r *runner) runEvents(ctx context.Context, limit timestamp) error {
 	for {
 		at, kind := r.state.nextEvent()
@@ -99,8 +101,8 @@ func (r *runner) runEvents(ctx context.Context, limit timestamp) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		// Redraws and burst ends do not involve the queue manager, so they need no clock
-		// change.
+		// A redraw of the arrival times and the end of a burst do not involve the queue
+		// manager, so they need no clock change.
 		if kind > eventBurstEnd {
 			if err := r.setClock(at.in(r.zone)); err != nil {
 				return fmt.Errorf("setting the clock to %s: %w", at.in(r.zone).Format(time.RFC3339), err)
@@ -133,7 +135,8 @@ func (r *runner) handleEvent(ctx context.Context, kind eventKind) error {
 	return nil
 }
 
-// handleArrival starts the work for an arrival in a stream.
+// handleArrival starts the work for an arrival in a stream, that is, for one random
+// occurrence of one kind of work; see rates.go.
 func (r *runner) handleArrival(ctx context.Context, stream int) error {
 	r.drawStream(stream, r.now)
 	switch stream {

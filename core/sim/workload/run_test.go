@@ -25,19 +25,20 @@ func TestMinDepth(t *testing.T) {
 	manager.depth["ARCHIVE"] = 1234
 	state := New(profile, 1, monday)
 	report := mustRun(t, state, manager, monday.Add(time.Second))
+	// The missing 18766 messages take 38 units of work of fillBatchSize messages.
 	if manager.depth["ARCHIVE"] != 20000 || report.Units.Load != 38 || report.Persistent != 20000-1234 {
 		t.Fatalf("queue filled to depth %d, report %+v", manager.depth["ARCHIVE"], report)
 	}
 	for hour := range 72 {
 		mustRun(t, state, manager, monday.Add(time.Duration(hour+1)*time.Hour))
 		if d := manager.depth["ARCHIVE"]; d < 20000 || d > 21500 {
-			t.Fatalf("hour %d: depth %d", hour, d)
+			t.Fatalf("hour %d: depth = %d, want 20000 to 21500", hour, d)
 		}
 	}
 	manager.depth["ARCHIVE"] = 19000 // an operator removed some messages
 	mustRun(t, state, manager, monday.AddDate(0, 0, 9))
 	if d := manager.depth["ARCHIVE"]; d < 20000 || d > 21500 {
-		t.Errorf("depth after the refill: %d", d)
+		t.Errorf("depth after the refill = %d, want 20000 to 21500", d)
 	}
 }
 
@@ -45,7 +46,8 @@ func TestMinDepth(t *testing.T) {
 // the number of scheduled gets must equal the number of messages on the queues.
 func TestEveryPutSchedulesGet(t *testing.T) {
 	profile := eventfulProfile(t)
-	// drop ARCHIVE, whose minimum depth keeps messages that have no scheduled get
+	// Drop the queue ARCHIVE, whose minimum depth keeps messages that have no scheduled
+	// get.
 	profile.Queues = profile.Queues[:3]
 	manager := newFakeManager(t, time.UTC)
 	state := New(profile, 1, monday)
@@ -97,11 +99,12 @@ func TestLongUnits(t *testing.T) {
 		t.Errorf("report %+v; units were seen in doubt %d times", all, prepared)
 	}
 	if oldest < 8*time.Hour || oldest > 15*time.Hour {
-		t.Errorf("the oldest unit of work was open for %s", oldest)
+		t.Errorf("the oldest unit of work was open for %s, want 8 to 15 hours", oldest)
 	}
 }
 
-// Failed operations are counted and do not affect later work.
+// Failed operations are counted in the report and do not affect later work. Each subtest
+// makes about every third call of one operation fail (for "define", every call).
 func TestFailures(t *testing.T) {
 	errQueueFull := errors.New("the queue is full (2053)")
 	for _, operation := range []string{"define", "begin", "put", "get", "commit", "backout", "prepare", "force"} {
@@ -137,6 +140,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+// If the queue manager stops during any operation, Run returns engine.ErrStopped. The
+// saved state can be loaded and run again after a restart.
 func TestResumeAfterQueueManagerStops(t *testing.T) {
 	for _, operation := range []string{"define", "begin", "put", "get", "commit", "prepare", "force"} {
 		t.Run(operation, func(t *testing.T) {
@@ -177,7 +182,8 @@ func TestResumeAfterQueueManagerStops(t *testing.T) {
 	}
 }
 
-// Cancellation leaves no untracked unit of work and no unforced commit.
+// After the context is cancelled, the workload still tracks every open unit of work, all
+// commits are forced to disk, and the state can be run again.
 func TestCancelled(t *testing.T) {
 	for seed := range 60 {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -204,7 +210,7 @@ func TestCancelled(t *testing.T) {
 	}
 }
 
-func TestClockFails(t *testing.T) {
+func TestRunReturnsClockError(t *testing.T) {
 	errClock := errors.New("the clock is broken")
 	state := New(mustProfile(t, "quiet"), 1, monday)
 	_, err := state.Run(t.Context(), newFakeManager(t, time.UTC), monday.AddDate(0, 0, 1), func(time.Time) error { return errClock })
@@ -226,7 +232,8 @@ func reload(t *rapid.T, state *State) *State {
 	return &loaded
 }
 
-// The work is the same however it is split into runs and processes.
+// The workload makes the same calls to the queue manager whether it runs at once or is
+// split into several runs, with the state saved and loaded in between.
 func TestSplitRunsMatchSingleRun(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	zone := berlin(t)
@@ -303,7 +310,7 @@ func TestRunsDrivenByNextMatchSingleRun(t *testing.T) {
 		next := state.Next()
 		mustRun(t, state, split, next.Truncate(time.Second).Add(time.Second))
 		if !state.Next().After(next) {
-			t.Fatalf("%s is still next", next)
+			t.Fatalf("the next event is still at %s after running past it", next)
 		}
 	}
 	if single.callHash != split.callHash {
@@ -342,7 +349,7 @@ func TestPause(t *testing.T) {
 		t.Errorf("the restart backed out %d long units of work, but %d were reported lost", lost, report.LongLost)
 	}
 	if report.Puts > 20 || report.Gets == 0 {
-		t.Errorf("in the first second %d puts and %d gets", report.Puts, report.Gets)
+		t.Errorf("%d puts and %d gets in the first second after the pause; want at most 20 puts and some gets", report.Puts, report.Gets)
 	}
 	if manager.clock.Before(resumeTime) {
 		t.Errorf("last event was at %s, during the pause", manager.clock)

@@ -12,8 +12,8 @@ import (
 )
 
 // State is the progress of the workload on one queue manager. It is saved as JSON between
-// commands. If the process dies, the work since the last save is repeated in new units of
-// work. Create a State with [New]. It is not safe for concurrent use.
+// simulator commands. If the process dies, the work since the last save is repeated in
+// new units of work. Create a State with [New]. It is not safe for concurrent use.
 type State struct {
 	saved savedState
 	// rates is computed from the profile by the first run.
@@ -33,23 +33,26 @@ type savedState struct {
 	Random randomSource `json:"random"`
 	// Initialized is set once the queues are defined and filled.
 	Initialized bool `json:"begun"`
-	// NextRedraw is when the streams are next redrawn, normally the next minute.
+	// NextRedraw is when the random arrival times in Streams are next replaced to follow
+	// the current rates, normally at the start of the next minute.
 	NextRedraw timestamp `json:"border"`
-	// Streams holds the next arrival in each stream, or 0 if there is none before
-	// NextRedraw.
+	// Streams holds, for each kind of work (see rates.go), the time at which it next
+	// starts, or 0 if it does not start before NextRedraw.
 	Streams [numStreams]timestamp `json:"streams"`
 	// BurstEnd is the end of the current burst, or 0 if there is none.
 	BurstEnd timestamp `json:"burst_end"`
 	// Messages is the number of the last message generated.
 	Messages uint64 `json:"messages"`
-	// Order is a counter that orders simultaneous entries in Due and Long, first
-	// scheduled first.
+	// Order is the last sequence number given to an entry of Due or Long. Of two entries
+	// with the same time, the one that was scheduled first runs first.
 	Order uint64 `json:"order"`
 	// Due holds the scheduled gets.
 	Due getHeap `json:"due"`
-	// Backlog counts, for each queue, the gets still owed after failures and backouts.
+	// Backlog counts, for each queue, the gets that must be repeated because they failed
+	// or were backed out.
 	Backlog []int `json:"behind"`
-	// Long holds the long units of work, sorted by their next step.
+	// Long holds the open long-running units of work, sorted by the time of their next
+	// step.
 	Long []longUnit `json:"long"`
 }
 
@@ -75,8 +78,8 @@ func New(p Profile, seed uint64, from time.Time) *State {
 		Seed: seed, Profile: p, From: from, Until: from, NextRedraw: timestampOf(from),
 		Backlog: make([]int, len(p.Queues)),
 	}}
-	// The second seed word is constant ("mqhk" in ASCII), so that one number identifies a
-	// workload.
+	// PCG needs two seed values. The second is constant ("mqhk" in ASCII), so that one
+	// number identifies a workload.
 	s.saved.Random.PCG = *rand.NewPCG(seed, 0x6d71686b)
 	return s
 }
@@ -91,8 +94,9 @@ func (s *State) Profile() Profile {
 // Until returns the time up to which the workload has run.
 func (s *State) Until() time.Time { return s.saved.Until }
 
-// Next returns the time of the next event, in UTC. To interleave several queue managers,
-// run the one with the earliest next event to the end of that second.
+// Next returns the time of the next event, in UTC. To interleave the workloads of several
+// queue managers, run the workload with the earliest next event to the end of that
+// second.
 func (s *State) Next() time.Time {
 	at, _ := s.saved.nextEvent()
 	return at.in(time.UTC)
@@ -113,11 +117,11 @@ func (s *State) Pause(until time.Time) {
 type eventKind int
 
 const (
-	eventRedraw eventKind = iota
-	eventBurstEnd
-	eventGet
-	eventLongUnit
-	eventArrival // plus the stream number
+	eventRedraw   eventKind = iota // new arrival times are drawn; see savedState.NextRedraw
+	eventBurstEnd                  // a period of heavy traffic ends
+	eventGet                       // a scheduled get is due
+	eventLongUnit                  // a long unit of work takes its next step
+	eventArrival                   // new work starts; the kind is eventArrival plus the stream number
 )
 
 // nextEvent returns the time and kind of the next event. Overdue events are due at once.

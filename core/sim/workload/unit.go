@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// runUnit runs work in a new unit of work. It commits if work succeeds, except for the
-// profile's fraction of backouts. No unit of work is begun while another is waiting for
-// its backout to be retried.
+// runUnit runs work in a new unit of work for the application app. If work reports
+// success, the unit is committed, except that the fraction Profile.Backouts of all units
+// is backed out at random. No unit of work is begun while another is waiting for its
+// backout to be retried.
 func (r *runner) runUnit(ctx context.Context, app string, queueIndex int, work func(Unit) (bool, error)) (committed bool, err error) {
 	if r.hasStuckUnit() {
 		return false, nil
@@ -64,7 +65,8 @@ func (r *runner) hasStuckUnit() bool {
 const retryDelay = time.Minute
 
 // backOut backs out u. If that fails, for example because the log is full, it schedules a
-// retry: an open unit of work would hold back the restart point forever.
+// retry: an open unit of work would keep the restart recovery point from advancing
+// forever.
 func (r *runner) backOut(ctx context.Context, u Unit, queueIndex int) error {
 	err := u.Backout(ctx)
 	if err == nil {
@@ -135,10 +137,11 @@ func (r *runner) fillQueue(ctx context.Context, queueIndex int) error {
 	return nil
 }
 
-// longUnit is a long-running unit of work.
+// longUnit is a unit of work that stays open between events: a long-running unit (see
+// [LongUnits]), or any unit whose backout must be retried.
 type longUnit struct {
 	Number uint64 `json:"number"`
-	Order  uint64 `json:"order"`
+	Order  uint64 `json:"order"` // see savedState.Order
 	// At is the time of its next step: prepare, commit or backout.
 	At    timestamp `json:"at"`
 	Queue int       `json:"queue"`
@@ -148,6 +151,7 @@ type longUnit struct {
 	InDoubt Duration `json:"in_doubt,omitempty"`
 }
 
+// phase is the state of a longUnit.
 type phase string
 
 const (
@@ -168,8 +172,9 @@ func (r *runner) scheduleLong(long longUnit) {
 	r.state.Long = slices.Insert(r.state.Long, i, long)
 }
 
-// beginLong begins a long unit of work and puts its first messages. They are forced with
-// the current batch, so that its number is not reused after a crash.
+// beginLong begins a long unit of work and puts its first messages. The log is forced to
+// disk at the end of the simulated minute, so that the unit's number is not reused after
+// a crash.
 func (r *runner) beginLong(ctx context.Context) error {
 	if r.hasStuckUnit() {
 		return nil
@@ -269,6 +274,7 @@ func (r *runner) endLong(ctx context.Context, u Unit, long longUnit) error {
 	r.unforced = true
 	r.report.LongEnded++
 	r.report.Units.Long++
-	r.scheduleGet(long.Queue, long.Count, false)
+	const noSyncpoint = false
+	r.scheduleGet(long.Queue, long.Count, noSyncpoint)
 	return nil
 }

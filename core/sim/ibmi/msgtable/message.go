@@ -18,24 +18,26 @@ import (
 type Message struct {
 	ID       string
 	Severity int
-	// Text is the first-level text. &1, &2 and so on are substitution variables.
+	// Text is the main ("first-level") text. &1, &2 and so on are substitution variables.
 	Text string
-	// OldText and OldVariables are the text and substitution data in older releases.
-	// OldText is empty if they are the same.
+	// OldText and OldVariables replace Text and Variables in older MQ releases. OldText
+	// is empty if the message has not changed.
 	OldText      string
 	OldVariables []Variable
 	Help         string // second-level text
-	// Reply is the default reply of an inquiry.
+	// Reply is the default reply if the message is an inquiry, which waits for a reply.
 	Reply string
 	// Variables names the substitution variables in order, for messages used with Format.
 	Variables []Variable
 	// Verified is set if a source confirms that the ID has this meaning.
 	Verified bool
-	Source   string
+	Source   string // where the ID and its meaning come from
 }
 
-// Variable is a substitution variable. Width is its length in characters in the
-// substitution data, or 0 if it appears only in the text.
+// Variable is a substitution variable. Besides its text, a message carries substitution
+// data: the values of its variables as fixed-width fields in one string. Width is the
+// length of the variable's field in characters, or 0 if the variable appears only in the
+// text.
 type Variable struct {
 	Name  string
 	Width int
@@ -56,14 +58,15 @@ func (m Message) Fill(values ...any) string { return fill(m.Text, values) }
 
 func fill(text string, values []any) string {
 	pairs := make([]string, 0, 2*len(values))
-	for i := len(values); i > 0; i-- { // &10 before &1
+	for i := len(values); i > 0; i-- { // in descending order, so that &10 is not mistaken for &1
 		pairs = append(pairs, "&"+strconv.Itoa(i), fmt.Sprint(values[i-1]))
 	}
 	return strings.NewReplacer(pairs...).Replace(text)
 }
 
-// Format returns the text and substitution data for the named variable values. If old is
-// set, it uses the format of older releases where there is one.
+// Format returns the text and the substitution data (see [Variable]) of the message. The
+// map named holds the value of each variable by name. If old is set and the message has
+// an OldText, Format uses the format of older releases.
 func (m Message) Format(named map[string]string, old bool) (text, data string) {
 	text, variables := m.Text, m.Variables
 	if old && m.OldText != "" {

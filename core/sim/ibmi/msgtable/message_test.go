@@ -13,7 +13,7 @@ var (
 	variablePattern = regexp.MustCompile(`&(\d+)`)
 )
 
-func TestTable(t *testing.T) {
+func TestTableEntriesAreValid(t *testing.T) {
 	if !slices.IsSortedFunc(Table, func(a, b Message) int { return strings.Compare(a.ID, b.ID) }) {
 		t.Error("the table is not sorted by id")
 	}
@@ -40,9 +40,10 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// Fill does not mistake &10 for &1, and does not substitute again inside a value.
 func TestFill(t *testing.T) {
 	m := Message{Text: "&1 of &10, not &2."}
 	if got := m.Fill("a", "&1", 3, 4, 5, 6, 7, 8, 9, "ten"); got != "a of ten, not &1." {
-		t.Errorf("Fill = %q", got)
+		t.Errorf("Fill = %q, want %q", got, "a of ten, not &1.")
 	}
 }

@@ -1,13 +1,20 @@
 package msgtable
 
-// Substitution data layouts. No source confirms the order of the fields.
+// Variable lists shared by several messages; each entry is a name and a field width (see
+// [Variable]). No source confirms the order of the fields.
 var (
-	pointData  = []Variable{{"receiver", 10}, {"library", 10}, {"date", 8}, {"time", 9}, {"stamp", 0}}
-	timeData   = []Variable{{"date", 8}, {"time", 9}}
-	objectData = []Variable{{"object", 48}, {"type", 10}}
+	recoveryPointVariables = []Variable{{"receiver", 10}, {"library", 10}, {"date", 8}, {"time", 9}, {"stamp", 0}}
+	timeVariables          = []Variable{{"date", 8}, {"time", 9}}
+	objectVariables        = []Variable{{"object", 48}, {"type", 10}}
 )
 
-// Table lists all messages, sorted by ID.
+// Table lists all messages, sorted by ID. The Source of an entry says how reliable it is:
+//
+//   - "from memory": the author recalled the ID, and no document confirms it.
+//   - "secondary notes": the ID comes from a secondary source, not from IBM's manuals.
+//   - "wording invented": the text was written for the simulator.
+//   - "mapping assumed": the ID is known, but the error that it stands for is a guess.
+//   - "simulator": the message exists only in the simulator.
 var Table = []Message{
 	{ID: "AMQ7048", Text: "The queue manager name is missing or not valid: &1.", Source: "from memory"},
 	{
@@ -22,14 +29,14 @@ var Table = []Message{
 		Text:      "Startup journal information: the oldest entry needed is of &5, receiver &1 in library &2.",
 		OldText:   "Startup journal information: the oldest entry needed is of &5.",
 		Help:      "A start of the queue manager reads the journal from this entry on.",
-		Variables: pointData, OldVariables: timeData,
+		Variables: recoveryPointVariables, OldVariables: timeVariables,
 		Source: "IBM topic 'Journal management on IBM i' (q021850_), developerWorks article 0308_phillips; severity and wording invented",
 	},
 	{
 		ID:        "AMQ7461",
 		Text:      "Object &1, type &2, was re-created.",
 		Help:      "Give authorities to the object again.",
-		Variables: objectData,
+		Variables: objectVariables,
 		Source:    "unverified; wording invented",
 	},
 	{
@@ -37,14 +44,14 @@ var Table = []Message{
 		Text:      "Media recovery journal information: the oldest entry needed is of &5, receiver &1 in library &2.",
 		OldText:   "Media recovery journal information: the oldest entry needed is of &5.",
 		Help:      "To re-create a damaged object the journal is read from this entry on at the earliest.",
-		Variables: pointData, OldVariables: timeData,
+		Variables: recoveryPointVariables, OldVariables: timeVariables,
 		Source: "IBM topic 'Journal management on IBM i' (q021850_), developerWorks article 0308_phillips; severity and wording invented",
 	},
 	{
 		ID: "AMQ7472", Severity: 40,
 		Text:      "Object &1, type &2, is damaged.",
 		Help:      "Re-create the object from its media image with RCRMQMOBJ.",
-		Variables: objectData,
+		Variables: objectVariables,
 		Source:    "APAR IV37034; wording invented",
 	},
 	{ID: "AMQ8002", Text: "Queue manager &1 created in library &2.", Source: "from memory"},

@@ -9,8 +9,8 @@ import (
 )
 
 // BenchmarkUnits simulates a busy application: each unit of work puts and gets ten
-// persistent 500-byte messages, and every hundredth is forced. The goal is a million
-// messages in under 30 seconds.
+// persistent 500-byte messages, and the journal is forced to disk after every hundredth
+// unit. The goal is a million messages in under 30 seconds.
 func BenchmarkUnits(b *testing.B) {
 	ctx := b.Context()
 	clock := &fakeClock{now: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}

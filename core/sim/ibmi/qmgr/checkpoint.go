@@ -7,11 +7,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// eventRule says whether an event causes a checkpoint and publishes the recovery points.
+// This file decides when the queue manager takes a checkpoint and when it publishes its
+// recovery points, that is, reports the oldest journal entries that restart and media
+// recovery need (see [Manager.publish]). Two IBM i commands matter here: RCDMQMIMG
+// records media images, and CHGJRN attaches a new journal receiver.
+
+// eventRule says whether an event causes a checkpoint and whether it publishes the
+// recovery points.
 type eventRule struct {
 	name event
-	// takesCheckpoint is set if the event causes a checkpoint, and takenByEngine if the
-	// engine takes it itself.
+	// takesCheckpoint is set if the event causes a checkpoint. takenByEngine is set if
+	// package engine takes that checkpoint itself, so that handleEvent must not.
 	takesCheckpoint, takenByEngine bool
 	// publishes is set if the event sends AMQ7460 and AMQ7462 and updates AMQJRNINF.
 	publishes bool
@@ -25,14 +31,14 @@ type event string
 const (
 	onStart event = "start"
 	onEnd   event = "end"
-	// enough time has passed since the last checkpoint
+	// onInterval means that enough time has passed since the last checkpoint.
 	onInterval event = "interval"
-	// enough records have been written since the last checkpoint
-	onRecords      event = "records"
-	onAutoChange   event = "automatic change of receivers"
-	onAllImages    event = "RCDMQMIMG *ALL *ALL DSPJRNDTA(*YES)"
-	onSomeImages   event = "any other RCDMQMIMG"
-	onManualChange event = "manual CHGJRN"
+	// onRecords means that enough records have been written since the last checkpoint.
+	onRecords              event = "records"
+	onAutoReceiverChange   event = "automatic change of receivers"
+	onAllImages            event = "RCDMQMIMG *ALL *ALL DSPJRNDTA(*YES)"
+	onSomeImages           event = "any other RCDMQMIMG"
+	onManualReceiverChange event = "manual CHGJRN"
 )
 
 // IBM MQ documentation topics that eventRules cites.
@@ -47,10 +53,10 @@ var eventRules = []eventRule{
 	{name: onEnd, takesCheckpoint: true, takenByEngine: true, source: checkpointsTopic + "; not listed in " + journalTopic},
 	{name: onInterval, takesCheckpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
 	{name: onRecords, takesCheckpoint: true, source: checkpointsTopic + "; not every checkpoint publishes"},
-	{name: onAutoChange, takesCheckpoint: true, publishes: true, source: checkpointsTopic + ", " + journalTopic},
+	{name: onAutoReceiverChange, takesCheckpoint: true, publishes: true, source: checkpointsTopic + ", " + journalTopic},
 	{name: onAllImages, takesCheckpoint: true, publishes: true, source: "RCDMQMIMG, " + checkpointsTopic + ", " + journalTopic},
 	{name: onSomeImages, source: "RCDMQMIMG: images without a checkpoint"},
-	{name: onManualChange, source: "inferred: not listed in " + checkpointsTopic},
+	{name: onManualReceiverChange, source: "inferred: not listed in " + checkpointsTopic},
 }
 
 // handleEvent applies the rule for an event.
@@ -75,8 +81,9 @@ func (m *Manager) handleEvent(ctx context.Context, name event, e *engine.Engine)
 }
 
 // Tick takes a checkpoint if one is due, and publishes the recovery points after an
-// automatic receiver change. Operations that write to the journal do this themselves.
-// Tick does nothing if the queue manager is not running.
+// automatic receiver change. Operations that write to the journal do the same work when
+// they finish, so only an idle queue manager depends on Tick. Tick does nothing if the
+// queue manager is not running.
 func (m *Manager) Tick(ctx context.Context) error {
 	m.runMu.RLock()
 	defer m.runMu.RUnlock()
@@ -101,11 +108,11 @@ func (m *Manager) checkpointIfDue(ctx context.Context) error {
 	if err := m.writer.log.CheckSequence(); err != nil {
 		return err
 	}
-	if name == onAutoChange {
+	if name == onAutoReceiverChange {
 		m.writer.checkpointDue.Store(false) // clear it first, so that a concurrent change is not missed
 	}
 	err := m.handleEvent(ctx, name, m.engine)
-	if err != nil && name == onAutoChange {
+	if err != nil && name == onAutoReceiverChange {
 		m.writer.checkpointDue.Store(true)
 	}
 	return err
@@ -116,10 +123,10 @@ func (m *Manager) checkpointIfDue(ctx context.Context) error {
 func (m *Manager) dueEvent() event {
 	records, _ := m.engine.RecordCounts()
 	if m.writer.checkpointDue.Load() {
-		return onAutoChange
+		return onAutoReceiverChange
 	}
 	if records < engine.MinIntervalOperations {
-		return "" // avoid Status, which visits every object
+		return "" // no checkpoint can be due yet; skip engine.Status, which visits every object
 	}
 	switch engine.CheckpointDue(records, m.engine.Status().Marks.Checkpoint.Time, m.sys.Now()) {
 	case engine.TriggerOperations:
@@ -130,16 +137,17 @@ func (m *Manager) dueEvent() event {
 	return ""
 }
 
-// write runs an operation that may write to the journal, then takes any checkpoint that
-// has become due. A failed checkpoint does not fail the operation; it stays due and the
-// next call retries it.
+// write runs fn, an operation that may write to the journal, then takes any checkpoint
+// that has become due. A failed checkpoint does not fail the operation; the checkpoint
+// stays due and the next call retries it. The text op describes the operation in error
+// messages.
 func (m *Manager) write(ctx context.Context, op string, fn func(*engine.Engine) error) error {
 	return m.withEngine(op, func(e *engine.Engine) error {
 		if err := m.toEscape(m.writer.log.CheckSequence()); err != nil {
 			return err
 		}
 		recordsBefore := uint64(0)
-		wasFull := m.fullReported.Load()
+		wasFull := m.journalFullReported.Load()
 		if wasFull {
 			_, recordsBefore = e.RecordCounts()
 		}
@@ -147,7 +155,7 @@ func (m *Manager) write(ctx context.Context, op string, fn func(*engine.Engine) 
 			return err
 		}
 		if _, recordsAfter := e.RecordCounts(); wasFull && recordsAfter > recordsBefore {
-			m.fullReported.Store(false) // the journal accepts entries again
+			m.journalFullReported.Store(false) // the journal accepts entries again
 		}
 		if m.checkpointMu.TryLock() {
 			defer m.checkpointMu.Unlock()

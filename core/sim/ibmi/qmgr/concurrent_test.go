@@ -8,7 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Applications and queries run concurrently with automatic and manual receiver changes.
+// Applications, status queries and media images run concurrently with automatic and
+// manual receiver changes. No message may be lost, even after a power failure.
 func TestConcurrent(t *testing.T) {
 	recordImages := func(fx *fixture) error {
 		_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})

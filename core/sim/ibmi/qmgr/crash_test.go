@@ -29,13 +29,13 @@ func (fx *fixture) failDiskAfter(operations int) (countOperations func() int) {
 
 // The disk fails and then crashes at various points of runWorkload. After the restart,
 // every message whose put succeeded must be on the queue exactly once, and the workload
-// must be able to run again.
+// must be able to run again. The message whose put failed may or may not be on the queue.
 func TestCrashDuringWorkload(t *testing.T) {
 	baseline := newDefaultFixture(t)
 	// The limit is never reached: this run only counts the disk operations.
 	countOperations := baseline.failDiskAfter(1 << 30)
 	if acknowledged, err := runWorkload(baseline); err != nil || len(acknowledged) != 24 {
-		t.Fatalf("workload without a fault: %d messages, error %v", len(acknowledged), err)
+		t.Fatalf("workload without a fault: %d messages, error %v; want 24 messages and no error", len(acknowledged), err)
 	}
 	step := max(1, countOperations()/testrun.Pick(25, 150))
 	for operations := 0; operations < countOperations(); operations += step {
@@ -71,9 +71,10 @@ func (fx *fixture) resumeOrStart() {
 	fx.start()
 }
 
-// runWorkload puts messages on queue A between a receiver change, a suspension, RCDMQMIMG
-// and a restart. It stops at the first error and returns the bodies of the messages that
-// were put successfully.
+// runWorkload puts 24 messages on queue A in three batches. Between and after the batches
+// it changes receivers, suspends and resumes the queue manager, records media images and
+// restarts. It stops at the first error and returns the bodies of the messages that were
+// put successfully.
 func runWorkload(fx *fixture) ([]string, error) {
 	ctx := fx.outerT.Context()
 	var acknowledged []string
@@ -111,7 +112,7 @@ func runWorkload(fx *fixture) ([]string, error) {
 	return acknowledged, nil
 }
 
-// After a crash at any point of CRTMQM, the queue manager either works or is unknown and
+// After a crash at any point of Create, the queue manager either works or is unknown and
 // can be created again.
 func TestCrashDuringCreate(t *testing.T) {
 	baseline := newDefaultFixture(t)

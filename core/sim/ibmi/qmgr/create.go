@@ -15,8 +15,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Default and limits of THRESHOLD in KB. The simulator's minimum is below CRTMQM's
-// 100000, to allow small test journals.
+// Default and limits, in KB, of THRESHOLD: the size at which a journal receiver is
+// replaced with a new one. The simulator's minimum is below the 100000 of the real
+// command CRTMQM, to allow small test journals.
 const (
 	defaultThreshold = 100_000
 	minThreshold     = 64
@@ -31,7 +32,8 @@ var systemQueues = []string{
 	"SYSTEM.CHANNEL.SYNCQ", "SYSTEM.PENDING.DATA.QUEUE",
 }
 
-// The queue manager object and the object catalogue.
+// Two objects that every queue manager has besides its queues: the object that holds the
+// queue manager's own attributes, and the catalogue that lists all objects.
 const (
 	kindManager   engine.Kind = "queue-manager"
 	kindCatalogue engine.Kind = "catalogue"
@@ -39,12 +41,14 @@ const (
 	catalogueName = "QMQMOBJCAT"
 )
 
-// Create creates a queue manager as CRTMQM does: its library, journal, first receiver,
-// QMQMMSG, SYSTEM queues, qm.ini and mqs.ini stanza. It is not started, so AMQJRNINF does
-// not exist yet. Errors wrap [ErrName], [ErrExists] or an escape message.
+// Create creates a queue manager as the command CRTMQM does: its library, journal, first
+// receiver, message queue QMQMMSG, SYSTEM queues, qm.ini file and stanza (section) in
+// mqs.ini. The queue manager is not started, so the user space AMQJRNINF, where it
+// publishes its recovery points, does not exist yet. Errors wrap [ErrName], [ErrExists]
+// or an *os400.Error.
 //
-// The stanza is written last, so a partly created queue manager is not registered. Its
-// files are left for inspection.
+// The mqs.ini stanza is written last, so a partly created queue manager is not
+// registered. Its files are left for inspection.
 func Create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error) {
 	m, err := create(ctx, sys, spec)
 	if err != nil {
@@ -58,7 +62,8 @@ func create(ctx context.Context, sys *os400.System, spec Spec) (*Manager, error)
 	if err != nil {
 		return nil, err
 	}
-	// Write sim.json first, so that the directory of an interrupted create is not reused.
+	// Write the state file sim.json first, so that the directory of an interrupted create
+	// is not reused.
 	m.saved = savedState{Format: stateVersion, Spec: m.spec, Directory: m.directory, State: Ended}
 	if err := m.updateState(func(*savedState) {}); err != nil {
 		return nil, err

@@ -1,7 +1,7 @@
 // Package qmgr simulates an IBM MQ queue manager on IBM i by running package engine on a
 // journal of package os400. It adds the platform's behavior: the library and journal,
-// checkpoint triggers, publication of the recovery points (AMQ7460, AMQ7462, AMQJRNINF),
-// MQ messages, mqs.ini and qm.ini.
+// checkpoint triggers, publication of the recovery points, MQ's messages, and the
+// configuration files mqs.ini and qm.ini. Most methods correspond to an IBM i command:
 //
 //	m, err := qmgr.Create(ctx, sys, qmgr.Spec{Name: "TEST"}) // CRTMQM
 //	restart, err := m.Start(ctx)                             // STRMQM
@@ -11,10 +11,14 @@
 //
 // # Published recovery points
 //
-// The queue manager always knows which journal entries restart and media recovery need,
-// but publishes them only on the events listed in checkpoint.go. QMSTATUS, the messages
-// and the user space can therefore lag behind the actual recovery points, but are never
-// ahead of them.
+// A recovery point is the oldest journal entry that restart (the startup point) or media
+// recovery (the media point) needs. The queue manager publishes the points by sending the
+// messages AMQ7460 (startup) and AMQ7462 (media) to its message queue QMQMMSG, and by
+// writing the older point to AMQJRNINF, a user space (an object that holds raw bytes).
+//
+// The queue manager always knows its recovery points, but publishes them only on the
+// events listed in checkpoint.go. DISPLAY QMSTATUS, the messages and the user space can
+// therefore lag behind the actual recovery points, but are never ahead of them.
 //
 // # Files
 //
@@ -28,5 +32,5 @@
 //
 // Methods are safe for concurrent use. The lock order is Manager.runMu, the engine's
 // lock, then the os400 locks and Manager.mu. Callbacks from the engine to journalWriter
-// take neither of the first two.
+// take neither Manager.runMu nor the engine's lock.
 package qmgr

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// This example creates and uses a queue manager, then advances its recovery points with
-// RCDMQMIMG DSPJRNDTA(*YES), as IBM recommends.
+// This example creates and uses a queue manager. An hour later it records media images of
+// all objects with a checkpoint, which moves the media recovery point to 03:00. On IBM i
+// that is RCDMQMIMG DSPJRNDTA(*YES), as IBM recommends.
 func Example() {
 	ctx := context.Background()
 	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)

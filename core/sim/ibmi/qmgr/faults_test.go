@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// An IPL while the queue manager is down attaches a new receiver, whose sequence numbers
-// start at 1.
+// A system reboot (IPL) while the queue manager is down attaches a new receiver, whose
+// sequence numbers start at 1. The queue manager continues in that receiver and loses no
+// messages.
 func TestIPLWhileDown(t *testing.T) {
 	for _, endedCleanly := range []bool{true, false} {
 		fx := newDefaultFixture(t)
@@ -28,23 +29,24 @@ func TestIPLWhileDown(t *testing.T) {
 		all := fx.sys.Receivers(fx.manager.Journal())
 		last := all[len(all)-1]
 		if len(all) != before+1 || last.Status != os400.Attached || last.First != 1 || last.Last == 0 || last.Start == 0 {
-			t.Fatalf("clean %v: %d receivers, the last is %+v", endedCleanly, len(all), last)
+			t.Fatalf("ended cleanly %v: %d receivers, the last is %+v; want one new attached receiver that starts at 1", endedCleanly, len(all), last)
 		}
 		if old := all[len(all)-2]; old.Status != os400.Online || old.End != last.Start {
-			t.Errorf("clean %v: previous receiver is %+v", endedCleanly, old)
+			t.Errorf("ended cleanly %v: previous receiver is %+v; want it online and ending where the new one starts", endedCleanly, old)
 		}
 		fx.put("A", textMessage("2"))
 		fx.powerFail()
 		fx.start()
 		if got := fx.bodies("A"); !slices.Equal(got, []string{"1", "2"}) {
-			t.Errorf("clean %v: messages on A after the restart: %q", endedCleanly, got)
+			t.Errorf("ended cleanly %v: messages on A after the restart = %q, want 1 and 2", endedCleanly, got)
 		}
 		fx.checkEntryCounts()
 	}
 }
 
-// An open unit of work continues in the next receiver after CHGJRN.
-func TestManualChange(t *testing.T) {
+// An open unit of work continues in the next receiver after a manual receiver change.
+// "*GEN" makes the system generate the new receiver's name.
+func TestManualReceiverChange(t *testing.T) {
 	fx := newDefaultFixture(t)
 	u := fx.begin("LONG")
 	fx.putInUnitOfWork(u, "A", "1")
@@ -53,7 +55,7 @@ func TestManualChange(t *testing.T) {
 	fx.putInUnitOfWork(u, "A", "2")
 	fx.must(u.Commit(t.Context()))
 	if got := fx.receivers(); len(got) != len(before)+1 || fx.manager.Status().CurrLog != got[len(got)-1] {
-		t.Errorf("receivers %q, current %s", got, fx.manager.Status().CurrLog)
+		t.Errorf("receivers %q, current %s; want one more receiver, which is the current one", got, fx.manager.Status().CurrLog)
 	}
 	fx.powerFail()
 	fx.start()
@@ -64,8 +66,8 @@ func TestManualChange(t *testing.T) {
 }
 
 // If a receiver with the next generated name already exists, the system cannot change
-// receivers. It sends CPI70E3 once, and the attached receiver grows until an operator
-// attaches another.
+// receivers. It sends the warning CPI70E3 once, and the attached receiver grows until an
+// operator attaches another.
 func TestNextReceiverNameTaken(t *testing.T) {
 	fx := newDefaultFixture(t)
 	attached := fx.manager.Status().CurrLog
@@ -82,7 +84,7 @@ func TestNextReceiverNameTaken(t *testing.T) {
 	}
 	operator := os400.ID{Library: "QSYS", Name: "QSYSOPR"}
 	if sent := fx.messagesOn(operator, "CPI70E3"); len(sent) != 1 {
-		t.Errorf("CPI70E3 was sent %d times", len(sent))
+		t.Errorf("CPI70E3 was sent %d times, want 1", len(sent))
 	}
 	fx.must(fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: clash.Name, Library: clash.Library}))
 	fx.fillReceivers("A", 2)
@@ -102,12 +104,12 @@ func TestFullASP(t *testing.T) {
 	fx.put("A", textMessage("before"))
 	fx.must(fx.sys.SetCapacity(fx.sys.Storage().Used + 10_000))
 	var escape *os400.Error
-	count := 1
+	committed := 1
 	for escape == nil {
 		_, err := fx.manager.Put(t.Context(), "A", sizedMessage(6000))
 		if errors.As(err, &escape); escape == nil {
 			fx.must(err)
-			count++
+			committed++
 		}
 	}
 	want := "CPA7090: Entry not journaled to journal AMQAJRN in QMTEST, receiver " + fx.manager.Status().CurrLog +
@@ -134,13 +136,14 @@ func TestFullASP(t *testing.T) {
 	fx.put("A", textMessage("after"))
 	fx.powerFail()
 	fx.start()
-	if n := len(fx.bodies("A")); n != count+1 {
-		t.Errorf("%d messages, want %d", n, count+1)
+	if n := len(fx.bodies("A")); n != committed+1 {
+		t.Errorf("%d messages, want %d", n, committed+1)
 	}
 	fx.recoverAllQueues()
 }
 
-// Exhausted sequence numbers cause CPA7090 reason 4 until they are reset.
+// When the journal's sequence numbers are exhausted, puts fail with CPA7090 reason 4
+// until the numbers are reset.
 func TestSequenceMaximum(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	j, err := fx.sys.Journal(fx.manager.Journal())
@@ -158,10 +161,11 @@ func TestSequenceMaximum(t *testing.T) {
 		t.Fatalf("after %d puts: got %v, want CPA7090 reason 4", count, escape)
 	}
 	if sent := fx.messagesOn(operatorQueue, "CPA7090"); len(sent) != 1 {
-		t.Errorf("CPA7090 was sent %d times", len(sent))
+		t.Errorf("CPA7090 was sent %d times, want 1", len(sent))
 	}
 	fx.must(fx.sys.ChangeJournal(t.Context(), fx.manager.Journal(), os400.Change{Receiver: "*GEN", Reset: true}))
 	fx.put("A", textMessage("y"))
+	// count includes the failed put, whose place the message "y" takes.
 	if n := len(fx.bodies("A")); n != count {
 		t.Errorf("%d messages, want %d", n, count)
 	}
@@ -169,35 +173,35 @@ func TestSequenceMaximum(t *testing.T) {
 
 // A prepared (in-doubt) unit of work keeps the startup recovery point from advancing
 // until it is resolved, even across restarts. It also keeps its application name.
-func TestPreparedPinsStartup(t *testing.T) {
+func TestPreparedUnitHoldsBackStartupPoint(t *testing.T) {
 	fx := newDefaultFixture(t)
 	u := fx.begin("PAYROLL")
 	fx.putInUnitOfWork(u, "A", "in doubt")
 	fx.must(u.Prepare(t.Context(), []byte("xid")))
-	pinned := fx.manager.Transactions()[0]
+	prepared := fx.manager.Transactions()[0]
 	for range 2 {
 		fx.fillReceivers("B", 2)
 		fx.recordAllImages()
 		fx.powerFail()
 		restart := fx.start()
-		if len(restart.InDoubt) != 1 || fx.manager.Points().Startup.Receiver != pinned.Receiver {
-			t.Fatalf("restart %+v, published %+v", restart, fx.manager.Points())
+		if len(restart.InDoubt) != 1 || fx.manager.Points().Startup.Receiver != prepared.Receiver {
+			t.Fatalf("restart %+v, published %+v; want one unit in doubt and an unchanged startup receiver", restart, fx.manager.Points())
 		}
 	}
 	got := fx.manager.Transactions()
-	if len(got) != 1 || got[0].State != "PREPARED" || got[0].Application != "PAYROLL" || got[0].Job != pinned.Job ||
-		!got[0].Started.Equal(pinned.Started) || string(got[0].XID) != "xid" {
-		t.Errorf("units of work after the restarts: %+v, was %+v", got, pinned)
+	if len(got) != 1 || got[0].State != "PREPARED" || got[0].Application != "PAYROLL" || got[0].Job != prepared.Job ||
+		!got[0].Started.Equal(prepared.Started) || string(got[0].XID) != "xid" {
+		t.Errorf("units of work after the restarts: %+v, was %+v", got, prepared)
 	}
 	active := fx.begin("OTHER")
 	if err := fx.manager.Resolve(t.Context(), active.Number(), true); !errors.Is(err, ErrNotInDoubt) {
-		t.Errorf("resolving an active unit of work: %v", err)
+		t.Errorf("resolving an active unit of work: got %v, want ErrNotInDoubt", err)
 	}
 	fx.must(active.Backout(t.Context()))
 	fx.must(fx.manager.Resolve(t.Context(), got[0].Number, true))
 	fx.recordAllImages()
-	if fx.manager.Points().Startup.Receiver == pinned.Receiver || len(fx.manager.Transactions()) != 0 {
-		t.Errorf("published %+v", fx.manager.Points())
+	if fx.manager.Points().Startup.Receiver == prepared.Receiver || len(fx.manager.Transactions()) != 0 {
+		t.Errorf("published %+v; want the startup recovery point to advance once no unit of work is open", fx.manager.Points())
 	}
 	if got := fx.bodies("A"); !slices.Equal(got, []string{"in doubt"}) {
 		t.Errorf("messages on A after the commit: %q", got)

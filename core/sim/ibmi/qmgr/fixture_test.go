@@ -65,9 +65,9 @@ func (f *tracingFS) reset() { f.mu.Lock(); f.opened = nil; f.mu.Unlock() }
 
 // fixture is a system with one queue manager on a disk that can crash.
 type fixture struct {
-	// reports failures; a *rapid.T in property tests
+	// t reports failures. It is a *rapid.T in property tests.
 	t tester
-	// the enclosing test, for its context
+	// outerT is the enclosing test, which provides the context.
 	outerT  *testing.T
 	disk    *crashtest.Disk
 	tracer  *tracingFS
@@ -176,7 +176,8 @@ func (fx *fixture) putInUnitOfWork(u *Unit, queue, text string) {
 	fx.must(err)
 }
 
-// recordAllImages runs RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES).
+// recordAllImages records media images of all objects, takes a checkpoint and publishes
+// the recovery points, like RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES).
 func (fx *fixture) recordAllImages() {
 	fx.t.Helper()
 	_, err := fx.manager.RecordImages(fx.outerT.Context(), Selection{Name: "*ALL", Type: "*ALL", Checkpoint: true})
@@ -196,6 +197,7 @@ func (fx *fixture) receiverID(receiver string) os400.ID {
 	return os400.ID{Library: fx.manager.Library(), Name: receiver}
 }
 
+// receiversBefore returns the names of the receivers that are older than receiver.
 func (fx *fixture) receiversBefore(receiver string) []string {
 	fx.t.Helper()
 	all := fx.receivers()
@@ -228,8 +230,9 @@ func (fx *fixture) saveAndRemove(receiver string) (restore func()) {
 }
 
 // wantUnavailable checks that err is AMQ7432 (journal entry not available) for the
-// receiver, and that the same message was sent to QMQMMSG. Unless entryTime is
-// anyEntryTime, the message must contain that time.
+// receiver, and that the same message was sent to the queue manager's message queue
+// QMQMMSG. Unless entryTime is anyEntryTime, the message must contain that time. It
+// returns the engine error that err wraps.
 func (fx *fixture) wantUnavailable(err error, receiver string, entryTime time.Time) *engine.LogError {
 	fx.t.Helper()
 	var escape *os400.Error
@@ -256,7 +259,8 @@ func (fx *fixture) wantUnavailable(err error, receiver string, entryTime time.Ti
 	return logErr
 }
 
-// sentMessages returns the messages on QMQMMSG with the given ID.
+// sentMessages returns the messages with the given ID, such as AMQ7460, that the queue
+// manager has sent to its IBM i message queue QMQMMSG.
 func (fx *fixture) sentMessages(id string) []os400.Message {
 	fx.t.Helper()
 	return fx.messagesOn(fx.manager.MessageQueue(), id)
@@ -269,7 +273,7 @@ func (fx *fixture) messagesOn(queue os400.ID, id string) []os400.Message {
 	return slices.DeleteFunc(all, func(m os400.Message) bool { return m.ID != id })
 }
 
-// bodies returns the bodies of the available messages on a queue.
+// bodies returns the bodies of the available MQ messages on a queue.
 func (fx *fixture) bodies(queue string) []string {
 	fx.t.Helper()
 	var all []string
@@ -320,13 +324,14 @@ func (fx *fixture) receiverHolding(position engine.LogPoint) string {
 	return r.Name
 }
 
-// enginePoints returns the engine's current recovery points, which may be newer than the
-// published ones. The engine calls the startup recovery point Restart.
+// enginePoints returns the engine's current recovery points, which may be newer than
+// those that the queue manager has published. The engine calls the startup recovery point
+// Restart.
 func (fx *fixture) enginePoints() engine.RecoveryPoints { return fx.manager.Engine().Status().Marks }
 
-// newAgedFixture returns a fixture with several receivers before the media recovery
-// point, and more between it and the startup recovery point.
-func newAgedFixture(t *testing.T) *fixture {
+// newMultiReceiverFixture returns a fixture with several receivers before the media
+// recovery point, and more between that point and the startup recovery point.
+func newMultiReceiverFixture(t *testing.T) *fixture {
 	t.Helper()
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 3)

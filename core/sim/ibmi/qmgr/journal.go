@@ -12,15 +12,21 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// journalWriter connects the engine to a journal. It supplies the engine with receivers,
-// and lets the system count entries and request receiver changes.
+// journalWriter connects the engine (the platform-independent queue manager) to an IBM i
+// journal. Each of the engine's log segments is a receiver of the journal, and each log
+// record is a journal entry. Entries are written to the attached receiver; a receiver
+// change, made by the system or by the command CHGJRN, attaches the next one.
+//
+// journalWriter supplies the engine with receivers, and lets the system count entries and
+// request receiver changes.
 type journalWriter struct {
 	sys     *os400.System
 	journal os400.ID
 	log     *os400.Log
 
 	// recordsAtAttach is the engine's record count when writing to the attached receiver
-	// began. It is negative if the receiver already had entries when the journal was
+	// began, so the receiver holds the engine's current count minus recordsAtAttach
+	// entries. It is negative if the receiver already had entries when the journal was
 	// opened.
 	recordsAtAttach atomic.Int64
 	engine          atomic.Pointer[engine.Engine] // nil until the engine has started
@@ -49,8 +55,9 @@ func (m *Manager) openJournal() (*journalWriter, error) {
 		return nil, errors.Join(err, writer.log.Close(entries))
 	}
 	if j.Attached != attached {
-		// A crash occurred after writing to the next receiver began but before it was
-		// attached. An unreadable receiver counts as empty.
+		// A crash occurred after writing to the next receiver began but before that
+		// receiver was attached. OpenJournal has now attached it, so count its entries.
+		// An unreadable receiver counts as empty.
 		entries, _ = m.sys.CountEntries(j.Attached)
 	}
 	writer.initialFile = m.sys.FileOf(j.Attached)
@@ -78,8 +85,9 @@ func (w *journalWriter) Segments() []wal.Segment { return w.log.Segments() }
 // Open opens a receiver.
 func (w *journalWriter) Open(name string) (wal.Source, error) { return w.log.Open(name) }
 
-// NextSegment attaches a new receiver. If the system has suspended receiver changes (CPI70E3),
-// the log stays in the current receiver, which grows without limit.
+// NextSegment attaches a new receiver. If the system has stopped changing receivers
+// because the next name is taken (message CPI70E3), the log stays in the current
+// receiver, which grows without limit.
 func (w *journalWriter) NextSegment(ctx context.Context) (wal.Layout, error) {
 	w.manualChange = ctx.Value(manualChangeKey{}) != nil
 	layout, err := w.log.Next(ctx)
@@ -89,13 +97,17 @@ func (w *journalWriter) NextSegment(ctx context.Context) (wal.Layout, error) {
 	return layout, err
 }
 
-// SegmentStarted records the position at which a receiver starts.
+// SegmentStarted records the log position at which a receiver starts; records is the
+// engine's record count at that moment. After an automatic receiver change, a checkpoint
+// becomes due.
 func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
 	if err := w.log.Begun(s, records); err != nil {
 		return err
 	}
 	if s.Name == w.initialFile && records == 0 {
-		return nil // A crash lost only the record of the start; the entries are counted already.
+		// The receiver was already in use, and a crash lost only its start position.
+		// openJournal has counted its entries.
+		return nil
 	}
 	w.recordsAtAttach.Store(int64(records))
 	if !w.manualChange {
@@ -125,6 +137,7 @@ func (w *journalWriter) Change(ctx context.Context) error {
 // Entries returns the number of entries in the attached receiver. It must not be called
 // with the engine locked.
 func (w *journalWriter) Entries() uint64 {
+	// Retry if a receiver change happens between reading the two counters.
 	for {
 		base, e := w.recordsAtAttach.Load(), w.engine.Load()
 		if e == nil {

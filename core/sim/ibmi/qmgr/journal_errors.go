@@ -14,8 +14,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// toEscape converts an engine or disk error to an escape message: AMQ7432 if a needed
-// receiver is unavailable, CPA7090 if the journal is full. Other errors and nil are
+// toEscape converts an engine or disk error to an escape message, the IBM i form of an
+// error: AMQ7432 if a needed receiver is unavailable, CPA7090 if the journal is full. It
+// also sends that message to the responsible message queue. Other errors and nil are
 // returned unchanged.
 func (m *Manager) toEscape(err error) error {
 	var logErr *engine.LogError
@@ -33,11 +34,12 @@ func (m *Manager) toEscape(err error) error {
 	return err
 }
 
-// reportUnavailable returns AMQ7432 and sends it to QMQMMSG. The message gives the time
-// of the needed entry or, if only the position of the break is known, a lower bound for
-// it. The escape message wraps the *engine.LogError but does not include its text.
+// reportUnavailable returns AMQ7432 and sends it to the queue manager's message queue
+// QMQMMSG. The message gives the time of the needed entry or, if only the position at
+// which reading failed is known, a lower bound for that time. The escape message wraps
+// the *engine.LogError but does not include its text.
 func (m *Manager) reportUnavailable(logErr *engine.LogError, err error) error {
-	broken := m.findBreak(cmp.Or(logErr.At, logErr.From.LSN))
+	broken := m.findUnreadableReceiver(cmp.Or(logErr.At, logErr.From.LSN))
 	when := logErr.From.Time
 	if broken.since.After(when) {
 		when = broken.since
@@ -55,20 +57,24 @@ func describePurpose(logErr *engine.LogError) string {
 	return "re-creating object " + logErr.Object.Name + ", type " + typeOf(logErr.Object.Kind)
 }
 
-// operatorQueue receives inquiry messages from batch jobs.
+// operatorQueue is the system operator's message queue. It receives inquiries (messages
+// that ask for a reply) from batch jobs.
 var operatorQueue = os400.ID{Library: "QSYS", Name: "QSYSOPR"}
 
-// reportJournalFull returns escape message CPA7090 and sends it to the operator as an
-// inquiry, once until the journal accepts entries again. If escape is nil, the reason is
-// 1 (no storage); the journal itself creates the message for reason 4 (sequence numbers
-// exhausted).
+// reportJournalFull returns the escape message CPA7090 ("Entry not journaled") and sends
+// it to the operator as an inquiry. It is sent only once until the journal accepts
+// entries again.
+//
+// If the journal's sequence numbers are exhausted (reason code 4), the journal has
+// already created the message and the caller passes it as escape. If the disk is full
+// (reason code 1), escape is nil and the message is created here.
 func (m *Manager) reportJournalFull(escape *os400.Error, err error) error {
 	result := err
 	if escape == nil {
 		escape = m.noSpaceError(err)
 		result = escape
 	}
-	if m.fullReported.Swap(true) {
+	if m.journalFullReported.Swap(true) {
 		return result
 	}
 	inquiry := os400.Message{
@@ -76,13 +82,13 @@ func (m *Manager) reportJournalFull(escape *os400.Error, err error) error {
 		Job: m.qualifiedJobName(checkpointProgram, 0), User: mqUser, Program: checkpointProgram,
 	}
 	if _, err := m.sys.Send(operatorQueue, inquiry); err != nil {
-		m.fullReported.Store(false) // no space for the message either; retry next time
+		m.journalFullReported.Store(false) // no space for the message either; retry next time
 		return fmt.Errorf("%w (notifying the operator failed: %w)", result, err)
 	}
 	return result
 }
 
-// noSpaceError returns CPA7090 with reason 1 for the attached receiver.
+// noSpaceError returns CPA7090 with reason code 1 (no storage) for the attached receiver.
 func (m *Manager) noSpaceError(err error) *os400.Error {
 	j, journalErr := m.sys.Journal(m.Journal())
 	return os400.NotJournaled(m.Journal(), j.Attached, os400.NoStorage, errors.Join(err, journalErr))
@@ -91,19 +97,20 @@ func (m *Manager) noSpaceError(err error) *os400.Error {
 // unreadableReceiver describes the first receiver at which reading the journal fails.
 type unreadableReceiver struct {
 	name, library string
-	// receiver is its directory entry, or zero if it is not on the system.
+	// receiver holds the receiver's attributes, or is zero if it is not on the system.
 	receiver os400.Receiver
 	file     string // path on disk
 	// since is a lower bound for the time of the unreadable entries, or zero if unknown.
 	since time.Time
-	// associable means the receiver is intact and only needs to be associated with the
-	// journal.
+	// associable means that the receiver is intact and only needs to be associated
+	// (linked) with the journal again, as is necessary after some restores.
 	associable bool
 }
 
-// findBreak returns the receiver at which reading from position pos fails. A restored,
-// unassociated receiver is not the cause if the chain ends at a later one.
-func (m *Manager) findBreak(pos wal.LSN) unreadableReceiver {
+// findUnreadableReceiver returns the receiver at which reading from position pos fails. A
+// receiver that was restored but is not associated with the journal may be only a
+// symptom: if a later receiver is missing or damaged, that later receiver is returned.
+func (m *Manager) findUnreadableReceiver(pos wal.LSN) unreadableReceiver {
 	candidates := m.sys.Associable(m.Journal())
 	broken := m.describeReceiverAt(pos)
 	for broken.isIntact() && !broken.receiver.Associated {
@@ -113,7 +120,7 @@ func (m *Manager) findBreak(pos wal.LSN) unreadableReceiver {
 		}
 		next := m.describeReceiverAt(r.End)
 		if next.receiver.Associated {
-			return broken // the break is between the two
+			return broken // the chain of receivers is broken between r and next
 		}
 		if next.name == "" {
 			next.name = r.Next.Name
@@ -135,36 +142,36 @@ func (m *Manager) describeReceiverAt(pos wal.LSN) unreadableReceiver {
 			found.name = start.Name
 		}
 	}
-	// An empty receiver starts and ends at the same position as the next one starts, so
-	// skip empty receivers. There are at most len(starts) of them.
+	// An empty receiver has the same start position as the receiver after it, so skip
+	// empty receivers. There are at most len(starts) of them.
 	for range starts {
 		r, err := m.sys.Receiver(os400.ID{Library: found.library, Name: found.name})
 		switch {
 		case err != nil || r.Start == 0 || r.Start > pos:
-			return found // deleted; any receiver with this name is a different one
+			return found // the receiver was deleted; an existing receiver with this name is a different one
 		case r.End != 0 && r.End <= pos:
 			found.name, found.since = r.Next.Name, r.Detach
 			continue
 		}
 		found.receiver, found.file, found.since = r, m.sys.FileOf(r.ID), r.Attach
 		if r.Status == os400.Partial {
-			found.since = r.Save // it holds the entries up to the save
+			found.since = r.Save // a partial receiver holds only the entries written before it was saved
 		}
 		return found
 	}
 	return found
 }
 
-// isIntact reports whether the receiver is on the system with all its entries, according
-// to the directory.
+// isIntact reports whether the receiver's attributes say that it is on the system with
+// all its entries. The data on disk is not checked.
 func (b *unreadableReceiver) isIntact() bool {
 	r := &b.receiver
 	return r.Name != "" && !r.Damaged && r.Status != os400.Freed && r.Status != os400.Partial
 }
 
 // describeProblem returns the part of AMQ7432 that says why the receiver cannot be read.
-// CHGJRN JRNRCV(*ASSOC) is the simulator's substitute for the interactive option 9 of
-// WRKJRN.
+// On a real system, an operator associates receivers with option 9 of the interactive
+// command WRKJRN; the simulator offers CHGJRN JRNRCV(*ASSOC) instead.
 func (b *unreadableReceiver) describeProblem(logErr *engine.LogError) string {
 	receiver := fmt.Sprintf("receiver %s in library %s ", b.name, b.library)
 	switch r := &b.receiver; {

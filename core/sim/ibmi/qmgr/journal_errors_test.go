@@ -35,8 +35,9 @@ func newDamagedFixture(t *testing.T) (fx *fixture, late, early os400.ID, first, 
 	return fx, late, early, first, second
 }
 
-// When media recovery cannot read a receiver, AMQ7432 names the oldest such receiver and
-// the reason.
+// When media recovery cannot read a receiver, which breaks the chain of receivers, the
+// error AMQ7432 names the oldest unreadable receiver and the reason. See
+// newDamagedFixture for the receivers "first" and "second" and the save files.
 func TestChainBreak(t *testing.T) {
 	type savedFixture struct {
 		*fixture
@@ -50,39 +51,39 @@ func TestChainBreak(t *testing.T) {
 		name       string
 		corrupt    func(fx savedFixture, first, second string)
 		wantSecond bool // the error names the second receiver instead of the first
-		detail     string
+		wantDetail string
 	}{
-		{"both deleted", func(fx savedFixture, first, second string) {
+		{"both receivers are deleted", func(fx savedFixture, first, second string) {
 			fx.must(fx.sys.Remove(fx.receiverID(second)))
 			fx.must(fx.sys.Remove(fx.receiverID(first)))
 		}, false, "is not on the system"},
-		{"second deleted", func(fx savedFixture, _, second string) {
+		{"second receiver is deleted", func(fx savedFixture, _, second string) {
 			fx.must(fx.sys.Remove(fx.receiverID(second)))
 		}, true, "is not on the system"},
-		{"first restored, second deleted", func(fx savedFixture, first, second string) {
+		{"first receiver is restored but second is deleted", func(fx savedFixture, first, second string) {
 			fx.must(fx.sys.Remove(fx.receiverID(second)))
 			fx.must(fx.sys.Remove(fx.receiverID(first)))
 			restore(fx, fx.late, first)
 		}, true, "is not on the system"},
-		{"second partial", func(fx savedFixture, first, second string) {
+		{"second receiver is restored from an incomplete save", func(fx savedFixture, first, second string) {
 			fx.must(fx.sys.Remove(fx.receiverID(second)))
 			fx.must(fx.sys.Remove(fx.receiverID(first)))
 			restore(fx, fx.early, second)
 			restore(fx, fx.late, first)
 		}, true, "is PARTIAL"},
-		{"restored oldest first", func(fx savedFixture, first, second string) {
+		{"receivers are restored oldest first and not associated", func(fx savedFixture, first, second string) {
 			fx.must(fx.sys.Remove(fx.receiverID(second)))
 			fx.must(fx.sys.Remove(fx.receiverID(first)))
 			restore(fx, fx.late, first)
 			restore(fx, fx.late, second)
 		}, false, "is not associated with its journal"},
-		{"second damaged", func(fx savedFixture, _, second string) {
+		{"second receiver is marked as damaged", func(fx savedFixture, _, second string) {
 			fx.must(fx.sys.MarkDamaged(fx.receiverID(second)))
 		}, true, "is marked as damaged (CPF8136)"},
-		{"file of second deleted", func(fx savedFixture, _, second string) {
+		{"file of the second receiver is deleted", func(fx savedFixture, _, second string) {
 			fx.must(fx.disk.Remove(fx.sys.FileOf(fx.receiverID(second))))
 		}, true, "has no data on the disk"},
-		{"bit flip in second", func(fx savedFixture, _, second string) {
+		{"a bit is flipped in the second receiver", func(fx savedFixture, _, second string) {
 			name := fx.sys.FileOf(fx.receiverID(second))
 			content, err := fx.disk.Contents(name)
 			fx.must(err)
@@ -102,16 +103,16 @@ func TestChainBreak(t *testing.T) {
 			fx.wantUnavailable(err, reported, anyEntryTime)
 			var escape *os400.Error
 			errors.As(err, &escape)
-			if escape.Object.Name != reported || !strings.Contains(escape.Text, "receiver "+reported+" in library QMTEST "+c.detail) ||
+			if escape.Object.Name != reported || !strings.Contains(escape.Text, "receiver "+reported+" in library QMTEST "+c.wantDetail) ||
 				strings.Contains(escape.Text, other) {
-				t.Errorf("AMQ7432 text: %q", escape.Text)
+				t.Errorf("AMQ7432 text = %q, want it to name only %s and to say %q", escape.Text, reported, c.wantDetail)
 			}
 		})
 	}
 }
 
-// An empty receiver has the same start position as the next one. If that next receiver is
-// unreadable, AMQ7432 must name it, not the empty one.
+// An empty receiver has the same start position as the receiver after it. If that next
+// receiver is unreadable, AMQ7432 must name it and not the empty receiver.
 func TestChainBreakAfterEmptyReceiver(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", sizedMessage(100))
@@ -152,9 +153,9 @@ func TestChainBreakRepaired(t *testing.T) {
 		fx.must(err)
 	}
 	if n, err := fx.sys.Associate(fx.manager.Journal()); n != 1 || err != nil {
-		t.Fatalf("%d associated, %v", n, err)
+		t.Fatalf("Associate = %d, %v; want 1 receiver", n, err)
 	}
 	if n, err := fx.manager.Recreate(t.Context(), Selection{Name: "A", Type: "*Q"}); n != 1 || err != nil {
-		t.Errorf("re-created %d, %v", n, err)
+		t.Errorf("Recreate = %d, %v; want 1 object", n, err)
 	}
 }

@@ -8,18 +8,20 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// ErrOpenUnits means that a controlled end would have to wait for open units of work.
+// ErrOpenUnits means that a controlled (not immediate) end would have to wait for open
+// units of work.
 var ErrOpenUnits = errors.New("units of work are open")
 
 // Start starts the queue manager as STRMQM does. It replays the journal from the startup
-// recovery point, recovers the damaged objects it needs, backs out open units of work,
-// takes a checkpoint and publishes the recovery points. It sends AMQ7472 for each object
-// that remains damaged.
+// recovery point, recovers the damaged objects that the restart needs, backs out open
+// units of work, takes a checkpoint and publishes the recovery points (see
+// [Manager.publish]). It sends AMQ7472 for each object that remains damaged.
 //
 // If a needed receiver is unavailable, the error is an *os400.Error AMQ7432 that wraps
-// the *engine.LogError and is also sent to QMQMMSG; Start can be retried after restoring
-// the receivers. Any other missing file is an *engine.FileError. A running or suspended
-// queue manager returns [ErrRunning].
+// the *engine.LogError and is also sent to the message queue QMQMMSG; Start can be
+// retried after restoring the receivers. Any other missing file causes an
+// *engine.FileError. If the queue manager is running or suspended, Start returns
+// [ErrRunning].
 func (m *Manager) Start(ctx context.Context) (engine.RestartReport, error) {
 	m.runMu.Lock()
 	defer m.runMu.Unlock()
@@ -55,10 +57,10 @@ func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
 
 // finishStart completes a start once the engine is running.
 func (m *Manager) finishStart(ctx context.Context, writer *journalWriter, e *engine.Engine, restart engine.RestartReport) error {
-	if err := m.sendForObjects("AMQ7461", restart.Rebuilt); err != nil {
+	if err := m.sendForObjects("AMQ7461", restart.Rebuilt); err != nil { // "object re-created"
 		return err
 	}
-	if err := m.sendForObjects("AMQ7472", restart.Damaged); err != nil {
+	if err := m.sendForObjects("AMQ7472", restart.Damaged); err != nil { // "object damaged"
 		return err
 	}
 	if err := e.Image(ctx, managerObjects(e)...); err != nil {
@@ -84,19 +86,20 @@ func (m *Manager) sendForObjects(id string, refs []engine.Ref) error {
 	return nil
 }
 
-// EndOptions holds the parameters of ENDMQM.
+// EndOptions holds the parameters of ENDMQM, the command that ends a queue manager.
 type EndOptions struct {
-	// Images is RCDMQMIMG(*YES), the default with ENDCCTJOB(*YES). Without it, non-empty
-	// queues get no new image, so the media recovery point may not move.
+	// Images makes End record media images of all objects. It corresponds to
+	// RCDMQMIMG(*YES), the default with ENDCCTJOB(*YES). Without it, non-empty queues get
+	// no new image, so the media recovery point may not move.
 	Images bool
-	// Immediate is OPTION(*IMMED): open units of work are backed out. Without it, End
-	// returns [ErrOpenUnits] where ENDMQM would wait.
+	// Immediate corresponds to OPTION(*IMMED): open units of work are backed out. Without
+	// it, End returns [ErrOpenUnits] where ENDMQM would wait.
 	Immediate bool
 }
 
 // End ends the queue manager as ENDMQM does. It takes a checkpoint but does not publish
-// the recovery points. If the engine's shutdown fails, the queue manager has crashed;
-// after an earlier error it is still running.
+// the recovery points. If the final step, the engine's shutdown, fails, the queue manager
+// counts as crashed. If an earlier step fails, the queue manager keeps running.
 func (m *Manager) End(ctx context.Context, opts EndOptions) error {
 	m.runMu.Lock()
 	defer m.runMu.Unlock()
@@ -139,8 +142,9 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	return errors.Join(err, writer.close(), m.recordStop(state))
 }
 
-// Crash injects a fault: the queue manager ends as if its processes were killed, and
-// unforced log data is lost. A suspended queue manager is marked as crashed.
+// Crash injects a fault: the queue manager ends as if its processes were killed, and log
+// data that was not yet forced to disk is lost. A suspended queue manager is marked as
+// crashed.
 func (m *Manager) Crash(context.Context) error {
 	m.runMu.Lock()
 	defer m.runMu.Unlock()
@@ -165,10 +169,11 @@ func (m *Manager) recordStop(state State) error {
 	})
 }
 
-// Suspend unloads the queue manager between two runs of the simulator. It takes no
-// checkpoint and writes no journal entry, so [Manager.Resume] continues as if it had kept
-// running. A suspended queue manager serves only queries. Resume or crash it before
-// changing the system, for example by an IPL or CHGJRN.
+// Suspend saves the running queue manager to disk and unloads it, so that a later
+// simulator process can continue it. It takes no checkpoint and writes no journal entry,
+// so [Manager.Resume] continues as if the queue manager had kept running. A suspended
+// queue manager serves only queries. Resume or crash it before changing the system, for
+// example by a reboot (IPL) or a receiver change (CHGJRN).
 func (m *Manager) Suspend(ctx context.Context) error {
 	m.runMu.Lock()
 	defer m.runMu.Unlock()
@@ -186,7 +191,7 @@ func (m *Manager) suspend(ctx context.Context) error {
 	e, writer := m.engine, m.writer
 	if err := e.Suspend(ctx); err != nil {
 		if !errors.Is(err, engine.ErrStopped) {
-			return err // still running
+			return err // the queue manager is still running
 		}
 		m.engine, m.writer = nil, nil
 		return errors.Join(err, writer.closeAfterCrash(), m.recordStop(Crashed))

@@ -8,15 +8,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// A controlled end fails while units of work are open. Only an end with images moves the
-// media recovery point of a non-empty queue.
+// A controlled (not immediate) end fails while units of work are open. Only an end with
+// EndOptions.Images records a new media image of a non-empty queue, which moves that
+// queue's media recovery point.
 func TestEndOptions(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("deep"))
 	u := fx.begin("LONG")
 	fx.putInUnitOfWork(u, "B", "x")
 	if err := fx.manager.End(t.Context(), EndOptions{}); !errors.Is(err, ErrOpenUnits) || fx.manager.Status().State != string(Running) {
-		t.Errorf("controlled end: %v, %s", err, fx.manager.Status().State)
+		t.Errorf("controlled end: got %v and state %s; want ErrOpenUnits and a running queue manager", err, fx.manager.Status().State)
 	}
 	mediaPoint := func(queue string) engine.LogPoint {
 		o, err := fx.manager.Engine().Object(engine.Ref{Kind: engine.Queue, Name: queue})
@@ -45,20 +46,21 @@ func TestEndOptions(t *testing.T) {
 	fx.checkEntryCounts()
 }
 
+// Operations that do not fit the queue manager's state fail with the matching error.
 func TestWrongState(t *testing.T) {
 	fx := newDefaultFixture(t)
 	ctx := t.Context()
 	if _, err := fx.manager.Start(ctx); !errors.Is(err, ErrRunning) {
-		t.Errorf("second start: %v", err)
+		t.Errorf("second Start: got %v, want ErrRunning", err)
 	}
 	if err := fx.manager.Resume(ctx); !errors.Is(err, ErrNotSuspended) {
-		t.Errorf("resume: %v", err)
+		t.Errorf("Resume while running: got %v, want ErrNotSuspended", err)
 	}
 	if _, err := Create(ctx, fx.sys, Spec{Name: "TEST"}); !errors.Is(err, ErrExists) {
-		t.Errorf("create: %v", err)
+		t.Errorf("Create with an existing name: got %v, want ErrExists", err)
 	}
 	if _, err := Open(fx.sys, "OTHER"); !errors.Is(err, ErrUnknown) {
-		t.Errorf("open: %v", err)
+		t.Errorf("Open with an unknown name: got %v, want ErrUnknown", err)
 	}
 	fx.must(fx.manager.End(ctx, EndOptions{}))
 	for op, fn := range map[string]func(context.Context) error{
@@ -72,7 +74,7 @@ func TestWrongState(t *testing.T) {
 		},
 	} {
 		if err := fn(ctx); !errors.Is(err, ErrNotRunning) || !errors.Is(err, engine.ErrStopped) {
-			t.Errorf("%s: %v", op, err)
+			t.Errorf("%s on an ended queue manager: got %v, want ErrNotRunning", op, err)
 		}
 	}
 	fx.must(fx.manager.Tick(ctx))

@@ -14,27 +14,31 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Spec holds the parameters of CRTMQM.
+// Spec holds the parameters of CRTMQM, the command that creates a queue manager.
+// Upper-case words in the comments are the keywords of that command.
 type Spec struct {
-	// Name is MQMNAME, 1 to 48 letters, digits and . / _ %.
+	// Name is the queue manager name (MQMNAME): 1 to 48 letters, digits and . / _ %.
 	Name string
-	// Library is MQMLIB. Empty means *AUTO: QM and the upper-case name, truncated to 10
-	// characters and made unique.
+	// Library is the library for the journal (MQMLIB). If it is empty, a name is
+	// generated: QM and the upper-case queue manager name, truncated to 10 characters and
+	// made unique.
 	Library string
 	// Letter is the x in the journal name AMQxJRN, A to Z; 0 means A. Each instance of a
-	// multi-instance queue manager has its own.
+	// multi-instance queue manager has its own letter.
 	Letter byte
-	// Threshold is the receiver threshold in KB; 0 means 100000. A real system allows
-	// 100000 to 1000000000; the simulator allows as little as 64.
+	// Threshold is the size in KB at which the system attaches a new receiver; 0 means
+	// 100000. A real system allows 100000 to 1000000000; the simulator allows as little
+	// as 64.
 	Threshold int64
 	// FirstReceiver is the name of the first receiver; empty means AMQx000000.
 	FirstReceiver string
-	// OldMessages makes AMQ7460 and AMQ7462 contain only the time, as in V5.1 and V5.2.
+	// OldMessages makes the recovery point messages AMQ7460 and AMQ7462 contain only the
+	// time and no receiver name, as in MQ V5.1 and V5.2.
 	OldMessages bool
-	// SizeOption is the journal's RCVSIZOPT without the asterisk: MAXOPT1, MAXOPT2,
-	// MAXOPT3 or empty.
+	// SizeOption is the journal's receiver size option (RCVSIZOPT) without the asterisk:
+	// MAXOPT1, MAXOPT2, MAXOPT3 or empty.
 	SizeOption string
-	// Default is DFTQMGR(*YES); see [Default].
+	// Default makes this the system's default queue manager (DFTQMGR); see [Default].
 	Default bool `json:",omitempty"`
 	// NoSync skips disk syncs, for speed.
 	NoSync bool
@@ -52,21 +56,21 @@ type Manager struct {
 	engine *engine.Engine // nil while stopped or suspended
 	writer *journalWriter // set while engine is set
 
-	checkpointMu sync.Mutex  // held while taking a checkpoint that is due
-	fullReported atomic.Bool // CPA7090 has been sent to the operator
+	checkpointMu        sync.Mutex  // held while taking a checkpoint that is due
+	journalFullReported atomic.Bool // the "journal full" message CPA7090 has been sent to the operator
 
 	// applications holds the application name of each open unit of work. updateState
-	// copies the names to sim.json.
+	// copies the names to the state file sim.json.
 	applications *engine.ApplicationTable
 
-	mu    sync.Mutex
+	mu    sync.Mutex // guards saved
 	saved savedState
 }
 
-// Name returns MQMNAME.
+// Name returns the name of the queue manager.
 func (m *Manager) Name() string { return m.spec.Name }
 
-// Library returns MQMLIB.
+// Library returns the name of the library that holds the queue manager's journal.
 func (m *Manager) Library() string { return m.spec.Library }
 
 // Journal returns the ID of the queue manager's journal, AMQxJRN.
@@ -74,12 +78,15 @@ func (m *Manager) Journal() os400.ID {
 	return os400.ID{Library: m.spec.Library, Name: "AMQ" + string(m.spec.Letter) + "JRN"}
 }
 
-// MessageQueue returns the ID of the queue manager's QMQMMSG.
+// MessageQueue returns the ID of QMQMMSG, the IBM i message queue on which the queue
+// manager logs its messages.
 func (m *Manager) MessageQueue() os400.ID {
 	return os400.ID{Library: m.spec.Library, Name: "QMQMMSG"}
 }
 
-// Space returns the ID of user space AMQJRNINF, which is created at the first start.
+// Space returns the ID of AMQJRNINF, the user space (an object that holds raw bytes) in
+// which the queue manager publishes its oldest recovery point. It is created at the first
+// start.
 func (m *Manager) Space() os400.ID { return os400.ID{Library: m.spec.Library, Name: "AMQJRNINF"} }
 
 // Engine returns the running engine, or nil. It is for tests: operations that bypass the
@@ -90,7 +97,8 @@ func (m *Manager) Engine() *engine.Engine {
 	return m.engine
 }
 
-// withEngine calls fn with the running engine, or returns ErrNotRunning.
+// withEngine calls fn with the running engine, or returns ErrNotRunning. The text op
+// describes the operation in that error.
 func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
 	m.runMu.RLock()
 	defer m.runMu.RUnlock()
@@ -102,7 +110,7 @@ func (m *Manager) withEngine(op string, fn func(*engine.Engine) error) error {
 
 // qualifiedJobName returns a job name in the form NUMBER/USER/NAME. unitNumber is the
 // unit of work number for an application's job, and 0 for the queue manager's own jobs.
-// The job number is derived from it and the queue manager name, so that runs are
+// The job number is derived from unitNumber and the queue manager name, so that runs are
 // reproducible.
 func (m *Manager) qualifiedJobName(name string, unitNumber uint64) string {
 	jobUser := mqUser
@@ -131,8 +139,9 @@ func sanitizeJobName(application string) string {
 
 // Open opens the named queue manager without starting it. It returns [ErrUnknown] for an
 // unknown name; if mqs.ini or sim.json is missing (fs.ErrNotExist) or unreadable, the
-// error names the file. A suspended queue manager needs [Manager.Resume]; one that was
-// running and not suspended has crashed.
+// error names the file. A suspended queue manager needs [Manager.Resume]. If the saved
+// state is running but not suspended, the previous process died, and the queue manager
+// counts as crashed.
 func Open(sys *os400.System, name string) (*Manager, error) {
 	entry, err := findEntry(sys, name)
 	if err != nil {
@@ -158,7 +167,7 @@ type Status struct {
 	Name  string
 	State string // a [State]
 	// CurrLog is the attached receiver. RecLog and MediaLog are the receivers of the last
-	// published recovery points, or empty if there are none.
+	// published startup and media recovery points, or empty if none were published.
 	CurrLog, RecLog, MediaLog string
 	// LogPath is blank on IBM i.
 	LogPath string
@@ -202,13 +211,14 @@ var (
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
 )
 
-// maxNameLength is the length of MQMNAME (MQ_Q_MGR_NAME_LENGTH).
+// maxNameLength is the maximum length of a queue manager name (MQ_Q_MGR_NAME_LENGTH).
 const maxNameLength = 48
 
-// maxObjectNameLength is the length of an IBM i library, job or other object name.
+// maxObjectNameLength is the maximum length of an IBM i library, job or other object
+// name.
 const maxObjectNameLength = 10
 
-// checkName validates MQMNAME: 1 to 48 letters, digits and . / _ %.
+// checkName validates a queue manager name: 1 to 48 letters, digits and . / _ %.
 func checkName(name string) error {
 	if name == "" || len(name) > maxNameLength {
 		return fmt.Errorf("%w: %q", ErrName, name)
@@ -222,9 +232,9 @@ func checkName(name string) error {
 	return nil
 }
 
-// libraryFor returns the library name for MQMLIB(*AUTO): QM and the upper-case name,
-// truncated to 10 characters (for example QMTEST, QMSATURN.Q). If that is taken, a number
-// replaces its end; how MQ makes the name unique is not documented.
+// libraryFor generates the library name for a queue manager: QM and the upper-case name,
+// truncated to 10 characters (for example QMTEST, QMSATURN.Q). If that name is taken, it
+// is made to end in a number; how MQ makes the name unique is not documented.
 func libraryFor(name string, isTaken func(string) bool) string {
 	base := "QM" + strings.Map(func(c rune) rune {
 		if c == '/' || c == '%' {

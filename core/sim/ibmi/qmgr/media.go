@@ -11,11 +11,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// RecordImages records media images as RCDMQMIMG does and returns their number. The image
-// of a deep queue may span several receivers. If all objects are selected and
-// selection.Checkpoint is set, it takes a checkpoint and publishes the recovery points;
-// otherwise the media recovery point moves without being published. Damaged objects are
-// skipped and reported at the end in a *[DamagedError].
+// RecordImages records media images as the command RCDMQMIMG does and returns their
+// number. A media image is a full copy of an object in the journal, so the image of a
+// queue with many messages may span several receivers.
+//
+// If all objects are selected and selection.Checkpoint is set, RecordImages takes a
+// checkpoint and publishes the recovery points (see [Manager.publish]); otherwise the
+// media recovery point moves without being published. Damaged objects are skipped and
+// reported at the end in a *[DamagedError].
 func (m *Manager) RecordImages(ctx context.Context, selection Selection) (int, error) {
 	count := 0
 	var damaged DamagedError
@@ -38,7 +41,7 @@ func (m *Manager) RecordImages(ctx context.Context, selection Selection) (int, e
 				count++
 			}
 		}
-		return m.afterImages(ctx, e, selection)
+		return m.checkpointAfterImages(ctx, e, selection)
 	})
 	if len(damaged.Objects) > 0 {
 		err = errors.Join(err, &damaged)
@@ -46,9 +49,9 @@ func (m *Manager) RecordImages(ctx context.Context, selection Selection) (int, e
 	return count, err
 }
 
-// afterImages takes the checkpoint and publishes the recovery points if selection asks
-// for it.
-func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, selection Selection) error {
+// checkpointAfterImages takes a checkpoint and publishes the recovery points if selection
+// requests that.
+func (m *Manager) checkpointAfterImages(ctx context.Context, e *engine.Engine, selection Selection) error {
 	if !selection.isAll() || !selection.Checkpoint {
 		return m.handleEvent(ctx, onSomeImages, e)
 	}
@@ -61,12 +64,13 @@ func (m *Manager) afterImages(ctx context.Context, e *engine.Engine, selection S
 	return err
 }
 
-// Recreate recovers damaged objects from their media images as RCRMQMOBJ does, sends
-// AMQ7461 for each, and returns their number. Undamaged objects are skipped.
+// Recreate recovers damaged objects from their media images as the command RCRMQMOBJ
+// does, sends the message AMQ7461 for each, and returns their number. Undamaged objects
+// are skipped.
 //
 // If a needed receiver is unavailable, it stops with an *os400.Error AMQ7432 that wraps
-// the *engine.LogError and is also sent to QMQMMSG. Objects already recovered stay
-// recovered.
+// the *engine.LogError and is also sent to the message queue QMQMMSG. Objects already
+// recovered stay recovered.
 func (m *Manager) Recreate(ctx context.Context, selection Selection) (int, error) {
 	count := 0
 	err := m.write(ctx, "re-creating objects", func(e *engine.Engine) error {
@@ -92,17 +96,19 @@ func (m *Manager) Recreate(ctx context.Context, selection Selection) (int, error
 	return count, err
 }
 
-// ErrSelection means that OBJTYPE is invalid or OBJ is empty.
+// ErrSelection means that [Selection.Type] is invalid or [Selection.Name] is empty.
 var ErrSelection = errors.New("invalid object selection")
 
-// Selection holds the OBJ and OBJTYPE parameters of RCDMQMIMG and RCRMQMOBJ.
+// Selection selects objects by name and type, like the OBJ and OBJTYPE parameters of
+// RCDMQMIMG and RCRMQMOBJ.
 type Selection struct {
 	// Name is *ALL, a generic name that ends in an asterisk, or a name.
 	Name string
-	// Type is *ALL, *Q, *LCLQ, *MQM, *CTLG or another value of OBJTYPE.
+	// Type is *ALL, *Q (queues), *LCLQ (local queues), *MQM (the queue manager object),
+	// *CTLG (the object catalogue) or another key of objectTypes.
 	Type string
-	// Checkpoint is DSPJRNDTA(*YES). If Name and Type are both *ALL, RecordImages then
-	// takes a checkpoint and publishes the recovery points.
+	// Checkpoint corresponds to the parameter DSPJRNDTA(*YES). If Name and Type are both
+	// *ALL, it makes RecordImages take a checkpoint and publish the recovery points.
 	Checkpoint bool
 }
 
@@ -154,14 +160,14 @@ func (s Selection) matches(name string) bool {
 	return s.Name == "*" || os400.MatchGeneric(s.Name, name)
 }
 
-// managerObjects returns the objects whose images MQ records automatically (*CTLG and
-// *MQM).
+// managerObjects returns the queue manager object and the catalogue, whose images MQ
+// records automatically.
 func managerObjects(e *engine.Engine) []engine.Ref {
 	return filterObjects(e, func(o engine.Object) bool { return o.Ref.Kind != engine.Queue })
 }
 
-// objectsWithoutMessages returns the objects whose images are recorded at every end: all
-// except non-empty local queues.
+// objectsWithoutMessages returns the objects whose images are recorded whenever the queue
+// manager ends: all undamaged objects except non-empty local queues.
 func objectsWithoutMessages(e *engine.Engine) []engine.Ref {
 	return filterObjects(e, func(o engine.Object) bool {
 		return o.Ref.Kind != engine.Queue || o.Depth == 0 && o.Uncommitted == 0

@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Restart must recover a damaged queue manager object or catalogue, so it also needs the
-// receiver with that object's image.
+// Restart must recover a damaged queue manager object (*MQM) or object catalogue (*CTLG),
+// so it also needs the receiver with that object's media image.
 func TestStartRecoversManagerObjects(t *testing.T) {
 	for _, object := range []string{"*MQM", "*CTLG"} {
 		for _, stopMethod := range []string{"crash", "end"} {
@@ -17,7 +17,7 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 				fx := newDefaultFixture(t)
 				obj, err := fx.manager.Engine().Object(managerObjectRef(object))
 				fx.must(err)
-				receiver, media := fx.receiverHolding(obj.Media), obj.Media.Time
+				receiver, imageTime := fx.receiverHolding(obj.Media), obj.Media.Time
 				fx.fillReceivers("A", 2)
 				_, err = fx.manager.RecordImages(t.Context(), Selection{Name: "*ALL", Type: "*LCLQ"})
 				fx.must(err)
@@ -31,14 +31,14 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 				}
 				restore := fx.saveAndRemove(receiver)
 				_, err = fx.manager.Start(t.Context())
-				logErr := fx.wantUnavailable(err, receiver, media)
+				logErr := fx.wantUnavailable(err, receiver, imageTime)
 				if logErr.Object != managerObjectRef(object) || logErr.Purpose != engine.ForMediaRecovery {
 					t.Errorf("log error names the wrong object or purpose: %+v", logErr)
 				}
 				restore()
 				restart := fx.start()
 				if !slices.Equal(restart.Rebuilt, []engine.Ref{managerObjectRef(object)}) || len(restart.Damaged) != 0 || len(fx.sentMessages("AMQ7461")) != 1 {
-					t.Errorf("restart result: %+v", restart)
+					t.Errorf("restart = %+v; want only the damaged object re-created, and one AMQ7461 that reports it", restart)
 				}
 				fx.recoverAllQueues()
 			})
@@ -55,8 +55,8 @@ func managerObjectRef(object string) engine.Ref {
 	return engine.Ref{Kind: kindCatalogue, Name: catalogueName}
 }
 
-// RCRMQMOBJ re-creates a damaged queue manager object (*MQM) or catalogue (*CTLG) without
-// a restart.
+// Recreate recovers a damaged queue manager object (*MQM) or catalogue (*CTLG) without a
+// restart. AMQ7472 reports each damaged object, and AMQ7461 each re-created one.
 func TestRecreateManagerObjects(t *testing.T) {
 	fx := newDefaultFixture(t)
 	for _, object := range []string{"*MQM", "*ctlg"} {
@@ -66,10 +66,10 @@ func TestRecreateManagerObjects(t *testing.T) {
 		t.Errorf("AMQ7472 messages: %+v", sent)
 	}
 	if n, err := fx.manager.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*MQM"}); n != 1 || err != nil {
-		t.Errorf("re-created %d, %v", n, err)
+		t.Errorf("Recreate of *MQM = %d, %v; want 1 object", n, err)
 	}
 	if n, err := fx.manager.Recreate(t.Context(), Selection{Name: "*ALL", Type: "*ALL"}); n != 1 || err != nil {
-		t.Errorf("re-created %d, %v", n, err)
+		t.Errorf("Recreate of the remaining objects = %d, %v; want 1 object", n, err)
 	}
 	if sent := fx.sentMessages("AMQ7461"); len(sent) != 2 || sent[1].Text != RecreatedMessage(managerObjectRef("*CTLG")).Text {
 		t.Errorf("AMQ7461 messages: %+v", sent)
@@ -86,11 +86,11 @@ func TestCountNonPersistent(t *testing.T) {
 	}
 	fx.must(fx.manager.Damage(t.Context(), "B"))
 	if n := fx.manager.CountNonPersistent(); n != 1 {
-		t.Errorf("%d messages, one queue damaged", n)
+		t.Errorf("%d non-persistent messages with queue B damaged, want 1", n)
 	}
 	fx.crash()
 	if n := fx.manager.CountNonPersistent(); n != 0 {
-		t.Errorf("%d messages after the crash", n)
+		t.Errorf("%d non-persistent messages after the crash, want 0", n)
 	}
 	fx.start()
 	if got := fx.bodies("A"); !slices.Equal(got, []string{"kept"}) {
@@ -108,7 +108,7 @@ func TestImageSpansReceivers(t *testing.T) {
 		t.Errorf("image of five receivers of messages filled only %d receivers", n-before)
 	}
 	if n := len(fx.sentMessages("AMQ7460")) - publications; n != 1 {
-		t.Errorf("published %d times", n)
+		t.Errorf("recovery points were published (AMQ7460) %d times, want 1", n)
 	}
 	for _, receiver := range fx.receiversBefore(fx.manager.Points().Media.Receiver) {
 		fx.must(fx.sys.Remove(fx.receiverID(receiver)))
@@ -143,7 +143,7 @@ func TestSelections(t *testing.T) {
 	} {
 		n, err := fx.manager.RecordImages(t.Context(), Selection{Name: c.name, Type: c.kind})
 		if n != c.want || !errors.Is(err, c.err) || (err == nil) != (c.err == nil) {
-			t.Errorf("OBJ(%s) OBJTYPE(%s): %d, %v", c.name, c.kind, n, err)
+			t.Errorf("OBJ(%s) OBJTYPE(%s): got %d, %v; want %d, %v", c.name, c.kind, n, err, c.want, c.err)
 		}
 	}
 	fx.must(fx.manager.Damage(t.Context(), "A"))
@@ -151,6 +151,6 @@ func TestSelections(t *testing.T) {
 	var damaged *DamagedError
 	if n != len(systemQueues)+3 || !errors.Is(err, engine.ErrDamaged) || !errors.As(err, &damaged) ||
 		len(damaged.Objects) != 1 || err.Error() != "recording media images: A *LCLQ: the object is damaged" {
-		t.Errorf("with a damaged queue: %d, %v", n, err)
+		t.Errorf("with queue A damaged: got %d, %v; want images of all other objects and a DamagedError for A", n, err)
 	}
 }

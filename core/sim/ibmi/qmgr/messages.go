@@ -10,18 +10,19 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Messages are sent by the checkpoint process, running under the product's profile.
+// The sender of all messages: MQ's checkpoint program, which runs under the user profile
+// that owns MQ.
 const (
 	checkpointProgram = "AMQALMPX"
 	mqUser            = "QMQM"
 )
 
-// messageFields holds the substitution values of a message, by their names in package
-// msgtable.
+// messageFields holds the values to insert into a message, keyed by the variable names of
+// package msgtable.
 type messageFields map[string]string
 
-// addTime adds t to f, formatted both for message text and for substitution data, and
-// returns f.
+// addTime adds t to f and returns f. The field "stamp" is for the message text; "date"
+// and "time" are for the fixed-width data that programs read.
 func (f messageFields) addTime(t time.Time) messageFields {
 	f["stamp"] = t.Format("2006-01-02 15.04.05.000")
 	f["date"] = t.Format("20060102")
@@ -29,8 +30,9 @@ func (f messageFields) addTime(t time.Time) messageFields {
 	return f
 }
 
-// newMessage builds a message from package msgtable. If oldFormat is set, AMQ7460 and
-// AMQ7462 contain only the time.
+// newMessage builds the message id from its definition in package msgtable. If oldFormat
+// is set, the recovery point messages AMQ7460 and AMQ7462 contain only the time, as in
+// old MQ releases.
 func newMessage(id string, values messageFields, oldFormat bool) os400.Message {
 	template := msgtable.Lookup(id)
 	text, data := template.Format(values, oldFormat)
@@ -40,14 +42,15 @@ func newMessage(id string, values messageFields, oldFormat bool) os400.Message {
 	}
 }
 
-// send sends a message to QMQMMSG. It re-creates the queue if it was deleted, since that
-// must not stop the queue manager.
+// send sends a message to QMQMMSG, the queue manager's IBM i message queue. If that queue
+// was deleted, send creates it again, because a missing message queue must not stop the
+// queue manager.
 func (m *Manager) send(id string, values messageFields) error {
 	msg := newMessage(id, values, m.spec.OldMessages)
 	msg.Job = m.qualifiedJobName(checkpointProgram, 0)
 	_, err := m.sys.Send(m.MessageQueue(), msg)
 	var escape *os400.Error
-	if errors.As(err, &escape) && escape.ID == "CPF9801" {
+	if errors.As(err, &escape) && escape.ID == "CPF9801" { // object not found
 		if err = m.sys.CreateQueue(m.MessageQueue()); err == nil {
 			_, err = m.sys.Send(m.MessageQueue(), msg)
 		}
@@ -66,8 +69,9 @@ func milliseconds(t time.Time) string {
 	return fmt.Sprintf("%03d", t.Nanosecond()/int(time.Millisecond))
 }
 
-// PublishedMessages returns the last AMQ7460 and AMQ7462, for commands that also send
-// them to their job. It returns nil before the first start.
+// PublishedMessages returns the last messages that reported the startup recovery point
+// (AMQ7460) and the media recovery point (AMQ7462), for commands that also send them to
+// their job. It returns nil before the first start.
 func (m *Manager) PublishedMessages() []os400.Message {
 	points := m.Points()
 	if points.Published.IsZero() {
@@ -79,12 +83,12 @@ func (m *Manager) PublishedMessages() []os400.Message {
 	}
 }
 
-// RecreatedMessage returns message AMQ7461 for an object.
+// RecreatedMessage returns AMQ7461, the message that an object was re-created.
 func RecreatedMessage(ref engine.Ref) os400.Message {
 	return newMessage("AMQ7461", objectFields(ref), false)
 }
 
-// DamagedMessage returns message AMQ7472 for an object.
+// DamagedMessage returns AMQ7472, the message that an object is damaged.
 func DamagedMessage(ref engine.Ref) os400.Message {
 	return newMessage("AMQ7472", objectFields(ref), false)
 }

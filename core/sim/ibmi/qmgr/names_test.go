@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
+// The names of a queue manager's library and directory are derived from its own name.
 func TestLibraryAndDirectory(t *testing.T) {
 	for _, c := range []struct{ name, library, directory string }{
 		{"TEST", "QMTEST", "TEST"},
@@ -34,11 +35,13 @@ func TestTakenNames(t *testing.T) {
 		directoryFor("TEST", isTaken):       "TEST.001",
 	} {
 		if got != want {
-			t.Errorf("%s, want %s", got, want)
+			t.Errorf("derived name = %s, want %s", got, want)
 		}
 	}
 }
 
+// Derived library names are unique, at most 10 characters long and contain only valid
+// characters.
 func TestLibraryNamesValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		taken := map[string]bool{}
@@ -49,7 +52,7 @@ func TestLibraryNamesValid(t *testing.T) {
 			}
 			library := libraryFor(name, func(l string) bool { return taken[l] })
 			if taken[library] || len(library) > 10 || strings.Trim(library, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._") != "" {
-				t.Fatalf("library %q of %q", library, name)
+				t.Fatalf("library name %q for queue manager %q is taken or invalid", library, name)
 			}
 			taken[library] = true
 		}
@@ -65,7 +68,8 @@ func TestInvalidNames(t *testing.T) {
 }
 
 // A job name has the form NNNNNN/USER/NAME, where NNNNNN is a six-digit job number and
-// NAME is derived from the application name.
+// NAME is derived from the application name. The second argument of qualifiedJobName is
+// the number of the application's unit of work, or 0 for the queue manager's own job.
 func TestJobNames(t *testing.T) {
 	m := &Manager{spec: Spec{Name: "TEST"}}
 	for application, want := range map[string]string{

@@ -14,16 +14,18 @@ type Queue struct {
 	Name        string
 	Depth       int // committed messages
 	Uncommitted int // puts and gets in open units of work
-	// MediaReceiver holds the start of the queue's last media image, or is
-	// [MissingReceiver]. MediaTime is the time of that entry.
+	// MediaReceiver names the journal receiver in which the queue's last media image
+	// starts, or is [MissingReceiver]. MediaTime is the time of the image's first journal
+	// entry.
 	MediaReceiver string
 	MediaTime     time.Time
 	Damaged       bool
 	Attributes    map[string]string // nil if damaged
 }
 
-// Queues returns the local queues, sorted by name. A suspended queue manager returns them
-// as of the suspension, and an ended one returns none.
+// Queues returns the local queues, sorted by name. A suspended queue manager (see
+// [Manager.Suspend]) returns their status at the time of the suspension. An ended queue
+// manager returns no queues.
 func (m *Manager) Queues() []Queue {
 	m.runMu.RLock()
 	defer m.runMu.RUnlock()
@@ -73,8 +75,8 @@ func (m *Manager) DeleteQueue(ctx context.Context, name string, purge bool) erro
 }
 
 // Put puts a message on a queue outside a unit of work and returns its sequence number. A
-// persistent message is durable when Put returns. It fails with an engine error, or with
-// CPA7090 if the journal is full.
+// persistent message is durable when Put returns. Put fails with an error of package
+// engine, or with the *os400.Error CPA7090 if the journal is full.
 func (m *Manager) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
 	err := m.write(ctx, "putting", func(e *engine.Engine) (err error) {
@@ -94,8 +96,8 @@ func (m *Manager) Get(ctx context.Context, queue string) (engine.Message, error)
 	return msg, err
 }
 
-// Browse calls yield for each available message on a queue until it returns false. yield
-// must not call the Manager.
+// Browse calls yield for each available message on a queue until yield returns false.
+// yield must not call the Manager.
 func (m *Manager) Browse(queue string, yield func(engine.Message) bool) error {
 	return m.withEngine("browsing", func(e *engine.Engine) error { return e.Browse(queue, yield) })
 }

@@ -20,8 +20,8 @@ const MissingReceiver = "**********"
 // journal entry needed for restart or for media recovery. The engine identifies the same
 // entry by its log position, in an [engine.LogPoint].
 type Point struct {
-	// Receiver holds the entry. It is [MissingReceiver] if the receiver was not on the
-	// system, and empty if nothing has been published.
+	// Receiver names the journal receiver that holds the entry. It is [MissingReceiver]
+	// if the receiver was not on the system, and empty if nothing has been published.
 	Receiver string
 	// Library is the receiver's library, or the queue manager's if the receiver is
 	// missing.
@@ -67,8 +67,8 @@ func (m *Manager) receiverHolding(position engine.LogPoint) (os400.Receiver, boo
 // localTime returns t in the system's time zone.
 func (m *Manager) localTime(t time.Time) time.Time { return t.In(m.sys.Now().Location()) }
 
-// journalInfoSize is the size in bytes of AMQJRNINF, the user space in which MQ stores
-// the older of the two recovery points.
+// journalInfoSize is the size in bytes of AMQJRNINF, the user space (an IBM i object that
+// holds raw bytes) in which MQ stores the older of the two recovery points.
 const journalInfoSize = 37
 
 // encodeJournalInfo returns the content of AMQJRNINF for p: receiver and library in ten
@@ -106,8 +106,9 @@ func (p Point) fields() messageFields {
 	return messageFields{"receiver": p.Receiver, "library": p.Library}.addTime(p.Time)
 }
 
-// receiverStarts returns the start positions of the current receivers and of those
-// recorded at the last publication, oldest first.
+// receiverStarts returns the log position at which each receiver starts, oldest first. It
+// covers the existing receivers and those recorded by the last call of publish, which may
+// have been deleted since.
 func (m *Manager) receiverStarts() []receiverStart {
 	all := slices.Clone(m.state().Receivers)
 	known := make(map[wal.LSN]bool, len(all))
@@ -133,8 +134,8 @@ func dropBefore(all []receiverStart, from wal.LSN) []receiverStart {
 	return all[max(i, 0):]
 }
 
-// ebcdic encodes text in CCSID 37, the CCSID of AMQJRNINF. Unsupported characters become
-// the substitute character.
+// ebcdic encodes text in EBCDIC code page 37, the character set of AMQJRNINF. Unsupported
+// characters become the substitute character.
 func ebcdic(text string) []byte {
 	const substitute = 0x3F
 	encoded := make([]byte, 0, len(text))

@@ -22,15 +22,18 @@ func (fx *fixture) checkpointState() checkpointState {
 	return checkpointState{fx.enginePoints().Checkpoint, len(fx.sentMessages("AMQ7460"))}
 }
 
+// expectedEvents says whether a checkpoint and a publication must have occurred.
+type expectedEvents struct{ checkpoint, publication bool }
+
 // wantEvents checks whether a checkpoint and a publication occurred since before.
-func (fx *fixture) wantEvents(desc string, before checkpointState, wantCheckpoint, wantPublication bool) {
+func (fx *fixture) wantEvents(desc string, before checkpointState, expected expectedEvents) {
 	fx.t.Helper()
 	after := fx.checkpointState()
-	if got := after.checkpoint != before.checkpoint; got != wantCheckpoint {
-		fx.t.Errorf("%s: checkpoint %v, want %v", desc, got, wantCheckpoint)
+	if got := after.checkpoint != before.checkpoint; got != expected.checkpoint {
+		fx.t.Errorf("%s: checkpoint %v, want %v", desc, got, expected.checkpoint)
 	}
 	want := before.published
-	if wantPublication {
+	if expected.publication {
 		want++
 	}
 	if media := len(fx.sentMessages("AMQ7462")); after.published != want || media != want {
@@ -47,8 +50,7 @@ func (fx *fixture) writeRecords(n uint64) {
 }
 
 // A checkpoint is taken after 30 minutes if at least 100 records were written, or after
-// 10,000 records. Neither kind publishes the recovery points. The last two arguments of
-// wantEvents say whether a checkpoint and a publication are expected.
+// 10,000 records. Neither kind publishes the recovery points.
 func TestPeriodicCheckpoints(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	fx.recordAllImages()
@@ -56,31 +58,31 @@ func TestPeriodicCheckpoints(t *testing.T) {
 	fx.clock.advance(31 * time.Minute)
 	fx.writeRecords(100 - 1)
 	fx.must(fx.manager.Tick(t.Context()))
-	fx.wantEvents("31 minutes and 99 records", before, false, false)
+	fx.wantEvents("31 minutes and 99 records", before, expectedEvents{})
 	fx.put("A", textMessage("x"))
-	fx.wantEvents("31 minutes and 100 records", before, true, false)
+	fx.wantEvents("31 minutes and 100 records", before, expectedEvents{checkpoint: true})
 
 	before = fx.checkpointState()
 	fx.writeRecords(100 + 50)
 	fx.clock.advance(29 * time.Minute)
 	fx.must(fx.manager.Tick(t.Context()))
-	fx.wantEvents("29 minutes and 150 records", before, false, false)
+	fx.wantEvents("29 minutes and 150 records", before, expectedEvents{})
 	fx.clock.advance(2 * time.Minute)
 	fx.must(fx.manager.Tick(t.Context()))
-	fx.wantEvents("31 minutes and 150 records", before, true, false)
+	fx.wantEvents("31 minutes and 150 records", before, expectedEvents{checkpoint: true})
 
 	before = fx.checkpointState()
 	u := fx.begin("BATCH")
 	for range 10_000 - 1 {
 		fx.putInUnitOfWork(u, "A", "x")
 	}
-	fx.wantEvents("9999 records", before, false, false)
+	fx.wantEvents("9999 records", before, expectedEvents{})
 	fx.putInUnitOfWork(u, "A", "x")
-	fx.wantEvents("10000 records", before, true, false)
+	fx.wantEvents("10000 records", before, expectedEvents{checkpoint: true})
 }
 
-// Of the commands run here, only RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) DSPJRNDTA(*YES) and
-// STRMQM publish the recovery points.
+// Of the operations run here, only two publish the recovery points: a start, and
+// recording the images of all objects with Selection.Checkpoint set.
 func TestCommandCheckpoints(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	ctx := t.Context()
@@ -89,7 +91,7 @@ func TestCommandCheckpoints(t *testing.T) {
 		// whether a checkpoint and a publication are expected
 		want bool
 	}{
-		// The fields of a Selection are OBJ, OBJTYPE and DSPJRNDTA.
+		// The fields of a Selection are Name, Type and Checkpoint.
 		{Selection{"*ALL", "*ALL", true}, true},
 		{Selection{"*ALL", "*ALL", false}, false},
 		{Selection{"*ALL", "*Q", true}, false},
@@ -101,13 +103,13 @@ func TestCommandCheckpoints(t *testing.T) {
 		before := fx.checkpointState()
 		_, err := fx.manager.RecordImages(ctx, c.Selection)
 		fx.must(err)
-		fx.wantEvents(fmt.Sprintf("RCDMQMIMG %+v", c.Selection), before, c.want, c.want)
+		fx.wantEvents(fmt.Sprintf("RCDMQMIMG %+v", c.Selection), before, expectedEvents{checkpoint: c.want, publication: c.want})
 	}
 	before := fx.checkpointState()
 	fx.must(fx.sys.ChangeJournal(ctx, fx.manager.Journal(), os400.Change{Receiver: "*GEN"}))
 	fx.must(fx.manager.Tick(ctx))
 	fx.put("A", textMessage("x"))
-	fx.wantEvents("manual CHGJRN", before, false, false)
+	fx.wantEvents("manual CHGJRN", before, expectedEvents{})
 
 	before = fx.checkpointState()
 	fx.must(fx.manager.Damage(ctx, "B"))
@@ -115,28 +117,28 @@ func TestCommandCheckpoints(t *testing.T) {
 	fx.must(err)
 	fx.must(fx.manager.AlterQueue(ctx, "A", nil))
 	fx.must(fx.manager.DeleteQueue(ctx, "B", true))
-	fx.wantEvents("RCRMQMOBJ and others", before, false, false)
+	fx.wantEvents("RCRMQMOBJ and others", before, expectedEvents{})
 
 	published := fx.checkpointState().published
 	fx.must(fx.manager.End(ctx, EndOptions{Images: true}))
 	if n := len(fx.sentMessages("AMQ7460")); n != published {
-		t.Errorf("the end published %d times", n-published)
+		t.Errorf("End published the recovery points %d times, want 0", n-published)
 	}
 	fx.start()
 	if n := len(fx.sentMessages("AMQ7460")); n != published+1 {
-		t.Errorf("the start published %d times", n-published)
+		t.Errorf("Start published the recovery points %d times, want 1", n-published)
 	}
 }
 
-func TestAutomaticChangePublishes(t *testing.T) {
+func TestAutomaticReceiverChangePublishes(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.recordAllImages()
 	before, receivers := fx.checkpointState(), len(fx.receivers())
 	fx.fillReceivers("A", 1)
 	if n := len(fx.receivers()); n != receivers+1 {
-		t.Fatalf("%d receivers were begun", n-receivers)
+		t.Fatalf("%d receivers were added, want 1", n-receivers)
 	}
-	fx.wantEvents("automatic change of receivers", before, true, true)
+	fx.wantEvents("automatic change of receivers", before, expectedEvents{checkpoint: true, publication: true})
 }
 
 func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
@@ -165,6 +167,7 @@ func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
 // the older of the two.
 func TestPublishedPointsMatchEngine(t *testing.T) {
 	fx := newDefaultFixture(t)
+	// mediaIsOlder says which recovery point must be the older one: media (true) or startup.
 	check := func(desc string, mediaIsOlder bool) {
 		t.Helper()
 		published, actual := fx.manager.Points(), fx.enginePoints()
@@ -209,6 +212,8 @@ func TestPublishedPointsMatchEngine(t *testing.T) {
 	}
 }
 
+// A periodic checkpoint and a single media image move the engine's recovery points, but
+// not the published ones.
 func TestPointsUnchangedBetweenPublications(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	fx.recordAllImages()
@@ -218,7 +223,7 @@ func TestPointsUnchangedBetweenPublications(t *testing.T) {
 	_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
 	fx.must(err)
 	if fx.manager.Points() != before || !bytes.Equal(space, mustBytes(fx.sys.Space(fx.manager.Space()))) {
-		t.Errorf("%+v became %+v", before, fx.manager.Points())
+		t.Errorf("published recovery points changed from %+v to %+v", before, fx.manager.Points())
 	}
 	if actual := fx.enginePoints().Restart.Time; !actual.After(before.Startup.Time) {
 		t.Errorf("the engine's startup recovery point stayed at %v", actual)
@@ -234,7 +239,7 @@ func mustBytes(b []byte, err error) []byte {
 
 // The messages and AMQJRNINF show asterisks for a missing receiver.
 func TestPublishMissingReceiver(t *testing.T) {
-	fx := newAgedFixture(t)
+	fx := newMultiReceiverFixture(t)
 	fx.must(fx.sys.Remove(fx.receiverID(fx.receiverHolding(fx.enginePoints().Media))))
 	fx.fillReceivers("B", 1)
 	p := fx.manager.Points()
@@ -267,8 +272,8 @@ func TestPublishOldFormat(t *testing.T) {
 	}
 }
 
-// When the clock goes back, the older recovery point is still the one that comes first in
-// the journal.
+// When the clock goes back, AMQJRNINF still holds the recovery point that comes first in
+// the journal, although the other point has the earlier time.
 func TestClockGoesBack(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.recordAllImages()
@@ -284,10 +289,11 @@ func TestClockGoesBack(t *testing.T) {
 	}
 }
 
+// eventRules has exactly one rule for each event, with the expected effects and a source.
 func TestEventRules(t *testing.T) {
 	want := map[event][2]bool{ // checkpoint, publication
 		onStart: {true, true}, onEnd: {true, false}, onInterval: {true, false}, onRecords: {true, false},
-		onAutoChange: {true, true}, onAllImages: {true, true}, onSomeImages: {false, false}, onManualChange: {false, false},
+		onAutoReceiverChange: {true, true}, onAllImages: {true, true}, onSomeImages: {false, false}, onManualReceiverChange: {false, false},
 	}
 	for _, rule := range eventRules {
 		if w, ok := want[rule.name]; !ok || w != [2]bool{rule.takesCheckpoint, rule.publishes} || rule.source == "" {

@@ -10,7 +10,7 @@ import (
 
 // Restart and media recovery work without the receivers before the older recovery point.
 func TestOlderReceiversNotNeeded(t *testing.T) {
-	fx := newAgedFixture(t)
+	fx := newMultiReceiverFixture(t)
 	points := fx.manager.Points()
 	for _, receiver := range fx.receiversBefore(points.Media.Receiver) {
 		fx.must(fx.sys.Remove(fx.receiverID(receiver)))
@@ -27,45 +27,48 @@ func TestOlderReceiversNotNeeded(t *testing.T) {
 	fx.recoverAllQueues()
 }
 
-// Without the media recovery receiver, restart works but RCRMQMOBJ fails with AMQ7432 and
-// the entry's time, until the receiver is restored.
+// If the receiver that holds the media recovery point is missing, restart works, but
+// Recreate fails with AMQ7432 and the time of the needed entry until the receiver is
+// restored.
 func TestMediaReceiverMissing(t *testing.T) {
-	fx := newAgedFixture(t)
+	fx := newMultiReceiverFixture(t)
 	mediaPoint := fx.enginePoints().Media
 	receiver := fx.receiverHolding(mediaPoint)
 	restore := fx.saveAndRemove(receiver)
 	fx.crash()
 	fx.start()
 	if p := fx.manager.Points(); p.Media.Receiver != MissingReceiver || p.Startup.Receiver == MissingReceiver {
-		t.Errorf("published %+v", p)
+		t.Errorf("published %+v; want only the media recovery receiver shown as missing", p)
 	}
 	i := slices.IndexFunc(fx.manager.Queues(), func(q Queue) bool { return q.MediaReceiver == MissingReceiver })
 	queue := fx.manager.Queues()[i]
 	fx.must(fx.manager.Damage(t.Context(), queue.Name))
 	if len(fx.sentMessages("AMQ7472")) != 1 {
-		t.Errorf("no AMQ7472")
+		t.Errorf("want exactly one AMQ7472 (object damaged)")
 	}
 	selection := Selection{Name: queue.Name, Type: "*LCLQ"}
 	n, err := fx.manager.Recreate(t.Context(), selection)
 	logErr := fx.wantUnavailable(err, receiver, queue.MediaTime)
 	if n != 0 || logErr.Object.Name != queue.Name {
-		t.Errorf("re-created %d, %v", n, logErr)
+		t.Errorf("Recreate = %d, %v; want 0 objects and an error for the damaged queue", n, logErr)
 	}
 	restore()
 	if n, err := fx.manager.Recreate(t.Context(), selection); n != 1 || err != nil {
 		t.Errorf("after restoring the receiver: re-created %d, %v", n, err)
 	}
 	if sent := fx.sentMessages("AMQ7461"); len(sent) != 1 {
-		t.Errorf("AMQ7461: %+v", sent)
+		t.Errorf("AMQ7461 (object re-created) messages = %+v, want one", sent)
 	}
 	if n, err := fx.manager.Recreate(t.Context(), selection); n != 0 || err != nil {
 		t.Errorf("undamaged queue: re-created %d, %v", n, err)
 	}
 }
 
-// Without the startup recovery receiver, STRMQM fails with AMQ7432 until it is restored.
+// If the receiver that holds the startup recovery point is missing, Start fails with
+// AMQ7432 until the receiver is restored.
 func TestStartupReceiverMissing(t *testing.T) {
-	fx := newAgedFixture(t)
+	fx := newMultiReceiverFixture(t)
+	// The open unit of work keeps the startup recovery point in the current receiver.
 	fx.putInUnitOfWork(fx.begin("LONG"), "A", "keeps the startup mark")
 	fx.fillReceivers("B", 2)
 	startupPoint, want := fx.enginePoints().Restart, fx.contents()
@@ -87,7 +90,7 @@ func TestStartupReceiverMissing(t *testing.T) {
 
 // Restart opens exactly the receivers from the startup recovery point on.
 func TestRestartOpensOnlyNeededReceivers(t *testing.T) {
-	fx := newAgedFixture(t)
+	fx := newMultiReceiverFixture(t)
 	needed := fx.receivers()[len(fx.receiversBefore(fx.receiverHolding(fx.enginePoints().Restart))):]
 	fx.crash()
 	fx.reopen()
@@ -100,8 +103,8 @@ func TestRestartOpensOnlyNeededReceivers(t *testing.T) {
 	}
 }
 
-// If a damaged queue has uncommitted persistent work, restart needs the receiver with its
-// image.
+// If a damaged queue has uncommitted persistent work, restart must recover the queue, so
+// it needs the receiver with the queue's media image.
 func TestDamagedWithUncommittedWork(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", sizedMessage(100))
@@ -122,14 +125,15 @@ func TestDamagedWithUncommittedWork(t *testing.T) {
 	restore()
 	restart := fx.start()
 	if len(restart.Rebuilt) != 1 || len(fx.bodies("A")) != 1 || len(fx.sentMessages("AMQ7461")) != 1 {
-		t.Errorf("%+v, queue A has %d messages", restart, len(fx.bodies("A")))
+		t.Errorf("restart = %+v, queue A has %d messages; want A re-created with its one committed message", restart, len(fx.bodies("A")))
 	}
 }
 
-// A corrupt byte in a needed receiver makes STRMQM fail, naming the receiver and offset.
-// In any other receiver it is harmless.
+// A corrupt byte in a needed receiver makes Start fail with an error that names the
+// receiver and the offset. A corrupt byte in any other receiver is harmless.
 func TestFlippedByte(t *testing.T) {
-	fx := newAgedFixture(t)
+	fx := newMultiReceiverFixture(t)
+	// The open unit of work keeps the startup recovery point in the current receiver.
 	fx.putInUnitOfWork(fx.begin("LONG"), "A", "keeps the startup mark")
 	fx.fillReceivers("B", 2)
 	all := fx.receivers()
@@ -158,8 +162,8 @@ func TestFlippedByte(t *testing.T) {
 	fx.start()
 }
 
-// Restart fails if a needed receiver was freed, or restored from a save made while it was
-// attached.
+// Restart fails if a needed receiver is freed (its data was removed when it was saved) or
+// partial (it was restored from a save made while it was still attached).
 func TestFreedAndPartial(t *testing.T) {
 	for _, c := range []struct {
 		name    string

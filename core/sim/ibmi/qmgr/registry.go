@@ -12,7 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
 )
 
-// Locations of the product's files.
+// This file reads and writes the registry: MQ's file mqs.ini, which lists the queue
+// managers of a system. Its sections are called stanzas.
+
+// Locations of MQ's files.
 const (
 	dataDir     = "/QIBM/UserData/mqm"
 	registryIni = dataDir + "/mqs.ini"
@@ -22,8 +25,9 @@ const (
 // registryEntry is a QueueManager stanza of mqs.ini.
 type registryEntry struct{ name, library, directory string }
 
-// List returns the queue manager names in mqs.ini, in file order. A missing file is an
-// error, wrapping fs.ErrNotExist, only if the system has a queue manager journal.
+// List returns the queue manager names in mqs.ini, in file order. If the file is missing
+// although the system has a queue manager journal, the error wraps fs.ErrNotExist.
+// Without such a journal, a missing file means that there are no queue managers.
 func List(sys *os400.System) ([]string, error) {
 	all, _, err := readRegistry(sys)
 	if err != nil {
@@ -75,7 +79,8 @@ func findEntry(sys *os400.System, name string) (registryEntry, error) {
 	return registryEntry{}, fmt.Errorf("queue manager %s: %w", name, ErrUnknown)
 }
 
-// register adds a queue manager to mqs.ini. A new default replaces the previous one.
+// register adds a queue manager to mqs.ini. If isDefault is set, it replaces the previous
+// default queue manager.
 func register(sys *os400.System, e registryEntry, isDefault bool) error {
 	_, all, err := readRegistry(sys)
 	if err != nil {
@@ -91,12 +96,12 @@ func register(sys *os400.System, e registryEntry, isDefault bool) error {
 	return writeRegistry(sys, all)
 }
 
-// defaultStanza of mqs.ini names the default queue manager, as on other
-// platforms.
+// defaultStanza is the stanza of mqs.ini that names the default queue manager, as on
+// other platforms.
 const defaultStanza = "DefaultQueueManager"
 
-// Default returns the name of the last queue manager created with DFTQMGR(*YES), or "" if
-// there is none.
+// Default returns the name of the default queue manager, which is the last one created
+// with [Spec.Default], or "" if there is none.
 func Default(sys *os400.System) (string, error) {
 	_, all, err := readRegistry(sys)
 	if err != nil {

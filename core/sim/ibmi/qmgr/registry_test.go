@@ -21,20 +21,22 @@ func TestDefault(t *testing.T) {
 		_, err := Create(t.Context(), fx.sys, c.spec)
 		fx.must(err)
 		if got, err := Default(fx.sys); got != c.want || err != nil {
-			t.Errorf("after %s: %q, %v", c.spec.Name, got, err)
+			t.Errorf("after %s: default = %q, %v; want %q", c.spec.Name, got, err, c.want)
 		}
 	}
 	if names, err := List(fx.sys); len(names) != 5 || err != nil {
-		t.Errorf("queue managers: %q, %v", names, err)
+		t.Errorf("List = %q, %v; want the fixture's queue manager and the 4 created here", names, err)
 	}
 }
 
+// parseIni reads the format of MQ's mqs.ini: sections ("stanzas") with key=value lines.
+// Comments, indentation and line endings are ignored, and so is the case of keys.
 func TestParseIni(t *testing.T) {
 	const content = "# a comment\r\nAllQueueManagers:\n   DefaultPrefix=/QIBM/UserData/mqm\r\n\n" +
 		"  QueueManager:\n Name = saturn.queue.manager\n\tPrefix=/QIBM/UserData/mqm\nlibrary=QMSATURN.Q\n   Directory=saturn!queue!manager\n"
 	all, err := parseIni([]byte(content))
 	if err != nil || len(all) != 2 {
-		t.Fatalf("%v, %v", all, err)
+		t.Fatalf("parseIni = %v, %v; want 2 stanzas", all, err)
 	}
 	qm := &all[1]
 	for key, want := range map[string]string{
@@ -59,6 +61,7 @@ func TestParseIniErrors(t *testing.T) {
 	}
 }
 
+// Any content that parses survives a round trip through formatIni.
 func FuzzParseIni(f *testing.F) {
 	f.Add([]byte("QueueManager:\n   Name=TEST\n   Library=QMTEST\n   Directory=TEST\n"))
 	f.Add([]byte("# x\r\n  Log :\r\n LogReceiverSize = 100000\r\n"))

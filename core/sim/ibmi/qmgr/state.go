@@ -12,33 +12,36 @@ import (
 // State is a queue manager's status as shown by DSPMQM.
 type State string
 
-// Queue manager states. A suspended queue manager is shown as Running, because suspension
-// is internal to the simulator.
+// Queue manager states. A suspended queue manager (see [Manager.Suspend]) is shown as
+// Running, because suspension is internal to the simulator.
 const (
 	Running State = "RUNNING"
 	Ended   State = "ENDED NORMALLY"
 	Crashed State = "ENDED UNEXPECTEDLY"
 )
 
-// savedState is the content of sim.json: the state that neither the system nor the engine
-// stores. It holds no message bodies.
+// savedState is the content of sim.json, the simulator's file in the queue manager's
+// directory. It holds the state that neither package os400 nor package engine stores, and
+// no message bodies.
 type savedState struct {
-	Format int
+	Format int // see stateVersion
 	Spec
 	Directory string
 	State     State
 	Suspended bool
 	Started   time.Time // time of the last start
-	Points    Points
+	Points    Points    // the last published recovery points
 	// ChangeDue is set if the checkpoint that follows an automatic receiver change has
 	// not been taken yet.
 	ChangeDue bool `json:",omitempty"`
 	// Receivers lists the receivers that recovery needed when the recovery points were
-	// last published, so that AMQ7432 can name one even after it was deleted.
+	// last published, so that the error message AMQ7432 can name a needed receiver even
+	// after it was deleted.
 	Receivers []receiverStart
-	// Applications names the applications of open units of work.
+	// Applications maps the number of each open unit of work to its application name.
 	Applications map[uint64]string
-	// Queues and Transactions are reported while the queue manager is suspended.
+	// Queues and Transactions are snapshots that serve queries while the queue manager is
+	// suspended.
 	Queues       []Queue       `json:",omitempty"`
 	Transactions []Transaction `json:",omitempty"`
 }
@@ -94,7 +97,7 @@ func readState(sys *os400.System, directory string) (savedState, error) {
 	return saved, nil
 }
 
-// state returns the saved state. Its maps and slices are never modified.
+// state returns the saved state. Its maps and slices are shared and must not be modified.
 func (m *Manager) state() savedState {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -5,15 +5,15 @@ import (
 	"testing"
 )
 
-// stateExample is a valid sim.json. Letter is the journal's letter as a character code:
-// 65 is 'A'.
+// stateExample is a valid sim.json, the file in which a simulated queue manager saves its
+// state. Letter is the x in the journal name AMQxJRN, as a character code: 65 is 'A'.
 const stateExample = `{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"TEST","State":"RUNNING","Suspended":true,` +
 	`"Applications":{"7":"PAYROLL"},"Queues":[{"Name":"A","Depth":2}]}`
 
 func TestParseState(t *testing.T) {
 	saved, err := parseState([]byte(stateExample))
 	if err != nil || saved.Applications[7] != "PAYROLL" || saved.Queues[0].Depth != 2 || !saved.Suspended {
-		t.Errorf("%+v, %v", saved, err)
+		t.Errorf("parseState = %+v, %v; want the values of stateExample", saved, err)
 	}
 	for _, bad := range []string{
 		"", "{}", `{"Format":1,"Name":"A B"}`, `{"Format":2,"Name":"TEST"}`,
@@ -28,6 +28,7 @@ func TestParseState(t *testing.T) {
 	}
 }
 
+// Any state that parses can be encoded and parsed again.
 func FuzzParseState(f *testing.F) {
 	f.Add([]byte(stateExample))
 	f.Add([]byte(`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"T","State":"ENDED NORMALLY","Points":{"Media":{"Receiver":"**********"}}}`))

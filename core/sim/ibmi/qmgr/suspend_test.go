@@ -51,25 +51,25 @@ func TestSuspensionIsInvisible(t *testing.T) {
 	_, err := fx.manager.Put(t.Context(), "A", engine.Message{Body: []byte("not persistent")})
 	fx.must(err)
 	fx.must(fx.manager.Damage(t.Context(), "SYSTEM.CHANNEL.INITQ"))
-	before, contents, marks := fx.snapshot(), fx.contents(), fx.enginePoints()
+	before, contents, points := fx.snapshot(), fx.contents(), fx.enginePoints()
 
 	fx.must(fx.manager.Suspend(t.Context()))
 	if got := fx.snapshot(); got != before {
-		t.Errorf("suspended:\n%s\nwas\n%s", got, before)
+		t.Errorf("state while suspended:\n%s\nwant\n%s", got, before)
 	}
 	fx.reopen()
 	if got := fx.snapshot(); got != before || !fx.manager.Suspended() {
-		t.Errorf("in another process:\n%s\nwas\n%s", got, before)
+		t.Errorf("state in another process:\n%s\nwant\n%s", got, before)
 	}
 	if _, err := fx.manager.Start(t.Context()); !errors.Is(err, ErrRunning) {
-		t.Errorf("Start while suspended: %v", err)
+		t.Errorf("Start while suspended: got %v, want ErrRunning", err)
 	}
 	if _, err := fx.manager.Put(t.Context(), "A", textMessage("x")); !errors.Is(err, ErrNotRunning) {
-		t.Errorf("Put while suspended: %v", err)
+		t.Errorf("Put while suspended: got %v, want ErrNotRunning", err)
 	}
 	fx.must(fx.manager.Resume(t.Context()))
-	if got := fx.snapshot(); got != before || fx.enginePoints() != marks || fx.manager.Suspended() {
-		t.Errorf("resumed:\n%s\nwas\n%s", got, before)
+	if got := fx.snapshot(); got != before || fx.enginePoints() != points || fx.manager.Suspended() {
+		t.Errorf("state after Resume:\n%s\nwant\n%s", got, before)
 	}
 	if got := fx.contents(); fmt.Sprint(got) != fmt.Sprint(contents) {
 		t.Error("messages are not the same")
@@ -85,6 +85,8 @@ func TestSuspensionIsInvisible(t *testing.T) {
 	fx.checkEntryCounts()
 }
 
+// A checkpoint that is due after a receiver change is still taken after Suspend and
+// Resume. It publishes the recovery points, which sends the message AMQ7460.
 func TestDueCheckpointSurvivesSuspend(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.fillReceivers("A", 1)
@@ -95,7 +97,7 @@ func TestDueCheckpointSurvivesSuspend(t *testing.T) {
 	fx.must(fx.manager.Resume(t.Context()))
 	fx.must(fx.manager.Tick(t.Context()))
 	if n := len(fx.sentMessages("AMQ7460")); n != published+1 {
-		t.Errorf("published %d times", n-published)
+		t.Errorf("recovery points were published %d times, want 1", n-published)
 	}
 }
 
@@ -126,8 +128,8 @@ func TestCrashAroundSuspend(t *testing.T) {
 	fx.recoverAllQueues()
 }
 
-// After a receiver change while suspended, the queue manager continues in the new
-// receiver.
+// If a new receiver is attached while the queue manager is suspended, the queue manager
+// continues in that receiver after Resume.
 func TestChangeWhileSuspended(t *testing.T) {
 	fx := newDefaultFixture(t)
 	fx.put("A", textMessage("1"))
@@ -160,10 +162,10 @@ func TestFailedDisk(t *testing.T) {
 		return nil
 	})
 	if _, err := fx.manager.Put(t.Context(), "A", textMessage("2")); !errors.Is(err, engine.ErrStopped) || !errors.Is(err, syscall.EIO) {
-		t.Errorf("put: %v", err)
+		t.Errorf("Put: got %v, want ErrStopped caused by EIO", err)
 	}
 	if err := fx.manager.Suspend(t.Context()); !errors.Is(err, engine.ErrStopped) || fx.manager.Status().State != string(Crashed) {
-		t.Errorf("suspend: %v, %s", err, fx.manager.Status().State)
+		t.Errorf("Suspend: got %v and state %s; want ErrStopped and a crashed queue manager", err, fx.manager.Status().State)
 	}
 	fx.disk.Fault(nil)
 	fx.start()

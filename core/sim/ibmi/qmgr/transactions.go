@@ -18,20 +18,21 @@ const (
 	statePrepared = "PREPARED"
 )
 
-// Transaction is a unit of work as WRKMQMTRN shows it.
+// Transaction is the status of an open unit of work, as the command WRKMQMTRN shows it.
+// Applications work with a [Unit] instead.
 type Transaction struct {
 	Number      uint64
 	State       string // ACTIVE or PREPARED
 	Application string
 	Job         string    // NUMBER/USER/NAME
 	Started     time.Time // time of its first journal entry; zero if it has none
-	Receiver    string    // holds that entry; [MissingReceiver] if not on the system
+	Receiver    string    // the receiver that holds the first entry, or [MissingReceiver]
 	Changes     int       // puts and gets
-	XID         []byte    // set if prepared
+	XID         []byte    // the transaction manager's identifier; set if prepared
 }
 
 // Transactions returns the open units of work, oldest first. A suspended queue manager
-// returns them as of the suspension.
+// (see [Manager.Suspend]) returns those that were open at the time of the suspension.
 func (m *Manager) Transactions() []Transaction {
 	m.runMu.RLock()
 	defer m.runMu.RUnlock()
@@ -119,7 +120,7 @@ func (m *Manager) Unit(number uint64) (*Unit, error) {
 // Number returns the unit's number, which is unique within the queue manager.
 func (u *Unit) Number() uint64 { return u.unit.ID() }
 
-// Put puts a message on a queue; others see it after the commit.
+// Put puts a message on a queue. Other applications see it after the commit.
 func (u *Unit) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
 	err := u.manager.write(ctx, "putting", func(*engine.Engine) (err error) {
@@ -156,8 +157,9 @@ func (u *Unit) Commit(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error { return u.unit.Commit(ctx) })
 }
 
-// CommitLater commits in memory. The changes are durable after the next [Manager.Force];
-// a crash before that keeps all of them or none.
+// CommitLater commits without waiting for the disk. The changes are durable after the
+// next [Manager.Force]; after a crash before that, either all of them or none are
+// present.
 func (u *Unit) CommitLater(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error {
 		_, err := u.unit.CommitAsync(ctx)

@@ -18,10 +18,10 @@ import (
 type history struct {
 	*fixture
 	rapid *rapid.T
-	// expected committed message bodies, by queue
+	// want holds the expected bodies of the committed messages, by queue.
 	want map[string][]string
 	unit *Unit // the open unit of work, if any
-	// message bodies put in unit, by queue
+	// uncommitted holds the bodies of the messages put in unit, by queue.
 	uncommitted  map[string][]string
 	messageCount int
 }
@@ -42,6 +42,9 @@ func TestHistories(t *testing.T) {
 	})
 }
 
+// actions lists what history.step can do. "put" appears twice to make it more likely.
+// Small messages go to queue A, bursts of large messages to B, and messages in a unit of
+// work to U. "ipl" reboots the system.
 var actions = []string{
 	"put", "put", "get", "burst", "put in unit", "commit", "back out", "record images", "change receiver",
 	"power failure", "end", "suspend", "ipl", "prune", "media recovery", "commit later",
@@ -79,6 +82,7 @@ func (h *history) step(action string) {
 	}
 }
 
+// putNext puts a message with a unique body and adds it to the expected contents.
 func (h *history) putNext(queue string, size int) {
 	h.messageCount++
 	m := sizedMessage(size)
@@ -98,6 +102,8 @@ func (h *history) putInUnit() {
 	h.uncommitted["U"] = append(h.uncommitted["U"], m)
 }
 
+// endUnit ends the open unit of work, if any, with the action "commit", "commit later" or
+// "back out".
 func (h *history) endUnit(action string) {
 	if h.unit == nil {
 		return
@@ -148,8 +154,9 @@ func (h *history) stopAndRestart(action string) {
 	h.start()
 }
 
-// prune removes the receivers before the oldest required one, whose name is in the first
-// ten bytes of the user space AMQJRNINF.
+// prune removes the receivers before the oldest required receiver. The queue manager
+// publishes that receiver's name, in EBCDIC, in the first ten bytes of the user space
+// AMQJRNINF.
 func (h *history) prune() {
 	space, err := h.sys.Space(h.manager.Space())
 	h.must(err)
@@ -164,6 +171,8 @@ func (h *history) prune() {
 	h.t.Fatalf("AMQJRNINF names none of %q", h.receivers())
 }
 
+// check verifies the queue contents, the published recovery points and the receivers
+// after an action. before holds the recovery points from before the action.
 func (h *history) check(before Points) {
 	h.t.Helper()
 	for _, queue := range []string{"A", "B", "U"} {
@@ -174,7 +183,7 @@ func (h *history) check(before Points) {
 	current := h.manager.Points()
 	for _, pair := range [][2]Point{{before.Startup, current.Startup}, {before.Media, current.Media}} {
 		if pair[1].Time.Before(pair[0].Time) || pair[1].Receiver == MissingReceiver {
-			h.t.Fatalf("published %+v after %+v", pair[1], pair[0])
+			h.t.Fatalf("published recovery point %+v is missing its receiver or is older than the previous %+v", pair[1], pair[0])
 		}
 	}
 	actual := h.enginePoints()

@@ -17,8 +17,9 @@ import (
 // bodyMarker is part of every message body, so that tests can search files for bodies.
 const bodyMarker = "no other file has this"
 
-// createOnDisk creates a queue manager in root, puts messages on queue A, and suspends or
-// ends it.
+// createOnDisk creates a queue manager in the directory root, puts 20 committed messages
+// and one in-doubt message on queue A, and then suspends the queue manager if suspend is
+// set, or otherwise ends it.
 func createOnDisk(t *testing.T, root string, suspend bool) {
 	t.Helper()
 	ctx := t.Context()
@@ -109,7 +110,8 @@ func TestBodiesOnlyInDataFiles(t *testing.T) {
 // the missing file.
 func TestRestartWithMissingFile(t *testing.T) {
 	root := t.TempDir()
-	createOnDisk(t, root, false)
+	const suspend = false
+	createOnDisk(t, root, suspend)
 	all := slices.DeleteFunc(listFiles(t, root), isDataFile)
 	if len(all) < 6 {
 		t.Fatalf("too few files to test: %q", all)
@@ -132,9 +134,9 @@ func TestRestartWithMissingFile(t *testing.T) {
 		case err == nil && n == 20:
 			restarted++
 		case err == nil:
-			t.Errorf("without %s: started with %d messages", name, n)
+			t.Errorf("without %s: started with %d messages, want 20", name, n)
 		case !strings.Contains(err.Error(), filepath.Base(name)):
-			t.Errorf("without %s: %v", name, err)
+			t.Errorf("without %s: the error does not name the file: %v", name, err)
 		}
 		if err := os.WriteFile(name, content, 0o600); err != nil {
 			t.Fatal(err)
