@@ -189,8 +189,8 @@ func (l *Ledger) RecordPendingReversion(ctx context.Context, obs Observation) er
 }
 
 // insertReversionMarker adds a row that marks a log reversion to the point table, and
-// returns the row's time. kind is observe.RevertSeenKind for a pending reversion, which
-// only a dry run has detected, or observe.RevertedKind for one that an apply has handled
+// returns the row's time. kind is observe.RevertPendingKind for a pending reversion, which
+// only a dry run has detected, or observe.RevertHandledKind for one that an apply has handled
 // by stopping.
 //
 // Nothing is added if the latest marker is equivalent: both are pending, or both are

@@ -32,7 +32,7 @@ type HoldRow struct {
 // HistoryRow is one observation that an earlier run recorded.
 type HistoryRow struct {
 	At       time.Time
-	Kind     string // unneeded, restart, media, RevertedKind or RevertSeenKind
+	Kind     string // unneeded, restart, media, RevertHandledKind or RevertPendingKind
 	Library  string
 	Name     string
 	position string
@@ -59,10 +59,11 @@ func (o *Observer) AgentTable(language mq.Language, text string, columns ...stri
 	return t
 }
 
-// ReadAgentState reads manifests, holds and the history of earlier runs.
-func (o *Observer) ReadAgentState(copies CopyRules) {
+// ReadAgentState reads what the agent knows about the target: the manifests, which
+// describe archived copies, the holds, and the history of earlier runs.
+func (o *Observer) ReadAgentState(rules CopyRules) {
 	observed, now := o.Observed, o.Now
-	o.readManifests(copies)
+	o.readManifests(rules)
 	o.readHolds()
 	o.readHistory()
 	o.Observed, o.Now = observed, now
@@ -71,7 +72,7 @@ func (o *Observer) ReadAgentState(copies CopyRules) {
 // CopyRules validates the segment names in a platform's manifests.
 type CopyRules struct {
 	ValidName func(recovery.SegmentID) bool
-	Noun      string // for error messages, with its article
+	Noun      string // what a segment is called in error messages, such as "a receiver"
 }
 
 func (o *Observer) readManifests(rules CopyRules) {
@@ -207,23 +208,24 @@ type PastPoint struct {
 	Position string
 }
 
-// Kinds of HISTORY rows that report a log reverted to an older state
-// (docs/transcript.md). The first run with --apply after a revert refuses to delete
-// anything, so that the operator notices it. Later runs continue with the reverted log.
+// These are the kinds of history row that record a revert: the log has returned to an
+// older state, for example because a backup was restored (docs/transcript.md). The first
+// run with --apply after a revert refuses to delete anything, so that the operator
+// notices. Later runs continue with the reverted log.
 const (
-	RevertedKind   = "put-back"      // recorded by the run with --apply that refused to delete
-	RevertSeenKind = "put-back-seen" // recorded by a dry run; the next run with --apply must still refuse
+	RevertedKind   = /*rename:RevertedKind:RevertHandledKind*/ "put-back"        // a run with --apply has refused to delete
+	RevertSeenKind = /*rename:RevertSeenKind:RevertPendingKind*/ "put-back-seen" // only a dry run has detected the revert; the next --apply must refuse
 )
 
 // LastRevert returns the newest history row that reports a reverted log; ok is false if
-// there is none. pending is true if only a dry run has seen the revert; see
-// [RevertSeenKind].
+// there is none. pending is true if only a dry run has detected the revert; see
+// [RevertPendingKind].
 func (o *Observer) LastRevert() (last HistoryRow, pending, ok bool) {
 	return o.lastRevert, o.lastRevert.Kind == RevertSeenKind, !o.lastRevert.At.IsZero()
 }
 
 // BeforeRevert reports whether at is before the last detected revert. Observations from
-// that time belong to an earlier incarnation of the queue manager.
+// that time do not apply to the present log.
 func (o *Observer) BeforeRevert(at time.Time) bool {
 	last, _, ok := o.LastRevert()
 	return ok && at.Before(last.At)
@@ -245,7 +247,7 @@ func (o *Observer) ReportPendingRevert() bool {
 // CopyKey identifies a segment in a store. Names are reused, and after a queue manager is
 // restored to an older state so are attach times. A receiver is therefore identified by
 // both its times, to the second, and both its sequence numbers. An extent is identified
-// by its number and the log's incarnation.
+// by its number and the incarnation, a string that identifies its log.
 type CopyKey struct {
 	Segment        recovery.SegmentID
 	Opened, Closed int64  // wall-clock time in Unix seconds, as if it were UTC; 0 if unknown

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// ListedFile is one line of a LOGDIR response.
+// ListedFile is one file in a directory listing, which is the response to a LOGDIR query.
 type ListedFile struct {
 	Name        string
 	Bytes       int64
@@ -30,9 +30,9 @@ func ParseListing(body []byte) ([]ListedFile, error) {
 	text := string(body)
 	files := make([]ListedFile, 0, strings.Count(text, "\n"))
 	names := make(map[string]bool, cap(files))
-	number := 0
+	lineNumber := 0
 	for line := range strings.Lines(text) {
-		number++
+		lineNumber++
 		line = strings.TrimRight(line, "\r\n")
 		if strings.Trim(line, " \t") == "" {
 			continue
@@ -42,7 +42,7 @@ func ParseListing(body []byte) ([]ListedFile, error) {
 			err = fmt.Errorf("duplicate name %q", f.Name)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", number, err)
+			return nil, fmt.Errorf("line %d: %w", lineNumber, err)
 		}
 		names[f.Name] = true
 		files = append(files, f)

@@ -37,12 +37,12 @@ func TestParseListing(t *testing.T) {
 		files, err := ParseListing([]byte("\n" + c.line + "\n"))
 		if c.wantErr != "" {
 			if err == nil || !strings.Contains(err.Error(), c.wantErr) || !strings.Contains(err.Error(), "line 2") {
-				t.Errorf("%q: %v", c.line, err)
+				t.Errorf("%q: got error %v, want %q in line 2", c.line, err, c.wantErr)
 			}
 			continue
 		}
 		if err != nil || len(files) != 1 || files[0] != c.want {
-			t.Errorf("%q: %+v, %v", c.line, files, err)
+			t.Errorf("%q: got %+v, %v; want %+v", c.line, files, err, c.want)
 		}
 	}
 	if _, err := ParseListing([]byte("a 1\na 2\n")); err == nil {

@@ -98,10 +98,11 @@ func (o *Observer) AddError(q mq.Query, err error) {
 	}
 }
 
-// serviceMissing matches the errors for a missing SQL service or column.
+// serviceMissing matches the Db2 for i errors for a missing SQL service or column.
 var serviceMissing = regexp.MustCompile(`SQL0204|SQL0206|\b42704\b|\b42703\b`)
 
-// SetZone loads the target's time zone, or adds a finding if it is unknown.
+// SetZone loads the target's time zone, if one is configured. It adds a finding if the
+// zone's name is not valid.
 func (o *Observer) SetZone() {
 	if o.Target.Zone == "" {
 		return

@@ -158,7 +158,7 @@ func isSegmentName(t mq.Target, name string) bool {
 	return err == nil && kind == mq.LogExtent
 }
 
-// queuePin returns the pin of a queue whose last image is in segment.
+// queuePin returns the pin of a queue whose last media image is in segment.
 func queuePin(queue mqsc.Object, segment string) Pin {
 	description, depth := "queue "+Attribute(queue, "QUEUE"), -1
 	if number, err := strconv.Atoi(Attribute(queue, "CURDEPTH")); err == nil && number >= 0 {
@@ -173,6 +173,6 @@ func Attribute(o mqsc.Object, name string) string {
 	return strings.TrimSpace(value)
 }
 
-// ReceiverPattern matches the receiver names that MQ generates: AMQ, the journal's
-// letter, the restore digit and five digits.
+// ReceiverPattern matches the receiver names that MQ generates on IBM i: AMQ, the
+// journal's letter, a digit that a restore increments, and a five-digit number.
 var ReceiverPattern = regexp.MustCompile(`AMQ[A-Z][0-9]{6}`)

@@ -60,23 +60,25 @@ func TestReadQueueLoads(t *testing.T) {
 	for _, test := range tests {
 		got, err := ReadQueueLoads(t.Context(), test.system, ibmiTarget)
 		if (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s: %v", test.name, err)
+			t.Errorf("%s: got error %v, want %q", test.name, err, test.wantErr)
 		}
 		for i := range got {
 			got[i].MediaLog, got[i].HasMediaLog = "", false // covered by TestReadQueueImages
 		}
 		if !slices.Equal(got, test.want) {
-			t.Errorf("%s: %+v", test.name, got)
+			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
 		}
 	}
-	quiet := responses{qstatus: "QUEUE(A) CURDEPTH(0)\n"}
-	if got, err := ReadQueueLoads(t.Context(), quiet, ibmiTarget); err != nil || len(got) != 1 {
+	emptyQueues := responses{qstatus: "QUEUE(A) CURDEPTH(0)\n"}
+	if got, err := ReadQueueLoads(t.Context(), emptyQueues, ibmiTarget); err != nil || len(got) != 1 {
 		t.Errorf("empty queues without DISPLAY QLOCAL: %+v, %v", got, err)
 	}
 }
 
-// MEDIALOG and IMGRCOVQ are read if the version supports them. On Multiplatforms IMGRCOVQ
-// is queried even if all queues are empty.
+// The media recovery attributes, MEDIALOG (the oldest segment that a queue needs) and
+// IMGRCOVQ (whether it is recoverable), are read if the version supports them. On
+// Multiplatforms IMGRCOVQ is queried even if all queues are empty. The expected text has
+// each queue's Name, MediaLog, HasMediaLog and Recoverable.
 func TestReadQueueImages(t *testing.T) {
 	const localQuery = "MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE"
 	target := mq.Target{Name: "QM1", Platform: mq.Multiplatforms}

@@ -2,6 +2,7 @@ package observe
 
 import "testing"
 
+// ParseSpace must return either plausible sizes, or an error with a zero result.
 func FuzzParseSpace(f *testing.F) {
 	for _, body := range []string{"size 64000000\nfree 1000\n", "size *NOMAX\nfree *NOMAX\n", "free 1 bytes\nsize 9223372036854775807\n", "size 1\nsize 1\n", ""} {
 		f.Add([]byte(body))

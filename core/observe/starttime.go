@@ -11,19 +11,19 @@ import (
 
 // ReadStartTime returns when a running queue manager was started, from STARTDA and
 // STARTTI in DISPLAY QMSTATUS. It returns false if the status is not RUNNING, a value is
-// missing, the time is in the future, or neither the system's zone nor its current offset
-// is known.
+// missing, the time is in the future, or neither the system's zone nor its current UTC
+// offset is known.
 //
-// It errs on the early side, so that callers never assume that something ended before the
-// start when it may have begun after it. Of an ambiguous local time it returns the
-// earlier instant. If only the offset is known it subtracts an hour, since the clocks may
-// have changed.
+// The result may be too early, but never too late, because callers conclude that whatever
+// happened before it preceded the start. If the local time is ambiguous, the earlier
+// instant is returned. If only the UTC offset is known, an hour is subtracted, since the
+// clocks may have changed.
 func ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
 	return queryTime(ctx, querier, target, statusQuery(target), parseStartTime)
 }
 
-// ReadCreationTime returns the creation time of a queue manager, taken from its QMID.
-// Time zones are handled as in [ReadStartTime].
+// ReadCreationTime returns the creation time of a queue manager, taken from its unique
+// identifier, the QMID. Time zones are handled as in [ReadStartTime].
 func ReadCreationTime(ctx context.Context, querier mq.Querier, target mq.Target) (time.Time, bool) {
 	q := mq.Query{Language: mq.MQSC, QueueManager: target.Name, Text: QMIDQuery}
 	return queryTime(ctx, querier, target, q, func(body []byte, name string) mq.Timestamp { return CreationTime(ParseQMID(body, name)) })

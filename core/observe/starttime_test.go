@@ -24,6 +24,8 @@ func (s statusQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error)
 	return mq.Response{Body: []byte(s.body), At: s.at}, nil
 }
 
+// The start time is converted from the system's local time. An empty want means that
+// ReadStartTime must report the time as unknown.
 func TestReadStartTime(t *testing.T) {
 	const running = "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-05-27) STARTTI(10.15.30)"
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -32,7 +34,7 @@ func TestReadStartTime(t *testing.T) {
 		{"another zone", running, "America/New_York", "2026-05-27T10:15:30-04:00"},
 		{"ambiguous hour", "QMNAME(QM1) STATUS(RUNNING) STARTDA(2026-10-25) STARTTI(02.30.00)", "Europe/Berlin", "2026-10-25T02:30:00+02:00"},
 		{"another queue manager listed too", running + "\n\nQMNAME(QM2) STATUS(RUNNING) STARTDA(2026-05-28) STARTTI(10.15.30)", "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
-		{"zone unknown: current offset, an hour early", running, "", "2026-05-27T09:15:30Z"},
+		{"unknown zone gives the current UTC offset, minus an hour", running, "", "2026-05-27T09:15:30Z"},
 		{"no such zone", running, "Europe/Nowhere", ""},
 		{"starting", "QMNAME(QM1) STATUS(STARTING) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
 		{"ending", "QMNAME(QM1) STATUS(QUIESCING) STARTDA(2026-05-27) STARTTI(10.15.30)", "Europe/Berlin", ""},
@@ -55,12 +57,14 @@ func TestReadStartTime(t *testing.T) {
 	}
 }
 
+// The creation time is the end of the queue manager's identifier, the QMID. An empty want
+// means that ReadCreationTime must report the time as unknown.
 func TestReadCreationTime(t *testing.T) {
 	now := time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	const qmid = "QMNAME(QM1) QMID(QM_1_2026-05-27_10.15.30)"
 	tests := []struct{ name, body, zone, want string }{
 		{"valid", qmid, "Europe/Berlin", "2026-05-27T10:15:30+02:00"},
-		{"zone not known: an hour early", qmid, "", "2026-05-27T09:15:30Z"},
+		{"unknown zone gives the current UTC offset, minus an hour", qmid, "", "2026-05-27T09:15:30Z"},
 		{"log start is not the creation time", "QMNAME(QM1) LOGSTRDA(2026-05-27) LOGSTRTI(10:15:30)", "Europe/Berlin", ""},
 		{"listed twice", qmid + "\n\n" + qmid, "Europe/Berlin", ""},
 		{"wrong queue manager", "QMNAME(QM2) QMID(QM2_2026-05-27_10.15.30)", "Europe/Berlin", ""},

@@ -9,6 +9,12 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file indexes the archived receivers, so that the predecessor or successor of a
+// receiver can be found when it is no longer on the system. Names alone cannot identify
+// it, because they are reused. Two receivers are adjacent if the detach time and last
+// sequence number of one lead to the attach time and first sequence number of the other.
+// The results go on the timeline, the ordered list of a journal's receivers (see [slot]).
+
 // archivedReceiver is a receiver that has at least one copy in a store.
 type archivedReceiver struct {
 	lifetime
@@ -22,7 +28,7 @@ type boundary struct {
 	id       recovery.SegmentID
 	stamp    mq.Timestamp       // attach or detach time
 	sequence uint64             // first or last sequence number; 0 if unknown
-	link     recovery.SegmentID // previous or next link; empty if none
+	link     recovery.SegmentID // the neighbour that the system names on this side; empty if none
 }
 
 func (r *archivedReceiver) startBoundary() boundary {
@@ -80,9 +86,9 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 	return index
 }
 
-// boundaryIndex finds receivers by the second of a boundary and either the sequence
-// number or the number in the name. The second alone is not selective enough: images of
-// deep queues fill several receivers per second.
+// boundaryIndex finds receivers by the time of a boundary, in whole seconds, together
+// with either the sequence number or the number in the name. The time alone is not
+// selective enough: media images of deep queues fill several receivers per second.
 type boundaryIndex struct {
 	bySequence, byNameNumber map[boundaryKey][]*archivedReceiver
 	byTime                   map[int64][]*archivedReceiver
@@ -112,12 +118,12 @@ func (i boundaryIndex) add(second int64, sequence uint64, archived *archivedRece
 	i.byTime[second] = append(i.byTime[second], archived)
 }
 
-// near returns the receivers within one second of edge that have the wanted sequence
-// number or a neighbour's name. step is -1 to search for a predecessor and 1 for a
-// successor. The result may contain duplicates.
-func (i boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedReceiver {
+// near returns the receivers within one second of edge that have the sequence number
+// wantedSequence or a neighbour's name. direction is -1 to search for a predecessor and 1
+// for a successor. The result may contain duplicates.
+func (i boundaryIndex) near(edge boundary, wantedSequence uint64, direction int) []*archivedReceiver {
 	name, generated := parseReceiverName(edge.id.Name)
-	number := uint64(name.number+step+numberRange) % numberRange
+	number := uint64(name.number+direction+numberRange) % numberRange
 	if link, ok := parseReceiverName(edge.link.Name); ok {
 		number = uint64(link.number)
 	} else if edge.link.Name != "" {
@@ -129,8 +135,8 @@ func (i boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedR
 			found = append(found, i.byTime[second]...)
 			continue
 		}
-		if wanted > 0 {
-			found = append(found, i.bySequence[boundaryKey{second, wanted}]...)
+		if wantedSequence > 0 {
+			found = append(found, i.bySequence[boundaryKey{second, wantedSequence}]...)
 		}
 		found = append(found, i.byNameNumber[boundaryKey{second, number}]...)
 		found = append(found, i.byNameNumber[boundaryKey{second, noNameNumber}]...)
@@ -144,23 +150,23 @@ func (i boundaryIndex) near(edge boundary, wanted uint64, step int) []*archivedR
 // queue manager restored to an older state reuses sequence numbers. Nothing is sorted by
 // time here, so clock changes do not matter.
 func (i *archiveIndex) before(next boundary) *archivedReceiver {
-	wanted := uint64(0)
+	wantedSequence := uint64(0)
 	if next.sequence > 1 {
-		wanted = next.sequence - 1
+		wantedSequence = next.sequence - 1
 	}
-	return i.best(next, i.ends.near(next, wanted, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
-		return boundaryMatch{candidate.end, wanted > 0 && candidate.key.Last == wanted, wanted > 0 && candidate.key.Last > 0 && candidate.key.Last != wanted}
+	return i.best(next, i.ends.near(next, wantedSequence, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
+		return boundaryMatch{candidate.end, wantedSequence > 0 && candidate.key.Last == wantedSequence, wantedSequence > 0 && candidate.key.Last > 0 && candidate.key.Last != wantedSequence}
 	})
 }
 
 // after is like before, for the receiver that directly follows previous.
 func (i *archiveIndex) after(previous boundary) *archivedReceiver {
-	wanted := uint64(0)
+	wantedSequence := uint64(0)
 	if previous.sequence > 0 {
-		wanted = previous.sequence + 1
+		wantedSequence = previous.sequence + 1
 	}
-	return i.best(previous, i.starts.near(previous, wanted, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
-		return boundaryMatch{candidate.start, wanted > 0 && candidate.key.First == wanted, wanted > 0 && candidate.key.First > 1 && candidate.key.First != wanted}
+	return i.best(previous, i.starts.near(previous, wantedSequence, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
+		return boundaryMatch{candidate.start, wantedSequence > 0 && candidate.key.First == wantedSequence, wantedSequence > 0 && candidate.key.First > 1 && candidate.key.First != wantedSequence}
 	})
 }
 
@@ -171,10 +177,11 @@ type boundaryMatch struct {
 	sequenceConflicts bool
 }
 
-// best returns the best matching candidate, or nil on a tie. It ranks by sequence number,
-// then exact second, then name. A candidate must match the boundary's link if it has one.
-// Among generated names, a matching time alone is not enough.
-func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
+// best returns the best matching candidate, or nil if several match equally well. A
+// matching sequence number counts most, then the exact second, then the name. A candidate
+// must match the boundary's link if it has one. Among names that MQ generated, a matching
+// time alone is not enough.
+func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direction int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
 	var found *archivedReceiver
 	bestScore, tied := -1, false
 	for _, candidate := range candidates {
@@ -182,7 +189,7 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step 
 		if candidate == found || match.sequenceConflicts || i.usedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
 			continue
 		}
-		neighbour := isNeighbour(edge.id.Name, id.Name, step)
+		neighbour := isNeighbour(edge.id.Name, id.Name, direction)
 		if !neighbour && !match.sequenceMatches && edge.link != id && sameSeries(edge.id.Name, id.Name) {
 			continue
 		}
@@ -206,8 +213,8 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, step 
 	return found
 }
 
-// beforeGap returns the newest archived receiver that certainly precedes next with a gap
-// in between. Its name must be unique in the index.
+// beforeGap returns the newest archived receiver that is certainly older than next but
+// not adjacent to it, or nil. The receiver's name must be unique in the index.
 func (i *archiveIndex) beforeGap(next boundary) *archivedReceiver {
 	for ; i.cursor >= 0; i.cursor-- {
 		candidate := i.all[i.cursor]

@@ -7,10 +7,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file puts a journal's receivers in order. The ordered list is the chain. The
+// system reports the previous and next receiver of each one; these references are its
+// links. A fragment is a part of the chain that links hold together, and a break is the
+// place between two fragments, where receivers are missing.
+
 // receiverChain holds a journal's receivers in attach order.
 type receiverChain struct {
 	receivers []Receiver // oldest first
-	breaks    []int      // each index i marks a gap between receivers[i-1] and receivers[i]
+	breaks    []int      // each index i marks a break between receivers[i-1] and receivers[i]
 	empty     []Receiver // never attached, so not part of the chain
 }
 
@@ -23,9 +28,9 @@ func (e *orderError) Error() string {
 
 // orderChain puts receivers in attach order, using their previous and next links. Without
 // links it accepts the response's order only if attach times increase and each detach
-// time matches the next attach time; a response sorted by time increases even if the
-// clock went back. Names are not used, because they wrap around and a restore increments
-// one of their digits.
+// time matches the next attach time. Increasing times alone prove nothing, because the
+// response may be sorted by time although the clock went back. Names are not used,
+// because they wrap around and a restore increments one of their digits.
 func orderChain(receivers []Receiver) (receiverChain, error) {
 	var c receiverChain
 	for _, r := range receivers {
@@ -144,9 +149,10 @@ func successors(receivers []Receiver) ([]int, error) {
 	return next, nil
 }
 
-// joinFragments orders fragments by attach time and returns the gaps between them.
-// Fragments must not overlap in time. With only two, the clock may have gone back in the
-// gap: their order is confirmed later, because the attached receiver must be the newest.
+// joinFragments orders fragments by attach time and returns the receivers and the indexes
+// of the breaks. Fragments must not overlap in time. Two fragments are exempt from part
+// of this check, since the clock may have gone back between them: their order is
+// confirmed later, because the attached receiver must be the newest.
 func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 	slices.SortStableFunc(fragments, func(a, b []Receiver) int { return a[0].Attach.Compare(b[0].Attach.Time) })
 	var receivers []Receiver
@@ -168,8 +174,8 @@ func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
 // receiverName is a parsed receiver name: AMQ, the journal's letter, a digit that a
 // restore increments, and a five-digit number that the system increments.
 type receiverName struct {
-	letter        byte
-	digit, number int
+	letter               byte
+	restoreDigit, number int
 }
 
 const (
@@ -192,15 +198,16 @@ func parseReceiverName(name string) (receiverName, bool) {
 	return receiverName{name[3], number / numberRange, number % numberRange}, true
 }
 
-// isNeighbour reports whether other can directly follow (step 1) or precede (step -1)
-// name. A restore or a carry may have incremented the digit in between.
-func isNeighbour(name, other string, step int) bool {
+// isNeighbour reports whether other can directly follow (direction 1) or precede
+// (direction -1) name. A restore, or a carry from the number, may have incremented the
+// restore digit in between.
+func isNeighbour(name, other string, direction int) bool {
 	a, okA := parseReceiverName(name)
 	b, okB := parseReceiverName(other)
-	if !okA || !okB || a.letter != b.letter || (a.number+step+numberRange)%numberRange != b.number {
+	if !okA || !okB || a.letter != b.letter || (a.number+direction+numberRange)%numberRange != b.number {
 		return false
 	}
-	digitStep := (step*(b.digit-a.digit) + digitRange) % digitRange
+	digitStep := (direction*(b.restoreDigit-a.restoreDigit) + digitRange) % digitRange
 	return digitStep == 0 || digitStep == 1
 }
 
@@ -211,16 +218,16 @@ func sameSeries(name, other string) bool {
 	return okA && okB && a.letter == b.letter
 }
 
-// isAhead reports whether name comes after other, comparing the digit and then the
-// number. Both wrap around, so the shorter distance decides. known is false if the names
-// are not comparable.
+// isAhead reports whether name comes after other, comparing the restore digit and then
+// the number. Both wrap around, so the shorter distance decides. known is false if the
+// names are not comparable.
 func isAhead(name, other string) (ahead, known bool) {
 	if !sameSeries(name, other) {
 		return false, false
 	}
 	a, _ := parseReceiverName(name)
 	b, _ := parseReceiverName(other)
-	if digitStep := (a.digit - b.digit + digitRange) % digitRange; digitStep != 0 {
+	if digitStep := (a.restoreDigit - b.restoreDigit + digitRange) % digitRange; digitStep != 0 {
 		return digitStep < digitRange/2, true
 	}
 	distance := (a.number - b.number + numberRange) % numberRange

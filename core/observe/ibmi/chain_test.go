@@ -130,6 +130,7 @@ func TestOrderChainInvalid(t *testing.T) {
 	}
 }
 
+// The order of the rows in the response must not affect the chain.
 func TestOrderChainIgnoresRowOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 15).Draw(t, "receivers")
@@ -137,8 +138,8 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 		var spec []string
 		minute := 0
 		for i := range n {
-			minute += rapid.IntRange(1, 9).Draw(t, "life")
-			if i > 0 && rapid.IntRange(0, 9).Draw(t, "gone") == 0 {
+			minute += rapid.IntRange(1, 9).Draw(t, "minutes attached")
+			if i > 0 && rapid.IntRange(0, 9).Draw(t, "missing") == 0 {
 				continue
 			}
 			word := fmt.Sprintf("%c@%d", 'a'+i, minute)
@@ -150,7 +151,7 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 			}
 			spec = append(spec, word)
 		}
-		clockWentBack := rapid.IntRange(0, 1).Draw(t, "back") == 1
+		clockWentBack := rapid.IntRange(0, 1).Draw(t, "clock went back") == 1
 		sorted := parseReceiverSpec(strings.Join(spec, " "))
 		if clockWentBack && len(spec) == n { // no breaks, so links alone determine the order
 			for i := range sorted[:n/2] {
@@ -168,7 +169,10 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 	})
 }
 
-func TestNeighbours(t *testing.T) {
+// A receiver name is AMQ, the journal's letter, a digit that a restore increments, and a
+// five-digit number. isNeighbour must accept exactly the names that can follow each
+// other.
+func TestIsNeighbour(t *testing.T) {
 	tests := []struct {
 		name, next string
 		want       bool
@@ -196,6 +200,8 @@ func TestNeighbours(t *testing.T) {
 	}
 }
 
+// isAhead reports whether a receiver name comes after another, allowing for numbers that
+// wrap around. Names of different journals cannot be compared.
 func TestIsAhead(t *testing.T) {
 	tests := []struct {
 		name, other  string
@@ -219,7 +225,8 @@ func TestIsAhead(t *testing.T) {
 	}
 }
 
-// isAhead is asymmetric and holds for the next neighbour.
+// Two names are never both ahead of each other, and a name's direct successor is ahead of
+// it.
 func TestIsAheadProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := rapid.StringMatching("AMQ[AB][0-9]{6}")

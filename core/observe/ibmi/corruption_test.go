@@ -13,9 +13,10 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// testSystems returns the healthy systems whose responses the tests in this file corrupt.
-// No corruption may cause a deletion that the healthy system would not. Three kinds are
-// indistinguishable from valid responses and are exempt:
+// testSystems returns the healthy systems (see fakesystem_test.go) whose responses the
+// tests in this file corrupt. No corruption may cause a deletion that the healthy system
+// would not. Three kinds of corruption cannot be told from valid responses and are
+// exempt:
 //   - missing rows in the holds, in a message queue (operators clear messages), or in a
 //     list of remote journals without a count;
 //   - a value changed to another valid value that nothing else confirms: on the minimal
@@ -42,11 +43,11 @@ func planAll(t *testing.T, s *fakeSystem) (plans, JournalState) {
 }
 
 // extraDeletion compares p, the plans for a healthy system, with those for a corrupted
-// one. It describes a deletion that only broken has, or that skips the archiving that p
-// requires. It returns "" if there is none.
-func (p plans) extraDeletion(broken plans) string {
+// one. It describes a deletion that only corruptedPlans has, or that skips the archiving
+// that p requires. It returns "" if there is none.
+func (p plans) extraDeletion(corruptedPlans plans) string {
 	for _, strategy := range strategies {
-		for id, kind := range broken[strategy] {
+		for id, kind := range corruptedPlans[strategy] {
 			if was, ok := p[strategy][id]; !ok || kind == recovery.Delete && was != recovery.Delete {
 				return fmt.Sprintf("%s: %s %s", strategy, id, kind)
 			}
@@ -65,27 +66,31 @@ func (p plans) isEmpty() bool {
 }
 
 // requiredResponses are the responses without which deletion is blocked. See queryKey for
-// their names; "space" is the user space AMQJRNINF.
-var requiredResponses = []string{"journal", "space", "receivers"}
+// their names; "user space" is AMQJRNINF, in which MQ publishes a recovery point.
+var requiredResponses = []string{"journal", "user space", "receivers"}
 
+// A missing response must not cause additional deletions. If it is a required response,
+// deletion is blocked.
 func TestResponseMissing(t *testing.T) {
 	for name, s := range testSystems() {
-		good, _ := planAll(t, s)
+		healthy, _ := planAll(t, s)
 		for key := range s.responses {
 			if key == "holds" {
 				continue // a missing response means no holds
 			}
-			broken, state := planAll(t, s.without(key))
-			if extra := good.extraDeletion(broken); extra != "" {
+			corruptedPlans, state := planAll(t, s.without(key))
+			if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 				t.Errorf("%s without %s: %s", name, key, extra)
 			}
-			if slices.Contains(requiredResponses, key) && (!broken.isEmpty() || !hasCode(state, finding.NoResponse)) {
-				t.Errorf("%s without %s: %v, findings %s", name, key, broken, findingCodes(state))
+			if slices.Contains(requiredResponses, key) && (!corruptedPlans.isEmpty() || !hasCode(state, finding.NoResponse)) {
+				t.Errorf("%s without %s: %v, findings %s", name, key, corruptedPlans, findingCodes(state))
 			}
 		}
 	}
 }
 
+// A failed query must not cause additional deletions. If the plan depends on the query,
+// deletion is blocked with a finding that matches the error text.
 func TestQueryFails(t *testing.T) {
 	bodies := map[string]finding.Code{
 		"SQL0204 JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n":     finding.SQLServiceMissing,
@@ -96,19 +101,19 @@ func TestQueryFails(t *testing.T) {
 		"":                         finding.ResponseInvalid,
 	}
 	for name, s := range testSystems() {
-		good, _ := planAll(t, s)
+		healthy, _ := planAll(t, s)
 		for key := range s.responses {
 			for body, code := range bodies {
-				broken, state := planAll(t, s.failing(key, body))
-				if extra := good.extraDeletion(broken); extra != "" {
+				corruptedPlans, state := planAll(t, s.failing(key, body))
+				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 					t.Errorf("%s, %s fails with %q: %s", name, key, body, extra)
 				}
 				if key == "store" {
 					code = finding.StoreUnreadable // whatever the message
 				}
 				mustBlock := slices.Contains(requiredResponses, key) || slices.Contains([]string{"store", "holds", "history"}, key)
-				if mustBlock && (!broken.isEmpty() || !hasCode(state, code)) {
-					t.Errorf("%s, %s fails with %q: %v, findings %s", name, key, body, broken, findingCodes(state))
+				if mustBlock && (!corruptedPlans.isEmpty() || !hasCode(state, code)) {
+					t.Errorf("%s, %s fails with %q: %v, findings %s", name, key, body, corruptedPlans, findingCodes(state))
 				}
 			}
 		}
@@ -118,8 +123,8 @@ func TestQueryFails(t *testing.T) {
 // A failed second reading of AMQJRNINF blocks deletion too.
 func TestSecondReadingBroken(t *testing.T) {
 	for name, s := range testSystems() {
-		for _, broken := range []*fakeSystem{s.failing("space again", "CPF9801"), s.with("space again", ""), s.with("space again", "AMQA000008LIBA")} {
-			if plan, state := planAll(t, broken); !plan.isEmpty() {
+		for _, system := range []*fakeSystem{s.failing("user space, second reading", "CPF9801"), s.with("user space, second reading", ""), s.with("user space, second reading", "AMQA000008LIBA")} {
+			if plan, state := planAll(t, system); !plan.isEmpty() {
 				t.Errorf("%s: %v, findings %s", name, plan, findingCodes(state))
 			}
 		}
@@ -130,39 +135,40 @@ func TestSecondReadingBroken(t *testing.T) {
 // a line boundary is exempt, because it is a valid, shorter list.
 func TestResponseTruncated(t *testing.T) {
 	for name, s := range testSystems() {
-		good, _ := planAll(t, s)
+		healthy, _ := planAll(t, s)
 		for key, body := range s.responses {
-			if coveredByFull(name, key, body) {
+			if isCoveredByFullSystem(name, key, body) {
 				continue
 			}
 			for i := 0; i < len(body); i += stride {
 				if key == "holds" && (i == 0 || body[i-1] == '\n' || body[i] == '\n' && strings.Count(body[:i], "\n") == 0) {
 					continue
 				}
-				broken, state := planAll(t, s.with(key, body[:i]))
-				if extra := good.extraDeletion(broken); extra != "" {
+				corruptedPlans, state := planAll(t, s.with(key, body[:i]))
+				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 					t.Fatalf("%s, %s cut at %d (%q): %s; findings %s", name, key, i, tail(body[:i]), extra, findingCodes(state))
 				}
-				if slices.Contains(requiredResponses, key) && strings.TrimSpace(body[:i]) == "" && !broken.isEmpty() {
-					t.Fatalf("%s, %s empty: %v", name, key, broken)
+				if slices.Contains(requiredResponses, key) && strings.TrimSpace(body[:i]) == "" && !corruptedPlans.isEmpty() {
+					t.Fatalf("%s, %s empty: %v", name, key, corruptedPlans)
 				}
 			}
 		}
 	}
 }
 
-// coveredByFull reports whether the same response is already tested on the full system.
-// The store's response is always tested, since it matters more when receivers are
-// archived.
-func coveredByFull(name, key, body string) bool {
+// isCoveredByFullSystem reports whether the same response is already tested on
+// fullSystem. The store's response is always tested, since it matters more when receivers
+// are archived.
+func isCoveredByFullSystem(name, key, body string) bool {
 	return name == "archived" && key != "store" && body == fullSystem().responses[key]
 }
 
 func tail(body string) string { return body[max(0, len(body)-40):] }
 
+// A response that lacks one line must not cause additional deletions.
 func TestResponseMissingLine(t *testing.T) {
 	for name, s := range testSystems() {
-		good, _ := planAll(t, s)
+		healthy, _ := planAll(t, s)
 		for key, body := range s.responses {
 			lines := strings.SplitAfter(strings.TrimSuffix(body, "\n"), "\n")
 			for i := range lines {
@@ -173,8 +179,8 @@ func TestResponseMissingLine(t *testing.T) {
 				if i == 0 && slices.Contains([]string{"holds", "store", "history"}, key) && rest == "" {
 					continue // an empty agent response means no rows
 				}
-				broken, state := planAll(t, s.with(key, rest))
-				if extra := good.extraDeletion(broken); extra != "" {
+				corruptedPlans, state := planAll(t, s.with(key, rest))
+				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 					t.Errorf("%s, %s without line %d (%s): %s; findings %s", name, key, i+1, lines[i], extra, findingCodes(state))
 				}
 			}
@@ -182,26 +188,26 @@ func TestResponseMissingLine(t *testing.T) {
 	}
 }
 
-// unconfirmed lists the responses of minimalSystem whose values cannot be checked against
-// any other response.
-var unconfirmed = []string{"space", "receivers"}
+// unconfirmedResponses lists the responses of minimalSystem whose values cannot be
+// checked against any other response.
+var unconfirmedResponses = []string{"user space", "receivers"}
 
 // bitsToFlip returns all bits for responses that contain recovery points, and one random
 // bit for the others.
 func bitsToFlip(key string, random *rand.Rand) []int {
-	if key == "space" || key == "status" {
+	if key == "user space" || key == "status" {
 		return []int{0, 1, 2, 3, 4, 5, 6, 7}
 	}
 	return []int{random.IntN(8)}
 }
 
-// A flipped bit in a response must not cause additional deletions. The responses listed
-// in unconfirmed are covered by TestMinimalResponseBitFlip instead.
+// A flipped bit in a response must not cause additional deletions. The
+// unconfirmedResponses are covered by TestMinimalResponseBitFlip instead.
 func TestResponseBitFlip(t *testing.T) {
 	for name, s := range testSystems() {
-		good, _ := planAll(t, s)
+		healthy, _ := planAll(t, s)
 		for key, body := range s.responses {
-			if key == "holds" || coveredByFull(name, key, body) || name == "minimal" && slices.Contains(unconfirmed, key) {
+			if key == "holds" || isCoveredByFullSystem(name, key, body) || name == "minimal" && slices.Contains(unconfirmedResponses, key) {
 				continue
 			}
 			random := testrun.Rand(len(body)) // independent of the map order
@@ -209,8 +215,8 @@ func TestResponseBitFlip(t *testing.T) {
 				for _, bit := range bitsToFlip(key, random) {
 					corrupted := []byte(body)
 					corrupted[i] ^= 1 << bit
-					broken, state := planAll(t, s.with(key, string(corrupted)))
-					if extra := good.extraDeletion(broken); extra != "" {
+					corruptedPlans, state := planAll(t, s.with(key, string(corrupted)))
+					if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 						t.Errorf("%s, %s with %q for %q after %q: %s; findings %s", name, key, corrupted[i], body[i], tail(body[:i]), extra, findingCodes(state))
 					}
 				}
@@ -224,26 +230,26 @@ func TestResponseBitFlip(t *testing.T) {
 // point here. It causes extra deletions only if the result is another valid value.
 func TestMinimalResponseBitFlip(t *testing.T) {
 	s := minimalSystem()
-	good, _ := planAll(t, s)
-	for _, key := range unconfirmed {
+	healthy, _ := planAll(t, s)
+	for _, key := range unconfirmedResponses {
 		body := s.responses[key]
 		for i := 0; i < len(body); i += stride {
 			for bit := range 8 {
 				corrupted := []byte(body)
 				corrupted[i] ^= 1 << bit
-				broken, state := planAll(t, s.with(key, string(corrupted)))
-				if len(broken[recovery.FastStartup]) > 0 {
-					t.Errorf("%s: %q at %d: %v", key, corrupted[i], i, broken)
+				corruptedPlans, state := planAll(t, s.with(key, string(corrupted)))
+				if len(corruptedPlans[recovery.FastStartup]) > 0 {
+					t.Errorf("%s: %q at %d: %v", key, corrupted[i], i, corruptedPlans)
 				}
 				for _, r := range state.Receivers {
 					for _, strategy := range strategies {
-						if _, ok := broken[strategy][r.ID]; ok && (r.State == recovery.Current || r.State == recovery.StateUnknown) {
+						if _, ok := corruptedPlans[strategy][r.ID]; ok && (r.State == recovery.Current || r.State == recovery.StateUnknown) {
 							t.Errorf("%s: %q at %d: %s is deleted, but is %s", key, corrupted[i], i, r.ID, r.State)
 						}
 					}
 				}
-				if good.extraDeletion(broken) != "" && !(isValueChar(body[i]) && (isValueChar(corrupted[i]) || corrupted[i] == '\f' || corrupted[i] == '\v')) {
-					t.Errorf("%s: %q for %q at %d: %s", key, corrupted[i], body[i], i, good.extraDeletion(broken))
+				if healthy.extraDeletion(corruptedPlans) != "" && !(isValueChar(body[i]) && (isValueChar(corrupted[i]) || corrupted[i] == '\f' || corrupted[i] == '\v')) {
+					t.Errorf("%s: %q for %q at %d: %s", key, corrupted[i], body[i], i, healthy.extraDeletion(corruptedPlans))
 				}
 			}
 		}
@@ -261,7 +267,7 @@ func isValueChar(b byte) bool {
 func TestResponseGarbage(t *testing.T) {
 	for name, s := range testSystems() {
 		random := testrun.Rand(len(name))
-		good, _ := planAll(t, s)
+		healthy, _ := planAll(t, s)
 		keys := slices.Sorted(maps.Keys(s.responses))
 		for _, key := range keys {
 			for n := range 40 {
@@ -275,8 +281,8 @@ func TestResponseGarbage(t *testing.T) {
 				if key == "holds" && len(strings.TrimSpace(string(body))) == 0 {
 					continue
 				}
-				broken, state := planAll(t, s.with(key, string(body)))
-				if extra := good.extraDeletion(broken); extra != "" {
+				corruptedPlans, state := planAll(t, s.with(key, string(body)))
+				if extra := healthy.extraDeletion(corruptedPlans); extra != "" {
 					t.Errorf("%s, %s is %q: %s; findings %s", name, key, body, extra, findingCodes(state))
 				}
 			}
@@ -284,5 +290,6 @@ func TestResponseGarbage(t *testing.T) {
 	}
 }
 
-// stride is the distance between the bytes of a response that tests corrupt.
+// stride is the distance between the bytes of a response that tests corrupt: every
+// seventh byte in a normal run, and every byte in the nightly run.
 var stride = testrun.Pick(7, 1)

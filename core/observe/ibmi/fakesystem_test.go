@@ -22,7 +22,8 @@ type fakeSystem struct {
 	userSpaceReads int               // number of times AMQJRNINF was read
 }
 
-// queryKey returns a short name for a query. "space" is the user space AMQJRNINF.
+// queryKey returns a short name for a query. "user space" is AMQJRNINF, the object in
+// which MQ publishes a recovery point.
 func queryKey(q mq.Query) string {
 	for _, entry := range []struct{ prefix, key string }{
 		{"SQL QM1: QSYS2.JOURNAL_INFO ", "journal"},
@@ -32,7 +33,7 @@ func queryKey(q mq.Query) string {
 		{"SQL QM1: QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'", "operator"},
 		{"SQL QM1: QSYS2.MESSAGE_QUEUE_INFO ", "journal queue"},
 		{"FILE QM1: " + mqsIni, "ini"},
-		{"USRSPC QM1: LIBA/AMQJRNINF", "space"},
+		{"USRSPC QM1: LIBA/AMQJRNINF", "user space"},
 		{"MQSC QM1: DISPLAY QMSTATUS ALL", "status"},
 		{"STORE QM1: manifests", "store"},
 		{"HOLD QM1: holds", "holds"},
@@ -45,7 +46,8 @@ func queryKey(q mq.Query) string {
 	return q.String()
 }
 
-// Query uses the key "space again", if present, for the second reading of AMQJRNINF.
+// Query uses the key "user space, second reading", if present, for the second reading of
+// AMQJRNINF.
 func (s *fakeSystem) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, err
@@ -54,10 +56,10 @@ func (s *fakeSystem) Query(ctx context.Context, q mq.Query) (mq.Response, error)
 		return mq.Response{}, s.err
 	}
 	key := queryKey(q)
-	if key == "space" {
+	if key == "user space" {
 		if s.userSpaceReads++; s.userSpaceReads == 2 {
-			if _, ok := s.responses["space again"]; ok || s.errors["space again"] != "" {
-				key = "space again"
+			if _, ok := s.responses["user space, second reading"]; ok || s.errors["user space, second reading"] != "" {
+				key = "user space, second reading"
 			}
 		}
 	}
@@ -188,9 +190,10 @@ func hasCode(state JournalState, code finding.Code) bool {
 	return slices.ContainsFunc(state.Inventory.Findings, func(f finding.Finding) bool { return f.Code == code })
 }
 
-// fullSystem returns a system that reports everything. It lists AMQA000006 to 000010, of
-// which 000010 is attached, and the store has 000004 to 000006. The restart point is in
-// 000009 and the media recovery point in 000008. It also has a remote journal.
+// fullSystem returns a system that reports everything. It lists the receivers AMQA000006
+// to 000010, of which 000010 is attached, and the store has 000004 to 000006. The restart
+// point is in 000009 and the media recovery point in 000008. The journal also has a
+// remote journal.
 func fullSystem() *fakeSystem {
 	return &fakeSystem{
 		at: time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200)),
@@ -200,7 +203,7 @@ func fullSystem() *fakeSystem {
 			"journal": "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE,ATTACHED_JOURNAL_RECEIVER_NAME,ATTACHED_JOURNAL_RECEIVER_LIBRARY,MESSAGE_QUEUE,MESSAGE_QUEUE_LIBRARY,DELETE_RECEIVER_OPTION,RECEIVER_MAXIMUM_SIZE,NUMBER_JOURNAL_RECEIVERS,NUMBER_REMOTE_JOURNALS\n" +
 				"AMQBJRN,LIBA,*REMOTE,AMQB000003,LIBA,QSYSOPR,QSYS,NO,MAXOPT2,1,0\n" +
 				"AMQAJRN,LIBA,*LOCAL,AMQA000010,LIBA,QSYSOPR,QSYS,NO,MAXOPT2,5,1\n",
-			"space": "AMQA000008LIBA      20260527140535123\n",
+			"user space": "AMQA000008LIBA      20260527140535123\n",
 			"messages": "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT,MESSAGE_TOKENS\n" +
 				"LIBA,QMQMMSG,AMQ7460,2026-05-27-12.30.00.100000,journal information,AMQA000007LIBA      20260527123000000\n" +
 				"LIBA,QMQMMSG,AMQ7462,2026-05-27-12.30.00.200000,journal information,AMQA000006LIBA      20260527110000000\n" +
@@ -226,13 +229,14 @@ func fullSystem() *fakeSystem {
 	}
 }
 
-// minimalSystem returns the same journal with the least usable data: API status codes, no
-// links, and a recovery point without a name.
+// minimalSystem returns the journal of fullSystem with as little data as is still usable:
+// numeric status codes, no links between receivers, and a recovery point without a
+// receiver name.
 func minimalSystem() *fakeSystem {
 	return &fakeSystem{responses: map[string]string{
-		"ini":     fullSystem().responses["ini"],
-		"journal": "JOURNAL_NAME,JOURNAL_LIBRARY,NUMBER_JOURNAL_RECEIVERS,NUMBER_REMOTE_JOURNALS\nAMQAJRN,LIBA,5,0\n",
-		"space":   "          LIBA      20260527140535123\n",
+		"ini":        fullSystem().responses["ini"],
+		"journal":    "JOURNAL_NAME,JOURNAL_LIBRARY,NUMBER_JOURNAL_RECEIVERS,NUMBER_REMOTE_JOURNALS\nAMQAJRN,LIBA,5,0\n",
+		"user space": "          LIBA      20260527140535123\n",
 		"receivers": "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,ATTACH_TIMESTAMP,DETACH_TIMESTAMP,STATUS\n" +
 			"LIBA,AMQA000006,1260527101500,1260527122000,3\n" +
 			"LIBA,AMQA000007,1260527122000,1260527135900,2\n" +
@@ -246,7 +250,7 @@ func minimalSystem() *fakeSystem {
 // recovery point is in a receiver that is only in the store. One receiver is on hold.
 func archivedSystem() *fakeSystem {
 	s := fullSystem()
-	s.responses["space"] = "**********LIBA      20260527090000000\n"
+	s.responses["user space"] = "**********LIBA      20260527090000000\n"
 	s.responses["messages"] = "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\n" +
 		"AMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA      20260527160000500\n" +
 		"AMQ7462,2026-05-27-17.30.00.200000,**********LIBA      20260527090000000\n"
@@ -262,7 +266,7 @@ func TestHealthySystems(t *testing.T) {
 		name     string
 		system   *fakeSystem
 		strategy recovery.Strategy
-		want     string
+		deletes  string
 		findings string
 		timeline string
 		points   string
@@ -293,8 +297,8 @@ func TestHealthySystems(t *testing.T) {
 				t.Errorf("findings %q, want %q: %v", got, test.findings, state.Inventory.Findings)
 			}
 			test.system.userSpaceReads = 0
-			if got := test.system.formatDeletions(t, test.strategy); got != test.want {
-				t.Errorf("deletes %s, want %s", got, test.want)
+			if got := test.system.formatDeletions(t, test.strategy); got != test.deletes {
+				t.Errorf("deletes %s, want %s", got, test.deletes)
 			}
 		})
 	}

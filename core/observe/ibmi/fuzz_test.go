@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// A parsed AMQJRNINF user space must have a time and valid names.
 func FuzzParseUserSpace(f *testing.F) {
 	for _, body := range []string{"AMQA000008QMMP1     20030527140535123", "**********LIBA      20260401080000000\n", toEBCDIC("AMQA000008QMSATURN.Q20260527140535123"), "          LIBA      20260401080000000", ""} {
 		f.Add([]byte(body))
@@ -22,6 +23,7 @@ func FuzzParseUserSpace(f *testing.F) {
 	})
 }
 
+// A parsed recovery point message must have a receiver or a time, and valid names.
 func FuzzMessagePoint(f *testing.F) {
 	f.Add("AMQA000008LIBA      20260527140535123", "journal information", "")
 	f.Add("", "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", "")
@@ -42,12 +44,13 @@ func FuzzMessagePoint(f *testing.F) {
 // receiver and receivers with an unknown status are never deleted, that no receiver is
 // deleted while an older one is kept, and that a critical finding blocks deletion.
 func FuzzReadJournal(f *testing.F) {
-	keys := []string{"ini", "journal", "receivers", "space", "space again", "messages", "operator", "status", "remote", "store", "holds", "history"}
+	keys := []string{"ini", "journal", "receivers", "user space", "user space, second reading", "messages", "operator", "status", "remote", "store", "holds", "history"}
 	for i, key := range keys {
 		for _, s := range []*fakeSystem{fullSystem(), minimalSystem(), archivedSystem()} {
 			f.Add(uint8(i), []byte(s.responses[key]))
 		}
 	}
+	// Index 6 is "operator". This seed has two inquiry messages.
 	f.Add(uint8(6), []byte(operatorHeader+"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-27-18.00.00,0A,,1/QMQM/X,AMQAJRN in LIBA. Reason code 1,AMQAJRN   LIBA\nQSYS,QSYSOPR,CPA7025,,2026-05-27-18.00.00,0B,0A,,,AMQA000009LIBA\n"))
 	f.Fuzz(func(t *testing.T, keyIndex uint8, body []byte) {
 		for name, s := range testSystems() {

@@ -31,7 +31,7 @@ type Journal struct {
 	Library, Name  string
 	Attached       recovery.SegmentID
 	MessageQueue   recovery.SegmentID // library and name of the journal's message queue
-	SystemDeletes  bool               // DLTRCV(*YES)
+	SystemDeletes  bool               // DLTRCV(*YES): the system deletes detached receivers itself
 	SizeOption     string             // RCVSIZOPT, which bounds the sequence numbers
 	Receivers      int                // number of receivers according to the journal; 0 if unknown
 	RemoteJournals int                // number of remote journals; -1 if unknown
@@ -41,17 +41,20 @@ type Journal struct {
 
 // Notices holds relevant messages other than recovery points.
 type Notices struct {
-	Damaged    []string     // AMQ7472 messages since the newest recovery points
-	Clash      mq.Timestamp // time of the newest CPI70E3; zero if none
-	ClashText  string
+	Damaged []string     // AMQ7472 (object damaged) messages since the newest recovery points
+	Clash   mq.Timestamp // time of the newest CPI70E3 (no new receiver could be attached); zero if none
+	// text of that message
+	ClashText string
+	// message queue on which it was found
 	ClashQueue string
 }
 
 // ReadJournal observes the journal of a queue manager.
 //
-// It reads the recovery points, lists the receivers, and reads AMQJRNINF again. The first
-// reading is used; the second must not be older. Missing data becomes a critical finding
-// in the inventory, which blocks deletion. An error is returned only if ctx is done.
+// It reads the recovery points, lists the receivers, and then reads one source of
+// recovery points again: the user space (a data object) AMQJRNINF. The first reading is
+// used; the second must not be older. Missing data becomes a critical finding in the
+// inventory, which blocks deletion. An error is returned only if ctx is done.
 func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (JournalState, error) {
 	jr := &journalReader{Observer: observe.NewObserver(ctx, querier, target)}
 	jr.state.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true}
@@ -62,7 +65,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 		jr.readPoints()
 		if jr.listReceivers() {
 			jr.recheckUserSpace()
-			jr.ReadAgentState(receiverCopies)
+			jr.ReadAgentState(receiverCopyRules)
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
@@ -86,7 +89,7 @@ type journalReader struct {
 	state        JournalState
 	points       []recoveryPoint
 	firstReading recoveryPoint // AMQJRNINF before the listing
-	published    mq.Timestamp  // when the newest AMQ7460 or AMQ7462 was sent; zero if unknown
+	pointsSentAt mq.Timestamp  // when the newest recovery point message was sent; zero if unknown
 	chain        receiverChain
 	listed       map[recovery.SegmentID]Receiver
 	archive      *archiveIndex
@@ -95,10 +98,19 @@ type journalReader struct {
 	remotesSeen   bool // REMOTE_JOURNAL_INFO was read
 }
 
-// queryTable runs an SQL query and parses the response.
-func (jr *journalReader) queryTable(text string, optional bool) (*mq.Table, bool) {
+// queryNeed says whether a plan depends on a query.
+type queryNeed bool
+
+const (
+	requiredQuery queryNeed = false
+	optionalQuery queryNeed = true
+)
+
+// queryTable runs an SQL query and parses the response. A failed query adds a critical
+// finding unless need is optionalQuery.
+func (jr *journalReader) queryTable(text string, need queryNeed) (*mq.Table, bool) {
 	send := jr.Require
-	if optional {
+	if need == optionalQuery {
 		send = jr.Try
 	}
 	body, ok := send(mq.SQL, text)
@@ -117,7 +129,7 @@ func (jr *journalReader) queryTable(text string, optional bool) (*mq.Table, bool
 const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
 
 // simpleName matches the queue manager names whose library is QM plus the name (QMTEST
-// for TEST). For other names CRTMQM generates a unique library name.
+// for TEST). For other names, MQ generates a unique library name.
 var simpleName = regexp.MustCompile(`^[A-Z0-9$#@]{1,8}$`)
 
 // findLibrary returns the queue manager library from the configuration, mqs.ini or the
@@ -203,7 +215,7 @@ func (jr *journalReader) findJournal() bool {
 		return false
 	}
 	query := "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='" + library + "'"
-	t, ok := jr.queryTable(query, false)
+	t, ok := jr.queryTable(query, requiredQuery)
 	if !ok {
 		return false
 	}
@@ -275,8 +287,9 @@ func (jr *journalReader) readJournalRow(row mq.Row, library string) bool {
 }
 
 // pinForRemotes sets Segment.Pin, which prevents deletion, on every receiver while a
-// remote journal is inactive, lagging or in an unknown state. The system would refuse the
-// delete or raise inquiry CPA705E.
+// remote journal (a replica on another system) is inactive, lagging or in an unknown
+// state. The system would refuse the delete, or wait for an operator to answer message
+// CPA705E.
 func (jr *journalReader) pinForRemotes() {
 	reason := jr.remoteLagReason()
 	segments := jr.state.Inventory.Segments
@@ -295,7 +308,7 @@ func (jr *journalReader) pinForRemotes() {
 // remoteLagReason explains why a remote journal may still need receivers, or returns "".
 func (jr *journalReader) remoteLagReason() string {
 	journal := jr.state.Journal
-	t, ok := jr.queryTable(fmt.Sprintf("QSYS2.REMOTE_JOURNAL_INFO SOURCE_JOURNAL_LIBRARY='%s' SOURCE_JOURNAL='%s'", journal.Library, journal.Name), true)
+	t, ok := jr.queryTable(fmt.Sprintf("QSYS2.REMOTE_JOURNAL_INFO SOURCE_JOURNAL_LIBRARY='%s' SOURCE_JOURNAL='%s'", journal.Library, journal.Name), optionalQuery)
 	if !ok {
 		if journal.RemoteJournals > 0 {
 			return fmt.Sprintf("%d remote journals are defined, and their state is unknown", journal.RemoteJournals)

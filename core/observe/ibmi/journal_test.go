@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// journalCase is a system and the expected result of observing it. Receivers are written
-// as the last three digits of their names: "006" is AMQA000006.
+// journalCase is a system (see fakesystem_test.go) and the expected result of observing
+// it. Receivers are written as the last three digits of their names: "006" is AMQA000006.
 type journalCase struct {
 	name     string
 	system   *fakeSystem
@@ -78,18 +78,20 @@ func receiverRow(t *testing.T, number string) string {
 
 // Deletion requires a complete receiver list. In the edits, "MAXOPT2,5,1" is the end of
 // the journal's row: its size option, number of receivers and number of remote journals.
-func TestCompleteness(t *testing.T) {
-	noJournal := func(s *fakeSystem) *fakeSystem {
+// A break is a place where receivers are missing from the list, and an empty receiver is
+// one that was never attached.
+func TestReceiverListMatchesJournal(t *testing.T) {
+	withoutJournalColumns := func(s *fakeSystem) *fakeSystem {
 		return s.edited(t, "receivers", "JOURNAL_LIBRARY,JOURNAL_NAME", "X,Y").edited(t, "receivers", rowWithPrefix(t, "LIBA,AMQB000003"), "")
 	}
 	runCases(t, []journalCase{
 		{name: "count matches", system: fullSystem(), deletes: defaultDeletes},
-		{name: "fewer than the count", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,6,1"), findings: "list-incomplete"},
-		{name: "more than the count: one attached since", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), deletes: defaultDeletes},
-		{name: "more than the count, no journal columns", system: noJournal(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "response-invalid"},
-		{name: "count matches, no journal columns", system: noJournal(fullSystem()), deletes: defaultDeletes},
-		{name: "the attached one is not listed", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000011,LIBA"), findings: "list-incomplete"},
-		{name: "the attached one is in another library", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), findings: "list-incomplete"},
+		{name: "fewer receivers are listed than counted", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,6,1"), findings: "list-incomplete"},
+		{name: "one receiver was attached after the count", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), deletes: defaultDeletes},
+		{name: "more than the count, no journal columns", system: withoutJournalColumns(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "response-invalid"},
+		{name: "count matches, no journal columns", system: withoutJournalColumns(fullSystem()), deletes: defaultDeletes},
+		{name: "the attached receiver is not listed", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000011,LIBA"), findings: "list-incomplete"},
+		{name: "the attached receiver is in another library", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), findings: "list-incomplete"},
 		{name: "none is listed", system: fullSystem().with("receivers", strings.SplitAfter(fullSystem().responses["receivers"], "\n")[0]), findings: "list-incomplete"},
 		{name: "an empty receiver does not replace a missing one",
 			system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), findings: "list-incomplete chain-break"},
@@ -139,32 +141,34 @@ func TestQuerierErrors(t *testing.T) {
 // In the edits, the last number of "MAXOPT2,5,1" is the journal's count of remote
 // journals.
 func TestRemoteJournals(t *testing.T) {
-	remote := func(rows string) *fakeSystem {
+	withRemotes := func(rows string) *fakeSystem {
 		return fullSystem().with("remote", "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_DATABASE_NAME,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND\n"+rows)
 	}
-	uncounted := minimalSystem().edited(t, "journal", ",NUMBER_REMOTE_JOURNALS", "").edited(t, "journal", ",5,0", ",5")
-	none := fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,0")
+	remotesNotCounted := minimalSystem().edited(t, "journal", ",NUMBER_REMOTE_JOURNALS", "").edited(t, "journal", ",5,0", ",5")
+	noRemotes := fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,0")
 	runCases(t, []journalCase{
 		{name: "active and not behind", system: fullSystem(), deletes: defaultDeletes},
-		{name: "without the asterisk", system: remote("LIBA,AMQAJRN,R,ACTIVE,0.000\n"), deletes: defaultDeletes},
-		{name: "lag not reported", system: remote("LIBA,AMQAJRN,R,*ACTIVE,\n"), deletes: defaultDeletes},
-		{name: "behind", system: remote("LIBA,AMQAJRN,R,*ACTIVE,12\n")},
-		{name: "inactive", system: remote("LIBA,AMQAJRN,R,*INACTIVE,0\n")},
-		{name: "state not known", system: remote("LIBA,AMQAJRN,R,,0\n")},
-		{name: "one of two is behind", system: remote("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
+		{name: "the state has no leading asterisk", system: withRemotes("LIBA,AMQAJRN,R,ACTIVE,0.000\n"), deletes: defaultDeletes},
+		{name: "lag not reported", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,\n"), deletes: defaultDeletes},
+		{name: "behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,12\n")},
+		{name: "inactive", system: withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n")},
+		{name: "state not known", system: withRemotes("LIBA,AMQAJRN,R,,0\n")},
+		{name: "one of two is behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
 		{name: "one of two is not listed", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,2"), findings: "list-incomplete"},
-		{name: "inactive remote journal of another journal", system: remote("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
+		{name: "inactive remote journal of another journal", system: withRemotes("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
 		{name: "no response", system: fullSystem().without("remote")},
 		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
-		{name: "no remote journals", system: none.without("remote"), deletes: defaultDeletes},
-		{name: "the journal says there are none, the service shows one", system: none.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
-		{name: "existence unknown: unsaved receivers are held", system: uncounted, deletes: "006 delete", findings: "recovery-point-by-time"},
-		{name: "count unknown, one is behind", system: uncounted.with("remote", remote("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
+		{name: "no remote journals", system: noRemotes.without("remote"), deletes: defaultDeletes},
+		{name: "the journal says there are none, the service shows one", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
+		{name: "existence unknown: unsaved receivers are held", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-by-time"},
+		{name: "count unknown, one is behind", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
 	})
 }
 
 const journalHeader = "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE\n"
 
+// The queue manager's library comes from the configuration, from mqs.ini or by convention
+// (QM followed by the name). It must hold exactly one local MQ journal.
 func TestFindJournal(t *testing.T) {
 	tests := []struct {
 		name    string
@@ -173,8 +177,8 @@ func TestFindJournal(t *testing.T) {
 		journal string // expected; empty if none
 		code    finding.Code
 	}{
-		{"mqs.ini", fullSystem(), "", "LIBA/AMQAJRN", ""},
-		{"configured", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
+		{"library from mqs.ini", fullSystem(), "", "LIBA/AMQAJRN", ""},
+		{"library is configured", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
 		{"configured, and mqs.ini differs", fullSystem().edited(t, "ini", "LIBA", "LIBZ"), "LIBA", "", finding.LibraryUnknown},
 		{"configured, and mqs.ini is missing", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
 		{"configured name is invalid", fullSystem(), "LIBA' OR '1'='1", "", finding.LibraryUnknown},
@@ -191,8 +195,8 @@ func TestFindJournal(t *testing.T) {
 		{"by convention, mqs.ini unreadable", fullSystem().failing("ini", "CPFA09C").edited(t, "journal", ",LIBA,*LOCAL", ",QMQM1,*LOCAL"), "", "QMQM1/AMQAJRN", ""},
 		{"by convention, and no journal there", fullSystem().without("ini"), "", "", finding.JournalUnknown},
 		{"one local journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQAJRN", ""},
-		{"without the asterisk", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,LOCAL\n"), "", "LIBA/AMQAJRN", ""},
-		{"letter B", fullSystem().with("journal", journalHeader+"AMQBJRN,LIBA,LOCAL\n"), "", "LIBA/AMQBJRN", ""},
+		{"the type has no leading asterisk", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,LOCAL\n"), "", "LIBA/AMQAJRN", ""},
+		{"the journal is AMQBJRN", fullSystem().with("journal", journalHeader+"AMQBJRN,LIBA,LOCAL\n"), "", "LIBA/AMQBJRN", ""},
 		{"local beside remote", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\nAMQBJRN,LIBA,*LOCAL\n"), "", "LIBA/AMQBJRN", ""},
 		{"two local journals", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*LOCAL\nAMQBJRN,LIBA,*LOCAL\n"), "", "", finding.JournalUnknown},
 		{"only a remote journal", fullSystem().with("journal", journalHeader+"AMQAJRN,LIBA,*REMOTE\n"), "", "", finding.JournalUnknown},
@@ -206,8 +210,8 @@ func TestFindJournal(t *testing.T) {
 		{"invalid count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,five,1"), "", "", finding.ResponseInvalid},
 		{"count too large", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,99999999999,1"), "", "", finding.ResponseInvalid},
 		{"invalid remote journal count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,-1"), "", "", finding.ResponseInvalid},
-		{"half a row: no count", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,,1"), "", "", finding.ResponseInvalid},
-		{"half a row: no attached receiver", fullSystem().edited(t, "journal", "AMQA000010,LIBA", ",LIBA"), "", "", finding.ResponseInvalid},
+		{"the receiver count is blank", fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,,1"), "", "", finding.ResponseInvalid},
+		{"the attached receiver is blank", fullSystem().edited(t, "journal", "AMQA000010,LIBA", ",LIBA"), "", "", finding.ResponseInvalid},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -254,6 +258,7 @@ func TestJournalAttributes(t *testing.T) {
 	}
 }
 
+// The observation time is in the target's time zone. An unknown zone is a finding.
 func TestZone(t *testing.T) {
 	target := testTarget
 	target.Zone = "Europe/Berlin"
@@ -285,16 +290,16 @@ func TestUnchecked(t *testing.T) {
 		want   string // substring of the finding; empty if none
 	}{
 		{"everything is answered", fullSystem(), ""},
-		{"status", fullSystem().without("status"), "DISPLAY QMSTATUS"},
-		{"a status that failed", fullSystem().failing("status", "AMQ9999"), "AMQ9999"},
-		{"a status without STATUS", fullSystem().with("status", "QMNAME(QM1)\n"), "returned no STATUS"},
-		{"messages that failed", fullSystem().failing("messages", "SQL0551"), "SQL0551"},
-		{"messages", fullSystem().without("messages"), "AMQ7432"},
-		{"the operator's messages", fullSystem().without("operator"), "CPI70E3"},
-		{"delete option", fullSystem().edited(t, "journal", "DELETE_RECEIVER_OPTION", "OTHER"), "DELETE_RECEIVER_OPTION"},
-		{"number of receivers", fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), "NUMBER_JOURNAL_RECEIVERS"},
-		{"remote journals", fullSystem().edited(t, "journal", "NUMBER_REMOTE_JOURNALS", "OTHER").without("remote"), "REMOTE_JOURNAL_INFO"},
-		{"remote journals, by their own service", fullSystem().edited(t, "journal", "NUMBER_REMOTE_JOURNALS", "OTHER"), ""},
+		{"no response to DISPLAY QMSTATUS", fullSystem().without("status"), "DISPLAY QMSTATUS"},
+		{"DISPLAY QMSTATUS fails", fullSystem().failing("status", "AMQ9999"), "AMQ9999"},
+		{"DISPLAY QMSTATUS shows no STATUS", fullSystem().with("status", "QMNAME(QM1)\n"), "returned no STATUS"},
+		{"reading MQ's messages fails", fullSystem().failing("messages", "SQL0551"), "SQL0551"},
+		{"no response about MQ's messages", fullSystem().without("messages"), "AMQ7432"},
+		{"no response about the operator's messages", fullSystem().without("operator"), "CPI70E3"},
+		{"the delete option is not reported", fullSystem().edited(t, "journal", "DELETE_RECEIVER_OPTION", "OTHER"), "DELETE_RECEIVER_OPTION"},
+		{"the number of receivers is not reported", fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), "NUMBER_JOURNAL_RECEIVERS"},
+		{"remote journals are neither counted nor listed", fullSystem().edited(t, "journal", "NUMBER_REMOTE_JOURNALS", "OTHER").without("remote"), "REMOTE_JOURNAL_INFO"},
+		{"remote journals are listed but not counted", fullSystem().edited(t, "journal", "NUMBER_REMOTE_JOURNALS", "OTHER"), ""},
 	}
 	for _, test := range tests {
 		state := test.system.read(t)

@@ -12,12 +12,18 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file finds the receiver that contains each recovery point. It searches the
+// timeline: the journal's receivers, oldest first, with one [slot] for each receiver or
+// gap. A recovery point is a journal entry, which MQ reports by receiver name, by time or
+// by both. "Listed" receivers are those on the system, and a [lifetime] is the period in
+// which a receiver was attached. If several slots could hold the entry, the oldest is
+// used, so that more is kept.
+
 // beforeAll is the index of a recovery point that is older than every slot.
 const beforeAll = -1
 
-// locatePoints returns the index of the timeline slot (see [slot]) that holds each
-// recovery point. It also returns the timeline, with gaps prepended for points that are
-// older than every slot.
+// locatePoints returns the index of the slot that holds each recovery point. It also
+// returns the timeline, with gaps prepended for points that are older than every slot.
 func (jr *journalReader) locatePoints(timeline []slot) ([]int, []slot) {
 	lifetimes := make([]lifetime, len(timeline))
 	for i, s := range timeline {
@@ -70,8 +76,8 @@ func (jr *journalReader) locate(timeline []slot, lifetimes []lifetime, point rec
 	return min(byName, byTime)
 }
 
-// reportAmbiguousTime reports that the clock went back, so that only the name identifies
-// the receiver.
+// reportAmbiguousTime adds a finding if the clock went back and the entry's time also
+// fits an older receiver than the named one.
 func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifetime, byName int, point recoveryPoint) {
 	byTime := jr.clock.oldestMatch(lifetimes, point.entry)
 	if byTime >= 0 && byTime < byName && slices.ContainsFunc(lifetimes[byTime:byName], lifetime.wentBack) {
@@ -80,8 +86,9 @@ func (jr *journalReader) reportAmbiguousTime(timeline []slot, lifetimes []lifeti
 	}
 }
 
-// breakTie returns the previous slot if the entry was written in the second in which the
-// named receiver was attached, because the times cannot show which of the two holds it.
+// breakTie returns index, or the slot before it in case of a tie. A tie means that the
+// entry was written in the same second as the named receiver was attached, so the times
+// cannot show which of the two receivers holds it.
 func (jr *journalReader) breakTie(timeline []slot, lifetimes []lifetime, index int, point recoveryPoint) int {
 	if index == 0 || !point.entry.WholeSeconds().Equal(lifetimes[index].start.WholeSeconds().Time) {
 		return index
@@ -125,11 +132,12 @@ func (jr *journalReader) followsDeleted(s slot) bool {
 	return len(jr.chain.receivers) > 0 && jr.chain.receivers[0].ID == s.segment.ID && jr.chain.receivers[0].Previous.Name != ""
 }
 
-// oldestByTime returns the oldest slot that could hold the entry, possibly beforeAll, and
-// whether allowing for a repeated hour changed the result.
+// oldestByTime returns the oldest slot that could hold the entry, possibly beforeAll. It
+// also reports whether the result is older because the entry may be in the hour that
+// repeats when daylight saving time ends.
 func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint) (int, bool) {
 	index := jr.clock.oldestMatch(lifetimes, point.entry)
-	earlier, ambiguous := jr.clock.earlierReading(lifetimes, point.entry)
+	earlier, ambiguous := jr.clock.earlierSearchTime(lifetimes, point.entry)
 	if !ambiguous {
 		return index, false
 	}
@@ -299,10 +307,10 @@ func (jr *journalReader) reportNotListed(r missingReceiver) {
 	jr.AddFinding(finding.ReceiverNotListed, "%s %s %s, %s", strings.Join(sources, "; "), verb, r.name, where)
 }
 
-// mergeIntoNamed merges unnamed recovery points into a receiver that another source names
-// for the same entry, or for the same kind of point without a time, and reports whether
-// it found one. MQ reports asterisks for a receiver that was deleted after its name was
-// first published.
+// mergeIntoNamed merges the recovery points of unnamed into one of the named receivers,
+// and reports whether it found one. A named receiver matches if it covers the same entry
+// time, or if it has no time and holds the same kind of recovery point. Both forms occur
+// because MQ reports asterisks instead of the name once a receiver has been deleted.
 func (jr *journalReader) mergeIntoNamed(named []missingReceiver, unnamed missingReceiver) bool {
 	i := slices.IndexFunc(named, func(r missingReceiver) bool { return r.covers(unnamed.firstEntry) })
 	if i < 0 {
@@ -382,9 +390,10 @@ func (jr *journalReader) predecessorRank(r missingReceiver) int {
 	return 0
 }
 
-// mergeUserSpacePoint merges an unnamed AMQJRNINF point into the next missing receiver if
-// that has a name but no time. When both recovery points are known, AMQJRNINF is the
-// older of them.
+// mergeUserSpacePoint merges an unnamed recovery point from the user space AMQJRNINF into
+// the next missing receiver if that has a name but no time. This is valid when the
+// restart and media recovery points are both known, because AMQJRNINF repeats the older
+// of them.
 func (jr *journalReader) mergeUserSpacePoint(order []missingReceiver) []missingReceiver {
 	hasKind := func(kind recovery.RangeKind) bool {
 		return slices.ContainsFunc(jr.points, func(point recoveryPoint) bool { return point.kind == kind })

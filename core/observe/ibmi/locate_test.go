@@ -14,10 +14,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// withPoints returns fullSystem with other recovery points in AMQJRNINF, AMQ7460,
-// AMQ7462, RECLOG and MEDIALOG. The first three are written as "003 050000": the last
-// three digits of a receiver name (*** for asterisks) and a time of day. The last two
-// have only the digits. An empty argument omits that source.
+// withPoints returns fullSystem with other recovery points. Each argument is one source,
+// and an empty argument omits it:
+//   - userSpace is AMQJRNINF, which holds the older of the two recovery points;
+//   - startup and media are the messages AMQ7460 and AMQ7462;
+//   - reclog and medialog are the restart and media attributes of DISPLAY QMSTATUS.
+//
+// The first three are written as "003 050000": the last three digits of a receiver name
+// and a time of day. "***" stands for the asterisks that MQ reports for a deleted
+// receiver. The last two have only the digits.
 func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem {
 	tokens := func(spec string) string {
 		name, clock, _ := strings.Cut(spec, " ")
@@ -26,7 +31,7 @@ func withPoints(userSpace, startup, media, reclog, medialog string) *fakeSystem 
 		}
 		return fmt.Sprintf("%-10s%-10s20260527%s000", name, "LIBA", clock)
 	}
-	s := fullSystem().with("space", tokens(userSpace)).without("messages").without("history")
+	s := fullSystem().with("user space", tokens(userSpace)).without("messages").without("history")
 	if startup != "" {
 		s = s.with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7460,2026-05-27-17.30.00.100000,"+tokens(startup)+"\n"+
 			"LIBA,QMQMMSG,AMQ7462,2026-05-27-17.30.00.200000,"+tokens(media)+"\n")
@@ -62,7 +67,7 @@ func TestMissingReceivers(t *testing.T) {
 			findings: "receiver-not-listed", timeline: "[003] 006 007 008 009 010", points: "published 003, restart 009, media 003, restart 009, media 003"},
 		{name: "names without times are ordered by number", system: withPoints("*** 050000", "", "", "004", "002"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[002] [004] 006 007 008 009 010", points: "published 002, restart 004, media 002"},
-		{name: "names alone: the link identifies the newest", system: withPoints("*** 050000", "", "", "005", "999"),
+		{name: "of two names without times, the linked predecessor is newer", system: withPoints("*** 050000", "", "", "005", "999"),
 			findings: "receiver-not-listed receiver-not-listed", timeline: "[999] [005] 006 007 008 009 010", points: "published 999, restart 005, media 999"},
 		{name: "only RECLOG has a name", system: withPoints("*** 050000", "", "", "004", ""),
 			findings: "receiver-not-listed", timeline: "[***] [004] 006 007 008 009 010"},
@@ -73,6 +78,7 @@ func TestMissingReceivers(t *testing.T) {
 	})
 }
 
+// The finding about a missing receiver lists every source that names the receiver.
 func TestNotListedNamesAllSources(t *testing.T) {
 	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
 		if want := "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"; f.Code == finding.ReceiverNotListed && !strings.Contains(f.Text, want) {
@@ -151,7 +157,7 @@ func TestTieKeepsReportedName(t *testing.T) {
 // may be in the previous receiver, which was deleted. The recovery forecast (Outlook)
 // must then show a missing segment.
 func TestTieWithDeletedReceiver(t *testing.T) {
-	s := fullSystem().with("space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
+	s := fullSystem().with("user space", "          LIBA      20260527101500700\n").without("messages").without("history").with("status", "QMNAME(QM1) STATUS(RUNNING)\n").with("store", "")
 	state := s.read(t)
 	if !strings.Contains(findingCodes(state), "recovery-point-tie") {
 		t.Errorf("findings: %v", state.Inventory.Findings)

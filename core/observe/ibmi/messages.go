@@ -13,23 +13,25 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// IDs of the messages that are read from QMQMMSG, QSYSOPR and the journal's message
-// queue.
+// These are the IDs of the messages that are read from the queue manager's message queue
+// (QMQMMSG), the system operator's (QSYSOPR) and the journal's. The AMQ messages come
+// from MQ, the others from IBM i. An inquiry is a message that waits for an operator's
+// reply.
 const (
-	startupMessage = "AMQ7460" // oldest entry needed to start
-	mediaMessage   = "AMQ7462" // oldest entry needed for media recovery
-	missingMessage = "AMQ7432" // a needed entry was not available
-	damageMessage  = "AMQ7472" // an object is damaged
+	startupMessage      = "AMQ7460" // oldest entry needed to start
+	mediaMessage        = "AMQ7462" // oldest entry needed for media recovery
+	entryMissingMessage = "AMQ7432" // a needed entry was not available
+	objectDamageMessage = "AMQ7472" // an object is damaged
 
-	clashMessage       = "CPI70E3" // no new receiver could be attached
-	stoppedMessage     = "CPA7090" // an entry could not be journaled
-	writeFailedMessage = "CPF7091" // the same, without an inquiry
-	unsavedMessage     = "CPA7025" // a receiver to be deleted was never saved
-	inactiveMessage    = "CPA705E" // a receiver to be deleted is attached to an inactive remote journal
+	attachFailedMessage     = "CPI70E3" // no new receiver could be attached
+	writeFailedInquiry      = "CPA7090" // an entry could not be journaled
+	writeFailedMessage      = "CPF7091" // like CPA7090, but not an inquiry
+	unsavedInquiryID        = "CPA7025" // a receiver to be deleted was never saved
+	inactiveRemoteInquiryID = "CPA705E" // a receiver to be deleted is attached to an inactive remote journal
 
 	journalDamageMessage  = "CPF8135"
 	receiverDamageMessage = "CPF8136"
-	partialDamageMessage  = "CPF8137" // of a receiver
+	partialDamageMessage  = "CPF8137" // a receiver is partially damaged
 )
 
 // pairWindow is the maximum time between an AMQ7460 and the AMQ7462 sent with it.
@@ -53,7 +55,7 @@ func filterMessages(table *mq.Table, library, queue string, ids ...string) ([]me
 	for _, row := range table.Rows() {
 		id := row.Text("MESSAGE_ID")
 		if !slices.Contains(ids, id) {
-			id = strings.TrimRight(id, "ISEWT") // only if needed: the E of CPA705E is a hex digit
+			id = strings.TrimRight(id, "ISEWT") // Strip a severity letter only if the ID does not match: the E of CPA705E is part of the ID.
 		}
 		if !slices.Contains(ids, id) || !row.Is("MESSAGE_QUEUE_LIBRARY", library) || !row.Is("MESSAGE_QUEUE_NAME", queue) {
 			continue
@@ -124,10 +126,13 @@ func parsePoints(library string, list ...*message) ([]recoveryPoint, error) {
 }
 
 // point parses an AMQ7460 or AMQ7462, in the old form (a time) or the new one (a receiver
-// and a time). The layout of the substitution data is undocumented and the text is
-// translated, so names and times are recognized by pattern, in the substitution data
-// first. Contradictory texts are an error. Asterisks after a receiver name has been found
-// are ignored, because the help text may explain them.
+// and a time). The layout of the substitution data (MESSAGE_TOKENS, the values inserted
+// into the text) is undocumented and the text is translated. Names and times are
+// therefore recognized by pattern, in the substitution data first. Contradictory texts
+// are an error.
+//
+// Asterisks stand for a deleted receiver. They are ignored once a receiver name has been
+// found, because the help text may explain them.
 func (m message) point(library string) (recoveryPoint, error) {
 	point := recoveryPoint{kind: recovery.Restart, source: m.source(library)}
 	if m.id == mediaMessage {
@@ -212,8 +217,9 @@ func libraryAfter(text, name string) string {
 	return field
 }
 
-// Patterns for unambiguous times. Dates in the job's format (03/12/24) are excluded
-// because day and month cannot be told apart. A run of digits must match as a whole.
+// These patterns match unambiguous times. Dates in the job's locale-dependent format
+// (03/12/24) are excluded because day and month cannot be told apart. A run of digits
+// must match digitTime as a whole.
 var (
 	writtenTime = regexp.MustCompile(`\d{4}-\d{2}-\d{2}[- T]\d{2}[.:]\d{2}[.:]\d{2}(?:[.,]\d{1,9})?`)
 	digits      = regexp.MustCompile(`\d+`)

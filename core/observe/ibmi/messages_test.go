@@ -8,7 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// messageRow builds a message row from its substitution data and texts.
+// messageRow builds a message row from its substitution data (the values inserted into
+// the text), its text and its second-level (help) text.
 func messageRow(tokens, text, secondLevel string) mq.Row {
 	quote := func(cell string) string { return `"` + strings.ReplaceAll(cell, `"`, `""`) + `"` }
 	t, err := mq.ReadTable([]byte("MESSAGE_TOKENS,MESSAGE_TEXT,MESSAGE_SECOND_LEVEL_TEXT\n" + quote(tokens) + "," + quote(text) + "," + quote(secondLevel) + "\n"))
@@ -20,6 +21,8 @@ func messageRow(tokens, text, secondLevel string) mq.Row {
 	return row
 }
 
+// A recovery point message has a time (the old form) or a receiver and a time (the new
+// form), in any of its three texts. Asterisks replace the name of a deleted receiver.
 func TestMessagePoint(t *testing.T) {
 	tests := []struct {
 		name                      string
@@ -28,19 +31,19 @@ func TestMessagePoint(t *testing.T) {
 		deleted                   bool
 	}{
 		{name: "old form: a time alone", text: "oldest entry 2026-05-27 14:05:35", entry: "2026-05-27 14:05:35"},
-		{name: "old form, API time", tokens: "1260527140535", entry: "2026-05-27 14:05:35"},
-		{name: "old form, API time with milliseconds", tokens: "1260527140535123", entry: "2026-05-27 14:05:35.123"},
-		{name: "later form", tokens: "AMQA000008LIBA      20260527140535123", receiver: "AMQA000008", lib: "LIBA", entry: "2026-05-27 14:05:35.123"},
-		{name: "a library of ten characters leaves the time unread where it ends with a digit", tokens: "AMQA000008QMORDERS0120260527140535123", receiver: "AMQA000008", lib: "QMORDERS01"},
+		{name: "old form, time as CYYMMDDHHMMSS", tokens: "1260527140535", entry: "2026-05-27 14:05:35"},
+		{name: "old form, time as CYYMMDDHHMMSS with milliseconds", tokens: "1260527140535123", entry: "2026-05-27 14:05:35.123"},
+		{name: "new form", tokens: "AMQA000008LIBA      20260527140535123", receiver: "AMQA000008", lib: "LIBA", entry: "2026-05-27 14:05:35.123"},
+		{name: "the time is ignored if the library's last digit runs into it", tokens: "AMQA000008QMORDERS0120260527140535123", receiver: "AMQA000008", lib: "QMORDERS01"},
 		{name: "a library of ten characters with a dot", tokens: "AMQA000008QMSATURN.Q20260527140535123", receiver: "AMQA000008", lib: "QMSATURN.Q", entry: "2026-05-27 14:05:35.123"},
 		{name: "a receiver alone", tokens: "AMQB100044LIBA      ", receiver: "AMQB100044", lib: "LIBA"},
 		{name: "in the text alone", text: "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", receiver: "AMQA000043", entry: "2026-03-06 19:40:03"},
 		{name: "in the second level alone", secondLevel: "receiver AMQA000043/QMPAYROLL", receiver: "AMQA000043"},
 		{name: "asterisks", tokens: "**********QMORDERS  20260401080000000", deleted: true, entry: "2026-04-01 08:00:00"},
-		{name: "asterisks explained below", tokens: "AMQA000008LIBA      20260401080000000", secondLevel: "If the name shows as ********** it is gone.", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00"},
-		{name: "the same in several texts", tokens: "AMQA000008LIBA      20260401080000123", text: "AMQA000008 2026-04-01-08.00.00", secondLevel: "AMQA000008", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00.123"},
-		{name: "a date in the job's form is not read", text: "entry of 03/12/26 14:05:35, receiver AMQA000008", receiver: "AMQA000008"},
-		{name: "two times in one text: neither", tokens: "AMQA000008LIBA 20260401080000000 20260401090000000", receiver: "AMQA000008", lib: "LIBA"},
+		{name: "asterisks in the help text are ignored", tokens: "AMQA000008LIBA      20260401080000000", secondLevel: "If the name shows as ********** it is gone.", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00"},
+		{name: "several texts agree", tokens: "AMQA000008LIBA      20260401080000123", text: "AMQA000008 2026-04-01-08.00.00", secondLevel: "AMQA000008", receiver: "AMQA000008", lib: "LIBA", entry: "2026-04-01 08:00:00.123"},
+		{name: "an ambiguous date format is ignored", text: "entry of 03/12/26 14:05:35, receiver AMQA000008", receiver: "AMQA000008"},
+		{name: "two times in one text are both ignored", tokens: "AMQA000008LIBA 20260401080000000 20260401090000000", receiver: "AMQA000008", lib: "LIBA"},
 		{name: "invalid time", tokens: "AMQA000008LIBA      20260231080000000", receiver: "AMQA000008", lib: "LIBA"},
 	}
 	for _, test := range tests {
@@ -72,7 +75,7 @@ func TestMessagePointInvalid(t *testing.T) {
 		{"asterisks, and then a receiver", "**********LIBA      20260401080000000", "receiver AMQA000009", "********** and AMQA000009"},
 		{"two times in two texts", "AMQA000008LIBA      20260401080000000", "2026-04-01 09:00:00", "conflicting times"},
 		{"nothing", "", "journal information", "neither a receiver nor a time"},
-		{"a date in the job's form alone", "", "oldest entry 03/12/26 14:05:35", "neither a receiver nor a time"},
+		{"only a date in an ambiguous format", "", "oldest entry 03/12/26 14:05:35", "neither a receiver nor a time"},
 		{"asterisks without a time", "**********LIBA", "", "neither a receiver nor a time"},
 		{"nine asterisks", "*********", "", "neither a receiver nor a time"},
 	}
@@ -87,6 +90,8 @@ func TestMessagePointInvalid(t *testing.T) {
 
 const messageHeader = "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\n"
 
+// filterMessages returns the requested messages of one queue, oldest first. A message
+// without a valid time is an error.
 func TestFilterMessages(t *testing.T) {
 	body := messageHeader +
 		"LIBA,QMQMMSG,AMQ7462I,2026-05-27-17.30.00.200000,b\n" + // severity letter of a text log
@@ -134,13 +139,13 @@ func TestNewestPair(t *testing.T) {
 		{"media first", "62 10:00 8, 60 10:00 9", "restart 9, media 8", false},
 		{"the newest of several", "60 10:00 3, 62 10:00 2, 60 11:00 9, 62 11:00 8, 60 09:00 2, 62 09:00 1", "restart 9, media 8", false},
 		{"exactly a minute apart", "60 10:00 9, 62 10:01 8", "restart 9, media 8", false},
-		{"a newer startup without its partner adds its point", "60 10:00 7, 62 10:00 6, 60 11:00 9", "restart 7, media 6, restart 9", false},
-		{"a newer media without its partner adds its point", "60 10:00 7, 62 10:00 6, 62 11:00 8", "restart 7, media 6, media 8", false},
-		{"two newer ones apart", "60 10:00 7, 62 10:00 6, 60 11:00 9, 62 12:00 8", "restart 7, media 6, restart 9, media 8", false},
-		{"never a pair", "60 10:00 9, 62 12:00 8", "", true},
+		{"a newer unpaired AMQ7460 adds its point", "60 10:00 7, 62 10:00 6, 60 11:00 9", "restart 7, media 6, restart 9", false},
+		{"a newer unpaired AMQ7462 adds its point", "60 10:00 7, 62 10:00 6, 62 11:00 8", "restart 7, media 6, media 8", false},
+		{"two newer messages were sent an hour apart", "60 10:00 7, 62 10:00 6, 60 11:00 9, 62 12:00 8", "restart 7, media 6, restart 9, media 8", false},
+		{"no two messages were sent together", "60 10:00 9, 62 12:00 8", "", true},
 		{"startup alone", "60 10:00 9", "restart 9", false},
 		{"media alone", "62 10:00 8", "media 8", false},
-		{"the partner of a pair is unreadable", "60 10:00 9, 62 10:00 0", "", true},
+		{"one message of the pair is unreadable", "60 10:00 9, 62 10:00 0", "", true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -12,13 +12,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// readOperatorMessages checks QSYSOPR and the journal's message queue for damage, a
-// failed receiver switch, stopped journaling and jobs that wait for a reply.
+// readOperatorMessages checks the system operator's message queue (QSYSOPR) and the
+// journal's own for damage, a failure to attach a new receiver, stopped journaling and
+// jobs that wait for a reply. The message IDs are explained in messages.go.
 func (jr *journalReader) readOperatorMessages() {
-	var attached mq.Timestamp
+	var attachedAt mq.Timestamp
 	for _, r := range jr.chain.receivers {
 		if r.State == recovery.Current {
-			attached = r.Attach
+			attachedAt = r.Attach
 		}
 	}
 	queues := []recovery.SegmentID{{Library: "QSYS", Name: "QSYSOPR"}}
@@ -27,17 +28,17 @@ func (jr *journalReader) readOperatorMessages() {
 	}
 	var waiting []inquiry
 	for _, queue := range queues {
-		t, ok := jr.queryTable(fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", queue.Library, queue.Name), true)
+		t, ok := jr.queryTable(fmt.Sprintf("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='%s' MESSAGE_QUEUE_NAME='%s'", queue.Library, queue.Name), optionalQuery)
 		if !ok {
 			continue
 		}
-		messages, err := filterMessages(t, queue.Library, queue.Name, clashMessage, stoppedMessage, writeFailedMessage, unsavedMessage, inactiveMessage,
+		messages, err := filterMessages(t, queue.Library, queue.Name, attachFailedMessage, writeFailedInquiry, writeFailedMessage, unsavedInquiryID, inactiveRemoteInquiryID,
 			journalDamageMessage, receiverDamageMessage, partialDamageMessage)
 		if err != nil {
 			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", queue, err)
 		}
 		jr.reportDamage(messages, queue)
-		jr.recordNameClash(messages, attached, queue)
+		jr.recordNameClash(messages, attachedAt, queue)
 		waiting = append(waiting, openInquiries(t, messages, queue)...)
 	}
 	if m := jr.state.Messages; !m.Clash.IsZero() {
@@ -47,22 +48,23 @@ func (jr *journalReader) readOperatorMessages() {
 	jr.reportWaitingJobs(waiting)
 }
 
-// recordNameClash records a message that no new receiver could be attached, after which
-// the attached one grows without limit. A message older than the attached receiver is
-// obsolete.
-func (jr *journalReader) recordNameClash(messages []message, attached mq.Timestamp, queue recovery.SegmentID) {
+// recordNameClash records a CPI70E3 message: no new receiver could be attached, usually
+// because its name is taken. The attached receiver then grows without limit. A message
+// older than attachedAt, the attach time of that receiver, is obsolete.
+func (jr *journalReader) recordNameClash(messages []message, attachedAt mq.Timestamp, queue recovery.SegmentID) {
 	for _, m := range messages {
-		if m.id == clashMessage && !attached.IsZero() && m.sent.After(attached.Time) && jr.mentionsJournal(m) {
+		if m.id == attachFailedMessage && !attachedAt.IsZero() && m.sent.After(attachedAt.Time) && jr.mentionsJournal(m) {
 			jr.state.Messages.Clash, jr.state.Messages.ClashText, jr.state.Messages.ClashQueue = m.sent, m.row.Text("MESSAGE_TEXT"), queue.String()
 		}
 	}
 }
 
 // mentionsJournal reports whether a message may be about this journal. The text is
-// undocumented, so one that names no journal counts too.
+// undocumented, so a message that names no journal counts too.
 func (jr *journalReader) mentionsJournal(m message) bool {
 	text := m.row.Raw("MESSAGE_TEXT") + m.row.Raw("MESSAGE_TOKENS")
-	// Every queue manager has an AMQAJRN, so the library decides where it is given.
+	// Every queue manager's journal may be named AMQAJRN, so the library must match too
+	// if the text has one.
 	if qualifiedJournal.MatchString(m.row.Raw("MESSAGE_TEXT")) {
 		return m.mentions(jr.state.Journal.Library, jr.state.Journal.Name)
 	}
@@ -100,17 +102,17 @@ func (jr *journalReader) damageApplies(m message) bool {
 	return false
 }
 
-// inquiry is a message that is waiting for a reply.
+// inquiry is a message that is waiting for an operator's reply.
 type inquiry struct {
 	message
 	queue          recovery.SegmentID
 	repliesVisible bool   // the response has the columns that link replies to inquiries
-	reply          string // set for a CPA7090 that was answered but not retried
+	reply          string // reply to a failed journal write (CPA7090), unless it was R (retry)
 }
 
 // openInquiries returns the inquiries that have no reply message with their key. It also
-// returns failed journal writes that were not retried, since a reply list may cancel them
-// automatically.
+// returns failed journal writes that were not retried, since the system may cancel them
+// with an automatic reply.
 func openInquiries(table *mq.Table, messages []message, queue recovery.SegmentID) []inquiry {
 	replied := make(map[string]string)
 	for _, row := range table.Rows() {
@@ -127,22 +129,22 @@ func openInquiries(table *mq.Table, messages []message, queue recovery.SegmentID
 		switch {
 		case m.id == writeFailedMessage:
 			waiting = append(waiting, inquiry{m, queue, true, ""})
-		case m.id == clashMessage || kind != "" && kind != "INQUIRY":
-		case !answered || m.id == stoppedMessage && reply != "R":
+		case m.id == attachFailedMessage || kind != "" && kind != "INQUIRY":
+		case !answered || m.id == writeFailedInquiry && reply != "R":
 			waiting = append(waiting, inquiry{m, queue, repliesVisible, reply})
 		}
 	}
 	return waiting
 }
 
-// reportJournalingStopped reports a CPA7090 or CPF7091, unless a later recovery point
-// shows that journaling has resumed. It does not block deletion, because freeing space
-// may fix the problem.
+// reportJournalingStopped reports a failed journal write (CPA7090 or CPF7091), unless a
+// later recovery point shows that journaling has resumed. It does not block deletion,
+// because freeing space may fix the problem.
 func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	var newest inquiry
 	count := 0
 	for _, inq := range waiting {
-		if inq.id != stoppedMessage && inq.id != writeFailedMessage || !inq.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(inq.sent, jr.lastWritten()) {
+		if inq.id != writeFailedInquiry && inq.id != writeFailedMessage || !inq.mentions(jr.state.Journal.Library, jr.state.Journal.Name) || !jr.clock.mayFollow(inq.sent, jr.lastWritten()) {
 			continue
 		}
 		if count++; count == 1 || inq.sent.After(newest.sent.Time) {
@@ -159,7 +161,7 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 // lastWritten returns the latest time at which the journal is known to have accepted
 // entries.
 func (jr *journalReader) lastWritten() mq.Timestamp {
-	newest := jr.published
+	newest := jr.pointsSentAt
 	for _, point := range jr.points {
 		if point.entry.After(newest.Time) {
 			newest = point.entry
@@ -192,8 +194,8 @@ func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
 
 // deleteInquiries maps the inquiries that deleting a receiver can raise to their cause.
 var deleteInquiries = map[string]string{
-	unsavedMessage:  "was never saved",
-	inactiveMessage: "an inactive remote journal may lack",
+	unsavedInquiryID:        "was never saved",
+	inactiveRemoteInquiryID: "an inactive remote journal may lack",
 }
 
 // receiverOfInquiry returns the receiver that a delete inquiry is about. A receiver with
@@ -228,7 +230,7 @@ func (i inquiry) job() string {
 // describe identifies the message so that an operator can reply to it.
 func (i inquiry) describe() string {
 	text := fmt.Sprintf("%s on %s, sent %s", i.id, i.queue, i.sent)
-	if job := i.job(); job != "" && i.id == stoppedMessage {
+	if job := i.job(); job != "" && i.id == writeFailedInquiry {
 		text += " by " + job
 	}
 	if i.reply != "" {

@@ -41,8 +41,10 @@ func TestNameClash(t *testing.T) {
 
 const operatorHeader = "MESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_KEY,ASSOCIATED_MESSAGE_KEY,FROM_JOB,MESSAGE_TEXT,MESSAGE_TOKENS\n"
 
-// Unanswered inquiry messages about the journal are reported. They do not block deletion,
-// because deleting receivers may free the space that the journal needs.
+// An inquiry is a message that waits for an operator's reply. Unanswered inquiries about
+// the journal are reported: CPA7090 (an entry could not be written), and CPA7025 and
+// CPA705E (a delete waits for confirmation). They do not block deletion, because deleting
+// receivers may free the space that the journal needs.
 func TestInquiries(t *testing.T) {
 	const stopped = "Entry not journaled to journal AMQAJRN in LIBA, receiver AMQA000010 in LIBA. Reason code 1. (C R)"
 	const unsaved = "Receiver AMQA000009 in LIBA never fully saved. (I C)"
@@ -58,24 +60,24 @@ func TestInquiries(t *testing.T) {
 	}{
 		{"journaling has stopped", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "1/QMQM/AMQZLAA0", stopped), finding.JournalingStopped,
 			"no entry could be written to LIBA/AMQAJRN (reason 1: there is no space): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00 by job 1/QMQM/AMQZLAA0"},
-		{"sequence numbers", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 4")), finding.JournalingStopped, "(reason 4: the sequence numbers are used up): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
+		{"sequence numbers are used up", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 4")), finding.JournalingStopped, "(reason 4: the sequence numbers are used up): CPA7090 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
 		{"unknown reason", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "code 1", "code 77")), finding.JournalingStopped, "(reason 77: unknown reason code)"},
 		{"in another language", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", "Eintrag in AMQAJRN in LIBA nicht aufgezeichnet. Ursachencode 1."), finding.JournalingStopped, "LIBA/AMQAJRN: CPA7090"},
 		{"several jobs", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("CPA7090", "INQUIRY", "18.30.00", "0B", "", "", stopped), finding.JournalingStopped, "sent 2026-05-27 18:30:00; 1 more like it"},
-		{"answered", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "0a", "", "R"), "", ""},
-		{"another was answered", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.JournalingStopped, ""},
-		{"recovery points came after it", row("CPA7090", "INQUIRY", "17.29.59", "0A", "", "", stopped), "", ""},
+		{"answered with R for retry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "0a", "", "R"), "", ""},
+		{"the reply is to another inquiry", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", stopped) + row("", "REPLY", "18.01.00", "0B", "09", "", "R"), finding.JournalingStopped, ""},
+		{"later recovery points show that journaling resumed", row("CPA7090", "INQUIRY", "17.29.59", "0A", "", "", stopped), "", ""},
 		{"message about another journal", row("CPA7090", "INQUIRY", "18.00.00", "0A", "", "", strings.ReplaceAll(stopped, "LIBA", "LIBAB")), "", ""},
 		{"the sender's copy", row("CPA7090", "SENDER", "18.00.00", "0A", "", "", stopped), "", ""},
 
 		{"a delete waits", unsavedInquiry, finding.JobWaiting, "job 1/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009, which was never saved; reply I to delete it or C to keep it: CPA7025 on QSYS/QSYSOPR, sent 2026-05-27 18:00:00"},
 		{"a delete waits for a remote journal", row("CPA705E", "INQUIRY", "18.00.00", "0A", "", "", "Receiver AMQA000009 in LIBA is attached to an inactive remote journal."), finding.JobWaiting, "a job is waiting for a reply about LIBA/AMQA000009, which an inactive remote journal may lack"},
 		{"two inquiries about one receiver", unsavedInquiry + row("CPA7025", "INQUIRY", "18.30.00", "0B", "", "2/QMQM/PRUNE", unsaved), finding.JobWaiting, "job 2/QMQM/PRUNE is waiting for a reply about LIBA/AMQA000009"},
-		{"it was answered", unsavedInquiry + row("", "REPLY", "18.01.00", "0B", "0A", "", "C"), "", ""},
+		{"the delete inquiry was answered", unsavedInquiry + row("", "REPLY", "18.01.00", "0B", "0A", "", "C"), "", ""},
 		{"receiver already deleted", strings.ReplaceAll(unsavedInquiry, "AMQA000009", "AMQA000003"), "", ""},
 		{"earlier receiver with the same name", strings.ReplaceAll(unsavedInquiry, "18.00", "14.59"), "", ""},
 		{"receiver in another library", strings.ReplaceAll(unsavedInquiry, "LIBA", "LIBZ"), "", ""},
-		{"by its substitution data", "QSYS,QSYSOPR,CPA7025,INQUIRY,2026-05-27-18.00.00.000000,0A,,,nie gesichert,AMQA000009LIBA      \n", finding.JobWaiting, "LIBA/AMQA000009"},
+		{"only the substitution data names the receiver", "QSYS,QSYSOPR,CPA7025,INQUIRY,2026-05-27-18.00.00.000000,0A,,,nie gesichert,AMQA000009LIBA      \n", finding.JobWaiting, "LIBA/AMQA000009"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -103,6 +105,8 @@ func TestInquiriesWithoutReplyColumns(t *testing.T) {
 	}
 }
 
+// Operator messages about failed journal writes, damage and a failure to attach a
+// receiver become findings if they concern this journal.
 func TestJournalFailuresAreReported(t *testing.T) {
 	row := func(id, kind, text string) string {
 		return "QSYS,QSYSOPR," + id + "," + kind + ",2026-05-27-19.00.00.000000,0A,,," + text + ",\n"
@@ -110,16 +114,16 @@ func TestJournalFailuresAreReported(t *testing.T) {
 	stopped := row("CPA7090", "INQUIRY", "Entry not journaled to journal AMQAJRN in LIBA. (C R)")
 	damaged := row("CPF8136", "INFORMATIONAL", "Damage on receiver AMQA000009 in LIBA.")
 	for name, test := range map[string]struct{ rows, want string }{
-		"canceled":            {stopped + "QSYS,QSYSOPR,,REPLY,2026-05-27-19.00.01.000000,0B,0A,,C,\n", "journaling-stopped"},
-		"without an inquiry":  {row("CPF7091", "INFORMATIONAL", "Journal AMQAJRN in library LIBA. Reason code 4."), "journaling-stopped"},
-		"invalid time nearby": {strings.Replace(stopped, "2026", "x", 1) + stopped, "journaling-stopped"},
-		"damaged journal":     {row("CPF8135", "INFORMATIONAL", "Damage on journal AMQAJRN in LIBA."), "log-damage-reported"},
-		"damaged receiver":    {damaged, "log-damage-reported"},
-		"partial damage":      {strings.Replace(damaged, "8136", "8137", 1), "log-damage-reported"},
-		"deleted receiver":    {strings.Replace(damaged, "000009", "000003", 1), ""},
-		"other library":       {strings.Replace(damaged, "LIBA", "LIBZ", 1), ""},
-		"CPI70E3":             {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBA."), string(finding.NameClash)},
-		"CPI70E3 elsewhere":   {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBZ."), ""},
+		"failed write answered with C for cancel": {stopped + "QSYS,QSYSOPR,,REPLY,2026-05-27-19.00.01.000000,0B,0A,,C,\n", "journaling-stopped"},
+		"failed write without an inquiry":         {row("CPF7091", "INFORMATIONAL", "Journal AMQAJRN in library LIBA. Reason code 4."), "journaling-stopped"},
+		"another message has an invalid time":     {strings.Replace(stopped, "2026", "x", 1) + stopped, "journaling-stopped"},
+		"damaged journal":                         {row("CPF8135", "INFORMATIONAL", "Damage on journal AMQAJRN in LIBA."), "log-damage-reported"},
+		"damaged receiver":                        {damaged, "log-damage-reported"},
+		"partial damage":                          {strings.Replace(damaged, "8136", "8137", 1), "log-damage-reported"},
+		"damage to a deleted receiver":            {strings.Replace(damaged, "000009", "000003", 1), ""},
+		"damage in another library":               {strings.Replace(damaged, "LIBA", "LIBZ", 1), ""},
+		"no receiver could be attached":           {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBA."), string(finding.NameClash)},
+		"attach failure in another library":       {row("CPI70E3", "INFORMATIONAL", "Journal AMQAJRN in LIBZ."), ""},
 	} {
 		if got := findingCodes(fullSystem().with("operator", operatorHeader+test.rows).read(t)); got != test.want {
 			t.Errorf("%s: findings %q, want %q", name, got, test.want)

@@ -16,11 +16,13 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// model is the true history of a journal. It stores absolute times, but its responses
-// show only local wall-clock times, which can go back.
+// model is the true history of a journal. It answers queries, and serves as the oracle:
+// an independent calculation of what may be deleted. It stores absolute times, but its
+// responses show only local wall-clock times, which can go back. Receivers are identified
+// by their index in the slices.
 type model struct {
 	attached []time.Time // real attach times, increasing; the last receiver is still attached
-	states   []string    // statuses; the last is ATTACHED, and GESICHERT stands for an unknown one
+	states   []string    // statuses; the last is ATTACHED, and the German GESICHERT stands for an unknown one
 	present  []bool      // on the system
 	stored   []bool      // a verified copy is in the store
 	restart  int         // receiver that holds the restart entry
@@ -29,16 +31,16 @@ type model struct {
 	entries [2]time.Time // real times of the restart and media entries
 	now     time.Time
 
-	local       func(time.Time) time.Time // the wall clock, as if it were UTC
-	zone        string                    // empty if not configured
-	named       bool                      // MQ names receivers
-	timed       bool                      // MQ reports times
-	linked      bool                      // receivers have links; otherwise the response is sorted by attach time
-	hasMessages bool                      // AMQ7460 and AMQ7462 are on the queue
+	local        func(time.Time) time.Time // the wall clock, as if it were UTC
+	zone         string                    // empty if not configured
+	reportsNames bool                      // MQ names receivers
+	reportsTimes bool                      // MQ reports times
+	hasLinks     bool                      // receivers have links; otherwise the response is sorted by attach time
+	hasMessages  bool                      // AMQ7460 and AMQ7462 are on the queue
 
-	numbered bool          // receivers and copies have sequence numbers
-	forkAt   int           // the receiver at which another incarnation in the store diverges
-	shift    time.Duration // offset of that incarnation's later attach times; 0 if there is none
+	hasSequenceNumbers bool          // receivers and copies have sequence numbers
+	forkAt             int           // last receiver shared with another history of the journal; see drawOtherIncarnation
+	shift              time.Duration // how far the later attach times of that history differ; 0 if there is none
 }
 
 // dstEnds lists zones with the day before daylight saving ends in 2026: at night, at
@@ -56,11 +58,11 @@ var dstEnds = []struct {
 
 // drawModel draws a journal with one of three clocks: a configured zone, an unknown zone
 // (both cross the end of daylight saving half of the time), or a clock that was set back
-// manually. If no attach time reveals a manual step, MQ reports names, since nothing else
-// could detect it.
+// manually. If no attach time reveals that the clock was set back, MQ reports receiver
+// names, since nothing else could locate the recovery points.
 func drawModel(t *rapid.T) model {
-	journal := model{named: true, timed: true, linked: rapid.IntRange(0, 3).Draw(t, "linked") > 0, hasMessages: rapid.Bool().Draw(t, "messages")}
-	dstEnd := rapid.SampledFrom(dstEnds).Draw(t, "place")
+	journal := model{reportsNames: true, reportsTimes: true, hasLinks: rapid.IntRange(0, 3).Draw(t, "linked") > 0, hasMessages: rapid.Bool().Draw(t, "messages")}
+	dstEnd := rapid.SampledFrom(dstEnds).Draw(t, "zone")
 	location, err := time.LoadLocation(dstEnd.zone)
 	if err != nil {
 		t.Fatal(err)
@@ -74,48 +76,48 @@ func drawModel(t *rapid.T) model {
 	n := rapid.IntRange(1, 24).Draw(t, "receivers")
 	for range n {
 		journal.attached = append(journal.attached, at)
-		at = at.Add(30*time.Second + time.Duration(uniform(rapid.Uint64().Draw(t, "life"))%(5*3600))*time.Second)
+		at = at.Add(30*time.Second + time.Duration(uniform(rapid.Uint64().Draw(t, "seconds attached"))%(5*3600))*time.Second)
 	}
 	journal.now = at
-	manualStep := false
+	wasSetBack := false
 	switch rapid.IntRange(0, 2).Draw(t, "clock") {
 	case 0:
 		journal.local, journal.zone = zoned, dstEnd.zone
-		journal.named = rapid.Bool().Draw(t, "named")
+		journal.reportsNames = rapid.Bool().Draw(t, "named")
 	case 1:
 		journal.local = zoned
-		journal.named = rapid.Bool().Draw(t, "named")
+		journal.reportsNames = rapid.Bool().Draw(t, "named")
 	case 2:
-		manualStep = true
-		step := journal.attached[0].Add(time.Duration(rapid.IntRange(0, int(journal.now.Sub(journal.attached[0])/time.Second)).Draw(t, "step at")) * time.Second)
-		back := time.Duration(rapid.IntRange(1, 5*3600).Draw(t, "step")) * time.Second
+		wasSetBack = true
+		setBackAt := journal.attached[0].Add(time.Duration(rapid.IntRange(0, int(journal.now.Sub(journal.attached[0])/time.Second)).Draw(t, "set back at")) * time.Second)
+		setBackBy := time.Duration(rapid.IntRange(1, 5*3600).Draw(t, "set back by")) * time.Second
 		journal.local = func(r time.Time) time.Time {
-			if r.Before(step) {
+			if r.Before(setBackAt) {
 				return r
 			}
-			return r.Add(-back)
+			return r.Add(-setBackBy)
 		}
-		journal.named = !journal.stepVisible() || rapid.Bool().Draw(t, "named")
+		journal.reportsNames = !journal.attachTimesGoBack() || rapid.Bool().Draw(t, "named")
 	}
-	if journal.named && rapid.IntRange(0, 4).Draw(t, "untimed") == 0 {
-		journal.timed = false // AMQJRNINF always has a time; the messages may not
+	if journal.reportsNames && rapid.IntRange(0, 4).Draw(t, "untimed") == 0 {
+		journal.reportsTimes = false // AMQJRNINF always has a time; the messages may not
 	}
 	journal.drawStates(t, n)
 	journal.drawOtherIncarnation(t, n)
 	journal.entries[0] = journal.drawEntry(t, "restart")
 	journal.entries[1] = journal.drawEntry(t, "media")
 	journal.restart, journal.media = journal.receiverOf(journal.entries[0]), journal.receiverOf(journal.entries[1])
-	if manualStep {
-		// A deleted receiver is reported by time alone, which a hidden clock step
-		// invalidates (docs/limits.md).
+	if wasSetBack {
+		// A deleted receiver is reported by time alone, which is unreliable if the clock
+		// was set back unnoticed (docs/limits.md).
 		journal.present[journal.restart], journal.present[journal.media] = true, true
 	}
 	return journal
 }
 
 func (m *model) drawStates(t *rapid.T, n int) {
-	deletedCount := max(0, rapid.IntRange(-n, n-1).Draw(t, "gone"))
-	unusualStates := rapid.IntRange(0, 3).Draw(t, "odd states") == 0
+	deletedCount := max(0, rapid.IntRange(-n, n-1).Draw(t, "deleted"))
+	unusualStates := rapid.IntRange(0, 3).Draw(t, "unusual states") == 0
 	statuses := []string{"SAVED", "SAVED", "SAVED", "ONLINE"}
 	if unusualStates {
 		statuses = append(statuses, "FREED", "PARTIAL", "GESICHERT")
@@ -139,7 +141,7 @@ func (m *model) drawStates(t *rapid.T, n int) {
 // share the receivers up to forkAt. If the queue manager was re-created, forkAt is -1 and
 // they share none.
 func (m *model) drawOtherIncarnation(t *rapid.T, n int) {
-	m.numbered = rapid.Bool().Draw(t, "numbered")
+	m.hasSequenceNumbers = rapid.Bool().Draw(t, "numbered")
 	if !rapid.Bool().Draw(t, "other incarnation") {
 		return
 	}
@@ -177,14 +179,14 @@ func (m *model) writeOtherManifests(b *strings.Builder) {
 
 // sequenceNumbers returns the first and last sequence number of a receiver as CSV.
 func (m *model) sequenceNumbers(i int) string {
-	if !m.numbered {
+	if !m.hasSequenceNumbers {
 		return ","
 	}
 	return fmt.Sprintf("%d,%d", i*10+1, i*10+10)
 }
 
-// stepVisible reports whether the attach times show that the clock went back.
-func (m *model) stepVisible() bool {
+// attachTimesGoBack reports whether the attach times show that the clock went back.
+func (m *model) attachTimesGoBack() bool {
 	for i := 1; i < len(m.attached); i++ {
 		if m.local(m.attached[i]).Before(m.local(m.attached[i-1]).Truncate(time.Second)) {
 			return true
@@ -287,10 +289,10 @@ func (m *model) receiverInfo() []byte {
 	b.WriteString("JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,SIZE,ATTACH_TIMESTAMP,DETACH_TIMESTAMP,FIRST_SEQUENCE_NUMBER,LAST_SEQUENCE_NUMBER,PREVIOUS_JOURNAL_RECEIVER,NEXT_JOURNAL_RECEIVER\n")
 	for _, i := range m.listing() {
 		previous, next := "", ""
-		if i > 0 && m.linked {
+		if i > 0 && m.hasLinks {
 			previous = receiverName(i - 1)
 		}
-		if i+1 < len(m.attached) && m.linked {
+		if i+1 < len(m.attached) && m.hasLinks {
 			next = receiverName(i + 1)
 		}
 		fmt.Fprintf(&b, "QMQM1,%s,%s,100,%s,%s,%s,%s,%s\n", receiverName(i), m.states[i], formatTime(m.local(m.attached[i]).Truncate(time.Second)), m.detachTime(i), m.sequenceNumbers(i), previous, next)
@@ -307,23 +309,24 @@ func (m *model) listing() []int {
 			list = append(list, i)
 		}
 	}
-	if !m.linked {
+	if !m.hasLinks {
 		slices.SortFunc(list, func(a, b int) int { return m.local(m.attached[a]).Compare(m.local(m.attached[b])) })
 	}
 	return list
 }
 
-// tokens returns the substitution data for the restart (0) or media (1) point.
+// tokens returns the substitution data (receiver, library and time) that MQ reports for
+// the restart (point 0) or media (point 1) recovery point.
 func (m *model) tokens(point int, forUserSpace bool) string {
 	holder := []int{m.restart, m.media}[point]
 	receiver, entry := "", m.local(m.entries[point]).Format("20060102150405.000")
 	switch {
 	case !m.present[holder]:
 		receiver = "**********"
-	case m.named:
+	case m.reportsNames:
 		receiver = receiverName(holder)
 	}
-	if !m.timed && !forUserSpace {
+	if !m.reportsTimes && !forUserSpace {
 		entry = ""
 	}
 	return fmt.Sprintf("%-10s%-10s%s", receiver, "QMQM1", strings.Replace(entry, ".", "", 1))
@@ -351,9 +354,9 @@ func (m *model) readable(i int) bool {
 	return m.present[i] && (m.states[i] == "ATTACHED" || m.states[i] == "ONLINE" || m.states[i] == "SAVED")
 }
 
-// recoverable reports whether a recovery starting at receiver from would work after those
-// before firstKept are deleted. If restore is set, it may also use stored and newly saved
-// receivers.
+// recoverable reports whether a recovery that starts at the receiver with index from
+// would work after the receivers before firstKept are deleted. If restore is set, the
+// recovery may also use stored and newly saved receivers.
 func (m *model) recoverable(from, firstKept int, saved func(int) bool, restore bool) bool {
 	for i := from; i < len(m.attached); i++ {
 		onSystem := m.readable(i) && i >= firstKept
@@ -448,7 +451,7 @@ func TestAgainstOracle(t *testing.T) {
 		decision := recovery.Decide([]recovery.Inventory{state.Inventory}, rule)
 		deleted, deletable := journal.check(t, decision, rule), journal.maxDeletes(rule)
 		deleted = min(deleted, deletable) // if an entry's time fits two receivers, one that the oracle keeps may be archived and deleted
-		if !journal.linked {
+		if !journal.hasLinks {
 			return // safe, but the order may be unknown
 		}
 		if rule.Strategy != recovery.FastStartup || journal.hasMessages {

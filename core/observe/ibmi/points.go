@@ -17,6 +17,16 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file reads the recovery points from three sources:
+//   - AMQJRNINF, a user space (a data object) in which MQ publishes the older of the
+//     restart and media recovery points;
+//   - the messages AMQ7460 (restart) and AMQ7462 (media recovery) on QMQMMSG, the queue
+//     manager's message queue;
+//   - RECLOG (restart) and MEDIALOG (media recovery) of DISPLAY QMSTATUS.
+//
+// A recovery point is a journal entry, reported by receiver name, by time or by both.
+// "Listed" receivers are those on the system.
+
 // RecoveryPointSources describes the sources of recovery points on IBM i, most trusted
 // first. All available sources are read and the oldest position is used; the order
 // matters only for display.
@@ -72,11 +82,11 @@ func (jr *journalReader) checkNotFuture(point recoveryPoint) bool {
 
 func (jr *journalReader) readMessages() {
 	library := jr.state.Journal.Library
-	t, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='"+library+"' MESSAGE_QUEUE_NAME='QMQMMSG'", true)
+	t, ok := jr.queryTable("QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='"+library+"' MESSAGE_QUEUE_NAME='QMQMMSG'", optionalQuery)
 	if !ok {
 		return
 	}
-	messages, err := filterMessages(t, library, "QMQMMSG", startupMessage, mediaMessage, missingMessage, damageMessage)
+	messages, err := filterMessages(t, library, "QMQMMSG", startupMessage, mediaMessage, entryMissingMessage, objectDamageMessage)
 	if err != nil {
 		jr.AddFinding(finding.ResponseInvalid, "QSYS2.MESSAGE_QUEUE_INFO of %s/QMQMMSG: %v", library, err)
 		return
@@ -98,16 +108,16 @@ func (jr *journalReader) readMessages() {
 // is running again.
 func (jr *journalReader) readNotices(messages []message) {
 	for _, id := range []string{startupMessage, mediaMessage} {
-		if m := lastMessage(messages, id); m != nil && m.sent.After(jr.published.Time) {
-			jr.published = m.sent
+		if m := lastMessage(messages, id); m != nil && m.sent.After(jr.pointsSentAt.Time) {
+			jr.pointsSentAt = m.sent
 		}
 	}
 	for _, m := range messages {
-		if m.id == damageMessage && jr.clock.mayFollow(m.sent, jr.published) {
+		if m.id == objectDamageMessage && jr.clock.mayFollow(m.sent, jr.pointsSentAt) {
 			jr.state.Messages.Damaged = append(jr.state.Messages.Damaged, fmt.Sprintf("%s sent %s %s", m.id, m.sent, m.row.Text("MESSAGE_TEXT")))
 		}
 	}
-	if m := lastMessage(messages, missingMessage); m != nil && jr.clock.mayFollow(m.sent, jr.published) {
+	if m := lastMessage(messages, entryMissingMessage); m != nil && jr.clock.mayFollow(m.sent, jr.pointsSentAt) {
 		jr.AddFinding(finding.RecoveryFailed, "%s sent %s: %s", m.id, m.sent, m.row.Text("MESSAGE_TEXT"))
 	}
 }
@@ -118,7 +128,7 @@ func (jr *journalReader) readStatus() {
 	q := mq.Query{Language: mq.MQSC, QueueManager: jr.Target.Name, Text: "DISPLAY QMSTATUS ALL"}
 	response, err := jr.Querier.Query(jr.Context, q)
 	var failed *mq.QueryError
-	body := response.Body // the collector's QSH step records a failure as an ordinary response
+	body := response.Body // the collector script records a failure as an ordinary response
 	if errors.As(err, &failed) {
 		body = failed.Body
 	}
@@ -169,8 +179,9 @@ func (jr *journalReader) addStatusPoint(object mqsc.Object, attribute string, ki
 }
 
 // compareSources warns if AMQJRNINF differs from the older of AMQ7460 and AMQ7462, which
-// are written together with it. If it is older than both, it could be either recovery
-// point. It is then also added as a restart point, so that fast-startup respects it.
+// are written together with it. If AMQJRNINF is older than both, it could be either
+// recovery point. It is then also added as a restart point, so that the fast-startup
+// strategy keeps its receiver.
 func (jr *journalReader) compareSources() {
 	var older mq.Timestamp
 	kinds := make(map[recovery.RangeKind]bool)
@@ -196,9 +207,9 @@ func (jr *journalReader) compareSources() {
 }
 
 // recheckUserSpace reads AMQJRNINF again after the receivers were listed. A recovery
-// point that moved forward is harmless, since the first reading is used. One that moved
-// back means that the queue manager was restored or re-created, and blocks deletion. So
-// does a needed receiver that has disappeared.
+// point that moved forward is harmless, since the first reading is used. A point that
+// moved back means that the queue manager was restored or re-created, and blocks
+// deletion. A needed receiver that has disappeared blocks deletion too.
 func (jr *journalReader) recheckUserSpace() {
 	if jr.firstReading.source == "" {
 		return
@@ -318,12 +329,12 @@ func (p recoveryPoint) String() string {
 	return strings.Join(parts, " ")
 }
 
-// compareWithEarlier checks that no recovery point has moved back since the last run,
+// compareWithEarlierRuns checks that no recovery point has moved back since the last run,
 // which would indicate a failover or restore. It compares the receivers that MQ named,
 // not the older ones that are kept when an entry's time fits several receivers. A point
 // has not moved if its entry time is the same and only its receiver name has turned into
-// asterisks.
-func (jr *journalReader) compareWithEarlier() {
+// asterisks (see [deletedName]).
+func (jr *journalReader) compareWithEarlierRuns() {
 	inv := &jr.state.Inventory
 	if jr.ReportPendingRevert() {
 		jr.state.Reverted = true
@@ -358,7 +369,7 @@ func (jr *journalReader) compareListed(kind recovery.RangeKind, last observe.Pas
 	}
 	hasStatus := slices.ContainsFunc(inv.Required, fromStatus)
 	for i, required := range inv.Required {
-		if required.Kind != kind || hasStatus && !fromStatus(required) || i < len(jr.points) && jr.points[i].name == "" && jr.sawEntry(last, required.Entry) {
+		if required.Kind != kind || hasStatus && !fromStatus(required) || i < len(jr.points) && jr.points[i].name == "" && jr.earlierRunSawEntry(last, required.Entry) {
 			continue
 		}
 		if max(required.From, segmentStart(inv.Segments, required.Name)) < previousStart {
@@ -391,9 +402,9 @@ func (jr *journalReader) compareUnlisted(kind recovery.RangeKind, last observe.P
 	}
 }
 
-// sawEntry reports whether the run that observed last saw the same kind of point at this
-// entry.
-func (jr *journalReader) sawEntry(last observe.PastPoint, entry string) bool {
+// earlierRunSawEntry reports whether the run that observed last also saw a recovery point
+// of that kind with this entry time.
+func (jr *journalReader) earlierRunSawEntry(last observe.PastPoint, entry string) bool {
 	return entry != "" && slices.ContainsFunc(jr.state.PastPoints, func(past observe.PastPoint) bool {
 		return past.Kind == last.Kind && past.At.Equal(last.At) && past.Position == entry
 	})

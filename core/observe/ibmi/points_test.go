@@ -17,10 +17,10 @@ import (
 // deletion is blocked if the point moved back in between. See journalCase for the
 // notation of the expected results.
 func TestUserSpaceReadTwice(t *testing.T) {
-	secondReading := func(space string) *fakeSystem { return fullSystem().with("space again", space) }
+	secondReading := func(space string) *fakeSystem { return fullSystem().with("user space, second reading", space) }
 	runCases(t, []journalCase{
 		{name: "unchanged", system: secondReading("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes},
-		{name: "moved forward: the first decides", system: secondReading("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "recovery-point-moved"},
+		{name: "moved forward: the first reading is used", system: secondReading("AMQA000009LIBA      20260527160000500"), deletes: defaultDeletes, findings: "recovery-point-moved"},
 		{name: "moved forward in the same receiver", system: secondReading("AMQA000008LIBA      20260527140535124"), deletes: defaultDeletes, findings: "recovery-point-moved"},
 		{name: "moved back", system: secondReading("AMQA000008LIBA      20260527140535122"), findings: "recovery-point-went-back"},
 		{name: "moved back to another receiver", system: secondReading("AMQA000007LIBA      20260527130000000"), findings: "recovery-point-went-back"},
@@ -30,18 +30,21 @@ func TestUserSpaceReadTwice(t *testing.T) {
 		{name: "another library at the same time", system: secondReading("AMQA000008LIBB      20260527140535123"), findings: "recovery-point-went-back"},
 		{name: "unreadable the second time", system: secondReading("AMQA000008LIBA      2026052714053512"), findings: "recovery-point-invalid"},
 		{name: "asterisks both times", system: archivedSystem(), strategy: recovery.FastStartup, deletes: "006 delete"},
-		{name: "asterisks, and then a receiver", system: archivedSystem().with("space again", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "recovery-point-went-back"},
+		{name: "asterisks, and then a receiver", system: archivedSystem().with("user space, second reading", "AMQA000005LIBA      20260527090000000"), strategy: recovery.FastStartup, findings: "recovery-point-went-back"},
 	})
 }
 
+// A recovery point is located by its receiver name and by the time of its journal entry.
+// If they allow several receivers, the oldest is used. A tie means that the entry was
+// written in the same second as a receiver was attached.
 func TestLocateRecoveryPoint(t *testing.T) {
 	userSpace := func(text string) *fakeSystem {
-		return fullSystem().with("space", text).without("messages").without("status")
+		return fullSystem().with("user space", text).without("messages").without("status")
 	}
 	runCases(t, []journalCase{
 		{name: "by name and time", system: userSpace("AMQA000008LIBA      20260527140535123"), deletes: defaultDeletes, points: "published 008"},
-		{name: "in the second of the attach: one more is kept", system: userSpace("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-tie", points: "published 007"},
-		{name: "in the second of the first attach: the predecessor is archived", system: userSpace("AMQA000006LIBA      20260527101500500"), findings: "recovery-point-tie", points: "published 005"},
+		{name: "a tie keeps the previous receiver too", system: userSpace("AMQA000008LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-tie", points: "published 007"},
+		{name: "a tie with the oldest listed receiver needs its archived predecessor", system: userSpace("AMQA000006LIBA      20260527101500500"), findings: "recovery-point-tie", points: "published 005"},
 		{name: "name older than the time", system: userSpace("AMQA000007LIBA      20260527140535123"), deletes: "006 delete", findings: "recovery-points-disagree", points: "published 007"},
 		{name: "time older than the name", system: userSpace("AMQA000009LIBA      20260527140535123"), deletes: defaultDeletes, findings: "recovery-points-disagree", points: "published 008"},
 		{name: "time older than all receivers", system: userSpace("AMQA000009LIBA      20260520140535123"), findings: "recovery-points-disagree"},
@@ -52,23 +55,26 @@ func TestLocateRecoveryPoint(t *testing.T) {
 		{name: "by time, a tie", system: userSpace("          LIBA      20260527135900900"), deletes: "006 delete", findings: "recovery-point-by-time recovery-point-tie", points: "published 007"},
 		{name: "by time, older than all receivers", system: userSpace("          LIBA      20260526140535123"), findings: "recovery-point-by-time"},
 		{name: "in the future", system: userSpace("AMQA000010LIBA      20260528030000001"), findings: "recovery-point-invalid"},
-		{name: "an hour ahead: the clock went back", system: userSpace("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
+		{name: "an hour in the future is accepted, as the clock may have gone back", system: userSpace("AMQA000010LIBA      20260528030000000"), deletes: "006 delete, 007 delete, 008 delete, 009 archive+delete"},
 		{name: "asterisks, and the time points to the store", system: userSpace("**********LIBA      20260527090000000"), findings: "", points: "published 005"},
 		{name: "asterisks, and the time points to a listed receiver", system: userSpace("**********LIBA      20260527140535123"), findings: "recovery-point-not-in-chain"},
 		{name: "asterisks, older than all receivers", system: userSpace("**********LIBA      20260401080000000"), findings: ""},
-		{name: "asterisks, restored and held since", strategy: recovery.Conservative,
+		{name: "asterisks, but the receiver has been restored and is on hold", strategy: recovery.Conservative,
 			system: userSpace("**********LIBA      20260527110000000").with("holds", "ID,UNTIL,SEGMENT,REASON\nr1,,AMQA000006,restored\n"), findings: "", points: "published 006, hold 006"},
 	})
 }
 
+// The messages AMQ7460 and AMQ7462 report the restart and media recovery points. The
+// fast-startup strategy needs a restart point, from AMQ7460 or from RECLOG of DISPLAY
+// QMSTATUS.
 func TestPointsFromMessages(t *testing.T) {
-	fast := recovery.FastStartup
-	all := "006 delete, 007 delete, 008 archive+delete"
+	fastStartup := recovery.FastStartup
+	fastDeletes := "006 delete, 007 delete, 008 archive+delete"
 	runCases(t, []journalCase{
-		{name: "the newest pair", system: fullSystem(), strategy: fast, deletes: all},
-		{name: "RECLOG is enough", system: fullSystem().without("messages"), strategy: fast, deletes: all},
-		{name: "AMQ7460 is enough", system: fullSystem().without("status"), strategy: fast, deletes: all},
-		{name: "no source of the restart point", system: fullSystem().without("status").without("messages"), strategy: fast},
+		{name: "the newest pair", system: fullSystem(), strategy: fastStartup, deletes: fastDeletes},
+		{name: "RECLOG is enough", system: fullSystem().without("messages"), strategy: fastStartup, deletes: fastDeletes},
+		{name: "AMQ7460 is enough", system: fullSystem().without("status"), strategy: fastStartup, deletes: fastDeletes},
+		{name: "no source of the restart point", system: fullSystem().without("status").without("messages"), strategy: fastStartup},
 		{name: "message older than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000007LIBA      20260527123500000").without("status"),
 			deletes: "006 delete", findings: "recovery-points-disagree"},
 		{name: "message newer than AMQJRNINF", system: fullSystem().edited(t, "messages", "AMQA000008LIBA      20260527140535123", "AMQA000009LIBA      20260527153500000").without("status").without("history"),
@@ -81,31 +87,33 @@ func TestPointsFromMessages(t *testing.T) {
 	})
 }
 
+// DISPLAY QMSTATUS supplies the restart (RECLOG) and media (MEDIALOG) recovery points,
+// and shows whether the queue manager is running.
 func TestQueueManagerStatus(t *testing.T) {
-	fast := recovery.FastStartup
-	all := "006 delete, 007 delete, 008 archive+delete"
+	fastStartup := recovery.FastStartup
+	fastDeletes := "006 delete, 007 delete, 008 archive+delete"
 	status := func(text string) *fakeSystem { return fullSystem().without("messages").with("status", text) }
 	runCases(t, []journalCase{
-		{name: "one attribute a line", strategy: fast, deletes: all, system: status("     1 : DISPLAY QMSTATUS ALL\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             STATUS(RUNNING)\n   RECLOG(AMQA000009)\n   MEDIALOG(AMQA000008)\n")},
-		{name: "blank RECLOG", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG( ) MEDIALOG( )")},
-		{name: "names of the other platforms", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(S0000000.LOG) MEDIALOG(S0000000.LOG)")},
-		{name: "no attributes of the log", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING)")},
-		{name: "a longer name", strategy: fast, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000099)")},
-		{name: "starting", strategy: fast, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(STARTING) RECLOG(AMQA000009)")},
-		{name: "quiescing", strategy: fast, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(QUIESCING) RECLOG(AMQA000009)")},
-		{name: "another queue manager", strategy: fast, findings: "response-invalid", system: status("QMNAME(QM2) STATUS(STARTING) RECLOG(AMQA000009)")},
-		{name: "a message alone", strategy: fast, findings: "queue-manager-not-running", system: status("AMQ8146E: IBM MQ queue manager not available.\n")},
-		{name: "nothing at all", strategy: fast, findings: "response-invalid", system: status("")},
-		{name: "truncated", strategy: fast, findings: "response-invalid", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
-		{name: "a version without the command", strategy: fast, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
-		{name: "refused", strategy: fast, system: fullSystem().without("messages").failing("status", "AMQ8135")},
-		{name: "RECLOG is older than the other sources", strategy: fast, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
-		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fast, findings: "recovery-point-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "one attribute a line", strategy: fastStartup, deletes: fastDeletes, system: status("     1 : DISPLAY QMSTATUS ALL\nAMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             STATUS(RUNNING)\n   RECLOG(AMQA000009)\n   MEDIALOG(AMQA000008)\n")},
+		{name: "blank RECLOG", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG( ) MEDIALOG( )")},
+		{name: "extent names instead of receiver names", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(S0000000.LOG) MEDIALOG(S0000000.LOG)")},
+		{name: "no attributes of the log", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING)")},
+		{name: "RECLOG is too long for a receiver name", strategy: fastStartup, system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000099)")},
+		{name: "starting", strategy: fastStartup, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(STARTING) RECLOG(AMQA000009)")},
+		{name: "quiescing", strategy: fastStartup, findings: "queue-manager-not-running", system: status("QMNAME(QM1) STATUS(QUIESCING) RECLOG(AMQA000009)")},
+		{name: "another queue manager", strategy: fastStartup, findings: "response-invalid", system: status("QMNAME(QM2) STATUS(STARTING) RECLOG(AMQA000009)")},
+		{name: "the response is only an error message", strategy: fastStartup, findings: "queue-manager-not-running", system: status("AMQ8146E: IBM MQ queue manager not available.\n")},
+		{name: "nothing at all", strategy: fastStartup, findings: "response-invalid", system: status("")},
+		{name: "truncated", strategy: fastStartup, findings: "response-invalid", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA0000")},
+		{name: "a version without the command", strategy: fastStartup, system: status("AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS\n")},
+		{name: "not authorized", strategy: fastStartup, system: fullSystem().without("messages").failing("status", "AMQ8135")},
+		{name: "RECLOG is older than the other sources", strategy: fastStartup, deletes: "006 delete", system: fullSystem().without("history").edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
+		{name: "RECLOG is older than an earlier run saw the restart point", strategy: fastStartup, findings: "recovery-point-went-back", system: fullSystem().edited(t, "status", "RECLOG(AMQA000009)", "RECLOG(AMQA000007)")},
 		{name: "the queue manager is not available", findings: "queue-manager-not-running", system: fullSystem().failing("status", "AMQ8146E: IBM MQ queue manager not available.")},
 		{name: "the media point is older than an earlier run saw it", findings: "recovery-point-went-back", system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000009,x\n")},
 		{name: "the media point moved forward", deletes: defaultDeletes, system: fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000007,x\n")},
-		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fast, deletes: "006 delete", findings: "recovery-points-disagree", system: fullSystem().without("history").with("space", "AMQA000007LIBA      20260527130000000\n")},
-		{name: "RECLOG names an unlisted receiver", strategy: fast, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
+		{name: "AMQJRNINF is older than both messages: it may be the restart point", strategy: fastStartup, deletes: "006 delete", findings: "recovery-points-disagree", system: fullSystem().without("history").with("user space", "AMQA000007LIBA      20260527130000000\n")},
+		{name: "RECLOG names an unlisted receiver", strategy: fastStartup, findings: "receiver-not-listed", system: status("QMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000099)").without("history")},
 	})
 }
 
@@ -121,7 +129,7 @@ func TestNotices(t *testing.T) {
 		{name: "AMQ7432 at the same time", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.30.00.200000,entry not available,\n"), findings: "recovery-failed"},
 		{name: "AMQ7432 before the newest pair", system: notice("LIBA,QMQMMSG,AMQ7432,2026-05-27-17.29.00.000000,entry not available,\n"), deletes: defaultDeletes},
 		{name: "AMQ7432 of another queue", system: notice("LIBB,QMQMMSG,AMQ7432,2026-05-27-18.00.00.000000,entry not available,\n"), deletes: defaultDeletes},
-		{name: "AMQ7472 blocks nothing", system: notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
+		{name: "AMQ7472 (object damaged) does not block deletion", system: notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n"), deletes: defaultDeletes},
 		{name: "AMQ7432 and no recovery point", system: fullSystem().with("messages", messageHeader+"LIBA,QMQMMSG,AMQ7432,2026-05-27-10.00.00.000000,x\n"), findings: "recovery-failed"},
 	})
 	damaged := notice("LIBA,QMQMMSG,AMQ7472E,2026-05-27-17.00.00.000000,object Q0 damaged,\nLIBA,QMQMMSG,AMQ7472E,2026-05-27-18.00.00.000000,object Q1 damaged,\n").read(t).Messages.Damaged
@@ -131,7 +139,8 @@ func TestNotices(t *testing.T) {
 }
 
 // When daylight saving ends, a message with an earlier local time may have been sent
-// later.
+// later. A failed recovery (AMQ7432) at 02:10 therefore still counts after recovery
+// points sent at 02:50, unless the zone rules that out.
 func TestMissingEntryInRepeatedHour(t *testing.T) {
 	s := fullSystem().with("messages", messageHeader+
 		"LIBA,QMQMMSG,AMQ7460,2026-05-27-02.50.00.000000,AMQA000009LIBA\nLIBA,QMQMMSG,AMQ7462,2026-05-27-02.50.00.000000,AMQA000008LIBA\n"+
@@ -178,7 +187,7 @@ func TestParseUserSpace(t *testing.T) {
 		{"blank library", "AMQA000008          20260401080000000", "AMQA000008", "", false, "2026-04-01 08:00:00"},
 		{"leap day", "AMQA000008LIBA      20240229000000000", "AMQA000008", "LIBA", false, "2024-02-29 00:00:00"},
 		{"EBCDIC", toEBCDIC("AMQA000008QMSATURN.Q20260527140535123"), "AMQA000008", "QMSATURN.Q", false, "2026-05-27 14:05:35.123"},
-		{"EBCDIC, asterisks, filled up", toEBCDIC("**********QM_$#@19  20260527140535123  ") + "\x00\x00", "", "QM_$#@19", true, "2026-05-27 14:05:35.123"},
+		{"EBCDIC, asterisks, padded", toEBCDIC("**********QM_$#@19  20260527140535123  ") + "\x00\x00", "", "QM_$#@19", true, "2026-05-27 14:05:35.123"},
 		{"EBCDIC, every letter", toEBCDIC("AJRZISBKTL") + toEBCDIC("CDEFGHMNOP") + toEBCDIC("20260527140535123"), "AJRZISBKTL", "CDEFGHMNOP", false, "2026-05-27 14:05:35.123"},
 	}
 	for _, test := range tests {
@@ -273,10 +282,10 @@ func TestCompareWithEarlierRuns(t *testing.T) {
 		{name: "half the number range ahead counts as behind", system: withPastPoint(before, "AMQA050010"), deletes: defaultDeletes},
 		{name: "before the names wrapped", system: withPastPoint(before, "AMQA099990"), deletes: defaultDeletes},
 		{name: "before all six digits wrapped", system: withPastPoint(before, "AMQA999990"), deletes: defaultDeletes},
-		{name: "after a restore that raised the digit", system: withPastPoint(before, "AMQA100003"), findings: "recovery-point-went-back"},
-		{name: "other journal letter, past", system: withPastPoint(before, "AMQC000011"), deletes: defaultDeletes},
-		{name: "other journal letter, future", system: withPastPoint(later, "AMQC000003"), findings: "recovery-point-went-back"},
-		{name: "other journal letter, no clock", system: func() *fakeSystem {
+		{name: "the name has a higher restore digit", system: withPastPoint(before, "AMQA100003"), findings: "recovery-point-went-back"},
+		{name: "another journal's receiver, observed in the past", system: withPastPoint(before, "AMQC000011"), deletes: defaultDeletes},
+		{name: "another journal's receiver, observed in the future", system: withPastPoint(later, "AMQC000003"), findings: "recovery-point-went-back"},
+		{name: "another journal's receiver, current time unknown", system: func() *fakeSystem {
 			s := withPastPoint(later, "AMQC000003")
 			s.at = time.Time{}
 			return s

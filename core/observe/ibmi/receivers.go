@@ -11,7 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Receiver is one journal receiver as the system lists it.
+// Receiver is one journal receiver as the system lists it. A journal writes to one
+// receiver at a time, from its attach time to its detach time.
 type Receiver struct {
 	ID             recovery.SegmentID
 	Status         string // as reported by the system
@@ -22,6 +23,7 @@ type Receiver struct {
 	ASP            int          // auxiliary storage pool, 1 for the system pool; 0 if unknown
 	Bytes          int64
 	First, Last    uint64 // sequence numbers, which may restart at 1 within a chain; 0 if unknown
+	// links to the neighbouring receivers; empty if not reported
 	Previous, Next recovery.SegmentID
 }
 
@@ -100,9 +102,10 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 }
 
 // checkSaved reads the save time, if there is such a column, and verifies a SAVED or
-// FREED status against it. Only a save after the detach covers the whole receiver, and
-// one in the same second may have started before it. A receiver that fails the check is
-// treated as never saved, by both the plan and the deletion guard.
+// FREED (saved, with its storage freed) status against it. Only a save after the detach
+// covers the whole receiver, and a save in the same second may have started before the
+// detach. A receiver that fails the check is treated as never saved, by both the plan and
+// the deletion guard.
 func (r *Receiver) checkSaved(row mq.Row) {
 	saved, err := mq.ParseTimestamp(row.Text("SAVE_TIMESTAMP"))
 	r.Saved = saved
@@ -155,7 +158,7 @@ func readLink(row mq.Row, column, queueManager, library string) recovery.Segment
 func (jr *journalReader) listReceivers() bool {
 	journal := jr.state.Journal
 	query := fmt.Sprintf("QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='%s' JOURNAL_NAME='%s'", journal.Library, journal.Name)
-	t, ok := jr.queryTable(query, false)
+	t, ok := jr.queryTable(query, requiredQuery)
 	if !ok {
 		return false
 	}
@@ -213,7 +216,8 @@ func (jr *journalReader) checkComplete(t *mq.Table) {
 }
 
 // checkAttached verifies that the journal and the list agree on the attached receiver.
-// The journal was queried first, so the list may be one switch ahead.
+// The journal was queried first, so one newer receiver may have been attached before the
+// list was read.
 func (jr *journalReader) checkAttached() {
 	attached := jr.state.Journal.Attached
 	listed := jr.chain.receivers
@@ -222,7 +226,7 @@ func (jr *journalReader) checkAttached() {
 		if !same || r.State == recovery.Current {
 			continue
 		}
-		if ahead := i+2 == len(listed) && listed[i+1].State == recovery.Current; !ahead {
+		if attachedSince := i+2 == len(listed) && listed[i+1].State == recovery.Current; !attachedSince {
 			jr.AddFinding(finding.CurrentSegmentUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
 		}
 	}

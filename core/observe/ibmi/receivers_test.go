@@ -20,6 +20,8 @@ func parseReceiverTable(t *testing.T, body string) ([]Receiver, error) {
 
 const minimalHeader = "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP"
 
+// A status is a word or a numeric API code. Any other value, such as a translated word,
+// gives StateUnknown.
 func TestReadReceiverStates(t *testing.T) {
 	for word, want := range map[string]recovery.State{
 		"ATTACHED": recovery.Current, "ONLINE": recovery.Online, "SAVED": recovery.Saved, "FREED": recovery.Freed, "PARTIAL": recovery.Partial, "EMPTY": recovery.Empty,
@@ -72,10 +74,10 @@ func TestReadReceiversInvalid(t *testing.T) {
 		{"zeros for an attach time", minimalHeader + "\nLIBA,AMQA000002,ATTACHED,0000000000000\n", "line 2: AMQA000002 has no attach time"},
 		{"wrong attach time", minimalHeader + "\nLIBA,AMQA000002,SAVED,1261327101500\n", "line 2: attach time of AMQA000002"},
 		{"wrong detach time", minimalHeader + ",DETACH_TIMESTAMP\n" + good + ",soon\n", "line 2: detach time of AMQA000001"},
-		{"twice", minimalHeader + "\n" + good + "\n" + good + "\n", "line 3: receiver LIBA/AMQA000001 is also on line 2"},
+		{"duplicate receiver", minimalHeader + "\n" + good + "\n" + good + "\n", "line 3: receiver LIBA/AMQA000001 is also on line 2"},
 		{"no name", minimalHeader + "\nLIBA,,SAVED,1260527101500\n", "line 2: invalid receiver name \"\" in library \"LIBA\""},
 		{"no library", minimalHeader + "\n,AMQA000001,SAVED,1260527101500\n", "invalid receiver name"},
-		{"no size", minimalHeader + ",SIZE\n" + good + ",much\n", "line 2: size of AMQA000001"},
+		{"size is not a number", minimalHeader + ",SIZE\n" + good + ",much\n", "line 2: size of AMQA000001"},
 		{"negative size", minimalHeader + ",SIZE\n" + good + ",-1\n", "size of AMQA000001"},
 		{"size too large", minimalHeader + ",SIZE\n" + good + ",1125899906842625\n", "size of AMQA000001"},
 		{"broken sequence number", minimalHeader + ",FIRST_SEQUENCE_NUMBER\n" + good + ",1.5\n", "AMQA000001: FIRST_SEQUENCE_NUMBER"},
@@ -93,7 +95,9 @@ func TestReadReceiversInvalid(t *testing.T) {
 	}
 }
 
-// An invalid save time or pool number is not an error.
+// A SAVED or FREED status is trusted only with a save time after the detach. An invalid
+// save time or storage pool number is not an error. Each row has the status, the detach
+// time, the save time and the pool number.
 func TestReadSavedAndPool(t *testing.T) {
 	tests := []struct {
 		row   string
@@ -132,11 +136,13 @@ func TestReadEmptyReceiver(t *testing.T) {
 	}
 }
 
-// A receiver list needs a count or links to be accepted as complete. Without links, each
-// detach time must match the next attach time.
+// A receiver list is accepted as complete only if the journal reports a count, or the
+// receivers have links to their previous and next ones. Without links, each detach time
+// must match the next attach time. See journalCase for the notation of the expected
+// results.
 func TestListCompleteness(t *testing.T) {
 	noCount := minimalSystem().edited(t, "journal", ",NUMBER_JOURNAL_RECEIVERS", "").edited(t, "journal", ",5,0", ",0")
-	timed := minimalSystem().with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP,DETACH_TIMESTAMP\n"+
+	withDetachTimes := minimalSystem().with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP,DETACH_TIMESTAMP\n"+
 		"LIBA,AMQA000006,3,1260527101500,1260527122000\n"+
 		"LIBA,AMQA000007,3,1260527122000,1260527135900\n"+
 		"LIBA,AMQA000008,3,1260527135900,1260527150000\n"+
@@ -144,33 +150,33 @@ func TestListCompleteness(t *testing.T) {
 		"LIBA,AMQA000010,1,1260527171200,\n")
 	// The true order is 09, 10, 11 (attached at 02:50 daylight saving time), 12 (02:10
 	// standard time), 13.
-	sorted := minimalSystem().with("space", "AMQA000011LIBA      20261025025500000\n").with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP\n"+
+	sortedByAttachTime := minimalSystem().with("user space", "AMQA000011LIBA      20261025025500000\n").with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP\n"+
 		"LIBA,AMQA000009,3,1261025003000\nLIBA,AMQA000010,3,1261025013000\nLIBA,AMQA000012,3,1261025021000\nLIBA,AMQA000011,3,1261025025000\nLIBA,AMQA000013,1,1261025050000\n")
 	omitting := func(name, count string) *fakeSystem {
 		var kept []string
-		for _, line := range strings.SplitAfter(timed.responses["receivers"], "\n") {
+		for _, line := range strings.SplitAfter(withDetachTimes.responses["receivers"], "\n") {
 			if !strings.Contains(line, name) {
 				kept = append(kept, line)
 			}
 		}
-		return timed.with("receivers", strings.Join(kept, "")).edited(t, "journal", ",5,", ","+count+",")
+		return withDetachTimes.with("receivers", strings.Join(kept, "")).edited(t, "journal", ",5,", ","+count+",")
 	}
 	runCases(t, []journalCase{
 		{name: "neither count nor links", system: noCount, findings: "recovery-point-by-time list-incomplete"},
 		{name: "links, no count", system: fullSystem().edited(t, "journal", "NUMBER_JOURNAL_RECEIVERS", "OTHER"), deletes: defaultDeletes},
-		{name: "matching detach and attach times", system: timed, deletes: defaultDeletes, findings: "recovery-point-by-time"},
+		{name: "matching detach and attach times", system: withDetachTimes, deletes: defaultDeletes, findings: "recovery-point-by-time"},
 		{name: "a needed receiver omitted", system: omitting("AMQA000009", "4"), findings: "recovery-point-by-time segment-order-unknown"},
 		{name: "an unneeded receiver omitted", system: omitting("AMQA000007", "4"), findings: "recovery-point-by-time segment-order-unknown"},
 		{name: "a receiver omitted but counted", system: omitting("AMQA000009", "5"), findings: "recovery-point-by-time segment-order-unknown list-incomplete"},
-		{name: "sorted by attach times, after the clock went back", system: sorted, findings: "segment-order-unknown"},
-		{name: "one detach time is blank", system: timed.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "recovery-point-by-time segment-order-unknown"},
+		{name: "sorted by attach times, after the clock went back", system: sortedByAttachTime, findings: "segment-order-unknown"},
+		{name: "one detach time is blank", system: withDetachTimes.edited(t, "receivers", "1260527122000,1260527135900", "1260527122000,"), findings: "recovery-point-by-time segment-order-unknown"},
 	})
 }
 
 // The status SAVED is trusted only if the receiver was saved in a later second than it
 // was detached. Otherwise it must be archived before it is deleted.
 func TestSaveTimes(t *testing.T) {
-	saved := func(times ...string) *fakeSystem {
+	withSaveTimes := func(times ...string) *fakeSystem {
 		s := fullSystem().with("store", "")
 		lines := strings.Split(s.responses["receivers"], "\n")
 		lines[0] += ",SAVE_TIMESTAMP"
@@ -183,15 +189,15 @@ func TestSaveTimes(t *testing.T) {
 		}
 		return s.with("receivers", strings.Join(lines, "\n"))
 	}
-	savedAgain := "006 archive+delete, 007 delete"
+	archivesFirst := "006 archive+delete, 007 delete"
 	runCases(t, []journalCase{
-		{name: "saved after the detach", system: saved(), deletes: defaultDeletes},
-		{name: "saved one second after the detach", system: saved("2026-05-27-12.20.01.000000"), deletes: defaultDeletes},
-		{name: "in the second of the detach", system: saved("2026-05-27-12.20.00.900000"), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "saved before the detach", system: saved("2026-05-27-12.19.59.000000"), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "no save time", system: saved(""), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "invalid save time", system: saved("yesterday"), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "no detach time", system: saved().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: savedAgain, findings: "save-doubtful"},
-		{name: "freed without a save time", system: saved("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: savedAgain, findings: "save-doubtful"},
+		{name: "saved after the detach", system: withSaveTimes(), deletes: defaultDeletes},
+		{name: "saved one second after the detach", system: withSaveTimes("2026-05-27-12.20.01.000000"), deletes: defaultDeletes},
+		{name: "saved in the same second as the detach", system: withSaveTimes("2026-05-27-12.20.00.900000"), deletes: archivesFirst, findings: "save-doubtful"},
+		{name: "saved before the detach", system: withSaveTimes("2026-05-27-12.19.59.000000"), deletes: archivesFirst, findings: "save-doubtful"},
+		{name: "no save time", system: withSaveTimes(""), deletes: archivesFirst, findings: "save-doubtful"},
+		{name: "invalid save time", system: withSaveTimes("yesterday"), deletes: archivesFirst, findings: "save-doubtful"},
+		{name: "no detach time", system: withSaveTimes().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: archivesFirst, findings: "save-doubtful"},
+		{name: "freed without a save time", system: withSaveTimes("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: archivesFirst, findings: "save-doubtful"},
 	})
 }

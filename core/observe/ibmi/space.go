@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// systemPool is the number of the system ASP, and maxPool the highest ASP number.
+// An auxiliary storage pool (ASP) is a group of disks on IBM i. systemPool is the number
+// of the system ASP, and maxPool is the highest ASP number.
 const (
 	systemPool = 1
 	maxPool    = 255

@@ -13,8 +13,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// slot is one position on the timeline, which is the history of a journal, oldest first.
-// It holds a receiver on the system, a receiver that is only in a store, or a gap.
+// This file builds the timeline: the receivers of a journal, oldest first, including
+// those that are no longer on the system. "Listed" and "present" receivers are on the
+// system. They form the chain, and a break is a place in it where receivers are missing
+// (see chain.go). A gap stands for missing receivers that no stored copy accounts for.
+
+// slot is one position on the timeline. It holds a receiver on the system, a receiver
+// that is only in a store, or a gap.
 type slot struct {
 	lifetime
 	segment recovery.Segment
@@ -47,7 +52,7 @@ func (jr *journalReader) buildInventory() {
 			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), // From may be in an older receiver than this one; see breakTie
 		})
 	}
-	jr.compareWithEarlier()
+	jr.compareWithEarlierRuns()
 	jr.AddHolds()
 	jr.addEmptyReceivers()
 	jr.setUnneededSince()
@@ -67,17 +72,17 @@ func (jr *journalReader) presentSlots() []slot {
 	timeline := make([]slot, len(jr.chain.receivers))
 	for i, r := range jr.chain.receivers {
 		end := r.Detach
-		steppedBack := jr.clock.unexplainedStep(lifetime{start: r.Attach, end: end})
+		setBack := jr.clock.wasSetBack(lifetime{start: r.Attach, end: end})
 		if i+1 < len(jr.chain.receivers) {
 			if next := jr.chain.receivers[i+1].Attach; next.After(end.Time) {
 				end = next // cover any time until the next attach, so that more is kept
 			}
 		}
 		if r.State == recovery.Current {
-			end, steppedBack = mq.Timestamp{}, false
+			end, setBack = mq.Timestamp{}, false
 		}
 		timeline[i] = slot{
-			lifetime: lifetime{start: r.Attach, end: end, steppedBack: steppedBack},
+			lifetime: lifetime{start: r.Attach, end: end, setBack: setBack},
 			segment:  r.segment(),
 			present:  true,
 		}
@@ -245,8 +250,8 @@ func (jr *journalReader) verifiedCopy(r Receiver) *archivedReceiver {
 }
 
 // isIdentifiable reports whether archived would be found as the predecessor of newer[0]
-// once its receiver is no longer listed. Before a gap it returns true, since the gap
-// blocks deletion anyway.
+// once its receiver is no longer listed. If newer[0] is a gap it returns true, since the
+// gap blocks deletion anyway.
 func (jr *journalReader) isIdentifiable(archived *archivedReceiver, newer []slot) bool {
 	if len(newer) == 0 {
 		return false
@@ -274,9 +279,8 @@ func (jr *journalReader) isIdentifiable(archived *archivedReceiver, newer []slot
 // damaged.
 func (jr *journalReader) archivedSlot(archived *archivedReceiver) slot {
 	jr.archive.markUsed(archived.key.Segment)
-	return slot{archived.lifetime, recovery.Segment{
-		ID: archived.key.Segment, State: recovery.Absent, Opened: archived.start.String(),
-	}, false, archived}
+	segment := recovery.Segment{ID: archived.key.Segment, State: recovery.Absent, Opened: archived.start.String()}
+	return slot{lifetime: archived.lifetime, segment: segment, archived: archived}
 }
 
 // gapSlot returns a slot for one or more missing receivers. It is named id, or with
@@ -287,7 +291,7 @@ func (jr *journalReader) gapSlot(id recovery.SegmentID, interval lifetime) slot 
 	} else {
 		jr.archive.markUsed(id)
 	}
-	return slot{interval, recovery.Segment{ID: id, State: recovery.Absent, Opened: interval.start.String()}, false, nil}
+	return slot{lifetime: interval, segment: recovery.Segment{ID: id, State: recovery.Absent, Opened: interval.start.String()}}
 }
 
 // timesMatch reports whether a detach time and an attach time are the same instant,
@@ -296,8 +300,8 @@ func timesMatch(closed, opened mq.Timestamp) bool {
 	return opened.WholeSeconds().Sub(closed.WholeSeconds().Time).Abs() <= time.Second
 }
 
-// receiverCopies holds the rules for validating the names of stored receivers.
-var receiverCopies = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}
+// receiverCopyRules holds the rules for validating the names of stored receivers.
+var receiverCopyRules = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}
 
 // addEmptyReceivers appends the receivers that were never attached. They are never
 // deleted.
@@ -311,8 +315,9 @@ func (jr *journalReader) addEmptyReceivers() {
 	}
 }
 
-// setUnneededSince records when each segment was first observed to be unneeded. Rows from
-// before a receiver was attached refer to an earlier one with the same name.
+// setUnneededSince records when each segment was first observed to be unneeded. History
+// rows from before a receiver was attached refer to an earlier receiver with the same
+// name.
 func (jr *journalReader) setUnneededSince() {
 	first := make(map[[2]string]observe.HistoryRow)
 	for _, h := range jr.History {

@@ -60,66 +60,70 @@ func withoutReceivers(t *testing.T, names ...string) *fakeSystem {
 // deletedMediaPoint returns a system whose only media recovery point is at 09:30, in a
 // receiver that is not on the system.
 func deletedMediaPoint() *fakeSystem {
-	return archivedSystem().without("holds").with("space", "**********LIBA      20260527093000000").without("status").
+	return archivedSystem().without("holds").with("user space", "**********LIBA      20260527093000000").without("status").
 		with("messages", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7460,2026-05-27-17.30.00.100000,AMQA000009LIBA\n")
 }
 
 // Required receivers that are no longer on the system must be matched with their copies
-// in the store. See manifestRow for the notation of the copies, and journalCase and
-// formatTimeline for that of the expected results.
+// in the store. A break is a place where receivers are missing between two that are on
+// the system, and MQ reports asterisks for a deleted receiver. See manifestRow for the
+// notation of the copies, and journalCase and formatTimeline for that of the expected
+// results.
 func TestArchivedReceivers(t *testing.T) {
-	fast := recovery.FastStartup
+	fastStartup := recovery.FastStartup
 	archiveAll := "006 archive+delete, 007 archive+delete, 008 archive+delete"
 	runCases(t, []journalCase{
-		{name: "needed and archived", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
-		{name: "attached and detached in one second", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "name known from an earlier run, entry in the second of an attach", strategy: fast, deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010",
+		{name: "needed and archived", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
+		{name: "attached and detached in one second", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 10.15", "005 10.15 10.15"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "name known from an earlier run, entry in the second of an attach", strategy: fastStartup, deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:00:00\n")},
-		{name: "asterisks with an older entry than an earlier run saw", strategy: fast, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
+		{name: "asterisks with an older entry than an earlier run saw", strategy: fastStartup, timeline: "[004] [005] 006 007 008 009 010", findings: "recovery-point-went-back",
 			system: withCopies(archivedSystem().without("holds"), "004 08.00 09.00", "005 09.00 10.15").with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T20:00:00Z,media,LIBA,AMQA000005,2026-05-27 09:40:00\n")},
 		{name: "needed and archived, conservative", system: withCopies(deletedMediaPoint(), "005 08.00 10.15"), timeline: "[005] 006 007 008 009 010"},
-		{name: "needed and in no store", strategy: fast, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
-		{name: "the store is empty", strategy: fast, system: deletedMediaPoint().with("store", ""), timeline: "[***] 006 007 008 009 010"},
-		{name: "not verified", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 NO"), timeline: "[005] 006 007 008 009 010", findings: "copy-damaged"},
-		{name: "verified as 1", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 1"), deletes: archiveAll},
-		{name: "no detach time, so possibly incomplete", strategy: fast, system: withCopies(deletedMediaPoint(), "005 08.00 -"), timeline: "[***] 006 007 008 009 010"},
-		{name: "a gap before the listed receivers", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "a gap between two copies", strategy: fast, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
-		{name: "a wide gap between two copies", strategy: fast, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
-		{name: "a gap before the needed range", strategy: fast, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
-		{name: "two adjacent copies", strategy: fast, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
-		{name: "copy of another queue manager", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
-		{name: "no queue manager named", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "")), findings: "response-invalid"},
-		{name: "copy without a store name", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "response-invalid"},
-		{name: "copy from another library", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "LIBA", "LIBZ")), timeline: "[***] 006 007 008 009 010"},
-		{name: "copy with a name from another series", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "ZZZ")), timeline: "[***] 006 007 008 009 010"},
-		{name: "copy whose name differs from the link", strategy: fast, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "AMQA000003")), timeline: "[***] 006 007 008 009 010"},
+		{name: "needed and in no store", strategy: fastStartup, system: withCopies(deletedMediaPoint()), timeline: "[***] 006 007 008 009 010"},
+		{name: "the store is empty", strategy: fastStartup, system: deletedMediaPoint().with("store", ""), timeline: "[***] 006 007 008 009 010"},
+		{name: "not verified", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 NO"), timeline: "[005] 006 007 008 009 010", findings: "copy-damaged"},
+		{name: "VERIFIED is 1 instead of YES", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 10.15 1"), deletes: archiveAll},
+		{name: "no detach time, so possibly incomplete", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 08.00 -"), timeline: "[***] 006 007 008 009 010"},
+		{name: "a gap before the listed receivers", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50"), timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "a gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "004 08.00 09.50", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a wide gap between two copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 08.00 09.00", "005 09.55 10.15"), timeline: "[***] [005] 006 007 008 009 010"},
+		{name: "a gap before the needed range", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "003 05.00 06.00", "005 08.00 10.15"), deletes: archiveAll, timeline: "[005] 006 007 008 009 010"},
+		{name: "two adjacent copies", strategy: fastStartup, system: withCopies(deletedMediaPoint(), "005 09.40 10.15", "004 08.00 09.40"), deletes: archiveAll, timeline: "[004] [005] 006 007 008 009 010"},
+		{name: "copy of another queue manager", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "QM2")), timeline: "[***] 006 007 008 009 010"},
+		{name: "no queue manager named", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "QM1", "")), findings: "response-invalid"},
+		{name: "copy without a store name", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "vault", "")), findings: "response-invalid"},
+		{name: "copy from another library", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "LIBA", "LIBZ")), timeline: "[***] 006 007 008 009 010"},
+		{name: "copy whose name has another prefix", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "ZZZ")), timeline: "[***] 006 007 008 009 010"},
+		{name: "copy is not the predecessor that the system names", strategy: fastStartup, system: deletedMediaPoint().with("store", strings.ReplaceAll(withCopies(fullSystem(), "005 08.00 10.15").responses["store"], "AMQA000005", "AMQA000003")), timeline: "[***] 006 007 008 009 010"},
 
-		{name: "on the system and copied", strategy: fast, system: withCopies(fullSystem(), "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
-		{name: "same name, different attach time", strategy: fast, system: withCopies(fullSystem(), "008 03.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete"},
-		{name: "copied before it was detached", strategy: fast, system: withCopies(fullSystem(), "008 13.59 14.30"), deletes: "006 delete, 007 delete, 008 archive+delete"},
-		{name: "copied while it was attached", strategy: fast, system: withCopies(fullSystem(), "008 13.59 -"), deletes: "006 delete, 007 delete, 008 archive+delete"},
-		{name: "other sequence numbers", strategy: fast, system: fullSystem().with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "901,1200", "901,1199")), deletes: "006 delete, 007 delete, 008 archive+delete"},
-		{name: "two copies, one of another receiver", strategy: fast, system: withCopies(fullSystem(), "008 13.59 16.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
-		{name: "two copies that match equally", strategy: fast, system: withCopies(fullSystem(), "008 03.59 15.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete", findings: "copy-ambiguous"},
+		{name: "on the system and copied", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
+		{name: "same name, different attach time", strategy: fastStartup, system: withCopies(fullSystem(), "008 03.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "copied before it was detached", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 14.30"), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "copied while it was attached", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 -"), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "other sequence numbers", strategy: fastStartup, system: fullSystem().with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "901,1200", "901,1199")), deletes: "006 delete, 007 delete, 008 archive+delete"},
+		{name: "two copies, one of another receiver", strategy: fastStartup, system: withCopies(fullSystem(), "008 13.59 16.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 delete"},
+		{name: "two copies that match equally", strategy: fastStartup, system: withCopies(fullSystem(), "008 03.59 15.00", "008 13.59 15.00"), deletes: "006 delete, 007 delete, 008 archive+delete", findings: "copy-ambiguous"},
 
-		{name: "a break that the store fills", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 13.59 15.00"), deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills in part", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 13.59 14.30"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills from just before the recovery point", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break that the store fills from after the recovery point", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "a break of two receivers", strategy: fast, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "chain-break", timeline: "006 [007] [008] 009 010"},
-		{name: "same name, but does not fill the break", strategy: fast, system: withCopies(withoutReceivers(t, "008"), "008 03.59 05.00"),
+		{name: "a break that the store fills", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 13.59 15.00"), deletes: defaultDeletes, findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills in part", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 13.59 14.30"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills from just before the recovery point", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 14.02 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break that the store fills from after the recovery point", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 14.10 15.00"), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "a break of two receivers", strategy: fastStartup, system: withCopies(withoutReceivers(t, "007", "008"), "008 13.59 15.00", "007 12.20 13.59"), deletes: "006 delete", findings: "chain-break", timeline: "006 [007] [008] 009 010"},
+		{name: "same name, but does not fill the break", strategy: fastStartup, system: withCopies(withoutReceivers(t, "008"), "008 03.59 05.00"),
 			findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "copy with matching times but another name", strategy: fast, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
-		{name: "no store", strategy: fast, system: withoutReceivers(t, "008").with("store", ""), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "copy with matching times but another name", strategy: fastStartup, system: withoutReceivers(t, "008").with("store", strings.ReplaceAll(withCopies(fullSystem(), "008 13.59 15.00").responses["store"], "AMQA000008", "AMQA000003")), findings: "chain-break", timeline: "006 007 [008] 009 010"},
+		{name: "no store", strategy: fastStartup, system: withoutReceivers(t, "008").with("store", ""), findings: "chain-break", timeline: "006 007 [008] 009 010"},
 
-		{name: "wrong time", strategy: fast, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "response-invalid response-invalid"},
-		{name: "wrong size", strategy: fast, system: fullSystem().edited(t, "store", "102821888", "much"), findings: "response-invalid response-invalid response-invalid"},
-		{name: "no name", strategy: fast, system: fullSystem().edited(t, "store", "AMQA000004", "**********"), findings: "response-invalid"},
-		{name: "a column is missing", strategy: fast, system: fullSystem().edited(t, "store", "VERIFIED", "CHECKED"), findings: "response-invalid"},
+		{name: "the manifest has an invalid time", strategy: fastStartup, system: fullSystem().edited(t, "store", "08.00.00", "28.00.00"), findings: "response-invalid response-invalid"},
+		{name: "the manifest has an invalid size", strategy: fastStartup, system: fullSystem().edited(t, "store", "102821888", "much"), findings: "response-invalid response-invalid response-invalid"},
+		{name: "the manifest has an invalid name", strategy: fastStartup, system: fullSystem().edited(t, "store", "AMQA000004", "**********"), findings: "response-invalid"},
+		{name: "a column is missing", strategy: fastStartup, system: fullSystem().edited(t, "store", "VERIFIED", "CHECKED"), findings: "response-invalid"},
 	})
 }
 
+// A copy that has a receiver's name but other times is of another receiver, and must not
+// count.
 func TestUnrelatedCopiesIgnored(t *testing.T) {
 	state := withCopies(withoutReceivers(t, "008"), "008 03.59 05.00", "006 10.15 12.20", "007 01.00 02.00").read(t)
 	for _, c := range state.Inventory.Copies {
@@ -150,13 +154,13 @@ func TestHolds(t *testing.T) {
 		{name: "one receiver of another library: a mistake holds everything", system: held("7,,LIBB,AMQA000007,x\n"), findings: "on-hold"},
 		{name: "unlisted receiver: a mistake holds everything", system: held("7,,LIBA,AMQA000003,x\n"), findings: "on-hold"},
 		{name: "a special value", system: held("7,,,*ALL,x\n"), findings: "on-hold"},
-		{name: "until later", system: held("7,2026-05-28T00:00:01Z,,,x\n")},
+		{name: "expires in one second", system: held("7,2026-05-28T00:00:01Z,,,x\n")},
 		{name: "expires now", system: held("7,2026-05-28T00:00:00Z,,,x\n"), deletes: defaultDeletes},
 		{name: "one expired, one not", system: held("7,2026-05-27T00:00:00Z,,,x\n8,2026-05-29T00:00:00Z,LIBA,AMQA000007,x\n"), deletes: "006 delete"},
-		{name: "unreadable end", system: held("7,tomorrow,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
-		{name: "an end without an offset", system: held("7,2026-05-27T00:00:00,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
+		{name: "invalid expiry time", system: held("7,tomorrow,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
+		{name: "expiry time without a UTC offset", system: held("7,2026-05-27T00:00:00,LIBA,AMQA000009,x\n"), findings: "response-invalid"},
 		{name: "a column is missing", system: fullSystem().with("holds", "ID,LIBRARY,SEGMENT,REASON\n"), findings: "response-invalid"},
-		{name: "no clock: it has not expired", system: func() *fakeSystem {
+		{name: "a hold does not expire if the current time is unknown", system: func() *fakeSystem {
 			s := held("7,2026-05-27T00:00:00Z,,,x\n")
 			s.at = minimalSystem().at
 			return s
@@ -164,13 +168,15 @@ func TestHolds(t *testing.T) {
 	})
 }
 
+// The history of earlier runs gives the time since which a receiver has been unneeded,
+// and the earlier recovery points.
 func TestHistory(t *testing.T) {
 	history := func(rows string) *fakeSystem {
 		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows)
 	}
 	tests := []struct{ name, rows, unneeded string }{
 		{"seen once", "2026-05-27T20:00:00Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
-		{"the first counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"the earliest row counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
 		{"earlier receiver with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
 		{"just after it was attached, by the system's clock", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
 		{"row for another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
@@ -195,6 +201,8 @@ func TestHistory(t *testing.T) {
 	}
 }
 
+// A receiver is eligible for deletion only once it has been unneeded for the minimum age.
+// In fullSystem, the oldest receiver has been unneeded for exactly four hours.
 func TestMinAge(t *testing.T) {
 	rule := recovery.RetentionRule{Strategy: recovery.Conservative, MinAge: 4 * time.Hour}
 	verdicts := recovery.Decide([]recovery.Inventory{fullSystem().read(t).Inventory}, rule).Managers[0].Verdicts
@@ -276,8 +284,9 @@ func TestLostReceiverNamedByDamagedCopy(t *testing.T) {
 }
 
 // olderSlots must order the archived copies that precede the oldest receiver on the
-// system (number 4 here), even if the clock was changed. Times are written as "hh.mm",
-// and the numbers after them are journal sequence numbers.
+// system (number 4 here), even if the clock was changed. Each slot that it returns is one
+// copy or one gap. Times are written as "hh.mm", and the numbers after them are journal
+// sequence numbers.
 func TestOlderSlots(t *testing.T) {
 	tests := []struct {
 		name   string
@@ -291,15 +300,15 @@ func TestOlderSlots(t *testing.T) {
 		{"a gap before the oldest listed receiver", "03.00 - 31", []string{"1 01.00 02.00 1 10", "2 02.00 02.30 11 20"}, "1 2 ***"},
 		{"summer time ends", "02.10 - 31", []string{"1 01.00 02.30 1 10", "2 02.30 02.50 11 20", "3 02.50 02.10 21 30"}, "1 2 3"},
 		{"summer time ends, and a gap", "02.10 - 31", []string{"1 01.00 02.00 1 10", "3 02.50 02.10 21 30"}, "1 *** 3"},
-		{"several in a second", "03.00 - 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30"}, "1 2 3"},
-		{"several in a second, the oldest one among them", "03.00 03.00 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30", "5 03.00 03.00 41 50"}, "1 2 3"},
+		{"several receivers were attached in one second", "03.00 - 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30"}, "1 2 3"},
+		{"the oldest listed receiver was attached in that second too", "03.00 03.00 31", []string{"1 01.00 03.00 1 10", "2 03.00 03.00 11 20", "3 03.00 03.00 21 30", "5 03.00 03.00 41 50"}, "1 2 3"},
 		{"numbers are not known", "03.00 - 0", []string{"1 01.00 03.00 0 0", "2 03.00 03.00 0 0", "3 03.00 03.00 0 0"}, "1 2 3"},
 		{"names wrap", "03.00 - 31", []string{"1 01.00 03.00 1 10", "9 03.00 03.00 11 20", "0 03.00 03.00 21 30"}, "1 9 0"},
 		{"sequence numbers restart", "03.00 - 1", []string{"2 01.00 02.00 1 10", "3 02.00 03.00 11 20"}, "2 3"},
 		{"time matches, name does not", "03.00 - 1", []string{"2 02.00 03.00 11 20"}, ""},
 		{"sequence numbers restart between copies", "03.00 - 11", []string{"1 01.00 02.00 90 99", "2 02.00 03.00 1 10"}, "1 2"},
 		{"sequence numbers do not match", "03.00 - 11", []string{"1 01.00 02.00 1 10", "2 02.00 03.00 50 60"}, ""},
-		{"newer than the oldest", "03.00 04.00 31", []string{"5 04.00 05.00 41 50"}, ""},
+		{"the copy is newer than the oldest listed receiver", "03.00 04.00 31", []string{"5 04.00 05.00 41 50"}, ""},
 		{"no copies", "03.00 - 31", nil, ""},
 	}
 	stamp := func(clock string) string {

@@ -21,13 +21,14 @@ func (s staticQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error)
 	return mq.Response{Body: body, At: modelNow}, nil
 }
 
-// BenchmarkExtents observes and plans a large log. Half of its extents have copies, and
-// all appear in the history.
+// BenchmarkExtents observes and plans a log of 100,000 extents. Half of them have
+// archived copies, and earlier runs have recorded all of them as unneeded. The fixtures
+// are in fakehost_test.go.
 func BenchmarkExtents(b *testing.B) {
 	const n = 100_000
-	s := linearLog(extentLines(0, n), mq.ExtentName(n), mq.ExtentName(n-5), mq.ExtentName(n-10))
+	host := linearLog(extentLines(0, n), mq.ExtentName(n), mq.ExtentName(n-5), mq.ExtentName(n-10))
 	querier := staticQuerier{}
-	for _, block := range s.blocks {
+	for _, block := range host.blocks {
 		querier[block[0]] = []byte(block[1])
 	}
 	rows := []byte(manifestColumns)

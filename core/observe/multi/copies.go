@@ -13,8 +13,13 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// extentCopyRules validates the names of stored copies. Extents have no library, and R
-// extents are never archived.
+// This file selects the archived copies that a recovery can use. Extent names are reused,
+// so a store can also hold copies of an earlier log; the incarnation string in a copy's
+// manifest identifies its log (see [identity]). An offset is the distance of an extent
+// from the current one, and is negative for older extents (see offset.go).
+
+// extentCopyRules validates the names of stored copies. Extents have no library, and
+// reuse extents (Rnnnnnnn.LOG) are never archived.
 var extentCopyRules = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool {
 	kind, _, err := mq.ParseExtent(id.Name)
 	return id.Library == "" && err == nil && kind == mq.LogExtent && id.Name == strings.ToUpper(id.Name)
@@ -26,9 +31,9 @@ type storedExtent struct {
 	recovery.Copy
 }
 
-// selectCopies selects the verified copies of this log. If a copy does not record which
-// log it came from, a matching extent name suffices, and the report says that its origin
-// was not checked.
+// selectCopies fills r.stored with the verified copies of this log. If a copy does not
+// record which log it came from, a matching extent name suffices, and the report says
+// that this was not checked.
 //
 // Only completed extents are copied, so copies at or after the current extent are
 // ignored.
@@ -52,7 +57,7 @@ func (r *logReader) selectCopies() {
 		}
 		if !same {
 			if sameQueueManager, _ := r.identity.sameManager(id); sameQueueManager {
-				r.preResetCopies = append(r.preResetCopies, offset)
+				r.preRevertCopies = append(r.preRevertCopies, offset)
 			} else {
 				r.otherLogCopies = append(r.otherLogCopies, offset)
 			}
@@ -72,9 +77,9 @@ func (r *logReader) selectCopies() {
 	}
 }
 
-// reportUnusableCopies reports missing required extents whose only copies predate a log
-// reset or belong to another log of the same name. An operator who sees them in the store
-// would expect them to be usable.
+// reportUnusableCopies reports missing required extents whose only copies were made
+// before the log was reverted to an older state, or belong to another log of the same
+// name. An operator who sees these copies in the store would expect them to be usable.
 func (r *logReader) reportUnusableCopies(oldestOffset, newestOffset int) {
 	countMissing := func(offsets []int) (count int) {
 		for _, offset := range offsets {
@@ -85,7 +90,7 @@ func (r *logReader) reportUnusableCopies(oldestOffset, newestOffset int) {
 		}
 		return count
 	}
-	if count := countMissing(r.preResetCopies); count > 0 {
+	if count := countMissing(r.preRevertCopies); count > 0 {
 		r.AddFinding(finding.CopiesOfAnotherLog, "extents needed for recovery are not on the system, and the stores have only %s from "+
 			"before the log was reverted to an older state, which cannot be used (this log: %s)",
 			humanize.Count(count, "copy"), r.identity)

@@ -38,7 +38,8 @@ func (s sequenceQuerier) Query(_ context.Context, q mq.Query) (mq.Response, erro
 	return response, nil
 }
 
-// corruptibleHost is a set of valid responses that tests corrupt one at a time.
+// corruptibleHost is a set of valid responses that the tests in this file corrupt one at
+// a time. A block is one query and its response; see fakeHost.
 type corruptibleHost struct {
 	name   string
 	blocks [][2]string // header and body; a header may occur twice
@@ -58,17 +59,19 @@ func corruptibleHosts(t *testing.T) []corruptibleHost {
 		with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n1,2026-05-27T22:00:00Z,data-backup,,S0000103.LOG,,\n2,2026-05-27T22:00:00Z,saved,,S0000100.LOG,,\n").
 		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n2026-05-27T02:00:00Z,media,,S0000104.LOG,\n")
 	withSecondStatus := func(s fakeHost) [][2]string { return append(s.blocks, [2]string{qmstatus, s.body(t, qmstatus)}) }
-	managed := base.edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000120.LOG)")
+	archiveManaged := base.edit(t, qmini, "   LogBufferPages", "   LogManagement=Archive\n   LogBufferPages").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000120.LOG)")
 	return []corruptibleHost{
 		{"manual", withSecondStatus(base), nil},
-		{"archive", withSecondStatus(managed), regexp.MustCompile(`ARCHLOG\(S\d{7}\.LOG\)`)},
+		{"archive", withSecondStatus(archiveManaged), regexp.MustCompile(`ARCHLOG\(S\d{7}\.LOG\)`)},
 		{"from the error log", base.without(qmstatus).with(errorLog, recentErrorLog).blocks, regexp.MustCompile(`S\d{7}|\d\d:\d\d|Time\S*|VRMF\S*`)},
 	}
 }
 
-// actions returns the extents that would be deleted or reported as archived under each
-// combination of retention settings.
-func (h corruptibleHost) actions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
+// plannedActions plans from the given responses under each combination of retention settings. It
+// returns the verdicts of the extents that would be deleted, keyed by "STRATEGY UNSAVED
+// EXTENT", and of those that would be reported to MQ as archived, whose keys have the
+// prefix "report".
+func (h corruptibleHost) plannedActions(t interface{ Fatal(...any) }, blocks [][2]string) map[string]recovery.VerdictKind {
 	querier := sequenceQuerier{make(map[string][]string), make(map[string]int)}
 	for _, block := range blocks {
 		querier.bodies[block[0]] = append(querier.bodies[block[0]], block[1])
@@ -125,7 +128,7 @@ func (h corruptibleHost) isVerifiable(i int) bool {
 // A truncated response or a missing line must not cause additional deletions.
 func TestTruncatedResponses(t *testing.T) {
 	for _, host := range corruptibleHosts(t) {
-		good := host.actions(t, host.blocks)
+		good := host.plannedActions(t, host.blocks)
 		if len(good) < 10 {
 			t.Fatalf("%s: too few actions for a meaningful test: %v", host.name, good)
 		}
@@ -136,16 +139,16 @@ func TestTruncatedResponses(t *testing.T) {
 			lines := strings.SplitAfter(block[1], "\n")
 			for i := range lines {
 				for damage, body := range map[string]string{
-					"truncated before": strings.Join(lines[:i], ""), "lacking": strings.Join(slices.Delete(slices.Clone(lines), i, i+1), ""),
+					"truncated before": strings.Join(lines[:i], ""), "without": strings.Join(slices.Delete(slices.Clone(lines), i, i+1), ""),
 					"truncated within": strings.Join(lines[:i], "") + lines[i][:len(lines[i])/2],
 				} {
-					if action := unsafeAction(good, host.actions(t, host.withBody(index, body))); action != "" {
-						t.Errorf("%s: %s, %s line %d %q: %s", host.name, block[0], damage, i+1, lines[i], action)
+					if action := unsafeAction(good, host.plannedActions(t, host.withBody(index, body))); action != "" {
+						t.Errorf("%s: %s, %s line %d %q: unsafe action %s", host.name, block[0], damage, i+1, lines[i], action)
 					}
 				}
 			}
-			if action := unsafeAction(good, host.actions(t, slices.Delete(slices.Clone(host.blocks), index, index+1))); action != "" {
-				t.Errorf("%s: without %s: %s", host.name, block[0], action)
+			if action := unsafeAction(good, host.plannedActions(t, slices.Delete(slices.Clone(host.blocks), index, index+1))); action != "" {
+				t.Errorf("%s: without %s: unsafe action %s", host.name, block[0], action)
 			}
 		}
 	}
@@ -156,7 +159,7 @@ func TestBitFlipsInResponses(t *testing.T) {
 	hosts := corruptibleHosts(t)
 	good := make([]map[string]recovery.VerdictKind, len(hosts))
 	for i, host := range hosts {
-		good[i] = host.actions(t, host.blocks)
+		good[i] = host.plannedActions(t, host.blocks)
 	}
 	flip := func(t *rapid.T) {
 		hostIndex := rapid.IntRange(0, len(hosts)-1).Draw(t, "host")
@@ -176,14 +179,14 @@ func TestBitFlipsInResponses(t *testing.T) {
 			}
 		}
 		body[pos] ^= 1 << bit
-		realActions := make(map[string]recovery.VerdictKind)
-		for key, kind := range host.actions(t, host.withBody(index, string(body))) {
+		actionsOnRealFiles := make(map[string]recovery.VerdictKind)
+		for key, kind := range host.plannedActions(t, host.withBody(index, string(body))) {
 			// A corrupted name matches no real file, so deleting it is harmless.
 			if strings.Contains(host.blocks[slices.IndexFunc(host.blocks, func(x [2]string) bool { return x[0] == activeDir })][1], "\n"+key[strings.LastIndex(key, " ")+1:]) {
-				realActions[key] = kind
+				actionsOnRealFiles[key] = kind
 			}
 		}
-		if action := unsafeAction(good[hostIndex], realActions); action != "" {
+		if action := unsafeAction(good[hostIndex], actionsOnRealFiles); action != "" {
 			t.Fatalf("%s: %s with bit %d of byte %d flipped, in %q: %s", host.name, host.blocks[index][0], bit, pos, excerpt(body, pos), action)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 
 // Files that a queue manager keeps in the extent directory or its parent.
 const (
-	controlFile = "amqhlctl.lfh"
-	haFile      = "nativeha.ini"
+	controlFile  = "amqhlctl.lfh"
+	nativeHAFile = "nativeha.ini"
 )
 
 // otherProducts identifies, by upper-case file name, other products whose log directories
@@ -30,7 +30,7 @@ var otherProducts = []struct {
 }
 
 // readDirectory lists the extent directory and verifies that it belongs to the queue
-// manager.
+// manager. It sends LOGDIR queries, which return directory listings.
 func (r *logReader) readDirectory() {
 	path, reported := r.logDirectory()
 	r.facts.Log.Directory, r.identity.directory = path, mqini.LogDir(path)
@@ -50,7 +50,7 @@ func (r *logReader) readDirectory() {
 }
 
 // logDirectory returns the extent directory. If neither DISPLAY QMSTATUS nor qm.ini
-// reports it, the result is the default path.
+// reports it, path is the default location and reported is false.
 func (r *logReader) logDirectory() (path string, reported bool) {
 	fromStatus, fromIni := mq.CleanPath(r.status.logPath()), mq.CleanPath(r.settings.Path.Value)
 	switch {
@@ -88,22 +88,23 @@ func isExtent(f observe.ListedFile) bool {
 // Windows: on Linux and AIX, s0000001.log is not an extent.
 func (l Log) parseExtentName(name string) (mq.ExtentKind, int, bool) {
 	kind, number, err := mq.ParseExtent(name)
-	exact := name == strings.ToUpper(name) || mq.IsWindowsPath(l.Directory)
-	return kind, number, err == nil && exact
+	caseMatches := name == strings.ToUpper(name) || mq.IsWindowsPath(l.Directory)
+	return kind, number, err == nil && caseMatches
 }
 
-// classifyFiles separates log extents, reuse extents and foreign files. A link or
-// directory named like an extent is foreign.
+// classifyFiles separates log extents (Snnnnnnn.LOG), extents kept for reuse
+// (Rnnnnnnn.LOG) and foreign files, which are not part of the log. A link or directory
+// named like an extent is foreign.
 func (r *logReader) classifyFiles(files []observe.ListedFile) {
 	windows := mq.IsWindowsPath(r.facts.Log.Directory)
 	r.indexByNumber, r.listed = make(map[int]int, len(files)), make([]Extent, 0, len(files))
 	for _, f := range files {
 		e := Extent{f.Name, 0, f.Bytes, f.Modified, f.Owner, f.Mode}
-		kind, number, exact := r.facts.Log.parseExtentName(f.Name)
+		kind, number, hasExtentName := r.facts.Log.parseExtentName(f.Name)
 		e.Number = number
 		switch {
-		case isControlFile(f.Name, windows):
-		case !exact || !f.Regular():
+		case isExpectedNonExtent(f.Name, windows):
+		case !hasExtentName || !f.Regular():
 			e.Number = 0
 			r.facts.Foreign = append(r.facts.Foreign, e)
 		case kind == mq.ReuseExtent:
@@ -123,11 +124,13 @@ func (r *logReader) classifyFiles(files []observe.ListedFile) {
 	slices.SortFunc(r.facts.Foreign, byName)
 }
 
-func isControlFile(name string, windows bool) bool {
+// isExpectedNonExtent reports whether name is an entry that belongs in the extent
+// directory although it is not an extent.
+func isExpectedNonExtent(name string, windows bool) bool {
 	if windows {
 		name = strings.ToLower(name)
 	}
-	return name == controlFile || name == haFile || name == "." || name == ".."
+	return name == controlFile || name == nativeHAFile || name == "." || name == ".."
 }
 
 // verifyDirectory verifies that the directory holds the log of this queue manager. Db2
@@ -137,37 +140,37 @@ func (r *logReader) verifyDirectory(files []observe.ListedFile, reported bool) {
 	if product, name := findOtherProduct(files); product != "" {
 		r.AddFinding(finding.DirectoryNotVerified, "%s holds a %s log: it contains %s", directory, product, name)
 	}
-	hasControl := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControl(f, directory) })
-	r.verifyControlFile(hasControl, reported)
+	hasControlFile := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, directory) })
+	r.verifyControlFile(hasControlFile, reported)
 	r.reportForeignFiles()
 }
 
-func isLogControl(f observe.ListedFile, directory string) bool {
+func isLogControlFile(f observe.ListedFile, directory string) bool {
 	return f.Regular() && (f.Name == controlFile || mq.IsWindowsPath(directory) && strings.EqualFold(f.Name, controlFile))
 }
 
 // verifyControlFile checks that the log control file is in the extent directory or its
 // parent. The parent's listing also provides the directory's owner and mode.
-func (r *logReader) verifyControlFile(hasControl, pathReported bool) {
+func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 	parent, name := mq.SplitPath(r.facts.Log.Directory)
 	q := mq.Query{Language: mq.LogDir, QueueManager: r.Target.Name, Text: parent}
 	response, err := r.Querier.Query(r.Context, q)
 	files, parseErr := observe.ParseListing(response.Body)
 	switch {
 	case errors.As(err, new(*mq.NoResponseError)):
-		if !hasControl && pathReported {
+		if !hasControlFile && pathReported {
 			r.notChecked("whether %s exists next to the extents (LOGDIR %s)", controlFile, parent)
-		} else if !hasControl {
+		} else if !hasControlFile {
 			r.notChecked("whether %s holds the log of this queue manager: it is the default path, and no "+
 				"source confirms it (LOGPATH of DISPLAY QMSTATUS, LogPath in qm.ini, LOGDIR %s)", r.facts.Log.Directory, parent)
 		}
 		return
-	case hasControl && (err != nil || parseErr != nil):
+	case hasControlFile && (err != nil || parseErr != nil):
 	case err != nil:
 		r.AddError(q, err)
 	case parseErr != nil:
 		r.AddFinding(finding.ResponseInvalid, "%s: %v", q, parseErr)
-	case !hasControl && !slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControl(f, parent) }):
+	case !hasControlFile && !slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, parent) }):
 		r.AddFinding(finding.DirectoryNotVerified, "%s is neither in %s nor in %s", controlFile, r.facts.Log.Directory, parent)
 	}
 	for _, f := range files {
@@ -209,4 +212,9 @@ func joinNames(files []Extent) string {
 		return strings.Join(names, ", ") + " and " + humanize.Count(more, "other")
 	}
 	return strings.Join(names, ", ")
+}
+
+func (r *logReader) isListed(number int) bool {
+	_, ok := r.indexByNumber[number]
+	return ok
 }

@@ -15,8 +15,14 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// This file reads the queue manager's error logs (AMQERRnn.LOG and AMQERRnn.json). They
+// supply the recovery points if DISPLAY QMSTATUS does not, and they report logging
+// failures. An [errlog.Mark] is the newest message about one recovery point: AMQ7467 for
+// restart, AMQ7468 for media recovery. [errlog.Marks] holds both, together with the
+// latest creation, start and end of the queue manager.
+
 // maxLoggedPointAge limits the age of a recovery point taken from the error log. An
-// active queue manager logs them far more often.
+// active queue manager logs its recovery points far more often.
 const maxLoggedPointAge = 24 * time.Hour
 
 // readLoggedPoints reads the recovery points from the error log. A point is used only if
@@ -61,13 +67,14 @@ func loggedPoint(m *errlog.Mark) extentPoint {
 }
 
 // readErrorLogs reads the text error logs, which cannot be disabled, and the optional
-// JSON logs. If they cannot be used, it returns the reason. A missing file matters if an
-// older one exists; an unreadable file may hold the newest point.
+// JSON logs. If they cannot be used, it returns the reason. They are unusable if a file
+// is missing while an older one exists, or if a file is unreadable, because that file may
+// hold the newest recovery point.
 func (r *logReader) readErrorLogs() (errlog.Marks, string) {
 	if r.settings.dataDir == "" {
 		return errlog.Marks{}, "its location is unknown"
 	}
-	files, paths, reason := r.errorLogFiles(mq.JoinPath(r.settings.dataDir, "errors"))
+	files, paths, reason := r.readErrorLogFiles(mq.JoinPath(r.settings.dataDir, "errors"))
 	marks, err := errlog.Watermarks(r.Target.Name, files...)
 	r.errorLog = &marks
 	switch {
@@ -88,14 +95,14 @@ func (r *logReader) readErrorLogs() (errlog.Marks, string) {
 	case err != nil:
 		return marks, err.Error()
 	case hasText:
-		return marks, jsonOnlyProblem(marks)
+		return marks, whyLogsDisagree(marks)
 	}
 	return marks, ""
 }
 
-// errorLogFiles reads the error logs in dir. It also returns all paths it tried, and the
+// readErrorLogFiles reads the error logs in dir. It also returns all paths it tried, and the
 // reason if an existing file could not be read.
-func (r *logReader) errorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
+func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []string, reason string) {
 	for _, suffix := range []string{textSuffix, jsonSuffix} {
 		for n := 1; n <= 3; n++ {
 			path := mq.JoinPath(dir, fmt.Sprintf("AMQERR%02d%s", n, suffix))
@@ -123,10 +130,10 @@ const (
 	jsonSuffix = ".json"
 )
 
-// jsonOnlyProblem returns a reason if a recovery point is in the JSON log but not in the
+// whyLogsDisagree returns a reason if a recovery point is in the JSON log but not in the
 // text log. The text log has every message, so one of the two must be stale or belong to
 // another queue manager.
-func jsonOnlyProblem(m errlog.Marks) string {
+func whyLogsDisagree(m errlog.Marks) string {
 	for _, mark := range []*errlog.Mark{m.Restart, m.Media} {
 		if mark != nil && strings.HasSuffix(mark.Source.File, jsonSuffix) {
 			return fmt.Sprintf("%s is missing from the text error log", mark.Source)
@@ -174,13 +181,13 @@ func (r *logReader) whyRecordUnreliable(marks errlog.Marks, mark *errlog.Mark) s
 	if marks.Newest != nil && marks.Newest.Clock == record.Clock && marks.Newest.Time.Sub(record.Time) > maxLoggedPointAge {
 		return fmt.Sprintf("%s is older than %s by more than %s", record, *marks.Newest, maxLoggedPointAge)
 	}
-	return r.markAgeProblem(record)
+	return r.whyRecordTimeInvalid(record)
 }
 
-// markAgeProblem compares a message with the clock and the queue manager's start time,
-// and returns the reason if it is too old or in the future. If it cannot be ordered
-// against the start, it counts as older.
-func (r *logReader) markAgeProblem(record errlog.FileRecord) string {
+// whyRecordTimeInvalid returns the reason why a message is too old, is in the future, or
+// may predate the start of the queue manager. It returns "" if the message's time is
+// acceptable.
+func (r *logReader) whyRecordTimeInvalid(record errlog.FileRecord) string {
 	logged := mq.Timestamp{Time: record.Time}
 	if record.Clock == errlog.UTC && !r.Observed.IsZero() {
 		logged = r.WallTime(record.Time)
@@ -255,13 +262,13 @@ var logFailureCodes = map[errlog.Meaning]finding.Code{
 	errlog.LogUnavailable:  finding.LogDamageReported,
 }
 
-// logFailureWindow is how long a failure is reported once the queue manager
-// works again. A daily run sees it even if the run is late.
+// logFailureWindow is how long a failure is still reported after the queue manager works
+// again. It is long enough for a daily run to see the failure even if the run is late.
 const logFailureWindow = 48 * time.Hour
 
-// reportLogFailures reports the logging failures in the error log. Like the
-// collector, it reads these large files only if DISPLAY QMSTATUS names no
-// recovery points, which includes ended queue managers and circular logs.
+// reportLogFailures reports the logging failures in the error log. Like the collector
+// script, which records transcripts, it reads these large files only if DISPLAY QMSTATUS
+// names no recovery points. That includes ended queue managers and circular logs.
 func (r *logReader) reportLogFailures() {
 	if r.errorLog == nil && r.settings.dataDir != "" && !r.status.hasAny("RECLOG", "MEDIALOG") {
 		r.readTextErrorLog()

@@ -8,7 +8,8 @@ import (
 )
 
 // errorLogText formats error log records. Each argument is a UTC time, a space and a
-// message.
+// message. See fakehost_test.go for the other fixtures in this file, and extentCase there
+// for the columns of the tables.
 func errorLogText(records ...string) string {
 	var b strings.Builder
 	for _, r := range records {
@@ -28,42 +29,42 @@ const (
 // The error log is used only if DISPLAY QMSTATUS reports no recovery points, and only if
 // it is complete and recent.
 func TestPointsFromErrorLog(t *testing.T) {
-	base := defaultLog().without(qmstatus)
-	all := errorLogText(startedRecord, restartRecord, mediaRecord)
-	withLog := func(body string) fakeHost { return base.with(errorLog, body) }
+	withoutStatus := defaultLog().without(qmstatus)
+	completeLog := errorLogText(startedRecord, restartRecord, mediaRecord)
+	withLog := func(body string) fakeHost { return withoutStatus.with(errorLog, body) }
 	const json = "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR01.json"
-	older := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
-	third := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR03.LOG"
+	secondFile := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR02.LOG"
+	thirdFile := "FILE QM1: /var/mqm/qmgrs/QM1/errors/AMQERR03.LOG"
 	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
-	late := fakeHost{"2026-05-29T02:00:00+02:00", withLog(all).blocks}
-	dated := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
+	oneDayLater := fakeHost{"2026-05-29T02:00:00+02:00", withLog(completeLog).blocks}
+	statusWithoutPoints := defaultLog().with(qmstatus, "QMNAME(QM1) STATUS(RUNNING) CURRLOG(S0000130.LOG) STARTDA(2026-05-28) STARTTI(00.30.00)\n")
 	usable := []extentCase{
-		{"in one file", withLog(all), defaultDeleted, "points-from-error-log"},
-		{"in the older file", withLog("").with(older, all), defaultDeleted, "points-from-error-log"},
-		{"older MQ version reports no points", dated.with(errorLog, all).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "points-from-error-log"},
-		{"in JSON alone", base.with(json, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
+		{"both points are in the newest file", withLog(completeLog), defaultDeleted, "points-from-error-log"},
+		{"both points are in the second file", withLog("").with(secondFile, completeLog), defaultDeleted, "points-from-error-log"},
+		{"older MQ version reports no points", statusWithoutPoints.with(errorLog, completeLog).edit(t, qmstatus, "00.30.00", "00.00.00"), defaultDeleted, "points-from-error-log"},
+		{"the points are only in the JSON log", withoutStatus.with(json, `{"ibm_messageId":"AMQ7467I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000112.LOG","loglevel":"INFO","message":"AMQ7467I: x"}`+"\n"+
 			`{"ibm_messageId":"AMQ7468I","ibm_datetime":"2026-05-27T22:00:00.000Z","ibm_serverName":"QM1","ibm_commentInsert2":"S0000104.LOG","loglevel":"INFO","message":"AMQ7468I: x"}`+"\n"), defaultDeleted, "points-from-error-log"},
 	}
 	const rejected = "recovery-point-missing"
 	unusable := []extentCase{
-		{"no log", base, "", rejected},
-		{"only restart", withLog(errorLogText(startedRecord, restartRecord)), "", rejected},
-		{"only media", withLog(errorLogText(startedRecord, mediaRecord)), "", rejected},
-		{"before the start", withLog(errorLogText(restartRecord, mediaRecord, replace(startedRecord, "T10:", "T23:"))), "", rejected},
-		{"before the end", withLog(all + errorLogText("2026-05-27T23:00:00.000Z AMQ8004I: IBM MQ queue manager QM1 ended.")), "", rejected},
-		{"before the start by QMSTATUS", dated.with(errorLog, all), "", rejected},
-		{"older than a day by the clock", late, "", rejected},
-		{"older than a day by the newest record", fakeHost{"", withLog(all + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
-		{"in the future", fakeHost{"2026-05-27T18:00:00+02:00", withLog(all).blocks}, "", rejected},
-		{"later record truncated", withLog(all + "05/28/2026 12:00:00 AM - Process(1.1) User(mqm)\n" + errorLogText("2026-05-27T23:00:00.000Z AMQ9999I: x")), "", rejected},
-		{"the newest record is incomplete", withLog(all + errorLogText(startedRecord)[:200]), "", rejected},
-		{"log of another queue manager", withLog(strings.ReplaceAll(all, "QM1", "QM2")), "", rejected},
-		{"the middle file is missing", withLog("").with(third, all), "", rejected},
-		{"the newest file is missing", base.with(older, all), "", rejected},
+		{"there is no error log", withoutStatus, "", rejected},
+		{"only the restart point is logged", withLog(errorLogText(startedRecord, restartRecord)), "", rejected},
+		{"only the media recovery point is logged", withLog(errorLogText(startedRecord, mediaRecord)), "", rejected},
+		{"the points precede a start message", withLog(errorLogText(restartRecord, mediaRecord, replace(startedRecord, "T10:", "T23:"))), "", rejected},
+		{"the points precede an end message", withLog(completeLog + errorLogText("2026-05-27T23:00:00.000Z AMQ8004I: IBM MQ queue manager QM1 ended.")), "", rejected},
+		{"the points precede the start time in QMSTATUS", statusWithoutPoints.with(errorLog, completeLog), "", rejected},
+		{"the points are more than a day old", oneDayLater, "", rejected},
+		{"the points are over a day older than the newest record", fakeHost{"", withLog(completeLog + errorLogText("2026-05-28T22:30:00.000Z AMQ9999I: x")).blocks}, "", rejected},
+		{"the points are in the future", fakeHost{"2026-05-27T18:00:00+02:00", withLog(completeLog).blocks}, "", rejected},
+		{"later record truncated", withLog(completeLog + "05/28/2026 12:00:00 AM - Process(1.1) User(mqm)\n" + errorLogText("2026-05-27T23:00:00.000Z AMQ9999I: x")), "", rejected},
+		{"the newest record is incomplete", withLog(completeLog + errorLogText(startedRecord)[:200]), "", rejected},
+		{"log of another queue manager", withLog(strings.ReplaceAll(completeLog, "QM1", "QM2")), "", rejected},
+		{"the middle file is missing", withLog("").with(thirdFile, completeLog), "", rejected},
+		{"the newest file is missing", withoutStatus.with(secondFile, completeLog), "", rejected},
 		{"two extents in one message", withLog(errorLogText(startedRecord, restartRecord, replace(mediaRecord, "is S0000104.LOG", "is S0000104.LOG or S0000105.LOG"))), "", rejected},
-		{"not running", withLog(all).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "not-this-host"},
-		{"blank RECLOG", defaultLog().with(errorLog, all).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
-		{"invalid QMSTATUS", defaultLog().with(errorLog, all).with(qmstatus, "QMNAME(QM1"), "", "response-invalid"},
+		{"the queue manager is not running", withLog(completeLog).with(dspmq, "QMNAME(QM1) STATUS(Ended normally)\n"), "", "not-this-host"},
+		{"blank RECLOG", defaultLog().with(errorLog, completeLog).edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", rejected},
+		{"invalid QMSTATUS", defaultLog().with(errorLog, completeLog).with(qmstatus, "QMNAME(QM1"), "", "response-invalid"},
 	}
 	rule := conservative
 	rule.TrustErrorLog = true
@@ -83,8 +84,8 @@ func TestPointsFromErrorLog(t *testing.T) {
 	}
 }
 
-// The log is a container's console output. AMQ7374 names an extent but is not a recovery
-// point.
+// Recovery points are also read if the error log is a container's console output. AMQ7374
+// names an extent but is not a recovery point.
 func TestPointsFromConsoleLog(t *testing.T) {
 	line := func(text string) string { return "2026-05-28 00:00:00.542 | 2026-05-27T22:00:00.002Z " + text + "\n" }
 	body := line("AMQ7374I: x [ArithInsert1(1), CommentInsert1(a, (b)), CommentInsert3(S0000001.LOG)]") +
@@ -132,17 +133,17 @@ const (
 // clock was set back.
 func TestLoggedPointsBeforeRestart(t *testing.T) {
 	base := defaultLog().without(qmstatus)
-	pair := errorLogText(restartRecord, mediaRecord)
-	earlier := func(id string) string {
+	points := errorLogText(restartRecord, mediaRecord)
+	eventWithEarlierTime := func(id string) string {
 		return errorLogText("2026-05-27T21:00:00.000Z " + id + "I: queue manager QM1.")
 	}
 	runErrorLogCases(t, []extentCase{
-		{"a start with an earlier timestamp", base.with(errorLog, pair+earlier("AMQ8003")), "", "recovery-point-missing"},
-		{"a creation", base.with(errorLog, pair+earlier("AMQ8001")), "", "recovery-point-missing"},
-		{"an end", base.with(errorLog, pair+earlier("AMQ8004")), "", "recovery-point-missing"},
-		{"log replay at startup", base.with(errorLog, pair+earlier("AMQ7229")), "", "recovery-point-missing"},
-		{"the start is in the newer file", base.with(secondLog, pair).with(errorLog, earlier("AMQ8003")), "", "recovery-point-missing"},
-		{"the start is in the older file", base.with(secondLog, earlier("AMQ8003")).with(errorLog, pair), defaultDeleted, "points-from-error-log"},
+		{"a start with an earlier timestamp", base.with(errorLog, points+eventWithEarlierTime("AMQ8003")), "", "recovery-point-missing"},
+		{"a creation with an earlier timestamp", base.with(errorLog, points+eventWithEarlierTime("AMQ8001")), "", "recovery-point-missing"},
+		{"an end with an earlier timestamp", base.with(errorLog, points+eventWithEarlierTime("AMQ8004")), "", "recovery-point-missing"},
+		{"log replay at startup", base.with(errorLog, points+eventWithEarlierTime("AMQ7229")), "", "recovery-point-missing"},
+		{"the start is in the newer file", base.with(secondLog, points).with(errorLog, eventWithEarlierTime("AMQ8003")), "", "recovery-point-missing"},
+		{"the start is in the older file", base.with(secondLog, eventWithEarlierTime("AMQ8003")).with(errorLog, points), defaultDeleted, "points-from-error-log"},
 	})
 }
 
@@ -158,16 +159,16 @@ func TestTextAndJSONErrorLogs(t *testing.T) {
 		{"the older text log is unreadable", base.with(errorLog, text).failing(secondLog, "Permission denied"), "", rejected},
 		{"the JSON is unreadable", base.with(errorLog, text).failing(jsonLog, "Permission denied"), "", rejected},
 		{"the older JSON is unreadable", both(same).failing(secondJSON, "Permission denied"), "", rejected},
-		{"both say the same", both(same), defaultDeleted, accepted},
+		{"both logs have the same points", both(same), defaultDeleted, accepted},
 		{"the JSON is stale", both(stale), defaultDeleted, accepted},
 		{"the JSON has another extent at the same time", both(jsonPair(pointsLoggedAt, "S0000110.LOG", "S0000104.LOG")), "", rejected},
 		{"the JSON has newer points", both(same + jsonPair("2026-05-27T23:00:00.000Z", "S0000115.LOG", "S0000110.LOG")), "", rejected},
 		{"the JSON has a newer start", both(same + jsonRecord("2026-05-27T23:00:00.000Z", "AMQ8003I", "")), "", rejected},
-		{"the newest text is missing, and there is JSON", base.with(secondLog, text).with(jsonLog, same), "", rejected},
+		{"the newest text log is missing, and there is a JSON log", base.with(secondLog, text).with(jsonLog, same), "", rejected},
 	})
 	facts := base.failing(errorLog, "the file is longer than 64MiB").with(jsonLog, same).read(t)
 	if !strings.Contains(facts.Inventory.Findings[0].Text, "longer than 64MiB") {
-		t.Errorf("no reason: %v", facts.Inventory.Findings)
+		t.Errorf("the finding lacks the reason why the log is unreadable: %v", facts.Inventory.Findings)
 	}
 }
 
@@ -189,11 +190,11 @@ func TestErrorLogFallback(t *testing.T) {
 		{"another queue manager answers", failing(`queue manager "QM2" answered, not QM1`), "", rejected},
 		{"not in English", failing("cannot parse the response: it is not in English"), "", rejected},
 		{"truncated", failing("the response is incomplete: the final command count is missing"), "", rejected},
-		{"killed", failing("exit code 137"), "", rejected},
+		{"runmqsc was killed", failing("exit code 137"), "", rejected},
 		{"program not found", failing("mqhk collector: no such command"), "", rejected},
 		{"AMQ8135E inside another error", failing("exit code 71\nsee AMQ8135E\n"), "", rejected},
-		{"ALL fails, LOG would succeed", failing("exit code 137").with(logOnly, base.body(t, qmstatus)), "", rejected},
-		{"LOG fails", base.without(qmstatus).failing(logOnly, "exit code 137"), "", rejected},
+		{"QMSTATUS ALL fails, QMSTATUS LOG would succeed", failing("exit code 137").with(logOnly, base.body(t, qmstatus)), "", rejected},
+		{"QMSTATUS ALL is not run, QMSTATUS LOG fails", base.without(qmstatus).failing(logOnly, "exit code 137"), "", rejected},
 	})
 }
 
@@ -201,19 +202,19 @@ func TestErrorLogFallback(t *testing.T) {
 func TestSuppressedLifecycleMessages(t *testing.T) {
 	base := defaultLog().without(qmstatus).with(errorLog, errorLogText(restartRecord, mediaRecord))
 	json := base.without(errorLog).with(jsonLog, jsonPair(pointsLoggedAt, "S0000112.LOG", "S0000104.LOG"))
-	ini := func(s fakeHost, stanza string) fakeHost { return s.edit(t, qmini, "Service:", stanza+"Service:") }
+	withStanza := func(s fakeHost, stanza string) fakeHost { return s.edit(t, qmini, "Service:", stanza+"Service:") }
 	const service = "DiagnosticMessages:\n   Name=J\n   Service=File\n   Format=json\n"
 	const accepted, rejected = "points-from-error-log", "recovery-point-missing"
 	runErrorLogCases(t, []extentCase{
 		{"nothing suppressed", base, defaultDeleted, accepted},
-		{"unrelated messages suppressed", ini(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
-		{"creation message suppressed", ini(base, "QMErrorLog:\n   ExcludeMessage=8001\n"), "", rejected},
-		{"start message suppressed", ini(base, "QMErrorLog:\n   SuppressMessage=AMQ8003\n"), "", rejected},
-		{"end message suppressed", ini(base, "QMErrorLog:\n   ExcludeMessage=9001,8004\n"), "", rejected},
-		{"the JSON is unfiltered", ini(json, service), defaultDeleted, accepted},
-		{"the JSON has errors alone", ini(json, service+"   Severities=E\n"), "", rejected},
-		{"the JSON lacks starts", ini(json, service+"   ExcludeMessage=8003\n"), "", rejected},
-		{"the JSON lacks starts, and the text has them", ini(base, service+"   Severities=E\n"), defaultDeleted, accepted},
+		{"unrelated messages suppressed", withStanza(base, "QMErrorLog:\n   ExcludeMessage=7234,9001\n"), defaultDeleted, accepted},
+		{"creation message suppressed", withStanza(base, "QMErrorLog:\n   ExcludeMessage=8001\n"), "", rejected},
+		{"start message suppressed", withStanza(base, "QMErrorLog:\n   SuppressMessage=AMQ8003\n"), "", rejected},
+		{"end message suppressed", withStanza(base, "QMErrorLog:\n   ExcludeMessage=9001,8004\n"), "", rejected},
+		{"the JSON is unfiltered", withStanza(json, service), defaultDeleted, accepted},
+		{"the JSON log has only errors", withStanza(json, service+"   Severities=E\n"), "", rejected},
+		{"the JSON log omits start messages", withStanza(json, service+"   ExcludeMessage=8003\n"), "", rejected},
+		{"the JSON log is filtered, but the text log is complete", withStanza(base, service+"   Severities=E\n"), defaultDeleted, accepted},
 	})
 }
 
@@ -224,16 +225,16 @@ func TestErrorLogReadAgain(t *testing.T) {
 	first := errorLogText(startedRecord, restartRecord, mediaRecord)
 	withSecondRead := func(second string) fakeHost { return base.with(errorLog, first, second) }
 	replace := func(record, old, replacement string) string { return strings.Replace(record, old, replacement, 1) }
-	later := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "115"), replace(replace(mediaRecord, "T22:", "T23:"), "104", "110"))
-	back := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "111"), replace(mediaRecord, "T22:", "T23:"))
+	advancedPoints := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "115"), replace(replace(mediaRecord, "T22:", "T23:"), "104", "110"))
+	olderPoints := errorLogText(replace(replace(restartRecord, "T22:", "T23:"), "112", "111"), replace(mediaRecord, "T22:", "T23:"))
 	start := errorLogText(replace(startedRecord, "T10:00", "T22:30"))
 	const accepted = "points-from-error-log"
 	runErrorLogCases(t, []extentCase{
 		{"unchanged", withSecondRead(first), defaultDeleted, accepted},
-		{"points advanced", withSecondRead(first + later), defaultDeleted, accepted + " recovery-point-moved recovery-point-moved"},
-		{"restart point went back", withSecondRead(first + back), "", accepted + " recovery-point-went-back"},
+		{"points advanced", withSecondRead(first + advancedPoints), defaultDeleted, accepted + " recovery-point-moved recovery-point-moved"},
+		{"restart point went back", withSecondRead(first + olderPoints), "", accepted + " recovery-point-went-back"},
 		{"restarted", withSecondRead(first + start), "", accepted + " recovery-point-missing"},
-		{"restarted, with new points", withSecondRead(first + start + later), "", accepted + " recovery-point-went-back recovery-point-moved recovery-point-moved"},
+		{"restarted, with new points", withSecondRead(first + start + advancedPoints), "", accepted + " recovery-point-went-back recovery-point-moved recovery-point-moved"},
 		{"second read truncated", withSecondRead(first[:len(first)-150]), "", accepted + " recovery-point-missing"},
 		{"dspmq says that it is ending", base.with(errorLog, first).with(dspmq, base.body(t, dspmq), "QMNAME(QM1) STATUS(Ending immediately)\n"), "", accepted + " not-this-host"},
 		{"dspmq fails", fakeHost{base.clock, append(base.with(errorLog, first).blocks, [2]string{"ERROR " + dspmq, "killed"})}, "", accepted + " not-this-host"},
@@ -250,6 +251,8 @@ func TestErrorLogReadAgain(t *testing.T) {
 	})
 }
 
+// Error log messages about a full or damaged log become findings. An old message is no
+// longer reported once the queue manager works again.
 func TestLoggingFailuresAreReported(t *testing.T) {
 	const full, damage = "log-space-exhausted", "log-damage-reported"
 	const recent, old = "2026-05-27T23:00:00.000Z ", "2026-05-20T23:00:00.000Z "
@@ -264,10 +267,10 @@ func TestLoggingFailuresAreReported(t *testing.T) {
 	} {
 		message := id + ": failure."
 		for name, test := range map[string]struct {
-			system  fakeHost
-			log     string
-			want    bool
-			deleted string
+			system      fakeHost
+			log         string
+			wantFinding bool
+			deleted     string
 		}{
 			"running":              {running, errorLogText(startedRecord, restartRecord, mediaRecord, recent+message), true, defaultDeleted},
 			"no recovery points":   {running, errorLogText(recent + message), true, ""},
@@ -278,14 +281,16 @@ func TestLoggingFailuresAreReported(t *testing.T) {
 		} {
 			facts := test.system.with(errorLog, test.log).read(t)
 			deleted := extentsWithVerdict(facts, trusting, recovery.Delete)
-			if strings.Contains(findingCodes(facts), code) != test.want || deleted != test.deleted {
+			if strings.Contains(findingCodes(facts), code) != test.wantFinding || deleted != test.deleted {
 				t.Errorf("%s, %s: deletes %q, findings %v", id, name, deleted, facts.Inventory.Findings)
 			}
 		}
 	}
 }
 
-// The first case has the message order of a real start (docs/evidence.md).
+// MQ logs the recovery points while it starts, before the "started" message. They are
+// usable only if they follow the log replay of that same start. The case "after replay"
+// has the message order of a real start (docs/evidence.md).
 func TestRecoveryPointsLoggedDuringStartup(t *testing.T) {
 	replay := errorLogText("2026-05-27T22:00:00.000Z AMQ7233I: 0 out of 0 in-flight transactions resolved for queue manager 'QM1'.")
 	started := errorLogText(strings.Replace(startedRecord, "T10:00:00", "T22:00:01", 1))

@@ -19,13 +19,14 @@ import (
 type ExtentFacts struct {
 	Inventory  recovery.Inventory
 	Log        Log
-	Extents    []Extent            // S files, oldest first, including preformatted ones
-	Reuse      []Extent            // R files, sorted by name
-	Foreign    []Extent            // files that do not belong to the queue manager, sorted by name
+	Extents    []Extent            // log extents (Snnnnnnn.LOG), oldest first, including preformatted ones
+	Reuse      []Extent            // extents kept for reuse (Rnnnnnnn.LOG), sorted by name
+	Foreign    []Extent            // files that are not part of this log, sorted by name
 	PastPoints []observe.PastPoint // recovery points observed by earlier runs, oldest first
 	Reverted   bool                // the log was reverted to an older state, and no run with --apply has recorded that yet
 
-	// Damaged maps extent names to the incarnation of a damaged copy of this log.
+	// Damaged lists the extents of this log that have a damaged copy in a store. It maps
+	// the extent name to the copy's incarnation, the string that identifies its log.
 	Damaged map[string]string
 }
 
@@ -54,8 +55,8 @@ const (
 // means that the attribute was not reported.
 type Log struct {
 	Directory        string // extent directory, without a trailing slash
-	Owner            string // of the directory
-	Mode             string // of the directory, such as drwxrws---
+	Owner            string // owner of the directory
+	Mode             string // mode of the directory, such as drwxrws---
 	Type             LogType
 	Management       LogManagement
 	Host             HostState // where the queue manager runs
@@ -66,7 +67,7 @@ type Log struct {
 
 	Primary, Secondary int   // numbers of log files, from DISPLAY QMSTATUS or qm.ini
 	InUse, Utilised    int   // LOGINUSE and LOGUTIL in percent; -1 if not reported
-	Size, Free         int64 // of the file system, in bytes
+	Size, Free         int64 // size and free space of the file system, in bytes
 
 	// Suppressed lists the IDs of log-related messages that qm.ini excludes from the
 	// error log.
@@ -138,7 +139,8 @@ func (r *logReader) readLinearLog() {
 	r.reportUnchecked()
 }
 
-// logReader holds the state of one call to ReadExtents.
+// logReader holds the state of one call to ReadExtents. An offset is the distance of an
+// extent from the current one; see offset.go.
 type logReader struct {
 	observe.Observer
 	facts ExtentFacts
@@ -146,7 +148,7 @@ type logReader struct {
 	status    status       // the first reading of DISPLAY QMSTATUS
 	settings  logSettings  // from qm.ini
 	isRunning bool         // the queue manager is running on this host
-	identity  identity     // of the log
+	identity  identity     // identifies the log among others with the same extent names
 	created   mq.Timestamp // when the log was created; zero if unknown
 
 	current, restart, media extentPoint // from the first reading
@@ -154,19 +156,19 @@ type logReader struct {
 	loggedMarks errlog.Marks // set if the recovery points come from the error log
 	dspmqState  string       // STATUS of the first dspmq
 
-	errorLog *errlog.Marks // the latest reading, even if incomplete; nil if not read
+	errorLog *errlog.Marks // the latest reading of the error log, even if incomplete; nil if not read
 
-	listed         []Extent          // S files in the directory
-	indexByNumber  map[int]int       // extent number to index in listed
-	stored         []storedExtent    // usable copies, sorted by offset
-	otherLogCopies []int             // offsets of copies of another log with the same name
-	preResetCopies []int             // offsets of copies made before this log was reset
-	notes          []note            // operators' records of backups, replays and saved extents
-	required       []requiredExtents // required ranges, excluding operator holds
-	gaps           []extentRange     // missing extents that no recovery needs
-	unchecked      []string          // checks that could not be made
-	origin         int               // number of the extent at offset 0: CURRLOG or an estimate of it
-	isCurrentKnown bool              // origin comes from CURRLOG or the restart point
+	listed          []Extent          // log extents in the directory
+	indexByNumber   map[int]int       // extent number to index in listed
+	stored          []storedExtent    // usable copies, sorted by offset
+	otherLogCopies  []int             // offsets of copies of another log with the same name
+	preRevertCopies []int             // offsets of copies made before this log was reverted
+	notes           []note            // operators' records of backups, replays and saved extents
+	required        []requiredExtents // required ranges, excluding operator holds
+	gaps            []extentRange     // missing extents that no recovery needs
+	unchecked       []string          // checks that could not be made
+	origin          int               // number of the extent at offset 0: CURRLOG or an estimate of it
+	isCurrentKnown  bool              // origin comes from CURRLOG or the restart point
 }
 
 // notChecked records a check that could not be made but does not block deletion.
@@ -185,8 +187,9 @@ func (r *logReader) reportUnchecked() {
 }
 
 // readFileSystem reads the size and free space of the log's file system from the SPACE
-// query, or else from LOGFSSZ (megabytes) and LOGFSUSE (percent). SHARED means that
-// QMFSSZ and QMFSUSE describe that file system.
+// query, or else from the status attributes LOGFSSZ (megabytes) and LOGFSUSE (percent).
+// If their value is SHARED, the log is on the queue manager's data file system, which
+// QMFSSZ and QMFSUSE describe.
 func (r *logReader) readFileSystem() {
 	log := &r.facts.Log
 	if space, err := ReadPathSpace(r.Context, r.Querier, r.Target, log.Directory); err == nil {

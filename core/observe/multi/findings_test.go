@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/multi"
 )
 
-// failingQuerier returns errors for some queries.
+// failingQuerier returns the given errors for some queries, and passes the others on.
 type failingQuerier struct {
 	mq.Querier
 	errors map[string]error
@@ -33,7 +33,7 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 		return mq.Query{Language: mq.Language(language), QueueManager: manager, Text: text}
 	}
 	const statusOfLog = "MQSC QM1: DISPLAY QMSTATUS LOG"
-	onStatusQueries := func(err func(mq.Query) error) map[string]error {
+	failBothStatusQueries := func(err func(mq.Query) error) map[string]error {
 		return map[string]error{qmstatus: err(parseQuery(qmstatus)), statusOfLog: err(parseQuery(statusOfLog))}
 	}
 	wrappedError := func(reason string) func(mq.Query) error {
@@ -48,27 +48,27 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 		return base.edit(t, qmini, "   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
 	for _, c := range []struct {
-		name   string
-		log    fakeHost
-		errors map[string]error
-		code   string
-		wants  []string
-		once   string // must occur exactly once
+		name      string
+		log       fakeHost
+		errors    map[string]error
+		code      string
+		wantTexts []string
+		wantOnce  string // text that must occur exactly once in the findings
 	}{
-		{"another language", base, onStatusQueries(wrappedError("the response is not in English")), "response-invalid", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
-		{"timeout", base, onStatusQueries(func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: 30 * time.Second} }), "response-invalid", []string{"timed out after 30s"}, "timed out"},
-		{"truncated", base, onStatusQueries(wrappedError("the response is incomplete")), "response-invalid", []string{"the response is incomplete"}, "incomplete"},
-		{"another queue manager", base, onStatusQueries(wrappedError(`queue manager "QM2" answered, not QM1`)), "response-invalid", []string{`"QM2" answered`}, "QM2"},
-		{"not authorised, after the banner", base, onStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "recovery-point-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
+		{"the response is in another language", base, failBothStatusQueries(wrappedError("the response is not in English")), "response-invalid", []string{"DISPLAY QMSTATUS ALL: the response is not in English"}, "not in English"},
+		{"timeout", base, failBothStatusQueries(func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: 30 * time.Second} }), "response-invalid", []string{"timed out after 30s"}, "timed out"},
+		{"truncated", base, failBothStatusQueries(wrappedError("the response is incomplete")), "response-invalid", []string{"the response is incomplete"}, "incomplete"},
+		{"another queue manager", base, failBothStatusQueries(wrappedError(`queue manager "QM2" answered, not QM1`)), "response-invalid", []string{`"QM2" answered`}, "QM2"},
+		{"not authorised, after the banner", base, failBothStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "recovery-point-missing", []string{"AMQ8135E: Not authorized.", "no response to /var/mqm/qmgrs/QM1/errors/AMQERR01.LOG"}, "AMQ8135E"},
 		{"unsupported command", base.with(qmstatus, banner+"     1 : DISPLAY QMSTATUS ALL\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QMSTATUS ALL\n"), nil, "recovery-point-missing", []string{"does not support the command: AMQ8405I: Syntax error"}, "AMQ8405I"},
 		{"no response", base.without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 		{"points not reported", base.edit(t, qmstatus, "RECLOG(S0000112.LOG)", "").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", ""), nil, "recovery-point-missing", []string{"it shows neither RECLOG nor MEDIALOG"}, "neither"},
-		{"fallback to the error log", base.with(errorLog, recentErrorLog), onStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
+		{"fallback to the error log", base.with(errorLog, recentErrorLog), failBothStatusQueries(queryError(banner + "AMQ8135E: Not authorized.\n")), "points-from-error-log", []string{"AMQ8135E: Not authorized."}, "AMQ8135E"},
 		{"QMSTATUS and dspmq fail", base, map[string]error{qmstatus: wrappedError("Permission denied")(parseQuery(qmstatus)), statusOfLog: wrappedError("Permission denied")(parseQuery(statusOfLog)), dspmq: wrappedError("no such program")(parseQuery(dspmq))}, "not-this-host", []string{"Permission denied", "dspmq -m QM1 -o status -x: no such program"}, "Permission denied"},
-		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), onStatusQueries(wrappedError("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
+		{"unknown dspmq state", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Aktiv)"), failBothStatusQueries(wrappedError("the response is not in English")), "not-this-host", []string{"not in English", "STATUS(Aktiv)"}, "Aktiv"},
 		{"qm.ini unreadable", base, map[string]error{qmini: wrappedError("permission denied")(parseQuery(qmini))}, "log-kind-unknown", []string{"LogManagement", "qm.ini: permission denied"}, "permission denied"},
 		{"mqs.ini unreadable, guessed qm.ini missing", base.without(qmini), map[string]error{mqsini: wrappedError("permission denied")(parseQuery(mqsini))}, "log-kind-unknown", []string{"mqs.ini: permission denied", "no response to dspmqinf QM1", "no response to /var/mqm/qmgrs/QM1/qm.ini"}, "permission denied"},
-		{"the second reading", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "response-invalid", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
+		{"the queue manager is down at the second reading", base.with(qmstatus, base.body(t, qmstatus), banner+"AMQ8146E: IBM MQ queue manager not available.\n"), nil, "response-invalid", []string{"AMQ8146E: IBM MQ queue manager not available."}, "AMQ8146E"},
 		{"no response with LogManagement=Archive", withManagement("Archive").without(qmstatus), nil, "recovery-point-missing", []string{"no response to DISPLAY QMSTATUS ALL"}, "STATUS ALL"},
 	} {
 		facts, err := multi.ReadExtents(t.Context(), failingQuerier{c.log.player(t), c.errors}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms})
@@ -81,17 +81,19 @@ func TestFindingsIncludeQueryErrors(t *testing.T) {
 				text += f.Text + "\n"
 			}
 		}
-		for _, want := range c.wants {
+		for _, want := range c.wantTexts {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s: %q is not in\n%s", c.name, want, text)
 			}
 		}
-		if strings.Count(text, c.once) != 1 {
-			t.Errorf("%s: %q does not occur exactly once in\n%s", c.name, c.once, text)
+		if strings.Count(text, c.wantOnce) != 1 {
+			t.Errorf("%s: %q does not occur exactly once in\n%s", c.name, c.wantOnce, text)
 		}
 	}
 }
 
+// recentErrorLog is an error log with the recovery points of defaultLog, logged ten
+// minutes before its responses.
 const recentErrorLog = `05/28/2026 01:50:00 AM - Process(1.1) User(mqm) Program(amqzmuc0)
                     Host(h) Installation(Installation1)
                     VRMF(9.1.0.0) QMgr(QM1)
@@ -120,6 +122,8 @@ None.
 ----- amqzmuc0.c : 1 ----------------------------------------------------------
 `
 
+// If the queue manager is not running on this host, the finding says what dspmq and
+// DISPLAY QMSTATUS reported.
 func TestNotRunningFindingText(t *testing.T) {
 	const down = "AMQ8146E: IBM MQ queue manager not available.\n"
 	base := defaultLog()
@@ -134,11 +138,11 @@ func TestNotRunningFindingText(t *testing.T) {
 	}{
 		{"ended", withDspmq("Ended normally"), "dspmq reports STATUS(Ended normally): it has ended, and deletion is blocked " +
 			"until it is restarted (AMQ8146E: IBM MQ queue manager not available.)"},
-		{"ended badly", withDspmq("Ended unexpectedly"), "dspmq reports STATUS(Ended unexpectedly): it has ended, and deletion is blocked " +
+		{"ended unexpectedly", withDspmq("Ended unexpectedly"), "dspmq reports STATUS(Ended unexpectedly): it has ended, and deletion is blocked " +
 			"until it is restarted (AMQ8146E: IBM MQ queue manager not available.)"},
 		{"elsewhere", withDspmq("Running elsewhere"), "dspmq reports STATUS(Running elsewhere) (AMQ8146E: IBM MQ queue manager not available.)"},
 		{"standby", base.edit(t, dspmq, "STATUS(Running)", "STATUS(Running as standby)"), "dspmq reports STATUS(Running as standby)"},
-		{"unknown state", withDspmq("Beendet"), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available., and dspmq reports STATUS(Beendet)"},
+		{"dspmq state in German", withDspmq("Beendet"), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available., and dspmq reports STATUS(Beendet)"},
 		{"no dspmq", base.without(dspmq).with(qmstatus, down), "the queue manager is not available: AMQ8146E: IBM MQ queue manager not available."},
 	} {
 		facts := c.log.read(t)
@@ -149,10 +153,11 @@ func TestNotRunningFindingText(t *testing.T) {
 }
 
 // A re-created queue manager reuses extent numbers. Copies from its predecessor are
-// unusable, and are reported if they have the name of a missing extent.
+// unusable, and are reported if they have the name of a missing extent. Here, the
+// required extents 104 to 106 are missing.
 func TestCopiesOfAnotherLog(t *testing.T) {
 	base := defaultLog().with(activeDir, extentLines(107, 130))
-	other := strings.Replace(defaultIncarnation, "QM1_2024", "QM1_2020", 1)
+	otherIncarnation := strings.Replace(defaultIncarnation, "QM1_2024", "QM1_2020", 1)
 	rows := func(incarnation string, numbers ...int) (text string) {
 		for _, n := range numbers {
 			text += manifestWith(n, 16785408, "YES", incarnation)
@@ -161,17 +166,17 @@ func TestCopiesOfAnotherLog(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name, rows, findings string
-		count                string
+		wantCount            string
 	}{
 		{"no copies", "", "", ""},
-		{"missing and existing extents", rows(other, 103, 104, 105, 106, 107, 120), "copies-of-another-log", "3 copies"},
-		{"some have usable copies", rows(other, 104, 105) + rows(defaultIncarnation, 104, 106), "copies-of-another-log", "1 copy"},
-		{"all have usable copies", rows(other, 104, 105, 106) + rows(defaultIncarnation, 104, 105, 106), "", ""},
-		{"unneeded extents", rows(other, 100, 101), "", ""},
-		{"damaged", manifestWith(104, 16785408, "NO", other), "copy-damaged", ""},
+		{"the other log has copies of missing and existing extents", rows(otherIncarnation, 103, 104, 105, 106, 107, 120), "copies-of-another-log", "3 copies"},
+		{"some missing extents also have usable copies", rows(otherIncarnation, 104, 105) + rows(defaultIncarnation, 104, 106), "copies-of-another-log", "1 copy"},
+		{"all missing extents also have usable copies", rows(otherIncarnation, 104, 105, 106) + rows(defaultIncarnation, 104, 105, 106), "", ""},
+		{"the other log has copies of unneeded extents only", rows(otherIncarnation, 100, 101), "", ""},
+		{"the copy of the other log is damaged", manifestWith(104, 16785408, "NO", otherIncarnation), "copy-damaged", ""},
 	} {
 		facts := base.with(manifests, manifestColumns+c.rows).read(t)
-		if findingCodes(facts) != c.findings || c.count != "" && !strings.Contains(facts.Inventory.Findings[0].Text, c.count+" of another log") {
+		if findingCodes(facts) != c.findings || c.wantCount != "" && !strings.Contains(facts.Inventory.Findings[0].Text, c.wantCount+" of another log") {
 			t.Errorf("%s: %+v", c.name, facts.Inventory.Findings)
 		}
 	}

@@ -30,8 +30,9 @@ const (
 	HostElsewhere                  // running on another host (standby, secondary, replica, "Running elsewhere")
 )
 
-// Lower-case prefixes of the dspmq states of a queue manager that has ended (which
-// includes a failed start) or runs on another host.
+// These are the lower-case prefixes of the states that the dspmq command prints for a
+// queue manager that has ended (which includes a failed start) or runs on another host.
+// "running " with its trailing blank matches "Running elsewhere", but not "Running".
 var (
 	endedPrefixes     = []string{"ended "}
 	otherHostPrefixes = []string{"running ", "replica", "recover", "disaster"}
@@ -47,8 +48,9 @@ var notRunningPrefixes = []string{
 // checkRunning blocks deletion unless the queue manager is running on this host, because
 // two hosts that prune the same log cannot coordinate.
 //
-// A response from runmqsc in bindings mode outweighs an unrecognized dspmq state. STANDBY
-// in DISPLAY QMSTATUS only says whether standby instances are permitted.
+// A response to DISPLAY QMSTATUS comes over a local connection, so it proves that the
+// queue manager runs here even if the dspmq state is not recognized. The STANDBY
+// attribute is not used: it only says whether standby instances are permitted.
 func (r *logReader) checkRunning() {
 	state, queried, reason := r.readDspmq()
 	dspmqText := "dspmq reports STATUS(" + state + ")"
@@ -85,8 +87,8 @@ func (r *logReader) checkRunning() {
 	}
 }
 
-// endedHint explains an "Ended" state, so that the operator does not look for another
-// host.
+// endedHint returns text that explains an "Ended" state, so that the operator does not
+// look for another host. For other states it returns "".
 func endedHint(state string) string {
 	if strings.HasPrefix(strings.ToLower(state), "ended") {
 		return ": it has ended, and deletion is blocked until it is restarted"

@@ -9,17 +9,18 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// identity is the parsed form of Inventory.Incarnation and Copy.Incarnation.
+// identity distinguishes a log from other logs that have the same extent names. Its
+// string form, the incarnation, is stored with each archived copy.
 //
-// MQ reports no identifier for a log. QMID identifies the queue manager, and
-// mqhk itself records when the log was reset by a cold start or a restored
-// backup. See "Log identity" in docs/multiplatforms.md.
+// MQ reports no identifier for a log. QMID identifies the queue manager, and mqhk itself
+// records when the log was reverted to an older state by a cold start or a restored
+// backup (see revert.go, and "Log identity" in docs/multiplatforms.md).
 type identity struct {
-	qmid          string // QMID
-	directory     string // log directory without "active"; changes when the log is moved
-	logStart      string // LOGSTRDA, LOGSTRTI and LOGSTRL; change at every restart
-	inferredReset string // first log start after a reset that only the manifests show
-	recordedReset string // when a run last detected a reset
+	qmid           string // QMID
+	directory      string // log directory without "active"; changes when the log is moved
+	logStart       string // LOGSTRDA, LOGSTRTI and LOGSTRL; change at every restart
+	inferredRevert string // first log start after a revert that only the manifests show
+	recordedRevert string // when a run last detected a revert
 }
 
 // identityField is one "key=value" part of an incarnation.
@@ -31,7 +32,7 @@ type identityField struct {
 // fields returns the parts with their keys. The keys are stored in manifests and cannot
 // change, so some differ from the field names.
 func (i *identity) fields() [5]identityField {
-	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"since=", &i.inferredReset}, {"life=", &i.recordedReset}}
+	return [...]identityField{{"qmid=", &i.qmid}, {"log=", &i.directory}, {"begun=", &i.logStart}, {"since=", &i.inferredRevert}, {"life=", &i.recordedRevert}}
 }
 
 // String formats the known parts as an incarnation.
@@ -85,7 +86,7 @@ func SameStart(a, b string) bool {
 }
 
 func (i identity) sameLog(other identity) (same, known bool) {
-	if i.recordedReset != other.recordedReset || i.predates(other.inferredReset) || other.predates(i.inferredReset) {
+	if i.recordedRevert != other.recordedRevert || i.predates(other.inferredRevert) || other.predates(i.inferredRevert) {
 		return false, true
 	}
 	return i.sameManager(other)
@@ -102,14 +103,16 @@ func (i identity) sameManager(other identity) (same, known bool) {
 	return true, i.logStart != "" && i.logStart == other.logStart
 }
 
-// predates reports whether the identity was recorded before a reset at the time since,
-// which is in sinceLayout. An identity without a log start counts as older.
-func (i identity) predates(since string) bool {
-	return since != "" && i.inferredReset < since && parseLogStart(i.logStart).at.Format(sinceLayout) < since
+// predates reports whether the identity was recorded before a revert at revertTime, which
+// has the format inferredRevertLayout. It returns false if revertTime is empty. An
+// identity without a log start counts as older than the revert.
+func (i identity) predates(revertTime string) bool {
+	return revertTime != "" && i.inferredRevert < revertTime && parseLogStart(i.logStart).at.Format(inferredRevertLayout) < revertTime
 }
 
-// sinceLayout is the format of identity.inferredReset. It sorts chronologically.
-const sinceLayout = "2006-01-02T15:04:05"
+// inferredRevertLayout is the format of identity.inferredRevert. It sorts
+// chronologically.
+const inferredRevertLayout = "2006-01-02T15:04:05"
 
 // readIdentity reads the QMID and the log start.
 func (r *logReader) readIdentity() {

@@ -1,30 +1,16 @@
 package multi_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-const manifestColumns = "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION\n"
-
-// defaultIncarnation identifies the log of defaultLog in the manifests of archived
-// copies.
-const defaultIncarnation = "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820"
-
-// manifestOf returns the manifest row of a verified copy of an extent of defaultLog.
-func manifestOf(number int) string { return manifestWith(number, 16785408, "YES", defaultIncarnation) }
-
-func manifestWith(number, bytes int, verified, incarnation string) string {
-	return fmt.Sprintf("vault,QM1,,%s,,,%d,%d,%d,6f1e,%s,%s\n", mq.ExtentName(number), number, number, bytes, verified, incarnation)
-}
-
 // Extents are deleted only if the listed directory is verified to be this queue manager's
-// log directory. See extentCase for the columns of the table.
+// log directory. See fakehost_test.go for defaultLog, and extentCase there for the
+// columns of the table.
 func TestVerifyDirectory(t *testing.T) {
 	base := defaultLog()
 	listed := base.body(t, activeDir)
@@ -48,14 +34,14 @@ func TestVerifyDirectory(t *testing.T) {
 		{"needed extent is a directory", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - mqm:mqm drwxrwxrwx\n"), "", "foreign-files directory-not-proven"},
 		{"unneeded extent is a link", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - mqm:mqm lrwxrwxrwx\n"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
 		{"RECLOG file missing", base.edit(t, activeDir, fileLine("S0000112.LOG"), ""), "", ""},
-		{"Db2", base.with(activeDir, listed+fileLine("SQLLPATH.TAG")), "", "directory-not-proven foreign-files"},
-		{"older Db2", base.with(activeDir, listed+fileLine("SQLOGCTL.LFH.1")), "", "directory-not-proven foreign-files"},
-		{"Domino", base.with(activeDir, listed+fileLine("S0000001.TXN")), "", "directory-not-proven foreign-files"},
+		{"the directory has a Db2 file", base.with(activeDir, listed+fileLine("SQLLPATH.TAG")), "", "directory-not-proven foreign-files"},
+		{"the directory has a file of an older Db2", base.with(activeDir, listed+fileLine("SQLOGCTL.LFH.1")), "", "directory-not-proven foreign-files"},
+		{"the directory has a Domino file", base.with(activeDir, listed+fileLine("S0000001.TXN")), "", "directory-not-proven foreign-files"},
 		{"dspmqinf instead of mqs.ini", base.without(mqsini).with(dspmqinf, mqsText), defaultDeleted, ""},
 		{"guessed qm.ini, paths agree", base.without(mqsini), defaultDeleted, ""},
 		{"guessed qm.ini, paths differ", base.without(mqsini).edit(t, qmini, "LogPath=/var/mqm/log/QM1/", "LogPath=/var/mqm/log/QM2/"), "", "log-kind-unknown"},
 		{"guessed qm.ini without LogPath", base.without(mqsini).edit(t, qmini, "   LogPath=/var/mqm/log/QM1/\n", ""), defaultDeleted, "not-checked"},
-		{"not in mqs.ini", base.edit(t, mqsini, "Name=QM1", "Name=QM2"), "", "log-kind-unknown"},
+		{"the queue manager is not in mqs.ini", base.edit(t, mqsini, "Name=QM1", "Name=QM2"), "", "log-kind-unknown"},
 		{"different DataPath", base.edit(t, mqsini, "   Directory=QM1\n", "   DataPath=/mnt/qm1\n"), "", "log-kind-unknown"},
 		{"needed extent has another owner", base.edit(t, activeDir, fileLine("S0000115.LOG"), "S0000115.LOG 16785408 - root:root -rw-r-----\n"), "", "foreign-files"},
 		{"unneeded extent has another owner", base.edit(t, activeDir, fileLine("S0000102.LOG"), "S0000102.LOG 16785408 - root:root -rw-r-----\n"), "S0000100-S0000101", "foreign-files"},
@@ -63,7 +49,7 @@ func TestVerifyDirectory(t *testing.T) {
 		{"needed extent also in lower case", base.with(activeDir, listed+fileLine("s0000115.log")), defaultDeleted, "foreign-files"},
 		{"link with a lower-case extent name", base.with(activeDir, listed+"s0000115.log 16785408 - mqm:mqm lrwxrwxrwx\n"), defaultDeleted, "foreign-files"},
 		{"needed extent only in lower case", base.edit(t, activeDir, fileLine("S0000115.LOG"), fileLine("s0000115.log")), "", "foreign-files"},
-		{"without owners", base.with(activeDir, strings.ReplaceAll(listed, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
+		{"the listing shows no owners", base.with(activeDir, strings.ReplaceAll(listed, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
 		{"directory not listed", base.without(activeDir), "", "no-response"},
 		{"truncated listing", base.with(activeDir, listed+"S0000133.LOG\n"), "", "response-invalid"},
 		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "directory-not-proven not-checked"},
@@ -75,10 +61,10 @@ func TestVerifyDirectory(t *testing.T) {
 func TestNamesOnWindows(t *testing.T) {
 	const logDir = `C:\ProgramData\IBM\MQ\log\QM1`
 	listed := strings.ReplaceAll(extentLines(100, 132), " mqm:mqm -rw-rw----", "")
-	s := linearLog(listed, "S0000130.LOG", "S0000112.LOG", "S0000104.LOG").edit(t, qmstatus, "/var/mqm/log/QM1/active/", logDir+`\active`).
+	host := linearLog(listed, "S0000130.LOG", "S0000112.LOG", "S0000104.LOG").edit(t, qmstatus, "/var/mqm/log/QM1/active/", logDir+`\active`).
 		edit(t, qmini, "/var/mqm/log/QM1/", logDir)
 	withListing := func(listing string) fakeHost {
-		return s.without(activeDir, parentDir).with("LOGDIR QM1: "+logDir+`\active`, listing).with("LOGDIR QM1: "+logDir, "active 0\namqhlctl.lfh 4096\n")
+		return host.without(activeDir, parentDir).with("LOGDIR QM1: "+logDir+`\active`, listing).with("LOGDIR QM1: "+logDir, "active 0\namqhlctl.lfh 4096\n")
 	}
 	if facts := withListing(strings.ReplaceAll(listed, "S0000102.LOG", "s0000102.log")).read(t); deletedExtents(facts) != defaultDeleted || findingCodes(facts) != "" {
 		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
@@ -89,31 +75,34 @@ func TestNamesOnWindows(t *testing.T) {
 	}
 }
 
+// A damaged or misplaced extent blocks deletion only if a recovery may need it. Extent
+// numbers wrap after 9999999, so S9900100 is 100,000 extents older than S0000100. A
+// preformatted extent is an empty one after the current extent.
 func TestExtentSizesAndGaps(t *testing.T) {
 	base := defaultLog()
-	sized := func(name, size string) fakeHost {
+	withSize := func(name, size string) fakeHost {
 		return base.edit(t, activeDir, name+" 16785408", name+" "+size)
 	}
-	lone := linearLog(fileLine("S0000042.LOG")+extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
+	withExtent42 := linearLog(fileLine("S0000042.LOG")+extentLines(100, 130), "S0000130.LOG", "S0000112.LOG", "S0000104.LOG")
 	runExtentCases(t, []extentCase{
-		{"needed extent is empty (IT24871)", sized("S0000115.LOG", "0"), "", ""},
-		{"needed extent is short", sized("S0000115.LOG", "4096"), "", ""},
-		{"unneeded extent is short", sized("S0000102.LOG", "4096"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
-		{"unneeded extent is empty", sized("S0000100.LOG", "0"), "S0000101-S0000103", "foreign-files"},
-		{"many small files far behind", base.with(activeDir, strings.ReplaceAll(extentLines(9000001, 9000500), " 16785408 ", " 1 ")+extentLines(100, 132)), defaultDeleted, "foreign-files"},
-		{"many of the right size far behind", base.with(activeDir, extentLines(9000001, 9000500)+extentLines(100, 132)), defaultDeleted, "foreign-files"},
+		{"needed extent is empty (IT24871)", withSize("S0000115.LOG", "0"), "", ""},
+		{"needed extent is short", withSize("S0000115.LOG", "4096"), "", ""},
+		{"unneeded extent is short", withSize("S0000102.LOG", "4096"), "S0000100-S0000101 S0000103", "foreign-files extent-gap"},
+		{"unneeded extent is empty", withSize("S0000100.LOG", "0"), "S0000101-S0000103", "foreign-files"},
+		{"many small files are far older than the log", base.with(activeDir, strings.ReplaceAll(extentLines(9000001, 9000500), " 16785408 ", " 1 ")+extentLines(100, 132)), defaultDeleted, "foreign-files"},
+		{"many full-size files are far older than the log", base.with(activeDir, extentLines(9000001, 9000500)+extentLines(100, 132)), defaultDeleted, "foreign-files"},
 		{"largest allowed gap", base.with(activeDir, extentLines(100, 132)+fileLine("S9900100.LOG")), "S9900100 S0000100-S0000103", "extent-gap"},
 		{"gap too large by one", base.with(activeDir, extentLines(100, 132)+fileLine("S9900099.LOG")), defaultDeleted, "foreign-files"},
-		{"preformatted extent is short", sized("S0000132.LOG", "4096"), defaultDeleted, ""},
-		{"current extent has another size", sized("S0000130.LOG", "67117056"), "", "directory-not-proven"},
+		{"preformatted extent is short", withSize("S0000132.LOG", "4096"), defaultDeleted, ""},
+		{"current extent has another size", withSize("S0000130.LOG", "67117056"), "", "directory-not-proven"},
 		{"only the current extent", linearLog(fileLine("S0000130.LOG"), "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", ""},
 		{"current extent is empty", linearLog("S0000130.LOG 0\n", "S0000130.LOG", "S0000130.LOG", "S0000130.LOG"), "", "directory-not-proven not-checked"},
 		{"gap in unneeded extents", base.edit(t, activeDir, fileLine("S0000102.LOG"), ""), "S0000100-S0000101 S0000103", "extent-gap"},
-		{"single extent far behind", lone, "S0000042 S0000100-S0000103", "extent-gap"},
-		{"a gap ahead", base.edit(t, activeDir, fileLine("S0000131.LOG"), ""), "", "segment-order-unknown"},
-		{"single extent millions behind", base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")), defaultDeleted, "foreign-files"},
-		{"single extent nearly half way around", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "extent-gap segment-order-unknown"},
-		{"single extent just ahead of half way", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "segment-order-unknown"},
+		{"a single extent is older, after a small gap", withExtent42, "S0000042 S0000100-S0000103", "extent-gap"},
+		{"a gap among the preformatted extents", base.edit(t, activeDir, fileLine("S0000131.LOG"), ""), "", "segment-order-unknown"},
+		{"a single extent is 3 million older", base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")), defaultDeleted, "foreign-files"},
+		{"a single extent is 4.5 million older", base.with(activeDir, extentLines(100, 132)+fileLine("S5500100.LOG")), "", "extent-gap segment-order-unknown"},
+		{"a single extent is 4.9 million newer", base.with(activeDir, extentLines(100, 132)+fileLine("S4900100.LOG")), "", "segment-order-unknown"},
 		{"extent listed twice", base.with(activeDir, extentLines(100, 132)+fileLine("S0000101.LOG")), "", "response-invalid"},
 	})
 	if n := len(base.with(activeDir, extentLines(100, 132)+fileLine("S7000100.LOG")).read(t).Inventory.Segments); n != 33 {
@@ -122,11 +111,12 @@ func TestExtentSizesAndGaps(t *testing.T) {
 }
 
 // A required extent that is not on disk gets the verdict Archived if a store has a copy,
-// and Lost otherwise. A gap of millions of extents must produce only a few segments.
+// and Lost otherwise. Media recovery needs the extents from 95 on, but the oldest on disk
+// is 110. A gap of millions of extents must produce only a few segments.
 func TestMissingNeededExtents(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000095.LOG)").with(activeDir, extentLines(110, 130))
-	stored := func(numbers ...int) fakeHost {
+	withCopies := func(numbers ...int) fakeHost {
 		body := manifestColumns
 		for _, n := range numbers {
 			body += manifestOf(n)
@@ -144,28 +134,30 @@ func TestMissingNeededExtents(t *testing.T) {
 		log                     fakeHost
 		deleted, archived, lost string
 	}{
-		{"all are in the store", stored(span(90, 109)...), "S0000110-S0000111", "S0000095-S0000109", ""},
-		{"an extent on disk is stored too", stored(span(90, 110)...), "S0000110-S0000111", "S0000095-S0000109", ""},
-		{"one is lost", stored(append(span(95, 100), span(102, 109)...)...), "", "S0000095-S0000100 S0000102-S0000109", "S0000101"},
-		{"all are lost", base, "", "", "S0000095-S0000096"},
-		{"the ends are lost", stored(97, 98), "", "S0000097-S0000098", "S0000095-S0000096 S0000099-S0000100"},
-		{"a copy is damaged", base.with(manifests, strings.Replace(stored(span(95, 109)...).body(t, manifests), "S0000099.LOG,,,99,99,16785408,6f1e,YES", "S0000099.LOG,,,99,99,16785408,6f1e,NO", 1)), "", "S0000095-S0000098 S0000100-S0000109", "S0000099"},
-		{"millions are lost", linearLog(extentLines(3900000, 3900010), "S3900010.LOG", "S3900005.LOG", "S0000000.LOG").with(activeDir, fileLine("S0000000.LOG")+extentLines(3900000, 3900010)), "", "", "S0000001-S0000002"},
+		{"all are in the store", withCopies(span(90, 109)...), "S0000110-S0000111", "S0000095-S0000109", ""},
+		{"an extent on disk is stored too", withCopies(span(90, 110)...), "S0000110-S0000111", "S0000095-S0000109", ""},
+		{"one is lost", withCopies(append(span(95, 100), span(102, 109)...)...), "", "S0000095-S0000100 S0000102-S0000109", "S0000101"},
+		{"all are lost", base, "", "", "S0000095-S0000109"},
+		{"the ends are lost", withCopies(97, 98), "", "S0000097-S0000098", "S0000095-S0000096 S0000099-S0000109"},
+		{"a copy is damaged", base.with(manifests, strings.Replace(withCopies(span(95, 109)...).body(t, manifests), "S0000099.LOG,,,99,99,16785408,6f1e,YES", "S0000099.LOG,,,99,99,16785408,6f1e,NO", 1)), "", "S0000095-S0000098 S0000100-S0000109", "S0000099"},
+		{"millions are lost", linearLog(extentLines(3900000, 3900010), "S3900010.LOG", "S3900005.LOG", "S0000000.LOG").with(activeDir, fileLine("S0000000.LOG")+extentLines(3900000, 3900010)), "", "", "S0000001-S3899999"},
 	} {
 		facts := c.log.read(t)
 		deleted := extentsWithVerdict(facts, fast, recovery.Delete, recovery.ArchiveDelete)
 		archived, lost := extentsWithVerdict(facts, fast, recovery.Archived), extentsWithVerdict(facts, fast, recovery.Lost)
-		lost = strings.Replace(lost, "S0000095-S0000109", "S0000095-S0000096", 1)
-		if deleted != c.deleted || archived != c.archived {
-			t.Errorf("%s: deleted %q, archived %q, lost %q; findings %v", c.name, deleted, archived, lost, facts.Inventory.Findings)
+		if deleted != c.deleted || archived != c.archived || lost != c.lost {
+			t.Errorf("%s: deleted %q, want %q; archived %q, want %q; lost %q, want %q; findings %v",
+				c.name, deleted, c.deleted, archived, c.archived, lost, c.lost, facts.Inventory.Findings)
 		}
-		if (lost == "") != (c.lost == "") || len(facts.Inventory.Segments) > 60 {
-			t.Errorf("%s: lost %q, %d segments", c.name, lost, len(facts.Inventory.Segments))
+		if n := len(facts.Inventory.Segments); n > 60 {
+			t.Errorf("%s: got %d segments, want at most 60", c.name, n)
 		}
 	}
 }
 
-// A copy counts only if it is verified and matches both the log and the file.
+// A copy counts only if it is verified and matches both the log and the file. Under
+// fast-startup, extent 105 is eligible for deletion only if it has such a copy. The
+// current extent is 130.
 func TestUsableCopies(t *testing.T) {
 	fast := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.DeleteUnsaved}
 	base := defaultLog().edit(t, activeDir, fileLine("S0000105.LOG"), "S0000105.LOG 16785408 2026-05-27T20:00:00Z mqm:mqm -rw-rw----\n")
@@ -174,16 +166,16 @@ func TestUsableCopies(t *testing.T) {
 	for _, c := range []struct {
 		name, row, deleted, findings string
 	}{
-		{"this log", manifestOf(105), "S0000100-S0000103 S0000105", ""},
+		{"copy of this log", manifestOf(105), "S0000100-S0000103 S0000105", ""},
 		{"no log start recorded", manifestWith(105, 16785408, "YES", withoutLogStart), "S0000100-S0000103 S0000105", ""},
 		{"re-created queue manager", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "QM1_2024", "QM1_2020", 1)), defaultDeleted, ""},
-		{"before a cold start", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "begun=2024", "begun=2020", 1)), "", "recovery-point-went-back"},
-		{"no incarnation", manifestWith(105, 16785408, "YES", ""), "S0000100-S0000103 S0000105", "not-checked"},
+		{"copy made before a cold start", manifestWith(105, 16785408, "YES", strings.Replace(defaultIncarnation, "begun=2024", "begun=2020", 1)), "", "recovery-point-went-back"},
+		{"the copy does not identify its log", manifestWith(105, 16785408, "YES", ""), "S0000100-S0000103 S0000105", "not-checked"},
 		{"not verified", manifestWith(105, 16785408, "NO", defaultIncarnation), defaultDeleted, "copy-damaged"},
 		{"copy of another size", manifestWith(105, 4096, "YES", defaultIncarnation), defaultDeleted, ""},
-		{"the time agrees", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.00.000000,2026-05-27-20.00.00.000000,105", 1), "S0000100-S0000103 S0000105", ""},
-		{"the time differs", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.01.000000,2026-05-27-20.00.01.000000,105", 1), defaultDeleted, ""},
-		{"ahead of the current extent", manifestOf(131), "", "recovery-point-went-back"},
+		{"the modification time agrees", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.00.000000,2026-05-27-20.00.00.000000,105", 1), "S0000100-S0000103 S0000105", ""},
+		{"the modification time differs", strings.Replace(manifestOf(105), ",,,105", ",2026-05-27-20.00.01.000000,2026-05-27-20.00.01.000000,105", 1), defaultDeleted, ""},
+		{"copy of an extent after the current one", manifestOf(131), "", "recovery-point-went-back"},
 		{"copy of the current extent", manifestOf(130), "", "recovery-point-went-back"},
 		{"from before the numbers wrapped", manifestOf(4000000), defaultDeleted, ""},
 		{"copy of an R extent", strings.Replace(manifestOf(105), "S0000105", "R0000105", 1), "", "response-invalid"},

@@ -73,8 +73,9 @@ func (r *logReader) settingsProblem() string {
 }
 
 // resolveLogManagement returns LogManagement, which only qm.ini has, or the reason it is
-// unknown. A Log stanza without it means Manual, as in all versions before 9.0.2. ARCHLOG
-// has a value only with LogManagement=Archive.
+// unknown. A Log stanza without the setting means Manual, as in all versions before
+// 9.0.2. As a cross-check, ARCHLOG (the oldest extent waiting to be archived) may have a
+// value only with LogManagement=Archive.
 func (r *logReader) resolveLogManagement() (LogManagement, string) {
 	s := r.settings
 	switch {
@@ -93,13 +94,14 @@ func (r *logReader) resolveLogManagement() (LogManagement, string) {
 	return management, ""
 }
 
-// checkManualManagement checks LogManagement=Manual against reuse extents (R files),
-// which only a queue manager that manages its own log creates (IBM: "What logs look
+// checkManualManagement verifies LogManagement=Manual. Only a queue manager that manages
+// its own log keeps extents for reuse, as R files (Rnnnnnnn.LOG; IBM: "What logs look
 // like").
 //
-// If REUSESZ is not zero, qm.ini was edited without a restart or is truncated, and both
-// mqhk and the queue manager would remove extents. R files alone may be left over, so
-// they are only reported as not checked.
+// If REUSESZ, the size of those extents, is not zero, then qm.ini was edited without a
+// restart or is truncated, and both mqhk and the queue manager would remove extents. R
+// files alone may be left over from an earlier setting, so they are only reported as not
+// checked.
 func (r *logReader) checkManualManagement() {
 	log := &r.facts.Log
 	if log.Type != Linear || log.Management != Manual {
@@ -125,8 +127,8 @@ func (r *logReader) checkManualManagement() {
 	r.setRemover()
 }
 
-// setRemover records which party removes extents. A log of unknown type is left to the
-// queue manager.
+// setRemover records whether mqhk or the queue manager removes extents. If the log type
+// is unknown, mqhk removes none.
 func (r *logReader) setRemover() {
 	log := r.facts.Log
 	switch {
@@ -171,8 +173,8 @@ func (r *logReader) readUsage() {
 	}
 }
 
-// checkCircular reads the usage of a circular log and reports missing primary
-// files. Nothing is deleted from such a log, so missing data is not critical.
+// checkCircular reads the usage of a circular log and reports missing primary files.
+// Nothing is deleted from such a log, so missing data is not critical.
 func (r *logReader) checkCircular() {
 	r.readUsage()
 	path, _ := r.logDirectory()

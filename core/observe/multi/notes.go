@@ -12,13 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Note kinds (docs/transcript.md). Only data-backup and replayed notes make extents
-// required.
+// These are the kinds of note, a record that an operator makes with "mqhk note"
+// (docs/transcript.md). Only data-backup and replayed notes make extents required.
 const (
-	dataBackupNote = "data-backup"
-	replayedNote   = "replayed"
-	savedNote      = "saved"
-	shippedNote    = "shipped"
+	dataBackupNote = "data-backup" // the data was backed up; recovery reads the log from the extent on
+	replayedNote   = "replayed"    // a backup queue manager has replayed the log up to the extent
+	savedNote      = "saved"       // the extent was saved by other means
+	shippedNote    = "shipped"     // the extent was sent to a backup queue manager
 )
 
 // note is a record, made with "mqhk note", of something that an operator or a script did
@@ -27,7 +27,7 @@ type note struct {
 	id, kind string
 	at       time.Time
 	extent   string // extent name, not validated
-	text     string // free text; identifies the site in a replayed note
+	text     string // free text; in a replayed note, it identifies the backup queue manager
 }
 
 // String identifies the note in reports.
@@ -71,8 +71,8 @@ func (r *logReader) addNoteRanges() {
 	}
 }
 
-// lastReplays returns the newest note of each site that replays the log. Sites are
-// identified by the note's text. Each is tracked separately, because one site's progress
+// lastReplays returns the newest "replayed" note of each backup queue manager. They are
+// told apart by the note's text. Each is tracked separately, because the progress of one
 // must not release extents that another still needs.
 func (r *logReader) lastReplays() []note {
 	var last []note
@@ -100,7 +100,7 @@ func (r *logReader) notedSaved() map[int]time.Time {
 	}
 	for _, n := range r.notes {
 		kind, number, err := mq.ParseExtent(n.extent)
-		if n.kind == savedNote && err == nil && kind == mq.LogExtent && !r.beforeReset(n.at) && n.at.After(saved[number]) {
+		if n.kind == savedNote && err == nil && kind == mq.LogExtent && !r.predatesLog(n.at) && n.at.After(saved[number]) {
 			saved[number] = n.at
 		}
 	}
@@ -111,9 +111,10 @@ func (r *logReader) notedSaved() map[int]time.Time {
 // The range is added even if its extents no longer exist, so that the loss is reported.
 func (r *logReader) addNoteRange(n note, kind recovery.RangeKind, skip int) {
 	if len(r.listed) == 0 && !r.isCurrentKnown {
-		return // nothing to delete, and no origin to measure from
+		return // there is nothing to delete, and no current extent to measure offsets from
 	}
 	extentKind, number, err := mq.ParseExtent(n.extent)
+	// Offset 0 is the current extent, and older extents are negative.
 	offset := r.offsetOf(number) + skip
 	switch {
 	case err != nil || extentKind != mq.LogExtent:

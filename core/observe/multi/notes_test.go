@@ -11,13 +11,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A note is an operator's record of something done outside MQ. A "data-backup" note names
-// the first extent needed to roll a backup forward; that extent and later ones may be
-// deleted only after archiving. A "replayed" note names the last extent that a backup
-// queue manager has replayed; later ones must stay on disk. Its text names the site of
-// that queue manager.
+// A note is an operator's record of something done outside mqhk. A "data-backup" note
+// names the first extent needed to roll a backup forward; that extent and later ones may
+// be deleted only after archiving. A "replayed" note names the last extent that a backup
+// queue manager has replayed; later ones must stay on disk. The note's text names the
+// site where that queue manager runs.
 //
-// See extentCase for the columns of the table.
+// See fakehost_test.go for defaultLog, and extentCase there for the columns of the table.
 func TestNotes(t *testing.T) {
 	base := defaultLog()
 	withNotes := func(rows ...string) fakeHost {
@@ -26,7 +26,7 @@ func TestNotes(t *testing.T) {
 	const at = "2026-05-20T18:00:00Z"
 	runExtentCases(t, []extentCase{
 		{"a data backup", withNotes("17," + at + ",data-backup,,S0000102.LOG,,"), defaultDeleted, ""},
-		{"given as a position", withNotes("17," + at + ",data-backup,,,s0000102.log,"), defaultDeleted, ""},
+		{"the extent is given in the POSITION column", withNotes("17," + at + ",data-backup,,,s0000102.log,"), defaultDeleted, ""},
 		{"two data backups", withNotes("17,"+at+",data-backup,,S0000101.LOG,,", "18,"+at+",data-backup,,S0000103.LOG,,"), defaultDeleted, ""},
 		{"replayed up to an extent", withNotes("17," + at + ",replayed,,S0000101.LOG,,"), "S0000100-S0000101", ""},
 		{"the newest replay note counts", withNotes("17,2026-05-21T18:00:00Z,replayed,,S0000102.LOG,,", "18,"+at+",replayed,,S0000100.LOG,,"), "S0000100-S0000102", ""},
@@ -44,12 +44,12 @@ func TestNotes(t *testing.T) {
 		{"saved a missing extent", withNotes("17," + at + ",saved,,S0000090.LOG,,"), defaultDeleted, ""},
 		{"replayed the current extent", withNotes("17," + at + ",replayed,,S0000130.LOG,,"), "", "note-position-unknown"},
 		{"backup at a future extent", withNotes("17," + at + ",data-backup,,S0000140.LOG,,"), "", "note-position-unknown"},
-		{"half way around", withNotes("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
+		{"backup at an extent 5 million numbers away", withNotes("17," + at + ",data-backup,,S5100130.LOG,,"), "", "note-position-unknown"},
 		{"not an extent name", withNotes("17," + at + ",data-backup,,,<0:0:8:65136>,"), "", "note-position-unknown"},
-		{"predates the log", withNotes("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
+		{"the note predates the log", withNotes("17,2023-12-31T18:00:00Z,data-backup,,S0000102.LOG,,"), "", "note-position-unknown"},
 		{"unknown kind", withNotes("17," + at + ",moved,,S0000102.LOG,,"), "", "note-position-unknown"},
 		{"without a time", withNotes("17,,data-backup,,S0000102.LOG,,"), "", "response-invalid"},
-		{"without columns", base.with(notes, "ID,AT\n1,"+at+"\n"), "", "response-invalid"},
+		{"required columns are missing", base.with(notes, "ID,AT\n1,"+at+"\n"), "", "response-invalid"},
 	})
 	// Missing extents that a backup or replay needs are reported as lost, not as a note
 	// with an unknown position.
@@ -66,8 +66,8 @@ func TestNotes(t *testing.T) {
 		}
 	}
 	// Extents that a backup needs can be deleted once they are in a store.
-	kept := withNotes("17,"+at+",data-backup,,S0000098.LOG,,").with(manifests, manifestColumns+manifestOf(98)+manifestOf(99)+manifestOf(100)+manifestOf(101))
-	facts := kept.read(t)
+	withCopies := withNotes("17,"+at+",data-backup,,S0000098.LOG,,").with(manifests, manifestColumns+manifestOf(98)+manifestOf(99)+manifestOf(100)+manifestOf(101))
+	facts := withCopies.read(t)
 	if got := extentsWithVerdict(facts, conservative, recovery.Archived); got != "S0000098-S0000099" {
 		t.Errorf("archived %s", got)
 	}
@@ -80,13 +80,13 @@ func TestNotes(t *testing.T) {
 // log management it marks the extent as saved, unless the file was modified after the
 // note was made.
 func TestNotedSaved(t *testing.T) {
-	hold := recovery.RetentionRule{Strategy: recovery.Conservative}
+	holdUnsaved := recovery.RetentionRule{Strategy: recovery.Conservative}
 	base := defaultLog()
 	const after, before = "2026-05-27T22:00:00Z", "2026-05-27T19:59:59Z" // relative to the modification time of the extents
 	withNotes := func(rows ...string) fakeHost {
 		return base.with(notes, "ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n"+strings.Join(rows, "\n")+"\n")
 	}
-	saved := func(at string, numbers ...int) (rows []string) {
+	savedNotes := func(at string, numbers ...int) (rows []string) {
 		for _, n := range numbers {
 			rows = append(rows, fmt.Sprintf("%d,%s,saved,,%s,,", n, at, mq.ExtentName(n)))
 		}
@@ -100,29 +100,29 @@ func TestNotedSaved(t *testing.T) {
 		log                  fakeHost
 	}{
 		{"no notes", "", "", base},
-		{"the two oldest", "S0000100-S0000101", "S0000100-S0000101", withNotes(saved(after, 100, 101)...)},
-		{"oldest not saved", "S0000101-S0000102", "", withNotes(saved(after, 101, 102)...)},
-		{"before it was written", "", "", withNotes(saved(before, 100)...)},
-		{"saved again since", "S0000100", "S0000100", withNotes(append(saved(after, 100), saved(before, 100)...)...)},
-		{"needed, and saved by the site", "S0000104", "", withNotes(saved(after, 104)...)},
-		{"current extent", "", "", withNotes(saved(after, 130)...)},
-		{"note on an older log", "", "", withNotes(saved("2023-05-27T22:00:00Z", 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 2023-05-27T20:00:00Z mqm:mqm -rw-rw----\n")},
-		{"no modification time", "", "", withNotes(saved(after, 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 - mqm:mqm -rw-rw----\n")},
-		{"incomplete extent", "", "", withNotes(saved(after, 100)...).edit(t, activeDir, "S0000100.LOG 16785408", "S0000100.LOG 4096")},
-		{"shipped note", "", "", withNotes(strings.Replace(saved(after, 100)[0], "saved", "shipped", 1))},
-		{"Automatic", "", "", withManagement(withNotes(saved(after, 100)...), "Automatic")},
-		{"Archive: only ARCHLOG counts", "", "", withManagement(withNotes(saved(after, 101)...), "Archive").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000100.LOG)")},
+		{"the two oldest extents are saved", "S0000100-S0000101", "S0000100-S0000101", withNotes(savedNotes(after, 100, 101)...)},
+		{"oldest not saved", "S0000101-S0000102", "", withNotes(savedNotes(after, 101, 102)...)},
+		{"the note is older than the file", "", "", withNotes(savedNotes(before, 100)...)},
+		{"saved again since", "S0000100", "S0000100", withNotes(append(savedNotes(after, 100), savedNotes(before, 100)...)...)},
+		{"a required extent is saved", "S0000104", "", withNotes(savedNotes(after, 104)...)},
+		{"the current extent is noted as saved", "", "", withNotes(savedNotes(after, 130)...)},
+		{"note on an older log", "", "", withNotes(savedNotes("2023-05-27T22:00:00Z", 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 2023-05-27T20:00:00Z mqm:mqm -rw-rw----\n")},
+		{"no modification time", "", "", withNotes(savedNotes(after, 100)...).edit(t, activeDir, fileLine("S0000100.LOG"), "S0000100.LOG 16785408 - mqm:mqm -rw-rw----\n")},
+		{"incomplete extent", "", "", withNotes(savedNotes(after, 100)...).edit(t, activeDir, "S0000100.LOG 16785408", "S0000100.LOG 4096")},
+		{"shipped note", "", "", withNotes(strings.Replace(savedNotes(after, 100)[0], "saved", "shipped", 1))},
+		{"LogManagement=Automatic ignores notes", "", "", withManagement(withNotes(savedNotes(after, 100)...), "Automatic")},
+		{"LogManagement=Archive relies on ARCHLOG alone", "", "", withManagement(withNotes(savedNotes(after, 101)...), "Archive").edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000100.LOG)")},
 	} {
 		facts := c.log.read(t)
 		got := extentsWithVerdict(onlyState(facts, recovery.Saved), conservative, recovery.Delete)
-		if deleted := extentsWithVerdict(facts, hold, recovery.Delete, recovery.ArchiveDelete); got != c.saved || deleted != c.deleted {
+		if deleted := extentsWithVerdict(facts, holdUnsaved, recovery.Delete, recovery.ArchiveDelete); got != c.saved || deleted != c.deleted {
 			t.Errorf("%s: saved %q, want %q; deleted %q, want %q", c.name, got, c.saved, deleted, c.deleted)
 		}
 	}
 }
 
-// onlyState returns a copy in which exactly the segments in the given state are eligible
-// for deletion.
+// onlyState returns facts in which exactly the segments in the given state are eligible
+// for deletion, so that extentsWithVerdict can list them.
 func onlyState(facts multi.ExtentFacts, state recovery.State) multi.ExtentFacts {
 	inv := recovery.Inventory{QueueManager: "QM1"}
 	for _, s := range facts.Inventory.Segments {

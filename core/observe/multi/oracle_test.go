@@ -17,31 +17,36 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// logModel is the true state of a log. It identifies extents by an index that starts at 0
-// and never wraps; responses show only extent numbers.
+// logModel is the true state of a log. It answers queries, and serves as the oracle: an
+// independent calculation of what may be deleted. It identifies extents by an index that
+// starts at 0 and never wraps; responses show only extent numbers.
 type logModel struct {
-	base        int // extent number of index 0
-	first       int // oldest extent on disk
-	current     int
-	restart     int
-	media       int
-	ahead       int // count of preformatted extents
-	missing     map[int]bool
-	abnormal    map[int]string // listing attributes of extents with a wrong size, owner or type
-	stored      map[int]bool
-	otherLog    map[int]bool // copies of another log with the same name
-	reuse       int
-	backup      int    // first extent that a data backup needs, or -1
-	held        int    // first extent that an operator holds, or -1
-	replayed    int    // last extent that another queue manager replayed, or -1
-	management  string // LogManagement
-	waiting     int    // oldest extent waiting to be archived (ARCHLOG), or -1
-	isRunning   bool
-	hasStatus   bool          // if false, the recovery points come from the error log
-	age         time.Duration // of the recovery points in the error log
-	started     time.Duration // time since the queue manager started
-	moved       int           // how far the points move between the two readings
-	statusCalls int
+	base  int // extent number of index 0
+	first int // oldest extent on disk
+	// extent being written
+	current int
+	// oldest extent that a restart needs
+	restart int
+	// oldest extent that media recovery needs
+	media        int
+	preformatted int // number of empty extents after the current one
+	missing      map[int]bool
+	abnormal     map[int]string // listing attributes of extents with a wrong size, owner or type
+	// extents that have a copy in a store
+	stored           map[int]bool
+	otherLog         map[int]bool // copies of another log with the same name
+	reuseFiles       int
+	backup           int    // first extent that a data backup needs, or -1
+	held             int    // first extent that an operator holds, or -1
+	replayed         int    // last extent that another queue manager replayed, or -1
+	management       string // LogManagement
+	oldestUnarchived int    // oldest extent waiting to be archived (ARCHLOG), or -1
+	isRunning        bool
+	hasStatus        bool          // if false, the recovery points come from the error log
+	loggedPointAge   time.Duration // age of the recovery points in the error log
+	uptime           time.Duration // time since the queue manager started
+	moved            int           // how far the points move between the two readings
+	statusCalls      int
 }
 
 var modelNow = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -52,16 +57,16 @@ func drawLogModel(t *rapid.T) *logModel {
 	draw := func(low, high int, label string) int {
 		return low + int(uniform(rapid.Uint64().Draw(t, label))%uint64(high-low+1))
 	}
-	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: -1, held: -1, replayed: -1, waiting: -1, management: "Manual", isRunning: true, hasStatus: true}
+	m := &logModel{missing: map[int]bool{}, abnormal: map[int]string{}, stored: map[int]bool{}, otherLog: map[int]bool{}, backup: -1, held: -1, replayed: -1, oldestUnarchived: -1, management: "Manual", isRunning: true, hasStatus: true}
 	m.base = draw(0, 9_999_999, "base")
-	if draw(0, 1, "near the end") == 1 {
-		m.base = 9_999_999 - draw(0, 60, "to the end")
+	if draw(0, 1, "near the wrap") == 1 {
+		m.base = 9_999_999 - draw(0, 60, "distance to the wrap")
 	}
 	m.current = draw(0, 60, "written")
 	m.restart = draw(max(0, m.current-25), m.current, "restart")
 	m.media = draw(max(0, m.current-50), m.current, "media")
 	m.first = draw(0, min(m.current, min(m.restart, m.media)+5), "pruned")
-	m.ahead, m.reuse = draw(0, 3, "ahead"), draw(0, 3, "reuse")
+	m.preformatted, m.reuseFiles = draw(0, 3, "ahead"), draw(0, 3, "reuse")
 	for i := range m.current {
 		if draw(0, 9, "stored") < 5 || i < m.first && draw(0, 9, "stored too") < 8 {
 			m.stored[i] = true
@@ -74,9 +79,9 @@ func drawLogModel(t *rapid.T) *logModel {
 	case 0:
 		m.missing[draw(0, m.current, "missing")] = true
 	case 1:
-		m.abnormal[draw(0, m.current, "odd")] = "4096 2026-05-27T20:00:00Z mqm:mqm -rw-rw----"
+		m.abnormal[draw(0, m.current, "wrong size")] = "4096 2026-05-27T20:00:00Z mqm:mqm -rw-rw----"
 	case 2:
-		m.abnormal[draw(0, m.current, "foreign")] = "16785408 2026-05-27T20:00:00Z root:root -rw-rw----"
+		m.abnormal[draw(0, m.current, "other owner")] = "16785408 2026-05-27T20:00:00Z root:root -rw-rw----"
 	case 3:
 		m.abnormal[draw(0, m.current, "link")] = "16785408 2026-05-27T20:00:00Z mqm:mqm lrwxrwxrwx"
 	}
@@ -84,23 +89,23 @@ func drawLogModel(t *rapid.T) *logModel {
 	case 0:
 		m.management = "Automatic"
 	case 1:
-		m.management, m.waiting = "Archive", draw(m.first-1, m.current, "waiting")
+		m.management, m.oldestUnarchived = "Archive", draw(m.first-1, m.current, "waiting")
 	}
 	if held := draw(m.first, m.current, "held"); draw(0, 7, "hold") == 0 && m.isIntact(held) {
 		m.held = held
 	}
 	if m.current > 0 && draw(0, 7, "replayed") == 0 {
-		m.replayed = draw(min(max(0, m.first-3), m.current-1), m.current-1, "played")
+		m.replayed = draw(min(max(0, m.first-3), m.current-1), m.current-1, "last replayed")
 	}
-	switch draw(0, 11, "trouble") {
+	switch draw(0, 11, "special case") {
 	case 0:
 		m.isRunning = false
 	case 1, 2:
-		m.hasStatus, m.age, m.started = false, time.Duration(draw(0, 30, "age"))*time.Hour, time.Duration(draw(0, 30, "started"))*time.Hour
+		m.hasStatus, m.loggedPointAge, m.uptime = false, time.Duration(draw(0, 30, "age"))*time.Hour, time.Duration(draw(0, 30, "started"))*time.Hour
 	case 3:
 		m.moved = draw(-3, 3, "moved")
 	case 4:
-		m.backup = draw(0, m.current, "noted")
+		m.backup = draw(0, m.current, "backup extent")
 	}
 	return m
 }
@@ -123,8 +128,8 @@ func (m *logModel) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 			moved = m.moved
 		}
 		text = fmt.Sprintf(statusText, m.name(m.current+moved), m.name(m.media+moved), m.name(m.restart+moved))
-		if m.waiting >= 0 {
-			text = strings.Replace(text, "ARCHLOG( )", "ARCHLOG("+m.name(m.waiting)+")", 1)
+		if m.oldestUnarchived >= 0 {
+			text = strings.Replace(text, "ARCHLOG( )", "ARCHLOG("+m.name(m.oldestUnarchived)+")", 1)
 		}
 	case qmid:
 		text = "QMNAME(QM1) QMID(QM1_2024-01-01_12.00.00)\n"
@@ -168,7 +173,7 @@ func (m *logModel) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 
 func (m *logModel) listing() string {
 	var lines []string
-	for i := m.first; i <= m.current+m.ahead; i++ {
+	for i := m.first; i <= m.current+m.preformatted; i++ {
 		switch abnormal, ok := m.abnormal[i]; {
 		case m.missing[i]:
 		case ok:
@@ -177,7 +182,7 @@ func (m *logModel) listing() string {
 			lines = append(lines, fileLine(m.name(i)))
 		}
 	}
-	for i := range m.reuse {
+	for i := range m.reuseFiles {
 		lines = append(lines, fileLine("R"+m.name(m.first + i)[1:]))
 	}
 	slices.Sort(lines)
@@ -191,10 +196,10 @@ func (m *logModel) errorLog() string {
 	record := func(at time.Time, text string) string {
 		return header(at) + text + "\n\nEXPLANATION:\nx\nACTION:\nNone.\n----- amqzmuc0.c : 1 ----------------------------------------------------------\n"
 	}
-	pointRecords := record(modelNow.Add(-m.age), "AMQ7467I: The oldest log file required to start queue manager QM1 is\n"+m.name(m.restart)+".") +
-		record(modelNow.Add(-m.age), "AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is "+m.name(m.media)+".")
-	start := record(modelNow.Add(-m.started), "AMQ8003I: IBM MQ queue manager QM1 started using V9.1.0.0.")
-	if m.started > m.age {
+	pointRecords := record(modelNow.Add(-m.loggedPointAge), "AMQ7467I: The oldest log file required to start queue manager QM1 is\n"+m.name(m.restart)+".") +
+		record(modelNow.Add(-m.loggedPointAge), "AMQ7468I: The oldest log file required to perform media recovery of queue\nmanager QM1 is "+m.name(m.media)+".")
+	start := record(modelNow.Add(-m.uptime), "AMQ8003I: IBM MQ queue manager QM1 started using V9.1.0.0.")
+	if m.uptime > m.loggedPointAge {
 		return start + pointRecords
 	}
 	return pointRecords + start
@@ -224,16 +229,16 @@ func (m *logModel) isIntact(i int) bool {
 // isPrunable reports whether any deletion is allowed: the recovery points are current,
 // the queue manager runs on this host, and all required extents exist.
 func (m *logModel) isPrunable(strategy recovery.Strategy) bool {
-	stale := !m.hasStatus && (m.age > 24*time.Hour || m.started <= m.age)
+	stale := !m.hasStatus && (m.loggedPointAge > 24*time.Hour || m.uptime <= m.loggedPointAge)
 	newest := m.current
-	gone := m.missing[newest] || strings.HasPrefix(m.abnormalMode(newest), "l") // a link is not an extent
-	if !m.hasStatus && gone && m.ahead == 0 && max(m.restart, m.media) < newest {
+	newestMissing := m.missing[newest] || strings.HasPrefix(m.abnormalMode(newest), "l") // a link is not an extent
+	if !m.hasStatus && newestMissing && m.preformatted == 0 && max(m.restart, m.media) < newest {
 		newest-- // without CURRLOG, this looks like a log that ends one extent earlier
 	}
 	if !m.isRunning || m.moved < 0 || stale || !m.isIntact(newest) {
 		return false
 	}
-	onDisk := m.oldestOnDisk(strategy)
+	onDisk := m.oldestRequiredOnDisk(strategy)
 	for i := m.oldestNeeded(); i <= newest; i++ {
 		if !m.isIntact(i) && (i >= onDisk || !m.stored[i] || strings.HasPrefix(m.abnormalMode(i), "l")) {
 			return false
@@ -242,8 +247,8 @@ func (m *logModel) isPrunable(strategy recovery.Strategy) bool {
 	return true
 }
 
-// oldestOnDisk returns the oldest extent that the strategy requires on disk.
-func (m *logModel) oldestOnDisk(strategy recovery.Strategy) int {
+// oldestRequiredOnDisk returns the oldest extent that the strategy requires on disk.
+func (m *logModel) oldestRequiredOnDisk(strategy recovery.Strategy) int {
 	onDisk := m.restart
 	switch strategy {
 	case recovery.Conservative:
@@ -257,6 +262,8 @@ func (m *logModel) oldestOnDisk(strategy recovery.Strategy) int {
 	return onDisk
 }
 
+// abnormalMode returns the file mode of an abnormal extent, such as "lrwxrwxrwx" for a
+// link, or "" for any other extent.
 func (m *logModel) abnormalMode(i int) string {
 	fields := strings.Fields(m.abnormal[i])
 	if len(fields) == 0 || i < m.first {
@@ -340,7 +347,7 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 		return 0, 0
 	}
 	prunable = prunable && rule.Strategy != recovery.Aggressive
-	onDisk := m.oldestOnDisk(rule.Strategy)
+	onDisk := m.oldestRequiredOnDisk(rule.Strategy)
 	if m.held >= 0 {
 		onDisk = min(onDisk, m.held)
 	}
@@ -353,7 +360,7 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 			isEligible, blocked = false, blocked || i < onDisk
 		}
 		if exists && strings.HasPrefix(m.abnormal[i], "4096 ") && i < m.oldestNeeded() {
-			isEligible = false // a foreign file
+			isEligible = false // an unneeded file of the wrong size is not part of the log
 		}
 		if isEligible {
 			eligible++
@@ -378,18 +385,18 @@ func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recov
 // may be deleted. Extents must be archived if MQ is waiting for that, or if they have no
 // copy and a data backup, a replay or a hold needs them.
 func (m *logModel) checkManaged(t *rapid.T, verdicts []recovery.VerdictKind, prunable bool) {
-	complete := m.current
+	firstIncomplete := m.current
 	if !m.hasStatus { // the error log has neither CURRLOG nor ARCHLOG
-		complete = m.restart
+		firstIncomplete = m.restart
 	}
 	atOrAfter := func(i, start int) bool { return start >= 0 && i >= start }
 	for i, kind := range verdicts {
-		retained := m.replayed >= 0 && i > m.replayed || atOrAfter(i, m.held) // copied, but not yet reported to MQ as archived
-		waits := m.hasStatus && atOrAfter(i, m.waiting) && m.management == "Archive" && i < m.current && !(retained && m.stored[i])
-		operatorNeeds := i < complete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
-		want := prunable && m.isIntact(i) && (waits || operatorNeeds)
+		retained := m.replayed >= 0 && i > m.replayed || atOrAfter(i, m.held) // An extent that a replay or a hold retains is copied, but not reported to MQ as archived.
+		mqWaits := m.hasStatus && atOrAfter(i, m.oldestUnarchived) && m.management == "Archive" && i < m.current && !(retained && m.stored[i])
+		operatorNeeds := i < firstIncomplete && !m.stored[i] && (atOrAfter(i, m.backup) || retained)
+		want := prunable && m.isIntact(i) && (mqWaits || operatorNeeds)
 		if kind.Deletes() || (kind == recovery.Archive) != want {
-			t.Fatalf("%s: verdict %s, want archived: %t (waiting %t, site needs it %t): %+v", m.name(i), kind, want, waits, operatorNeeds, m)
+			t.Fatalf("%s: verdict %s, want archived: %t (waiting %t, operator needs it %t): %+v", m.name(i), kind, want, mqWaits, operatorNeeds, m)
 		}
 	}
 }

@@ -8,6 +8,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file reads the recovery points and converts them into required ranges. DISPLAY
+// QMSTATUS reports the oldest extent needed for a restart as RECLOG, the oldest needed for
+// media recovery as MEDIALOG, and the current extent as CURRLOG. An offset is the distance
+// of an extent from the current one, and is negative for older extents (see offset.go).
+
 // extentPoint is the extent that a recovery point or CURRLOG refers to.
 type extentPoint struct {
 	known        bool
@@ -72,7 +77,8 @@ func (r *logReader) reportMissingPoint(name string, p extentPoint, code finding.
 	}
 }
 
-// rejectIfAhead discards a point that is not clearly at or before the current extent.
+// rejectIfAhead discards a recovery point, with a finding, unless it is clearly in the
+// current extent or an older one.
 func (r *logReader) rejectIfAhead(name string, p *extentPoint) {
 	if !p.known || !r.current.known {
 		return
@@ -120,9 +126,9 @@ func (r *logReader) points() []recoveryPoint {
 	return []recoveryPoint{{recovery.Restart, r.restart}, {recovery.Media, r.media}}
 }
 
-// historyIsAhead reports whether a point known only from an earlier run is ahead of every
-// extent on disk, and adds a finding if so. The log was then reverted to an older state,
-// and the earlier observations do not apply to it.
+// historyIsAhead reports whether a recovery point known only from an earlier run is in a
+// later extent than any on disk, and adds a finding if so. The log was then reverted to
+// an older state, and the earlier observations do not apply to it.
 func (r *logReader) historyIsAhead() bool {
 	newest := r.origin
 	if !r.isCurrentKnown && len(r.listed) == 0 {
@@ -139,6 +145,3 @@ func (r *logReader) historyIsAhead() bool {
 	}
 	return found
 }
-
-// offsetOf returns the offset of an extent number from the current extent.
-func (r *logReader) offsetOf(number int) int { return mq.ExtentDistance(r.origin, number) }

@@ -8,8 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Default locations. The data directory comes from mqs.ini or dspmqinf. A path built from
-// the queue manager's name is a last resort and is treated as a guess.
+// These are MQ's default locations. The data directory normally comes from mqs.ini or the
+// dspmqinf command. A path built from the queue manager's name is a last resort and is
+// treated as a guess.
 const (
 	mqsIniFile = "/var/mqm/mqs.ini"
 	dataRoot   = "/var/mqm/qmgrs/"
@@ -20,11 +21,11 @@ const (
 type logSettings struct {
 	mqini.LogSettings
 	dataDir string // queue manager data directory; empty if unknown
-	path    string // of qm.ini; empty if unknown
+	path    string // path of qm.ini; empty if unknown
 	isRead  bool   // qm.ini was read and has a Log stanza
 	problem string // why qm.ini cannot be used, if it is invalid
 
-	suppressed, suppressedJSON []string // lifecycle messages excluded from the text and JSON error logs
+	suppressed, suppressedJSON []string // IDs of the lifecycleMessages that the text and the JSON error log omit
 }
 
 // readSettings locates and reads qm.ini.
@@ -58,7 +59,8 @@ func (r *logReader) readSettings() {
 		r.verifyGuessedIni(path)
 	}
 	services := mqini.MessageServices(file)
-	// The first service is the text error log, which always exists.
+	// A message service is a destination for diagnostic messages. The first one is the
+	// text error log, which always exists.
 	r.facts.Log.Suppressed = suppressedMessages(services[:1], logMessages)
 	s.suppressed = suppressedMessages(services[:1], lifecycleMessages)
 	s.suppressedJSON = suppressedMessages(slices.DeleteFunc(services[1:], func(m mqini.MessageService) bool { return !m.JSON }), lifecycleMessages)
@@ -102,9 +104,9 @@ func (r *logReader) verifyGuessedIni(path string) {
 	}
 }
 
-// findInvalidLine returns the first problem on a line that is not an attribute of the
-// stanza. Such a file may be truncated, and the missing attributes would silently get
-// their defaults.
+// findInvalidLine returns the first syntax problem in qm.ini that is neither on the
+// stanza's header nor on one of its attributes. A file with such a problem may be
+// truncated, and the missing attributes would silently get their defaults.
 func findInvalidLine(stanza mqini.Stanza, problems []mqini.Problem) (string, bool) {
 	for _, p := range problems {
 		isAttribute := slices.ContainsFunc(stanza.Attributes, func(a mqini.Attribute) bool { return a.Line == p.Line })
@@ -115,7 +117,7 @@ func findInvalidLine(stanza mqini.Stanza, problems []mqini.Problem) (string, boo
 	return "", false
 }
 
-// logMessages report recovery points or a full log.
+// logMessages are the IDs of the messages that report recovery points or a full log.
 var logMessages = []string{"AMQ7463E", "AMQ7465E", "AMQ7466E", "AMQ7467I", "AMQ7468I", "AMQ7469E", "AMQ6709E"}
 
 // lifecycleMessages report that a queue manager was created, started or ended. If one is
@@ -128,6 +130,7 @@ func suppressedMessages(services []mqini.MessageService, list []string) []string
 	for _, id := range list {
 		excludes := func(m mqini.MessageService) bool { _, hides := m.Hides(id); return hides }
 		if slices.ContainsFunc(services, excludes) {
+			// without the severity letter
 			ids = append(ids, strings.TrimRight(id, "IWEST"))
 		}
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// The status queries. The second is used if the first gets no response.
+// These are the status queries. logStatusQuery is sent only if statusQuery gets no
+// response.
 const (
 	statusQuery    = "DISPLAY QMSTATUS ALL"
 	logStatusQuery = "DISPLAY QMSTATUS LOG"
@@ -49,8 +50,9 @@ func (s status) attribute(name string) (string, bool) {
 	return observe.Attribute(s.object, name), reported
 }
 
-// hasPoints reports whether this MQ version reports recovery points. Blank points count:
-// they occur with a circular log and during shutdown.
+// hasPoints reports whether this MQ version reports the recovery points, RECLOG (restart)
+// and MEDIALOG (media recovery). Blank values count: they occur with a circular log and
+// during shutdown.
 func (s status) hasPoints() bool {
 	_, restart := s.attribute("RECLOG")
 	_, media := s.attribute("MEDIALOG")
@@ -91,7 +93,7 @@ func (r *logReader) isUnsupported(body []byte) bool {
 }
 
 // notAuthorizedPattern matches the authorization errors of the queue manager and of
-// runmqsc. AMQ8134 and AMQ7077 are not confirmed by a source.
+// runmqsc. Not all of these IDs are confirmed by real output; see docs/evidence.md.
 var notAuthorizedPattern = regexp.MustCompile(`^AMQ(?:8135|8134|7077)`)
 
 // isNotAuthorized reports whether the first message is an authorization error from this
@@ -149,7 +151,8 @@ func findConflict(o mqsc.Object) (string, bool) {
 	return "", false
 }
 
-// stableAttributes change only when the queue manager is restarted.
+// stableAttributes are the status attributes that change only when the queue manager is
+// restarted.
 var stableAttributes = []string{"STARTDA", "STARTTI", "LOGSTRDA", "LOGSTRTI", "LOGSTRL", "LOGTYPE", "LOGPATH"}
 
 // recheckPoints reads the recovery points again after the directory listing. They may
@@ -166,7 +169,8 @@ func (r *logReader) recheckPoints() {
 	}
 }
 
-// compareStatus compares the second reading with the first.
+// compareStatus compares the reading of DISPLAY QMSTATUS after the directory listing with
+// the one before it, and adds findings for the differences.
 func (r *logReader) compareStatus(second status) {
 	if second.kind != statusOK {
 		r.facts.Log.Host, r.facts.Log.NotRunningReason = HostUnknown, r.status.query+" did not respond after the directory listing"

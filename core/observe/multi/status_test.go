@@ -10,8 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A recovery point in DISPLAY QMSTATUS that is blank, missing, truncated or from another
-// queue manager must block deletion. See extentCase for the columns of the table.
+// DISPLAY QMSTATUS reports the restart point (RECLOG), the media recovery point
+// (MEDIALOG) and the current extent (CURRLOG). A value that is blank, missing, truncated
+// or from another queue manager must block deletion. See fakehost_test.go for defaultLog,
+// and extentCase there for the columns of the table.
 func TestPointsFromStatus(t *testing.T) {
 	base := defaultLog()
 	editStatus := func(old, replacement string) fakeHost { return base.edit(t, qmstatus, old, replacement) }
@@ -24,11 +26,11 @@ func TestPointsFromStatus(t *testing.T) {
 		{"CURRLOG blank", editStatus("CURRLOG(S0000130.LOG)", "CURRLOG( )"), "", "current-segment-unknown"},
 		{"CURRLOG missing", editStatus("CURRLOG(S0000130.LOG)", ""), "", "current-segment-unknown"},
 		{"RECLOG missing", editStatus("RECLOG(S0000112.LOG)", ""), "", "recovery-point-missing"},
-		{"an R extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "recovery-point-invalid"},
+		{"RECLOG names a reuse extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(R0000112.LOG)"), "", "recovery-point-invalid"},
 		{"invalid extent name", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S112.LOG)"), "", "recovery-point-invalid"},
-		{"a receiver", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG(AMQA000104)"), "", "recovery-point-invalid"},
-		{"future extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S0000131.LOG)"), "", "recovery-point-invalid"},
-		{"half way around", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S5000131.LOG)"), "", "recovery-point-invalid"},
+		{"MEDIALOG names an IBM i receiver", editStatus("MEDIALOG(S0000104.LOG)", "MEDIALOG(AMQA000104)"), "", "recovery-point-invalid"},
+		{"RECLOG is after the current extent", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S0000131.LOG)"), "", "recovery-point-invalid"},
+		{"RECLOG is 5 million extents away", editStatus("RECLOG(S0000112.LOG)", "RECLOG(S5000131.LOG)"), "", "recovery-point-invalid"},
 		{"truncated", base.with(qmstatus, base.body(t, qmstatus)[:strings.Index(base.body(t, qmstatus), "0112.LOG")]), "", "response-invalid"},
 		{"first reading truncated between attributes", base.with(qmstatus, strings.Split(base.body(t, qmstatus), "   MEDIALOG")[0], base.body(t, qmstatus)), "", "recovery-point-missing recovery-point-went-back recovery-point-went-back response-invalid response-invalid"},
 		{"duplicate attribute", editStatus("STANDBY(NOPERMIT)", "RECLOG(S0000129.LOG)"), "", "response-invalid"},
@@ -51,15 +53,15 @@ func TestSecondReading(t *testing.T) {
 	runExtentCases(t, []extentCase{
 		{"CURRLOG advanced", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000133.LOG)"), defaultDeleted, ""},
 		{"the points advanced", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000110.LOG)"), defaultDeleted, "recovery-point-moved"},
-		{"advanced across the wrap", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "recovery-point-moved"},
+		{"RECLOG advanced from 9999999 to 1", wrapped.editSecondStatus(t, "RECLOG(S9999999.LOG)", "RECLOG(S0000001.LOG)"), "S9999995-S9999997", "recovery-point-moved"},
 		{"RECLOG went back", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG(S0000111.LOG)"), "", "recovery-point-went-back"},
 		{"MEDIALOG went back", base.editSecondStatus(t, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000103.LOG)"), "", "recovery-point-went-back"},
-		{"back across the wrap", wrapped.editSecondStatus(t, "CURRLOG(S0000003.LOG)", "CURRLOG(S9999999.LOG)"), "", "recovery-point-went-back"},
+		{"CURRLOG went back from 3 to 9999999", wrapped.editSecondStatus(t, "CURRLOG(S0000003.LOG)", "CURRLOG(S9999999.LOG)"), "", "recovery-point-went-back"},
 		{"CURRLOG went back", base.editSecondStatus(t, "CURRLOG(S0000130.LOG)", "CURRLOG(S0000129.LOG)"), "", "recovery-point-went-back"},
 		{"a point is blank", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", "RECLOG( )"), "", "recovery-point-went-back"},
 		{"a point is not shown", base.editSecondStatus(t, "RECLOG(S0000112.LOG)", ""), "", "response-invalid"},
 		{"restarted", base.editSecondStatus(t, "STARTTI(08.00.00)", "STARTTI(08.00.01)"), "", "recovery-point-went-back"},
-		{"another log", base.editSecondStatus(t, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-28)"), "", "recovery-point-went-back"},
+		{"the log start changed", base.editSecondStatus(t, "LOGSTRDA(2024-01-01)", "LOGSTRDA(2026-05-28)"), "", "recovery-point-went-back"},
 		{"ending", base.editSecondStatus(t, "STATUS(RUNNING)", "STATUS(QUIESCING)"), "", "not-this-host"},
 		{"another queue manager", base.editSecondStatus(t, "QMNAME(QM1)", "QMNAME(QM2)"), "", "response-invalid"},
 		{"truncated", base.with(qmstatus, base.body(t, qmstatus), "QMNAME(QM1) CURRLOG(S0"), "", "response-invalid"},
@@ -67,22 +69,24 @@ func TestSecondReading(t *testing.T) {
 	})
 }
 
-// The log type and management mode are unknown if the sources disagree or are silent.
+// The log type and management mode are unknown if the sources disagree or are silent. R
+// files (Rnnnnnnn.LOG) are extents that a queue manager keeps for reuse when it manages
+// the log itself, and REUSESZ is their size.
 func TestLogTypeAndManagement(t *testing.T) {
 	base := defaultLog()
-	ini := func(old, replacement string) fakeHost { return base.edit(t, qmini, old, replacement) }
+	editIni := func(old, replacement string) fakeHost { return base.edit(t, qmini, old, replacement) }
 	withManagement := func(mode string) fakeHost {
-		return ini("   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
+		return editIni("   LogBufferPages", "   LogManagement="+mode+"\n   LogBufferPages")
 	}
 	runExtentCases(t, []extentCase{
 		{"only in qm.ini", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", ""), defaultDeleted, ""},
-		{"only in QMSTATUS", ini("   LogType=LINEAR\n", ""), defaultDeleted, ""},
-		{"the sources differ", ini("LogType=LINEAR", "LogType=REPLICATED"), "", "log-kind-unknown"},
-		{"one says circular", ini("LogType=LINEAR", "LogType=CIRCULAR"), "", "log-kind-unknown"},
-		{"circular, and extents are named", ini("LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)"), "", "log-kind-unknown"},
+		{"only in QMSTATUS", editIni("   LogType=LINEAR\n", ""), defaultDeleted, ""},
+		{"the sources differ", editIni("LogType=LINEAR", "LogType=REPLICATED"), "", "log-kind-unknown"},
+		{"only qm.ini says circular", editIni("LogType=LINEAR", "LogType=CIRCULAR"), "", "log-kind-unknown"},
+		{"circular, and extents are named", editIni("LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)"), "", "log-kind-unknown"},
 		{"unknown type", base.edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(SPIRAL)"), "", "log-kind-unknown"},
-		{"unknown type in qm.ini", ini("LogType=LINEAR", "LogType=SPIRAL"), "", "log-kind-unknown"},
-		{"two types in qm.ini", ini("LogType=LINEAR", "LogType=LINEAR\n   LogType=CIRCULAR"), "", "log-kind-unknown"},
+		{"unknown type in qm.ini", editIni("LogType=LINEAR", "LogType=SPIRAL"), "", "log-kind-unknown"},
+		{"two types in qm.ini", editIni("LogType=LINEAR", "LogType=LINEAR\n   LogType=CIRCULAR"), "", "log-kind-unknown"},
 		{"explicit Manual", withManagement("manual"), defaultDeleted, ""},
 		{"Automatic", withManagement("Automatic"), "", ""},
 		{"Archive", withManagement("Archive"), "", ""},
@@ -96,7 +100,7 @@ func TestLogTypeAndManagement(t *testing.T) {
 		{"Automatic, and there are R files", withManagement("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
 		{"Archive, and there are R files", withManagement("Archive").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},
 		{"no qm.ini", base.without(qmini), "", "log-kind-unknown"},
-		{"no Log stanza", ini("Log:", "Logs:"), "", "log-kind-unknown"},
+		{"no Log stanza", editIni("Log:", "Logs:"), "", "log-kind-unknown"},
 		{"truncated stanza", base.with(qmini, "Log:\n   LogType=LINEAR\n   LogManag"), "", "log-kind-unknown"},
 		{"an indented stanza and carriage returns", base.with(qmini, "   Log:\r\n      LogType = linear\r\n LogPath= /var/mqm/log/QM1\r\n"), defaultDeleted, ""},
 	})
@@ -107,7 +111,7 @@ func TestCircularLog(t *testing.T) {
 	base := defaultLog().edit(t, qmini, "LogType=LINEAR", "LogType=CIRCULAR").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(CIRCULAR)").
 		edit(t, qmstatus, "CURRLOG(S0000130.LOG)", "CURRLOG( )").edit(t, qmstatus, "RECLOG(S0000112.LOG)", "RECLOG( )").edit(t, qmstatus, "MEDIALOG(S0000104.LOG)", "MEDIALOG( )")
 	base = base.with(activeDir, extentLines(0, 29))
-	for name, s := range map[string]fakeHost{"both say so": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
+	for name, s := range map[string]fakeHost{"QMSTATUS and qm.ini say circular": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
 		facts := s.read(t)
 		if findingCodes(facts) != "log-not-pruned" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
 			t.Errorf("%s: %+v", name, facts.Inventory)
@@ -119,7 +123,8 @@ func TestCircularLog(t *testing.T) {
 }
 
 // The log management mode determines who removes extents. With LogManagement=Archive, the
-// completed extents from ARCHLOG on must be archived.
+// completed extents from ARCHLOG (the oldest one waiting to be archived) on must be
+// archived.
 func TestRemoverAndArchiveLog(t *testing.T) {
 	base := defaultLog()
 	withManagement := func(mode string) fakeHost {
@@ -141,12 +146,12 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 		{"replicated, whatever LogManagement says", replicated, recovery.ByManager, "", ""},
 		{"none waiting", withArchLog("ARCHLOG( )"), recovery.ByManagerOnceArchived, "", ""},
 		{"some waiting, needed or not", withArchLog("ARCHLOG(S0000102.LOG)"), recovery.ByManagerOnceArchived, "S0000102-S0000129", ""},
-		{"across the wrap", wrapped, recovery.ByManagerOnceArchived, "S9999999-S0000002", ""},
+		{"the waiting extents wrap from 9999999 to 0", wrapped, recovery.ByManagerOnceArchived, "S9999999-S0000002", ""},
 		{"only the current extent waiting", withArchLog("ARCHLOG(S0000130.LOG)"), recovery.ByManagerOnceArchived, "", ""},
-		{"not shown", withArchLog(""), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"ARCHLOG is not reported", withArchLog(""), recovery.ByManagerOnceArchived, "", "response-invalid"},
 		{"not a log extent", withArchLog("ARCHLOG(R0000102.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
-		{"ahead", withArchLog("ARCHLOG(S0000131.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
-		{"file missing", withArchLog("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "extent-gap"},
+		{"ARCHLOG is after the current extent", withArchLog("ARCHLOG(S0000131.LOG)"), recovery.ByManagerOnceArchived, "", "response-invalid"},
+		{"the extent that ARCHLOG names is missing", withArchLog("ARCHLOG(S0000098.LOG)"), recovery.ByManagerOnceArchived, "S0000100-S0000129", "extent-gap"},
 	} {
 		facts := c.log.read(t)
 		if got := extentsWithVerdict(facts, conservative, recovery.Archive); got != c.archives || deletedExtents(facts) != "" && c.remover != recovery.ByHousekeeper {
@@ -158,6 +163,8 @@ func TestRemoverAndArchiveLog(t *testing.T) {
 	}
 }
 
+// Deletion is allowed only on the host where the queue manager is running, as shown by
+// DISPLAY QMSTATUS and the dspmq command.
 func TestDeleteOnlyOnActiveHost(t *testing.T) {
 	base := defaultLog()
 	withDspmq := func(state string) fakeHost { return base.edit(t, dspmq, "STATUS(Running)", "STATUS("+state+")") }
@@ -186,10 +193,10 @@ func TestDeleteOnlyOnActiveHost(t *testing.T) {
 // For a stopped queue manager, the recovery points come from earlier runs, so that a
 // restore can determine which extents are missing.
 func TestStoppedQueueManager(t *testing.T) {
-	s := defaultLog().with(qmstatus, "AMQ8146E: not available.\n").with(activeDir, extentLines(115, 132)).
+	host := defaultLog().with(qmstatus, "AMQ8146E: not available.\n").with(activeDir, extentLines(115, 132)).
 		with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-26T02:00:00Z,restart,,S0000109.LOG,\n2026-05-27T02:00:00Z,restart,,S0000112.LOG,\n2026-05-27T02:00:00Z,media,,S0000111.LOG,\n").
 		with(manifests, manifestColumns+manifestOf(110)+manifestOf(111)+manifestOf(113)+manifestOf(114)+manifestOf(133))
-	facts := s.read(t)
+	facts := host.read(t)
 	if findingCodes(facts) != "not-this-host" || deletedExtents(facts) != "" {
 		t.Errorf("deleted %s, findings %v", deletedExtents(facts), facts.Inventory.Findings)
 	}
@@ -202,14 +209,14 @@ func TestStoppedQueueManager(t *testing.T) {
 	if required := facts.Inventory.Required; len(required) != 2 || required[0].Source != "seen 2026-05-27T02:00:00Z" || required[0].Name != "S0000112.LOG" || required[1].Kind != recovery.Media {
 		t.Errorf("required ranges: %+v", required)
 	}
-	empty := s.with(activeDir, "").read(t)
+	empty := host.with(activeDir, "").read(t)
 	if got := extentsWithVerdict(empty, conservative, recovery.Archived, recovery.Lost); got != "S0000111-S0000133" {
 		t.Errorf("empty directory: archived or lost %s, segments %v", got, empty.Inventory.Segments)
 	}
 }
 
-// Points from earlier runs that are ahead of every extent show that the log was reverted.
-// They must not be used.
+// If an earlier run saw a recovery point in a later extent than any on disk (here 100 to
+// 110), the log was reverted to an older state. The earlier points must then not be used.
 func TestHistoryAheadOfExtents(t *testing.T) {
 	down := defaultLog().with(qmstatus, "AMQ8146E: not available.\n").with(activeDir, extentLines(100, 110))
 	history := func(restart, media string) fakeHost {
@@ -223,10 +230,10 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 	}{
 		{"both points within the extents", history("S0000105.LOG", "S0000104.LOG"), 2, "not-this-host"},
 		{"restart point in the newest extent", history("S0000110.LOG", "S0000104.LOG"), 2, "not-this-host"},
-		{"the restart point ahead", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host recovery-point-went-back"},
-		{"both ahead", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host recovery-point-went-back recovery-point-went-back"},
-		{"before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
-		{"across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host recovery-point-went-back"},
+		{"the restart point is after the newest extent", history("S0000111.LOG", "S0000104.LOG"), 0, "not-this-host recovery-point-went-back"},
+		{"both points are after the newest extent", history("S0000130.LOG", "S0000125.LOG"), 0, "not-this-host recovery-point-went-back recovery-point-went-back"},
+		{"both points are from before the numbers wrapped", history("S9999999.LOG", "S9999998.LOG"), 2, "not-this-host"},
+		{"the restart point is after the newest extent, across the wrap", history("S0000001.LOG", "S9999998.LOG").with(activeDir, extentLines(9999990, 9999999)), 0, "not-this-host recovery-point-went-back"},
 		{"the points are reported", defaultLog().with(historyQuery, "AT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-27T02:00:00Z,restart,,S0000110.LOG,\n"), 2, ""},
 	} {
 		facts := c.log.read(t)
@@ -246,6 +253,8 @@ func TestReadPins(t *testing.T) {
 	}
 }
 
+// The host state combines DISPLAY QMSTATUS and dspmq. It is unknown if they contradict
+// each other, or if the queue manager is starting or ending.
 func TestHostState(t *testing.T) {
 	base := defaultLog()
 	withDspmq := func(s fakeHost, state string) fakeHost { return s.with(dspmq, "QMNAME(QM1) STATUS("+state+")\n") }

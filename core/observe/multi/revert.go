@@ -13,34 +13,41 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// resetJustDetected is the identity.recordedReset of a log whose reset this run detected.
-// It matches no existing copy. A reset is a cold start or a restore from a backup, after
-// which extent numbers are used again.
-const resetJustDetected = "reset just detected"
+// This file detects a revert: a cold start or a restored backup has returned the log to
+// an older state, so that the queue manager uses extent numbers again. Archived copies,
+// notes and observations from before a revert do not apply to the log after it.
+//
+// An offset is the distance of an extent from the current one, and is negative for older
+// extents (see offset.go).
 
-// maxOffsetAhead is how far ahead of the current extent a copy can be and still indicate
-// a reset. A copy further ahead was made before the numbers wrapped.
+// revertJustDetected is the value of identity.recordedRevert if this run detected the
+// revert. It matches no existing copy.
+const revertJustDetected = "reset just detected"
+
+// maxOffsetAhead is the offset below which a copy of a not yet completed extent indicates
+// a revert. A copy with a larger offset was made before the extent numbers wrapped.
 const maxOffsetAhead = 1_000_000
 
-// detectReset determines when the log was last reset, including a reset that no run has
-// recorded yet.
+// detectRevert determines when the log was last reverted, including a revert that no run
+// has recorded yet.
 //
-// A queue manager reverted to an older state rewrites completed extents under the same
-// numbers, and nothing else about the log changes. The reset is therefore recorded, and
-// copies made before it are unusable. The manifests record it too, so that later copies
-// remain usable if the ledger is lost.
-func (r *logReader) detectReset() {
+// After a revert the queue manager rewrites completed extents under the same numbers, and
+// nothing else about the log changes. mqhk therefore records the time of the revert in
+// the ledger, and ignores copies made before it. The manifests of later copies record
+// that time too, so that they remain usable if the ledger is lost.
+func (r *logReader) detectRevert() {
 	last, _, ok := r.LastRevert()
-	var since time.Time
+	var lastRevertAt time.Time
 	if ok {
-		since = last.At
+		lastRevertAt = last.At
 	}
 	groups := groupCopies(r.Copies)
 	assumed := r.identity
 	assumed.qmid = cmp.Or(assumed.qmid, newestQMID(groups))
 	if !r.isRunning {
-		// A stopped queue manager cannot report its QMID. Only a restore acts on
-		// the assumed one, because deletion is blocked.
+		// A stopped queue manager cannot report its QMID, so the newest QMID in the
+		// manifests is assumed. Only a restore relies on this assumption, because
+		// deletion is blocked.
 		r.identity = assumed
 	}
 	groups = slices.DeleteFunc(groups, func(group copyGroup) bool {
@@ -48,29 +55,29 @@ func (r *logReader) detectReset() {
 		return !same || !known && (group.logStart == "" || assumed.qmid != "")
 	})
 	for _, group := range groups {
-		if resetAt, _ := observe.ParseTime(group.recordedReset); resetAt.After(since) {
-			since = resetAt
+		if revertAt, _ := observe.ParseTime(group.recordedRevert); revertAt.After(lastRevertAt) {
+			lastRevertAt = revertAt
 		}
 	}
-	if !since.IsZero() {
-		r.identity.recordedReset = since.UTC().Format(time.RFC3339Nano)
+	if !lastRevertAt.IsZero() {
+		r.identity.recordedRevert = lastRevertAt.UTC().Format(time.RFC3339Nano)
 	}
-	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedReset != r.identity.recordedReset })
-	r.inferPastReset(groups)
+	groups = slices.DeleteFunc(groups, func(group copyGroup) bool { return group.recordedRevert != r.identity.recordedRevert })
+	r.inferUnrecordedRevert(groups)
 	r.setCreationTime(assumed.qmid)
 	switch {
 	case r.ReportPendingRevert():
 		r.facts.Reverted = true
-	case r.pointsWentBack() || r.copiesShowReset(groups):
+	case r.pointsWentBack() || r.copiesShowRevert(groups):
 		r.facts.Reverted = true
-		r.identity.recordedReset = resetJustDetected
+		r.identity.recordedRevert = revertJustDetected
 	}
 }
 
 // pointsWentBack reports whether a recovery point is older than in an earlier run, and
 // adds a finding if so. Points only move forward within a log, so the queue manager was
-// reverted or re-created. All runs since the last reset are compared; otherwise a single
-// observation would clear the finding.
+// reverted or re-created. All runs since the last revert are compared; otherwise a single
+// new observation would clear the finding.
 func (r *logReader) pointsWentBack() bool {
 	found := false
 	for _, p := range r.points() {
@@ -88,7 +95,7 @@ func (r *logReader) pointsWentBack() bool {
 func (r *logReader) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, bool) {
 	for i := len(r.PastPoints) - 1; i >= 0; i-- {
 		past := r.PastPoints[i]
-		if past.Kind != kind || r.beforeReset(past.At) {
+		if past.Kind != kind || r.predatesLog(past.At) {
 			continue
 		}
 		_, number, err := mq.ParseExtent(past.Segment)
@@ -102,7 +109,7 @@ func (r *logReader) lastSeen(kind recovery.RangeKind) (observe.PastPoint, int, b
 func (r *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.PastPoint, offset int, ok bool) {
 	for _, past := range r.PastPoints {
 		_, number, err := mq.ParseExtent(past.Segment)
-		if past.Kind != kind || err != nil || r.beforeReset(past.At) {
+		if past.Kind != kind || err != nil || r.predatesLog(past.At) {
 			continue
 		}
 		if pastOffset := r.offsetOf(number); !ok || pastOffset >= offset {
@@ -112,14 +119,15 @@ func (r *logReader) furthestSeen(kind recovery.RangeKind) (furthest observe.Past
 	return furthest, offset, ok
 }
 
-// beforeReset reports whether a time is before the creation or the last reset of this
+// predatesLog reports whether a time is before the creation or the last revert of this
 // log.
-func (r *logReader) beforeReset(at time.Time) bool {
+func (r *logReader) predatesLog(at time.Time) bool {
 	return r.beforeCreation(at) || r.BeforeRevert(at)
 }
 
-// logStart is the log record that LOGSTRDA, LOGSTRTI and LOGSTRL describe. Within
-// one log it moves forward at each restart. Zero fields are unknown.
+// logStart is the log record that the status attributes LOGSTRDA (date), LOGSTRTI (time)
+// and LOGSTRL (log sequence number, LSN) describe. Within one log it moves forward at
+// each restart. Zero fields are unknown.
 type logStart struct {
 	at  mq.Timestamp
 	lsn uint64
@@ -146,7 +154,8 @@ func (s logStart) contradicts(earlier logStart) bool {
 	return s.lsn != 0 && (s.lsn < earlier.lsn || s.lsn == earlier.lsn && s.after(earlier))
 }
 
-// after compares local times, allowing for a daylight saving change.
+// after reports whether s is later than earlier by more than the hour that a daylight
+// saving change could explain.
 func (s logStart) after(earlier logStart) bool {
 	return !earlier.at.IsZero() && s.at.Sub(earlier.at.Time) > time.Hour
 }
@@ -155,10 +164,10 @@ func (s logStart) after(earlier logStart) bool {
 // order of two log starts that are closer than this is not certain.
 const maxZoneDifference = 26 * time.Hour
 
-// inferPastReset sets identity.inferredReset if the manifests span a reset that no run
-// recorded. Earlier versions of mqhk recorded none, because they treated every restart as
-// a new log. Copies made after such a reset must remain usable.
-func (r *logReader) inferPastReset(groups []copyGroup) {
+// inferUnrecordedRevert sets identity.inferredRevert if the manifests show a revert that
+// no run recorded. Earlier versions of mqhk recorded none, because they treated every
+// restart as a new log. Copies made after such a revert must remain usable.
+func (r *logReader) inferUnrecordedRevert(groups []copyGroup) {
 	slices.SortStableFunc(groups, func(a, b copyGroup) int { return a.start.at.Compare(b.start.at.Time) })
 	digests := make(map[string]string)
 	conflicts := func(c recovery.Copy) bool {
@@ -166,12 +175,12 @@ func (r *logReader) inferPastReset(groups []copyGroup) {
 		return ok && digest != c.SHA256
 	}
 	for i, group := range groups {
-		r.identity.inferredReset = max(r.identity.inferredReset, group.inferredReset)
+		r.identity.inferredRevert = max(r.identity.inferredRevert, group.inferredRevert)
 		if i > 0 && group.start.at.After(groups[i-1].start.at.Time) {
 			previous := groups[i-1]
 			lsnWentBack := group.start.at.Sub(previous.start.at.Time) > maxZoneDifference && group.start.contradicts(previous.start)
-			if lsnWentBack || slices.ContainsFunc(previous.copies, r.isAhead) || slices.ContainsFunc(group.copies, conflicts) {
-				r.identity.inferredReset = max(r.identity.inferredReset, group.start.at.Format(sinceLayout))
+			if lsnWentBack || slices.ContainsFunc(previous.copies, r.isOfUncompletedExtent) || slices.ContainsFunc(group.copies, conflicts) {
+				r.identity.inferredRevert = max(r.identity.inferredRevert, group.start.at.Format(inferredRevertLayout))
 				clear(digests)
 			}
 		}
@@ -181,22 +190,23 @@ func (r *logReader) inferPastReset(groups []copyGroup) {
 	}
 }
 
-// isAhead reports whether a copy is of an extent that this log has not completed.
-func (r *logReader) isAhead(c recovery.Copy) bool {
+// isOfUncompletedExtent reports whether c is a copy of the current extent or a later one.
+// Only completed extents are archived, so such a copy was made before a revert.
+func (r *logReader) isOfUncompletedExtent(c recovery.Copy) bool {
 	_, number, _ := mq.ParseExtent(c.Segment.Name) // validated by extentCopyRules
 	offset := r.offsetOf(number)
 	return r.isCurrentKnown && offset >= 0 && offset < maxOffsetAhead
 }
 
-// copiesShowReset reports whether the log was reset after one of its copies was
-// made, and adds a finding if so.
-func (r *logReader) copiesShowReset(groups []copyGroup) bool {
+// copiesShowRevert reports whether the log was reverted after one of its copies was made,
+// and adds a finding if so.
+func (r *logReader) copiesShowRevert(groups []copyGroup) bool {
 	start := parseLogStart(r.identity.logStart)
 	for _, group := range groups {
-		if group.predates(r.identity.inferredReset) {
+		if group.predates(r.identity.inferredRevert) {
 			continue
 		}
-		if i := slices.IndexFunc(group.copies, r.isAhead); i >= 0 {
+		if i := slices.IndexFunc(group.copies, r.isOfUncompletedExtent); i >= 0 {
 			c := group.copies[i]
 			r.AddFinding(finding.RecoveryPointWentBack, "store %s has a copy of %s, which this log has not completed: the queue manager was cold-started or restored from a backup", c.Store, c.Segment)
 			return true
@@ -213,7 +223,7 @@ func (r *logReader) copiesShowReset(groups []copyGroup) bool {
 // setCreationTime sets r.created, the time before which history and notes belong to an
 // earlier log. A time in the future is ignored: it would hide all history.
 func (r *logReader) setCreationTime(qmid string) {
-	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(r.identity.inferredReset)} {
+	for _, at := range []mq.Timestamp{observe.CreationTime(qmid), mq.TimestampOrZero(r.identity.inferredRevert)} {
 		if at.After(r.created.Time) && !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
 			r.created = at
 		}

@@ -1,0 +1,98 @@
+package multi
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// Extent numbers wrap around after S9999999.LOG, so they cannot be compared directly. This
+// package uses offsets instead. An offset is the distance of an extent from the origin
+// (logReader.origin), which is the number of the current extent or an estimate of it.
+// Older extents have negative offsets, and extents not yet written have positive ones.
+
+// offsetOf returns the offset of an extent number from the current extent.
+func (r *logReader) offsetOf(number int) int { return mq.ExtentDistance(r.origin, number) }
+
+// maxOffsetBehind is the largest distance at which an extent is still clearly older than
+// the current one. Numbers wrap at 10,000,000, so an extent about 5,000,000 away could be
+// either older or newer. At 3000 extents a day, this limit is years away (IBM:
+// "Determining superfluous log files").
+const maxOffsetBehind = 4_000_000
+
+// positionAt converts an offset to a log position. Positions are relative to the current
+// extent, so wrapping extent numbers do not affect them.
+func positionAt(offset int) recovery.Position {
+	return recovery.Position(mq.ExtentHalfRange + offset + 1)
+}
+
+// extentRange is an inclusive range of extent offsets.
+type extentRange struct{ from, to int }
+
+// extentAtOffset is an extent on disk and its offset.
+type extentAtOffset struct {
+	offset int
+	Extent
+}
+
+// findOrigin sets r.origin, the number of the extent at offset 0. It uses the first of
+// these that is known:
+//   - the current extent (CURRLOG);
+//   - the last of the consecutive extents that begin at the restart point, all of which
+//     are kept in any case;
+//   - the extent before the widest gap in the numbers on disk;
+//   - a recovery point that an earlier run observed.
+func (r *logReader) findOrigin() {
+	switch {
+	case r.current.known:
+		r.origin, r.isCurrentKnown = r.current.number, true
+		if _, exists := r.indexByNumber[r.origin]; !exists && r.facts.Log.Directory != "" && r.indexByNumber != nil {
+			r.AddFinding(finding.DirectoryNotVerified, "the current extent %s (CURRLOG) is not a file in %s", r.current.name(), r.facts.Log.Directory)
+		}
+	case r.restart.known:
+		r.origin, r.isCurrentKnown = r.restart.number, true
+		for next := mq.WrapExtentNumber(r.origin + 1); r.isListed(next); next = mq.WrapExtentNumber(r.origin + 1) {
+			r.origin = next
+		}
+	case len(r.listed) > 0:
+		r.origin = r.beforeWidestGap()
+	default:
+		for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
+			if _, number, ok := r.lastSeen(kind); ok {
+				r.origin = number
+				return
+			}
+		}
+	}
+}
+
+// beforeWidestGap returns the extent number that precedes the widest gap.
+func (r *logReader) beforeWidestGap() int {
+	numbers := make([]int, len(r.listed))
+	for i, e := range r.listed {
+		numbers[i] = e.Number
+	}
+	slices.Sort(numbers)
+	last := len(numbers) - 1
+	newest, widest := numbers[last], numbers[0]+mq.ExtentNumberCount-numbers[last]
+	for i := range last {
+		if gap := numbers[i+1] - numbers[i]; gap > widest {
+			newest, widest = numbers[i], gap
+		}
+	}
+	return newest
+}
+
+// sortedExtents returns the extents on disk, sorted by offset. Modification times do not
+// reliably reflect log order.
+func (r *logReader) sortedExtents() []extentAtOffset {
+	extents := make([]extentAtOffset, len(r.listed))
+	for i, e := range r.listed {
+		extents[i] = extentAtOffset{r.offsetOf(e.Number), e}
+	}
+	slices.SortFunc(extents, func(a, b extentAtOffset) int { return cmp.Compare(a.offset, b.offset) })
+	return extents
+}
