@@ -5,9 +5,10 @@ import (
 	"sync"
 )
 
-// ApplicationTable maps unit of work IDs to application names. The log does not
-// record them, but an operator needs them to find the application that pins the
-// log. It is safe for concurrent use and never calls the engine.
+// ApplicationTable maps unit of work IDs to application names. The log does not record
+// the names, but an operator needs them to find the application whose open unit of work
+// keeps old log segments in use. The table is safe for concurrent use and never calls the
+// engine.
 type ApplicationTable struct {
 	mu    sync.Mutex
 	names map[uint64]string

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// newDiskEngine returns a queue manager on the real file system, with one queue, A.
 func newDiskEngine(b *testing.B, segmentSize int64) (*fakePlatform, Options, *Engine) {
 	b.Helper()
 	return newDiskEngineWith(b, segmentSize, func(*Options) {})
@@ -24,7 +25,7 @@ func newDiskEngineWith(b *testing.B, segmentSize int64, configure func(*Options)
 	platform := newFakePlatform(d, segmentSize)
 	opts := Options{Disk: d, Dir: "qm"}
 	configure(&opts)
-	e, err := Create(context.Background(), platform, opts, testID)
+	e, err := Create(context.Background(), platform, opts, testLogID)
 	must(b, err)
 	must(b, e.Define(context.Background(), Ref{Queue, "A"}, nil))
 	return platform, opts, e
@@ -45,9 +46,8 @@ func median(values []float64) float64 {
 	return values[len(values)/2]
 }
 
-// BenchmarkRestart replays 1 GiB of log (64 MiB with -short) and compares that with only
-// reading the segments. Each unit of work puts 200 messages of 1000 bytes and gets those
-// of the previous one.
+// BenchmarkRestart replays 1 GiB of log (64 MiB with -short), written by fillLog. It
+// reports the speed, also as a fraction of the speed of only reading the segments.
 func BenchmarkRestart(b *testing.B) {
 	total := uint64(1 << 30)
 	if testing.Short() {
@@ -72,8 +72,9 @@ func BenchmarkRestart(b *testing.B) {
 			readTime := time.Since(start)
 			speeds = append(speeds, replayed/restartTime.Seconds()/1e6)
 			ratios = append(ratios, float64(readTime)/float64(restartTime))
-			// Restore the old checkpoint, at which the queue had no file.
-			must(b, files.writeFile(controlName, control))
+			// Restore the first checkpoint, at which the queue had no file, so that the
+			// next start replays the whole log again.
+			must(b, files.writeFile(controlFileName, control))
 			must(b, files.remove(files.objectFileName(Ref{Queue, "A"})))
 		}
 	}
@@ -81,7 +82,8 @@ func BenchmarkRestart(b *testing.B) {
 	b.ReportMetric(median(ratios), "of-read-speed")
 }
 
-// timeRestart returns the duration of a start that replays the whole log.
+// timeRestart returns the duration of a start. It checks that the start began near the
+// beginning of the log and found the 200 messages that fillLog leaves on queue A.
 func timeRestart(b *testing.B, platform *fakePlatform, opts Options) time.Duration {
 	b.Helper()
 	start := time.Now()
@@ -95,8 +97,8 @@ func timeRestart(b *testing.B, platform *fakePlatform, opts Options) time.Durati
 	return took
 }
 
-// fillLog runs units of work on queue A until the log has total bytes. Each puts 200
-// messages and gets those of the previous one.
+// fillLog runs units of work on queue A until the log has total bytes. Each unit of work
+// puts 200 messages of 1000 bytes and gets those of the previous one.
 func fillLog(b *testing.B, e *Engine, total uint64) {
 	b.Helper()
 	ctx := context.Background()
@@ -116,18 +118,18 @@ func fillLog(b *testing.B, e *Engine, total uint64) {
 	}
 }
 
-// BenchmarkGroupCommit compares 64 concurrent committers with one, and measures the
-// commits per sync.
+// BenchmarkGroupCommit compares the commit rate of 64 concurrent goroutines with that of
+// one goroutine, and measures the commits per sync.
 func BenchmarkGroupCommit(b *testing.B) {
 	_, _, e := newDiskEngine(b, 64<<20)
 	var ratios, speeds, perSync []float64
 	for b.Loop() {
 		for range samples {
-			one := commitRate(b, e, 1, 100)
+			singleRate := commitRate(b, e, 1, 100)
 			before := e.Status().Log
-			many := commitRate(b, e, 64, 50)
+			concurrentRate := commitRate(b, e, 64, 50)
 			after := e.Status().Log
-			ratios, speeds = append(ratios, many/one), append(speeds, many)
+			ratios, speeds = append(ratios, concurrentRate/singleRate), append(speeds, concurrentRate)
 			perSync = append(perSync, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
 		}
 	}
@@ -137,7 +139,8 @@ func BenchmarkGroupCommit(b *testing.B) {
 	must(b, e.Crash())
 }
 
-// commitRate returns the commits per second of n goroutines.
+// commitRate returns the total commits per second that the goroutines achieve. Each put
+// outside a unit of work is one commit.
 func commitRate(b *testing.B, e *Engine, goroutines, commitsEach int) float64 {
 	b.Helper()
 	m := Message{Persistent: true, Body: make([]byte, 300)}
@@ -193,9 +196,9 @@ func fillDeepQueue(b *testing.B, e *Engine) {
 	ctx := context.Background()
 	m := Message{Persistent: true, Body: make([]byte, 1000)}
 	must(b, e.Define(ctx, Ref{Queue, "DEEP"}, nil))
-	pin, err := e.Begin()
+	open, err := e.Begin()
 	must(b, err)
-	_, err = pin.Put(ctx, "DEEP", m)
+	_, err = open.Put(ctx, "DEEP", m)
 	must(b, err)
 	u, err := e.Begin()
 	must(b, err)
@@ -208,16 +211,14 @@ func fillDeepQueue(b *testing.B, e *Engine) {
 	must(b, err)
 }
 
-// BenchmarkRestartMulti replays 1 GiB of log (64 MiB with -short) in the Multiplatforms
-// format, with 200 messages of 1000 bytes per unit of work.
+// BenchmarkRestartMulti is like BenchmarkRestart but uses the record sizes of MQ for
+// Multiplatforms.
 func BenchmarkRestartMulti(b *testing.B) {
 	total := uint64(1 << 30)
 	if testing.Short() {
 		total = 64 << 20
 	}
-	platform, opts, e := newDiskEngineWith(b, 16<<20, func(o *Options) {
-		o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
-	})
+	platform, opts, e := newDiskEngineWith(b, 16<<20, useMultiLogFormat)
 	fillLog(b, e, total)
 	replayed := float64(e.Status().End)
 	must(b, e.Crash())
@@ -228,18 +229,17 @@ func BenchmarkRestartMulti(b *testing.B) {
 	for b.Loop() {
 		for range 5 {
 			speeds = append(speeds, replayed/timeRestart(b, platform, opts).Seconds()/1e6)
-			must(b, files.writeFile(controlName, control))
+			must(b, files.writeFile(controlFileName, control))
 			must(b, files.remove(files.objectFileName(Ref{Queue, "A"})))
 		}
 	}
 	b.ReportMetric(median(speeds), "MB/s")
 }
 
-// BenchmarkEntries reads a log in the Multiplatforms format as a dump does.
+// BenchmarkEntries reads a log with the record sizes of MQ for Multiplatforms, as a log
+// dump does.
 func BenchmarkEntries(b *testing.B) {
-	platform, opts, e := newDiskEngineWith(b, 16<<20, func(o *Options) {
-		o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
-	})
+	platform, opts, e := newDiskEngineWith(b, 16<<20, useMultiLogFormat)
 	fillLog(b, e, 64<<20)
 	must(b, e.Force(context.Background(), 0))
 	bytes := float64(e.Status().End)

@@ -11,13 +11,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// partBytes limits the size of one checkpoint or image record, so that it also fits in
-// small segments. A record with a single message may be longer.
-const partBytes = 8 << 10
+// A checkpoint writes all committed changes to the object files and logs the objects and
+// the unfinished units of work, so that a restart need not read older log records. An LSN
+// is a position in the log, and to "force" the log is to sync it to disk.
+
+// defaultPartSize limits the size of one checkpoint or media image record, so that the
+// record also fits in small segments. A record with a single message may be longer.
+const defaultPartSize = 8 << 10
 
 // Checkpoint writes all committed changes to the object files ("hardens" them) and
-// advances the restart point. It blocks other calls. After an error the previous
-// checkpoint remains valid and the call can be retried.
+// advances the restart point, from which the next restart reads the log. It blocks other
+// calls. After an error the previous checkpoint remains valid and the call can be
+// retried.
 func (e *Engine) Checkpoint(ctx context.Context) (RecoveryPoints, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -30,9 +35,10 @@ func (e *Engine) Checkpoint(ctx context.Context) (RecoveryPoints, error) {
 	return e.recoveryPoints(), nil
 }
 
-// checkpoint implements Checkpoint. The caller holds e.mu. It makes things durable in an
-// order that is safe if a crash interrupts any step: first the log up to the checkpoint's
-// begin record, then the object files, then the end record, and last the control file.
+// checkpoint implements Checkpoint. The caller holds e.mu. The steps are made durable in
+// an order that is safe if a crash interrupts any of them: first the log up to the
+// checkpoint's begin record, then the object files, then the end record, and last the
+// control file (see controlfile.go).
 func (e *Engine) checkpoint(ctx context.Context) error {
 	begin, err := e.write(ctx, &record{kind: recCheckpoint, next: e.nextUnitID})
 	if err != nil {
@@ -44,11 +50,12 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 	if err := e.hardenAll(ctx, begin); err != nil {
 		return err
 	}
-	c := control{id: e.id, begin: begin, restart: begin, values: e.values, deleted: e.deleted}
+	newControl := control{id: e.logID, begin: begin, restart: begin, values: e.values, deleted: e.deleted}
 	if e.opts.Costs != nil || e.opts.Recoverable != nil {
-		c.objects = e.objectEntries()
+		// List the objects in the control file instead of the log; see control.objects.
+		newControl.objects = e.objectEntries()
 	}
-	for _, t := range e.checkpointTables(&c) {
+	for _, t := range e.checkpointTables(&newControl) {
 		if _, err := e.write(ctx, &record{kind: recCheckpointPart, table: t}); err != nil {
 			return err
 		}
@@ -60,11 +67,11 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 	if err := e.force(ctx, end.LSN); err != nil {
 		return err
 	}
-	c.durable = e.log.Durable()
-	if err := e.store.saveControl(&c); err != nil {
+	newControl.durable = e.log.Durable()
+	if err := e.store.saveControl(&newControl); err != nil {
 		return err
 	}
-	e.control, e.recordsAtCheckpoint, e.recordsBeforeResume = c.positions(), e.log.Counts().Records, 0
+	e.control, e.recordsAtCheckpoint, e.recordsBeforeResume = newControl.positionsOnly(), e.log.Counts().Records, 0
 	if err := e.removeStaleFiles(); err != nil {
 		return err
 	}
@@ -73,13 +80,13 @@ func (e *Engine) checkpoint(ctx context.Context) error {
 }
 
 // hardenAll updates the files of all undamaged objects up to a log position. An object
-// whose file is missing or modified is marked as damaged.
+// whose file is missing or was modified externally is marked as damaged.
 func (e *Engine) hardenAll(ctx context.Context, upTo LogPoint) error {
 	for _, o := range e.orderedObjects() {
 		if o.damaged || !o.dirty {
 			continue
 		}
-		err := e.store.write(o, upTo.LSN)
+		err := e.store.harden(o, upTo.LSN)
 		if errors.Is(err, errFileChanged) {
 			err = e.logDamage(ctx, o)
 		}
@@ -103,7 +110,7 @@ func (e *Engine) removeStaleFiles() error {
 	}
 	for _, ref := range e.deleted {
 		if e.objects[ref] != nil {
-			continue // the name has been redefined
+			continue // a new object of the same name now uses the file
 		}
 		if err := e.store.removeObjectFiles(ref); err != nil {
 			return err
@@ -119,24 +126,25 @@ func (e *Engine) removeStaleFiles() error {
 		}
 	}
 	e.needsCleanup = false
-	return errors.Join(e.store.remove(e.store.files.Control()+fsys.TempSuffix), e.store.remove(suspendedName+fsys.TempSuffix))
+	return errors.Join(e.store.remove(e.store.layout.Control()+fsys.TempSuffix), e.store.remove(suspensionFileName+fsys.TempSuffix))
 }
 
 func (e *Engine) objectEntries() []objectEntry {
 	all := make([]objectEntry, 0, len(e.objects))
 	for _, o := range e.orderedObjects() {
-		all = append(all, objectEntry{id: o.id, ref: o.ref, media: o.media, hardened: o.file.hardened, noImage: !e.retainsLog(o)})
+		all = append(all, objectEntry{id: o.id, ref: o.ref, mediaPoint: o.mediaPoint, hardened: o.file.hardened, noImage: !e.retainsLog(o)})
 	}
 	return all
 }
 
-// checkpointTables splits the open units of work, and the objects unless the control file
-// holds them, into record-sized tables. It moves c.restart back to the start of the
-// oldest unit of work.
+// checkpointTables splits the list of active units of work into tables that each fit in
+// one log record. The tables also list the objects, unless c.objects is set. It moves
+// c.restart back to the first record of the oldest unit of work.
 func (e *Engine) checkpointTables(c *control) []checkpointTable {
 	var all []checkpointTable
 	var current checkpointTable
-	size, limit := 0, min(partBytes, e.imagePartSize())
+	size, limit := 0, min(defaultPartSize, e.imagePartSize())
+	// reserve makes room for an entry, starting a new table if the current one is full.
 	reserve := func(bytes int) {
 		if size+bytes > limit && size > 0 {
 			all, current, size = append(all, current), checkpointTable{}, 0
@@ -152,18 +160,18 @@ func (e *Engine) checkpointTables(c *control) []checkpointTable {
 	}
 	for _, u := range e.orderedUnits() {
 		if u.first.LSN == 0 {
-			continue
+			continue // the unit of work has logged nothing
 		}
 		c.restart = c.restart.older(u.first)
 		// 30 bytes cover the unit of work's numeric fields.
 		reserve(30 + max(len(u.xid), e.opts.Costs.checkpointUnitSize()))
-		current.units = append(current.units, openUnit{id: u.id, first: u.first, last: u.last.LSN, prepared: u.state == unitPrepared, xid: u.xid})
+		current.units = append(current.units, checkpointUnit{id: u.id, first: u.first, last: u.last.LSN, prepared: u.state == unitPrepared, xid: u.xid})
 	}
 	return append(all, current)
 }
 
-// MinIntervalOperations is the number of operations below which elapsed time
-// does not trigger a checkpoint.
+// MinIntervalOperations is the minimum number of operations since the last checkpoint for
+// elapsed time to trigger a new one.
 const MinIntervalOperations = 100
 
 // CheckpointTrigger is the reason why an automatic checkpoint is due.
@@ -176,12 +184,12 @@ const (
 	TriggerInterval   CheckpointTrigger = "interval"
 )
 
-// CheckpointDue returns the trigger for an automatic checkpoint, given the time
-// of the last checkpoint and the number of operations since then. A clock that
-// was set back counts as elapsed time.
+// CheckpointDue returns the trigger for an automatic checkpoint, given the time of the
+// last checkpoint and the number of operations since then. If the clock was set back, the
+// difference counts as elapsed time.
 //
-// IBM i and Multiplatforms use the same thresholds but count operations
-// differently, so the queue manager calls this function, not the engine.
+// IBM i and Multiplatforms use the same thresholds but count operations differently, so
+// each simulated platform calls this function itself.
 func CheckpointDue(operations uint64, last, now time.Time) CheckpointTrigger {
 	switch {
 	case operations >= logsize.CheckpointOperations:
@@ -195,34 +203,34 @@ func CheckpointDue(operations uint64, last, now time.Time) CheckpointTrigger {
 // checkpointTable lists some of the objects and units of work of a checkpoint.
 type checkpointTable struct {
 	objects []objectEntry
-	units   []openUnit
+	units   []checkpointUnit
 }
 
-// objectEntry is an object in a checkpoint.
+// objectEntry is the state of an object at a checkpoint.
 type objectEntry struct {
-	id       uint64
-	ref      Ref
-	media    LogPoint
-	hardened wal.LSN // its file must be current at least up to this LSN; 0 if it was damaged
-	// noImage means that no log is retained for the object. It is stored only in the
-	// control file.
+	id         uint64
+	ref        Ref
+	mediaPoint LogPoint // where media recovery of the object starts reading the log
+	hardened   wal.LSN  // the object's file must be current at least up to this LSN; 0 if the object was damaged
+	// noImage means that the object has no usable media image, so no log is retained for
+	// it. The flag is stored only in the control file.
 	noImage bool
 }
 
-// openUnit is a unit of work that was open or prepared at a checkpoint.
-type openUnit struct {
+// checkpointUnit is a unit of work that was open or prepared at a checkpoint.
+type checkpointUnit struct {
 	id    uint64
-	first LogPoint
-	// Logged only with Options.Detail.
+	first LogPoint // its first log record
+	// The remaining fields are logged only with Options.Detail.
 	last     wal.LSN
 	prepared bool
-	xid      []byte
+	xid      []byte // ID of its global transaction, if any
 }
 
 func (t *checkpointTable) encode(b []byte, detail bool) []byte {
 	b = appendNumbers(b, uint64(len(t.objects)))
 	for i := range t.objects {
-		b = t.objects[i].append(b)
+		b = t.objects[i].encode(b)
 	}
 	b = appendNumbers(b, uint64(len(t.units)))
 	for _, u := range t.units {
@@ -234,28 +242,28 @@ func (t *checkpointTable) encode(b []byte, detail bool) []byte {
 	return b
 }
 
-func (e *objectEntry) append(b []byte) []byte {
-	b = appendLogPoint(appendRef(appendNumbers(b, e.id), e.ref), e.media)
+func (e *objectEntry) encode(b []byte) []byte {
+	b = appendLogPoint(appendRef(appendNumbers(b, e.id), e.ref), e.mediaPoint)
 	return appendNumbers(b, uint64(e.hardened))
 }
 
-func (d *decoder) entry() objectEntry {
-	e := objectEntry{id: d.number(), ref: d.ref(), media: d.logPoint()}
+func (d *decoder) objectEntry() objectEntry {
+	e := objectEntry{id: d.number(), ref: d.ref(), mediaPoint: d.logPoint()}
 	e.hardened = wal.LSN(d.number())
 	return e
 }
 
-func (d *decoder) table(detail bool) checkpointTable {
+func (d *decoder) checkpointTable(detail bool) checkpointTable {
 	var t checkpointTable
 	for range d.count() {
-		e := d.entry()
+		e := d.objectEntry()
 		if d.err != nil {
 			return t
 		}
 		t.objects = append(t.objects, e)
 	}
 	for range d.count() {
-		u := openUnit{id: d.number(), first: d.logPoint()}
+		u := checkpointUnit{id: d.number(), first: d.logPoint()}
 		if detail {
 			u.last, u.prepared = wal.LSN(d.number()), d.flag()
 			u.xid = append([]byte(nil), d.bytes()...)
@@ -266,4 +274,39 @@ func (d *decoder) table(detail bool) checkpointTable {
 		t.units = append(t.units, u)
 	}
 	return t
+}
+
+// Harden writes the committed changes of one object to its file, as the next checkpoint
+// would. Call it before reading the file while the queue manager runs. If the file is
+// missing or was modified externally, the object is marked as damaged and Harden returns
+// [ErrDamaged].
+func (e *Engine) Harden(ctx context.Context, ref Ref) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.checkRunning(); err != nil {
+		return err
+	}
+	o, err := e.lookupUndamaged(ref)
+	if err != nil {
+		return fmt.Errorf("hardening: %w", err)
+	}
+	if !o.dirty {
+		return nil
+	}
+	// Sync the log first: after a crash, no object file may be newer than the log.
+	if err := e.force(ctx, e.lastLSN); err != nil {
+		return err
+	}
+	err = e.store.harden(o, e.log.Durable())
+	if errors.Is(err, errFileChanged) {
+		logErr := e.logDamage(ctx, o)
+		if logErr == nil {
+			logErr = e.force(ctx, e.lastLSN)
+		}
+		return errors.Join(fmt.Errorf("%s: %w: %w", ref, ErrDamaged, err), logErr)
+	}
+	if err != nil {
+		return err
+	}
+	return e.store.syncDirs()
 }

@@ -25,7 +25,7 @@ func TestCheckpointDue(t *testing.T) {
 		{10_000, time.Hour, TriggerOperations},
 	} {
 		if got := CheckpointDue(test.operations, last, last.Add(test.elapsed)); got != test.want {
-			t.Errorf("%d operations, %s later: %q, want %q", test.operations, test.elapsed, got, test.want)
+			t.Errorf("CheckpointDue after %d operations and %s = %q, want %q", test.operations, test.elapsed, got, test.want)
 		}
 	}
 }

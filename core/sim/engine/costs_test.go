@@ -7,15 +7,6 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// newMultiFixture returns a queue manager with the log costs, part sizes and file layout
-// of Multiplatforms.
-func newMultiFixture(t *testing.T, segmentSize int64) *fixture {
-	t.Helper()
-	return newFixtureWith(t, segmentSize, func(o *Options) {
-		o.Costs, o.PartSize, o.ImagePartSize, o.Detail, o.Files = &multiCosts, 15_700, 260_000, true, multiLayout{}
-	})
-}
-
 // aligned rounds a size up to the alignment of log records.
 func aligned(bytes int) int64 { return (int64(bytes) + wal.Align - 1) &^ (wal.Align - 1) }
 
@@ -27,23 +18,25 @@ func (f *fixture) logBytes(do func() error) int64 {
 	return int64(f.engine.Status().End - before)
 }
 
-// unitWithPuts returns a function that puts empty messages in a unit of work and ends it.
+// unitWithPuts returns a function that puts empty messages on queue A in a new unit of
+// work and then calls end to commit it or back it out.
 func (f *fixture) unitWithPuts(puts int, end func(*Unit) error) func() error {
 	return func() error {
 		u := f.begin()
 		for range puts {
-			f.unitPut(u, "A", "")
+			f.putInUnit(u, "A", "")
 		}
 		return end(u)
 	}
 }
 
-// The expected sizes follow IBM's table of log overhead (see multiCosts in
-// fixture_test.go): 750 bytes for a put or commit, 300 for each part of a message that is
-// split at 15,700 bytes, and so on. Each record is rounded up to the log's alignment.
+// Each operation uses the log space given in Options.Costs. The expected sizes follow
+// IBM's table of log overhead (see multiCosts in fixture_test.go): 750 bytes for a put or
+// commit, 300 for each part of a message that is split at 15,700 bytes, and so on. Each
+// record is rounded up to the log's alignment.
 func TestCosts(t *testing.T) {
 	ctx := t.Context()
-	f := newMultiFixture(t, 4<<20)
+	f := newMultiplatformsFixture(t, 4<<20)
 	f.define("A", "DEEP", "OPEN")
 	a := Ref{Queue, "A"}
 	put := func(bytes int) func() error {
@@ -70,7 +63,7 @@ func TestCosts(t *testing.T) {
 		{"empty commit", f.unitWithPuts(0, commit), 0},
 		{"define", func() error { return f.engine.Define(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "b"}) }, aligned(1500)},
 		{"alter", func() error { return f.engine.Alter(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "c"}) }, aligned(1024)},
-		{"delete", func() error { return f.engine.Delete(ctx, Ref{Queue, "B"}, false) }, aligned(300)},
+		{"delete", func() error { return f.engine.Delete(ctx, Ref{Queue, "B"}, false /* purge */) }, aligned(300)},
 		{"image of an empty queue", func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
 		{"checkpoint", checkpoint, aligned(750)},
 	} {
@@ -79,37 +72,38 @@ func TestCosts(t *testing.T) {
 		}
 	}
 	for range 3 {
-		f.unitPut(f.begin(), "OPEN", "open")
+		f.putInUnit(f.begin(), "OPEN", "open")
 	}
-	// Each of the records is rounded up.
+	// A checkpoint costs 750 bytes plus 200 for each open unit of work. It has three
+	// records, each of which is rounded up.
 	if got := f.logBytes(checkpoint); got < aligned(750+3*200) || got > aligned(750+3*200)+3*wal.Align {
-		t.Errorf("checkpoint with three units of work: %d bytes", got)
+		t.Errorf("checkpoint with three units of work used %d bytes, want about 1350", got)
 	}
 	const bodySize, messages = 10_000, 60
 	for range messages {
 		_, err := f.engine.Put(ctx, "DEEP", Message{Persistent: true, Body: make([]byte, bodySize)})
 		f.must(err)
 	}
-	minBytes := int64(800 + messages*bodySize + 300*3) // 600,000 bytes are three parts
-	if got := f.logBytes(func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }); got < minBytes || got > minBytes+messages*opBytes {
-		t.Errorf("image of %d bytes: %d, want slightly more than %d", messages*bodySize, got, minBytes)
+	minBytes := int64(800 + messages*bodySize + 300*3) // an image of 600,000 bytes has three parts of at most 260,000
+	if got := f.logBytes(func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }); got < minBytes || got > minBytes+messages*opOverheadBytes {
+		t.Errorf("image of %d message bytes used %d bytes of log, want slightly more than %d", messages*bodySize, got, minBytes)
 	}
 	if report := f.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Rebuilt) != 0 {
-		t.Errorf("restart report: %+v", report)
+		t.Errorf("restart report = %+v, want 3 units of work backed out and no damage", report)
 	}
 	if o, err := f.engine.Object(a); err != nil || o.Depth != 5 {
-		t.Errorf("queue A after the restart: %+v, %v", o, err)
+		t.Errorf("queue A after the restart = %+v, %v; want 5 messages", o, err)
 	}
 }
 
 // Records are padded to the size given in Options.Costs. A record that is already larger
 // must not lose data.
 func TestRecordLargerThanItsCost(t *testing.T) {
-	f := newMultiFixture(t, 1<<20)
+	f := newMultiplatformsFixture(t, 1<<20)
 	attrs := map[string]string{"DESCR": strings.Repeat("d", 4000)}
 	f.must(f.engine.Define(t.Context(), Ref{Queue, "A"}, attrs))
 	f.restart()
 	if o, err := f.engine.Object(Ref{Queue, "A"}); err != nil || o.Attributes["DESCR"] != attrs["DESCR"] {
-		t.Errorf("queue A after the restart: %+v, %v", o, err)
+		t.Errorf("queue A after the restart = %+v, %v; want the complete DESCR attribute", o, err)
 	}
 }

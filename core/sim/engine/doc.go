@@ -3,6 +3,20 @@
 // log, with real restart and media recovery. Segment names, rotation and IBM
 // messages are left to the [Platform].
 //
+// # Terms
+//
+//   - An LSN (log sequence number) is a position in the log; see package wal.
+//   - To force the log is to sync it to disk up to an LSN.
+//   - To rotate the log is to end its current segment and start the next.
+//   - An object is a queue, a channel or another named resource. Each has one
+//     object file. To harden an object is to write its committed changes there.
+//   - A unit of work is a transaction. It is open until it is committed, backed
+//     out (rolled back) or prepared for a two-phase commit. A prepared unit of
+//     work is "in doubt". Open and prepared units of work are active.
+//   - A media image is a complete copy of an object in the log. Media recovery
+//     restores a damaged object from its last image and the later log records.
+//   - The control file locates the last checkpoint in the log.
+//
 // # Usage
 //
 //	e, err := engine.Create(ctx, platform, opts, id)    // CRTMQM, and start
@@ -12,11 +26,11 @@
 //	seq, err := u.Put(ctx, "ORDERS", message)           // e.Put: outside a unit of work
 //	err = u.Prepare(ctx, xid)                           // or Commit, Backout
 //	points, err := e.Checkpoint(ctx)
-//	err = e.Image(ctx, refs...)                         // RCDMQMIMG
+//	err = e.RecordImages(ctx, refs...)                  // RCDMQMIMG
 //	err = e.Damage(ctx, ref)                            // inject a fault
 //	ok, err := e.RecoverObject(ctx, ref)                // RCRMQMOBJ
 //	err = e.Verify(ctx, ref)                            // check the object's file
-//	err = e.BackOut(ctx, u.ID())                        // when the log is full
+//	err = e.BackoutByManager(ctx, u.ID())               // when the log is full
 //	err = e.SetValue(ctx, key, value)                   // transaction coordinator state
 //	err = e.End(ctx)                                    // ENDMQM
 //	err = e.Crash()
@@ -42,8 +56,8 @@
 //   - Publishing the [RecoveryPoints]. A point lies in the last listed segment
 //     that starts at or before it. A restart needs all segments from the
 //     restart point on, media recovery all from the media recovery point on.
-//   - IBM messages. [LogError] has the details for AMQ7432, and [RestartReport]
-//     lists the damaged objects for AMQ7472. Sentinel errors such as
+//   - IBM messages. [LogError] has the details for AMQ7432 (log not available), and [RestartReport]
+//     lists the damaged objects for AMQ7472 (object damaged). Sentinel errors such as
 //     [ErrDamaged] document their reason codes.
 //   - The meaning of attributes: [Options.Rules], [Options.Essential] and
 //     [Options.Recoverable].
@@ -64,7 +78,7 @@
 // clean shutdown.
 //
 // A commit is visible as soon as its record is appended, shortly before it is
-// durable. This is safe because any change that depends on it comes later in
+// durable. This is safe because any change that depends on the commit comes later in
 // the log and cannot become durable first.
 //
 // # Implementation
@@ -72,7 +86,7 @@
 // Every log record has a timestamp. There are records for put and get of
 // persistent messages (with the unit of work, or 0); commit, backout and
 // prepare; define, alter, delete, clear and damage; the begin, parts and end of
-// checkpoints and images; notes and stored values; and, only for log dumps, the
+// checkpoints and images; informational notes and stored values; and, only for log dumps, the
 // begin of a unit of work and the end of its backout. A long message continues
 // in the records directly after its put, which takes effect only if all are
 // present. An object is identified by the LSN of its definition, so a reused
@@ -101,7 +115,7 @@
 // checkpoint requires, or inconsistent with the log, which is trusted because
 // every record is checksummed. Finally the remaining units of work are restored
 // and the open ones are backed out. Damaged objects that the restart needs are
-// recovered first; if that fails, nothing has been written. Uncommitted work on
+// recovered first; if their recovery fails, nothing has been written. Uncommitted work on
 // a damaged, unrecoverable object is discarded unless the object is essential.
 //
 // If an object file is removed or modified while the queue manager runs,
@@ -112,7 +126,7 @@
 // so media recovery needs no older log records. The definition of a new object
 // serves as its first image.
 //
-// A suspension forces the log and saves the in-memory state. The file
+// A suspension ([Engine.Suspend]) forces the log and saves the in-memory state. The file
 // "suspended" holds log positions, counters, objects and units of work, but no
 // message bodies. A memory file next to each queue file holds the differences
 // between that file and the queue, including non-persistent messages. Resume

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Numbers are unsigned varints. Strings and byte slices are length-prefixed. Times are
-// Unix nanoseconds in eight bytes, little-endian.
+// This file has the basic encoding shared by log records and the engine's files. Numbers
+// are unsigned varints. Strings and byte slices are length-prefixed. Times are Unix
+// nanoseconds in eight bytes, little-endian.
 
 func appendText[T string | []byte](b []byte, text T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
@@ -22,8 +23,8 @@ func appendTime(b []byte, t time.Time) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(t.UnixNano()))
 }
 
-func appendLogPoint(b []byte, m LogPoint) []byte {
-	return appendTime(binary.AppendUvarint(b, uint64(m.LSN)), m.Time)
+func appendLogPoint(b []byte, point LogPoint) []byte {
+	return appendTime(binary.AppendUvarint(b, uint64(point.LSN)), point.Time)
 }
 
 func appendRef(b []byte, r Ref) []byte {
@@ -47,25 +48,28 @@ func boolByte(v bool) byte {
 	return 0
 }
 
-// appendSum appends the CRC-32C of b.
-func appendSum(b []byte) []byte {
+// appendChecksum appends the CRC-32C of b.
+func appendChecksum(b []byte) []byte {
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 // decoder reads values from a byte slice. After the first failure it sets err and returns
 // zero values.
 type decoder struct {
-	rest []byte
+	rest []byte // the input that has not been read yet
 	err  error
-	// borrow makes bodies and values alias the input. skipImages skips the content of
-	// image records.
-	borrow, skipImages bool
-	// names, if non-nil, interns decoded strings.
-	names map[string]string
+
+	// aliasInput makes message bodies and stored values alias the input instead of
+	// copying it.
+	aliasInput bool
+	// skipImages skips the messages in media image records.
+	skipImages bool
+	// internedStrings, if non-nil, makes equal decoded strings share their memory.
+	internedStrings map[string]string
 }
 
 // newFileDecoder checks a file's magic string and trailing checksum and returns a decoder
-// for the content between them.
+// for the content between them. The last byte of the magic string is the format version.
 func newFileDecoder(b []byte, magic string) *decoder {
 	d := &decoder{}
 	versionIndex := len(magic) - 1
@@ -111,7 +115,7 @@ func (d *decoder) count() int {
 	return int(n)
 }
 
-// bytes returns a slice of the input.
+// bytes reads a length-prefixed byte slice. The result aliases the input.
 func (d *decoder) bytes() []byte {
 	n := d.count()
 	b := d.rest[:n:n]
@@ -119,10 +123,10 @@ func (d *decoder) bytes() []byte {
 	return b
 }
 
-// ownedBytes is like bytes but returns a copy unless d.borrow is set.
+// ownedBytes is like bytes but returns a copy unless d.aliasInput is set.
 func (d *decoder) ownedBytes() []byte {
 	b := d.bytes()
-	if d.borrow {
+	if d.aliasInput {
 		return b
 	}
 	return append([]byte(nil), b...)
@@ -130,13 +134,13 @@ func (d *decoder) ownedBytes() []byte {
 
 func (d *decoder) text() string {
 	b := d.bytes()
-	if d.names == nil {
+	if d.internedStrings == nil {
 		return string(b)
 	}
-	text, ok := d.names[string(b)]
+	text, ok := d.internedStrings[string(b)]
 	if !ok {
 		text = string(b)
-		d.names[text] = text
+		d.internedStrings[text] = text
 	}
 	return text
 }
@@ -161,7 +165,7 @@ func (d *decoder) byte() byte {
 	return b
 }
 
-// flag decodes a boolByte.
+// flag decodes a boolean written with boolByte.
 func (d *decoder) flag() bool {
 	b := d.byte()
 	if b > 1 {
@@ -170,7 +174,7 @@ func (d *decoder) flag() bool {
 	return b == 1
 }
 
-func (d *decoder) id() (id wal.ID) {
+func (d *decoder) logID() (id wal.ID) {
 	if len(d.rest) < len(id) {
 		d.fail("truncated log ID")
 		return id
@@ -201,10 +205,17 @@ func (d *decoder) attributes() map[string]string {
 	return attrs
 }
 
-// end returns the first decoding error, or an error if input remains.
-func (d *decoder) end() error {
+// finish returns the first decoding error, or an error if input remains.
+func (d *decoder) finish() error {
 	if d.err == nil && len(d.rest) > 0 {
 		d.fail("unexpected trailing bytes")
 	}
 	return d.err
+}
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Engine is a running queue manager. It is safe for concurrent use; concurrent commits
-// share one log force.
+// share one force (sync to disk) of the log. The package comment defines the terms.
 //
 // Methods that make persistent changes return once the change is durable. If the context
 // is canceled first, the change remains in memory and becomes durable with the next
@@ -21,34 +21,34 @@ type Engine struct {
 	platform Platform
 	opts     Options
 	store    store
-	id       wal.ID
+	logID    wal.ID
 
-	mu      sync.Mutex
-	log     *wal.Writer
-	stopped error // wraps ErrStopped; nil while running
-	objects map[Ref]*object
-	byID    map[uint64]*object
-	units   map[uint64]*Unit // open or prepared
+	mu          sync.Mutex
+	log         *wal.Writer
+	stopped     error // wraps ErrStopped; nil while running
+	objects     map[Ref]*object
+	objectsByID map[uint64]*object
+	units       map[uint64]*Unit // open or prepared units of work, by ID
 	// backedOut holds units of work that the queue manager backed out and whose
 	// application has not been notified yet.
 	backedOut           map[uint64]*Unit
-	values              map[string][]byte
-	deleted             []Ref // deleted objects whose files still exist
-	needsCleanup        bool  // a crash may have left temporary files
+	values              map[string][]byte // see SetValue
+	deleted             []Ref             // deleted objects whose files still exist
+	needsCleanup        bool              // a crash may have left temporary files
 	nextUnitID          uint64
-	control             control // of the last checkpoint
+	control             control // log positions of the last checkpoint
 	recordsAtCheckpoint uint64  // the log writer's record count at the last checkpoint
-	recordsBeforeResume uint64  // written between the last checkpoint and Resume
+	recordsBeforeResume uint64  // records written between the last checkpoint and Resume
 	rotationPending     bool    // the last listed segment was never started; the next record goes there
-	lastLSN             wal.LSN
-	scratch             []byte
+	lastLSN             wal.LSN // position of the last record written
+	encodeBuf           []byte  // reused for encoding records
 }
 
 func newEngine(platform Platform, opts Options, id wal.ID) *Engine {
 	return &Engine{
-		platform: platform, opts: opts, id: id,
+		platform: platform, opts: opts, logID: id,
 		store:   newStore(opts),
-		objects: map[Ref]*object{}, byID: map[uint64]*object{}, nextUnitID: 1,
+		objects: map[Ref]*object{}, objectsByID: map[uint64]*object{}, nextUnitID: 1,
 		units: map[uint64]*Unit{}, backedOut: map[uint64]*Unit{}, values: map[string][]byte{},
 	}
 }
@@ -60,7 +60,7 @@ func Create(ctx context.Context, platform Platform, opts Options, id wal.ID) (*E
 	if err := e.store.createDirs(); err != nil {
 		return nil, fmt.Errorf("creating queue manager: %w", err)
 	}
-	if err := e.store.checkUnused(); err != nil {
+	if err := e.store.checkNoControlFile(); err != nil {
 		return nil, err
 	}
 	first, err := platform.NextSegment(ctx)
@@ -108,16 +108,16 @@ func (e *Engine) Crash() error {
 	return e.log.Abandon()
 }
 
-// End shuts down cleanly: it backs out open units of work and hardens all committed
-// changes. Prepared units of work stay in doubt. After an error the state is the same as
-// after a crash.
+// End shuts down cleanly: it backs out open units of work and writes all committed
+// changes to the object files. Prepared units of work stay in doubt. After an error the
+// state is the same as after a crash.
 func (e *Engine) End(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	err := e.backOutAll(ctx)
+	err := e.backoutOpenUnits(ctx)
 	if err == nil {
 		err = e.checkpoint(ctx)
 	}
@@ -130,7 +130,7 @@ func (e *Engine) End(ctx context.Context) error {
 
 // Status describes the log and its recovery points.
 type Status struct {
-	Marks RecoveryPoints
+	Marks/*rename:Marks:RecoveryPoints*/ RecoveryPoints
 	// Records is the number of records written since the last checkpoint.
 	Records uint64
 	// Segment is the current segment and Used the number of record bytes in it.
@@ -169,13 +169,13 @@ func (e *Engine) Position() wal.LSN {
 }
 
 func (e *Engine) recoveryPoints() RecoveryPoints {
-	m := RecoveryPoints{Checkpoint: e.control.begin, Restart: e.control.restart, Media: e.control.begin}
+	points := RecoveryPoints{Checkpoint: e.control.begin, Restart: e.control.restart, Media: e.control.begin}
 	for _, o := range e.objects {
 		if e.retainsLog(o) {
-			m.Media = m.Media.older(o.media)
+			points.Media = points.Media.older(o.mediaPoint)
 		}
 	}
-	return m
+	return points
 }
 
 // orderedObjects returns the objects in definition order, which makes all writes

@@ -7,21 +7,22 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Errors returned by engine operations. Platforms map them to reason codes.
+// Errors returned by engine operations. Platforms map them to MQ reason codes (MQRC).
 var (
 	// ErrNoObject means that no object has this kind and name (MQRC 2085).
 	ErrNoObject = errors.New("object not found")
 	// ErrExists means that an object of this kind and name already exists.
 	ErrExists = errors.New("object already exists")
-	// ErrName means that the object name or kind is invalid.
-	ErrName = errors.New("not a valid object name")
+	// ErrInvalidName means that the object name or kind is invalid.
+	ErrName = /*rename:ErrName:ErrInvalidName*/ errors.New("not a valid object name")
 	// ErrDamaged means that the object is damaged (MQRC 2101); see
 	// [Engine.RecoverObject].
 	ErrDamaged = errors.New("the object is damaged")
 	// ErrInUse means that the queue has uncommitted changes and cannot be cleared or
 	// deleted (MQRC 2042).
 	ErrInUse = errors.New("the queue has uncommitted changes")
-	// ErrNotEmpty means that the queue has messages and purge was not set (MQRC 2055).
+	// ErrNotEmpty means that [Engine.Delete] was called without purge for a queue that
+	// has messages (MQRC 2055).
 	ErrNotEmpty = errors.New("the queue is not empty")
 	// ErrNotQueue means that the object is not a local queue.
 	ErrNotQueue = errors.New("the object is not a local queue")
@@ -31,33 +32,34 @@ var (
 	ErrPutInhibited = errors.New("puts are inhibited for the queue")
 	// ErrGetInhibited corresponds to MQRC 2016.
 	ErrGetInhibited = errors.New("gets are inhibited for the queue")
-	// ErrFull means that the queue is at its maximum depth (MQRC 2053).
-	ErrFull = errors.New("the queue is full")
+	// ErrQueueFull means that the queue is at its maximum depth (MQRC 2053).
+	ErrFull = /*rename:ErrFull:ErrQueueFull*/ errors.New("the queue is full")
 	// ErrTooLong corresponds to MQRC 2030.
 	ErrTooLong = errors.New("the message is too long for the queue")
 	// ErrTooLongForManager corresponds to MQRC 2031.
 	ErrTooLongForManager = errors.New("the message is too long for the queue manager")
-	// ErrTooMany means that the unit of work has reached its message limit (MQRC 2024).
-	ErrTooMany = errors.New("too many uncommitted messages")
-	// ErrPriority means that the priority is out of range (MQRC 2050).
-	ErrPriority = errors.New("not a valid priority")
-	// ErrEnded means that the unit of work was committed, backed out or prepared.
-	ErrEnded = errors.New("the unit of work is no longer open")
-	// ErrBackedOut corresponds to MQRC 2003; see [Engine.BackOut].
+	// ErrTooManyUncommitted means that the unit of work has reached its message limit
+	// (MQRC 2024).
+	ErrTooMany = /*rename:ErrTooMany:ErrTooManyUncommitted*/ errors.New("too many uncommitted messages")
+	// ErrInvalidPriority means that the priority is out of range (MQRC 2050).
+	ErrPriority = /*rename:ErrPriority:ErrInvalidPriority*/ errors.New("not a valid priority")
+	// ErrUnitEnded means that the unit of work was committed, backed out or prepared.
+	ErrEnded = /*rename:ErrEnded:ErrUnitEnded*/ errors.New("the unit of work is no longer open")
+	// ErrBackedOut corresponds to MQRC 2003; see [Engine.BackoutByManager].
 	ErrBackedOut = errors.New("the queue manager has backed out the unit of work")
 	// ErrNotRecoverable means that media recovery is disabled for the object; see
 	// [Options.Recoverable].
 	ErrNotRecoverable = errors.New("the object can't be recovered from the log")
 	// ErrStopped means that the queue manager ended, crashed or had a log failure.
 	ErrStopped = errors.New("the queue manager is not running")
-	// ErrNotSuspended means that there is no complete, current suspension for [Resume].
-	// Use [Start] instead.
+	// ErrNotSuspended means that [Resume] found no complete and current state saved by
+	// [Engine.Suspend]. Use [Start] instead.
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
 	// ErrFormat means that a log record or file is malformed.
 	ErrFormat = errors.New("malformed")
 )
 
-// Purpose is the operation that needed the log.
+// Purpose is the operation that was reading the log when a [LogError] occurred.
 type Purpose string
 
 // Values of [Purpose]. "rebuild" is the name of media recovery in error messages.
@@ -71,9 +73,9 @@ const (
 // log is restored.
 type LogError struct {
 	Purpose Purpose
-	// Object is the object being recovered, or the zero Ref if the replay itself failed.
-	// A restart that fails to recover a required object sets it and uses
-	// [ForMediaRecovery].
+	// Object is the object whose media recovery failed, or the zero Ref if a restart or
+	// resume could not read the log. If a restart fails to recover an object that it
+	// requires, Object is set and Purpose is [ForMediaRecovery].
 	Object Ref
 	// From is where reading started: the restart point or the object's media recovery
 	// point. A resume reports [ForRestart] and the restart point.
@@ -100,9 +102,9 @@ func (e *LogError) Unwrap() error { return e.Err }
 
 func newLogError(purpose Purpose, object Ref, from LogPoint, err error) *LogError {
 	e := &LogError{Purpose: purpose, Object: object, From: from, Err: err}
-	var d *wal.DamageError
-	if errors.As(err, &d) {
-		e.Segment, e.Offset, e.At = d.Segment, d.Offset, d.LSN
+	var damage *wal.DamageError
+	if errors.As(err, &damage) {
+		e.Segment, e.Offset, e.At = damage.Segment, damage.Offset, damage.LSN
 	}
 	return e
 }

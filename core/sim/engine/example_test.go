@@ -36,12 +36,12 @@ func (p *examplePlatform) SegmentStarted(s wal.Segment, _ uint64) error {
 	return nil
 }
 
-func (p *examplePlatform) CheckpointCompleted(m engine.RecoveryPoints) {
-	fmt.Println("restart point", m.Restart.LSN)
+func (p *examplePlatform) CheckpointCompleted(points engine.RecoveryPoints) {
+	fmt.Println("restart point", points.Restart.LSN)
 }
 
-func (p *examplePlatform) ImageRecorded(object engine.Ref, m engine.RecoveryPoints) {
-	fmt.Println("image of", object, "media recovery point", m.Media.LSN)
+func (p *examplePlatform) ImageRecorded(object engine.Ref, points engine.RecoveryPoints) {
+	fmt.Println("image of", object, "media recovery point", points.Media.LSN)
 }
 
 // After a crash, a queue manager fails to start until a missing segment is restored.
@@ -64,6 +64,7 @@ func Example() {
 	_, err = u.Put(ctx, "ORDERS", engine.Message{Persistent: true, Body: []byte("an order")})
 	check(err)
 	check(u.Commit(ctx))
+	// Simulate a power failure and lose the only log segment. Keep a copy of the segment.
 	d.Crash()
 
 	segment, err := d.Contents("log/S0000000.LOG")
@@ -75,6 +76,7 @@ func Example() {
 		fmt.Println(missing.Purpose, "needs", missing.Segment, "from", missing.From.LSN)
 	}
 
+	// Restore the segment. The start now succeeds and finds the committed message.
 	d.Put("log/S0000000.LOG", segment)
 	e, _, err = engine.Start(ctx, platform, opts)
 	check(err)

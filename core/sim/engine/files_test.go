@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// files returns the names of all files on the disk.
-func (f *fixture) files() []string {
+// allFiles returns the names of all files on the disk.
+func (f *fixture) allFiles() []string {
 	f.t.Helper()
 	var all []string
 	for _, dir := range []string{"log", "qm", "."} {
@@ -36,14 +36,15 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 	f.define("A", "B")
 	f.put("A", secret)
 	open, u := f.begin(), f.begin()
-	f.unitPut(open, "A", secret)
+	f.putInUnit(open, "A", secret)
 	f.putNonPersistent(open, "B", secret)
-	f.unitPut(u, "A", secret)
+	f.putInUnit(u, "A", secret)
 	f.must(u.Prepare(t.Context(), []byte("xid")))
+	// checkFiles checks that the body is in exactly the given files, ignoring the log.
 	checkFiles := func(state string, want ...string) {
 		t.Helper()
 		var found []string
-		for _, name := range f.files() {
+		for _, name := range f.allFiles() {
 			b, err := f.disk.Contents(name)
 			f.must(err)
 			if strings.Contains(string(b), secret) && !strings.HasPrefix(name, "log/") {
@@ -51,7 +52,7 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 			}
 		}
 		if !slices.Equal(found, want) {
-			t.Errorf("%s: found in %q, want %q", state, found, want)
+			t.Errorf("%s: message body found in %q, want %q", state, found, want)
 		}
 	}
 	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}, Ref{"queue-manager", "QM"}))
@@ -62,7 +63,7 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 	checkFiles("suspended", "qm/queue-A.obj", "qm/queue-A.obj.mem", "qm/queue-B.obj.mem")
 	f.must(f.resume())
 	checkFiles("resumed", "qm/queue-A.obj")
-	f.crash() // before anything has made the removal durable
+	f.crash() // the removal of the memory files was not durable yet, so they reappear
 	checkFiles("crashed", "qm/queue-A.obj", "qm/queue-A.obj.mem", "qm/queue-B.obj.mem")
 	_, err = f.start()
 	f.must(err)
@@ -76,7 +77,9 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 }
 
 // After a clean shutdown, each file is deleted in turn. Either the start succeeds and
-// media recovery repairs the damage, or the error names the file.
+// media recovery repairs the damage, or the start fails with an error that names the
+// file. The queue manager has 4 objects and 12 messages (see newMultiSegmentFixture in
+// fixture_test.go).
 func TestEachFileDeleted(t *testing.T) {
 	setup := func() *fixture {
 		f := newMultiSegmentFixture(t)
@@ -86,7 +89,7 @@ func TestEachFileDeleted(t *testing.T) {
 		return f
 	}
 	startFailedWithout := map[string]bool{}
-	for _, name := range setup().files() {
+	for _, name := range setup().allFiles() {
 		f := setup()
 		f.must(f.disk.Remove(name))
 		report, err := f.start()
@@ -95,22 +98,22 @@ func TestEachFileDeleted(t *testing.T) {
 			var log *LogError
 			named := errors.As(err, &file) && file.Name == name || errors.As(err, &log) && log.Segment == name
 			if !named || !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("without %s: %v", name, err)
+				t.Errorf("start without %s: got %v, want a not-exist error that names the file", name, err)
 			}
 			startFailedWithout[name] = true
 			continue
 		}
 		for _, ref := range report.Damaged {
 			if recovered, err := f.engine.RecoverObject(t.Context(), ref); !recovered || err != nil {
-				t.Errorf("without %s: %s: recovered %v, %v", name, ref, recovered, err)
+				t.Errorf("without %s: RecoverObject(%s) = %v, %v; want true, nil", name, ref, recovered, err)
 			}
 		}
 		lost := len(report.Damaged) + len(report.Rebuilt)
 		if want := strings.HasSuffix(name, ".obj"); want && lost != 1 || !want && lost != 0 {
-			t.Errorf("without %s: %+v", name, report)
+			t.Errorf("without %s: start report = %+v, want one damaged object only if an object file was deleted", name, report)
 		}
 		if n := len(f.bodies("A")) + len(f.bodies("B")); n != 12 || len(f.engine.Objects()) != 4 {
-			t.Errorf("without %s: %d messages, %d objects", name, n, len(f.engine.Objects()))
+			t.Errorf("without %s: %d messages and %d objects, want 12 and 4", name, n, len(f.engine.Objects()))
 		}
 	}
 	if len(startFailedWithout) != 2 || !startFailedWithout["qm/control"] {
@@ -134,18 +137,18 @@ func TestFilesStaySmall(t *testing.T) {
 			f.must(err)
 		}
 	}
-	f.must(f.engine.Delete(t.Context(), Ref{Queue, "GONE"}, true))
+	f.must(f.engine.Delete(t.Context(), Ref{Queue, "GONE"}, true /* purge */))
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	file, err := f.disk.Contents("qm/queue-A.obj")
 	f.must(err)
 	if len(file) > 2*compactThreshold {
-		t.Errorf("the file of an empty queue has %d bytes", len(file))
+		t.Errorf("the file of an empty queue has %d bytes, want it compacted", len(file))
 	}
 	names, err := f.disk.List("qm")
 	f.must(err)
 	if !slices.Equal(names, []string{"control", "queue-A.obj"}) {
-		t.Errorf("files %q", names)
+		t.Errorf("files = %q, want only the control file and the file of queue A", names)
 	}
 	f.restart()
 	f.wantMessages("A")
@@ -161,13 +164,14 @@ func TestFileNames(t *testing.T) {
 		}
 		name := strings.ToLower(flatLayout{}.Object(ref))
 		if other, ok := seen[name]; ok || strings.ContainsAny(name, "/\\") {
-			t.Errorf("%s and %s: %s", ref, other, name)
+			t.Errorf("file name of %s collides with that of %s or has a path separator: %s", ref, other, name)
 		}
 		seen[name] = ref
 	}
 }
 
-// newDiskFixture returns a queue manager with multiLayout on the real file system.
+// newDiskFixture returns a queue manager on the real file system, with the file layout of
+// Multiplatforms (see multiLayout in fixture_test.go), and its directory.
 func newDiskFixture(t *testing.T) (f *fixture, root string) {
 	t.Helper()
 	root = t.TempDir()
@@ -175,7 +179,7 @@ func newDiskFixture(t *testing.T) (f *fixture, root string) {
 	f = &fixture{t: t, platform: newFakePlatform(d, 256<<10)}
 	f.opts = Options{Disk: d, Dir: "var/qmgrs/QM1", Files: multiLayout{}, Costs: &multiCosts, Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	f.must(d.MkdirAll("log"))
-	e, err := Create(t.Context(), f.platform, f.opts, testID)
+	e, err := Create(t.Context(), f.platform, f.opts, testLogID)
 	f.must(err)
 	f.engine = e
 	return f, filepath.Join(root, "var/qmgrs/QM1")
@@ -220,7 +224,8 @@ func TestFileLayout(t *testing.T) {
 	f.must(err)
 	all := []string{"checkpoint.fil", "queue-manager/QM1", "queues/A", "queues/A/q", "queues/B", "queues/B/q"}
 	f.wantTree(root, all...)
-	f.must(f.engine.Delete(t.Context(), Ref{Queue, "B"}, false))
+	f.must(f.engine.Delete(t.Context(), Ref{Queue, "B"}, false /* purge */))
+	// Add a file that the engine does not know.
 	f.must(os.WriteFile(filepath.Join(root, "queues/A/amqalias"), nil, 0o600))
 	f.put("A", "2")
 	f.must(f.engine.Suspend(t.Context()))
@@ -229,16 +234,18 @@ func TestFileLayout(t *testing.T) {
 	f.wantTree(root, append(all, "queues/A/amqalias")...)
 	f.wantMessages("A", "1", "2")
 	f.must(f.engine.End(t.Context()))
+	// The final checkpoint has removed the last two entries, those of queue B.
 	f.wantTree(root, append(all[:4], "queues/A/amqalias")...)
 	_, err = f.start()
 	f.must(err)
 	f.wantMessages("A", "1", "2")
-	f.must(f.engine.Delete(t.Context(), Ref{Queue, "A"}, true))
+	f.must(f.engine.Delete(t.Context(), Ref{Queue, "A"}, true /* purge */))
 	f.must(f.engine.End(t.Context()))
 	f.wantTree(root, "checkpoint.fil", "queue-manager/QM1", "queues/A", "queues/A/amqalias")
 }
 
-// Start names a missing required directory and succeeds once it is restored.
+// If a required directory is missing, Start fails with an error that names it, and
+// succeeds once it is restored.
 func TestDirMissing(t *testing.T) {
 	f, root := newDiskFixture(t)
 	f.define("A")
@@ -249,7 +256,7 @@ func TestDirMissing(t *testing.T) {
 		_, err := f.start()
 		var file *FileError
 		if !errors.As(err, &file) || file.Name != "var/qmgrs/QM1/"+dir || !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("without %s: %v", dir, err)
+			t.Errorf("start without %s: got %v, want a FileError that names the directory", dir, err)
 		}
 		f.must(os.Rename(movedTo, filepath.Join(root, dir)))
 	}
@@ -265,16 +272,16 @@ func TestDirMissing(t *testing.T) {
 	}
 	var file *FileError
 	if _, err := f.start(); !errors.As(err, &file) || !strings.HasSuffix(file.Name, "checkpoint.fil") {
-		t.Errorf("without the control file: %v", err)
+		t.Errorf("start without the control file: got %v, want a FileError that names it", err)
 	}
 	f.must(os.WriteFile(filepath.Join(root, "checkpoint.fil"), control, 0o600))
 	report, err := f.start()
 	if f.must(err); !slices.Equal(report.Damaged, []Ref{{Queue, "A"}}) {
-		t.Errorf("start report: %+v", report)
+		t.Errorf("start report = %+v, want queue A damaged", report)
 	}
 	recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 	if !recovered || err != nil {
-		t.Errorf("recovered %v, %v", recovered, err)
+		t.Errorf("RecoverObject = %v, %v; want true, nil", recovered, err)
 	}
 	f.must(f.engine.End(t.Context()))
 }
@@ -286,12 +293,14 @@ func TestStartRemovesStaleFiles(t *testing.T) {
 	f.define("A", "B")
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
-	f.must(f.engine.Delete(t.Context(), Ref{Queue, "A"}, false))
+	f.must(f.engine.Delete(t.Context(), Ref{Queue, "A"}, false /* purge */))
 	staleFile, err := f.disk.Contents("qm/queues/A/q")
 	f.must(err)
 	_, err = f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.crash()
+	// Bring back the file of the deleted queue A, and add a temporary file and an unknown
+	// file next to that of queue B. Only the unknown file and B's file must remain.
 	f.disk.Put("qm/queues/A/q", staleFile)
 	f.disk.Put("qm/queues/B/q.new", []byte("torn"))
 	f.disk.Put("qm/queues/B/mine", []byte("not the queue manager's"))
@@ -304,13 +313,14 @@ func TestStartRemovesStaleFiles(t *testing.T) {
 		remaining = append(remaining, names...)
 	}
 	if !slices.Equal(remaining, []string{"mine", "q"}) {
-		t.Errorf("remaining files: %q", remaining)
+		t.Errorf("remaining files = %q, want mine and q", remaining)
 	}
 }
 
 func TestControlFileVersionMismatch(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.must(f.engine.End(t.Context()))
+	// The last byte of the magic string is the format version.
 	f.modifyFile("qm/control", func(b []byte) { b[len(controlMagic)-1]-- })
 	var file *FileError
 	if _, err := f.start(); !errors.As(err, &file) || !strings.Contains(err.Error(), "another version") {
@@ -329,7 +339,7 @@ func TestQueueDirRemoved(t *testing.T) {
 	f.must(os.RemoveAll(filepath.Join(root, "queues/A")))
 	m, err := f.engine.Get(t.Context(), "A")
 	if f.must(err); string(m.Body) != "1" {
-		t.Errorf("got %q", m.Body)
+		t.Errorf("Get returned %q, want message 1", m.Body)
 	}
 	f.put("A", "3")
 	f.put("B", "4")
@@ -337,11 +347,11 @@ func TestQueueDirRemoved(t *testing.T) {
 	f.must(err)
 	a := Ref{Queue, "A"}
 	if o, err := f.engine.Object(a); err != nil || !o.Damaged {
-		t.Errorf("queue A after the checkpoint: %+v, %v", o, err)
+		t.Errorf("queue A after the checkpoint = %+v, %v; want it damaged", o, err)
 	}
 	recovered, err := f.engine.RecoverObject(t.Context(), a)
 	if !recovered || err != nil {
-		t.Errorf("recovered %v, %v", recovered, err)
+		t.Errorf("RecoverObject = %v, %v; want true, nil", recovered, err)
 	}
 	f.wantMessages("A", "2", "3")
 	f.must(f.engine.Verify(t.Context(), a))
@@ -353,6 +363,8 @@ func TestQueueDirRemoved(t *testing.T) {
 	f.must(f.engine.End(t.Context()))
 }
 
+// Messages survive a checkpoint, a change of log segment, a crash, media recovery and a
+// clean shutdown on the real file system, with and without syncs.
 func TestLifecycleOnRealDisk(t *testing.T) {
 	for _, noSync := range []bool{false, true} {
 		ctx := t.Context()
@@ -360,9 +372,9 @@ func TestLifecycleOnRealDisk(t *testing.T) {
 		f := &fixture{t: t, platform: newFakePlatform(d, 64<<10), opts: Options{Disk: d, Dir: "qm", NoSync: noSync}}
 		f.must(d.MkdirAll("log"))
 		var err error
-		f.engine, err = Create(ctx, f.platform, f.opts, testID)
+		f.engine, err = Create(ctx, f.platform, f.opts, testLogID)
 		f.must(err)
-		if _, err := Create(ctx, f.platform, f.opts, testID); err == nil {
+		if _, err := Create(ctx, f.platform, f.opts, testLogID); err == nil {
 			t.Error("a second Create succeeded")
 		}
 		f.define("A")
@@ -373,7 +385,7 @@ func TestLifecycleOnRealDisk(t *testing.T) {
 		f.must(f.engine.Rotate(ctx))
 		f.must(f.engine.Image(ctx, Ref{Queue, "A"}))
 		if !slices.Equal(f.platform.images, []Ref{{Queue, "A"}}) || f.platform.published != f.engine.Status().Marks {
-			t.Errorf("published %v and %+v, recovery points are %+v", f.platform.images, f.platform.published, f.engine.Status().Marks)
+			t.Errorf("the platform was told of images %v and recovery points %+v, want an image of A and %+v", f.platform.images, f.platform.published, f.engine.Status().Marks)
 		}
 		f.must(f.engine.Damage(ctx, Ref{Queue, "A"}))
 		f.must(f.engine.Crash())

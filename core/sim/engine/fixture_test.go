@@ -2,8 +2,10 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -13,7 +15,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-var testID = wal.ID{7, 7, 7}
+var testLogID = wal.ID{7, 7, 7}
+
+// managerRef names the queue manager object.
+var managerRef = Ref{"queue-manager", "QM"}
 
 // fakePlatform is a Platform whose segment list survives every crash.
 type fakePlatform struct {
@@ -25,13 +30,15 @@ type fakePlatform struct {
 	segmentCount int
 	now          time.Time
 	opened       []string // segments opened for reading, in order
-	// as last passed to CheckpointCompleted or ImageRecorded
+
+	// published holds the recovery points last passed to CheckpointCompleted or
+	// ImageRecorded.
 	published RecoveryPoints
-	images    []Ref
-	// makes NextSegment fail with ErrNoNextSegment
-	noNextSegment   bool
-	growthIncrement int64             // growth increment of new segments
-	recordsBefore   map[string]uint64 // as passed to SegmentStarted, by segment
+	images    []Ref // objects passed to ImageRecorded, in order
+
+	noNextSegment   bool              // makes NextSegment fail with ErrNoNextSegment
+	growthIncrement int64             // bytes by which a full new segment grows; 0 for a fixed size
+	recordsBefore   map[string]uint64 // record counts passed to SegmentStarted, by segment name
 }
 
 func newFakePlatform(d fsys.FS, segmentSize int64) *fakePlatform {
@@ -86,15 +93,16 @@ func (p *fakePlatform) SegmentStarted(segment wal.Segment, records uint64) error
 	return nil
 }
 
-func (p *fakePlatform) CheckpointCompleted(m RecoveryPoints) { p.published = m }
+func (p *fakePlatform) CheckpointCompleted(points RecoveryPoints) { p.published = points }
 
-func (p *fakePlatform) ImageRecorded(object Ref, m RecoveryPoints) {
-	p.published = m
+func (p *fakePlatform) ImageRecorded(object Ref, points RecoveryPoints) {
+	p.published = points
 	p.images = append(p.images, object)
 }
 
-// fixture is a queue manager under test with its simulated disk and its platform. Its
-// helper methods fail the test on an unexpected error.
+// fixture is a queue manager under test with its simulated disk and its platform. The log
+// is in the directory "log" and all other files are in "qm". The helper methods fail the
+// test on an unexpected error.
 type fixture struct {
 	t        *testing.T
 	disk     *crashtest.Disk
@@ -114,7 +122,7 @@ func newFixtureWith(t *testing.T, segmentSize int64, configure func(*Options)) *
 	f := &fixture{t: t, disk: d, platform: newFakePlatform(d, segmentSize)}
 	f.opts = Options{Disk: d, Dir: "qm", Essential: func(r Ref) bool { return r.Kind == "queue-manager" }}
 	configure(&f.opts)
-	e, err := Create(t.Context(), f.platform, f.opts, testID)
+	e, err := Create(t.Context(), f.platform, f.opts, testLogID)
 	f.must(err)
 	f.engine = e
 	return f
@@ -131,9 +139,11 @@ func (f *fixture) must(err error) {
 func (f *fixture) crash() {
 	f.t.Helper()
 	f.disk.Crash()
-	_ = f.engine.Crash() // its files are already invalid
+	_ = f.engine.Crash() // may fail, because the disk crash has invalidated its open files
 }
 
+// start starts the queue manager and, on success, replaces f.engine. Afterwards
+// f.platform.opened lists the segments that the start read.
 func (f *fixture) start() (RestartReport, error) {
 	f.platform.opened = nil
 	e, report, err := Start(f.t.Context(), f.platform, f.opts)
@@ -176,19 +186,20 @@ func (f *fixture) begin() *Unit {
 	return u
 }
 
-func (f *fixture) unitPut(u *Unit, queue, body string) {
+// putInUnit puts a persistent message in the unit of work u.
+func (f *fixture) putInUnit(u *Unit, queue, body string) {
 	f.t.Helper()
 	_, err := u.Put(f.t.Context(), queue, Message{Persistent: true, Body: []byte(body)})
 	f.must(err)
 }
 
-// unitGet gets a message in u and checks that its body is want.
-func (f *fixture) unitGet(u *Unit, queue, want string) {
+// getInUnit gets a message in the unit of work u and checks that its body is want.
+func (f *fixture) getInUnit(u *Unit, queue, want string) {
 	f.t.Helper()
 	m, err := u.Get(f.t.Context(), queue)
 	f.must(err)
 	if string(m.Body) != want {
-		f.t.Fatalf("got %q, want %q", m.Body, want)
+		f.t.Fatalf("Get returned %q, want %q", m.Body, want)
 	}
 }
 
@@ -203,12 +214,12 @@ func (f *fixture) bodies(queue string) []string {
 	return all
 }
 
-// wantMessages checks that exactly these messages are available on the queue, in this
-// order. Without bodies it checks that none is.
+// wantMessages checks that exactly the messages with these bodies are available on the
+// queue, in this order. Called without bodies, it checks that no message is available.
 func (f *fixture) wantMessages(queue string, bodies ...string) {
 	f.t.Helper()
 	if got := f.bodies(queue); !slices.Equal(got, bodies) {
-		f.t.Fatalf("on %s: %q, want %q", queue, got, bodies)
+		f.t.Fatalf("messages on queue %s = %q, want %q", queue, got, bodies)
 	}
 }
 
@@ -234,7 +245,8 @@ func (f *fixture) removeFile(name string) (restore func()) {
 	return func() { f.disk.Put(name, content) }
 }
 
-// multiLayout is a file layout like that of Multiplatforms.
+// multiLayout is a file layout like that of MQ for Multiplatforms, with a directory for
+// each queue.
 type multiLayout struct{}
 
 func (multiLayout) Object(r Ref) string {
@@ -255,4 +267,77 @@ func (multiLayout) Dirs() []string {
 var multiCosts = Costs{
 	Put: 750, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12, Define: 1500, Delete: 300, Alter: 1024,
 	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
+}
+
+// useMultiLogFormat selects the log format of MQ for Multiplatforms: its costs, the sizes
+// at which it splits messages and media images, and the fields for log dumps.
+func useMultiLogFormat(o *Options) {
+	o.Costs, o.PartSize, o.ImagePartSize, o.Detail = &multiCosts, 15_700, 260_000, true
+}
+
+// newMultiplatformsFixture returns a queue manager with the log costs, part sizes and file layout
+// of Multiplatforms.
+func newMultiplatformsFixture(t *testing.T, segmentSize int64) *fixture {
+	t.Helper()
+	return newFixtureWith(t, segmentSize, func(o *Options) {
+		useMultiLogFormat(o)
+		o.Files = multiLayout{}
+	})
+}
+
+// newMultiSegmentFixture returns a queue manager whose log has several segments before
+// and after its last checkpoint. Queues A and B have six messages each.
+func newMultiSegmentFixture(t *testing.T) *fixture {
+	t.Helper()
+	f := newFixture(t, 16<<10)
+	f.define("A", "B")
+	for range 3 {
+		f.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000))
+	}
+	_, err := f.engine.Checkpoint(t.Context())
+	f.must(err)
+	for range 3 {
+		f.put("B", strings.Repeat("c", 6000), strings.Repeat("d", 6000))
+	}
+	return f
+}
+
+// resume resumes the suspended queue manager and, on success, replaces f.engine.
+func (f *fixture) resume() error {
+	e, err := Resume(f.t.Context(), f.platform, f.opts)
+	if err == nil {
+		f.engine = e
+	}
+	return err
+}
+
+// putNonPersistent puts a non-persistent message in u, or outside a unit of work if u is
+// nil.
+func (f *fixture) putNonPersistent(u *Unit, queue, body string) {
+	f.t.Helper()
+	put := f.engine.Put
+	if u != nil {
+		put = u.Put
+	}
+	_, err := put(f.t.Context(), queue, Message{Body: []byte(body)})
+	f.must(err)
+}
+
+// modifyFile lets modify change the content of a file in place.
+func (f *fixture) modifyFile(name string, modify func([]byte)) {
+	f.t.Helper()
+	b, err := f.disk.Contents(name)
+	f.must(err)
+	modify(b)
+	f.disk.Put(name, b)
+}
+
+// failAfter returns a fault that lets n disk operations succeed and fails all later ones.
+func failAfter(n int) func(crashtest.Op) error {
+	return func(crashtest.Op) error {
+		if n--; n < 0 {
+			return errors.New("the power failed")
+		}
+		return nil
+	}
 }

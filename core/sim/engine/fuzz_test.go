@@ -9,6 +9,11 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// These tests fuzz the decoders of log records and of each file format. A decoder must
+// either reject its input with ErrFormat or return a consistent value, which in most
+// tests means one that can be encoded again. The IDs and log positions in the seed inputs
+// are arbitrary.
+
 func FuzzRecord(f *testing.F) {
 	for _, r := range sampleRecords() {
 		f.Add(r.encode(nil))
@@ -23,7 +28,7 @@ func FuzzRecord(f *testing.F) {
 		}
 		reencoded := r.encode(nil)
 		if second, err := decodeRecord(reencoded); err != nil || !bytes.Equal(second.encode(nil), reencoded) {
-			t.Fatalf("%x became %x, %v", b, reencoded, err)
+			t.Fatalf("re-encoding is not stable: %x became %x, %v", b, reencoded, err)
 		}
 	})
 }
@@ -32,10 +37,10 @@ func FuzzObjectFile(f *testing.F) {
 	intact := sampleObjectFile()
 	f.Add(intact)
 	f.Add(intact[:len(intact)-5])
-	f.Add([]byte(fileMagic))
+	f.Add([]byte(objectFileMagic))
 	f.Add([]byte("damaged\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		o, err := readObject(b)
+		o, err := decodeObjectFile(b)
 		if err != nil {
 			if !errors.Is(err, ErrFormat) {
 				t.Fatal(err)
@@ -48,12 +53,13 @@ func FuzzObjectFile(f *testing.F) {
 	})
 }
 
-// FuzzBatch bypasses the checksum to reach the batch decoder.
+// FuzzBatch fuzzes one batch of changes in an object file (see objectfile.go) directly,
+// because FuzzObjectFile rarely gets past the checksum.
 func FuzzBatch(f *testing.F) {
-	f.Add(sampleObjectFile()[len(fileMagic)+batchHeaderSize:])
+	f.Add(sampleObjectFile()[len(objectFileMagic)+batchHeaderSize:])
 	f.Add((&batch{hardened: 96, id: 48, nextSequence: 1}).encode(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		p, err := decodeBatch(b)
+		decoded, err := decodeBatch(b)
 		if err != nil {
 			if !errors.Is(err, ErrFormat) {
 				t.Fatal(err)
@@ -61,24 +67,24 @@ func FuzzBatch(f *testing.F) {
 			return
 		}
 		o := newObject(0, Ref{}, nil, LogPoint{})
-		if err := o.applyBatch(&p); err != nil && !errors.Is(err, ErrFormat) {
+		if err := o.applyBatch(&decoded); err != nil && !errors.Is(err, ErrFormat) {
 			t.Fatal(err)
 		}
 	})
 }
 
 func FuzzControl(f *testing.F) {
-	c := control{id: testID, begin: LogPoint{LSN: 96, Time: testTime}, restart: LogPoint{LSN: 48, Time: testTime}, durable: 480}
+	c := control{id: testLogID, begin: LogPoint{LSN: 96, Time: testTime}, restart: LogPoint{LSN: 48, Time: testTime}, durable: 480}
 	f.Add(c.encode())
 	f.Add(c.encode()[:20])
-	c.objects = []objectEntry{{id: 48, ref: Ref{Queue, "A"}, media: LogPoint{LSN: 48, Time: testTime}, hardened: 96, noImage: true}}
+	c.objects = []objectEntry{{id: 48, ref: Ref{Queue, "A"}, mediaPoint: LogPoint{LSN: 48, Time: testTime}, hardened: 96, noImage: true}}
 	c.values, c.deleted = map[string][]byte{"a": []byte("1"), "b": {}}, []Ref{{Queue, "B"}}
 	f.Add(c.encode())
 	f.Add([]byte(controlMagic))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		c, err := decodeControl(b)
 		if err == nil && !bytes.Equal(c.encode(), b) {
-			t.Fatalf("%x became %x", b, c.encode())
+			t.Fatalf("re-encoding changed the control file: %x became %x", b, c.encode())
 		}
 		if err != nil && !errors.Is(err, ErrFormat) {
 			t.Fatal(err)
@@ -89,20 +95,20 @@ func FuzzControl(f *testing.F) {
 // sampleSuspensions returns examples of the state that Engine.Suspend saves.
 func sampleSuspensions() []*suspension {
 	point := LogPoint{LSN: 48, Time: testTime}
-	c := control{id: testID, begin: LogPoint{LSN: 96, Time: testTime}, restart: point, durable: 480}
-	a := newObject(48, Ref{Queue, "A"}, map[string]string{"GET": "ENABLED"}, point)
-	a.nextSequence, a.attrsDirty, a.file = 7, true, fileState{hardened: 96, size: 100, sum: 1 << 31}
-	b := newObject(96, Ref{Queue, "B"}, nil, LogPoint{LSN: 96, Time: testTime})
-	b.markDamaged()
+	c := control{id: testLogID, begin: LogPoint{LSN: 96, Time: testTime}, restart: point, durable: 480}
+	altered := newObject(48, Ref{Queue, "A"}, map[string]string{"GET": "ENABLED"}, point)
+	altered.nextSequence, altered.attrsDirty, altered.file = 7, true, fileState{hardened: 96, size: 100, checksum: 1 << 31}
+	damaged := newObject(96, Ref{Queue, "B"}, nil, LogPoint{LSN: 96, Time: testTime})
+	damaged.markDamaged()
 	return []*suspension{
 		{control: c, values: map[string][]byte{"a": []byte("1")}, deleted: []Ref{{Queue, "B"}}, records: 1, end: 480, lastLSN: 464, segment: wal.Segment{Name: "S0", Start: 48}, nextUnitID: 3},
 		{
 			control: c, records: 70000, end: 4096, lastLSN: 4000, segment: wal.Segment{Name: "S1", Start: 4096}, nextUnitID: 9,
-			objects: []savedObject{{object: a, hasMemoryFile: true}, {object: b}},
+			objects: []savedObject{{object: altered, hasMemoryFile: true}, {object: damaged}},
 			units: []*Unit{
 				{id: 3, first: point, state: unitPrepared, xid: []byte("xid"), ops: []op{
 					{unit: 3, object: 48, message: Message{Sequence: 2}},
-					{unit: 3, object: 48, get: true, message: Message{Sequence: 1}},
+					{unit: 3, object: 48, isGet: true, message: Message{Sequence: 1}},
 				}},
 				{id: 4},
 				{id: 5, state: unitBackedOut},
@@ -126,10 +132,10 @@ func sampleMemoryFiles() []*memoryFile {
 
 func FuzzSuspension(f *testing.F) {
 	for _, s := range sampleSuspensions() {
-		f.Add(s.encode()[len(suspendedMagic):])
+		f.Add(s.encode()[len(suspensionMagic):])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		file := appendSum(append([]byte(suspendedMagic), b...))
+		file := appendChecksum(append([]byte(suspensionMagic), b...))
 		s, err := decodeSuspension(file)
 		if err != nil {
 			if !errors.Is(err, ErrFormat) {
@@ -139,7 +145,7 @@ func FuzzSuspension(f *testing.F) {
 		}
 		reencoded := s.encode()
 		if second, err := decodeSuspension(reencoded); err != nil || !slices.Equal(second.encode(), reencoded) {
-			t.Fatalf("%x became %x, %v", file, reencoded, err)
+			t.Fatalf("re-encoding is not stable: %x became %x, %v", file, reencoded, err)
 		}
 	})
 }
@@ -149,8 +155,8 @@ func FuzzMemory(f *testing.F) {
 		f.Add(m.encode()[len(memoryMagic):])
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		file := appendSum(append([]byte(memoryMagic), b...))
-		m, err := decodeMemory(file)
+		file := appendChecksum(append([]byte(memoryMagic), b...))
+		m, err := decodeMemoryFile(file)
 		if err != nil {
 			if !errors.Is(err, ErrFormat) {
 				t.Fatal(err)
@@ -158,14 +164,14 @@ func FuzzMemory(f *testing.F) {
 			return
 		}
 		reencoded := m.encode()
-		if second, err := decodeMemory(reencoded); err != nil || !slices.Equal(second.encode(), reencoded) {
-			t.Fatalf("%x became %x, %v", file, reencoded, err)
+		if second, err := decodeMemoryFile(reencoded); err != nil || !slices.Equal(second.encode(), reencoded) {
+			t.Fatalf("re-encoding is not stable: %x became %x, %v", file, reencoded, err)
 		}
-		o, err := readObject(sampleObjectFile())
+		o, err := decodeObjectFile(sampleObjectFile())
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.nextSequence = 1 << 40
+		o.nextSequence = 1 << 40 // accept almost any sequence number as one that was already assigned
 		if err := o.applyMemoryFile(m, map[uint64]*Unit{3: {id: 3}}); err != nil {
 			if !errors.Is(err, ErrFormat) {
 				t.Fatal(err)

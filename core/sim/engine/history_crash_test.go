@@ -9,15 +9,19 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// withPowerFailure runs do, sometimes with a power failure in the middle. after is the
-// expected state (see model_test.go) if do succeeds. After a power failure, either the
-// old state or after is acceptable.
+// This file has the steps of the random tests that crash, restart, suspend and resume the
+// queue manager. See history_test.go for the history type, and model_test.go for the
+// model of the expected state.
+
+// withPowerFailure runs do, sometimes with a power failure in the middle. The argument
+// after is the expected state if do succeeds. After a power failure, both the old state
+// and after are acceptable.
 func (h *history) withPowerFailure(after model, do func() error) {
 	h.rt.Helper()
-	// Values below 1 mean no failure, which makes that the more likely case.
+	// opsLeft is the number of disk operations that succeed before the power fails.
+	// Values below 1 mean no failure; the range makes that the more likely case.
 	opsLeft := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
 	if opsLeft > 0 {
 		h.disk.Fault(failAfter(opsLeft))
@@ -42,30 +46,31 @@ func (h *history) crashAndRestart(candidates ...model) {
 	h.startAndCheck(candidates...)
 }
 
+// randomCrash crashes the queue manager and loses a random part of the unsynced data.
 func (h *history) randomCrash() {
-	switch rapid.SampledFrom([]string{"forget", "torn", "scattered", "killed"}).Draw(h.rt, "crash") {
-	case "forget":
+	switch rapid.SampledFrom([]string{"all lost", "end lost", "random parts lost", "process killed"}).Draw(h.rt, "crash") {
+	case "all lost":
 		h.disk.Crash()
-	case "torn":
-		h.disk.CrashAfter(rapid.Int64Range(0, h.disk.Unsynced()).Draw(h.rt, "kept"))
-	case "scattered":
-		h.disk.CrashScattered(rand.New(rand.NewPCG(rapid.Uint64().Draw(h.rt, "scatter"), 0)))
-	case "killed":
+	case "end lost":
+		h.disk.CrashAfter(rapid.Int64Range(0, h.disk.Unsynced()).Draw(h.rt, "unsynced bytes kept"))
+	case "random parts lost":
+		h.disk.CrashScattered(rand.New(rand.NewPCG(rapid.Uint64().Draw(h.rt, "seed"), 0)))
+	case "process killed":
 		h.disk.Kill()
 	}
-	_ = h.engine.Crash() // its files are already invalid
+	_ = h.engine.Crash() // may fail, because the disk crash has invalidated its open files
 }
 
 // startAndCheck starts the queue manager, sometimes with a power failure during the first
 // attempt, and checks that it is in one of the candidate states.
 func (h *history) startAndCheck(candidates ...model) {
 	h.rt.Helper()
-	if last := &h.platform.segments[len(h.platform.segments)-1]; rapid.Bool().Draw(h.rt, "the start was lost") {
+	if last := &h.platform.segments[len(h.platform.segments)-1]; rapid.Bool().Draw(h.rt, "platform lost the start position of the last segment") {
 		last.Start = 0
 	}
 	h.maybeEndSegment()
 	h.drawLogFormat()
-	for opsLeft := rapid.IntRange(-5, 20).Draw(h.rt, "operations of the start"); ; opsLeft = 0 {
+	for opsLeft := rapid.IntRange(-5, 20).Draw(h.rt, "operations until the power fails during the start"); ; opsLeft = 0 {
 		if opsLeft > 0 {
 			h.disk.Fault(failAfter(opsLeft))
 		}
@@ -98,10 +103,11 @@ func (h *history) checkOpenedSegments(report RestartReport, listed []wal.Segment
 			want = append(want, seg.Name)
 		}
 	}
-	// If the list lacks the start of the last segment, its header is read first.
+	// If the segment list lacks the start position of the last segment, the start opens
+	// that segment one extra time to read its header.
 	got := slices.Compact(slices.Sorted(slices.Values(h.platform.opened)))
 	if !slices.Equal(got, want) || len(h.platform.opened) > len(want)+1 {
-		h.fail("opened %q from %s on, want %q", h.platform.opened, report.From.LSN, want)
+		h.fail("start opened segments %q for restart point %s, want %q", h.platform.opened, report.From.LSN, want)
 	}
 }
 
@@ -124,10 +130,10 @@ func (h *history) checkRestarted(report RestartReport, candidates []model) {
 	for _, q := range modelQueues {
 		o, err := h.engine.Object(Ref{Queue, q})
 		if err != nil || o.Damaged && !h.damaged[q] {
-			h.fail("%s after a start: %+v, %v", q, o, err)
+			h.fail("queue %s after a start = %+v, %v; want no new damage", q, o, err)
 		}
-		if o.Damaged && h.model.inDoubt(q) {
-			h.fail("%s is damaged and has changes in doubt", q)
+		if o.Damaged && h.model.hasPreparedChanges(q) {
+			h.fail("queue %s is still damaged although a prepared unit of work has changed it", q)
 		}
 		h.damaged[q] = o.Damaged
 	}
@@ -144,10 +150,10 @@ func (h *history) checkRestarted(report RestartReport, candidates []model) {
 		}
 		diffs = append(diffs, diff)
 	}
-	h.fail("after a start (%+v): %q", report, diffs)
+	h.fail("state after a start (%+v) matches no candidate; differences: %q", report, diffs)
 }
 
-// lookUpUnits finds the model's units of work in a new engine.
+// lookUpUnits refills h.units from the new engine after a start or resume.
 func (h *history) lookUpUnits() {
 	h.units = map[uint64]*Unit{}
 	for id := range h.model.isPrepared {
@@ -159,19 +165,10 @@ func (h *history) lookUpUnits() {
 	}
 }
 
-// failAfter returns a fault that lets n disk operations succeed and fails all later ones.
-func failAfter(n int) func(crashtest.Op) error {
-	return func(crashtest.Op) error {
-		if n--; n < 0 {
-			return errors.New("the power failed")
-		}
-		return nil
-	}
-}
-
-// suspend suspends and resumes, with random power failures and with older segments
-// sometimes missing. The queue manager must be unchanged or behave as after a crash.
-func (h *history) suspend() {
+// suspendAndResume suspends and resumes the queue manager, with random power failures and with
+// older segments sometimes missing. The queue manager must be unchanged or behave as
+// after a crash.
+func (h *history) suspendAndResume() {
 	before := h.snapshot()
 	opsLeft := rapid.IntRange(-20, 12).Draw(h.rt, "operations until the power fails")
 	if opsLeft > 0 {
@@ -188,7 +185,7 @@ func (h *history) suspend() {
 	}
 	restore := h.maybeRemoveOldSegments()
 	h.maybeEndSegment()
-	for opsLeft := rapid.IntRange(-5, 12).Draw(h.rt, "operations of the resume"); ; opsLeft = 0 {
+	for opsLeft := rapid.IntRange(-5, 12).Draw(h.rt, "operations until the power fails during the resume"); ; opsLeft = 0 {
 		if opsLeft > 0 {
 			h.disk.Fault(failAfter(opsLeft))
 		}
@@ -214,7 +211,7 @@ func (h *history) suspend() {
 // maybeRemoveOldSegments sometimes removes all segments but the last. It returns a
 // function that restores them.
 func (h *history) maybeRemoveOldSegments() (restore func()) {
-	if rapid.IntRange(0, 2).Draw(h.rt, "the log is away") > 0 {
+	if rapid.IntRange(0, 2).Draw(h.rt, "keep old segments unless 0") > 0 {
 		return func() {}
 	}
 	last, _ := h.engine.log.Current()
@@ -231,13 +228,15 @@ func (h *history) maybeRemoveOldSegments() (restore func()) {
 	}
 }
 
+// checkUnchanged checks that the resumed queue manager matches both the earlier snapshot
+// (see suspend_test.go) and the model.
 func (h *history) checkUnchanged(before snapshot) {
 	h.rt.Helper()
 	if diff := cmp.Diff(before, h.snapshot()); diff != "" {
-		h.fail("resumed: %s", diff)
+		h.fail("state changed by suspend and resume (-before +after): %s", diff)
 	}
 	h.lookUpUnits()
 	if diff := h.diffModel(); diff != "" {
-		h.fail("resumed: %s", diff)
+		h.fail("state after resume differs from the model: %s", diff)
 	}
 }

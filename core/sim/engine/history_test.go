@@ -14,15 +14,17 @@ import (
 )
 
 // history applies a random sequence of operations to an engine and to a model of its
-// expected state (see model_test.go), and compares the two.
+// expected state (see model_test.go), and compares the two. Most of its methods are steps
+// of TestRandomHistories. Methods named draw... make a random choice with package rapid.
+// The crash and power failure steps are in history_crash_test.go.
 type history struct {
 	*fixture
 
 	rt           *rapid.T
 	model        model
-	messageCount int
-	units        map[uint64]*Unit
-	damaged      map[string]bool
+	messageCount int              // makes each message body unique
+	units        map[uint64]*Unit // units of work by ID
+	damaged      map[string]bool  // whether each queue is expected to be damaged
 }
 
 var modelQueues = []string{"A", "B", "C"}
@@ -48,7 +50,8 @@ func (h *history) fail(format string, args ...any) {
 
 func (h *history) drawQueue() string { return rapid.SampledFrom(modelQueues).Draw(h.rt, "queue") }
 
-// drawUnit returns an open unit of work, a new one or none (nil, 0).
+// drawUnit returns, with its ID, an existing open unit of work or a new one. It may also
+// return nil and 0, which mean "outside a unit of work".
 func (h *history) drawUnit() (*Unit, uint64) {
 	const noUnit, newUnit = 0, 1 << 62
 	ids := []uint64{noUnit, newUnit}
@@ -94,7 +97,7 @@ func (h *history) put() {
 // and reports whether it is damaged.
 func (h *history) checkDamaged(name string, err error) bool {
 	if h.damaged[name] != errors.Is(err, ErrDamaged) || err != nil && !h.damaged[name] {
-		h.fail("%s, damaged %v: %v", name, h.damaged[name], err)
+		h.fail("queue %s (expected to be damaged: %v): got error %v", name, h.damaged[name], err)
 	}
 	return h.damaged[name]
 }
@@ -112,7 +115,7 @@ func (h *history) get() {
 	want := h.model.visible(name, id)
 	if len(want) == 0 && !h.damaged[name] {
 		if !errors.Is(err, ErrNoMessage) {
-			h.fail("got %q from an empty queue, %v", m.Body, err)
+			h.fail("Get from an empty queue = %q, %v; want ErrNoMessage", m.Body, err)
 		}
 		return
 	}
@@ -130,7 +133,8 @@ func (h *history) get() {
 	}
 }
 
-// endUnit commits, backs out or prepares; the power may fail meanwhile.
+// endUnit commits, backs out or prepares a random unit of work, possibly with a power
+// failure.
 func (h *history) endUnit() {
 	ids := slices.Sorted(maps.Keys(h.model.isPrepared))
 	if len(ids) == 0 {
@@ -146,14 +150,14 @@ func (h *history) endUnit() {
 	h.withPowerFailure(after, func() error {
 		switch action {
 		case "commit":
-			after.endUnit(id, true)
+			after.endUnit(id, true /* commit */)
 			return u.Commit(h.t.Context())
 		case "back out":
-			after.endUnit(id, false)
+			after.endUnit(id, false /* commit */)
 			return u.Backout(h.t.Context())
 		case "back out by the queue manager":
-			after.endUnit(id, false)
-			return h.backOut(u)
+			after.endUnit(id, false /* commit */)
+			return h.backoutByManager(u)
 		}
 		after.isPrepared[id] = true
 		return u.Prepare(h.t.Context(), []byte{byte(id)})
@@ -169,7 +173,7 @@ func (h *history) diffModel() string {
 		var got []string
 		err := h.engine.Browse(q, func(m Message) bool { got = append(got, string(m.Body)); return true })
 		if want := h.model.visible(q, 0); err != nil || !slices.Equal(got, want) {
-			return fmt.Sprintf("on %s: %.60q, want %.60q, %v", q, got, want, err)
+			return fmt.Sprintf("messages on queue %s = %.60q, want %.60q; error: %v", q, got, want, err)
 		}
 	}
 	if diff := h.diffNonPersistent(); diff != "" {
@@ -184,7 +188,7 @@ func (h *history) diffModel() string {
 	}
 	for _, u := range h.engine.Units() {
 		if prepared, ok := h.model.isPrepared[u.ID]; !ok || prepared != u.Prepared {
-			return fmt.Sprintf("unit of work %+v", u)
+			return fmt.Sprintf("unit of work %+v is not in the model, or has a different state there", u)
 		}
 	}
 	if got, want := len(h.engine.Units()), len(h.model.isPrepared); got != want {
@@ -215,12 +219,12 @@ func (h *history) clear() {
 	if h.damaged[name] {
 		return
 	}
-	busy := slices.ContainsFunc(h.model.queues[name], func(m modelMessage) bool { return m.putBy != 0 || m.gotBy != 0 })
+	inUse := slices.ContainsFunc(h.model.queues[name], func(m modelMessage) bool { return m.putBy != 0 || m.gotBy != 0 })
 	err := h.engine.Clear(h.t.Context(), name)
-	if busy != errors.Is(err, ErrInUse) || !busy && err != nil {
-		h.fail("clearing %s, in use %v: %v", name, busy, err)
+	if inUse != errors.Is(err, ErrInUse) || !inUse && err != nil {
+		h.fail("clearing queue %s (expected to be in use: %v): got error %v", name, inUse, err)
 	}
-	if !busy {
+	if !inUse {
 		h.model.queues[name] = nil
 	}
 }
@@ -229,7 +233,7 @@ func (h *history) checkpoint() {
 	h.withPowerFailure(h.model.clone(), func() error { _, err := h.engine.Checkpoint(h.t.Context()); return err })
 }
 
-func (h *history) image() {
+func (h *history) recordImage() {
 	name := h.drawQueue()
 	if h.damaged[name] {
 		return
@@ -276,22 +280,22 @@ func TestRandomHistories(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		h := newHistory(t, rt)
 		rt.Repeat(map[string]func(*rapid.T){
-			"put":        func(*rapid.T) { h.put() },
-			"put again":  func(*rapid.T) { h.put() },
-			"get":        func(*rapid.T) { h.get() },
-			"end":        func(*rapid.T) { h.endUnit() },
-			"clear":      func(*rapid.T) { h.clear() },
-			"checkpoint": func(*rapid.T) { h.checkpoint() },
-			"image":      func(*rapid.T) { h.image() },
-			"damage":     func(*rapid.T) { h.damage() },
-			"rebuild":    func(*rapid.T) { h.recoverObject() },
-			"prune":      func(*rapid.T) { h.prune() },
-			"crash":      func(*rapid.T) { h.crashAndRestart(h.model) },
-			"clean end":  func(*rapid.T) { h.endCleanly() },
-			"suspend":    func(*rapid.T) { h.suspend() },
-			"put alone":  func(*rapid.T) { h.putOutsideUnit() },
-			"keep":       func(*rapid.T) { h.changeValue() },
-			"break":      func(*rapid.T) { h.breakFile() },
+			"put":                        func(*rapid.T) { h.put() },
+			"put again":                  func(*rapid.T) { h.put() }, // makes puts twice as likely
+			"get":                        func(*rapid.T) { h.get() },
+			"end unit of work":           func(*rapid.T) { h.endUnit() },
+			"clear":                      func(*rapid.T) { h.clear() },
+			"checkpoint":                 func(*rapid.T) { h.checkpoint() },
+			"image":                      func(*rapid.T) { h.recordImage() },
+			"damage":                     func(*rapid.T) { h.damage() },
+			"media recovery":             func(*rapid.T) { h.recoverObject() },
+			"prune":                      func(*rapid.T) { h.prune() },
+			"crash":                      func(*rapid.T) { h.crashAndRestart(h.model) },
+			"clean shutdown":             func(*rapid.T) { h.endCleanly() },
+			"suspend":                    func(*rapid.T) { h.suspendAndResume() },
+			"put outside a unit of work": func(*rapid.T) { h.putOutsideUnit() },
+			"change stored value":        func(*rapid.T) { h.changeValue() },
+			"corrupt file":               func(*rapid.T) { h.corruptFile() },
 			// rapid runs the action with the empty name after every other action.
 			"": func(rt *rapid.T) {
 				h.rt = rt
@@ -305,14 +309,14 @@ func TestRandomHistories(t *testing.T) {
 
 // drawFixture returns a fixture with a random log format and file layout.
 func drawFixture(t *testing.T, rt *rapid.T) *fixture {
-	parts, size := rapid.Bool().Draw(rt, "parts"), int64(16<<10)
-	if parts {
+	splitMessages, size := rapid.Bool().Draw(rt, "split messages"), int64(16<<10)
+	if splitMessages {
 		size = rapid.SampledFrom([]int64{6 << 10, size}).Draw(rt, "size of segments")
 	}
 	return newFixtureWith(t, size, func(o *Options) {
-		if parts {
-			o.PartSize = rapid.IntRange(500, 3000).Draw(rt, "part")
-			o.ImagePartSize = rapid.SampledFrom([]int{0, 5000}).Draw(rt, "part of an image")
+		if splitMessages {
+			o.PartSize = rapid.IntRange(500, 3000).Draw(rt, "part size")
+			o.ImagePartSize = rapid.SampledFrom([]int{0, 5000}).Draw(rt, "image part size")
 		}
 		if rapid.Bool().Draw(rt, "costs") {
 			o.Costs = &multiCosts
@@ -333,22 +337,22 @@ func (h *history) drawLogFormat() {
 	}
 }
 
-// backOut has the queue manager back out u. Sometimes the application then tries to
-// commit, which must fail.
-func (h *history) backOut(u *Unit) error {
+// backoutByManager has the queue manager back out u. Sometimes the application then tries
+// to commit, which must fail.
+func (h *history) backoutByManager(u *Unit) error {
 	if err := h.engine.BackOut(h.t.Context(), u.ID()); err != nil {
 		return err
 	}
 	if rapid.Bool().Draw(h.rt, "application commits") {
 		if err := u.Commit(h.t.Context()); !errors.Is(err, ErrBackedOut) {
-			h.fail("commit after the backout: %v", err)
+			h.fail("commit after the backout: got %v, want ErrBackedOut", err)
 		}
 	}
 	return nil
 }
 
 // putOutsideUnit puts a long message outside a unit of work. The power may fail between
-// its parts.
+// the log records over which the message is split.
 func (h *history) putOutsideUnit() {
 	name := h.drawQueue()
 	if h.damaged[name] {
@@ -364,14 +368,15 @@ func (h *history) putOutsideUnit() {
 	})
 }
 
+// changeValue sets or deletes a stored value (see Engine.SetValue).
 func (h *history) changeValue() {
 	after := h.model.clone()
 	key := rapid.SampledFrom([]string{"a", "b"}).Draw(h.rt, "key")
 	h.messageCount++
 	value := fmt.Sprint(h.messageCount)
-	drop := rapid.Bool().Draw(h.rt, "drop")
+	remove := rapid.Bool().Draw(h.rt, "delete")
 	h.withPowerFailure(after, func() error {
-		if drop {
+		if remove {
 			delete(after.values, key)
 			return h.engine.DeleteValue(h.t.Context(), key)
 		}
@@ -380,8 +385,9 @@ func (h *history) changeValue() {
 	})
 }
 
-// breakFile removes or corrupts a queue's file and calls Verify.
-func (h *history) breakFile() {
+// corruptFile removes or corrupts a queue's file and checks that Verify detects the
+// damage.
+func (h *history) corruptFile() {
 	name := h.drawQueue()
 	o, err := h.engine.Object(Ref{Queue, name})
 	if err != nil || o.Damaged || o.Hardened == 0 {
@@ -406,7 +412,7 @@ func (h *history) breakFile() {
 		h.damaged[name] = true
 		h.model.dropNonPersistent(name)
 	case err != nil || mustDetect:
-		h.fail("verify: %v", err)
+		h.fail("Verify of a corrupted file: got %v, want ErrDamaged", err)
 	}
 }
 

@@ -9,6 +9,11 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// This file writes records to the log. An LSN is a position in the log. To "force" the
+// log is to sync it to disk, and to "rotate" it is to end the current segment and start
+// the next.
+
+// notifySegmentStarted reports the start position of the current segment to the platform.
 func (e *Engine) notifySegmentStarted() error {
 	segment, _ := e.log.Current()
 	if err := e.platform.SegmentStarted(segment, e.log.Counts().Records); err != nil {
@@ -17,8 +22,9 @@ func (e *Engine) notifySegmentStarted() error {
 	return nil
 }
 
-// write logs r, splitting a long message and rotating as needed, and returns the position
-// of r itself. A failed write has no effect on the queue manager's state.
+// write logs r and returns its position. It splits the put of a long message over several
+// records and rotates the log as needed. A failed write has no effect on the queue
+// manager's state.
 func (e *Engine) write(ctx context.Context, r *record) (LogPoint, error) {
 	u := e.units[r.unit]
 	if u != nil && e.opts.Detail {
@@ -38,9 +44,10 @@ func (e *Engine) write(ctx context.Context, r *record) (LogPoint, error) {
 		return LogPoint{}, err
 	}
 	if u != nil && e.opts.Detail && r.kind == recBackout {
-		// A restart does not need this record, so running out of log space is not an
+		// A restart does not need the record that ends a backout. Running out of log
+		// space for it is therefore ignored; only a failure of the log itself is an
 		// error.
-		if _, err := e.appendRecord(ctx, u, &record{kind: recEndUnit, unit: u.id}); err != nil && e.log.Err() != nil {
+		if _, err := e.appendRecord(ctx, u, &record{kind: recBackoutEnd, unit: u.id}); err != nil && e.log.Err() != nil {
 			return LogPoint{}, err
 		}
 	}
@@ -52,22 +59,23 @@ func (e *Engine) logUnitBegin(ctx context.Context, u *Unit) error {
 	if u.first.LSN != 0 {
 		return nil
 	}
-	_, err := e.appendRecord(ctx, u, &record{kind: recBegin, unit: u.id, xid: u.xid})
+	_, err := e.appendRecord(ctx, u, &record{kind: recUnitBegin, unit: u.id, xid: u.xid})
 	return err
 }
 
-// splitLongPut truncates the put of a long message to its first part and returns the rest
-// of the body.
+// splitLongPut shortens the message body in r to Options.PartSize, if r is the put of a
+// longer message, and returns the rest of the body.
 func (e *Engine) splitLongPut(r *record) []byte {
 	body := r.message.Body
 	if r.kind != recPut || e.opts.PartSize <= 0 || len(body) <= e.opts.PartSize {
 		return nil
 	}
-	r.kind, r.total, r.message.Body = recPutLong, len(body), body[:e.opts.PartSize]
+	r.kind, r.totalLength, r.message.Body = recPutLong, len(body), body[:e.opts.PartSize]
 	return body[e.opts.PartSize:]
 }
 
-// appendRecord appends a single record to the log.
+// appendRecord appends a single record to the log. u is the record's unit of work, or
+// nil.
 func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (LogPoint, error) {
 	r.time = e.now()
 	if err := e.rotateIfDue(ctx); err != nil {
@@ -77,17 +85,17 @@ func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (LogPoint
 		e.addDetail(u, r)
 	}
 	r.padded = e.opts.Costs != nil
-	e.scratch = r.encode(e.scratch[:0])
-	bytes := e.opts.Costs.recordSize(r, len(e.scratch))
-	lsn, err := e.log.AppendPadded(e.scratch, bytes)
+	e.encodeBuf = r.encode(e.encodeBuf[:0])
+	bytes := e.opts.Costs.recordSize(r, len(e.encodeBuf))
+	lsn, err := e.log.AppendPadded(e.encodeBuf, bytes)
 	if errors.Is(err, wal.ErrFull) {
 		if err := e.rotate(ctx); err != nil {
 			return LogPoint{}, err
 		}
-		lsn, err = e.log.AppendPadded(e.scratch, bytes)
+		lsn, err = e.log.AppendPadded(e.encodeBuf, bytes)
 	}
 	if err != nil {
-		return LogPoint{}, fmt.Errorf("writing %d bytes to the log: %w", max(bytes, len(e.scratch)), err)
+		return LogPoint{}, fmt.Errorf("writing %d bytes to the log: %w", max(bytes, len(e.encodeBuf)), err)
 	}
 	e.lastLSN = lsn
 	point := LogPoint{LSN: lsn, Time: r.time}
@@ -97,22 +105,23 @@ func (e *Engine) appendRecord(ctx context.Context, u *Unit, r *record) (LogPoint
 	return point, nil
 }
 
-// addDetail adds the fields that only log dumps need.
+// addDetail sets the fields of r that only log dumps need (see Options.Detail), and
+// accounts for the size of the extra records that such a log has.
 func (e *Engine) addDetail(u *Unit, r *record) {
 	r.detail = true
 	if u != nil {
 		r.prev = u.last.LSN
 		if r.kind == recCommit || r.kind == recBackout {
-			r.otherBytes += smallRecord // the begin record
+			r.auxBytes += auxRecordSize // the record that begins the unit of work
 		}
 	}
 	switch r.kind {
 	case recBackout:
-		r.otherBytes += smallRecord // the end record
+		r.auxBytes += auxRecordSize // the record that ends the backout
 	case recDefine, recImage:
-		r.detail = false // these records already include the name
+		r.detail = false // these records already include the object's name
 	}
-	if o := e.byID[r.object]; o != nil && r.detail {
+	if o := e.objectsByID[r.object]; o != nil && r.detail {
 		r.ref = o.ref
 	}
 }
@@ -121,9 +130,9 @@ func (e *Engine) addDetail(u *Unit, r *record) {
 // that values compare equal after a restart.
 func (e *Engine) now() time.Time { return e.platform.Now().Round(0).UTC() }
 
-// rotateIfDue rotates if the platform has ended the current segment or the threshold is
-// reached. The threshold is a soft limit: without a next segment, writing continues in
-// the current one.
+// rotateIfDue rotates if the platform has ended the current segment or the segment has
+// reached Options.Threshold. The threshold is a soft limit: if the platform has no next
+// segment, writing continues in the current one.
 func (e *Engine) rotateIfDue(ctx context.Context) error {
 	if e.rotationPending {
 		return e.rotate(ctx)
@@ -150,7 +159,7 @@ func (e *Engine) rotate(ctx context.Context) error {
 }
 
 // Rotate ends the current segment and starts the next. The error wraps [ErrNoNextSegment]
-// if the platform has none.
+// if the platform cannot provide a next segment.
 func (e *Engine) Rotate(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -162,24 +171,24 @@ func (e *Engine) Rotate(ctx context.Context) error {
 
 // updateDurably calls update and then waits, without holding the lock, until the record
 // is durable.
-func (e *Engine) updateDurably(ctx context.Context, prepare func() (*record, error), apply func(LogPoint)) error {
-	lsn, err := e.update(ctx, prepare, apply)
+func (e *Engine) updateDurably(ctx context.Context, makeRecord func() (*record, error), apply func(LogPoint)) error {
+	lsn, err := e.update(ctx, makeRecord, apply)
 	if err != nil || lsn == 0 {
 		return err
 	}
 	return e.force(ctx, lsn)
 }
 
-// update, holding the lock, logs the record that prepare returns and calls apply to
-// change the in-memory state. After an error nothing has changed. It returns the LSN to
-// force, or zero if prepare returned no record.
-func (e *Engine) update(ctx context.Context, prepare func() (*record, error), apply func(LogPoint)) (wal.LSN, error) {
+// update makes one logged change while holding the lock: it logs the record that
+// makeRecord returns and then calls apply to change the in-memory state. After an error
+// nothing has changed. It returns the LSN to force, or zero if makeRecord returned nil.
+func (e *Engine) update(ctx context.Context, makeRecord func() (*record, error), apply func(LogPoint)) (wal.LSN, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
 		return 0, err
 	}
-	r, err := prepare()
+	r, err := makeRecord()
 	if err != nil {
 		return 0, err
 	}
@@ -195,9 +204,9 @@ func (e *Engine) update(ctx context.Context, prepare func() (*record, error), ap
 	return last, nil
 }
 
-// Force waits until the record at an LSN and all earlier records are durable. Zero means
-// the latest record. Use it after [Unit.CommitAsync]. The error wraps [ErrStopped] if the
-// log has failed or is closed.
+// Force waits until the record at lsn and all earlier records are durable. An lsn of zero
+// means the latest record. Use Force after [Unit.CommitAsync]. The error wraps
+// [ErrStopped] if the log has failed or is closed.
 func (e *Engine) Force(ctx context.Context, lsn wal.LSN) error {
 	if lsn == 0 {
 		e.mu.Lock()
@@ -214,5 +223,14 @@ func (e *Engine) force(ctx context.Context, lsn wal.LSN) error {
 	if errors.Is(err, wal.ErrFailed) || errors.Is(err, wal.ErrClosed) {
 		return fmt.Errorf("%w: %w", ErrStopped, err)
 	}
+	return err
+}
+
+// LogNote logs an informational record, such as the start of the queue manager. Only log
+// dumps use the record. LogNote does not wait for it to be durable.
+func (e *Engine) Note /*rename:Note:LogNote*/ (ctx context.Context, kind string, text []byte) error {
+	_, err := e.update(ctx, func() (*record, error) {
+		return &record{kind: recNote, key: kind, value: text}, nil
+	}, func(LogPoint) {})
 	return err
 }

@@ -9,13 +9,14 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// recordsPerSegment reads the log and returns the number of records in each segment.
 func (f *fixture) recordsPerSegment() map[string]uint64 {
 	f.t.Helper()
 	all := map[string]uint64{}
 	for _, seg := range f.platform.segments {
 		all[seg.Name] = 0
 	}
-	r, err := wal.NewReader(wal.FileOpener(f.disk), f.platform.segments, wal.ReadOptions{ID: testID})
+	r, err := wal.NewReader(wal.FileOpener(f.disk), f.platform.segments, wal.ReadOptions{ID: testLogID})
 	f.must(err)
 	for {
 		rec, err := r.Next()
@@ -27,8 +28,8 @@ func (f *fixture) recordsPerSegment() map[string]uint64 {
 	}
 }
 
-// The record counts passed to SegmentStarted match the segments. IBM i derives journal
-// sequence numbers from them.
+// SegmentStarted is passed the number of records in all earlier segments. The simulated
+// IBM i derives journal sequence numbers from these counts.
 func TestSegmentStartedRecordCount(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	f.must(f.engine.Rotate(t.Context()))
@@ -41,7 +42,7 @@ func TestSegmentStartedRecordCount(t *testing.T) {
 		total += perSegment[seg.Name]
 	}
 	if log := f.engine.Status().Log; log.Records != total || len(f.platform.segments) < 4 {
-		t.Errorf("%d records in %d segments, want %d", total, len(f.platform.segments), log.Records)
+		t.Errorf("the log has %d records in %d segments, want %d records in at least 4 segments", total, len(f.platform.segments), log.Records)
 	}
 }
 
@@ -50,6 +51,7 @@ func TestSegmentStartedRecordCount(t *testing.T) {
 // writes to a full segment. Writing continues once a segment is available.
 func TestNoNextSegment(t *testing.T) {
 	f := newFixture(t, 16<<10)
+	// The second segment can grow, so it accepts writes far past the threshold.
 	f.platform.growthIncrement = 16 << 10
 	f.define("A")
 	f.must(f.engine.Rotate(t.Context()))
@@ -59,11 +61,12 @@ func TestNoNextSegment(t *testing.T) {
 		f.put("A", strings.Repeat("a", 6000))
 	}
 	if n := len(f.platform.segments); n != 2 {
-		t.Fatalf("%d segments", n)
+		t.Fatalf("%d segments after writing past the threshold, want 2", n)
 	}
 	if err := f.engine.Rotate(t.Context()); !errors.Is(err, ErrNoNextSegment) {
-		t.Errorf("Rotate without a next segment: %v", err)
+		t.Errorf("Rotate without a next segment: got %v, want ErrNoNextSegment", err)
 	}
+	// The third segment has a fixed size. Put messages until it is full.
 	f.platform.noNextSegment, f.platform.growthIncrement, f.engine.opts.Threshold = false, 0, 0
 	f.must(f.engine.Rotate(t.Context()))
 	f.platform.noNextSegment = true
@@ -72,9 +75,9 @@ func TestNoNextSegment(t *testing.T) {
 	for ; err == nil; accepted++ {
 		_, err = f.engine.Put(t.Context(), "A", Message{Persistent: true, Body: make([]byte, 6000)})
 	}
-	accepted--
+	accepted-- // the last put failed
 	if !errors.Is(err, ErrNoNextSegment) || errors.Is(err, ErrStopped) {
-		t.Fatalf("put to a full segment: %v", err)
+		t.Fatalf("put to a full segment: got %v, want ErrNoNextSegment with the engine still running", err)
 	}
 	f.platform.noNextSegment = false
 	f.put("A", "later")
@@ -84,8 +87,8 @@ func TestNoNextSegment(t *testing.T) {
 	}
 }
 
-// If the platform lists a new segment while the queue manager is stopped or suspended,
-// the old segment has ended and no further record is written to it.
+// If the platform adds a segment to its list while the queue manager is stopped or
+// suspended, the old segment has ended: all further records are written to the new one.
 func TestSegmentEndedWhileStopped(t *testing.T) {
 	for name, stop := range map[string]func(f *fixture) error{
 		"ended":     func(f *fixture) error { f.must(f.engine.End(t.Context())); return nil },
@@ -103,61 +106,20 @@ func TestSegmentEndedWhileStopped(t *testing.T) {
 		if name == "suspended" {
 			f.must(f.resume())
 			if now := f.engine.Status().Segment.Name; now != old {
-				t.Errorf("Resume started segment %s", now)
+				t.Errorf("current segment after Resume = %s, want the old one until a record is written", now)
 			}
 		} else {
 			report, err := f.start()
 			f.must(err)
-			if report.Unstarted != next.Name {
-				t.Errorf("%s: %+v", name, report)
+			if report.UnstartedSegment != next.Name {
+				t.Errorf("%s: start report = %+v, want the new segment as UnstartedSegment", name, report)
 			}
 		}
 		f.put("A", "2")
 		if n := f.recordsPerSegment()[old]; n != before[old] || f.platform.recordsBefore[next.Name] != 0 || f.engine.Status().Segment.Name != next.Name {
-			t.Errorf("%s: %d records in the ended segment, %d before; the new one was begun after %d", name, n, before[old], f.platform.recordsBefore[next.Name])
+			t.Errorf("%s: the old segment has %d records, want %d; %d records were reported before the new segment, want 0", name, n, before[old], f.platform.recordsBefore[next.Name])
 		}
 		f.restart()
 		f.wantMessages("A", "1", "2")
-	}
-}
-
-// An asynchronous commit survives a crash only after a force.
-func TestCommitAsync(t *testing.T) {
-	f := newFixture(t, 64<<10)
-	f.define("A")
-	f.must(f.engine.Force(t.Context(), 0))
-	syncs := f.engine.Status().Log.Syncs
-	commitAsync := func(body string) wal.LSN {
-		u := f.begin()
-		f.unitPut(u, "A", body)
-		at, err := u.CommitAsync(t.Context())
-		f.must(err)
-		if _, err := u.CommitAsync(t.Context()); !errors.Is(err, ErrEnded) {
-			t.Errorf("committed twice: %v", err)
-		}
-		return at
-	}
-	commitAsync("1")
-	second := commitAsync("2")
-	f.wantMessages("A", "1", "2")
-	if now := f.engine.Status(); now.Log.Syncs != syncs || now.Durable > second {
-		t.Errorf("%d syncs, durable up to %s", now.Log.Syncs-syncs, now.Durable)
-	}
-	f.must(f.engine.Force(t.Context(), second))
-	commitAsync("3")
-	f.restart()
-	f.wantMessages("A", "1", "2")
-	commitAsync("3")
-	f.must(f.engine.Force(t.Context(), 0))
-	nonPersistent := f.begin()
-	f.putNonPersistent(nonPersistent, "A", "m")
-	if at, err := nonPersistent.CommitAsync(t.Context()); at != 0 || err != nil {
-		t.Errorf("non-persistent commit returned LSN %s, %v", at, err)
-	}
-	f.restart()
-	f.wantMessages("A", "1", "2", "3")
-	f.must(f.engine.Crash())
-	if err := f.engine.Force(t.Context(), f.engine.Status().End); !errors.Is(err, ErrStopped) {
-		t.Errorf("forced after a crash: %v", err)
 	}
 }

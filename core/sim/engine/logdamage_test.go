@@ -12,18 +12,19 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// recordsOffset is the offset of the first record in a segment; see "File format" in
+// firstRecordOffset is the offset of the first record in a segment; see "File format" in
 // package wal.
-const recordsOffset = 8192
+const firstRecordOffset = 8192
 
-// version is the expected state if the log ends at a position.
+// version is the expected state of the queue manager if its log ends at the position end.
 type version struct {
 	end   wal.LSN
 	state model
 }
 
 // versionedHistory is a random sequence of operations (see history_test.go) that rarely
-// forces the log and records the expected state after each step.
+// forces (syncs) the log. It records the expected state after each step, so that a test
+// can cut the log anywhere and knows what must survive.
 type versionedHistory struct {
 	*history
 
@@ -68,10 +69,10 @@ func (v *versionedHistory) endUnitAsync() {
 	switch action := rapid.SampledFrom([]string{"commit", "commit", "back out", "prepare"}).Draw(v.rt, "end"); {
 	case action == "commit":
 		_, err = u.CommitAsync(v.t.Context())
-		v.model.endUnit(id, true)
+		v.model.endUnit(id, true /* commit */)
 	case action == "back out":
 		err = u.Backout(v.t.Context())
-		v.model.endUnit(id, false)
+		v.model.endUnit(id, false /* commit */)
 	case !prepared:
 		err = u.Prepare(v.t.Context(), []byte{byte(id)})
 		v.model.isPrepared[id] = true
@@ -86,11 +87,11 @@ func (v *versionedHistory) runUnitAsync() {
 	v.units[u.ID()], v.model.isPrepared[u.ID()] = u, false
 	name := v.drawQueue()
 	body := rapid.StringN(0, 900, 900).Draw(v.rt, "body")
-	v.unitPut(u, name, body)
+	v.putInUnit(u, name, body)
 	v.model.queues[name] = append(v.model.queues[name], modelMessage{body: body, persistent: true, putBy: u.ID()})
 	_, err = u.CommitAsync(v.t.Context())
 	v.must(err)
-	v.model.endUnit(u.ID(), true)
+	v.model.endUnit(u.ID(), true /* commit */)
 }
 
 // stateAt returns the expected state if the log ends at a position.
@@ -104,31 +105,23 @@ func (v *versionedHistory) stateAt(end wal.LSN) model {
 	return state
 }
 
-func (f *fixture) modifyFile(name string, modify func([]byte)) {
-	f.t.Helper()
-	b, err := f.disk.Contents(name)
-	f.must(err)
-	modify(b)
-	f.disk.Put(name, b)
-}
-
-// If the log is truncated at any byte after the last acknowledged force, exactly the
-// units of work committed before that byte survive.
+// If the log is truncated at any byte after its durable part, exactly the units of work
+// committed before that byte survive.
 func TestLogTruncatedAtAnyByte(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := drawVersionedHistory(t, rt)
 		status := v.engine.Status()
-		acked, last := status.Durable, status.Segment
+		durable, last := status.Durable, status.Segment
 		v.must(v.engine.Force(t.Context(), 0)) // write the remaining records
 		v.crash()
-		cut := wal.LSN(rapid.Uint64Range(uint64(acked), uint64(status.End)).Draw(rt, "cut"))
-		v.modifyFile(last.Name, func(b []byte) { clear(b[recordsOffset+cut-last.Start:]) })
+		cut := wal.LSN(rapid.Uint64Range(uint64(durable), uint64(status.End)).Draw(rt, "cut"))
+		v.modifyFile(last.Name, func(b []byte) { clear(b[firstRecordOffset+cut-last.Start:]) })
 		report, err := v.start()
 		if err != nil {
-			v.fail("cut at %s, acknowledged up to %s: %v", cut, acked, err)
+			v.fail("log cut at %s, durable up to %s: start failed: %v", cut, durable, err)
 		}
-		if report.End > cut || report.End < acked {
-			v.fail("cut at %s, acknowledged up to %s: the log ends at %s", cut, acked, report.End)
+		if report.End > cut || report.End < durable {
+			v.fail("log cut at %s, durable up to %s: the log ends at %s, want a position between the two", cut, durable, report.End)
 		}
 		v.checkRestarted(report, []model{v.stateAt(cut)})
 	})
@@ -139,12 +132,12 @@ type recordLocation struct {
 	segment string
 	offset  int
 	lsn     wal.LSN
-	next    wal.LSN
+	next    wal.LSN // position of the following record
 }
 
 func (f *fixture) recordLocations() []recordLocation {
 	f.t.Helper()
-	r, err := wal.NewReader(wal.FileOpener(f.disk), f.platform.segments, wal.ReadOptions{ID: testID})
+	r, err := wal.NewReader(wal.FileOpener(f.disk), f.platform.segments, wal.ReadOptions{ID: testLogID})
 	f.must(err)
 	var all []recordLocation
 	for {
@@ -155,13 +148,14 @@ func (f *fixture) recordLocations() []recordLocation {
 		f.must(err)
 		name := f.segmentAt(rec.LSN)
 		i := slices.IndexFunc(f.platform.segments, func(seg wal.Segment) bool { return seg.Name == name })
-		all = append(all, recordLocation{name, recordsOffset + int(rec.LSN-f.platform.segments[i].Start), rec.LSN, rec.Next})
+		all = append(all, recordLocation{name, firstRecordOffset + int(rec.LSN-f.platform.segments[i].Start), rec.LSN, rec.Next})
 	}
 }
 
-// A flipped bit in a forced record is reported with its segment and offset. So is
-// truncation before the checkpoint's durable position or in a segment other than the
-// last. Damage before the restart point goes unnoticed.
+// A start reports a flipped bit in a durable record with its segment and offset. It also
+// reports truncation, except in the last segment after the last checkpoint (see
+// TestUndetectableTruncation). Damage before the restart point goes unnoticed, because a
+// start does not read that part of the log.
 func TestLogDamagedAnywhere(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := drawVersionedHistory(t, rt)
@@ -183,14 +177,14 @@ func TestLogDamagedAnywhere(t *testing.T) {
 		report, err := v.start()
 		if rec.lsn < restartLSN {
 			if err != nil {
-				v.fail("corrupted record at %s, restart point %s: %v", rec.lsn, restartLSN, err)
+				v.fail("corrupted record at %s, before the restart point %s: start failed: %v", rec.lsn, restartLSN, err)
 			}
 			v.checkRestarted(report, []model{v.model})
 			return
 		}
 		var damaged *LogError
 		if !errors.As(err, &damaged) {
-			v.fail("corrupted record at %s, restart point %s: %+v, %v", rec.lsn, restartLSN, report, err)
+			v.fail("corrupted record at %s, restart point %s: start returned %+v, %v; want a LogError", rec.lsn, restartLSN, report, err)
 		}
 		if damaged.Segment != rec.segment || damaged.Offset != int64(rec.offset) || damaged.At != rec.lsn {
 			v.fail("want damage at LSN %s, segment %s, byte %d; got %v", rec.lsn, rec.segment, rec.offset, err)
@@ -198,21 +192,21 @@ func TestLogDamagedAnywhere(t *testing.T) {
 	})
 }
 
-// Truncating the current segment after the last checkpoint silently loses acknowledged
-// units of work. The loss is detected only if something written later remains: a record
-// from a later force of the log, or a later segment.
+// Truncating the current segment after the last checkpoint silently loses committed units
+// of work. The loss is detected only if data written later remains: a record from a later
+// force of the log, or a later segment.
 func TestUndetectableTruncation(t *testing.T) {
 	bodies := []string{"1", "2", "3", "4", "5"}
 	// eraseAndStart puts the five messages and crashes. It then zeroes their log records
-	// from index i on, except for the last surviving ones, and starts the queue manager.
+	// from index i on, but spares the last records, of which surviving gives the number.
 	// If rotate is set, a new segment is started before the crash. It returns the
-	// location of the first erased record.
+	// location of the first erased record and the result of starting the queue manager.
 	eraseAndStart := func(i, surviving int, rotate bool) (*fixture, recordLocation, error) {
 		f := newFixture(t, 64<<10)
 		f.define("A")
 		_, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
-		f.put("A", bodies...) // a force for each
+		f.put("A", bodies...) // each put forces the log separately
 		if rotate {
 			f.must(f.engine.Rotate(t.Context()))
 		}
@@ -225,27 +219,29 @@ func TestUndetectableTruncation(t *testing.T) {
 		return f, all[i], err
 	}
 	for i := range bodies {
-		f, _, err := eraseAndStart(i, 0, false)
+		f, _, err := eraseAndStart(i, 0 /* surviving */, false /* rotate */)
 		f.must(err)
 		f.wantMessages("A", bodies[:i]...)
-		if _, first, err := eraseAndStart(i, 0, true); !damagedAt(err, first.lsn) {
-			t.Errorf("cut from record %d in a segment that has a successor: %v", i, err)
+		if _, first, err := eraseAndStart(i, 0 /* surviving */, true /* rotate */); !isLogErrorAt(err, first.lsn) {
+			t.Errorf("erased from record %d in a segment that has a successor: got %v, want a LogError at that record", i, err)
 		}
 		if i == len(bodies)-1 {
-			break // no later force exists
+			break // there is no later record that could survive
 		}
-		if _, first, err := eraseAndStart(i, 1, false); !damagedAt(err, first.lsn) {
-			t.Errorf("cut from record %d up to the last: %v", i, err)
+		if _, first, err := eraseAndStart(i, 1 /* surviving */, false /* rotate */); !isLogErrorAt(err, first.lsn) {
+			t.Errorf("erased from record %d but kept the last record: got %v, want a LogError at the first erased record", i, err)
 		}
 	}
 }
 
-func damagedAt(err error, at wal.LSN) bool {
+func isLogErrorAt(err error, at wal.LSN) bool {
 	var damaged *LogError
 	return errors.As(err, &damaged) && damaged.At == at
 }
 
-// A flipped bit in the header of a required segment stops the restart.
+// A flipped bit in the header of a required segment stops the restart. The test flips
+// every 37th bit of the first 512 bytes, from the newest segment back to the first one
+// that the restart does not need.
 func TestSegmentHeaderDamaged(t *testing.T) {
 	for bit := 0; bit < 8*512; bit += 37 {
 		f := newMultiSegmentFixture(t)
@@ -262,9 +258,9 @@ func TestSegmentHeaderDamaged(t *testing.T) {
 			}
 			var damaged *LogError
 			if _, err := f.start(); !errors.As(err, &damaged) || damaged.Segment != name || damaged.Offset != 0 {
-				t.Fatalf("bit %d of %s: %v", bit, name, err)
+				t.Fatalf("bit %d of %s flipped: got %v, want a LogError at offset 0 of that segment", bit, name, err)
 			}
-			flip()
+			flip() // undo the damage
 		}
 	}
 }

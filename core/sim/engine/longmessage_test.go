@@ -18,8 +18,8 @@ func longBody(n int) string {
 	return b.String()[:n]
 }
 
-// newSplittingFixture returns a queue manager with small segments that splits long
-// messages.
+// newSplittingFixture returns a queue manager with segments of 8 KiB that splits long
+// messages into log records ("parts") of 3000 bytes.
 func newSplittingFixture(t *testing.T, configure func(*Options)) *fixture {
 	t.Helper()
 	return newFixtureWith(t, 8<<10, func(o *Options) {
@@ -40,28 +40,28 @@ func TestLongMessages(t *testing.T) {
 		bodies := []string{"", longBody(1), longBody(2999), longBody(3000), longBody(3001), longBody(6000), longBody(50_000)}
 		f.put("A", bodies...)
 		u := f.begin()
-		f.unitPut(u, "A", longBody(20_000))
-		f.unitGet(u, "A", bodies[0])
+		f.putInUnit(u, "A", longBody(20_000))
+		f.getInUnit(u, "A", bodies[0])
 		f.must(u.Prepare(t.Context(), []byte("xid")))
-		check := func(action string) {
+		check := func(stage string) {
 			t.Helper()
 			if got := f.bodies("A"); !slices.Equal(got, bodies[1:]) {
-				t.Fatalf("%s: %d messages of %d", action, len(got), len(bodies)-1)
+				t.Fatalf("%s: the %d messages on the queue differ from the %d expected", stage, len(got), len(bodies)-1)
 			}
 		}
 		f.restart()
-		check("replayed")
+		check("replayed from the log")
 		_, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		f.restart()
 		check("read from the file")
-		for _, action := range []string{"recovered from the definition", "rebuilt from an image"} {
+		for _, stage := range []string{"recovered from the definition", "recovered from an image"} {
 			f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 			recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 			if !recovered || err != nil {
-				t.Fatalf("%s: %v, %v", action, recovered, err)
+				t.Fatalf("%s: RecoverObject = %v, %v; want true, nil", stage, recovered, err)
 			}
-			check(action)
+			check(stage)
 			f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
 		}
 		if u, err = f.engine.Unit(u.ID()); err != nil {
@@ -76,24 +76,24 @@ func TestLongMessages(t *testing.T) {
 // the whole put is discarded, and later puts work.
 func TestPutWithoutAllParts(t *testing.T) {
 	for _, inUnit := range []bool{false, true} {
-		for cut := 1; ; cut++ {
+		for keptRecords := 1; ; keptRecords++ {
 			f := newSplittingFixture(t, func(o *Options) { o.Detail = true })
 			f.define("A")
 			f.put("A", "1")
 			before := len(f.recordLocations())
 			u := f.begin()
 			if inUnit {
-				f.unitPut(u, "A", longBody(9000))
+				f.putInUnit(u, "A", longBody(9000))
 				f.must(f.engine.Force(t.Context(), 0))
 			} else {
 				f.put("A", longBody(9000))
 			}
 			all := f.recordLocations()
 			f.crash()
-			if before+cut >= len(all) {
+			if before+keptRecords >= len(all) {
 				break
 			}
-			end := all[before+cut]
+			end := all[before+keptRecords]
 			// Remove the later segments, as if they were never started.
 			i := slices.IndexFunc(f.platform.segments, func(seg wal.Segment) bool { return seg.Name == end.segment })
 			for _, seg := range f.platform.segments[i+1:] {
@@ -101,11 +101,12 @@ func TestPutWithoutAllParts(t *testing.T) {
 			}
 			f.platform.segments = f.platform.segments[:i+1]
 			f.modifyFile(end.segment, func(b []byte) { clear(b[end.offset:]) })
+			// The second start reads the log that the first start continued.
 			for i := range 2 {
 				report, err := f.start()
 				f.must(err)
 				if i == 0 && report.End > end.lsn {
-					t.Fatalf("the log ends at %s, it was cut at %s", report.End, end.lsn)
+					t.Fatalf("the log ends at %s, want at most %s, where it was cut", report.End, end.lsn)
 				}
 				f.wantMessages("A", "1")
 				f.crash()
@@ -123,6 +124,7 @@ func TestPutWithoutAllParts(t *testing.T) {
 // effect, and the log stays usable.
 func TestSplitPutLogFull(t *testing.T) {
 	for variant := range 4 {
+		// Test all four combinations of the two flags.
 		inUnit, detail := variant&1 != 0, variant&2 != 0
 		f := newSplittingFixture(t, func(o *Options) { o.Detail = detail })
 		f.define("A")
@@ -133,13 +135,15 @@ func TestSplitPutLogFull(t *testing.T) {
 			put = u.Put
 		}
 		if _, err := put(t.Context(), "A", Message{Persistent: true, Body: []byte(longBody(30_000))}); err == nil {
-			t.Fatal("a message of 30000 bytes was put in a segment of 8192")
+			t.Fatal("put of 30000 bytes succeeded with only one segment of 8192, want an error")
 		}
 		f.wantMessages("A")
 		f.platform.noNextSegment = false
 		if inUnit {
-			f.unitPut(u, "A", longBody(5000))
-			_, err := f.engine.Checkpoint(t.Context()) // must record the first, failed put as the start of the unit of work
+			f.putInUnit(u, "A", longBody(5000))
+			// The checkpoint must list the first record of the failed put as the start of
+			// the unit of work; otherwise the restart below rejects the log.
+			_, err := f.engine.Checkpoint(t.Context())
 			f.must(err)
 			f.must(u.Prepare(t.Context(), nil))
 			f.restart()
@@ -155,7 +159,7 @@ func TestSplitPutLogFull(t *testing.T) {
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 		recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 		if !recovered || err != nil {
-			t.Fatalf("recovered %v, %v", recovered, err)
+			t.Fatalf("RecoverObject = %v, %v; want true, nil", recovered, err)
 		}
 		f.wantMessages("A", longBody(5000))
 	}

@@ -8,8 +8,8 @@ import (
 )
 
 // Damage simulates a disk fault: it overwrites the object's file and discards its
-// in-memory content. Units of work with changes to it continue, and their commits are
-// logged.
+// in-memory content. Units of work that have changed the object continue, and their
+// commits are logged.
 func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 	var o *object
 	err := e.updateDurably(ctx, func() (_ *record, err error) {
@@ -23,8 +23,8 @@ func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !o.damaged || e.byID[o.id] != o {
-		return nil // recovered or deleted concurrently
+	if !o.damaged || e.objectsByID[o.id] != o {
+		return nil // the object was recovered or deleted concurrently
 	}
 	// This write need not survive a crash: the damage is already in the log, and later
 	// checkpoints record that the object has no file.
@@ -34,10 +34,11 @@ func (e *Engine) Damage(ctx context.Context, ref Ref) error {
 	return e.store.syncDirs()
 }
 
-// RecoverObject performs media recovery of a damaged object from its last image and the
-// subsequent log, including uncommitted changes but not non-persistent messages. It
-// returns false if the object is not damaged. If part of the log is missing, it returns a
-// *[LogError] and the object stays damaged.
+// RecoverObject performs media recovery of a damaged object: it restores the object from
+// its last media image (a copy of the object in the log) and the later log records.
+// Uncommitted changes are restored; non-persistent messages are not. It returns false if
+// the object is not damaged. If part of the log is missing, it returns a *[LogError] and
+// the object stays damaged.
 func (e *Engine) RecoverObject(ctx context.Context, ref Ref) (bool, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -59,36 +60,37 @@ func (e *Engine) RecoverObject(ctx context.Context, ref Ref) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if err = e.store.write(recovered, end); err == nil {
+	if err = e.store.harden(recovered, end); err == nil {
 		err = e.store.syncDirs()
 	}
 	if err != nil {
-		// Without its file the object is still damaged according to the log.
+		// The recovered object has no file, so a restart would find it damaged. Put the
+		// damaged object back to keep memory consistent with that.
 		e.addObject(o)
 		return false, fmt.Errorf("writing recovered object: %w", err)
 	}
 	return true, nil
 }
 
-// recoverFromLog replaces a damaged object in memory by reading the log up to end. It
-// writes nothing, and changes nothing on failure.
+// recoverFromLog reconstructs a damaged object by reading the log up to end, and replaces
+// the object in memory. It writes nothing, and changes nothing on failure.
 func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LSN) (*object, error) {
-	state := &mediaReplay{id: damaged.id, media: damaged.media}
+	state := &mediaReplay{objectID: damaged.id, mediaPoint: damaged.mediaPoint}
 	state.tracker = unitTracker{
-		units: map[uint64]*logUnit{}, wanted: func(id uint64) bool { return id == state.id },
-		redo: func(at wal.LSN, p *op) error {
-			if p.object != state.id {
+		units: map[uint64]*trackedUnit{}, tracksObject: func(id uint64) bool { return id == state.objectID },
+		redo: func(at wal.LSN, change *op) error {
+			if change.object != state.objectID {
 				return nil
 			}
-			return state.object.redo(at, p)
+			return state.object.redo(at, change)
 		},
 	}
-	errInfo := LogError{Purpose: ForMediaRecovery, Object: damaged.ref, From: damaged.media}
+	errInfo := LogError{Purpose: ForMediaRecovery, Object: damaged.ref, From: damaged.mediaPoint}
 	if _, err := e.readLog(ctx, errInfo, wal.ReadOptions{Until: end}, state.process); err != nil {
 		return nil, err
 	}
 	if !state.imageComplete {
-		return nil, fmt.Errorf("%w: the image of %s at %s has no end", ErrFormat, damaged.ref, damaged.media.LSN)
+		return nil, fmt.Errorf("%w: the image of %s at %s has no end", ErrFormat, damaged.ref, damaged.mediaPoint.LSN)
 	}
 	recovered := state.object
 	recovered.nextSequence = max(recovered.nextSequence, damaged.nextSequence)
@@ -110,9 +112,9 @@ func (e *Engine) recoverFromLog(ctx context.Context, damaged *object, end wal.LS
 // mediaReplay is the state of a media recovery, which reads from an object's image or
 // definition to the end of the log.
 type mediaReplay struct {
-	id            uint64
-	media         LogPoint
-	object        *object // nil before the first record
+	objectID      uint64   // ID of the object being recovered
+	mediaPoint    LogPoint // position of its image or definition
+	object        *object  // nil before the first record
 	imageComplete bool
 	pendingPut    *op // split message whose remaining parts have not been read
 	tracker       unitTracker
@@ -128,12 +130,12 @@ func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 	case m.object == nil:
 		return m.processFirstRecord(point, &r)
 	case !m.imageComplete:
-		return m.readImageRecord(&r)
+		return m.processImageRecord(&r)
 	case r.kind.isUnitRecord():
 		return m.tracker.process(point, &r)
-	case r.object == m.id && r.kind == recAlter:
+	case r.object == m.objectID && r.kind == recAlter:
 		m.object.alter(r.attrs)
-	case r.object == m.id && r.kind == recClear:
+	case r.object == m.objectID && r.kind == recClear:
 		m.object.clear()
 	}
 	return nil
@@ -143,25 +145,25 @@ func (m *mediaReplay) process(at wal.LSN, payload []byte) error {
 // of the object's image or its definition.
 func (m *mediaReplay) processFirstRecord(at LogPoint, r *record) error {
 	switch {
-	case r.kind == recDefine && uint64(at.LSN) == m.id:
+	case r.kind == recDefine && uint64(at.LSN) == m.objectID:
 		m.imageComplete = true
-	case r.kind == recImage && r.object == m.id:
+	case r.kind == recImage && r.object == m.objectID:
 	default:
 		return fmt.Errorf("%w: expected the object's image or definition", ErrFormat)
 	}
-	m.object = newObject(m.id, r.ref, r.attrs, m.media)
+	m.object = newObject(m.objectID, r.ref, r.attrs, m.mediaPoint)
 	m.object.nextSequence = max(1, r.next)
 	return nil
 }
 
-// readImageRecord processes a record of the image. The records of an image are
-// contiguous.
-func (m *mediaReplay) readImageRecord(r *record) error {
+// processImageRecord processes one record of the image after the first. The records of an
+// image are contiguous in the log, so any other record is an error.
+func (m *mediaReplay) processImageRecord(r *record) error {
 	switch {
-	case r.kind == recImageEnd && r.begin == m.media.LSN && m.pendingPut == nil:
+	case r.kind == recImageEnd && r.begin == m.mediaPoint.LSN && m.pendingPut == nil:
 		m.imageComplete = true
 		return nil
-	case r.kind != recImagePart || r.object != m.id:
+	case r.kind != recImagePart || r.object != m.objectID:
 		return fmt.Errorf("%w: the image is interrupted", ErrFormat)
 	}
 	for i := range r.ops {
@@ -172,39 +174,41 @@ func (m *mediaReplay) readImageRecord(r *record) error {
 		if change == nil {
 			continue
 		}
-		change.object = m.id
+		change.object = m.objectID
+		// Unit of work 0 marks a committed message.
 		if change.unit == 0 {
-			if err := m.object.redo(m.media.LSN, change); err != nil {
+			if err := m.object.redo(m.mediaPoint.LSN, change); err != nil {
 				return err
 			}
 			continue
 		}
-		u := m.tracker.trackUnit(change.unit, m.media)
+		u := m.tracker.trackUnit(change.unit, m.mediaPoint)
 		u.ops = append(u.ops, *change)
 	}
 	return nil
 }
 
-// reassemble joins the parts of a split message. It returns nil until the message is
-// complete.
+// reassemble joins the parts of a long message that is split over several ops (see
+// record.go). It returns nil until the message is complete, and returns any other op
+// unchanged.
 func (m *mediaReplay) reassemble(change *op) (*op, error) {
 	switch {
 	case change.continuation != (m.pendingPut != nil):
 		return nil, fmt.Errorf("%w: incomplete message in image", ErrFormat)
 	case change.continuation:
 		m.pendingPut.message.Body = append(m.pendingPut.message.Body, change.message.Body...)
-	case change.total > 0:
+	case change.totalLength > 0:
 		m.pendingPut = change
 	default:
 		return change, nil
 	}
 	put := m.pendingPut
 	switch have := len(put.message.Body); {
-	case have > put.total:
+	case have > put.totalLength:
 		return nil, fmt.Errorf("%w: a message of the image is too long", ErrFormat)
-	case have < put.total:
+	case have < put.totalLength:
 		return nil, nil
 	}
-	m.pendingPut, put.total = nil, 0
+	m.pendingPut, put.totalLength = nil, 0
 	return put, nil
 }

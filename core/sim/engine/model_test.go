@@ -7,26 +7,27 @@ import (
 	"strings"
 )
 
-// model is the expected state of a queue manager, computed without a log or files.
+// model is the expected state of a queue manager, computed without a log or files. The
+// random tests in history_test.go compare the engine with it.
 type model struct {
-	queues     map[string][]modelMessage // in the order of the puts
-	isPrepared map[uint64]bool           // has an entry for each active unit of work
-	values     map[string]string
+	queues     map[string][]modelMessage // messages by queue name, in the order of the puts
+	isPrepared map[uint64]bool           // by ID, an entry for each unfinished unit of work: true if prepared, false if open
+	values     map[string]string         // see Engine.SetValue
 }
 
 type modelMessage struct {
 	body         string
 	priority     int
 	persistent   bool
-	putBy, gotBy uint64 // ID of the active unit of work, or 0
+	putBy, gotBy uint64 // ID of the unit of work with an uncommitted put or get of the message, or 0
 }
 
 func (m model) clone() model {
-	n := model{queues: map[string][]modelMessage{}, isPrepared: maps.Clone(m.isPrepared), values: maps.Clone(m.values)}
+	clone := model{queues: map[string][]modelMessage{}, isPrepared: maps.Clone(m.isPrepared), values: maps.Clone(m.values)}
 	for name, q := range m.queues {
-		n.queues[name] = slices.Clone(q)
+		clone.queues[name] = slices.Clone(q)
 	}
-	return n
+	return clone
 }
 
 // endUnit commits or backs out a unit of work.
@@ -55,7 +56,7 @@ func (m model) endUnit(unit uint64, commit bool) {
 func (m model) applyStop() {
 	for _, u := range slices.Sorted(maps.Keys(m.isPrepared)) {
 		if !m.isPrepared[u] {
-			m.endUnit(u, false)
+			m.endUnit(u, false /* commit */)
 		}
 	}
 	for name := range m.queues {
@@ -67,15 +68,16 @@ func (m model) dropNonPersistent(name string) {
 	m.queues[name] = slices.DeleteFunc(m.queues[name], func(msg modelMessage) bool { return !msg.persistent })
 }
 
-// inDoubt reports whether a prepared unit of work has changes on a queue.
-func (m model) inDoubt(name string) bool {
+// hasPreparedChanges reports whether a prepared unit of work has put or got a persistent
+// message on a queue.
+func (m model) hasPreparedChanges(name string) bool {
 	return slices.ContainsFunc(m.queues[name], func(msg modelMessage) bool {
 		return msg.persistent && (m.isPrepared[msg.putBy] || m.isPrepared[msg.gotBy])
 	})
 }
 
-// visible returns the bodies that a unit of work (0: none) can get from a queue, in
-// delivery order.
+// visible returns the bodies that a unit of work can get from a queue, in delivery order.
+// Unit 0 means a get outside a unit of work.
 func (m model) visible(name string, unit uint64) []string {
 	var all []string
 	for p := MaxPriority; p >= 0; p-- {

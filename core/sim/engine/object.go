@@ -25,12 +25,13 @@ type Ref struct {
 
 func (r Ref) String() string { return string(r.Kind) + " " + r.Name }
 
-// maxName is MQ_OBJECT_NAME_LENGTH. The platform enforces the shorter limit for channels.
-const maxName = 48
+// maxNameLength is IBM's MQ_OBJECT_NAME_LENGTH. The platform enforces the shorter limit
+// for channels.
+const maxNameLength = 48
 
 func (r Ref) validate() error {
-	validKind := r.Kind != "" && len(r.Kind) <= maxName && strings.Trim(string(r.Kind), "abcdefghijklmnopqrstuvwxyz-") == ""
-	if !validKind || r.Name == "" || len(r.Name) > maxName {
+	validKind := r.Kind != "" && len(r.Kind) <= maxNameLength && strings.Trim(string(r.Kind), "abcdefghijklmnopqrstuvwxyz-") == ""
+	if !validKind || r.Name == "" || len(r.Name) > maxNameLength {
 		return fmt.Errorf("%w: %q", ErrName, r.String())
 	}
 	for _, c := range []byte(r.Name) {
@@ -43,11 +44,13 @@ func (r Ref) validate() error {
 
 func isLetter(c byte) bool { return c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z' }
 
-// Object describes an object.
+// Object describes the current state of a queue, a channel or another named resource of
+// the queue manager.
 type Object struct {
 	Ref        Ref
 	Attributes map[string]string // nil if damaged
-	// Media is the object's media recovery point.
+	// Media is the object's media recovery point: the position in the log of its last
+	// media image or, if it has none, of its definition.
 	Media   LogPoint
 	Damaged bool
 	// Recoverable reports whether media recovery is enabled ([Options.Recoverable]).
@@ -57,34 +60,35 @@ type Object struct {
 	// NonPersistent is the number of those messages that are non-persistent. They are
 	// lost on shutdown, on a crash and if the queue is damaged.
 	NonPersistent int
-	// Current is MQIA_CURRENT_Q_DEPTH, which includes uncommitted puts and excludes
-	// uncommitted gets.
+	// Current is the depth that MQ reports as CURDEPTH. Unlike Depth, it includes
+	// uncommitted puts and excludes uncommitted gets.
 	Current int
 	// Uncommitted is the number of uncommitted puts and gets.
 	Uncommitted int
-	// Hardened is the LSN up to which the object's file is current, or 0 if it has no
-	// file yet.
+	// Hardened is the log position up to which the object's file is current, or 0 if the
+	// object has no file yet.
 	Hardened wal.LSN
 	// FileBytes is the size of the object's file, or 0 if it has none yet.
 	FileBytes int64
 }
 
 // object is the in-memory state of an object. A damaged object loses its messages and
-// attributes but keeps its name, recovery point and next sequence.
+// attributes but keeps its name, its media recovery point and its next message sequence
+// number.
 type object struct {
 	queue
 
-	id      uint64 // LSN of its define record
-	ref     Ref
-	attrs   map[string]string
-	media   LogPoint
-	damaged bool
-	// dirty means that the file lacks committed changes.
+	id         uint64 // LSN of its define record
+	ref        Ref
+	attrs      map[string]string
+	mediaPoint LogPoint // see Object.Media
+	damaged    bool
+	// dirty means that the object's file lacks committed changes.
 	dirty bool
 	// attrsDirty means that the attributes in the file are out of date.
 	attrsDirty bool
-	// needsRewrite means that the file is not known to be durable, so a system crash
-	// could still lose parts of it.
+	// needsRewrite means that the next checkpoint must replace the file, because the file
+	// is not known to be durable and a system crash could still lose parts of it.
 	needsRewrite bool
 	file         fileState
 
@@ -92,16 +96,17 @@ type object struct {
 	lastAttrs map[string]string
 	// rules caches the result of Options.Rules.
 	rules *Rules
-	// noImage means that no log is retained for the object: it is or was unrecoverable
-	// and has not been imaged since.
+	// noImage means that the object has no usable media image, so no log is retained for
+	// it. It is set when media recovery is disabled and stays set until an image is
+	// recorded with media recovery enabled again.
 	noImage bool
-	// hasEarlyImage means that the log is retained for an image although the object is
-	// not recoverable yet; see [Engine.ImageBeforeAlter].
+	// hasEarlyImage means that an image was recorded in preparation for enabling media
+	// recovery, and that the log is retained for it; see [Engine.ImageBeforeAlter].
 	hasEarlyImage bool
 }
 
 func newObject(id uint64, ref Ref, attrs map[string]string, media LogPoint) *object {
-	return &object{id: id, ref: ref, attrs: attrs, media: media, dirty: true, queue: queue{nextSequence: 1}}
+	return &object{id: id, ref: ref, attrs: attrs, mediaPoint: media, dirty: true, queue: queue{nextSequence: 1}}
 }
 
 // markForRewrite makes the next checkpoint replace the file. It is called for a file that
@@ -126,7 +131,7 @@ func (o *object) checkUndamaged() error {
 
 func (e *Engine) describe(o *object) Object {
 	return Object{
-		Ref: o.ref, Attributes: maps.Clone(o.attrs), Media: o.media, Damaged: o.damaged, Recoverable: e.isRecoverable(o),
+		Ref: o.ref, Attributes: maps.Clone(o.attrs), Media: o.mediaPoint, Damaged: o.damaged, Recoverable: e.isRecoverable(o),
 		Depth: o.depth, Current: o.currentDepth, NonPersistent: o.nonPersistent, Uncommitted: o.uncommitted, Hardened: o.file.hardened, FileBytes: o.file.size,
 	}
 }
@@ -210,12 +215,12 @@ func (e *Engine) Objects() []Object {
 }
 
 func (e *Engine) addObject(o *object) {
-	e.objects[o.ref], e.byID[o.id] = o, o
+	e.objects[o.ref], e.objectsByID[o.id] = o, o
 }
 
 func (e *Engine) removeObject(o *object) {
 	delete(e.objects, o.ref)
-	delete(e.byID, o.id)
+	delete(e.objectsByID, o.id)
 	e.deleted = append(e.deleted, o.ref)
 }
 

@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// Invalid operations on objects return the documented errors. Alter, Clear and the
+// redefinition of a deleted queue survive a restart.
 func TestObjects(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	ctx := t.Context()
@@ -13,27 +15,27 @@ func TestObjects(t *testing.T) {
 	f.must(f.engine.Define(ctx, Ref{"channel", "to.B"}, nil))
 	f.put("A", "1")
 	u := f.begin()
-	f.unitPut(u, "A", "2")
+	f.putInUnit(u, "A", "2")
 	for _, c := range []struct {
 		name string
 		err  error
 		want error
 	}{
-		{"define twice", f.engine.Define(ctx, a, nil), ErrExists},
-		{"bad name", f.engine.Define(ctx, Ref{Queue, "A B"}, nil), ErrName},
-		{"bad kind", f.engine.Define(ctx, Ref{"Queue", "A"}, nil), ErrName},
-		{"alter none", f.engine.Alter(ctx, Ref{Queue, "B"}, nil), ErrNoObject},
-		{"clear in use", f.engine.Clear(ctx, "A"), ErrInUse},
-		{"delete in use", f.engine.Delete(ctx, a, true), ErrInUse},
-		{"put on a channel", func() error { _, err := f.engine.Put(ctx, "to.B", Message{}); return err }(), ErrNoObject},
+		{"defining an existing queue", f.engine.Define(ctx, a, nil), ErrExists},
+		{"defining a name with a space", f.engine.Define(ctx, Ref{Queue, "A B"}, nil), ErrName},
+		{"defining a kind with a capital letter", f.engine.Define(ctx, Ref{"Queue", "A"}, nil), ErrName},
+		{"altering an undefined queue", f.engine.Alter(ctx, Ref{Queue, "B"}, nil), ErrNoObject},
+		{"clearing a queue with an uncommitted put", f.engine.Clear(ctx, "A"), ErrInUse},
+		{"deleting a queue with an uncommitted put", f.engine.Delete(ctx, a, true /* purge */), ErrInUse},
+		{"putting to the name of a channel", func() error { _, err := f.engine.Put(ctx, "to.B", Message{}); return err }(), ErrNoObject},
 	} {
 		if !errors.Is(c.err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, c.err, c.want)
 		}
 	}
 	f.must(u.Commit(ctx))
-	if err := f.engine.Delete(ctx, a, false); !errors.Is(err, ErrNotEmpty) {
-		t.Errorf("deleted with messages: %v", err)
+	if err := f.engine.Delete(ctx, a, false /* purge */); !errors.Is(err, ErrNotEmpty) {
+		t.Errorf("deleting a queue with messages, without purge: got %v, want ErrNotEmpty", err)
 	}
 	f.must(f.engine.Alter(ctx, a, map[string]string{"GET": "DISABLED"}))
 	f.must(f.engine.Clear(ctx, "A"))
@@ -42,18 +44,20 @@ func TestObjects(t *testing.T) {
 	o, err := f.engine.Object(a)
 	f.must(err)
 	if o.Attributes["GET"] != "DISABLED" || len(o.Attributes) != 1 {
-		t.Errorf("attributes %v", o.Attributes)
+		t.Errorf("attributes after the restart = %v, want only GET=DISABLED", o.Attributes)
 	}
-	f.must(f.engine.Delete(ctx, a, false))
+	f.must(f.engine.Delete(ctx, a, false /* purge */))
 	f.define("A") // another object of the same name
 	f.restart()
 	o, err = f.engine.Object(a)
 	f.must(err)
 	if o.Attributes["DESCR"] != "A" || len(f.engine.Objects()) != 2 {
-		t.Errorf("redefined queue: %+v; %d objects in total", o, len(f.engine.Objects()))
+		t.Errorf("redefined queue = %+v with %d objects in total, want DESCR=A and 2 objects", o, len(f.engine.Objects()))
 	}
 }
 
+// Object.Depth and Object.NonPersistent change only when a put or get is committed. They
+// survive a suspension; a restart or damage discards non-persistent messages.
 func TestNonPersistentCount(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
@@ -72,20 +76,20 @@ func TestNonPersistentCount(t *testing.T) {
 	putNonPersistent("1")
 	f.put("A", "2")
 	wantCounts(2, 1)
-	put := f.begin()
-	f.putNonPersistent(put, "A", "3")
+	putter := f.begin()
+	f.putNonPersistent(putter, "A", "3")
 	wantCounts(2, 1)
-	f.must(put.Commit(t.Context()))
+	f.must(putter.Commit(t.Context()))
 	wantCounts(3, 2)
-	get := f.begin()
-	f.unitGet(get, "A", "1")
+	getter := f.begin()
+	f.getInUnit(getter, "A", "1")
 	wantCounts(3, 2)
 	f.must(f.engine.Suspend(t.Context()))
 	f.must(f.resume())
 	wantCounts(3, 2)
-	get, err := f.engine.Unit(get.ID())
+	getter, err := f.engine.Unit(getter.ID())
 	f.must(err)
-	f.must(get.Commit(t.Context()))
+	f.must(getter.Commit(t.Context()))
 	wantCounts(2, 1)
 	f.must(f.engine.Clear(t.Context(), "A"))
 	wantCounts(0, 0)

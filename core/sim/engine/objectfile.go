@@ -16,19 +16,19 @@ import (
 // committed changes are written to the file ("hardened"), and holds the changes since the
 // previous batch:
 //
-//	0  4  n, the length of the payload
-//	4  4  CRC-32C of n and payload, seeded with that of the previous batch
-//	8  n  payload
+//	offset 0, 4 bytes: n, the length of the payload
+//	offset 4, 4 bytes: CRC-32C of n and payload, seeded with the previous batch's CRC
+//	offset 8, n bytes: payload
 //
-// Numbers are little-endian. An invalid batch ends the file. Either it was torn by a
-// crash before anything relied on it, or the file now ends earlier than the last
-// checkpoint requires and the object is damaged. Chained checksums keep the remains of a
-// torn batch from being read as the successor of another batch.
+// Numbers are little-endian. An invalid batch ends the file. Either it was partly written
+// ("torn") in a crash, before any checkpoint relied on it, or the file now ends earlier
+// than the last checkpoint requires and the object is damaged. Chained checksums keep the
+// remains of a torn batch from being read as the successor of another batch.
 const (
-	fileMagic        = "mqhkobj\x02"
+	objectFileMagic  = "mqhkobj\x02"
 	batchHeaderSize  = 8
 	compactThreshold = 64 << 10 // smaller files are never compacted
-	batchLimit       = 1<<32 - 1
+	maxBatchSize     = 1<<32 - 1
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -36,22 +36,22 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // fileState is the expected state of an object's file.
 type fileState struct {
 	hardened   wal.LSN // the file has all changes committed before this LSN; 0 if there is no file
-	size       int64   // up to the end of the last valid batch
-	sum        uint32  // checksum of that batch
-	lastOffset int64   // offset of that batch
+	size       int64   // bytes up to the end of the last valid batch
+	checksum   uint32  // checksum of the last valid batch
+	lastOffset int64   // offset of the last valid batch
 }
 
 // batch is the decoded payload of a batch.
 type batch struct {
-	hardened     wal.LSN
-	id           uint64
-	nextSequence uint64
+	hardened     wal.LSN // the file has all changes committed before this LSN
+	id           uint64  // ID of the object
+	nextSequence uint64  // sequence number of the queue's next message
 	// hasDefinition is set, with ref and attrs, in the first batch and whenever the
 	// attributes change.
 	hasDefinition bool
 	ref           Ref
 	attrs         map[string]string
-	removed       []uint64
+	removed       []uint64 // sequence numbers of removed messages
 	added         []Message
 }
 
@@ -87,27 +87,28 @@ func decodeBatch(b []byte) (batch, error) {
 		}
 		decoded.added = append(decoded.added, m)
 	}
-	return decoded, d.end()
+	return decoded, d.finish()
 }
 
-// sealBatch fills in the header of b, whose payload starts at batchHeaderSize, and
-// returns the checksum.
-func sealBatch(b []byte, prevSum uint32) uint32 {
+// fillBatchHeader fills in the header of the batch b, whose payload starts at
+// batchHeaderSize, and returns the checksum.
+func fillBatchHeader(b []byte, prevSum uint32) uint32 {
 	binary.LittleEndian.PutUint32(b, uint32(len(b)-batchHeaderSize))
 	sum := crc32.Update(crc32.Update(prevSum, castagnoli, b[:4]), castagnoli, b[batchHeaderSize:])
 	binary.LittleEndian.PutUint32(b[4:], sum)
 	return sum
 }
 
-// readObject decodes an object file. The file does not include the media recovery point.
-func readObject(content []byte) (*object, error) {
-	if len(content) < len(fileMagic) || string(content[:len(fileMagic)]) != fileMagic {
+// decodeObjectFile decodes an object file. The media recovery point of the result is
+// unset, because the file does not store it.
+func decodeObjectFile(content []byte) (*object, error) {
+	if len(content) < len(objectFileMagic) || string(content[:len(objectFileMagic)]) != objectFileMagic {
 		return nil, fmt.Errorf("%w: not an object file", ErrFormat)
 	}
 	o := newObject(0, Ref{}, nil, LogPoint{})
-	o.file.size = int64(len(fileMagic))
+	o.file.size = int64(len(objectFileMagic))
 	for {
-		payload, sum, ok := nextBatch(content[o.file.size:], o.file.sum)
+		payload, sum, ok := nextBatch(content[o.file.size:], o.file.checksum)
 		if !ok {
 			break
 		}
@@ -119,7 +120,7 @@ func readObject(content []byte) (*object, error) {
 			return nil, fmt.Errorf("at byte %d: %w", o.file.size, err)
 		}
 		offset := o.file.size
-		o.file = fileState{hardened: decoded.hardened, size: offset + batchHeaderSize + int64(len(payload)), sum: sum, lastOffset: offset}
+		o.file = fileState{hardened: decoded.hardened, size: offset + batchHeaderSize + int64(len(payload)), checksum: sum, lastOffset: offset}
 	}
 	if o.file.hardened == 0 {
 		return nil, fmt.Errorf("%w: file has no valid batch", ErrFormat)
@@ -128,6 +129,8 @@ func readObject(content []byte) (*object, error) {
 	return o, nil
 }
 
+// nextBatch returns the payload and checksum of the batch at the start of b. ok is false
+// if the batch is incomplete or its checksum is wrong.
 func nextBatch(b []byte, prevSum uint32) (payload []byte, sum uint32, ok bool) {
 	if len(b) < batchHeaderSize {
 		return nil, 0, false
@@ -141,6 +144,7 @@ func nextBatch(b []byte, prevSum uint32) (payload []byte, sum uint32, ok bool) {
 	return payload, sum, sum == binary.LittleEndian.Uint32(b[4:])
 }
 
+// applyBatch applies the changes in the next batch of a file to o.
 func (o *object) applyBatch(b *batch) error {
 	first := o.file.hardened == 0
 	if first && !b.hasDefinition || !first && o.id != b.id || b.hardened < o.file.hardened || b.hardened == 0 {
@@ -175,7 +179,7 @@ func (s *store) load(ref Ref) (*object, error) {
 	if err != nil {
 		return nil, err
 	}
-	o, err := readObject(content)
+	o, err := decodeObjectFile(content)
 	if err == nil && o.ref != ref {
 		err = fmt.Errorf("%w: file belongs to %s", ErrFormat, o.ref)
 	}
@@ -188,10 +192,10 @@ func (s *store) load(ref Ref) (*object, error) {
 // errFileChanged means that an object's file does not match its fileState.
 var errFileChanged = fmt.Errorf("%w: file was modified or replaced", ErrFormat)
 
-// probe checks, without reading the whole file, that an object's file exists and ends
-// with the expected batch. Trailing bytes are ignored: a failed sync may have left a
+// checkFileEnd checks, without reading the whole file, that an object's file exists and
+// ends with the expected batch. Trailing bytes are ignored: a failed sync may have left a
 // batch there.
-func (s *store) probe(o *object) error {
+func (s *store) checkFileEnd(o *object) error {
 	if o.file.hardened == 0 {
 		return nil
 	}
@@ -202,12 +206,12 @@ func (s *store) probe(o *object) error {
 	if err != nil {
 		return err
 	}
-	err = probeFile(f, &o.file)
+	err = checkHeaders(f, &o.file)
 	return errors.Join(err, f.Close())
 }
 
-// probeFile checks the magic string and the header of the last batch.
-func probeFile(f fsys.File, want *fileState) error {
+// checkHeaders checks the magic string of a file and the header of its last batch.
+func checkHeaders(f fsys.File, want *fileState) error {
 	size, err := f.Size()
 	if err != nil {
 		return err
@@ -215,7 +219,7 @@ func probeFile(f fsys.File, want *fileState) error {
 	if size < want.size {
 		return fmt.Errorf("%w: file is truncated", errFileChanged)
 	}
-	magic, header := make([]byte, len(fileMagic)), make([]byte, batchHeaderSize)
+	magic, header := make([]byte, len(objectFileMagic)), make([]byte, batchHeaderSize)
 	if _, err := f.ReadAt(magic, 0); err != nil {
 		return err
 	}
@@ -223,7 +227,7 @@ func probeFile(f fsys.File, want *fileState) error {
 		return err
 	}
 	payloadSize := want.size - want.lastOffset - batchHeaderSize
-	if string(magic) != fileMagic || int64(binary.LittleEndian.Uint32(header)) != payloadSize || binary.LittleEndian.Uint32(header[4:]) != want.sum {
+	if string(magic) != objectFileMagic || int64(binary.LittleEndian.Uint32(header)) != payloadSize || binary.LittleEndian.Uint32(header[4:]) != want.checksum {
 		return errFileChanged
 	}
 	return nil

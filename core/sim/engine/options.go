@@ -5,7 +5,7 @@ import (
 )
 
 // Options configure a queue manager. They must be the same at every start, except those
-// that control how log records are written.
+// that control how log records are written. The package comment defines the terms.
 type Options struct {
 	// Disk holds the log segments and Dir.
 	Disk fsys.FS
@@ -13,20 +13,21 @@ type Options struct {
 	Dir string
 	// Files names the files in Dir. If nil, all are stored directly in Dir.
 	Files FileLayout
-	// Threshold is the segment size in bytes that triggers a rotation. It is not a hard
-	// limit. If zero, the log rotates when a segment is full.
+	// Threshold is the segment size in bytes at which the log rotates to the next
+	// segment. It is not a hard limit. If zero, the log rotates when a segment is full.
 	Threshold int64
 	// Costs sets the log space used by each operation. If nil, records are not padded.
 	Costs *Costs
 	// PartSize is the maximum number of message bytes in one log record. Longer messages
 	// are split and may span segments. If zero, messages are never split.
 	PartSize int
-	// ImagePartSize is the maximum number of bytes in one image record. It defaults to
-	// PartSize or, if that is zero, to 8 KiB or one message.
+	// ImagePartSize is the maximum number of bytes in one record of a media image. It
+	// defaults to PartSize. If that is zero too, the limit is 8 KiB, except for a record
+	// that holds a single longer message.
 	ImagePartSize int
-	// Detail logs data that only dumps need: queue names in puts and gets, the previous
-	// record of the unit of work, and records for the begin of a unit of work and the end
-	// of a backout.
+	// Detail logs data that only log dumps need: the queue name in each put and get, a
+	// link to the previous record of the same unit of work, and extra records that begin
+	// a unit of work and end a backout.
 	Detail bool
 	// Essential reports whether a start requires an object, such as the queue manager
 	// object. Start recovers essential objects that are damaged. If nil, no object is
@@ -37,9 +38,9 @@ type Options struct {
 	// all objects are recoverable. It runs with the engine locked and must not call the
 	// engine.
 	//
-	// No log is retained for an unrecoverable object, and a start that finds one damaged
-	// discards the uncommitted work on it. [Engine.Alter] images an object before it
-	// becomes recoverable.
+	// No log is retained for an unrecoverable object. If a start finds such an object
+	// damaged, it discards the uncommitted work on the object. [Engine.Alter] records a
+	// media image of an object before it becomes recoverable.
 	Recoverable func(ref Ref, attributes, manager map[string]string) bool
 	// Manager is the object, usually the queue manager object, whose attributes are
 	// passed to Recoverable. It is optional.
@@ -52,8 +53,8 @@ type Options struct {
 }
 
 // Costs specifies how many log bytes each operation uses, including record headers, as in
-// IBM's table of log overhead. Each record is rounded up to [wal.Align]. Shorter records
-// are padded with zeros; longer ones use the space they need.
+// IBM's table of log overhead. Each record is rounded up to [wal.Align]. A record that is
+// shorter than its cost is padded with zeros; a longer record uses the space it needs.
 type Costs struct {
 	Put    int // in addition to the message body
 	Get    int
@@ -69,9 +70,10 @@ type Costs struct {
 	Part, ImagePart int
 }
 
-// smallRecord is the size of the auxiliary records that begin or end a unit of work,
-// image or checkpoint. It is subtracted from the cost of the operation's main record.
-const smallRecord = 64
+// auxRecordSize is the size of the auxiliary records that begin or end a unit of work,
+// image or checkpoint. It is subtracted from the cost of the operation's main record, so
+// that the operation as a whole uses the space given in [Costs].
+const auxRecordSize = 64
 
 func (c *Costs) checkpointUnitSize() int {
 	if c == nil {
@@ -96,9 +98,9 @@ func (c *Costs) recordSize(r *record, payload int) int {
 	case recGet:
 		return c.Get
 	case recCommit:
-		return c.Commit - r.otherBytes
+		return c.Commit - r.auxBytes
 	case recBackout:
-		return c.Backout + c.BackoutEach*r.undone - r.otherBytes
+		return c.Backout + c.BackoutEach*r.undone - r.auxBytes
 	case recDefine:
 		return c.Define
 	case recDelete:
@@ -106,15 +108,15 @@ func (c *Costs) recordSize(r *record, payload int) int {
 	case recAlter:
 		return c.Alter
 	case recImage:
-		return c.Image - smallRecord
+		return c.Image - auxRecordSize
 	case recImagePart:
 		return c.ImagePart + payload
 	case recCheckpoint:
-		return c.Checkpoint - 2*smallRecord
+		return c.Checkpoint - 2*auxRecordSize
 	case recCheckpointPart:
-		return smallRecord + c.CheckpointUnit*len(r.table.units)
-	case recBegin, recEndUnit, recImageEnd, recCheckpointEnd:
-		return smallRecord
+		return auxRecordSize + c.CheckpointUnit*len(r.table.units)
+	case recUnitBegin, recBackoutEnd, recImageEnd, recCheckpointEnd:
+		return auxRecordSize
 	}
 	return 0
 }

@@ -18,29 +18,29 @@ var ErrNoNextSegment = errors.New("the platform has no next log segment now")
 type Platform interface {
 	// Now returns the queue manager's time, in any zone. It may go backwards.
 	Now() time.Time
-	// Segments lists the log segments, oldest first. The last has a zero Start if it is
-	// not known to have been started.
+	// Segments lists the log segments, oldest first. The last segment has a zero Start if
+	// SegmentStarted has not been recorded for it.
 	Segments() []wal.Segment
 	// Open opens a segment for reading. The error wraps fs.ErrNotExist if it is missing.
 	Open(name string) (wal.Source, error)
 	// NextSegment durably appends a new segment, without a start position, to the list
 	// and returns its layout. If the last listed segment has no start position,
-	// NextSegment returns that one again.
+	// NextSegment returns that segment again.
 	//
-	// If the error wraps [ErrNoNextSegment] and the rotation was triggered by the
-	// threshold, the engine continues in the current segment. [Engine.Rotate] and writes
-	// to a full segment return the error.
+	// If the error wraps [ErrNoNextSegment] and the engine wanted a new segment only
+	// because of [Options.Threshold], it continues in the current segment.
+	// [Engine.Rotate] and writes to a full segment return the error.
 	NextSegment(ctx context.Context) (wal.Layout, error)
 	// SegmentStarted reports the start position of the last listed segment. records is
-	// the number of records written to earlier segments since Create, Start or Resume. A
-	// start that finds the position missing from the list calls it again with zero
-	// records. An error is returned to the caller that caused the rotation but does not
-	// undo it.
+	// the number of records written to earlier segments since Create, Start or Resume. If
+	// Start or Resume finds the position missing from the list, it calls SegmentStarted
+	// again with zero records. An error is passed on to the operation that caused the
+	// change of segment, but the change is not undone.
 	SegmentStarted(s wal.Segment, records uint64) error
 	// CheckpointCompleted is called when a checkpoint is durable.
-	CheckpointCompleted(m RecoveryPoints)
+	CheckpointCompleted(points RecoveryPoints)
 	// ImageRecorded is called when a media image is durable.
-	ImageRecorded(object Ref, m RecoveryPoints)
+	ImageRecorded(object Ref, points RecoveryPoints)
 }
 
 // LogPoint is the position and time of a log record.
@@ -63,8 +63,9 @@ type RecoveryPoints struct {
 	// Checkpoint is the start of the last complete checkpoint.
 	Checkpoint LogPoint
 	// Restart is where the next restart starts reading: the older of Checkpoint and the
-	// first record of the oldest unit of work that was active then. Only a checkpoint
-	// moves it, because until then committed changes are in no object file.
+	// first record of the oldest unit of work that was active at that checkpoint. Only a
+	// checkpoint moves it, because only a checkpoint writes all committed changes to the
+	// object files.
 	Restart LogPoint
 	// Media is the oldest media recovery point of any object, or Checkpoint if that is
 	// older. Media recovery reads nothing before it. An object's media recovery point is

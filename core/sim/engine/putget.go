@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Put puts a message outside a unit of work and returns its sequence. m.Sequence and
-// m.Put are ignored.
+// Put puts a message outside a unit of work and returns its sequence number. m.Sequence
+// and m.PutTime are ignored.
 func (e *Engine) Put(ctx context.Context, queue string, m Message) (uint64, error) {
 	sequence, lsn, err := e.put(ctx, nil, queue, m)
 	if err == nil && lsn != 0 {
@@ -27,7 +27,7 @@ func (e *Engine) Get(ctx context.Context, queue string) (Message, error) {
 	return m, err
 }
 
-// Put puts a message on a queue. Others see it after the commit.
+// Put puts a message on a queue. Other units of work see the message after the commit.
 func (u *Unit) Put(ctx context.Context, queue string, m Message) (uint64, error) {
 	sequence, _, err := u.engine.put(ctx, u, queue, m)
 	return sequence, err
@@ -40,15 +40,15 @@ func (u *Unit) Get(ctx context.Context, queue string) (Message, error) {
 	return m, err
 }
 
-// Browse calls yield for each available message in delivery order until it returns false.
-// yield runs with the engine locked and must not call it.
+// Browse calls yield for each available message in delivery order until yield returns
+// false. yield runs with the engine locked and must not call the engine.
 func (e *Engine) Browse(queue string, yield func(Message) bool) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	o, err := e.queue(queue)
+	o, err := e.lookupQueue(queue)
 	if err != nil {
 		return fmt.Errorf("browsing: %w", err)
 	}
@@ -63,15 +63,20 @@ func (e *Engine) Browse(queue string, yield func(Message) bool) error {
 	return nil
 }
 
-// queue returns an undamaged local queue.
-func (e *Engine) queue(name string) (*object, error) { return e.lookupUndamaged(Ref{Queue, name}) }
+// lookupQueue returns the local queue with this name, or an error if it is missing or
+// damaged.
+func (e *Engine) lookupQueue(name string) (*object, error) {
+	return e.lookupUndamaged(Ref{Queue, name})
+}
 
-// put implements Put; u is nil outside a unit of work.
+// put implements Put; u is nil outside a unit of work. It returns the message's sequence
+// number and the position of its log record, or 0 if nothing was logged. It does not wait
+// for the record to be durable.
 func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uint64, wal.LSN, error) {
 	var o *object
 	m.Body = bytes.Clone(m.Body)
 	lsn, err := e.update(ctx, func() (_ *record, err error) {
-		if o, err = e.queueFor(u, queue); err != nil {
+		if o, err = e.lookupQueueFor(u, queue); err != nil {
 			return nil, fmt.Errorf("putting: %w", err)
 		}
 		if err := e.checkPut(u, o, &m); err != nil {
@@ -90,13 +95,15 @@ func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uin
 	return m.Sequence, lsn, err
 }
 
-// get implements Get; u is nil outside a unit of work.
+// get implements Get; u is nil outside a unit of work. It returns the message and the
+// position of the log record, or 0 if nothing was logged. It does not wait for the record
+// to be durable.
 func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.LSN, error) {
 	var o *object
 	var m *message
 	var got Message
 	lsn, err := e.update(ctx, func() (_ *record, err error) {
-		if o, err = e.queueFor(u, queue); err != nil {
+		if o, err = e.lookupQueueFor(u, queue); err != nil {
 			return nil, fmt.Errorf("getting: %w", err)
 		}
 		if err := e.checkGet(u, o); err != nil {
@@ -117,19 +124,19 @@ func (e *Engine) get(ctx context.Context, u *Unit, queue string) (Message, wal.L
 			return
 		}
 		o.hide(m, u)
-		u.addOp(op{object: o.id, get: true, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
+		u.addOp(op{object: o.id, isGet: true, nonPersistent: !m.Persistent, message: Message{Sequence: m.Sequence}})
 	})
 	return got, lsn, err
 }
 
-// queueFor returns a queue after checking that u, if not nil, is open.
-func (e *Engine) queueFor(u *Unit, queue string) (*object, error) {
+// lookupQueueFor is like lookupQueue, but first checks that u, if not nil, is open.
+func (e *Engine) lookupQueueFor(u *Unit, queue string) (*object, error) {
 	if u != nil {
 		if err := u.checkState(unitOpen); err != nil {
 			return nil, err
 		}
 	}
-	return e.queue(queue)
+	return e.lookupQueue(queue)
 }
 
 func (u *Unit) idOrZero() uint64 {
@@ -139,23 +146,24 @@ func (u *Unit) idOrZero() uint64 {
 	return u.id
 }
 
-// addOp records a change. It does nothing if u is nil.
-func (u *Unit) addOp(p op) {
+// addOp adds a put or get to the changes of u. It does nothing if u is nil.
+func (u *Unit) addOp(change op) {
 	if u == nil {
 		return
 	}
-	p.unit = u.id
-	u.ops = append(u.ops, p)
+	change.unit = u.id
+	u.ops = append(u.ops, change)
 }
 
-// Rules are the limits and defaults that a queue, or [Options.Manager], applies to puts
-// and gets. They do not apply to replay or backout.
+// Rules are the limits and defaults that a queue, or the queue manager object
+// ([Options.Manager]), applies to puts and gets. They do not apply to recovery from the
+// log or to backout.
 type Rules struct {
 	// NoPut and NoGet inhibit puts and gets.
 	NoPut, NoGet bool
-	// MaxDepth limits a queue's current depth, MaxLength the body length in bytes, and
-	// MaxChanges (Manager only) the puts and gets in one unit of work. Negative values
-	// mean no limit.
+	// MaxDepth limits a queue's current depth, and MaxLength the body length in bytes.
+	// MaxChanges limits the puts and gets in one unit of work and applies only to the
+	// queue manager object. Negative values mean no limit.
 	MaxDepth, MaxLength, MaxChanges int
 	// Priority and Persistent are the queue's defaults.
 	Priority   int
@@ -167,7 +175,7 @@ type Rules struct {
 
 var noLimits = Rules{MaxDepth: -1, MaxLength: -1, MaxChanges: -1}
 
-// rules returns the rules of o, cached until it is altered.
+// rules returns the rules of o. They are cached until o is altered.
 func (e *Engine) rules(o *object) *Rules {
 	switch {
 	case e.opts.Rules == nil || o == nil || o.damaged:
@@ -202,17 +210,17 @@ func (e *Engine) checkPut(u *Unit, o *object, m *Message) error {
 	case queue.MaxDepth >= 0 && o.currentDepth >= queue.MaxDepth:
 		return fmt.Errorf("%w: it holds %d messages", ErrFull, o.currentDepth)
 	}
-	return manager.checkUnitLimit(u)
+	return manager.checkMaxChanges(u)
 }
 
 func (e *Engine) checkGet(u *Unit, o *object) error {
 	if e.rules(o).NoGet {
 		return ErrGetInhibited
 	}
-	return e.rules(e.objects[e.opts.Manager]).checkUnitLimit(u)
+	return e.rules(e.objects[e.opts.Manager]).checkMaxChanges(u)
 }
 
-func (r *Rules) checkUnitLimit(u *Unit) error {
+func (r *Rules) checkMaxChanges(u *Unit) error {
 	if u != nil && r.MaxChanges >= 0 && len(u.ops) >= r.MaxChanges {
 		return fmt.Errorf("unit of work %d: %w: %d", u.id, ErrTooMany, r.MaxChanges)
 	}

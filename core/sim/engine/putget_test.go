@@ -14,18 +14,18 @@ import (
 // manager allows messages of 9 bytes and 4 changes per unit of work.
 func newRulesFixture(t *testing.T) *fixture {
 	t.Helper()
-	number := func(text string) int {
+	parseLimit := func(text string) int {
 		if n, err := strconv.Atoi(text); err == nil {
 			return n
 		}
-		return -1
+		return -1 // no limit
 	}
 	f := newFixtureWith(t, 16<<10, func(o *Options) {
 		o.Manager = managerRef
-		o.Rules = func(_ Ref, a map[string]string) Rules {
+		o.Rules = func(_ Ref, attrs map[string]string) Rules {
 			return Rules{
-				NoPut: a["put"] == "no", NoGet: a["get"] == "no", FIFO: a["order"] == "fifo", Persistent: a["persistent"] == "yes",
-				Priority: max(0, number(a["priority"])), MaxDepth: number(a["depth"]), MaxLength: number(a["length"]), MaxChanges: number(a["changes"]),
+				NoPut: attrs["put"] == "no", NoGet: attrs["get"] == "no", FIFO: attrs["order"] == "fifo", Persistent: attrs["persistent"] == "yes",
+				Priority: max(0, parseLimit(attrs["priority"])), MaxDepth: parseLimit(attrs["depth"]), MaxLength: parseLimit(attrs["length"]), MaxChanges: parseLimit(attrs["changes"]),
 			}
 		}
 	})
@@ -41,6 +41,8 @@ func TestRules(t *testing.T) {
 	q := Ref{Queue, "Q"}
 	f.must(f.engine.Define(t.Context(), q, map[string]string{"depth": "2", "length": "4"}))
 	alter := func(attributes map[string]string) { t.Helper(); f.must(f.engine.Alter(t.Context(), q, attributes)) }
+	// put puts a message in u, or outside a unit of work if u is nil, and checks the
+	// error.
 	put := func(u *Unit, body string, want error) {
 		t.Helper()
 		m := Message{Persistent: true, Body: []byte(body)}
@@ -51,7 +53,7 @@ func TestRules(t *testing.T) {
 			_, err = u.Put(t.Context(), "Q", m)
 		}
 		if !errors.Is(err, want) {
-			t.Fatalf("put %s: %v, wanted %v", body, err, want)
+			t.Fatalf("put of %s: got %v, want %v", body, err, want)
 		}
 	}
 	put(nil, "12345", ErrTooLong)
@@ -59,10 +61,10 @@ func TestRules(t *testing.T) {
 	put(putter, "1", nil)
 	put(nil, "2", nil)
 	put(nil, "3", ErrFull)
-	f.unitGet(getter, "Q", "2")
+	f.getInUnit(getter, "Q", "2")
 	put(nil, "3", nil)
 	if o, err := f.engine.Object(q); err != nil || o.Current != 2 || o.Depth != 2 {
-		t.Errorf("queue depths: %+v, %v", o, err)
+		t.Errorf("queue = %+v, %v; want Current and Depth to be 2", o, err)
 	}
 	f.must(getter.Backout(t.Context())) // the queue now exceeds its maximum depth
 	put(nil, "4", ErrFull)
@@ -70,7 +72,7 @@ func TestRules(t *testing.T) {
 	put(nil, "5", ErrPutInhibited)
 	_, err := f.engine.Get(t.Context(), "Q")
 	if !errors.Is(err, ErrGetInhibited) || !errors.Is(f.engine.Browse("Q", nil), ErrGetInhibited) {
-		t.Errorf("get or browse with gets inhibited: %v", err)
+		t.Errorf("get or browse with gets inhibited: get returned %v, want ErrGetInhibited from both", err)
 	}
 	f.must(putter.Commit(t.Context()))
 	f.restart()
@@ -84,7 +86,7 @@ func TestRules(t *testing.T) {
 	}
 	put(putter, "e", ErrTooMany)
 	if _, err := putter.Get(t.Context(), "Q"); !errors.Is(err, ErrTooMany) {
-		t.Error(err)
+		t.Errorf("fifth change in a unit of work: got %v, want the limit to be enforced", err)
 	}
 	put(nil, "f", nil)
 	f.must(putter.Commit(t.Context()))
@@ -92,7 +94,7 @@ func TestRules(t *testing.T) {
 	f.must(f.engine.Suspend(t.Context()))
 	f.must(f.resume())
 	if o, err := f.engine.Object(q); err != nil || o.Current != 8 {
-		t.Errorf("queue after Resume: %+v, %v", o, err)
+		t.Errorf("queue after Resume = %+v, %v; want Current to be 8", o, err)
 	}
 }
 
@@ -110,22 +112,22 @@ func TestQueueDefaults(t *testing.T) {
 	put("as queue", PriorityAsQueue)
 	put("low", 1)
 	put("high", 9)
-	f.restart() // they were persistent
+	f.restart() // the messages survive, because the queue's default is persistent
 	f.wantMessages("Q", "high", "as queue", "low")
 	f.must(f.engine.Alter(t.Context(), q, map[string]string{"order": "fifo", "priority": "3"}))
 	if f.engine.IsPersistent("Q", Message{AsQueue: true}) || !f.engine.IsPersistent("Q", Message{Persistent: true}) {
-		t.Error("IsPersistent returned the wrong result")
+		t.Error("IsPersistent ignores the queue's default (now non-persistent) or the message's own setting")
 	}
 	put("first", 0)
 	put("second", 9)
 	// Existing messages keep their order, as IBM documents for the MsgDeliverySequence
 	// attribute.
 	f.wantMessages("Q", "high", "as queue", "first", "second", "low")
-	f.restart()
+	f.restart() // "first" and "second" are lost: the Alter removed the persistent default
 	f.wantMessages("Q", "high", "as queue", "low")
 	f.must(f.engine.Alter(t.Context(), q, nil))
 	if _, err := f.engine.Put(t.Context(), "Q", Message{Priority: -2}); !errors.Is(err, ErrPriority) {
-		t.Error(err)
+		t.Errorf("put with priority -2: got %v, want an invalid priority error", err)
 	}
 }
 
@@ -147,9 +149,9 @@ func TestPriority(t *testing.T) {
 	f.define("A")
 	// Each body is the priority followed by the index of the put.
 	for i, p := range []int{0, 9, 4, 9, 0, 5} {
-		f.putPriority(nil, "A", p, fmt.Sprint(p, "-", i), true)
+		f.putPriority(nil, "A", p, fmt.Sprint(p, "-", i), true /* persistent */)
 	}
-	f.putPriority(nil, "A", 7, "memory", false)
+	f.putPriority(nil, "A", 7, "memory", false /* persistent */)
 	all := []string{"9-1", "9-3", "memory", "5-5", "4-2", "0-0", "0-4"}
 	f.wantMessages("A", all...)
 	f.must(f.engine.Suspend(t.Context()))
@@ -157,9 +159,9 @@ func TestPriority(t *testing.T) {
 	f.wantMessages("A", all...)
 	u := f.begin()
 	for _, want := range all[:4] {
-		f.unitGet(u, "A", want)
+		f.getInUnit(u, "A", want)
 	}
-	f.putPriority(u, "A", 8, "uncommitted", true)
+	f.putPriority(u, "A", 8, "uncommitted", true /* persistent */)
 	f.wantMessages("A", all[4:]...)
 	f.must(f.engine.Suspend(t.Context()))
 	f.must(f.resume())
@@ -168,10 +170,10 @@ func TestPriority(t *testing.T) {
 	f.must(err)
 	f.must(u.Backout(t.Context()))
 	f.wantMessages("A", all...)
-	persistent := append(append([]string{}, all[:2]...), all[3:]...)
-	f.restart() // replayed
+	persistent := append(append([]string{}, all[:2]...), all[3:]...) // all but the non-persistent message "memory"
+	f.restart()                                                      // replays the messages from the log
 	f.wantMessages("A", persistent...)
-	f.restart() // from the file
+	f.restart() // reads the messages from the queue file
 	f.wantMessages("A", persistent...)
 	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
 	f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
@@ -191,13 +193,13 @@ func TestPriorityOnDeepQueue(t *testing.T) {
 	f.define("A")
 	depth := testrun.Pick(5000, 100_000)
 	for range depth {
-		f.putPriority(nil, "A", 3, "low", false)
+		f.putPriority(nil, "A", 3, "low", false /* persistent */)
 	}
 	for range depth {
-		f.putPriority(nil, "A", 6, "high", false)
+		f.putPriority(nil, "A", 6, "high", false /* persistent */)
 		m, err := f.engine.Get(t.Context(), "A")
 		if f.must(err); string(m.Body) != "high" {
-			t.Fatalf("got %q", m.Body)
+			t.Fatalf("Get returned %q, want the high-priority message", m.Body)
 		}
 	}
 }

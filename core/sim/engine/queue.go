@@ -2,17 +2,15 @@ package engine
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
-	"time"
 )
 
 // queue holds the messages of a local queue, including uncommitted ones. It has one list
 // per priority, so that a backlog at one priority does not slow down the others.
 type queue struct {
 	byPriority   [MaxPriority + 1]priorityList
-	nextSequence uint64 // sequence of the next put, starting at 1
+	nextSequence uint64 // sequence number of the next put, starting at 1
 	depth        int    // number of messages whose put is committed
 	// nonPersistent is the part of depth that is non-persistent.
 	nonPersistent int
@@ -20,7 +18,8 @@ type queue struct {
 	currentDepth int
 	// uncommitted is the number of uncommitted puts and gets.
 	uncommitted int
-	// removedFromFile lists the sequences of removed messages that are still in the file.
+	// removedFromFile lists the sequence numbers of removed messages that are still in
+	// the queue's file.
 	removedFromFile []uint64
 }
 
@@ -47,7 +46,8 @@ func (q *queue) adjustDepth(m *message, delta int) {
 	}
 }
 
-// merge inserts messages whose sequences were assigned earlier.
+// merge inserts messages that already have sequence numbers, such as those saved by
+// Engine.Suspend.
 func (q *queue) merge(messages []*message) error {
 	var grouped [MaxPriority + 1][]*message
 	seen := make(map[uint64]bool, len(messages))
@@ -70,15 +70,16 @@ func (q *queue) merge(messages []*message) error {
 	return nil
 }
 
-// find returns the message with a sequence, even if it is hidden, or nil.
+// find returns the message with a sequence number, even if it is hidden by an uncommitted
+// get, or nil.
 func (q *queue) find(sequence uint64) *message {
 	for p := range q.byPriority {
 		l := &q.byPriority[p]
-		if len(l.slots) == 0 {
+		if len(l.messages) == 0 {
 			continue
 		}
-		if i, ok := l.search(sequence); ok && !l.slots[i].removed {
-			return l.slots[i]
+		if i, ok := l.search(sequence); ok && !l.messages[i].removed {
+			return l.messages[i]
 		}
 	}
 	return nil
@@ -97,7 +98,7 @@ func (q *queue) head(u *Unit) *message {
 // all yields the messages, including hidden ones, in delivery order.
 func (q *queue) all(yield func(*message) bool) {
 	for p := MaxPriority; p >= 0; p-- {
-		for _, m := range q.byPriority[p].slots {
+		for _, m := range q.byPriority[p].messages {
 			if !m.removed && !yield(m) {
 				return
 			}
@@ -105,7 +106,7 @@ func (q *queue) all(yield func(*message) bool) {
 	}
 }
 
-// hide makes m unavailable until its get is committed or backed out.
+// hide makes m unavailable until its get by a unit of work is committed or backed out.
 func (q *queue) hide(m *message, by *Unit) {
 	m.gotBy = by
 	q.uncommitted++
@@ -154,8 +155,8 @@ func (q *queue) clear() {
 	q.byPriority, q.depth, q.nonPersistent, q.currentDepth = [MaxPriority + 1]priorityList{}, 0, 0, 0
 }
 
-// committed yields the persistent messages whose put is committed and whose get is not.
-// These are the content of a file or image.
+// committed yields the persistent messages whose put is committed, including those with
+// an uncommitted get. These are the messages that a queue file or media image stores.
 func (q *queue) committed(yield func(*message) bool) {
 	for m := range q.all {
 		if m.Persistent && m.putBy == nil && !yield(m) {
@@ -166,41 +167,42 @@ func (q *queue) committed(yield func(*message) bool) {
 
 // priorityList holds the messages of one priority.
 type priorityList struct {
-	slots   []*message // sorted by sequence; may include removed messages
-	first   int        // no earlier slot is available
-	removed int        // number of slots with a removed message
+	messages     []*message // sorted by sequence number; may include removed messages
+	searchStart  int        // index at which head starts; no earlier message is available
+	removedCount int        // number of removed messages still in the list
 }
 
 func (l *priorityList) search(sequence uint64) (int, bool) {
-	return slices.BinarySearchFunc(l.slots, sequence, func(m *message, s uint64) int { return cmp.Compare(m.Sequence, s) })
+	return slices.BinarySearchFunc(l.messages, sequence, func(m *message, s uint64) int { return cmp.Compare(m.Sequence, s) })
 }
 
 func (l *priorityList) insert(m *message) {
-	i := len(l.slots)
-	if i > 0 && l.slots[i-1].Sequence > m.Sequence {
+	i := len(l.messages)
+	if i > 0 && l.messages[i-1].Sequence > m.Sequence {
 		i, _ = l.search(m.Sequence)
 	}
-	l.slots = slices.Insert(l.slots, i, m)
-	l.first = min(l.first, i)
+	l.messages = slices.Insert(l.messages, i, m)
+	l.searchStart = min(l.searchStart, i)
 }
 
-// merge inserts many messages with one sort, avoiding a shift for each.
+// merge inserts many messages with one sort, which is faster than inserting them one by
+// one.
 func (l *priorityList) merge(messages []*message) {
-	l.slots = append(l.slots, messages...)
-	slices.SortFunc(l.slots, func(a, b *message) int { return cmp.Compare(a.Sequence, b.Sequence) })
-	l.first = 0
+	l.messages = append(l.messages, messages...)
+	slices.SortFunc(l.messages, func(a, b *message) int { return cmp.Compare(a.Sequence, b.Sequence) })
+	l.searchStart = 0
 }
 
 // head returns the first message available to u, or nil.
 func (l *priorityList) head(u *Unit) *message {
-	allTaken := true // every earlier message is removed or held by a get
-	for i := l.first; i < len(l.slots); i++ {
-		m := l.slots[i]
+	allTaken := true // every earlier message is removed or hidden by an uncommitted get
+	for i := l.searchStart; i < len(l.messages); i++ {
+		m := l.messages[i]
 		if m.availableTo(u) {
 			return m
 		}
 		if allTaken = allTaken && (m.removed || m.gotBy != nil); allTaken {
-			l.first = i + 1
+			l.searchStart = i + 1
 		}
 	}
 	return nil
@@ -209,91 +211,15 @@ func (l *priorityList) head(u *Unit) *message {
 // rewind makes head consider m again after its get was backed out.
 func (l *priorityList) rewind(m *message) {
 	if i, ok := l.search(m.Sequence); ok {
-		l.first = min(l.first, i)
+		l.searchStart = min(l.searchStart, i)
 	}
 }
 
 // countRemoved counts a removed message and compacts the list when there are many.
 func (l *priorityList) countRemoved() {
-	l.removed++
-	if l.removed > 64 && l.removed > len(l.slots)/2 {
-		l.slots = slices.DeleteFunc(l.slots, func(m *message) bool { return m.removed })
-		l.first, l.removed = 0, 0
+	l.removedCount++
+	if l.removedCount > 64 && l.removedCount > len(l.messages)/2 {
+		l.messages = slices.DeleteFunc(l.messages, func(m *message) bool { return m.removed })
+		l.searchStart, l.removedCount = 0, 0
 	}
-}
-
-// MaxPriority is the highest priority of a message (MQMD Priority).
-const MaxPriority = 9
-
-// PriorityAsQueue selects the queue's default priority (MQPRI_PRIORITY_AS_Q_DEF).
-const PriorityAsQueue = -1
-
-// Message is a message on a queue.
-type Message struct {
-	// Sequence is assigned by the put and is unique on the queue. Messages of equal
-	// priority are delivered in this order, also after a backout.
-	Sequence uint64
-	// Priority ranges from 0 to [MaxPriority]; the highest is delivered first. A put may
-	// specify [PriorityAsQueue].
-	Priority int
-	// Persistent messages are logged. Others do not survive a restart.
-	Persistent bool
-	// AsQueue makes a put use the queue's default persistence
-	// (MQPER_PERSISTENCE_AS_Q_DEF).
-	AsQueue bool
-	// Put is the put time according to the platform's clock, in UTC.
-	Put time.Time
-	// Body is copied by a put. Do not modify the body returned by a get or browse: the
-	// message may still be, or return, on the queue.
-	Body []byte
-}
-
-// message is a Message with its transactional state.
-type message struct {
-	Message
-
-	putBy   *Unit // nil once the put is committed
-	gotBy   *Unit // non-nil while a get is uncommitted
-	removed bool
-	// inFile means that the object's file has the message and must record its removal.
-	inFile bool
-}
-
-// availableTo reports whether u (nil outside a unit of work) can get m. A unit of work
-// sees its own uncommitted puts.
-func (m *message) availableTo(u *Unit) bool {
-	return !m.removed && m.gotBy == nil && (m.putBy == nil || m.putBy == u)
-}
-
-// appendMessage encodes m without its priority, which log records store in their header.
-func appendMessage(b []byte, m *Message) []byte {
-	return appendText(appendTime(binary.AppendUvarint(b, m.Sequence), m.Put), m.Body)
-}
-
-// appendFileMessage encodes m preceded by its priority.
-func appendFileMessage(b []byte, m *Message) []byte {
-	return appendMessage(append(b, byte(m.Priority)), m)
-}
-
-// message decodes a persistent message.
-func (d *decoder) message() Message {
-	m := Message{Sequence: d.number(), Persistent: true, Put: d.time()}
-	m.Body = d.ownedBytes()
-	return m
-}
-
-func (d *decoder) fileMessage() Message {
-	priority := d.priority()
-	m := d.message()
-	m.Priority = priority
-	return m
-}
-
-func (d *decoder) priority() int {
-	p := d.byte()
-	if p > MaxPriority {
-		d.fail("priority out of range")
-		return 0
-	}
-	return int(p)
 }

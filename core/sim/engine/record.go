@@ -2,17 +2,21 @@ package engine
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"time"
 
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// This file defines the log records and their encoding. A record starts with one byte of
+// kind and flags, followed by the time and the fields of its kind. An LSN is a position
+// in the log. A long message, a checkpoint and a media image are each split over several
+// records, called parts.
+
 // recordKind is the type of a log record.
 type recordKind byte
 
-// Record kinds. The values are stored in the log. See doc.go for their purpose.
+// Record kinds. The values are stored in the log. See "Implementation" in doc.go.
 const (
 	recPut recordKind = iota + 1
 	recGet
@@ -24,17 +28,17 @@ const (
 	recDelete
 	recClear
 	recDamage
-	recCheckpoint
+	recCheckpoint // begins a checkpoint
 	recCheckpointPart
 	recCheckpointEnd
-	recImage
+	recImage // begins a media image
 	recImagePart
 	recImageEnd
-	recPutLong
-	recPutPart
-	recBegin
-	recEndUnit
-	recNote
+	recPutLong    // first record of a put whose message is split
+	recPutPart    // a following part of that message
+	recUnitBegin  // begins a unit of work; only with Options.Detail
+	recBackoutEnd // ends a backout; only with Options.Detail
+	recNote       // see Engine.LogNote
 	recSetValue
 	recDeleteValue
 	numKinds
@@ -42,14 +46,16 @@ const (
 
 // The first byte of a record holds its kind and these flags.
 const (
-	withDetail   = 0x80
-	withPriority = 0x40
+	withDetail   = 0x80 // see record.detail
+	withPriority = 0x40 // the message has a non-zero priority
 	withPadding  = 0x20 // the record is padded with zeros
 	kindBits     = 0x1F
 )
 
 // isUnitRecord reports whether records of this kind can belong to a unit of work.
-func (k recordKind) isUnitRecord() bool { return k <= recPrepare || k >= recPutLong && k <= recEndUnit }
+func (k recordKind) isUnitRecord() bool {
+	return k <= recPrepare || k >= recPutLong && k <= recBackoutEnd
+}
 
 // record is a log record of any kind; each uses the fields it needs.
 type record struct {
@@ -57,32 +63,35 @@ type record struct {
 	time time.Time
 
 	padded bool // padded to the size given by [Costs]
-	// detail means that prev and ref are encoded, and that a checkpoint table has extra
-	// fields for units of work.
+	// detail means that the record has the extra fields for log dumps (see
+	// Options.Detail): prev, ref and, in a checkpoint table, more data about each unit of
+	// work.
 	detail bool
 	prev   wal.LSN // previous record of the same unit of work
 
-	unit    uint64 // 0: outside a unit of work
-	object  uint64
-	message Message // complete in a put; only the sequence in a get; sequence and body in a put part
-	total   int     // full body length, in the first record of a split put
-	xid     []byte
-	ref     Ref
-	attrs   map[string]string
-	next    uint64          // next message sequence in an image; next unit of work ID in a checkpoint
-	begin   wal.LSN         // in an end record, the LSN of the begin record
-	table   checkpointTable // in a checkpoint part
-	ops     []op            // in an image part; unit 0 marks a committed message
-	key     string
-	value   []byte
+	unit   uint64 // ID of the unit of work, or 0 outside one
+	object uint64 // ID of the object
+	// message is complete in a put. A get has only its sequence number and priority, and
+	// a put part only its sequence number and a part of the body.
+	message     Message
+	totalLength int    // full body length, in the first record of a split put
+	xid         []byte // ID of a global transaction
+	ref         Ref
+	attrs       map[string]string
+	next        uint64          // in an image, the next message sequence number; in a checkpoint, the next unit of work ID
+	begin       wal.LSN         // in an end record, the LSN of the begin record
+	table       checkpointTable // in a checkpoint part
+	ops         []op            // in an image part; an op with unit 0 is a committed message
+	key         string          // with value, the content of a note or stored value
+	value       []byte
 
-	// The following fields are not encoded; they only determine the record's cost. undone
-	// is the number of puts and gets that a backout undoes. otherBytes is the part of the
-	// operation's cost that its other records use.
-	undone, otherBytes int
+	// The following fields are not encoded; they only determine the record's size under
+	// [Costs].
+	undone   int // number of puts and gets that a backout undoes
+	auxBytes int // part of the operation's cost that its auxiliary records use
 }
 
-func (r *record) flags() byte {
+func (r *record) firstByte() byte {
 	b := byte(r.kind)
 	if r.detail {
 		b |= withDetail
@@ -98,7 +107,7 @@ func (r *record) flags() byte {
 
 // encode appends the record to b, without padding.
 func (r *record) encode(b []byte) []byte {
-	b = appendTime(append(b, r.flags()), r.time)
+	b = appendTime(append(b, r.firstByte()), r.time)
 	if r.message.Priority != 0 {
 		b = append(b, byte(r.message.Priority))
 	}
@@ -106,28 +115,28 @@ func (r *record) encode(b []byte) []byte {
 		b = appendRef(appendNumbers(b, uint64(r.prev)), r.ref)
 	}
 	if r.kind.isUnitRecord() {
-		return r.encodeUnit(appendNumbers(b, r.unit))
+		return r.encodeUnitFields(appendNumbers(b, r.unit))
 	}
-	return r.encodeOther(b)
+	return r.encodeNonUnitFields(b)
 }
 
-func (r *record) encodeUnit(b []byte) []byte {
+func (r *record) encodeUnitFields(b []byte) []byte {
 	switch r.kind {
 	case recPut:
 		return appendMessage(appendNumbers(b, r.object), &r.message)
 	case recPutLong:
-		return appendMessage(appendNumbers(b, r.object, uint64(r.total)), &r.message)
+		return appendMessage(appendNumbers(b, r.object, uint64(r.totalLength)), &r.message)
 	case recPutPart:
 		return appendText(appendNumbers(b, r.object, r.message.Sequence), r.message.Body)
 	case recGet:
 		return appendNumbers(b, r.object, r.message.Sequence)
-	case recPrepare, recBegin:
+	case recPrepare, recUnitBegin:
 		return appendText(b, r.xid)
 	}
 	return b
 }
 
-func (r *record) encodeOther(b []byte) []byte {
+func (r *record) encodeNonUnitFields(b []byte) []byte {
 	switch r.kind {
 	case recDefine:
 		return appendAttributes(appendRef(b, r.ref), r.attrs)
@@ -154,13 +163,6 @@ func (r *record) encodeOther(b []byte) []byte {
 	return b
 }
 
-func appendNumbers(b []byte, numbers ...uint64) []byte {
-	for _, n := range numbers {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
-}
-
 // decodeRecord decodes a record. The result does not alias b.
 func decodeRecord(b []byte) (record, error) {
 	d := decoder{rest: b}
@@ -183,29 +185,29 @@ func (d *decoder) record() (record, error) {
 		r.prev, r.ref = wal.LSN(d.number()), d.ref()
 	}
 	if r.kind.isUnitRecord() {
-		d.unitRecord(&r)
+		d.unitFields(&r)
 	} else {
-		d.otherRecord(&r)
+		d.nonUnitFields(&r)
 	}
 	r.message.Priority = priority
 	if r.padded {
 		d.skipPadding()
 	}
-	if err := d.end(); err != nil {
+	if err := d.finish(); err != nil {
 		return r, fmt.Errorf("log record of kind %d: %w", r.kind, err)
 	}
 	return r, nil
 }
 
-func (d *decoder) unitRecord(r *record) {
+func (d *decoder) unitFields(r *record) {
 	r.unit = d.number()
 	switch r.kind {
 	case recPut:
 		r.object = d.number()
 		r.message = d.message()
 	case recPutLong:
-		r.object, r.total = d.number(), int(d.number())
-		if r.message = d.message(); d.err == nil && r.total <= len(r.message.Body) {
+		r.object, r.totalLength = d.number(), int(d.number())
+		if r.message = d.message(); d.err == nil && r.totalLength <= len(r.message.Body) {
 			d.fail("first part is not shorter than the message")
 		}
 	case recPutPart:
@@ -213,12 +215,12 @@ func (d *decoder) unitRecord(r *record) {
 		r.message.Body = d.ownedBytes()
 	case recGet:
 		r.object, r.message.Sequence = d.number(), d.number()
-	case recPrepare, recBegin:
+	case recPrepare, recUnitBegin:
 		r.xid = append([]byte(nil), d.bytes()...)
 	}
 }
 
-func (d *decoder) otherRecord(r *record) {
+func (d *decoder) nonUnitFields(r *record) {
 	switch r.kind {
 	case recDefine:
 		r.ref, r.attrs = d.ref(), d.attributes()
@@ -229,7 +231,7 @@ func (d *decoder) otherRecord(r *record) {
 	case recCheckpoint:
 		r.next = d.number()
 	case recCheckpointPart:
-		r.table = d.table(r.detail)
+		r.table = d.checkpointTable(r.detail)
 	case recCheckpointEnd, recImageEnd:
 		r.begin = wal.LSN(d.number())
 	case recImage:
@@ -261,32 +263,32 @@ func (d *decoder) skipPadding() {
 	}
 }
 
-// zeroBlock is read-only.
+// zeroBlock is compared with padding to check that it is all zeros. Do not modify it.
 var zeroBlock = make([]byte, 4096)
 
-// op is a put or get in a unit of work.
+// op is one put or get, as stored in a unit of work or a media image.
 type op struct {
-	unit   uint64
-	object uint64
-	get    bool
+	unit   uint64 // ID of the unit of work, or 0
+	object uint64 // ID of the queue
+	isGet  bool
 	// nonPersistent means that the op is not logged.
 	nonPersistent bool
-	// message is complete for a put read from the log; otherwise only its sequence is
-	// set.
+	// message is complete for a put in a log record; otherwise only its sequence number
+	// is set.
 	message Message
-	// For a message split across image records, total is the full body length in the
-	// first part, and continuation marks the other parts.
-	total        int
+	// For a message that is split across image records, the first op has the full body
+	// length in totalLength, and the following ops have continuation set.
+	totalLength  int
 	continuation bool
 }
 
 // Op codes in an image record, stored in the low nibble of the op's first byte. The high
 // nibble is the priority.
 const (
-	opPut  byte = 1
-	opGet  byte = 2
-	opLong byte = 3 // first part of a split put
-	opMore byte = 4 // a following part
+	opPut     byte = 1
+	opGet     byte = 2
+	opPutLong byte = 3 // first part of a split put
+	opPutPart byte = 4 // a following part
 )
 
 func encodeOps(b []byte, ops []op) []byte {
@@ -301,11 +303,11 @@ func (o *op) encode(b []byte) []byte {
 	priority := byte(o.message.Priority) << 4
 	switch {
 	case o.continuation:
-		return appendText(append(b, opMore), o.message.Body)
-	case o.get:
+		return appendText(append(b, opPutPart), o.message.Body)
+	case o.isGet:
 		return appendNumbers(append(b, opGet), o.unit, o.message.Sequence)
-	case o.total > 0:
-		return appendMessage(appendNumbers(append(b, opLong|priority), o.unit, uint64(o.total)), &o.message)
+	case o.totalLength > 0:
+		return appendMessage(appendNumbers(append(b, opPutLong|priority), o.unit, uint64(o.totalLength)), &o.message)
 	}
 	return appendMessage(appendNumbers(append(b, opPut|priority), o.unit), &o.message)
 }
@@ -326,16 +328,16 @@ func (d *decoder) ops() []op {
 func (d *decoder) op() op {
 	first := d.byte()
 	code, priority := first&0x0F, int(first>>4)
-	if code == opMore && priority == 0 {
+	if code == opPutPart && priority == 0 {
 		return op{continuation: true, message: Message{Body: d.ownedBytes()}}
 	}
-	o := op{unit: d.number(), get: code == opGet}
+	o := op{unit: d.number(), isGet: code == opGet}
 	switch {
 	case code == opPut && priority <= MaxPriority:
 		o.message = d.message()
-	case code == opLong && priority <= MaxPriority:
-		o.total = int(d.number())
-		if o.message = d.message(); d.err == nil && o.total <= len(o.message.Body) {
+	case code == opPutLong && priority <= MaxPriority:
+		o.totalLength = int(d.number())
+		if o.message = d.message(); d.err == nil && o.totalLength <= len(o.message.Body) {
 			d.fail("first part is not shorter than the message")
 		}
 	case code == opGet && priority == 0:

@@ -6,13 +6,18 @@ import (
 	"maps"
 )
 
+// An object is "recoverable" if media recovery can restore it. That requires attributes
+// that enable media recovery, a media image (a copy of the object in the log), and the
+// log since that image. An "early image" is recorded just before an Alter enables media
+// recovery; see [Engine.ImageBeforeAlter].
+
 // isRecoverable reports whether media recovery is enabled for o and the log has been
 // retained since its last image.
 func (e *Engine) isRecoverable(o *object) bool { return !o.noImage && e.recoveryEnabled(o) }
 
-// recoveryEnabled reports whether the attributes enable media recovery for o. It returns
-// true for a damaged object whose attributes are unknown, so that o.noImage alone
-// decides.
+// recoveryEnabled reports whether the attributes of o enable media recovery. It returns
+// true for a damaged object whose attributes are unknown, so that isRecoverable then
+// depends only on o.noImage.
 func (e *Engine) recoveryEnabled(o *object) bool {
 	switch {
 	case e.opts.Recoverable == nil || o.damaged && o.lastAttrs == nil:
@@ -35,9 +40,8 @@ func (e *Engine) managerAttrs() map[string]string {
 	}
 }
 
-// releaseUnneededImages stops retaining the log for objects with media recovery disabled,
-// and for early images: those recorded for an Alter that was to enable it (see
-// [Engine.ImageBeforeAlter]).
+// releaseUnneededImages stops retaining the log for objects that have media recovery
+// disabled, and for all early images.
 func (e *Engine) releaseUnneededImages() {
 	for _, o := range e.objects {
 		o.hasEarlyImage = false
@@ -50,8 +54,8 @@ func (e *Engine) releaseUnneededImages() {
 // retainsLog reports whether the log is retained for the last image of o.
 func (e *Engine) retainsLog(o *object) bool { return o.hasEarlyImage || e.isRecoverable(o) }
 
-// discardUncommittedWork drops the uncommitted work on a damaged, unrecoverable object,
-// which can only be deleted.
+// discardUncommittedWork removes the puts and gets on o from all units of work. It is
+// used for a damaged, unrecoverable object, which can only be deleted.
 func (e *Engine) discardUncommittedWork(o *object) {
 	for _, u := range e.units {
 		remaining := u.ops[:0]
@@ -66,8 +70,8 @@ func (e *Engine) discardUncommittedWork(o *object) {
 
 // Alter replaces the attributes of an object. If that makes objects recoverable
 // ([Options.Recoverable]), their media images are recorded first, because their earlier
-// log records may already be deleted. A damaged object cannot be imaged and stays
-// unrecoverable.
+// log records may already be deleted. No image can be recorded of a damaged object, so it
+// stays unrecoverable.
 func (e *Engine) Alter(ctx context.Context, ref Ref, attributes map[string]string) error {
 	attrs := maps.Clone(attributes)
 	if attrs == nil {
@@ -79,6 +83,7 @@ func (e *Engine) Alter(ctx context.Context, ref Ref, attributes map[string]strin
 	return e.Force(ctx, 0)
 }
 
+// alter implements Alter, but does not wait for the alter record to be durable.
 func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -89,14 +94,14 @@ func (e *Engine) alter(ctx context.Context, ref Ref, attrs map[string]string) er
 	if err != nil {
 		return err
 	}
-	newlyRecoverable := e.newlyRecoverable(o, attrs)
+	newlyRecoverable := e.findNewlyRecoverable(o, attrs)
 	var needImage []Ref
 	for _, candidate := range newlyRecoverable {
 		if !candidate.hasEarlyImage {
 			needImage = append(needImage, candidate.ref)
 		}
 	}
-	if err = e.recordImages(ctx, needImage, true /* early */); err == nil {
+	if err = e.recordImagesLocked(ctx, needImage, true /* early */); err == nil {
 		_, err = e.write(ctx, &record{kind: recAlter, object: o.id, attrs: attrs})
 	}
 	if err != nil {
@@ -121,15 +126,16 @@ func (e *Engine) NewlyRecoverable(ref Ref, attributes map[string]string) []Objec
 		return nil
 	}
 	var all []Object
-	for _, candidate := range e.newlyRecoverable(o, attributes) {
+	for _, candidate := range e.findNewlyRecoverable(o, attributes) {
 		all = append(all, e.describe(candidate))
 	}
 	return all
 }
 
-// newlyRecoverable returns, in definition order, the undamaged objects that become
-// recoverable if o gets attrs.
-func (e *Engine) newlyRecoverable(o *object, attrs map[string]string) []*object {
+// findNewlyRecoverable returns, in definition order, the undamaged objects that become
+// recoverable if the attributes of o are replaced with attrs. Altering the queue manager
+// object can affect all objects.
+func (e *Engine) findNewlyRecoverable(o *object, attrs map[string]string) []*object {
 	if e.opts.Recoverable == nil {
 		return nil
 	}
@@ -151,17 +157,18 @@ func (e *Engine) newlyRecoverable(o *object, attrs map[string]string) []*object 
 	return all
 }
 
-// ImageBeforeAlter records images of objects that a following [Engine.Alter] will make
-// recoverable. This lets the caller take checkpoints in between if the log cannot hold
-// all images at once. The log is retained for these images until the next Alter,
-// [Engine.DiscardEarlyImages] or shutdown.
+// ImageBeforeAlter records early images: images of objects that a following
+// [Engine.Alter] will make recoverable. If the log cannot hold all images at once, the
+// caller can record them in several calls with checkpoints in between. The log is
+// retained for these images until the next Alter, [Engine.DiscardEarlyImages] or
+// shutdown.
 func (e *Engine) ImageBeforeAlter(ctx context.Context, objects ...Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	return e.recordImages(ctx, objects, true /* early */)
+	return e.recordImagesLocked(ctx, objects, true /* early */)
 }
 
 // DiscardEarlyImages releases the log retained by [Engine.ImageBeforeAlter] when the

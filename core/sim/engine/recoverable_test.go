@@ -8,6 +8,13 @@ import (
 	"testing"
 )
 
+// These tests check Options.Recoverable, which enables or disables media recovery for
+// each object. The media recovery point is the oldest log position that any recoverable
+// object needs. See fixture_test.go for the helpers.
+
+// These values of the attribute IMGRCOVQ enable and disable media recovery of queues.
+var recoveryOn, recoveryOff = map[string]string{"IMGRCOVQ": "YES"}, map[string]string{"IMGRCOVQ": "NO"}
+
 // newCircularFixture returns a queue manager that, like one with circular logging, has no
 // media recovery.
 func newCircularFixture(t *testing.T) *fixture {
@@ -18,8 +25,9 @@ func newCircularFixture(t *testing.T) *fixture {
 	})
 }
 
-// Without media recovery, a start marks a damaged queue, discards the uncommitted work on
-// it and keeps the rest of those units of work.
+// Without media recovery, a start reports a queue with a corrupt file as damaged. It
+// discards the uncommitted changes to that queue but keeps the other changes of the same
+// units of work. See filedamage_test.go for the corruptions.
 func TestDamagedAtStartNotRecoverable(t *testing.T) {
 	a := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
@@ -27,10 +35,10 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		f.define("A", "B")
 		f.put("A", "1")
 		open, prepared := f.begin(), f.begin()
-		f.unitPut(open, "A", "2")
-		f.unitPut(open, "B", "3")
-		f.unitPut(prepared, "A", "4")
-		f.unitPut(prepared, "B", "5")
+		f.putInUnit(open, "A", "2")
+		f.putInUnit(open, "B", "3")
+		f.putInUnit(prepared, "A", "4")
+		f.putInUnit(prepared, "B", "5")
 		f.must(prepared.Prepare(t.Context(), []byte("xid")))
 		_, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
@@ -38,13 +46,13 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		corrupt(f, "qm/queue-A.obj")
 		report, err := f.start()
 		if err != nil || !slices.Equal(report.Damaged, []Ref{a}) || len(report.Rebuilt) != 0 {
-			t.Fatalf("%s: %+v, %v", name, report, err)
+			t.Fatalf("%s: start = %+v, %v; want queue A damaged and nothing recovered", name, report, err)
 		}
 		if len(report.BackedOut) != 1 || len(report.InDoubt) != 1 || report.InDoubt[0].Changes != 1 {
-			t.Errorf("%s: %+v", name, report)
+			t.Errorf("%s: start report = %+v, want one unit of work backed out and one in doubt with one change", name, report)
 		}
 		if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
-			t.Errorf("%s: recovered %v, %v", name, recovered, err)
+			t.Errorf("%s: RecoverObject = %v, %v; want ErrNotRecoverable", name, recovered, err)
 		}
 		u, err := f.engine.Unit(prepared.ID())
 		f.must(err)
@@ -53,7 +61,7 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		f.restart()
 		f.wantMessages("B", "5")
 		// The queue can still be deleted.
-		f.must(f.engine.Delete(t.Context(), a, true))
+		f.must(f.engine.Delete(t.Context(), a, true /* purge */))
 		f.define("A")
 		f.restart()
 		f.wantMessages("A")
@@ -82,16 +90,16 @@ func TestEssentialNotRecoverable(t *testing.T) {
 	f.wantMessages("A", "1")
 }
 
-// When an Alter enables media recovery for a queue (IMGRCOVQ), a media image is recorded,
-// so that recovering the queue needs no older log. This holds wherever the power fails
-// during the Alter.
+// When an Alter enables media recovery for a queue with the attribute IMGRCOVQ, a media
+// image is recorded, so that recovering the queue needs no older log. This holds wherever
+// the power fails during the Alter; opsLeft is the number of disk operations before the
+// failure.
 func TestRecoverableByAttributes(t *testing.T) {
-	yes, no := map[string]string{"IMGRCOVQ": "YES"}, map[string]string{"IMGRCOVQ": "NO"}
 	for opsLeft := range 40 {
 		f := newFixtureWith(t, 16<<10, func(o *Options) {
 			o.Recoverable = func(_ Ref, attrs, _ map[string]string) bool { return attrs["IMGRCOVQ"] != "NO" }
 		})
-		f.must(f.engine.Define(t.Context(), Ref{Queue, "A"}, no))
+		f.must(f.engine.Define(t.Context(), Ref{Queue, "A"}, recoveryOff))
 		f.define("B")
 		f.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
 		f.must(f.engine.Image(t.Context(), Ref{Queue, "B"}))
@@ -100,19 +108,20 @@ func TestRecoverableByAttributes(t *testing.T) {
 		b, err := f.engine.Object(Ref{Queue, "B"})
 		f.must(err)
 		if points.Media != b.Media {
-			t.Fatalf("media recovery point %+v, that of B is %+v", points.Media, b.Media)
+			t.Fatalf("media recovery point = %+v, want that of B, the only recoverable queue: %+v", points.Media, b.Media)
 		}
 		f.disk.Fault(failAfter(opsLeft))
-		alterErr := f.engine.Alter(t.Context(), Ref{Queue, "A"}, yes)
+		alterErr := f.engine.Alter(t.Context(), Ref{Queue, "A"}, recoveryOn)
 		f.disk.Fault(nil)
 		if alterErr != nil {
 			f.restart()
-			err := f.engine.Alter(t.Context(), Ref{Queue, "A"}, yes)
+			err := f.engine.Alter(t.Context(), Ref{Queue, "A"}, recoveryOn)
 			f.must(err)
 		}
 		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {
-			t.Errorf("%d operations: the media recovery point goes back from %s to %s", opsLeft, points.Media.LSN, now.LSN)
+			t.Errorf("power failure after %d operations: the media recovery point moved back from %s to %s", opsLeft, points.Media.LSN, now.LSN)
 		}
+		// Delete the segments before the media recovery point.
 		for len(f.platform.segments) > 1 && f.platform.segments[1].Start <= points.Media.LSN {
 			f.removeFile(f.platform.segments[0].Name)
 			f.platform.segments = f.platform.segments[1:]
@@ -120,7 +129,7 @@ func TestRecoverableByAttributes(t *testing.T) {
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 		recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 		if !recovered || err != nil {
-			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
+			t.Errorf("power failure after %d operations: RecoverObject = %v, %v; want true, nil", opsLeft, recovered, err)
 		}
 		f.wantMessages("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
 	}
@@ -132,9 +141,9 @@ func TestNotRecoverableIsRemembered(t *testing.T) {
 	f := newFixtureWith(t, 16<<10, func(o *Options) {
 		o.Recoverable = func(_ Ref, attrs, _ map[string]string) bool { return attrs["IMGRCOVQ"] == "YES" }
 	})
-	no, yes := Ref{Queue, "NO"}, Ref{Queue, "YES"}
-	f.must(f.engine.Define(t.Context(), no, map[string]string{"IMGRCOVQ": "NO"}))
-	f.must(f.engine.Define(t.Context(), yes, map[string]string{"IMGRCOVQ": "YES"}))
+	unrecoverable, recoverable := Ref{Queue, "NO"}, Ref{Queue, "YES"}
+	f.must(f.engine.Define(t.Context(), unrecoverable, map[string]string{"IMGRCOVQ": "NO"}))
+	f.must(f.engine.Define(t.Context(), recoverable, map[string]string{"IMGRCOVQ": "YES"}))
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.crash()
@@ -144,25 +153,25 @@ func TestNotRecoverableIsRemembered(t *testing.T) {
 	for range 3 {
 		f.crash()
 		report, err := f.start()
-		if f.must(err); !slices.Equal(report.Damaged, []Ref{no, yes}) {
-			t.Fatalf("start report: %+v", report)
+		if f.must(err); !slices.Equal(report.Damaged, []Ref{unrecoverable, recoverable}) {
+			t.Fatalf("start report = %+v, want both queues damaged", report)
 		}
-		o, err := f.engine.Object(yes)
+		o, err := f.engine.Object(recoverable)
 		if f.must(err); f.engine.Status().Marks.Media != o.Media {
-			t.Errorf("media recovery point %+v, that of %s is %+v", f.engine.Status().Marks.Media, yes, o.Media)
+			t.Errorf("media recovery point = %+v, want that of %s: %+v", f.engine.Status().Marks.Media, recoverable, o.Media)
 		}
-		if _, err := f.engine.RecoverObject(t.Context(), no); !errors.Is(err, ErrNotRecoverable) {
+		if _, err := f.engine.RecoverObject(t.Context(), unrecoverable); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
 	}
-	recovered, err := f.engine.RecoverObject(t.Context(), yes)
+	recovered, err := f.engine.RecoverObject(t.Context(), recoverable)
 	if !recovered || err != nil {
-		t.Errorf("recovered %v, %v", recovered, err)
+		t.Errorf("RecoverObject = %v, %v; want true, nil", recovered, err)
 	}
 }
 
-// A damaged, unrecoverable object stays so across suspensions, which do not save its
-// attributes.
+// A damaged, unrecoverable object stays unrecoverable across suspensions, although
+// Suspend does not save the attributes of a damaged object.
 func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 	a := Ref{Queue, "A"}
 	f := newFixtureWith(t, 16<<10, func(o *Options) {
@@ -176,7 +185,7 @@ func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 		f.must(f.resume())
 	}
 	if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
-		t.Errorf("recovered %v, %v", recovered, err)
+		t.Errorf("RecoverObject = %v, %v; want ErrNotRecoverable", recovered, err)
 	}
 }
 
@@ -196,11 +205,6 @@ func newInheritingFixture(t *testing.T) *fixture {
 	return f
 }
 
-var (
-	managerRef          = Ref{"queue-manager", "QM"}
-	imagesOn, imagesOff = map[string]string{"IMGRCOVQ": "YES"}, map[string]string{"IMGRCOVQ": "NO"}
-)
-
 // prune removes the segments that no recovery point needs.
 func (f *fixture) prune(points RecoveryPoints) {
 	f.t.Helper()
@@ -210,9 +214,9 @@ func (f *fixture) prune(points RecoveryPoints) {
 	}
 }
 
-// Altering the queue manager makes many objects recoverable at once. Wherever the power
-// fails, a media image of each is recorded before the change takes effect, so the media
-// recovery point never moves back.
+// Altering the queue manager object makes many objects recoverable at once. Wherever the
+// power fails, a media image of each object is recorded before the change takes effect,
+// so the media recovery point never moves back.
 func TestAlterManagerEnablesRecovery(t *testing.T) {
 	a, b, long := Ref{Queue, "A"}, Ref{Queue, "B"}, strings.Repeat("a", 6000)
 	for opsLeft := range 60 {
@@ -220,44 +224,44 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 		f.define("A", "B")
 		f.put("A", long, long, "1")
 		f.put("B", long, "2")
-		f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+		f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
 		f.must(f.engine.Image(t.Context(), managerRef))
 		points, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		f.prune(points)
 		f.disk.Fault(failAfter(opsLeft))
-		alterErr := f.engine.Alter(t.Context(), managerRef, imagesOn)
+		alterErr := f.engine.Alter(t.Context(), managerRef, recoveryOn)
 		f.disk.Fault(nil)
 		if alterErr != nil {
 			f.crash()
 			f.removeFile("qm/queue-A.obj") // also lose the queue file
 			if _, err := f.start(); err != nil {
-				t.Fatalf("%d operations: %v", opsLeft, err)
+				t.Fatalf("power failure after %d operations: start: %v", opsLeft, err)
 			}
 		} else {
 			f.must(f.engine.Damage(t.Context(), a))
 		}
 		after := f.engine.Status().Marks
 		if after.Media.LSN < points.Media.LSN {
-			t.Fatalf("%d operations: the media recovery point goes back from %s to %s", opsLeft, points.Media.LSN, after.Media.LSN)
+			t.Fatalf("power failure after %d operations: the media recovery point moved back from %s to %s", opsLeft, points.Media.LSN, after.Media.LSN)
 		}
 		o, err := f.engine.Object(a)
 		f.must(err)
 		recovered, err := f.engine.RecoverObject(t.Context(), a)
 		switch {
 		case o.Recoverable && (!recovered || err != nil):
-			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
+			t.Errorf("power failure after %d operations: RecoverObject(A) = %v, %v; want true, nil", opsLeft, recovered, err)
 		case !o.Recoverable && !errors.Is(err, ErrNotRecoverable):
-			t.Errorf("%d operations: %v", opsLeft, err)
+			t.Errorf("power failure after %d operations: RecoverObject(A): got %v, want ErrNotRecoverable", opsLeft, err)
 		case alterErr == nil && !o.Recoverable:
 			t.Error("A is not recoverable after a successful Alter")
 		case o.Recoverable:
 			f.wantMessages("A", long, long, "1")
 		}
-		f.must(f.engine.Alter(t.Context(), managerRef, imagesOn))
+		f.must(f.engine.Alter(t.Context(), managerRef, recoveryOn))
 		f.must(f.engine.Damage(t.Context(), b))
 		if recovered, err := f.engine.RecoverObject(t.Context(), b); !recovered || err != nil {
-			t.Errorf("%d operations: recovered %v, %v", opsLeft, recovered, err)
+			t.Errorf("power failure after %d operations: RecoverObject(B) = %v, %v; want true, nil", opsLeft, recovered, err)
 		}
 		f.wantMessages("B", long, "2")
 	}
@@ -269,18 +273,19 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 func TestImageBeforeAlter(t *testing.T) {
 	a := Ref{Queue, "A"}
 	f := newInheritingFixture(t)
-	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+	f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
 	f.define("A", "FILL")
 	f.put("A", "1")
-	newlyRecoverable := f.engine.NewlyRecoverable(managerRef, imagesOn)
+	newlyRecoverable := f.engine.NewlyRecoverable(managerRef, recoveryOn)
 	names := []string{}
 	for _, o := range newlyRecoverable {
 		names = append(names, o.Ref.Name)
 	}
-	if !slices.Equal(names, []string{"A", "FILL"}) || f.engine.NewlyRecoverable(a, imagesOff) != nil {
-		t.Fatalf("newly recoverable objects: %q", names)
+	if !slices.Equal(names, []string{"A", "FILL"}) || f.engine.NewlyRecoverable(a, recoveryOff) != nil {
+		t.Fatalf("newly recoverable objects = %q, want A and FILL, and none for an Alter that disables recovery", names)
 	}
 	f.must(f.engine.ImageBeforeAlter(t.Context(), a))
+	// Fill several segments and delete all that are not retained.
 	for range 6 {
 		f.put("FILL", strings.Repeat("f", 6000))
 		points, err := f.engine.Checkpoint(t.Context())
@@ -289,27 +294,27 @@ func TestImageBeforeAlter(t *testing.T) {
 	}
 	f.must(f.engine.Suspend(t.Context()))
 	f.must(f.resume())
-	f.must(f.engine.Alter(t.Context(), managerRef, imagesOn))
+	f.must(f.engine.Alter(t.Context(), managerRef, recoveryOn))
 	points, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	if o, err := f.engine.Object(a); err != nil || points.Media.LSN > o.Media.LSN {
-		t.Errorf("media recovery point %s, that of A %s, %v", points.Media.LSN, o.Media.LSN, err)
+		t.Errorf("media recovery point = %s, want at most that of A, %s; error: %v", points.Media.LSN, o.Media.LSN, err)
 	}
 	f.must(f.engine.Damage(t.Context(), a))
 	recovered, err := f.engine.RecoverObject(t.Context(), a)
 	if !recovered || err != nil {
-		t.Fatalf("recovered %v, %v", recovered, err)
+		t.Fatalf("RecoverObject = %v, %v; want true, nil", recovered, err)
 	}
 	f.wantMessages("A", "1")
 
-	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+	f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
 	f.must(f.engine.ImageBeforeAlter(t.Context(), a))
 	f.engine.DiscardEarlyImages()
 	o, err := f.engine.Object(a)
 	f.must(err)
 	f.must(f.engine.Image(t.Context(), managerRef))
-	if m, err := f.engine.Checkpoint(t.Context()); err != nil || m.Media.LSN <= o.Media.LSN {
-		t.Errorf("%+v retains the log for a discarded image, %v", m, err)
+	if points, err := f.engine.Checkpoint(t.Context()); err != nil || points.Media.LSN <= o.Media.LSN {
+		t.Errorf("recovery points %+v retain the log for a discarded image; error: %v", points, err)
 	}
 }
 
@@ -318,21 +323,21 @@ func TestImageBeforeAlter(t *testing.T) {
 func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 	a := Ref{Queue, "A"}
 	f := newInheritingFixture(t)
-	f.must(f.engine.Alter(t.Context(), managerRef, imagesOff))
+	f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
 	f.define("A")
 	f.put("A", "1")
 	f.must(f.engine.Damage(t.Context(), a))
 	f.must(f.engine.Image(t.Context(), managerRef))
 	points, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
-	f.must(f.engine.Alter(t.Context(), managerRef, maps.Clone(imagesOn)))
+	f.must(f.engine.Alter(t.Context(), managerRef, maps.Clone(recoveryOn)))
 	for _, reopen := range []func(){func() {}, func() { f.restart() }, func() { f.must(f.engine.Suspend(t.Context())); f.must(f.resume()) }} {
 		reopen()
 		if _, err := f.engine.RecoverObject(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
 		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {
-			t.Errorf("the media recovery point goes back to %s", now.LSN)
+			t.Errorf("the media recovery point moved back to %s", now.LSN)
 		}
 	}
 }

@@ -11,23 +11,11 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// newMultiSegmentFixture returns a queue manager whose log has several segments before
-// and after its last checkpoint. Queues A and B have six messages each.
-func newMultiSegmentFixture(t *testing.T) *fixture {
-	t.Helper()
-	f := newFixture(t, 16<<10)
-	f.define("A", "B")
-	for range 3 {
-		f.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000))
-	}
-	_, err := f.engine.Checkpoint(t.Context())
-	f.must(err)
-	for range 3 {
-		f.put("B", strings.Repeat("c", 6000), strings.Repeat("d", 6000))
-	}
-	return f
-}
+// These tests check which log segments a restart and a media recovery need. A restart
+// reads from the restart point, which a checkpoint sets. Media recovery of an object
+// reads from its last media image. See fixture_test.go for the helpers.
 
+// A restart opens exactly the segments from the restart point on.
 func TestRestartOpensOnlyRequiredSegments(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	restartPoint := f.engine.Status().Marks.Restart
@@ -40,18 +28,20 @@ func TestRestartOpensOnlyRequiredSegments(t *testing.T) {
 	}
 	report := f.restart()
 	if !slices.Equal(f.platform.opened, want) || len(want) < 2 || len(want) == len(f.platform.segments) {
-		t.Errorf("opened %q, want %q of %d", f.platform.opened, want, len(f.platform.segments))
+		t.Errorf("restart opened %q, want %q, which must be several but not all of the %d segments", f.platform.opened, want, len(f.platform.segments))
 	}
 	if report.From != restartPoint {
-		t.Errorf("began at %v, the restart point is %v", report.From, restartPoint)
+		t.Errorf("restart began reading at %v, want the restart point %v", report.From, restartPoint)
 	}
 }
 
+// An open unit of work keeps the restart point at its first log record until a checkpoint
+// after its commit.
 func TestOpenUnitPinsRestartPoint(t *testing.T) {
 	f := newFixture(t, 16<<10)
 	f.define("A", "B")
 	u := f.begin()
-	f.unitPut(u, "A", "long")
+	f.putInUnit(u, "A", "long")
 	first := f.engine.Units()[0].First
 	for range 6 {
 		f.put("B", strings.Repeat("b", 6000))
@@ -59,7 +49,7 @@ func TestOpenUnitPinsRestartPoint(t *testing.T) {
 	points, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	if points.Restart != first || points.Checkpoint.LSN <= first.LSN {
-		t.Fatalf("recovery points %+v, the unit of work began at %+v", points, first)
+		t.Fatalf("recovery points = %+v, want the restart point at the unit of work's first record, %+v", points, first)
 	}
 	f.must(u.Commit(t.Context()))
 	if now := f.engine.Status().Marks.Restart; now != first {
@@ -68,10 +58,12 @@ func TestOpenUnitPinsRestartPoint(t *testing.T) {
 	f.restart()
 	f.wantMessages("A", "long")
 	if now := f.engine.Status().Marks.Restart; now.LSN <= points.Checkpoint.LSN {
-		t.Errorf("the restart point is still %v", now)
+		t.Errorf("restart point after the restart = %v, want it past the previous checkpoint", now)
 	}
 }
 
+// If the segment with the restart point is missing, a start fails with an error that
+// names the segment, and succeeds once it is restored.
 func TestRequiredSegmentMissing(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	restartPoint := f.engine.Status().Marks.Restart
@@ -81,19 +73,20 @@ func TestRequiredSegmentMissing(t *testing.T) {
 	_, err := f.start()
 	var missing *LogError
 	if !errors.As(err, &missing) || !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("started without a needed segment: %v", err)
+		t.Fatalf("start without a required segment: got %v, want a LogError that wraps fs.ErrNotExist", err)
 	}
 	if missing.Purpose != ForRestart || missing.From != restartPoint || missing.Segment != required || missing.Object != (Ref{}) {
-		t.Errorf("%+v, want segment %s from %v", missing, required, restartPoint)
+		t.Errorf("start error = %+v, want segment %s from %v", missing, required, restartPoint)
 	}
 	restore()
 	_, err = f.start()
 	f.must(err)
 	if n := len(f.bodies("A")) + len(f.bodies("B")); n != 12 {
-		t.Errorf("%d messages", n)
+		t.Errorf("%d messages after the start, want 12", n)
 	}
 }
 
+// A start fails if the platform's segment list does not reach back to the restart point.
 func TestSegmentListStartsAfterRestartPoint(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	list := f.platform.segments
@@ -109,8 +102,8 @@ func TestSegmentListStartsAfterRestartPoint(t *testing.T) {
 	f.must(err)
 }
 
-// A flipped byte in a required segment stops the restart with its segment and offset. In
-// an older segment it goes unnoticed.
+// A flipped byte in a required segment stops the restart with an error that names the
+// segment and offset. In an older segment the damage goes unnoticed.
 func TestFlippedByte(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	restartPoint := f.engine.Status().Marks.Restart
@@ -124,11 +117,11 @@ func TestFlippedByte(t *testing.T) {
 		return func() { f.disk.Put(name, content) }
 	}
 	segment := f.platform.segments[len(f.platform.segments)-2]
-	const offset = recordsOffset + 3000 // inside its first record
+	const offset = firstRecordOffset + 3000 // inside its first record
 	restore := flip(segment.Name, offset)
 	_, err := f.start()
 	var damaged *LogError
-	if !errors.As(err, &damaged) || damaged.Segment != segment.Name || damaged.Offset > offset || damaged.Offset < recordsOffset || damaged.At != segment.Start {
+	if !errors.As(err, &damaged) || damaged.Segment != segment.Name || damaged.Offset > offset || damaged.Offset < firstRecordOffset || damaged.At != segment.Start {
 		t.Fatalf("start: %v, want a LogError at the flipped byte", err)
 	}
 	restore()
@@ -141,27 +134,29 @@ func TestFlippedByte(t *testing.T) {
 	f.must(err)
 }
 
+// Media recovery restores a damaged queue from its media image and the later log,
+// including the changes of an open and of a prepared unit of work.
 func TestMediaRecovery(t *testing.T) {
 	f := newFixture(t, 16<<10)
 	a := Ref{Queue, "A"}
 	f.define("A", "B")
 	f.put("A", "1", "2", "3")
 	open, prepared := f.begin(), f.begin()
-	f.unitGet(open, "A", "1")
-	f.unitPut(open, "A", "4")
-	f.unitGet(prepared, "A", "2")
+	f.getInUnit(open, "A", "1")
+	f.putInUnit(open, "A", "4")
+	f.getInUnit(prepared, "A", "2")
 	f.must(prepared.Prepare(t.Context(), nil))
 	f.must(f.engine.Image(t.Context(), a))
 	f.put("A", "5")
-	f.unitPut(open, "A", "6")
+	f.putInUnit(open, "A", "6")
 	f.must(f.engine.Damage(t.Context(), a))
 	if _, err := f.engine.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
-		t.Fatalf("get from a damaged queue: %v", err)
+		t.Fatalf("get from a damaged queue: got %v, want ErrDamaged", err)
 	}
 	// The second call finds the queue undamaged and does nothing.
 	for _, want := range []bool{true, false} {
 		if recovered, err := f.engine.RecoverObject(t.Context(), a); err != nil || recovered != want {
-			t.Fatalf("recovered %v, %v", recovered, err)
+			t.Fatalf("RecoverObject = %v, %v; want %v, nil", recovered, err, want)
 		}
 	}
 	f.wantMessages("A", "3", "5")
@@ -182,22 +177,22 @@ func TestMediaRecoveryDiskFull(t *testing.T) {
 	f.define("A")
 	f.put("A", "1")
 	f.must(f.engine.Damage(t.Context(), a))
-	f.disk.Limit(1)
+	f.disk.Limit(1) // a capacity of one byte: the disk is full
 	if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("recovered %v, %v", recovered, err)
+		t.Fatalf("RecoverObject on a full disk = %v, %v; want ENOSPC", recovered, err)
 	}
 	if o, err := f.engine.Object(a); err != nil || !o.Damaged {
-		t.Errorf("queue A after the failed recovery: %+v, %v", o, err)
+		t.Errorf("queue A after the failed recovery = %+v, %v; want it damaged", o, err)
 	}
-	f.disk.Limit(0)
+	f.disk.Limit(0) // no limit
 	if recovered, err := f.engine.RecoverObject(t.Context(), a); !recovered || err != nil {
-		t.Fatalf("recovered %v, %v", recovered, err)
+		t.Fatalf("RecoverObject = %v, %v; want true, nil", recovered, err)
 	}
 	f.wantMessages("A", "1")
 }
 
-// Without the segment at the media recovery point, a restart works but media recovery
-// fails until it is restored.
+// Without the segment that holds a queue's media image, a restart works, but media
+// recovery of the queue fails until the segment is restored.
 func TestImageSegmentMissing(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	a := Ref{Queue, "A"}
@@ -214,23 +209,24 @@ func TestImageSegmentMissing(t *testing.T) {
 	restore := f.removeFile(required)
 	report := f.restart()
 	if !slices.Equal(report.Damaged, []Ref{a}) {
-		t.Errorf("damaged after the restart: %v", report.Damaged)
+		t.Errorf("damaged objects after the restart = %v, want queue A", report.Damaged)
 	}
 	_, err = f.engine.RecoverObject(t.Context(), a)
 	var missing *LogError
 	if !errors.As(err, &missing) || missing.Purpose != ForMediaRecovery || missing.Object != a || missing.Segment != required || missing.From != image.Media {
-		t.Fatalf("recovered without its image: %v", err)
+		t.Fatalf("media recovery without the image's segment: got %v, want a LogError that names the segment", err)
 	}
 	restore()
 	if recovered, err := f.engine.RecoverObject(t.Context(), a); !recovered || err != nil {
-		t.Fatalf("recovered %v, %v", recovered, err)
+		t.Fatalf("RecoverObject = %v, %v; want true, nil", recovered, err)
 	}
 	if n := len(f.bodies("A")); n != 6 {
-		t.Errorf("%d messages", n)
+		t.Errorf("%d messages after media recovery, want 6", n)
 	}
 }
 
-// Restart and media recovery work without the segments before both recovery points.
+// Restart and media recovery still work after deleting the segments that are older than
+// both recovery points.
 func TestUnneededSegmentsDeleted(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}, Ref{Queue, "B"}))
@@ -241,7 +237,7 @@ func TestUnneededSegmentsDeleted(t *testing.T) {
 	f.must(err)
 	points := f.engine.Status().Marks
 	if points.Media.LSN >= points.Restart.LSN {
-		t.Fatalf("recovery points %+v", points)
+		t.Fatalf("recovery points = %+v, want the media recovery point before the restart point", points)
 	}
 	f.crash()
 	oldestRequired, deleted := f.segmentAt(points.Media.older(points.Restart).LSN), 0
@@ -254,20 +250,20 @@ func TestUnneededSegmentsDeleted(t *testing.T) {
 	report, err := f.start()
 	f.must(err)
 	if deleted == 0 || len(report.Damaged) != 0 || !slices.IsSorted(f.platform.opened) || f.platform.opened[0] < oldestRequired {
-		t.Errorf("%d segments deleted, opened %q, report %+v", deleted, f.platform.opened, report)
+		t.Errorf("%d segments deleted, opened %q, report %+v; want some deleted, only the others opened, and no damage", deleted, f.platform.opened, report)
 	}
 	for _, queue := range []string{"A", "B"} {
 		before := f.bodies(queue)
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, queue}))
 		if recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, queue}); !recovered || err != nil {
-			t.Errorf("%s: recovered %v, %v", queue, recovered, err)
+			t.Errorf("RecoverObject(%s) = %v, %v; want true, nil", queue, recovered, err)
 		}
 		f.wantMessages(queue, before...)
 	}
 }
 
 // A start must recover a damaged queue with uncommitted persistent work, and a damaged
-// queue manager object.
+// queue manager object. It therefore fails while the log for that recovery is missing.
 func TestStartRecoversRequiredObjects(t *testing.T) {
 	for _, ref := range []Ref{{Queue, "A"}, {"queue-manager", "QM"}} {
 		f := newFixture(t, 16<<10)
@@ -278,7 +274,7 @@ func TestStartRecoversRequiredObjects(t *testing.T) {
 			f.put("B", strings.Repeat("b", 9000))
 		}
 		u := f.begin()
-		f.unitGet(u, "A", "1")
+		f.getInUnit(u, "A", "1")
 		_, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		f.must(f.engine.Damage(t.Context(), ref))
@@ -289,28 +285,28 @@ func TestStartRecoversRequiredObjects(t *testing.T) {
 		_, err = f.start()
 		var missing *LogError
 		if !errors.As(err, &missing) || missing.Purpose != ForMediaRecovery || missing.Object != ref {
-			t.Fatalf("started without %s: %v", ref, err)
+			t.Fatalf("start without the log for %s: got %v, want a LogError for its media recovery", ref, err)
 		}
 		restore()
 		report, err := f.start()
 		f.must(err)
 		if !slices.Equal(report.Rebuilt, []Ref{ref}) || len(report.BackedOut) != 1 {
-			t.Errorf("start report: %+v", report)
+			t.Errorf("start report = %+v, want the object recovered and one unit of work backed out", report)
 		}
 		f.wantMessages("A", "1", "2")
 	}
 }
 
-// An object file records the LSN up to which it is current. A log that ends before that
-// LSN is damaged, even if its end looks clean.
+// An object file records the log position up to which it is current. A log that ends
+// before that position is damaged, even if its end looks clean.
 func TestLogShorterThanObjectFile(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
 	f.put("A", "1")
 	f.crash()
-	old, err := f.disk.Contents(f.platform.segments[0].Name)
+	oldLog, err := f.disk.Contents(f.platform.segments[0].Name)
 	f.must(err)
-	control, err := f.disk.Contents("qm/control")
+	oldControl, err := f.disk.Contents("qm/control")
 	f.must(err)
 	_, err = f.start()
 	f.must(err)
@@ -318,8 +314,8 @@ func TestLogShorterThanObjectFile(t *testing.T) {
 	_, err = f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.crash()
-	f.disk.Put(f.platform.segments[0].Name, old)
-	f.disk.Put("qm/control", control)
+	f.disk.Put(f.platform.segments[0].Name, oldLog)
+	f.disk.Put("qm/control", oldControl)
 	_, err = f.start()
 	var logErr *LogError
 	var damage *wal.DamageError
@@ -328,15 +324,16 @@ func TestLogShorterThanObjectFile(t *testing.T) {
 	}
 }
 
+// After a write to the log fails, the engine is stopped and rejects further calls.
 func TestLogFailureStopsEngine(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
 	f.disk.Crash() // invalidates the open files
 	_, err := f.engine.Put(t.Context(), "A", Message{Persistent: true})
 	if !errors.Is(err, ErrStopped) {
-		t.Errorf("put: %v", err)
+		t.Errorf("put: got %v, want ErrStopped", err)
 	}
 	if err := f.engine.End(t.Context()); !errors.Is(err, ErrStopped) {
-		t.Errorf("end: %v", err)
+		t.Errorf("End: got %v, want ErrStopped", err)
 	}
 }

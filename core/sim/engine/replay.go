@@ -9,41 +9,43 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// replay is the state of a restart reading the log. Up to the end of the checkpoint it
-// only tracks units of work, because earlier commits are in the object files. It then
-// loads the objects and redoes the later records.
+// replay is the state of a restart while it reads the log. It has two phases. Up to the
+// end of the checkpoint named in the control file, it only tracks units of work, because
+// earlier commits are already in the object files. It then loads the objects from their
+// files and redoes the changes in the later records.
 type replay struct {
-	store   *store
-	control control
-	objects map[uint64]*object
-	tracker unitTracker
-	records uint64
-	decoder decoder
-	values  map[string][]byte
-	deleted []Ref // deleted since the checkpoint
+	store       *store
+	control     control
+	objects     map[uint64]*object
+	tracker     unitTracker
+	recordCount uint64
+	decoder     decoder
+	values      map[string][]byte // see Engine.SetValue
+	deleted     []Ref             // objects whose files may have to be removed
 
-	inCheckpoint bool // reading the checkpoint named in the control file
-	table        checkpointTable
-	loaded       bool // the checkpoint was complete and the objects are loaded
+	inCheckpoint  bool            // the records being read belong to the checkpoint named in the control file
+	table         checkpointTable // the objects and units of work listed in that checkpoint
+	objectsLoaded bool            // the second phase has begun
 
-	image      uint64 // the object whose image is being read; 0: none
-	imageStart LogPoint
+	imageObjectID uint64 // the object whose media image is being read, or 0
+	imageStart    LogPoint
 }
 
 func newReplay(s *store, c control) *replay {
-	p := &replay{store: s, control: c, objects: map[uint64]*object{}, values: c.values, deleted: c.deleted}
-	p.decoder.names, p.table.objects = map[string]string{}, c.objects
-	p.tracker = unitTracker{units: map[uint64]*logUnit{}, nextUnitID: 1, wanted: func(uint64) bool { return true }, redo: p.redo}
-	return p
+	re := &replay{store: s, control: c, objects: map[uint64]*object{}, values: c.values, deleted: c.deleted}
+	re.decoder.internedStrings, re.table.objects = map[string]string{}, c.objects
+	re.tracker = unitTracker{units: map[uint64]*trackedUnit{}, nextUnitID: 1, tracksObject: func(uint64) bool { return true }, redo: re.redo}
+	return re
 }
 
+// process handles the log record at a position.
 func (re *replay) process(at wal.LSN, payload []byte) error {
 	re.decoder.rest, re.decoder.err = payload, nil
 	r, err := re.decoder.record()
 	if err != nil {
 		return err
 	}
-	re.records++
+	re.recordCount++
 	point := LogPoint{LSN: at, Time: r.time}
 	if r.kind.isUnitRecord() {
 		return re.tracker.process(point, &r)
@@ -52,14 +54,14 @@ func (re *replay) process(at wal.LSN, payload []byte) error {
 	case recCheckpoint, recCheckpointPart, recCheckpointEnd:
 		return re.collectCheckpoint(at, &r)
 	case recImage:
-		re.image, re.imageStart = r.object, point
+		re.imageObjectID, re.imageStart = r.object, point
 	case recImageEnd:
-		if o := re.objects[re.image]; o != nil && re.imageStart.LSN == r.begin {
-			o.media, o.noImage = re.imageStart, false
+		if o := re.objects[re.imageObjectID]; o != nil && re.imageStart.LSN == r.begin {
+			o.mediaPoint, o.noImage = re.imageStart, false
 		}
-		re.image = 0
+		re.imageObjectID = 0
 	case recDefine:
-		if re.loaded {
+		if re.objectsLoaded {
 			return re.define(point, &r)
 		}
 	case recDelete:
@@ -75,7 +77,8 @@ func (re *replay) process(at wal.LSN, payload []byte) error {
 	return nil
 }
 
-// applyValue applies a change to a stored value made after the checkpoint.
+// applyValue redoes the setting or deletion of a stored value. Changes from before the
+// checkpoint are skipped, because the control file already has them.
 func (re *replay) applyValue(at wal.LSN, r *record) {
 	switch {
 	case at < re.control.begin.LSN:
@@ -101,33 +104,35 @@ func (re *replay) collectCheckpoint(at wal.LSN, r *record) error {
 	case recCheckpointEnd:
 		if r.begin == re.control.begin.LSN {
 			re.inCheckpoint = false
-			return re.load()
+			return re.loadObjects()
 		}
 	}
 	return nil
 }
 
-// load reads the files of the objects listed in the checkpoint.
-func (re *replay) load() error {
-	re.loaded = true
+// loadObjects reads the files of the objects listed in the checkpoint. An object whose
+// file is missing, invalid or older than the checkpoint requires is marked as damaged.
+func (re *replay) loadObjects() error {
+	re.objectsLoaded = true
 	for _, entry := range re.table.objects {
 		o, err := re.store.load(entry.ref)
 		if err != nil && !isFileDamage(err) {
 			return err
 		}
-		// An object that was damaged at the checkpoint is valid only if it has since been
-		// recovered, which leaves a newer file.
+		// entry.hardened is the LSN up to which the file must be current. It is 0 for an
+		// object that was damaged at the checkpoint. Such an object is valid only if
+		// media recovery has since written a file that is newer than the checkpoint.
 		minHardened := entry.hardened
 		if minHardened == 0 {
 			minHardened = re.control.begin.LSN + 1
 		}
 		if err != nil || o.id != entry.id || o.file.hardened < minHardened {
-			o = newObject(entry.id, entry.ref, nil, entry.media)
+			o = newObject(entry.id, entry.ref, nil, entry.mediaPoint)
 			o.markDamaged()
 		} else if o.file.hardened != entry.hardened {
 			o.markForRewrite()
 		}
-		o.media, o.noImage = entry.media, entry.noImage
+		o.mediaPoint, o.noImage = entry.mediaPoint, entry.noImage
 		re.objects[o.id] = o
 	}
 	return re.checkUnits()
@@ -146,8 +151,8 @@ func (re *replay) checkUnits() error {
 	return nil
 }
 
-// define adds an object defined after the checkpoint. It has a file if a later checkpoint
-// or media recovery wrote one.
+// define adds an object that was defined after the checkpoint. The object has a file only
+// if a later checkpoint or media recovery wrote one.
 func (re *replay) define(at LogPoint, r *record) error {
 	id := uint64(at.LSN)
 	o, err := re.store.load(r.ref)
@@ -161,7 +166,7 @@ func (re *replay) define(at LogPoint, r *record) error {
 	default:
 		o.markForRewrite()
 	}
-	o.media = at
+	o.mediaPoint = at
 	re.objects[id] = o
 	return nil
 }
@@ -191,7 +196,7 @@ func (re *replay) applyObjectChange(at wal.LSN, r *record) {
 func (re *replay) redo(at wal.LSN, change *op) error {
 	o := re.objects[change.object]
 	if o == nil {
-		return nil // deleted later, or objects are not loaded yet
+		return nil // the object was deleted, or the objects are not loaded yet
 	}
 	if err := o.redo(at, change); err != nil {
 		o.markDamaged()
@@ -202,7 +207,7 @@ func (re *replay) redo(at wal.LSN, change *op) error {
 // readLog calls process for each record from errInfo.From on. The payload is valid only
 // during the call. Read failures are returned as a *LogError based on errInfo.
 func (e *Engine) readLog(ctx context.Context, errInfo LogError, opts wal.ReadOptions, process func(wal.LSN, []byte) error) (wal.Tail, error) {
-	opts.ID = e.id
+	opts.ID = e.logID
 	r, err := wal.NewReader(e.platform.Open, e.platform.Segments(), opts)
 	if err == nil {
 		err = r.Seek(errInfo.From.LSN)

@@ -13,23 +13,25 @@ type RestartReport struct {
 	From    LogPoint // where reading started
 	End     wal.LSN  // end of the log before the start
 	Records uint64   // number of records read
-	// Undone is the number of those records that belong to unfinished units of work.
-	// Recovery processes them a second time.
-	Undone uint64
-	// Torn means that a crash left incomplete, unacknowledged records at the end of the
-	// log.
+	// UnfinishedRecords is the number of records read that belong to unfinished units of
+	// work. In IBM MQ, recovery processes such records a second time.
+	Undone/*rename:Undone:UnfinishedRecords*/ uint64
+	// Torn means that a crash left partly written records at the end of the log. They
+	// were never reported as durable.
 	Torn bool
-	// BackedOut lists the units of work that were open, InDoubt those that are prepared.
-	// Use [Engine.Unit] to resolve the latter.
+	// BackedOut lists the units of work that were open and that the start backed out.
+	// InDoubt lists the prepared units of work; use [Engine.Unit] to commit or back them
+	// out.
 	BackedOut []UnitInfo
 	InDoubt   []UnitInfo
-	// Rebuilt lists the damaged objects that the start recovered, Damaged the remaining
-	// ones.
-	Rebuilt []Ref
+	// Recovered lists the damaged objects that the start repaired by media recovery.
+	// Damaged lists the objects that are still damaged.
+	Rebuilt/*rename:Rebuilt:Recovered*/ []Ref
 	Damaged []Ref
-	// Unstarted is the last listed segment if it had not been started. The start writes
-	// its first record there, because the platform has ended the previous segment.
-	Unstarted string
+	// UnstartedSegment names the last listed segment if the engine had not begun to use
+	// it, and is empty otherwise. The platform adds such a segment to end the previous
+	// one while the queue manager is stopped, so the start writes its first record there.
+	UnstartedSegment string
 }
 
 // Start starts a queue manager after a shutdown or crash. It replays the log from the
@@ -41,9 +43,9 @@ type RestartReport struct {
 // log has been read completely, so the call can be retried.
 func Start(ctx context.Context, platform Platform, opts Options) (*Engine, RestartReport, error) {
 	e := newEngine(platform, opts, wal.ID{})
-	report, tail, err := e.recover(ctx)
+	report, tail, err := e.recoverState(ctx)
 	if err == nil {
-		err = e.store.endSuspension()
+		err = e.store.removeSuspension()
 	}
 	if err != nil {
 		return nil, report, fmt.Errorf("starting the queue manager: %w", err)
@@ -58,8 +60,9 @@ func Start(ctx context.Context, platform Platform, opts Options) (*Engine, Resta
 	return e, report, nil
 }
 
-// recover rebuilds the in-memory state from the log. It writes nothing.
-func (e *Engine) recover(ctx context.Context) (RestartReport, wal.Tail, error) {
+// recoverState reconstructs the in-memory state from the object files and the log. It
+// writes nothing.
+func (e *Engine) recoverState(ctx context.Context) (RestartReport, wal.Tail, error) {
 	if err := e.store.checkDirs(); err != nil {
 		return RestartReport{}, wal.Tail{}, err
 	}
@@ -72,7 +75,7 @@ func (e *Engine) recover(ctx context.Context) (RestartReport, wal.Tail, error) {
 	if err != nil {
 		return report, tail, err
 	}
-	report.End, report.Torn, report.Unstarted, report.Records = tail.LSN, tail.Torn, tail.Unstarted, replayed.records
+	report.End, report.Torn, report.UnstartedSegment, report.Records = tail.LSN, tail.Torn, tail.Unstarted, replayed.recordCount
 	e.nextUnitID, e.rotationPending = max(1, replayed.tracker.nextUnitID), tail.Unstarted != ""
 	e.values, e.deleted, e.needsCleanup = replayed.values, replayed.deleted, true
 	active := replayed.tracker.active()
@@ -88,11 +91,11 @@ func (e *Engine) recover(ctx context.Context) (RestartReport, wal.Tail, error) {
 // replayLog reads the log from the restart point to its end and redoes the committed
 // changes. The result holds the unfinished units of work.
 func (e *Engine) replayLog(ctx context.Context, c control) (*replay, wal.Tail, error) {
-	e.id, e.control = c.id, c.positions()
+	e.logID, e.control = c.id, c.positionsOnly()
 	replayed := newReplay(&e.store, c)
 	errInfo := LogError{Purpose: ForRestart, From: c.restart}
 	tail, err := e.readLog(ctx, errInfo, wal.ReadOptions{Durable: c.durable}, replayed.process)
-	if err == nil && !replayed.loaded {
+	if err == nil && !replayed.objectsLoaded {
 		err = fmt.Errorf("%w: the checkpoint at %s has no end", ErrFormat, c.begin.LSN)
 	}
 	if err != nil {
@@ -102,6 +105,8 @@ func (e *Engine) replayLog(ctx context.Context, c control) (*replay, wal.Tail, e
 		e.addObject(o)
 	}
 	for _, o := range e.orderedObjects() {
+		// An object file that is newer than the end of the log proves that log records
+		// were lost.
 		if o.file.hardened > tail.LSN {
 			truncated := &wal.DamageError{Segment: tail.Segment, Offset: tail.Offset, LSN: tail.LSN,
 				Reason: fmt.Sprintf("the log ends, and the file of %s was hardened up to %s", o.ref, o.file.hardened)}
@@ -111,9 +116,9 @@ func (e *Engine) replayLog(ctx context.Context, c control) (*replay, wal.Tail, e
 	return replayed, tail, nil
 }
 
-// restoreUnits restores the unfinished units of work. A queue that is inconsistent with
-// one is marked as damaged.
-func (e *Engine) restoreUnits(active []*logUnit) {
+// restoreUnits restores the unfinished units of work. A queue whose messages contradict
+// the changes of a unit of work is marked as damaged.
+func (e *Engine) restoreUnits(active []*trackedUnit) {
 	for _, logged := range active {
 		u := &Unit{engine: e, id: logged.id, first: logged.first, last: logged.last, xid: logged.xid}
 		if logged.prepared {
@@ -122,12 +127,12 @@ func (e *Engine) restoreUnits(active []*logUnit) {
 		e.units[u.id] = u
 		for i := range logged.ops {
 			change := &logged.ops[i]
-			if o := e.byID[change.object]; o != nil && !o.damaged {
+			if o := e.objectsByID[change.object]; o != nil && !o.damaged {
 				if err := o.restoreUncommitted(u, change); err != nil {
 					o.markDamaged()
 				}
 			}
-			u.ops = append(u.ops, op{unit: u.id, object: change.object, get: change.get, message: Message{Sequence: change.message.Sequence}})
+			u.ops = append(u.ops, op{unit: u.id, object: change.object, isGet: change.isGet, message: Message{Sequence: change.message.Sequence}})
 		}
 	}
 }
@@ -166,8 +171,8 @@ func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report
 	return nil
 }
 
-// repairSegmentList reports the start of the current segment if the platform's list lacks
-// it.
+// repairSegmentList reports the start position of the current segment again if the
+// platform's segment list lacks it, as it can after a crash.
 func (e *Engine) repairSegmentList() error {
 	segments := e.platform.Segments()
 	current, _ := e.log.Current()
@@ -177,15 +182,15 @@ func (e *Engine) repairSegmentList() error {
 	return nil
 }
 
-// finishStart backs out open units of work, images recoverable objects that lack an
-// image, and takes a checkpoint.
+// finishStart backs out open units of work, records a media image of each object that has
+// media recovery enabled but no image, and takes a checkpoint.
 func (e *Engine) finishStart(ctx context.Context) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.repairSegmentList(); err != nil {
 		return err
 	}
-	if err := e.backOutAll(ctx); err != nil {
+	if err := e.backoutOpenUnits(ctx); err != nil {
 		return err
 	}
 	for _, o := range e.orderedObjects() {
@@ -196,7 +201,7 @@ func (e *Engine) finishStart(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		o.media, o.noImage = begin, false
+		o.mediaPoint, o.noImage = begin, false
 	}
 	return e.checkpoint(ctx)
 }

@@ -17,10 +17,10 @@ import (
 // [Engine.RecoverObject] that needs them. Resume performs no recovery and writes no log
 // record. An object whose file was lost or modified in the meantime is marked as damaged.
 //
-// The suspension is durably removed before anything is written, so a later crash requires
-// [Start]. The error wraps [ErrNotSuspended] if there is no complete suspension. A
-// *[LogError] or *[FileError] identifies what is missing; the call can be retried once it
-// is restored.
+// The suspension, which is the state that Suspend saved, is durably removed before
+// anything is written, so a later crash requires [Start]. The error wraps
+// [ErrNotSuspended] if there is no complete suspension. A *[LogError] or *[FileError]
+// identifies a missing segment or file; the call can be retried once that is restored.
 func Resume(ctx context.Context, platform Platform, opts Options) (*Engine, error) {
 	e := newEngine(platform, opts, wal.ID{})
 	if err := e.resume(ctx); err != nil {
@@ -34,11 +34,11 @@ func (e *Engine) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tail, err := e.restore(ctx, state)
+	tail, err := e.restoreSuspension(ctx, state)
 	if err != nil {
 		return err
 	}
-	if err := e.store.endSuspension(); err != nil {
+	if err := e.store.removeSuspension(); err != nil {
 		return fmt.Errorf("ending the suspension: %w", err)
 	}
 	e.store.removeMemoryFiles(state)
@@ -52,8 +52,9 @@ func (e *Engine) resume(ctx context.Context) error {
 	return nil
 }
 
-// restore rebuilds the in-memory state from a suspension. It writes nothing.
-func (e *Engine) restore(ctx context.Context, state *suspension) (wal.Tail, error) {
+// restoreSuspension reconstructs the in-memory state from a suspension. It writes
+// nothing.
+func (e *Engine) restoreSuspension(ctx context.Context, state *suspension) (wal.Tail, error) {
 	c, err := e.store.loadControl()
 	if err != nil {
 		return wal.Tail{}, err
@@ -61,11 +62,11 @@ func (e *Engine) restore(ctx context.Context, state *suspension) (wal.Tail, erro
 	if c.id != state.control.id {
 		return wal.Tail{}, fmt.Errorf("%w: the suspension belongs to a different queue manager", ErrNotSuspended)
 	}
-	tail, err := e.findEnd(state)
+	tail, err := e.checkLogEnd(state)
 	if err != nil {
 		return tail, err
 	}
-	e.id, e.control, e.recordsBeforeResume = state.control.id, state.control, state.records
+	e.logID, e.control, e.recordsBeforeResume = state.control.id, state.control, state.records
 	e.nextUnitID, e.lastLSN, e.rotationPending = state.nextUnitID, state.lastLSN, tail.Unstarted != ""
 	e.values, e.deleted = state.values, state.deleted
 	for _, u := range state.units {
@@ -88,20 +89,21 @@ func (e *Engine) restore(ctx context.Context, state *suspension) (wal.Tail, erro
 	return tail, nil
 }
 
-// findEnd checks that the log still ends where it did at suspension. It reads the last
-// record, because a truncated segment otherwise looks intact.
-func (e *Engine) findEnd(state *suspension) (wal.Tail, error) {
+// checkLogEnd checks that the log still ends where it did at suspension, and returns that
+// end. It reads the last record, because a truncated segment otherwise looks intact.
+func (e *Engine) checkLogEnd(state *suspension) (wal.Tail, error) {
 	listed := e.platform.Segments()
 	i := slices.IndexFunc(listed, func(seg wal.Segment) bool { return seg.Name == state.segment.Name })
 	if i < 0 {
 		missing := &wal.DamageError{Segment: state.segment.Name, LSN: state.end, Reason: "it is not listed", Err: fs.ErrNotExist}
 		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, missing)
 	}
-	chain := append([]wal.Segment{state.segment}, listed[i+1:]...)
-	r, err := wal.NewReader(e.platform.Open, chain, wal.ReadOptions{ID: state.control.id, Durable: state.end})
+	segments := append([]wal.Segment{state.segment}, listed[i+1:]...)
+	r, err := wal.NewReader(e.platform.Open, segments, wal.ReadOptions{ID: state.control.id, Durable: state.end})
 	if err != nil {
 		return wal.Tail{}, newLogError(ForRestart, Ref{}, state.control.restart, err)
 	}
+	// Start at the last record if it is in the current segment, and read to the end.
 	lsn := state.end
 	if state.lastLSN >= state.segment.Start {
 		lsn = state.lastLSN
@@ -125,8 +127,9 @@ func (e *Engine) findEnd(state *suspension) (wal.Tail, error) {
 	return tail, nil
 }
 
-// restoreObject reloads the messages of a suspended object, marking it as damaged if its
-// file has changed. The units of work must be restored first.
+// restoreObject reloads the messages of a suspended object from its object file and its
+// memory file (see [memoryFile]). It marks the object as damaged if the object file has
+// changed. The units of work must be restored first.
 func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
 	o := saved.object
 	if !o.damaged && o.file.hardened != 0 {
@@ -141,7 +144,7 @@ func (e *Engine) restoreObject(saved savedObject, end wal.LSN) error {
 	if !saved.hasMemoryFile {
 		return nil
 	}
-	diff, err := e.store.loadMemory(o, end)
+	diff, err := e.store.loadMemoryFile(o, end)
 	if err == nil && !o.damaged {
 		err = o.applyMemoryFile(diff, e.units)
 	}
@@ -164,8 +167,8 @@ func (s *store) reload(o *object) error {
 }
 
 // readVerified reads the file of o and checks that it matches o.file. Trailing bytes are
-// ignored: a failed sync may have left a batch there, which the next one overwrites. Use
-// isFileDamage to tell a bad file from an I/O error.
+// ignored: a failed sync may have left a batch of changes there (see objectfile.go),
+// which the next write replaces. Use isFileDamage to tell a bad file from an I/O error.
 func (s *store) readVerified(o *object) (*object, error) {
 	name := s.path(s.objectFileName(o.ref))
 	content, err := fsys.ReadAll(s.disk, name)
@@ -175,7 +178,7 @@ func (s *store) readVerified(o *object) (*object, error) {
 	if o.file.size < 0 || o.file.size > int64(len(content)) {
 		return nil, fmt.Errorf("file %s: %w: file is truncated", name, errFileChanged)
 	}
-	loaded, err := readObject(content[:o.file.size])
+	loaded, err := decodeObjectFile(content[:o.file.size])
 	if err == nil && (loaded.file != o.file || loaded.id != o.id || loaded.ref != o.ref) {
 		err = errFileChanged
 	}
@@ -185,8 +188,8 @@ func (s *store) readVerified(o *object) (*object, error) {
 	return loaded, nil
 }
 
-// applyMemoryFile applies the differences saved by a suspension. After an error, which
-// wraps ErrFormat, o is unusable.
+// applyMemoryFile applies to o the differences between a queue and its file that Suspend
+// saved. After an error, which wraps ErrFormat, o is unusable.
 func (o *object) applyMemoryFile(diff *memoryFile, units map[uint64]*Unit) error {
 	for _, sequence := range diff.removed {
 		msg := o.find(sequence)

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/wal"
@@ -17,9 +16,15 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
+// These tests check how Resume handles changes to the log and the files while the queue
+// manager is suspended. A snapshot (see suspend_test.go) is the state that must be
+// preserved. The restart point is the log position from which a Start would read.
+
 // newPinnedFixture returns the queue manager of newBusyFixture (see suspend_test.go) with
-// three log segments. An open unit of work keeps the restart point in the first. Queue A
-// has two further messages, both with the body "4+".
+// three log segments. An open unit of work keeps ("pins") the restart point in the first
+// segment. Queue A has the persistent messages "1" to "4" and two more, both with the
+// body "4+". Units of work have uncommitted puts of "5" to "7" on queue B, and an
+// uncommitted get of "1".
 func newPinnedFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newBusyFixture(t)
@@ -28,27 +33,20 @@ func newPinnedFixture(t *testing.T) *fixture {
 		f.put("A", "4+")
 	}
 	if restartPoint := f.engine.Status().Marks.Restart; f.segmentAt(restartPoint.LSN) != f.platform.segments[0].Name {
-		t.Fatalf("the restart point is at %s", restartPoint.LSN)
+		t.Fatalf("restart point = %s, want it in the first segment", restartPoint.LSN)
 	}
 	return f
 }
 
-func (f *fixture) checkUnchanged(before snapshot) {
-	f.t.Helper()
-	if diff := cmp.Diff(before, f.snapshot()); diff != "" {
-		f.t.Fatal(diff)
-	}
-}
-
-// Resume opens only the current segment and, if one is listed, the next, to see whether
-// it was started.
+// Resume opens only the current segment. If the platform has listed a next segment,
+// Resume also opens that one to see whether it was started.
 func TestResumeOpensOneSegment(t *testing.T) {
-	for _, ended := range []bool{false, true} {
+	for _, nextListed := range []bool{false, true} {
 		f := newPinnedFixture(t)
 		before := f.snapshot()
 		f.must(f.engine.Suspend(t.Context()))
 		want := []string{f.platform.segments[2].Name}
-		if ended {
+		if nextListed {
 			_, err := f.platform.NextSegment(t.Context())
 			f.must(err)
 			want = append(want, f.platform.segments[3].Name)
@@ -56,7 +54,7 @@ func TestResumeOpensOneSegment(t *testing.T) {
 		f.platform.opened = nil
 		f.must(f.resume())
 		if got := slices.Compact(slices.Sorted(slices.Values(f.platform.opened))); !slices.Equal(got, want) {
-			t.Errorf("opened %q, want %q", got, want)
+			t.Errorf("Resume opened %q, want %q", got, want)
 		}
 		f.checkUnchanged(before)
 		f.put("A", "5")
@@ -78,7 +76,9 @@ func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
 			return func() { f.platform.segments = slices.Insert(f.platform.segments, 0, first) }
 		},
 		"damaged": func(f *fixture, first wal.Segment, restartPoint wal.LSN) func() {
-			flip := func() { f.modifyFile(first.Name, func(b []byte) { b[recordsOffset+restartPoint-first.Start] ^= 1 }) }
+			flip := func() {
+				f.modifyFile(first.Name, func(b []byte) { b[firstRecordOffset+restartPoint-first.Start] ^= 1 })
+			}
 			flip()
 			return flip
 		},
@@ -87,7 +87,7 @@ func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newPinnedFixture(t)
 			before := f.snapshot()
-			first, restartPoint := f.platform.segments[0], before.Marks.Restart.LSN
+			first, restartPoint := f.platform.segments[0], before.RecoveryPoints.Restart.LSN
 			f.must(f.engine.Suspend(t.Context()))
 			restore := lose(f, first, restartPoint)
 			f.must(f.resume())
@@ -100,7 +100,7 @@ func TestRequiredSegmentLostWhileSuspended(t *testing.T) {
 			var logErr *LogError
 			_, err = f.start()
 			if !errors.As(err, &logErr) || logErr.Purpose != ForRestart || logErr.From.LSN != restartPoint {
-				t.Fatalf("started without %s: %v", first.Name, err)
+				t.Fatalf("start without %s: got %v, want a LogError from the restart point", first.Name, err)
 			}
 			if name != "not listed" && (logErr.Segment != first.Name || errors.Is(err, fs.ErrNotExist) != (name == "deleted")) {
 				t.Errorf("start error does not describe the lost segment: %v", err)
@@ -134,7 +134,7 @@ func TestRestartPointMovesPastLostSegment(t *testing.T) {
 	f.wantMessages("B", "5", "6", "7")
 	var logErr *LogError
 	if _, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "D"}); !errors.As(err, &logErr) || logErr.Purpose != ForMediaRecovery {
-		t.Errorf("recovered without its log: %v", err)
+		t.Errorf("media recovery of D without its log: got %v, want a LogError", err)
 	}
 }
 
@@ -143,7 +143,7 @@ func TestRestartPointMovesPastLostSegment(t *testing.T) {
 func TestResumeNeedsCurrentSegment(t *testing.T) {
 	f := newPinnedFixture(t)
 	before := f.snapshot()
-	for range 2 { // the second time no record has been written since
+	for range 2 { // the second suspension follows a Resume with no record written in between
 		f.must(f.engine.Suspend(t.Context()))
 		f.must(f.resume())
 	}
@@ -156,46 +156,47 @@ func TestResumeNeedsCurrentSegment(t *testing.T) {
 		"deleted":        func() { f.removeFile(last) },
 		"not listed":     func() { f.platform.segments = list[:2] },
 		"header erased":  func() { f.modifyFile(last, func(b []byte) { copy(b, make([]byte, 512)) }) },
-		"records erased": func() { f.modifyFile(last, func(b []byte) { clear(b[recordsOffset+16:]) }) },
-		"short":          func() { f.disk.Put(last, content[:recordsOffset]) },
+		"records erased": func() { f.modifyFile(last, func(b []byte) { clear(b[firstRecordOffset+16:]) }) },
+		"truncated":      func() { f.disk.Put(last, content[:firstRecordOffset]) },
 	}
 	for name, damage := range damages {
 		damage()
 		var logErr *LogError
 		err := f.resume()
 		if !errors.As(err, &logErr) || logErr.Segment != last || errors.Is(err, ErrNotSuspended) {
-			t.Fatalf("%s: %v", name, err)
+			t.Fatalf("segment %s: Resume returned %v, want a LogError that names the segment", name, err)
 		}
 		if gone := name == "deleted" || name == "not listed"; gone != errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("segment %s: Resume returned %v, want fs.ErrNotExist only for a missing segment", name, err)
 		}
 		f.platform.segments = list
 		f.disk.Put(last, slices.Clone(content))
 	}
-	// A log with additional data is not the suspended log.
-	f.modifyFile(last, func(b []byte) { b[recordsOffset+end-list[2].Start] = 1 })
+	// Data after the recorded end of the log means that the suspension is out of date.
+	f.modifyFile(last, func(b []byte) { b[firstRecordOffset+end-list[2].Start] = 1 })
 	if err := f.resume(); !errors.Is(err, ErrNotSuspended) {
-		t.Fatalf("resume with data after the end of the log: %v", err)
+		t.Fatalf("Resume with data after the end of the log: got %v, want ErrNotSuspended", err)
 	}
 	f.disk.Put(last, content)
 	f.must(f.resume())
 	f.checkUnchanged(before)
 }
 
-// Resume detects damage to the last record. Earlier damage is detected by the next start
-// that needs the record.
+// Resume detects damage to the last log record. Earlier damage is detected by the next
+// start that needs the record. The log is written by random operations (see
+// logdamage_test.go); a random record is then truncated or has a bit flipped.
 func TestLogDamagedWhileSuspended(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(rt *rapid.T) {
 		v := drawVersionedHistory(t, rt)
-		before, restartPoint, last := v.snapshot(), v.engine.control.restart.LSN, v.engine.Status().Segment.Name
+		before, restartPoint, lastSegment := v.snapshot(), v.engine.control.restart.LSN, v.engine.Status().Segment.Name
 		v.must(v.engine.Suspend(t.Context()))
 		all := v.recordLocations()
-		rec, end := rapid.SampledFrom(all).Draw(rt, "record"), all[len(all)-1]
-		cut := rapid.Bool().Draw(rt, "cut")
+		rec, lastRecord := rapid.SampledFrom(all).Draw(rt, "record"), all[len(all)-1]
+		truncate := rapid.Bool().Draw(rt, "truncate")
 		offset := rec.offset + rapid.IntRange(0, int(rec.next-rec.lsn)-1).Draw(rt, "byte")
 		v.modifyFile(rec.segment, func(b []byte) {
-			if cut {
+			if truncate {
 				clear(b[offset:])
 			} else {
 				b[offset] ^= 1
@@ -203,9 +204,9 @@ func TestLogDamagedWhileSuspended(t *testing.T) {
 		})
 		var damaged *LogError
 		err := v.resume()
-		if rec.segment == last && (cut || rec.lsn == end.lsn) {
-			if !errors.As(err, &damaged) || damaged.Segment != last || damaged.At != end.lsn {
-				v.fail("the end at %s is damaged: %v", end.lsn, err)
+		if rec.segment == lastSegment && (truncate || rec.lsn == lastRecord.lsn) {
+			if !errors.As(err, &damaged) || damaged.Segment != lastSegment || damaged.At != lastRecord.lsn {
+				v.fail("last record, at %s, is damaged: Resume returned %v, want a LogError at that record", lastRecord.lsn, err)
 			}
 			return
 		}
@@ -213,12 +214,12 @@ func TestLogDamagedWhileSuspended(t *testing.T) {
 		v.checkUnchanged(before)
 		v.crash()
 		report, err := v.start()
-		switch needed := cut && rec.segment == v.segmentAt(restartPoint); {
-		case rec.lsn < restartPoint && !needed:
+		switch restartPointErased := truncate && rec.segment == v.segmentAt(restartPoint); {
+		case rec.lsn < restartPoint && !restartPointErased:
 			v.must(err)
 			v.checkRestarted(report, []model{v.model})
 		case !errors.As(err, &damaged) || damaged.Segment != rec.segment || rec.lsn >= restartPoint && damaged.Offset != int64(rec.offset):
-			v.fail("corrupted record at %s in %s, restart point %s: %v", rec.lsn, rec.segment, restartPoint, err)
+			v.fail("corrupted record at %s in %s, restart point %s: start returned %v, want a LogError at that record", rec.lsn, rec.segment, restartPoint, err)
 		}
 	})
 }
@@ -239,12 +240,12 @@ func TestSuspensionSavesOnlyDifferences(t *testing.T) {
 	f.define("A")
 	// The first body is for messages that the checkpoint writes to the queue file, the
 	// second for a message put after it.
-	const hardened, later = "hardened", "put later"
+	const checkpointed, later = "hardened", "put later"
 	var want []string
 	for i := range 200 {
-		f.put("A", hardened)
+		f.put("A", checkpointed)
 		f.putNonPersistent(nil, "A", fmt.Sprint(i))
-		want = append(want, hardened, fmt.Sprint(i))
+		want = append(want, checkpointed, fmt.Sprint(i))
 	}
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
@@ -253,15 +254,15 @@ func TestSuspensionSavesOnlyDifferences(t *testing.T) {
 	f.must(err)
 	u := f.begin()
 	for _, next := range want[1:5] {
-		f.unitGet(u, "A", next)
+		f.getInUnit(u, "A", next)
 	}
 	f.put("A", later)
 	want = append(want[5:], later)
 	before := f.snapshot()
 	for range 2 {
 		f.must(f.engine.Suspend(t.Context()))
-		if mem := f.contents("queue-A.obj.mem"); strings.Contains(mem, hardened) || !strings.Contains(mem, later) {
-			t.Errorf("memory file has %d bytes, queue file %d", len(mem), len(f.contents("queue-A.obj")))
+		if mem := f.contents("queue-A.obj.mem"); strings.Contains(mem, checkpointed) || !strings.Contains(mem, later) {
+			t.Errorf("memory file (%d bytes; queue file %d bytes) must hold only the body put after the checkpoint", len(mem), len(f.contents("queue-A.obj")))
 		}
 		f.must(f.resume())
 		f.checkUnchanged(before)
@@ -274,11 +275,11 @@ func TestSuspensionSavesOnlyDifferences(t *testing.T) {
 	_, err = f.engine.Checkpoint(t.Context())
 	f.must(err)
 	if growth := len(f.contents("queue-A.obj")) - size; growth < 1 || growth > 200 {
-		t.Errorf("the file has grown by %d bytes", growth)
+		t.Errorf("the queue file grew by %d bytes, want 1 to 200", growth)
 	}
 	report := f.restart()
 	if o, err := f.engine.Object(Ref{Queue, "A"}); err != nil || o.Depth != 200 || o.Attributes["GET"] != "DISABLED" || len(report.Damaged) != 0 {
-		t.Errorf("queue A after the restart: %+v, %v", o, err)
+		t.Errorf("queue A after the restart = %+v, %v; want 200 messages, GET=DISABLED and no damage", o, err)
 	}
 }
 
@@ -301,7 +302,7 @@ func TestSuspendAfterFailedCheckpoint(t *testing.T) {
 	})
 	size := len(f.contents("queue-B.obj"))
 	if _, err := f.engine.Checkpoint(t.Context()); !errors.Is(err, syscall.ENOSPC) || len(f.contents("queue-B.obj")) == size {
-		t.Fatalf("the checkpoint: %v", err)
+		t.Fatalf("checkpoint with a failing sync: got %v, want ENOSPC and a longer queue file", err)
 	}
 	f.disk.Fault(nil)
 	before := f.snapshot()
@@ -314,22 +315,22 @@ func TestSuspendAfterFailedCheckpoint(t *testing.T) {
 	_, err = f.engine.Checkpoint(t.Context())
 	f.must(err)
 	if report := f.restart(); len(report.Damaged) != 0 {
-		t.Errorf("restart report: %+v", report)
+		t.Errorf("restart report = %+v, want no damage", report)
 	}
 	f.wantMessages("A", "1", "2")
 	f.wantMessages("B", "3")
 }
 
 // If a queue's file is lost or changed during a suspension, Resume marks only that queue
-// (B) as damaged, and its uncommitted work is preserved. Queue D is damaged from the
-// start.
+// (B) as damaged, and its uncommitted work is preserved. Queue D is already damaged in
+// the fixture. The argument older is the content of B's file before the last checkpoint.
 func TestFileLostWhileSuspended(t *testing.T) {
 	for name, lose := range map[string]func(f *fixture, older string){
-		"deleted": func(f *fixture, _ string) { f.must(f.disk.Remove("qm/queue-B.obj")) },
-		"cut":     func(f *fixture, _ string) { f.modifyFile("qm/queue-B.obj", func(b []byte) { b[len(b)-1] ^= 1 }) },
-		"short":   func(f *fixture, older string) { f.disk.Put("qm/queue-B.obj", []byte(older[:len(older)-1])) },
-		"older":   func(f *fixture, older string) { f.disk.Put("qm/queue-B.obj", []byte(older)) },
-		"wrong object": func(f *fixture, _ string) {
+		"deleted":                  func(f *fixture, _ string) { f.must(f.disk.Remove("qm/queue-B.obj")) },
+		"last byte changed":        func(f *fixture, _ string) { f.modifyFile("qm/queue-B.obj", func(b []byte) { b[len(b)-1] ^= 1 }) },
+		"older version, truncated": func(f *fixture, older string) { f.disk.Put("qm/queue-B.obj", []byte(older[:len(older)-1])) },
+		"older version":            func(f *fixture, older string) { f.disk.Put("qm/queue-B.obj", []byte(older)) },
+		"file of another queue": func(f *fixture, _ string) {
 			f.disk.Put("qm/queue-B.obj", []byte(f.contents("queue-A.obj")))
 		},
 	} {
@@ -339,7 +340,7 @@ func TestFileLostWhileSuspended(t *testing.T) {
 			_, err := f.engine.Checkpoint(t.Context())
 			f.must(err)
 			f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
-			_, err = f.engine.RecoverObject(t.Context(), Ref{Queue, "A"}) // its file is newer than the checkpoint
+			_, err = f.engine.RecoverObject(t.Context(), Ref{Queue, "A"}) // makes the file of A newer than the checkpoint, which Resume must accept
 			f.must(err)
 			units := f.engine.Units()
 			f.must(f.engine.Suspend(t.Context()))
@@ -352,7 +353,7 @@ func TestFileLostWhileSuspended(t *testing.T) {
 			}
 			recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "B"})
 			if !recovered || err != nil {
-				t.Fatalf("recovered %v, %v", recovered, err)
+				t.Fatalf("RecoverObject = %v, %v; want true, nil", recovered, err)
 			}
 			for _, info := range units {
 				u, err := f.engine.Unit(info.ID)

@@ -10,7 +10,7 @@ import (
 // dataBackup is a copy of a queue manager's files, without the log.
 type dataBackup map[string][]byte
 
-func (f *fixture) backUp() dataBackup {
+func (f *fixture) takeDataBackup() dataBackup {
 	f.t.Helper()
 	names, err := f.disk.List("qm")
 	f.must(err)
@@ -36,8 +36,10 @@ func (f *fixture) restoreBackup(all dataBackup) {
 	}
 }
 
-// Given any older data backup and the complete log since then, a start rolls forward
-// across checkpoints, images, definitions and deletions.
+// Given any older data backup and the complete log since then, a start rolls forward: it
+// replays the log to reach the latest state, across checkpoints, media images,
+// definitions and deletions. After the first backup, queue OLD is deleted and queue AGAIN
+// is deleted and redefined.
 func TestRollForwardFromBackup(t *testing.T) {
 	ctx := t.Context()
 	for _, configure := range []func(*Options){
@@ -49,20 +51,20 @@ func TestRollForwardFromBackup(t *testing.T) {
 		f.put("OLD", "goes")
 		f.put("AGAIN", "before")
 		prepared := f.begin()
-		f.unitPut(prepared, "A", "in doubt")
+		f.putInUnit(prepared, "A", "in doubt")
 		f.must(prepared.Prepare(ctx, []byte("xid")))
 		f.must(f.engine.SetValue(ctx, "first", []byte("1")))
 		var backups []dataBackup
 		takeBackup := func() {
 			f.must(f.engine.End(ctx))
-			backups = append(backups, f.backUp())
+			backups = append(backups, f.takeDataBackup())
 			_, err := f.start()
 			f.must(err)
 		}
 		takeBackup()
 		f.put("A", "1", strings.Repeat("2", 9000))
-		f.must(f.engine.Delete(ctx, Ref{Queue, "OLD"}, true))
-		f.must(f.engine.Delete(ctx, Ref{Queue, "AGAIN"}, true))
+		f.must(f.engine.Delete(ctx, Ref{Queue, "OLD"}, true /* purge */))
+		f.must(f.engine.Delete(ctx, Ref{Queue, "AGAIN"}, true /* purge */))
 		f.define("AGAIN", "NEW")
 		f.put("AGAIN", "after")
 		takeBackup()
@@ -80,13 +82,13 @@ func TestRollForwardFromBackup(t *testing.T) {
 		f.define("LAST")
 		f.put("LAST", "5")
 		open := f.begin()
-		f.unitPut(open, "LAST", "nobody commits it")
+		f.putInUnit(open, "LAST", "nobody commits it")
 		f.must(f.engine.End(ctx))
 		for i, b := range backups {
 			f.restoreBackup(b)
 			report, err := f.start()
 			if err != nil || len(report.Damaged)+len(report.Rebuilt)+len(report.InDoubt) != 0 {
-				t.Fatalf("backup %d: %+v, %v", i, report, err)
+				t.Fatalf("start from backup %d = %+v, %v; want no damage and nothing in doubt", i, report, err)
 			}
 			f.wantMessages("A", "in doubt", strings.Repeat("2", 9000))
 			f.wantMessages("AGAIN", "after")
@@ -97,25 +99,26 @@ func TestRollForwardFromBackup(t *testing.T) {
 				names = append(names, o.Ref.Name)
 			}
 			if !slices.Equal(names, []string{"A", "AGAIN", "NEW", "LAST"}) {
-				t.Errorf("backup %d: objects %q", i, names)
+				t.Errorf("backup %d: objects = %q, want A, AGAIN, NEW and LAST", i, names)
 			}
 			if o, err := f.engine.Object(Ref{Queue, "NEW"}); err != nil || o.Attributes["DESCR"] != "altered" {
-				t.Errorf("backup %d: %+v, %v", i, o, err)
+				t.Errorf("backup %d: queue NEW = %+v, %v; want the altered description", i, o, err)
 			}
 			if values := f.engine.Values(); len(values) != 1 || string(values["second"]) != "2" {
-				t.Errorf("backup %d: values %q", i, values)
+				t.Errorf("backup %d: stored values = %q, want only second=2", i, values)
 			}
 			f.must(f.engine.End(ctx))
 		}
 	}
 }
 
-// Rolling forward fails until a missing segment is restored.
+// A start from a data backup fails if a later log segment is missing, and succeeds once
+// the segment is restored.
 func TestRollForwardSegmentMissing(t *testing.T) {
 	f := newFixture(t, 16<<10)
 	f.define("A")
 	f.must(f.engine.End(t.Context()))
-	old := f.backUp()
+	old := f.takeDataBackup()
 	_, err := f.start()
 	f.must(err)
 	for range 6 {
@@ -132,7 +135,7 @@ func TestRollForwardSegmentMissing(t *testing.T) {
 	_, err = f.start()
 	f.must(err)
 	if n := len(f.bodies("A")); n != 6 {
-		t.Errorf("%d messages", n)
+		t.Errorf("%d messages after rolling forward, want 6", n)
 	}
 }
 
@@ -142,14 +145,14 @@ func TestDataNewerThanLog(t *testing.T) {
 		f := newFixture(t, 64<<10)
 		f.define("A")
 		f.must(f.engine.End(t.Context()))
-		old := f.backUp()
-		log, err := f.disk.Contents(f.platform.segments[0].Name)
+		old := f.takeDataBackup()
+		oldLog, err := f.disk.Contents(f.platform.segments[0].Name)
 		f.must(err)
 		_, err = f.start()
 		f.must(err)
 		f.put("A", "1")
 		f.must(f.engine.End(t.Context()))
-		f.disk.Put(f.platform.segments[0].Name, log)
+		f.disk.Put(f.platform.segments[0].Name, oldLog)
 		if !newerControlFile {
 			f.disk.Put("qm/control", old["qm/control"])
 		}

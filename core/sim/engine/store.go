@@ -13,20 +13,21 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// store manages the directory with the object files and the control file.
+// store manages the directory with the object files (see objectfile.go) and the control
+// file (see controlfile.go).
 type store struct {
 	disk   fsys.FS
 	dir    string
-	files  FileLayout
+	layout FileLayout
 	noSync bool
-	// unsynced holds the subdirectories that need a sync.
-	unsynced map[string]bool
+	// unsyncedDirs holds the subdirectories that need a sync.
+	unsyncedDirs map[string]bool
 }
 
 func newStore(opts Options) store {
-	s := store{disk: opts.Disk, dir: opts.Dir, files: opts.Files, noSync: opts.NoSync, unsynced: map[string]bool{}}
-	if s.files == nil {
-		s.files = flatLayout{}
+	s := store{disk: opts.Disk, dir: opts.Dir, layout: opts.Files, noSync: opts.NoSync, unsyncedDirs: map[string]bool{}}
+	if s.layout == nil {
+		s.layout = flatLayout{}
 	}
 	return s
 }
@@ -34,11 +35,12 @@ func newStore(opts Options) store {
 // path returns the path of name on the disk.
 func (s *store) path(name string) string { return path.Join(".", s.dir, name) }
 
-// write updates an object's file up to an LSN, which must be durable. It appends a batch
-// or, if the file is mostly obsolete, replaces the file; a replacement is durable after
-// the next syncDirs. If it returns [errFileChanged], the file was not touched.
-func (s *store) write(o *object, upTo wal.LSN) error {
-	if err := s.probe(o); err != nil {
+// harden writes the committed changes of an object to its file, making the file current
+// up to upTo. The log must be durable up to that position. harden appends one batch of
+// changes or, if the file is mostly obsolete, replaces the file; a replacement is durable
+// after the next syncDirs. If it returns [errFileChanged], the file was not touched.
+func (s *store) harden(o *object, upTo wal.LSN) error {
+	if err := s.checkFileEnd(o); err != nil {
 		return fmt.Errorf("hardening %s: %w", o.ref, err)
 	}
 	changes := batch{hardened: upTo, id: o.id, nextSequence: o.nextSequence}
@@ -63,9 +65,9 @@ func (s *store) write(o *object, upTo wal.LSN) error {
 	}
 	var err error
 	if rewrite {
-		o.file, err = s.replace(o.ref, o.file, &changes)
+		o.file, err = s.rewriteObjectFile(o.ref, o.file, &changes)
 	} else {
-		o.file, err = s.extend(o.ref, o.file, &changes)
+		o.file, err = s.appendBatch(o.ref, o.file, &changes)
 	}
 	if err != nil {
 		return fmt.Errorf("hardening %s: %w", o.ref, err)
@@ -77,26 +79,28 @@ func (s *store) write(o *object, upTo wal.LSN) error {
 	return nil
 }
 
-// replace replaces the file with one that has a single batch.
-func (s *store) replace(ref Ref, state fileState, changes *batch) (fileState, error) {
-	b := changes.encode(append([]byte(fileMagic), make([]byte, batchHeaderSize)...))
-	if len(b) > batchLimit {
+// rewriteObjectFile replaces an object's file with one that has a single batch. It
+// returns the new state of the file, or the old state on error.
+func (s *store) rewriteObjectFile(ref Ref, state fileState, changes *batch) (fileState, error) {
+	b := changes.encode(append([]byte(objectFileMagic), make([]byte, batchHeaderSize)...))
+	if len(b) > maxBatchSize {
 		return state, errors.New("the queue is too long for a file")
 	}
-	sum := sealBatch(b[len(fileMagic):], 0)
+	sum := fillBatchHeader(b[len(objectFileMagic):], 0)
 	if err := s.writeFile(s.objectFileName(ref), b); err != nil {
 		return state, err
 	}
-	return fileState{hardened: changes.hardened, size: int64(len(b)), sum: sum, lastOffset: int64(len(fileMagic))}, nil
+	return fileState{hardened: changes.hardened, size: int64(len(b)), checksum: sum, lastOffset: int64(len(objectFileMagic))}, nil
 }
 
-// extend appends a batch, truncating the remains of a torn one first.
-func (s *store) extend(ref Ref, state fileState, changes *batch) (fileState, error) {
+// appendBatch appends a batch to an object's file, after removing the remains of any
+// partly written batch. It returns the new state of the file, or the old state on error.
+func (s *store) appendBatch(ref Ref, state fileState, changes *batch) (fileState, error) {
 	b := changes.encode(make([]byte, batchHeaderSize))
-	if len(b) > batchLimit {
+	if len(b) > maxBatchSize {
 		return state, errors.New("the changes of the queue are too long for a file")
 	}
-	sum := sealBatch(b, state.sum)
+	sum := fillBatchHeader(b, state.checksum)
 	f, err := s.disk.OpenWrite(s.path(s.objectFileName(ref)))
 	if err != nil {
 		return state, err
@@ -111,7 +115,7 @@ func (s *store) extend(ref Ref, state fileState, changes *batch) (fileState, err
 	if err := errors.Join(err, f.Close()); err != nil {
 		return state, err
 	}
-	return fileState{hardened: changes.hardened, size: state.size + int64(len(b)), sum: sum, lastOffset: state.size}, nil
+	return fileState{hardened: changes.hardened, size: state.size + int64(len(b)), checksum: sum, lastOffset: state.size}, nil
 }
 
 // writeFile atomically replaces a file. The rename is durable after the next syncDirs.
@@ -131,7 +135,7 @@ func (s *store) writeFile(name string, content []byte) error {
 // markUnsynced records that the directory containing name needs a sync.
 func (s *store) markUnsynced(name string) {
 	if dir := path.Dir(name); dir != "." {
-		s.unsynced[dir] = true
+		s.unsyncedDirs[dir] = true
 	}
 }
 
@@ -140,12 +144,12 @@ func (s *store) syncDirs() error {
 	if s.noSync {
 		return nil
 	}
-	for _, dir := range slices.Sorted(maps.Keys(s.unsynced)) {
+	for _, dir := range slices.Sorted(maps.Keys(s.unsyncedDirs)) {
 		// A removed directory needs no sync.
 		if err := s.disk.SyncDir(s.path(dir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		delete(s.unsynced, dir)
+		delete(s.unsyncedDirs, dir)
 	}
 	return s.disk.SyncDir(s.path("."))
 }
@@ -184,15 +188,15 @@ func isTempFile(name string) bool {
 	return strings.HasSuffix(name, fsys.TempSuffix) || strings.HasSuffix(name, memorySuffix)
 }
 
-// removeObjectFiles removes the file of a deleted object, its temporary files and its
-// private directory.
+// removeObjectFiles removes the file of a deleted object and its temporary files. If the
+// file had a directory of its own and that is now empty, the directory is removed too.
 func (s *store) removeObjectFiles(ref Ref) error {
 	name := s.objectFileName(ref)
 	if err := errors.Join(s.removeTempFiles(name), s.remove(name)); err != nil {
 		return fmt.Errorf("removing the file of %s: %w", ref, err)
 	}
 	if dir := s.privateDir(name); dir != "" && s.disk.Remove(s.path(dir)) == nil {
-		delete(s.unsynced, dir)
+		delete(s.unsyncedDirs, dir)
 		s.markUnsynced(dir)
 	}
 	return nil
@@ -220,7 +224,7 @@ type flatLayout struct{}
 
 const objectSuffix = ".obj"
 
-func (flatLayout) Control() string { return controlName }
+func (flatLayout) Control() string { return controlFileName }
 
 func (flatLayout) Dirs() []string { return nil }
 
@@ -241,12 +245,12 @@ func (flatLayout) Object(r Ref) string {
 	return b.String()
 }
 
-func (s *store) objectFileName(ref Ref) string { return s.files.Object(ref) }
+func (s *store) objectFileName(ref Ref) string { return s.layout.Object(ref) }
 
-func (s *store) memoryFileName(ref Ref) string { return s.files.Object(ref) + memorySuffix }
+func (s *store) memoryFileName(ref Ref) string { return s.layout.Object(ref) + memorySuffix }
 
 func (s *store) createDirs() error {
-	for _, dir := range append([]string{"."}, s.files.Dirs()...) {
+	for _, dir := range append([]string{"."}, s.layout.Dirs()...) {
 		if err := s.disk.MkdirAll(s.path(dir)); err != nil {
 			return err
 		}
@@ -256,7 +260,7 @@ func (s *store) createDirs() error {
 
 // checkDirs returns an error if a required directory is missing.
 func (s *store) checkDirs() error {
-	for _, dir := range s.files.Dirs() {
+	for _, dir := range s.layout.Dirs() {
 		if _, err := s.disk.List(s.path(dir)); err != nil {
 			return &FileError{Name: s.path(dir), Err: err}
 		}
@@ -271,7 +275,7 @@ func (s *store) privateDir(name string) string {
 	if dir == "." {
 		return ""
 	}
-	for _, shared := range s.files.Dirs() {
+	for _, shared := range s.layout.Dirs() {
 		if path.Clean(shared) == dir {
 			return ""
 		}

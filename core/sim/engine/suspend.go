@@ -11,9 +11,10 @@ import (
 )
 
 // Suspend saves the running state and stops the engine so that [Resume] can continue in
-// another process. This hides the fact that no MQ processes run between simulator
-// commands. Suspend forces the log but writes no record and takes no checkpoint. Message
-// bodies are saved next to the queue files, everything else in the file "suspended".
+// another process. Each simulator command is a separate process, and suspending between
+// them makes the queue manager appear to keep running. Suspend syncs the log to disk but
+// writes no record and takes no checkpoint. Message bodies are saved in a memory file
+// (see [memoryFile]) next to each queue file, everything else in the file "suspended".
 //
 // After an error that wraps [ErrStopped] the engine has stopped as in a crash, and Resume
 // may or may not work. After any other error, such as syscall.ENOSPC, it keeps running.
@@ -38,18 +39,18 @@ func (e *Engine) Suspend(ctx context.Context) error {
 	return nil
 }
 
-// saveState writes the suspension files. The memory files, which hold the messages (see
-// memoryFile), are made durable first, so that those of an earlier suspension cannot be
-// mistaken for them. The caller must sync the directory for the file "suspended". On
-// error the files are removed.
+// saveState writes the files of a suspension. The memory files are made durable before
+// the file "suspended", so that Resume never finds that file together with the memory
+// files of an earlier suspension. The caller must sync the directory afterwards. On error
+// the files are removed.
 func (e *Engine) saveState() error {
-	s := e.suspension()
+	s := e.newSuspension()
 	err := e.saveObjects(s)
 	if err == nil {
 		err = e.store.syncDirs()
 	}
 	if err == nil {
-		err = e.store.writeFile(suspendedName, s.encode())
+		err = e.store.writeFile(suspensionFileName, s.encode())
 	}
 	if err != nil {
 		e.store.removeMemoryFiles(s)
@@ -57,8 +58,8 @@ func (e *Engine) saveState() error {
 	return err
 }
 
-// suspension returns the engine's state, without the objects.
-func (e *Engine) suspension() *suspension {
+// newSuspension returns the engine's state, without the objects.
+func (e *Engine) newSuspension() *suspension {
 	segment, _ := e.log.Current()
 	return &suspension{
 		control: e.control, values: e.values, deleted: e.deleted, records: e.recordsBeforeResume + e.log.Counts().Records - e.recordsAtCheckpoint,
@@ -71,7 +72,9 @@ func (e *Engine) suspension() *suspension {
 func (e *Engine) saveObjects(s *suspension) error {
 	for _, o := range e.orderedObjects() {
 		if o.damaged {
-			o.noImage = !e.isRecoverable(o) // lastAttrs is not saved
+			// The last attributes of a damaged object are not saved, so record now whether
+			// they allow media recovery.
+			o.noImage = !e.isRecoverable(o)
 		}
 		diff := o.diffFromFile(s.end)
 		s.objects = append(s.objects, savedObject{object: o, hasMemoryFile: diff != nil})
@@ -94,20 +97,20 @@ func (s *store) removeMemoryFiles(state *suspension) {
 			_ = s.remove(s.memoryFileName(o.ref) + fsys.TempSuffix)
 		}
 	}
-	_ = s.remove(suspendedName + fsys.TempSuffix)
+	_ = s.remove(suspensionFileName + fsys.TempSuffix)
 }
 
 // suspension is the content of the file "suspended": the engine's state without the
 // messages, which are in the queue files and memory files.
 type suspension struct {
-	control    control     // of the last checkpoint
-	records    uint64      // written since that checkpoint
-	end        wal.LSN     // end of the log; all of it is durable
-	lastLSN    wal.LSN     // LSN of the last record
-	segment    wal.Segment // the current segment
-	nextUnitID uint64      // next unit of work ID
-	values     map[string][]byte
-	deleted    []Ref // deleted objects whose files may still exist
+	control    control           // log positions of the last checkpoint
+	records    uint64            // log records written since that checkpoint
+	end        wal.LSN           // end of the log; all of it is durable
+	lastLSN    wal.LSN           // LSN of the last record
+	segment    wal.Segment       // the current segment
+	nextUnitID uint64            // next unit of work ID
+	values     map[string][]byte // see Engine.SetValue
+	deleted    []Ref             // deleted objects whose files may still exist
 	objects    []savedObject
 	units      []*Unit // active, or backed out by the queue manager
 }
@@ -120,44 +123,44 @@ type savedObject struct {
 }
 
 const (
-	suspendedName  = "suspended"
-	suspendedMagic = "mqhksus\x03"
+	suspensionFileName = "suspended"
+	suspensionMagic    = "mqhksus\x03"
 )
 
 func (s *suspension) encode() []byte {
-	b := s.control.appendPositions([]byte(suspendedMagic))
+	b := s.control.appendPositions([]byte(suspensionMagic))
 	b = appendNumbers(b, s.records, uint64(s.end), uint64(s.lastLSN), s.nextUnitID)
 	b = appendNumbers(appendText(b, s.segment.Name), uint64(s.segment.Start))
 	b = appendNumbers(appendRefs(appendValues(b, s.values), s.deleted), uint64(len(s.objects)))
 	for _, o := range s.objects {
-		b = o.append(b)
+		b = o.encode(b)
 	}
 	b = appendNumbers(b, uint64(len(s.units)))
 	for _, u := range s.units {
-		b = u.append(b)
+		b = u.encode(b)
 	}
-	return appendSum(b)
+	return appendChecksum(b)
 }
 
-func (o *savedObject) append(b []byte) []byte {
+func (o *savedObject) encode(b []byte) []byte {
 	b = appendAttributes(appendRef(appendNumbers(b, o.id), o.ref), o.attrs)
-	b = appendNumbers(appendLogPoint(b, o.media), o.nextSequence, uint64(o.file.hardened), uint64(o.file.size), uint64(o.file.sum), uint64(o.file.lastOffset))
+	b = appendNumbers(appendLogPoint(b, o.mediaPoint), o.nextSequence, uint64(o.file.hardened), uint64(o.file.size), uint64(o.file.checksum), uint64(o.file.lastOffset))
 	return append(b, boolByte(o.noImage), boolByte(o.hasEarlyImage), boolByte(o.damaged), boolByte(o.dirty), boolByte(o.attrsDirty), boolByte(o.needsRewrite), boolByte(o.hasMemoryFile))
 }
 
-func (u *Unit) append(b []byte) []byte {
+func (u *Unit) encode(b []byte) []byte {
 	b = append(appendLogPoint(appendLogPoint(appendNumbers(b, u.id), u.first), u.last), byte(u.state))
 	b = appendNumbers(appendText(b, u.xid), uint64(len(u.ops)))
 	for i := range u.ops {
-		p := &u.ops[i]
-		b = appendNumbers(append(b, boolByte(p.get)|boolByte(p.nonPersistent)<<1), p.object, p.message.Sequence)
+		change := &u.ops[i]
+		b = appendNumbers(append(b, boolByte(change.isGet)|boolByte(change.nonPersistent)<<1), change.object, change.message.Sequence)
 	}
 	return b
 }
 
 func decodeSuspension(b []byte) (*suspension, error) {
-	d := newFileDecoder(b, suspendedMagic)
-	s := &suspension{control: d.control(), records: d.number(), end: wal.LSN(d.number()), lastLSN: wal.LSN(d.number()), nextUnitID: d.number()}
+	d := newFileDecoder(b, suspensionMagic)
+	s := &suspension{control: d.controlPositions(), records: d.number(), end: wal.LSN(d.number()), lastLSN: wal.LSN(d.number()), nextUnitID: d.number()}
 	s.segment = wal.Segment{Name: d.text(), Start: wal.LSN(d.number())}
 	s.values, s.deleted = d.values(), d.refs()
 	for range d.count() {
@@ -174,13 +177,13 @@ func decodeSuspension(b []byte) (*suspension, error) {
 		}
 		s.units = append(s.units, u)
 	}
-	return s, d.end()
+	return s, d.finish()
 }
 
 func (d *decoder) savedObject() savedObject {
 	o := newObject(d.number(), d.ref(), d.attributes(), d.logPoint())
 	o.nextSequence = d.number()
-	o.file = fileState{hardened: wal.LSN(d.number()), size: int64(d.number()), sum: uint32(d.number()), lastOffset: int64(d.number())}
+	o.file = fileState{hardened: wal.LSN(d.number()), size: int64(d.number()), checksum: uint32(d.number()), lastOffset: int64(d.number())}
 	o.noImage, o.hasEarlyImage = d.flag(), d.flag()
 	o.damaged, o.dirty, o.attrsDirty, o.needsRewrite = d.flag(), d.flag(), d.flag(), d.flag()
 	if o.damaged {
@@ -205,18 +208,18 @@ func (d *decoder) unit() *Unit {
 		if flags > 3 {
 			d.fail("invalid op flags")
 		}
-		p := op{unit: u.id, get: flags&1 != 0, nonPersistent: flags&2 != 0, object: d.number()}
-		p.message.Sequence = d.number()
+		change := op{unit: u.id, isGet: flags&1 != 0, nonPersistent: flags&2 != 0, object: d.number()}
+		change.message.Sequence = d.number()
 		if d.err != nil {
 			break
 		}
-		u.ops = append(u.ops, p)
+		u.ops = append(u.ops, change)
 	}
 	return u
 }
 
 func (s *store) loadSuspension() (*suspension, error) {
-	b, err := fsys.ReadAll(s.disk, s.path(suspendedName))
+	b, err := fsys.ReadAll(s.disk, s.path(suspensionFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotSuspended
 	}
@@ -226,38 +229,39 @@ func (s *store) loadSuspension() (*suspension, error) {
 	}
 	switch {
 	case errors.Is(err, ErrFormat):
-		return nil, fmt.Errorf("%w: %w", ErrNotSuspended, &FileError{Name: s.path(suspendedName), Err: err})
+		return nil, fmt.Errorf("%w: %w", ErrNotSuspended, &FileError{Name: s.path(suspensionFileName), Err: err})
 	case err != nil:
-		return nil, &FileError{Name: s.path(suspendedName), Err: err}
+		return nil, &FileError{Name: s.path(suspensionFileName), Err: err}
 	}
 	return state, nil
 }
 
-// endSuspension durably removes the suspension file. It syncs even if the file is absent,
-// because an earlier removal may not be durable.
-func (s *store) endSuspension() error {
-	if err := s.remove(suspendedName); err != nil {
+// removeSuspension durably removes the suspension file. It syncs even if the file is
+// absent, because an earlier removal may not be durable.
+func (s *store) removeSuspension() error {
+	if err := s.remove(suspensionFileName); err != nil {
 		return err
 	}
 	return s.syncDirs()
 }
 
-// memoryFile is written next to a queue's file by a suspension. It holds only the
-// differences between the queue and its file, so a deep queue does not make suspending
-// write more.
+// memoryFile holds the part of a queue's state that exists only in memory: the
+// differences between the queue and its queue file. Suspend writes it next to the queue
+// file. Because it holds only differences, a deep queue does not make Suspend write more.
 type memoryFile struct {
-	end      wal.LSN // end of the log, as in the file "suspended"
-	object   uint64
-	removed  []uint64        // sequences in the queue file that are no longer on the queue
+	end      wal.LSN         // end of the log, as in the file "suspended"
+	object   uint64          // ID of the queue
+	removed  []uint64        // sequence numbers of messages in the queue file that are no longer on the queue
 	hidden   []hiddenMessage // messages in the queue file with an uncommitted get
 	messages []memoryMessage // messages that are not in the queue file
 }
 
-// hiddenMessage is a message sequence and the ID of the unit of work that got it.
+// hiddenMessage is the sequence number of a message with an uncommitted get, and the ID
+// of the unit of work that got it.
 type hiddenMessage struct{ sequence, gotBy uint64 }
 
-// memoryMessage is a message and the IDs of the active units of work that put and got it,
-// or 0.
+// memoryMessage is a message with the IDs of the units of work that have an uncommitted
+// put or get of it. An ID is 0 if there is no such unit of work.
 type memoryMessage struct {
 	Message
 
@@ -298,10 +302,10 @@ func (m *memoryFile) encode() []byte {
 		msg := &m.messages[i]
 		b = appendNumbers(append(appendFileMessage(b, &msg.Message), boolByte(msg.Persistent)), msg.putBy, msg.gotBy)
 	}
-	return appendSum(b)
+	return appendChecksum(b)
 }
 
-func decodeMemory(b []byte) (*memoryFile, error) {
+func decodeMemoryFile(b []byte) (*memoryFile, error) {
 	d := newFileDecoder(b, memoryMagic)
 	m := &memoryFile{end: wal.LSN(d.number()), object: d.number()}
 	for range d.count() {
@@ -318,17 +322,17 @@ func decodeMemory(b []byte) (*memoryFile, error) {
 		}
 		m.messages = append(m.messages, msg)
 	}
-	return m, d.end()
+	return m, d.finish()
 }
 
-// loadMemory reads the memory file of an object. end, the end of the log, identifies the
-// suspension it must belong to.
-func (s *store) loadMemory(o *object, end wal.LSN) (*memoryFile, error) {
+// loadMemoryFile reads the memory file of an object. It checks that the file belongs to
+// the suspension at which the log ended at end.
+func (s *store) loadMemoryFile(o *object, end wal.LSN) (*memoryFile, error) {
 	b, err := fsys.ReadAll(s.disk, s.path(s.memoryFileName(o.ref)))
 	if err != nil {
 		return nil, err
 	}
-	m, err := decodeMemory(b)
+	m, err := decodeMemoryFile(b)
 	if err != nil {
 		return nil, fmt.Errorf("messages of %s: %w", o.ref, err)
 	}

@@ -14,29 +14,31 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// snapshot is the state that a suspension must preserve.
+// snapshot is the state that Engine.Suspend and Resume must preserve.
 type snapshot struct {
-	Marks   RecoveryPoints
-	Records uint64
-	Units   []UnitInfo
-	Objects []Object
-	Queues  map[string][]Message // including uncommitted messages
+	RecoveryPoints RecoveryPoints
+	Records        uint64
+	Units          []UnitInfo
+	Objects        []Object
+	Queues         map[string][]Message // including uncommitted messages
 }
 
 func (f *fixture) snapshot() snapshot {
 	f.t.Helper()
 	status := f.engine.Status()
-	snap := snapshot{Marks: status.Marks, Records: status.Records, Units: f.engine.Units(), Objects: f.engine.Objects(), Queues: map[string][]Message{}}
+	snap := snapshot{RecoveryPoints: status.Marks, Records: status.Records, Units: f.engine.Units(), Objects: f.engine.Objects(), Queues: map[string][]Message{}}
 	for i := range snap.Objects {
-		snap.Objects[i].Hardened = 0 // a recovered queue may be read from its file
+		// Ignore the log position of the object's file, which may differ for a recovered
+		// queue.
+		snap.Objects[i].Hardened = 0
 	}
 	f.engine.mu.Lock()
 	defer f.engine.mu.Unlock()
 	for _, o := range f.engine.objects {
 		for m := range o.all {
-			seen := m.Message
-			seen.Body = append([]byte(nil), m.Body...) // an empty one may be nil or not
-			snap.Queues[o.ref.Name] = append(snap.Queues[o.ref.Name], seen)
+			copied := m.Message
+			copied.Body = append([]byte(nil), m.Body...) // normalizes an empty body to nil
+			snap.Queues[o.ref.Name] = append(snap.Queues[o.ref.Name], copied)
 		}
 		// A final empty message records the next sequence number.
 		snap.Queues[o.ref.Name] = append(snap.Queues[o.ref.Name], Message{Sequence: o.nextSequence})
@@ -44,38 +46,31 @@ func (f *fixture) snapshot() snapshot {
 	return snap
 }
 
-func (f *fixture) resume() error {
-	e, err := Resume(f.t.Context(), f.platform, f.opts)
-	if err == nil {
-		f.engine = e
-	}
-	return err
-}
-
-// putNonPersistent puts a non-persistent message in u, or outside a unit of work if u is
-// nil.
-func (f *fixture) putNonPersistent(u *Unit, queue, body string) {
-	f.t.Helper()
-	put := f.engine.Put
-	if u != nil {
-		put = u.Put
-	}
-	_, err := put(f.t.Context(), queue, Message{Body: []byte(body)})
-	f.must(err)
-}
-
-// newBusyFixture returns a queue manager in a complex state. It has persistent and
-// non-persistent ("m1", "m2", ...) messages, both committed and uncommitted; units of
-// work that are fully, partly or not at all in the log; an image of queue A; and a
-// damaged queue D.
+// newBusyFixture returns a queue manager in a complex state. Message bodies "1", "2", ...
+// are persistent, and "m1", "m2", ... are non-persistent.
+//
+//   - Queue A has a media image and the committed messages 1, 2, 3, m1 and 4.
+//   - Queue B has the committed message m2.
+//   - Queue D is damaged.
+//
+// Six units of work are unfinished, oldest first:
+//
+//   - The first has got 1 from A.
+//   - The second has got m2 from B, and put 5 and m4 on B.
+//   - The third has put and got m7 on B, and put m8 on D.
+//   - The fourth has put 6 and m9 on B, and is prepared.
+//   - The fifth has no changes.
+//   - The sixth has put 7 on B.
+//
+// After a restart, only 1 to 4 are available.
 func newBusyFixture(t *testing.T) *fixture {
 	t.Helper()
 	f := newFixture(t, 16<<10)
 	f.define("A", "B", "D")
 	f.put("A", "1", "2", "3")
 	f.put("D", "x")
-	old := f.begin()
-	f.unitGet(old, "A", "1")
+	oldest := f.begin()
+	f.getInUnit(oldest, "A", "1")
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
@@ -83,49 +78,49 @@ func newBusyFixture(t *testing.T) *fixture {
 	f.put("A", "4")
 	f.putNonPersistent(nil, "B", "m2")
 	f.putNonPersistent(nil, "D", "m3")
-	mixed, nonPersistent := f.begin(), f.begin()
-	f.unitGet(mixed, "B", "m2")
-	f.unitPut(mixed, "B", "5")
+	mixed, backedOut := f.begin(), f.begin()
+	f.getInUnit(mixed, "B", "m2")
+	f.putInUnit(mixed, "B", "5")
 	f.putNonPersistent(mixed, "B", "m4")
-	f.putNonPersistent(nonPersistent, "A", "m5")
-	f.putNonPersistent(nonPersistent, "A", "m6")
-	f.unitGet(nonPersistent, "A", "2")
-	f.must(nonPersistent.Backout(t.Context()))
-	hidden := f.begin()
-	f.putNonPersistent(hidden, "B", "m7")
-	f.unitGet(hidden, "B", "m7")
-	f.putNonPersistent(hidden, "D", "m8")
+	f.putNonPersistent(backedOut, "A", "m5")
+	f.putNonPersistent(backedOut, "A", "m6")
+	f.getInUnit(backedOut, "A", "2")
+	f.must(backedOut.Backout(t.Context()))
+	neverLogged := f.begin()
+	f.putNonPersistent(neverLogged, "B", "m7")
+	f.getInUnit(neverLogged, "B", "m7")
+	f.putNonPersistent(neverLogged, "D", "m8")
 	prepared := f.begin()
-	f.unitPut(prepared, "B", "6")
+	f.putInUnit(prepared, "B", "6")
 	f.putNonPersistent(prepared, "B", "m9")
 	f.must(prepared.Prepare(t.Context(), []byte("xid")))
-	f.begin() // without any change
+	f.begin() // a unit of work without changes
 	f.must(f.engine.Damage(t.Context(), Ref{Queue, "D"}))
-	f.unitPut(f.begin(), "B", "7") // not forced
+	f.putInUnit(f.begin(), "B", "7") // this put is not yet synced to disk
 	return f
 }
 
+// Repeated suspensions and resumes change neither the state nor the log, and leave no
+// files behind. The units of work can then be committed.
 func TestSuspendPreservesState(t *testing.T) {
 	f := newBusyFixture(t)
 	before, end := f.snapshot(), f.engine.Status().End
 	for range 3 {
 		f.must(f.engine.Suspend(t.Context()))
 		if _, err := f.engine.Put(t.Context(), "A", Message{}); !errors.Is(err, ErrStopped) {
-			t.Fatalf("put to a suspended queue manager: %v", err)
+			t.Fatalf("put to a suspended queue manager: got %v, want ErrStopped", err)
 		}
-		f.disk.Crash() // everything is durable
+		f.disk.Crash() // loses nothing, because Suspend has synced all data
 		published := f.platform.published
 		f.must(f.resume())
-		if diff := cmp.Diff(before, f.snapshot()); diff != "" {
-			t.Fatal(diff)
-		}
+		f.checkUnchanged(before)
 		if now := f.engine.Status().End; now != end || f.platform.published != published {
 			t.Errorf("end of log moved from %s to %s; published recovery points are %+v, were %+v", end, now, f.platform.published, published)
 		}
 		names, err := f.disk.List("qm")
 		f.must(err)
 		if want := []string{"control", "queue-A.obj", "queue-B.obj", "queue-D.obj"}; !slices.Equal(names, want) {
-			t.Errorf("files %q", names)
+			t.Errorf("files after Resume = %q, want %q", names, want)
 		}
 	}
 	units := f.engine.Units()
@@ -134,24 +129,26 @@ func TestSuspendPreservesState(t *testing.T) {
 		f.must(err)
 		f.must(u.Commit(t.Context()))
 	}
-	commit(1) // the mixed unit of work
+	commit(1) // the unit of work that got m2 and put 5 and m4
 	f.wantMessages("B", "5", "m4")
-	commit(0)
+	commit(0) // the unit of work that got 1
 	f.wantMessages("A", "2", "3", "m1", "4")
 	u := f.begin()
 	if u.ID() <= units[len(units)-1].ID {
-		t.Errorf("unit of work %d follows %d", u.ID(), units[len(units)-1].ID)
+		t.Errorf("new unit of work has ID %d, want more than %d", u.ID(), units[len(units)-1].ID)
 	}
 	f.restart()
 	f.wantMessages("A", "2", "3", "4")
 	f.wantMessages("B", "5")
 }
 
+// Resume returns ErrNotSuspended after a crash, and when a Start has made the suspension
+// out of date.
 func TestNotSuspended(t *testing.T) {
 	f := newBusyFixture(t)
 	f.crash()
 	if err := f.resume(); !errors.Is(err, ErrNotSuspended) {
-		t.Fatalf("resumed after a crash: %v", err)
+		t.Fatalf("Resume after a crash: got %v, want ErrNotSuspended", err)
 	}
 	_, err := f.start()
 	f.must(err)
@@ -165,12 +162,12 @@ func TestNotSuspended(t *testing.T) {
 	names, err := f.disk.List("qm")
 	f.must(err)
 	if want := []string{"control", "queue-A.obj", "queue-B.obj", "queue-D.obj"}; !slices.Equal(names, want) {
-		t.Errorf("files %q", names)
+		t.Errorf("files after Start = %q, want %q", names, want)
 	}
 	f.crash()
 	f.disk.Put("qm/suspended", staleFile) // as if its removal had been lost
 	if err := f.resume(); !errors.Is(err, ErrNotSuspended) {
-		t.Fatalf("resumed after a start: %v", err)
+		t.Fatalf("Resume after a Start: got %v, want ErrNotSuspended", err)
 	}
 	_, err = f.start()
 	f.must(err)
@@ -181,7 +178,7 @@ func TestNotSuspended(t *testing.T) {
 func TestSuspensionDamaged(t *testing.T) {
 	for _, name := range []string{"qm/suspended", "qm/queue-A.obj.mem", "qm/queue-B.obj.mem"} {
 		for _, damage := range []func(b []byte) []byte{
-			func([]byte) []byte { return nil },
+			func([]byte) []byte { return nil }, // nil means that the file is removed
 			func(b []byte) []byte { return b[:len(b)-1] },
 			func(b []byte) []byte { b[len(b)/2] ^= 1; return b },
 		} {
@@ -197,7 +194,7 @@ func TestSuspensionDamaged(t *testing.T) {
 			err = f.resume()
 			var file *FileError
 			if !errors.Is(err, ErrNotSuspended) || errors.As(err, &file) && file.Name != name || file == nil && b != nil {
-				t.Fatalf("%s damaged: %v", name, err)
+				t.Fatalf("%s damaged: Resume returned %v, want ErrNotSuspended with the file's name", name, err)
 			}
 			_, err = f.start()
 			f.must(err)
@@ -206,18 +203,19 @@ func TestSuspensionDamaged(t *testing.T) {
 	}
 }
 
+// A suspension can be resumed only once: after a later crash, only Start works.
 func TestCrashAfterResume(t *testing.T) {
 	f := newBusyFixture(t)
 	f.must(f.engine.Suspend(t.Context()))
 	f.must(f.resume())
 	f.crash()
 	if err := f.resume(); !errors.Is(err, ErrNotSuspended) {
-		t.Fatalf("resumed twice: %v", err)
+		t.Fatalf("second Resume: got %v, want ErrNotSuspended", err)
 	}
 	report, err := f.start()
 	f.must(err)
 	if len(report.InDoubt) != 1 || len(report.BackedOut) != 3 {
-		t.Errorf("start report: %+v", report)
+		t.Errorf("start report = %+v, want 1 unit of work in doubt and 3 backed out", report)
 	}
 	f.wantMessages("A", "1", "2", "3", "4")
 	f.wantMessages("B")
@@ -226,6 +224,7 @@ func TestCrashAfterResume(t *testing.T) {
 // After a power failure at any step of Suspend or Resume, the queue manager is either
 // fully suspended or crashed.
 func TestPowerFailureDuringSuspendOrResume(t *testing.T) {
+	// Each kind of crash loses a different part of the unsynced data.
 	crashes := []func(f *fixture){
 		func(f *fixture) { f.disk.Crash() },
 		func(f *fixture) { f.disk.Kill() },
@@ -250,6 +249,8 @@ func TestPowerFailureDuringSuspendOrResume(t *testing.T) {
 				crash(f)
 				_ = f.engine.Crash()
 				name := fmt.Sprintf("crash %d, resuming %v, after %d operations", mode, resuming, opsLeft)
+				// A completed Suspend must leave a suspension, and a completed Resume
+				// must not.
 				if suspended := f.checkSuspendedOrCrashed(name, before); !failed && suspended == resuming {
 					t.Fatalf("%s: unexpected suspended = %v", name, suspended)
 				}
@@ -258,8 +259,9 @@ func TestPowerFailureDuringSuspendOrResume(t *testing.T) {
 	}
 }
 
-// checkSuspendedOrCrashed checks that the queue manager is fully suspended or crashed,
-// and reports which. It then restarts it.
+// checkSuspendedOrCrashed checks that the queue manager either resumes with the state
+// before or is not suspended at all, and reports which. In both cases it then checks that
+// a restart finds the committed messages.
 func (f *fixture) checkSuspendedOrCrashed(name string, before snapshot) (suspended bool) {
 	f.t.Helper()
 	err := f.resume()
@@ -269,10 +271,10 @@ func (f *fixture) checkSuspendedOrCrashed(name string, before snapshot) (suspend
 		}
 		f.crash()
 	} else if !errors.Is(err, ErrNotSuspended) {
-		f.t.Fatalf("%s: %v", name, err)
+		f.t.Fatalf("%s: Resume returned %v, want success or ErrNotSuspended", name, err)
 	}
 	if _, err := f.start(); err != nil {
-		f.t.Fatalf("%s: %v", name, err)
+		f.t.Fatalf("%s: start failed: %v", name, err)
 	}
 	f.wantMessages("A", "1", "2", "3", "4")
 	f.wantMessages("B")
@@ -301,27 +303,24 @@ func TestSuspendOrder(t *testing.T) {
 		"sync-dir qm",
 	}
 	if diff := cmp.Diff(want, ops); diff != "" {
-		t.Error(diff)
+		t.Errorf("disk operations of Suspend (-want +got):\n%s", diff)
 	}
 }
 
-// After a full disk the queue manager keeps running and can be suspended later.
+// If Suspend fails on a full disk, the queue manager keeps running and can be suspended
+// later.
 func TestSuspendOnFullDisk(t *testing.T) {
 	f := newBusyFixture(t)
 	before := f.snapshot()
-	f.disk.Limit(1)
+	f.disk.Limit(1) // a capacity of one byte: the disk is full
 	if err := f.engine.Suspend(t.Context()); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrStopped) {
-		t.Fatalf("suspended on a full disk: %v", err)
+		t.Fatalf("Suspend on a full disk: got %v, want ENOSPC with the engine still running", err)
 	}
-	if diff := cmp.Diff(before, f.snapshot()); diff != "" {
-		t.Fatal(diff)
-	}
-	f.disk.Limit(0)
+	f.checkUnchanged(before)
+	f.disk.Limit(0) // no limit
 	f.must(f.engine.Suspend(t.Context()))
 	f.must(f.resume())
-	if diff := cmp.Diff(before, f.snapshot()); diff != "" {
-		t.Fatal(diff)
-	}
+	f.checkUnchanged(before)
 }
 
 // Suspend writes message bodies only to the queues' memory files (.obj.mem), not to the
@@ -332,7 +331,7 @@ func TestSuspensionHasNoBodies(t *testing.T) {
 	f.putNonPersistent(nil, "A", secret)
 	u := f.begin()
 	f.putNonPersistent(u, "B", secret)
-	f.unitPut(u, "B", secret)
+	f.putInUnit(u, "B", secret)
 	f.must(f.engine.Suspend(t.Context()))
 	names, err := f.disk.List("qm")
 	f.must(err)
@@ -347,6 +346,14 @@ func TestSuspensionHasNoBodies(t *testing.T) {
 		}
 	}
 	if found != 2 {
-		t.Errorf("found in %d files of %q", found, names)
+		t.Errorf("message body found in %d files of %q, want 2", found, names)
+	}
+}
+
+// checkUnchanged checks that the queue manager's state equals an earlier snapshot.
+func (f *fixture) checkUnchanged(before snapshot) {
+	f.t.Helper()
+	if diff := cmp.Diff(before, f.snapshot()); diff != "" {
+		f.t.Fatalf("state changed (-before +after):\n%s", diff)
 	}
 }

@@ -14,13 +14,14 @@ import (
 )
 
 // These tests check the order in which the log, object files, directories and control
-// file become durable. Each interrupts an operation before every I/O step and crashes in
-// several ways. Random histories rarely hit the critical step.
+// file become durable. Each test interrupts an operation before every I/O step and
+// crashes in several ways. The random tests in history_test.go rarely hit the critical
+// step. To "force" the log is to sync it to disk.
 
 // crashMode is a way to interrupt an operation.
 type crashMode struct {
 	name  string
-	cause error // returned by all later I/O
+	cause error // the error that all I/O returns after the interruption
 	crash func(*crashtest.Disk)
 }
 
@@ -62,18 +63,18 @@ func (o orderTest) run(t *testing.T) {
 			err := o.do(f)
 			f.disk.Fault(nil)
 			if succeeded = err == nil; !succeeded && !errors.Is(err, mode.cause) {
-				t.Fatalf("step %d: %v", step, err)
+				t.Fatalf("step %d: unexpected error: %v", step, err)
 			}
 			published := f.platform.published
 			mode.crash(f.disk)
-			_ = f.engine.Crash() // its files are already invalid
-			for _, when := range []string{"first", "second"} {
+			_ = f.engine.Crash() // may fail, because the disk crash has invalidated its open files
+			for _, attempt := range []string{"first", "second"} {
 				report, err := f.start()
 				if err == nil {
 					err = o.check(f, report, published, succeeded)
 				}
 				if err != nil {
-					t.Fatalf("stopped at step %d, %s; %s start: %v", step, mode.name, when, err)
+					t.Fatalf("stopped at step %d, %s; %s start: %v", step, mode.name, attempt, err)
 				}
 				f.crash()
 			}
@@ -90,7 +91,7 @@ func (f *fixture) commitAsync(body string, queues ...string) {
 	f.t.Helper()
 	u := f.begin()
 	for _, queue := range queues {
-		f.unitPut(u, queue, body)
+		f.putInUnit(u, queue, body)
 	}
 	_, err := u.CommitAsync(f.t.Context())
 	f.must(err)
@@ -103,12 +104,13 @@ func (f *fixture) checkQueue(queue string, forced []string, unforced string, req
 	if slices.Equal(got, append(slices.Clone(forced), unforced)) || !required && slices.Equal(got, forced) {
 		return nil
 	}
-	return fmt.Errorf("on %s: %q, want %q and %q (required: %v)", queue, got, forced, unforced, required)
+	return fmt.Errorf("messages on queue %s = %q, want %q followed by %q (required: %v)", queue, got, forced, unforced, required)
 }
 
 // A checkpoint syncs the log, then files and directories, then its end record, then the
-// control file. Queue A has a file from the previous checkpoint, B one from a failed
-// checkpoint, and C none.
+// control file. Queue A has a file from the previous checkpoint, B has a file from a
+// failed checkpoint, and C has no file. The commit of the message "late" is not yet
+// forced.
 func TestCheckpointWriteOrder(t *testing.T) {
 	queues := []string{"A", "B", "C"}
 	orderTest{
@@ -126,7 +128,7 @@ func TestCheckpointWriteOrder(t *testing.T) {
 				return nil
 			})
 			if _, err := f.engine.Checkpoint(f.t.Context()); !errors.Is(err, syscall.ENOSPC) {
-				f.t.Fatalf("a checkpoint without a control file: %v", err)
+				f.t.Fatalf("checkpoint that cannot create the control file: got %v, want ENOSPC", err)
 			}
 			f.disk.Fault(nil)
 			f.define("C")
@@ -136,7 +138,7 @@ func TestCheckpointWriteOrder(t *testing.T) {
 		do: func(f *fixture) error { _, err := f.engine.Checkpoint(f.t.Context()); return err },
 		check: func(f *fixture, report RestartReport, published RecoveryPoints, succeeded bool) error {
 			if len(report.Damaged)+len(report.Rebuilt) > 0 {
-				return fmt.Errorf("damaged: %+v", report)
+				return fmt.Errorf("start report = %+v, want no damaged or recovered objects", report)
 			}
 			if report.From.LSN < published.Restart.LSN {
 				return fmt.Errorf("restart read from %s, published restart point is %s", report.From.LSN, published.Restart.LSN)
@@ -152,8 +154,8 @@ func TestCheckpointWriteOrder(t *testing.T) {
 	}.run(t)
 }
 
-// An image is durable before its recovery point is published, because the platform may
-// then delete the older log.
+// A media image is durable before its recovery point is published, because the platform
+// may then delete the older log.
 func TestImageWriteOrder(t *testing.T) {
 	a, b := Ref{Queue, "A"}, Ref{Queue, "B"}
 	orderTest{
@@ -173,7 +175,7 @@ func TestImageWriteOrder(t *testing.T) {
 			}
 			for _, ref := range []Ref{a, b} {
 				if o, err := f.engine.Object(ref); err != nil || o.Media.LSN == 0 || o.Media.LSN >= f.engine.Status().Durable {
-					f.t.Fatalf("the image of %s begins at %s, durable is %s; %v", ref, o.Media.LSN, f.engine.Status().Durable, err)
+					f.t.Fatalf("the image of %s begins at %s, want it before the durable position %s; error: %v", ref, o.Media.LSN, f.engine.Status().Durable, err)
 				}
 			}
 			return nil
@@ -184,11 +186,13 @@ func TestImageWriteOrder(t *testing.T) {
 				if err != nil {
 					return err
 				}
+				// Without an image, an object's media recovery point is its definition,
+				// whose LSN is the object's ID.
 				if imaged := uint64(o.Media.LSN) != f.engine.objects[ref].id; succeeded && !imaged {
 					return fmt.Errorf("the acknowledged image of %s was lost", ref)
 				}
 				if now := f.engine.Status().Marks.Media.LSN; now < published.Media.LSN {
-					return fmt.Errorf("media recovery point is %s, published %s", now, published.Media.LSN)
+					return fmt.Errorf("media recovery point = %s, want at least the published %s", now, published.Media.LSN)
 				}
 			}
 			return nil
@@ -205,7 +209,7 @@ func TestMediaRecoveryWriteOrder(t *testing.T) {
 			f.define("A", "B")
 			f.put("A", "A1")
 			u := f.begin()
-			f.unitPut(u, "A", "late")
+			f.putInUnit(u, "A", "late")
 			f.must(f.engine.Damage(f.t.Context(), a))
 			_, err := u.CommitAsync(f.t.Context())
 			f.must(err)

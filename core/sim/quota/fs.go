@@ -20,6 +20,8 @@ func (d *Disk) OpenWrite(name string) (fsys.File, error) {
 	return d.openCounted(name, d.base.OpenWrite)
 }
 
+// openCounted opens a file with open and, if the quota covers the file, wraps it so that
+// its growth is counted.
 func (d *Disk) openCounted(name string, open func(string) (fsys.File, error)) (fsys.File, error) {
 	f, err := open(name)
 	if err != nil || !d.covers(name) {
@@ -34,23 +36,23 @@ func (d *Disk) Rename(from, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.covers(from) != d.covers(to) {
-		d.isCounted = false
+		d.isUsedValid = false // the file enters or leaves the quota, so recount
 	}
-	return d.release(to, func() error { return d.base.Rename(from, to) })
+	return d.freeSpaceOf(to, func() error { return d.base.Rename(from, to) })
 }
 
 // Remove removes a file and frees its space.
 func (d *Disk) Remove(name string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.release(name, func() error { return d.base.Remove(name) })
+	return d.freeSpaceOf(name, func() error { return d.base.Remove(name) })
 }
 
-// release calls remove and, if it succeeds, subtracts the former size of the
-// named file from the usage. It requires d.mu to be held.
-func (d *Disk) release(name string, remove func() error) error {
+// freeSpaceOf calls remove and, if it succeeds, subtracts the former size of the named
+// file from the usage. It requires d.mu to be held.
+func (d *Disk) freeSpaceOf(name string, remove func() error) error {
 	var freed int64
-	if d.size != 0 && d.isCounted && d.covers(name) {
+	if d.limit != 0 && d.isUsedValid && d.covers(name) {
 		freed = d.FileSize(name)
 	}
 	if err := remove(); err != nil {
@@ -93,7 +95,8 @@ func (f *countedFile) WriteAt(b []byte, off int64) (n int, err error) {
 	if end <= size {
 		return f.File.WriteAt(b, off)
 	}
-	// Another write may extend the file further before resize takes the lock.
+	// Use max, because another write may extend the file further before resize takes the
+	// lock.
 	err = f.resize(func(size int64) int64 { return max(size, end) }, func() (err error) {
 		n, err = f.File.WriteAt(b, off)
 		return err
@@ -107,7 +110,8 @@ func (f *countedFile) Truncate(size int64) error {
 	return f.resize(func(int64) int64 { return size }, func() error { return f.File.Truncate(size) })
 }
 
-// resize checks that the new size fits, calls apply and updates the usage.
+// resize checks that the size returned by newSize fits in the quota, calls apply to
+// change the file, and updates the usage.
 func (f *countedFile) resize(newSize func(oldSize int64) int64, apply func() error) error {
 	d := f.disk
 	d.mu.Lock()
@@ -121,7 +125,7 @@ func (f *countedFile) resize(newSize func(oldSize int64) int64, apply func() err
 		return err
 	}
 	if err := apply(); err != nil {
-		d.isCounted = false // the change may have been partial
+		d.isUsedValid = false // the change may have been partial, so recount
 		return err
 	}
 	d.used += growth

@@ -1,5 +1,5 @@
 // Package quota limits the total size of the files in a directory tree. It
-// simulates a file system on Multiplatforms and the system ASP on IBM i.
+// simulates a file system that can fill up, or on IBM i the system's disk pool (ASP).
 //
 // A write that does not fit writes nothing and fails with an error that wraps
 // [syscall.ENOSPC]. Files outside the directory are not limited, so one [Disk]
@@ -32,10 +32,10 @@ type usage struct {
 	isExcluded func(name string) bool // may be nil
 
 	mu             sync.Mutex
-	size           int64 // in bytes; 0 means unlimited
-	used           int64
-	isCounted      bool            // used is valid, unless files were changed directly in base
-	dirs           map[string]bool // known directories; some disks list only files
+	limit          int64           // in bytes; 0 means unlimited
+	used           int64           // running total of the file sizes, in bytes
+	isUsedValid    bool            // false forces a recount; changes made directly in base are not noticed
+	dirs           map[string]bool // directories to count; needed because List on some disks returns only files
 	activeBypasses int             // number of WithoutLimit calls in progress
 }
 
@@ -43,7 +43,7 @@ type usage struct {
 // the files that already exist. A size of 0 means unlimited.
 func New(base fsys.FS, root string, size int64) *Disk {
 	root = path.Clean(root)
-	return &Disk{usage: &usage{base: base, root: root, size: size, dirs: map[string]bool{root: true}}}
+	return &Disk{usage: &usage{base: base, root: root, limit: size, dirs: map[string]bool{root: true}}}
 }
 
 // Exclude exempts the matching files from the quota: they are neither counted
@@ -67,19 +67,19 @@ func (d *Disk) addBypasses(n int) {
 	d.activeBypasses += n
 }
 
-// Resize sets the limit in bytes. If it is below the current usage, no file can
-// grow.
+// Resize sets the limit in bytes; 0 means unlimited. If the limit is below the current
+// usage, no file can grow.
 func (d *Disk) Resize(size int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.size, d.isCounted = size, false
+	d.limit, d.isUsedValid = size, false
 }
 
 // Size returns the limit in bytes, or 0 if there is none.
 func (d *Disk) Size() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.size
+	return d.limit
 }
 
 // Used recounts the files and returns their total size in bytes.
@@ -121,33 +121,34 @@ func (d *Disk) CachedFree(name string) (free int64, isLimited bool) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.size == 0 {
+	if d.limit == 0 {
 		return 0, false
 	}
-	if !d.isCounted {
+	if !d.isUsedValid {
 		d.recount()
 	}
-	return max(0, d.size-d.used), true
+	return max(0, d.limit-d.used), true
 }
 
-// CheckFree returns the error that growing the named file by n bytes would
-// cause. It reserves nothing.
+// CheckFree returns the error, if any, that growing the named file by n bytes would
+// cause. It reserves no space.
 func (d *Disk) CheckFree(name string, n int64) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.checkFree(name, n)
 }
 
-// checkFree requires d.mu to be held.
+// checkFree implements CheckFree. It requires d.mu to be held.
 func (d *Disk) checkFree(name string, n int64) error {
-	if d.size == 0 || n <= 0 || d.isPrivileged || d.activeBypasses > 0 {
+	if d.limit == 0 || n <= 0 || d.isPrivileged || d.activeBypasses > 0 {
 		return nil
 	}
-	// Recount before refusing: files may have been removed by hand.
-	if !d.isCounted || d.used+n > d.size {
+	// Recount before refusing: files may have been removed directly from the underlying
+	// disk.
+	if !d.isUsedValid || d.used+n > d.limit {
 		d.recount()
 	}
-	if d.used+n > d.size {
+	if d.used+n > d.limit {
 		return &fs.PathError{Op: "write", Path: name, Err: syscall.ENOSPC}
 	}
 	return nil
@@ -160,7 +161,7 @@ func (d *Disk) TrackDir(dir string) {
 	defer d.mu.Unlock()
 	for dir = path.Clean(dir); d.covers(dir) && !d.dirs[dir]; dir = path.Dir(dir) {
 		d.dirs[dir] = true
-		d.isCounted = false
+		d.isUsedValid = false
 	}
 }
 
@@ -186,7 +187,7 @@ func (d *Disk) covers(name string) bool {
 
 // recount recomputes d.used. It requires d.mu to be held.
 func (d *Disk) recount() {
-	d.used, d.isCounted = 0, true
+	d.used, d.isUsedValid = 0, true
 	seen := map[string]bool{}
 	for dir := range d.dirs {
 		d.countDir(dir, seen)

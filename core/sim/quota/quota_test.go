@@ -46,7 +46,9 @@ func disks(t *testing.T) map[string]fsys.FS {
 	return map[string]fsys.FS{"real": fsys.Dir(t.TempDir()), "memory": crashtest.New()}
 }
 
-func TestFull(t *testing.T) {
+// Writes, truncation, renames, removals and Resize update the usage, and an operation
+// that would exceed the limit of 1000 bytes fails with ENOSPC.
+func TestLimit(t *testing.T) {
 	for name, base := range disks(t) {
 		t.Run(name, func(t *testing.T) {
 			must(t, errors.Join(base.MkdirAll("var/log/old"), base.MkdirAll("var/data")))
@@ -55,19 +57,19 @@ func TestFull(t *testing.T) {
 			checkUsed(t, d, 100)
 			must(t, d.MkdirAll("var/log/QM1/active"))
 			must(t, write(d, "var/log/QM1/active/a", 600))
-			must(t, write(d, "var/data/big", 5000)) // another file system
+			must(t, write(d, "var/data/big", 5000)) // outside the limited directory
 			checkUsed(t, d, 700)
 			err := write(d, "var/log/QM1/b", 301)
 			if !errors.Is(err, syscall.ENOSPC) {
-				t.Fatalf("beyond the limit: %v", err)
+				t.Fatalf("write beyond the limit: got %v, want ENOSPC", err)
 			}
 			checkUsed(t, d, 700) // nothing was written
 			must(t, write(d, "var/log/QM1/b", 300))
-			must(t, write(d, "var/log/QM1/active/a", 600)) // within the file
+			must(t, write(d, "var/log/QM1/active/a", 600)) // overwriting needs no new space
 			if err := write(d, "var/log/c", 1); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("write to a completely full disk: %v", err)
+				t.Errorf("write to a completely full disk: got %v, want ENOSPC", err)
 			}
-			must(t, d.Rename("var/log/QM1/b", "var/log/QM1/active/a"))
+			must(t, d.Rename("var/log/QM1/b", "var/log/QM1/active/a")) // frees the 600 bytes of the replaced file
 			checkUsed(t, d, 400)
 			must(t, d.Remove("var/log/there"))
 			checkUsed(t, d, 300)
@@ -76,16 +78,16 @@ func TestFull(t *testing.T) {
 			f, err := d.OpenWrite("var/log/c")
 			must(t, err)
 			if err := f.Truncate(701); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("extending by Truncate: %v", err)
+				t.Errorf("Truncate beyond the limit: got %v, want ENOSPC", err)
 			}
 			must(t, errors.Join(f.Truncate(10), f.Close()))
 			checkUsed(t, d, 310)
-			d.Resize(0)
+			d.Resize(0) // unlimited
 			must(t, write(d, "var/log/c", 5000))
 			d.Resize(1000)
 			checkUsed(t, d, 5300)
 			if err := write(d, "var/log/e", 1); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("write after shrinking below the used size: %v", err)
+				t.Errorf("write after lowering the limit below the usage: got %v, want ENOSPC", err)
 			}
 		})
 	}
@@ -101,22 +103,25 @@ func TestExternalRemovalFreesSpace(t *testing.T) {
 	checkUsed(t, d, 100)
 }
 
+// When one Disk wraps another, each path is reported and limited by the Disk that covers
+// it.
 func TestSpaceOfTwoFileSystems(t *testing.T) {
 	d := crashtest.New()
 	logs := quota.New(d, "var/log", 500)
 	all := quota.New(logs, "var/data", 300)
 	must(t, errors.Join(write(all, "var/log/a", 50), write(all, "var/data/b", 20)))
+	// Each value is the expected size and usage; a size of 0 means no limit.
 	for name, want := range map[string][2]int64{"var/log/QM1": {500, 50}, "var/data": {300, 20}, "etc": {0, 0}} {
 		size, used, limited := all.Space(name)
 		if size != want[0] || used != want[1] || limited != (want[0] != 0) {
-			t.Errorf("%s: %d of %d, limited %v; want %v", name, used, size, limited, want)
+			t.Errorf("Space(%s): %d of %d bytes used, limited %v; want [size used] = %v", name, used, size, limited, want)
 		}
 		if free, limited := all.CachedFree(name); free != want[0]-want[1] || limited != (want[0] != 0) {
-			t.Errorf("%s: %d left, limited %v; want %v", name, free, limited, want)
+			t.Errorf("CachedFree(%s) = %d, %v; want [size used] = %v", name, free, limited, want)
 		}
 	}
 	if err := write(all, "var/log/c", 451); !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("exceeding the inner quota: %v", err)
+		t.Errorf("write beyond the limit of the wrapped Disk: got %v, want ENOSPC", err)
 	}
 }
 
@@ -126,6 +131,7 @@ func TestExclude(t *testing.T) {
 	d.Exclude(func(name string) bool { return filepath.Ext(name) == ".sim" })
 	must(t, errors.Join(d.MkdirAll("var/x"), write(d, "var/x/a", 60), write(d, "var/x/b.sim", 5000)))
 	checkUsed(t, d, 60)
+	// Resize forces a recount, which must also skip the excluded file.
 	d.Resize(0)
 	d.Resize(100)
 	must(t, write(d, "var/x/c", 40))
@@ -134,6 +140,7 @@ func TestExclude(t *testing.T) {
 	checkUsed(t, d, 100)
 }
 
+// Writes through Privileged or inside WithoutLimit may exceed the limit and are counted.
 func TestWritesBeyondLimit(t *testing.T) {
 	d := quota.New(crashtest.New(), ".", 100)
 	must(t, write(d.Privileged(), "a", 150))

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// The sizes of the entries between two LSNs sum to their difference, even across
-// segments.
+// The sizes of the entries between two log positions sum to the difference of the
+// positions, even across segments. The log is written by random operations; see
+// drawVersionedHistory in logdamage_test.go.
 func TestEntryBytesSum(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		v := drawVersionedHistory(t, rt)
@@ -33,7 +34,7 @@ func TestEntryBytesSum(t *testing.T) {
 			sum += n
 		}
 		if positions[0] != wal.First || sum != int64(positions[j]-positions[i]) {
-			rt.Fatalf("from %s to %s: %d bytes", positions[i], positions[j], sum)
+			rt.Fatalf("entries from %s to %s sum to %d bytes, want the difference of the positions", positions[i], positions[j], sum)
 		}
 		if i == len(positions)-1 {
 			return
@@ -44,14 +45,16 @@ func TestEntryBytesSum(t *testing.T) {
 			rangeSum += entry.Bytes
 		}
 		if j > i && rangeSum != sum {
-			rt.Fatalf("from %s to %s: %d bytes, want %d", positions[i], positions[j], rangeSum, sum)
+			rt.Fatalf("Entries from %s to %s sum to %d bytes, want %d", positions[i], positions[j], rangeSum, sum)
 		}
 	})
 }
 
+// Entries returns one correctly decoded entry for every kind of operation. The message of
+// 16,000 bytes is logged in two parts, of 15,700 and 300 bytes.
 func TestEntries(t *testing.T) {
 	ctx := t.Context()
-	f := newMultiFixture(t, 1<<20)
+	f := newMultiplatformsFixture(t, 1<<20)
 	from := f.engine.Status().End
 	f.define("A")
 	f.must(f.engine.Note(ctx, "start", []byte("2026-05-28")))
@@ -59,7 +62,7 @@ func TestEntries(t *testing.T) {
 	f.must(err)
 	_, err = u.Put(ctx, "A", Message{Persistent: true, Priority: 7, Body: []byte(strings.Repeat("a", 16_000))})
 	f.must(err)
-	f.unitGet(u, "A", strings.Repeat("a", 16_000))
+	f.getInUnit(u, "A", strings.Repeat("a", 16_000))
 	f.must(u.Prepare(ctx, []byte("xid")))
 	_, err = f.engine.Checkpoint(ctx)
 	f.must(err)
@@ -67,13 +70,13 @@ func TestEntries(t *testing.T) {
 	f.must(u.Commit(ctx))
 	f.must(f.engine.DeleteValue(ctx, "xid"))
 	open := f.begin()
-	f.unitPut(open, "A", "b")
+	f.putInUnit(open, "A", "b")
 	f.must(open.Backout(ctx))
 	f.must(f.engine.Alter(ctx, Ref{Queue, "A"}, map[string]string{"GET": "DISABLED"}))
 	f.must(f.engine.Clear(ctx, "A"))
 	f.must(f.engine.Image(ctx, Ref{Queue, "A"}))
 	f.must(f.engine.Damage(ctx, Ref{Queue, "A"}))
-	f.must(f.engine.Delete(ctx, Ref{Queue, "A"}, false))
+	f.must(f.engine.Delete(ctx, Ref{Queue, "A"}, false /* purge */))
 	f.must(f.engine.End(ctx))
 	var got []string
 	var entries []Entry
@@ -94,7 +97,7 @@ func TestEntries(t *testing.T) {
 		"checkpoint", "checkpoint table", "checkpoint end",
 	}
 	if strings.Join(got, ", ") != strings.Join(want, ", ") {
-		t.Fatalf("%q, want %q", got, want)
+		t.Fatalf("entry kinds = %q, want %q", got, want)
 	}
 	if want := fmt.Sprint(u.ID(), "xid", true, true); checkpointUnit != want {
 		t.Errorf("unit of work in the checkpoint: %s, want %s", checkpointUnit, want)
@@ -113,32 +116,34 @@ func TestEntries(t *testing.T) {
 			t.Errorf("entry %+v: want previous LSN %s", entries[i], entries[prev].LSN)
 		}
 	}
+	// These are the entries of puts, gets and other operations on queue A.
 	for _, i := range []int{3, 4, 5, 14, 17, 18, 19, 21, 22} {
 		if entries[i].Ref != a || entries[i].Object != uint64(from) {
 			t.Errorf("entry does not refer to queue A: %+v", entries[i])
 		}
 	}
 	if e := entries[3]; e.Sequence != 1 || e.Priority != 7 || string(e.Body) != "15700" {
-		t.Errorf("put entry: %+v", e)
+		t.Errorf("put entry = %+v, want sequence 1, priority 7 and 15700 bytes", e)
 	}
 	if e := entries[4]; e.Sequence != 1 || string(e.Body) != "300" {
-		t.Errorf("put part entry: %+v", e)
+		t.Errorf("put part entry = %+v, want sequence 1 and 300 bytes", e)
 	}
 	if e := entries[5]; e.Sequence != 1 || e.Priority != 7 {
-		t.Errorf("get entry: %+v", e)
+		t.Errorf("get entry = %+v, want sequence 1 and priority 7", e)
 	}
 	if string(entries[2].XID) != "xid" || string(entries[6].XID) != "xid" || entries[9].Begin != entries[7].LSN || entries[20].Begin != entries[19].LSN {
 		t.Errorf("wrong XID or begin LSN in entries: %+v", entries)
 	}
 }
 
-// The entry decoder agrees with the decoder that a restart uses.
+// The entry decoder agrees with the decoder that a restart uses, except that it skips the
+// content of media image records and so accepts invalid ones.
 func FuzzEntry(f *testing.F) {
 	for _, r := range sampleRecords() {
 		f.Add(r.encode(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		entries := entryDecoder{decoder: decoder{borrow: true, skipImages: true, names: map[string]string{}}}
+		entries := entryDecoder{decoder: decoder{aliasInput: true, skipImages: true, internedStrings: map[string]string{}}}
 		entryErr := entries.decode(&wal.Record{LSN: 48, Next: 96, Payload: b})
 		r, err := decodeRecord(b)
 		if err == nil && entryErr != nil || err != nil && entryErr == nil && r.kind != recImagePart {

@@ -8,70 +8,76 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/mqhk/mqhk/core/wal"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// The changes of a unit of work are hidden from others until its commit, and a backout
+// undoes them.
 func TestUnitOfWork(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A", "B")
 	f.put("A", "1", "2", "3")
 	u := f.begin()
-	f.unitGet(u, "A", "1")
-	f.unitPut(u, "B", "own")
+	f.getInUnit(u, "A", "1")
+	f.putInUnit(u, "B", "own")
 	f.wantMessages("A", "2", "3")
 	f.wantMessages("B")
-	f.unitGet(u, "B", "own") // its own put
+	f.getInUnit(u, "B", "own") // a unit of work sees its own uncommitted put
 	other := f.begin()
-	f.unitGet(other, "A", "2")
+	f.getInUnit(other, "A", "2")
 	f.must(u.Backout(t.Context()))
 	f.wantMessages("A", "1", "3")
 	f.wantMessages("B")
 	f.must(other.Commit(t.Context()))
 	f.wantMessages("A", "1", "3")
 	if err := other.Commit(t.Context()); !errors.Is(err, ErrEnded) {
-		t.Errorf("committed twice: %v", err)
+		t.Errorf("second commit: got %v, want ErrUnitEnded", err)
 	}
 	f.restart()
 	f.wantMessages("A", "1", "3")
 	f.wantMessages("B")
 }
 
-func TestOwnPutAndGetCommit(t *testing.T) {
+// A message that a unit of work both puts and gets is gone after the commit.
+func TestUnitGetsItsOwnPut(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
 	u := f.begin()
-	f.unitPut(u, "A", "passing")
-	f.unitPut(u, "A", "staying")
-	f.unitGet(u, "A", "passing")
+	f.putInUnit(u, "A", "passing")
+	f.putInUnit(u, "A", "staying")
+	f.getInUnit(u, "A", "passing")
 	f.must(u.Commit(t.Context()))
 	f.wantMessages("A", "staying")
 	f.restart()
 	f.wantMessages("A", "staying")
 }
 
+// A prepared unit of work stays in doubt (neither committed nor backed out) across
+// crashes, and can then be ended either way.
 func TestInDoubtAfterCrashes(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		f := newFixture(t, 64<<10)
 		f.define("A")
 		f.put("A", "1", "2")
 		u := f.begin()
-		f.unitGet(u, "A", "1")
-		f.unitPut(u, "A", "new")
+		f.getInUnit(u, "A", "1")
+		f.putInUnit(u, "A", "new")
 		open := f.begin()
-		f.unitPut(open, "A", "lost")
+		f.putInUnit(open, "A", "lost")
 		f.must(u.Prepare(t.Context(), []byte("xid")))
 		if _, err := u.Get(t.Context(), "A"); !errors.Is(err, ErrEnded) {
-			t.Errorf("get in a prepared unit of work: %v", err)
+			t.Errorf("get in a prepared unit of work: got %v, want ErrUnitEnded", err)
 		}
 		f.restart()
 		report := f.restart() // still in doubt after a second restart
 		if len(report.InDoubt) != 1 || string(report.InDoubt[0].XID) != "xid" || report.InDoubt[0].Changes != 2 {
-			t.Fatalf("in doubt: %+v", report.InDoubt)
+			t.Fatalf("units of work in doubt = %+v, want one with its XID and 2 changes", report.InDoubt)
 		}
 		f.wantMessages("A", "2")
-		if m := f.engine.Status().Marks; m.Restart != report.InDoubt[0].First {
-			t.Errorf("restart point %v, the prepared unit of work begins at %v", m.Restart, report.InDoubt[0].First)
+		if points := f.engine.Status().Marks; points.Restart != report.InDoubt[0].First {
+			t.Errorf("restart point = %v, want the first record of the prepared unit of work, %v", points.Restart, report.InDoubt[0].First)
 		}
 		u, err := f.engine.Unit(report.InDoubt[0].ID)
 		f.must(err)
@@ -111,21 +117,21 @@ func TestNonPersistentNotLogged(t *testing.T) {
 
 // A backout by the queue manager restores the messages. The application gets
 // ErrBackedOut, even after a suspension, until it commits or backs out.
-func TestBackOut(t *testing.T) {
+func TestBackoutByManager(t *testing.T) {
 	ctx := t.Context()
 	for _, suspended := range []bool{false, true} {
-		for _, end := range []string{"commit", "commit later", "backout"} {
-			f := newMultiFixture(t, 1<<20)
+		for _, end := range []string{"commit", "async commit", "backout"} {
+			f := newMultiplatformsFixture(t, 1<<20)
 			f.define("A")
 			f.put("A", "1")
 			u, other := f.begin(), f.begin()
-			f.unitGet(u, "A", "1")
-			f.unitPut(u, "A", "2")
-			f.unitPut(other, "A", "3")
+			f.getInUnit(u, "A", "1")
+			f.putInUnit(u, "A", "2")
+			f.putInUnit(other, "A", "3")
 			f.must(f.engine.BackOut(ctx, u.ID()))
 			f.wantMessages("A", "1")
 			if all := f.engine.Units(); len(all) != 1 || all[0].ID != other.ID() {
-				t.Errorf("units of work %+v", all)
+				t.Errorf("active units of work = %+v, want only the one that was not backed out", all)
 			}
 			if suspended {
 				f.must(f.engine.Suspend(ctx))
@@ -138,29 +144,29 @@ func TestBackOut(t *testing.T) {
 			_, getErr := u.Get(ctx, "A")
 			for _, err := range []error{putErr, getErr, u.Prepare(ctx, nil)} {
 				if !errors.Is(err, ErrBackedOut) {
-					t.Errorf("work after the backout: %v", err)
+					t.Errorf("put, get or prepare after the backout: got %v, want ErrBackedOut", err)
 				}
 			}
 			var err error
 			switch end {
 			case "commit":
 				err = u.Commit(ctx)
-			case "commit later":
+			case "async commit":
 				_, err = u.CommitAsync(ctx)
 			case "backout":
 				f.must(u.Backout(ctx))
-				err = ErrBackedOut
+				err = ErrBackedOut // Backout succeeds; only a commit reports the error
 			}
 			if !errors.Is(err, ErrBackedOut) {
-				t.Errorf("%s: %v", end, err)
+				t.Errorf("%s: got %v, want ErrBackedOut", end, err)
 			}
 			for _, err := range []error{u.Commit(ctx), u.Backout(ctx)} {
 				if !errors.Is(err, ErrEnded) {
-					t.Errorf("after %s: %v", end, err)
+					t.Errorf("ending the unit of work again after %s: got %v, want ErrUnitEnded", end, err)
 				}
 			}
 			if _, err := f.engine.Unit(u.ID()); !errors.Is(err, ErrEnded) {
-				t.Errorf("the ended unit of work was found: %v", err)
+				t.Errorf("looking up the ended unit of work: got %v, want ErrUnitEnded", err)
 			}
 			f.restart()
 			f.wantMessages("A", "1")
@@ -168,42 +174,42 @@ func TestBackOut(t *testing.T) {
 	}
 }
 
-// Prepared and unknown units of work cannot be backed out.
-func TestBackOutRefused(t *testing.T) {
+// The queue manager cannot back out a prepared unit of work or an unknown one (ID 77).
+func TestBackoutByManagerRefused(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
 	u := f.begin()
-	f.unitPut(u, "A", "1")
+	f.putInUnit(u, "A", "1")
 	f.must(u.Prepare(t.Context(), []byte("xid")))
 	for _, id := range []uint64{u.ID(), 77} {
 		if err := f.engine.BackOut(t.Context(), id); !errors.Is(err, ErrEnded) {
-			t.Errorf("%d: %v", id, err)
+			t.Errorf("backing out unit of work %d: got %v, want ErrUnitEnded", id, err)
 		}
 	}
 	f.must(u.Commit(t.Context()))
 	f.wantMessages("A", "1")
 }
 
-func TestBackOutReleasesRestartPoint(t *testing.T) {
+func TestBackoutByManagerAdvancesRestartPoint(t *testing.T) {
 	f := newFixture(t, 64<<10)
 	f.define("A")
 	u := f.begin()
-	f.unitPut(u, "A", "1")
+	f.putInUnit(u, "A", "1")
 	first := f.engine.Units()[0].First
 	points, err := f.engine.Checkpoint(t.Context())
 	if f.must(err); points.Restart != first {
-		t.Fatalf("recovery points with an open unit of work: %+v", points)
+		t.Fatalf("recovery points with an open unit of work = %+v, want Restart at its first record", points)
 	}
 	f.must(f.engine.BackOut(t.Context(), u.ID()))
 	points, err = f.engine.Checkpoint(t.Context())
 	if f.must(err); points.Restart != points.Checkpoint {
-		t.Errorf("recovery points after the backout: %+v", points)
+		t.Errorf("recovery points after the backout = %+v, want Restart at the checkpoint", points)
 	}
 }
 
-// When a backout races with the application, the unit of work is atomic and the
-// application learns the outcome.
-func TestBackOutWhileWorking(t *testing.T) {
+// When a backout by the queue manager races with the application, the unit of work is
+// either fully committed or fully backed out, and the application learns which.
+func TestBackoutByManagerRacesWithCommit(t *testing.T) {
 	ctx := t.Context()
 	f := newFixtureWith(t, 1<<20, func(o *Options) { o.Detail, o.PartSize = true, 1000 })
 	f.define("A")
@@ -231,15 +237,16 @@ func TestBackOutWhileWorking(t *testing.T) {
 			commits++
 		case errors.Is(err, ErrBackedOut) && backOutErr == nil:
 		default:
-			t.Fatalf("committed: %v, backed out: %v", err, backOutErr)
+			t.Fatalf("the application got %v and the queue manager got %v, want exactly one to succeed", err, backOutErr)
 		}
 	}
 	f.restart()
 	if n := len(f.bodies("A")); n != puts*commits {
-		t.Errorf("%d messages of %d units of work", n, commits)
+		t.Errorf("%d messages, want 10 for each of %d committed units of work", n, commits)
 	}
 }
 
+// Concurrent commits share syncs of the log: twenty commits need at most two.
 func TestGroupCommit(t *testing.T) {
 	const committers = 20
 	f := newFixture(t, 64<<10)
@@ -253,12 +260,12 @@ func TestGroupCommit(t *testing.T) {
 		_, err := f.start()
 		f.must(err)
 		slow.arrived = arrived
-		slow.hold.Store(&release)
+		slow.release.Store(&release)
 		before := f.engine.Status().Log.Syncs
 		var group sync.WaitGroup
 		for i := range committers {
 			u := f.begin()
-			f.unitPut(u, "A", fmt.Sprint(i))
+			f.putInUnit(u, "A", fmt.Sprint(i))
 			group.Go(func() {
 				if err := u.Commit(t.Context()); err != nil {
 					t.Error(err)
@@ -270,18 +277,19 @@ func TestGroupCommit(t *testing.T) {
 		close(release)
 		group.Wait()
 		if syncs := f.engine.Status().Log.Syncs - before; syncs > 2 {
-			t.Errorf("%d syncs for %d commits", syncs, committers)
+			t.Errorf("%d syncs for %d commits, want at most 2", syncs, committers)
 		}
 		f.crash()
 	})
 	_, err := f.start()
 	f.must(err)
 	if n := len(f.bodies("A")); n != committers {
-		t.Errorf("%d messages of %d", n, committers)
+		t.Errorf("%d messages after the restart, want %d", n, committers)
 	}
 }
 
-// Concurrent units of work neither lose nor duplicate messages.
+// Concurrent units of work neither lose nor duplicate messages. Each moves one message
+// from queue IN to queue OUT, and every fourth is backed out.
 func TestConcurrentUnits(t *testing.T) {
 	const workers, unitsPerWorker = 8, 40
 	f := newFixture(t, 32<<10)
@@ -318,12 +326,12 @@ func TestConcurrentUnits(t *testing.T) {
 		seen[body] = true
 	}
 	if len(seen) != workers*unitsPerWorker || len(in)+len(out) != workers*unitsPerWorker || len(out) != workers*unitsPerWorker*3/4 {
-		t.Errorf("%d on IN, %d on OUT, %d different", len(in), len(out), len(seen))
+		t.Errorf("%d messages on IN, %d on OUT, %d distinct; want 80, 240 and 320", len(in), len(out), len(seen))
 	}
 }
 
 // moveMessage moves one message from queue IN to queue OUT in u, and then commits or, if
-// backOut is set, backs out.
+// backoutByManager is set, backs out.
 func moveMessage(t *testing.T, u *Unit, backOut bool) error {
 	t.Helper()
 	m, err := u.Get(t.Context(), "IN")
@@ -343,8 +351,8 @@ func moveMessage(t *testing.T, u *Unit, backOut bool) error {
 type blockingDisk struct {
 	*crashtest.Disk
 
-	hold atomic.Pointer[chan struct{}] // if set, the next sync waits for this channel
-	// receives a value when a sync starts to wait
+	release atomic.Pointer[chan struct{}] // if set, the next sync waits for this channel
+	// arrived receives a value when a sync starts to wait.
 	arrived chan struct{}
 }
 
@@ -360,9 +368,51 @@ type blockingFile struct {
 }
 
 func (f blockingFile) Sync() error {
-	if hold := f.disk.hold.Swap(nil); hold != nil {
+	if hold := f.disk.release.Swap(nil); hold != nil {
 		f.disk.arrived <- struct{}{}
 		<-*hold
 	}
 	return f.File.Sync()
+}
+
+// A commit made with CommitAsync is visible at once, but survives a crash only after
+// Force has synced it to disk.
+func TestCommitAsync(t *testing.T) {
+	f := newFixture(t, 64<<10)
+	f.define("A")
+	f.must(f.engine.Force(t.Context(), 0))
+	syncs := f.engine.Status().Log.Syncs
+	commitAsync := func(body string) wal.LSN {
+		u := f.begin()
+		f.putInUnit(u, "A", body)
+		at, err := u.CommitAsync(t.Context())
+		f.must(err)
+		if _, err := u.CommitAsync(t.Context()); !errors.Is(err, ErrEnded) {
+			t.Errorf("second commit: got %v, want ErrUnitEnded", err)
+		}
+		return at
+	}
+	commitAsync("1")
+	second := commitAsync("2")
+	f.wantMessages("A", "1", "2")
+	if now := f.engine.Status(); now.Log.Syncs != syncs || now.Durable > second {
+		t.Errorf("CommitAsync caused %d syncs and the log is durable up to %s, want no sync", now.Log.Syncs-syncs, now.Durable)
+	}
+	f.must(f.engine.Force(t.Context(), second))
+	commitAsync("3")
+	f.restart()
+	f.wantMessages("A", "1", "2")
+	commitAsync("3")
+	f.must(f.engine.Force(t.Context(), 0))
+	nonPersistent := f.begin()
+	f.putNonPersistent(nonPersistent, "A", "m")
+	if at, err := nonPersistent.CommitAsync(t.Context()); at != 0 || err != nil {
+		t.Errorf("commit of a non-persistent put = LSN %s, %v; want 0, nil", at, err)
+	}
+	f.restart()
+	f.wantMessages("A", "1", "2", "3")
+	f.must(f.engine.Crash())
+	if err := f.engine.Force(t.Context(), f.engine.Status().End); !errors.Is(err, ErrStopped) {
+		t.Errorf("Force after a crash: got %v, want ErrStopped", err)
+	}
 }

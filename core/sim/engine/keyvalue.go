@@ -6,17 +6,9 @@ import (
 	"maps"
 )
 
-// Note logs an informational record, such as the start of the queue manager. Only log
-// dumps use it. Note does not wait for it to be durable.
-func (e *Engine) Note(ctx context.Context, kind string, text []byte) error {
-	_, err := e.update(ctx, func() (*record, error) {
-		return &record{kind: recNote, key: kind, value: text}, nil
-	}, func(LogPoint) {})
-	return err
-}
-
-// SetValue durably stores a value under a key, replacing any previous value. It is meant
-// for the state of a transaction coordinator.
+// SetValue durably stores a value under a key, replacing any previous value. A platform
+// uses this key-value store for the state of global transactions that the queue manager
+// coordinates.
 func (e *Engine) SetValue(ctx context.Context, key string, value []byte) error {
 	value = bytes.Clone(value)
 	return e.updateDurably(ctx, func() (*record, error) {

@@ -17,26 +17,27 @@ type control struct {
 	id      wal.ID
 	begin   LogPoint // start of the last complete checkpoint
 	restart LogPoint // where a restart starts reading
-	durable wal.LSN  // the log was forced at least up to here
+	durable wal.LSN  // the log was synced to disk at least up to this position
 
-	// objects is set if the log does not list the objects, for example because a
-	// fixed-size checkpoint record has no space for them.
+	// objects lists the objects at the checkpoint. It is set only if the checkpoint's log
+	// records do not list them, for example because the simulated platform gives those
+	// records a fixed size.
 	objects []objectEntry
-	values  map[string][]byte
-	deleted []Ref // deleted since the previous checkpoint; their files may still exist
+	values  map[string][]byte // see Engine.SetValue
+	deleted []Ref             // objects deleted since the previous checkpoint; their files may still exist
 }
 
 const (
-	controlName  = "control"
-	controlMagic = "mqhkctl\x02"
+	controlFileName = "control"
+	controlMagic    = "mqhkctl\x02" // file type, then one byte of format version
 )
 
 func (c *control) encode() []byte {
 	b := appendNumbers(c.appendPositions([]byte(controlMagic)), uint64(len(c.objects)))
 	for i := range c.objects {
-		b = append(c.objects[i].append(b), boolByte(c.objects[i].noImage))
+		b = append(c.objects[i].encode(b), boolByte(c.objects[i].noImage))
 	}
-	return appendSum(appendRefs(appendValues(b, c.values), c.deleted))
+	return appendChecksum(appendRefs(appendValues(b, c.values), c.deleted))
 }
 
 func (c *control) appendPositions(b []byte) []byte {
@@ -44,20 +45,21 @@ func (c *control) appendPositions(b []byte) []byte {
 	return appendNumbers(b, uint64(c.durable))
 }
 
-// positions returns a copy of c with only the log ID and positions.
-func (c *control) positions() control {
+// positionsOnly returns a copy of c with only the log ID and the log positions.
+func (c *control) positionsOnly() control {
 	return control{id: c.id, begin: c.begin, restart: c.restart, durable: c.durable}
 }
 
-func (d *decoder) control() control {
-	return control{id: d.id(), begin: d.logPoint(), restart: d.logPoint(), durable: wal.LSN(d.number())}
+// controlPositions decodes the output of appendPositions.
+func (d *decoder) controlPositions() control {
+	return control{id: d.logID(), begin: d.logPoint(), restart: d.logPoint(), durable: wal.LSN(d.number())}
 }
 
 func decodeControl(b []byte) (control, error) {
 	d := newFileDecoder(b, controlMagic)
-	c := d.control()
+	c := d.controlPositions()
 	for range d.count() {
-		e := d.entry()
+		e := d.objectEntry()
 		e.noImage = d.flag()
 		if d.err != nil {
 			break
@@ -65,7 +67,7 @@ func decodeControl(b []byte) (control, error) {
 		c.objects = append(c.objects, e)
 	}
 	c.values, c.deleted = d.values(), d.refs()
-	if err := d.end(); err != nil {
+	if err := d.finish(); err != nil {
 		return c, err
 	}
 	if c.restart.LSN > c.begin.LSN || c.begin.LSN >= c.durable {
@@ -117,7 +119,7 @@ func (d *decoder) refs() []Ref {
 }
 
 func (s *store) loadControl() (control, error) {
-	name := s.path(s.files.Control())
+	name := s.path(s.layout.Control())
 	b, err := fsys.ReadAll(s.disk, name)
 	var c control
 	if err == nil {
@@ -131,14 +133,15 @@ func (s *store) loadControl() (control, error) {
 
 // saveControl durably replaces the control file.
 func (s *store) saveControl(c *control) error {
-	if err := s.writeFile(s.files.Control(), c.encode()); err != nil {
+	if err := s.writeFile(s.layout.Control(), c.encode()); err != nil {
 		return fmt.Errorf("writing the control file: %w", err)
 	}
 	return s.syncDirs()
 }
 
-// checkUnused returns an error if the directory already has a control file.
-func (s *store) checkUnused() error {
+// checkNoControlFile returns an error if the directory already has a control file, which
+// means that it holds a queue manager.
+func (s *store) checkNoControlFile() error {
 	_, err := s.loadControl()
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

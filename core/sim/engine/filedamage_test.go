@@ -9,12 +9,12 @@ import (
 
 // corruptions are ways to damage a file.
 var corruptions = map[string]func(f *fixture, file string){
-	"removed":    func(f *fixture, file string) { f.removeFile(file) },
-	"emptied":    func(f *fixture, file string) { f.disk.Put(file, nil) },
-	"cut":        func(f *fixture, file string) { b, _ := f.disk.Contents(file); f.disk.Put(file, b[:len(b)-1]) },
-	"last byte":  func(f *fixture, file string) { f.modifyFile(file, func(b []byte) { b[len(b)-1] ^= 1 }) },
-	"first byte": func(f *fixture, file string) { f.modifyFile(file, func(b []byte) { b[0] ^= 1 }) },
-	"nonsense":   func(f *fixture, file string) { f.disk.Put(file, []byte(strings.Repeat("nonsense", 40))) },
+	"file removed":       func(f *fixture, file string) { f.removeFile(file) },
+	"file emptied":       func(f *fixture, file string) { f.disk.Put(file, nil) },
+	"file truncated":     func(f *fixture, file string) { b, _ := f.disk.Contents(file); f.disk.Put(file, b[:len(b)-1]) },
+	"last byte changed":  func(f *fixture, file string) { f.modifyFile(file, func(b []byte) { b[len(b)-1] ^= 1 }) },
+	"first byte changed": func(f *fixture, file string) { f.modifyFile(file, func(b []byte) { b[0] ^= 1 }) },
+	"file overwritten":   func(f *fixture, file string) { f.disk.Put(file, []byte(strings.Repeat("nonsense", 40))) },
 }
 
 // Verify detects a file damaged at run time. Only that object is affected, and media
@@ -26,17 +26,17 @@ func TestVerify(t *testing.T) {
 			f := newFixture(t, 1<<20)
 			f.define("A", "B")
 			f.put("A", "1")
-			f.must(f.engine.Verify(t.Context(), a)) // no file yet
+			f.must(f.engine.Verify(t.Context(), a)) // succeeds although the queue has no file yet
 			_, err := f.engine.Checkpoint(t.Context())
 			f.must(err)
 			f.put("A", "2")
 			f.must(f.engine.Verify(t.Context(), a))
 			corrupt(f, "qm/queue-A.obj")
 			if err := f.engine.Verify(t.Context(), a); !errors.Is(err, ErrDamaged) {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: Verify returned %v, want ErrDamaged", name, err)
 			}
 			if _, err := f.engine.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
-				t.Errorf("%s: a get: %v", name, err)
+				t.Errorf("%s: Get returned %v, want ErrDamaged", name, err)
 			}
 			f.must(f.engine.Verify(t.Context(), Ref{Queue, "B"}))
 			if crash {
@@ -44,7 +44,7 @@ func TestVerify(t *testing.T) {
 			}
 			recovered, err := f.engine.RecoverObject(t.Context(), a)
 			if !recovered || err != nil {
-				t.Errorf("%s: recovered %v, %v", name, recovered, err)
+				t.Errorf("%s: RecoverObject = %v, %v; want true, nil", name, recovered, err)
 			}
 			f.wantMessages("A", "1", "2")
 			f.must(f.engine.Verify(t.Context(), a))
@@ -55,26 +55,27 @@ func TestVerify(t *testing.T) {
 }
 
 // The next checkpoint replaces a missing or corrupt control file.
-func TestControlFileBroken(t *testing.T) {
+func TestCheckpointReplacesCorruptControlFile(t *testing.T) {
 	for name, corrupt := range corruptions {
 		f := newFixture(t, 1<<20)
 		f.define("A")
 		f.put("A", "1")
 		corrupt(f, "qm/control")
 		if _, err := f.engine.Checkpoint(t.Context()); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: checkpoint failed: %v", name, err)
 		}
 		f.restart()
 		f.wantMessages("A", "1")
 	}
 }
 
-// A checkpoint that finds a damaged file marks the object and completes.
+// A checkpoint that finds a corrupt object file marks the object as damaged and
+// completes.
 func TestCheckpointFindsDamage(t *testing.T) {
 	a := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
-		if name == "last byte" {
-			continue // a checkpoint does not read that far; only Verify reads the whole file
+		if name == "last byte changed" {
+			continue // a checkpoint checks only the file's headers; only Verify reads the whole file
 		}
 		f := newFixture(t, 1<<20)
 		f.define("A", "B")
@@ -83,21 +84,21 @@ func TestCheckpointFindsDamage(t *testing.T) {
 		f.must(err)
 		f.put("A", "2")
 		f.put("B", "3")
-		open := f.begin()
-		f.unitPut(open, "A", "in doubt")
-		f.must(open.Prepare(t.Context(), nil))
+		prepared := f.begin()
+		f.putInUnit(prepared, "A", "in doubt")
+		f.must(prepared.Prepare(t.Context(), nil))
 		corrupt(f, "qm/queue-A.obj")
 		after, err := f.engine.Checkpoint(t.Context())
 		if err != nil || after.Checkpoint.LSN <= before.Checkpoint.LSN {
-			t.Fatalf("%s: %+v, %v", name, after, err)
+			t.Fatalf("%s: Checkpoint = %+v, %v; want a new checkpoint", name, after, err)
 		}
 		if o, err := f.engine.Object(a); err != nil || !o.Damaged {
-			t.Errorf("%s: %+v, %v", name, o, err)
+			t.Errorf("%s: queue A = %+v, %v; want it damaged", name, o, err)
 		}
 		f.wantMessages("B", "3")
-		report := f.restart() // the in-doubt unit of work requires the queue
+		report := f.restart() // recovers queue A, because the prepared unit of work has changed it
 		if !slices.Equal(report.Rebuilt, []Ref{a}) {
-			t.Errorf("%s: %+v", name, report)
+			t.Errorf("%s: restart report = %+v, want queue A recovered", name, report)
 		}
 		f.wantMessages("A", "1", "2")
 	}
@@ -121,11 +122,11 @@ func TestPowerFailureWhileDetectingDamage(t *testing.T) {
 		_, checkpointErr := f.engine.Checkpoint(t.Context())
 		f.disk.Fault(nil)
 		if report := f.restart(); !slices.Equal(report.Damaged, []Ref{a}) {
-			t.Fatalf("%d operations, %v: %+v", opsLeft, checkpointErr, report)
+			t.Fatalf("power failure after %d operations (checkpoint: %v): restart report = %+v, want queue A damaged", opsLeft, checkpointErr, report)
 		}
 		recovered, err := f.engine.RecoverObject(t.Context(), a)
 		if !recovered || err != nil {
-			t.Fatalf("%d operations: recovered %v, %v", opsLeft, recovered, err)
+			t.Fatalf("power failure after %d operations: RecoverObject = %v, %v; want true, nil", opsLeft, recovered, err)
 		}
 		f.wantMessages("A", "1", "2")
 		f.wantMessages("B", "3")

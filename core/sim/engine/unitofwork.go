@@ -14,19 +14,19 @@ type Unit struct {
 	engine *Engine
 	id     uint64
 	first  LogPoint // first log record; zero if nothing was logged
-	last   LogPoint
-	ops    []op // without bodies
-	xid    []byte
+	last   LogPoint // last log record
+	ops    []op     // its puts and gets, without message bodies
+	xid    []byte   // ID of its global (two-phase commit) transaction, if any
 	state  unitState
 }
 
 type unitState int
 
 const (
-	unitOpen unitState = iota
-	unitPrepared
+	unitOpen     unitState = iota
+	unitPrepared           // the first phase of a two-phase commit is complete
 	unitEnded
-	unitBackedOut // by the queue manager
+	unitBackedOut // backed out by the queue manager; the application has not ended it yet
 )
 
 // Begin begins a unit of work.
@@ -53,10 +53,10 @@ func (e *Engine) BeginGlobal(xid []byte) (*Unit, error) { return e.beginWith(byt
 type UnitInfo struct {
 	ID       uint64   // unique in the log
 	First    LogPoint // first log record; zero if nothing was logged
-	Last     LogPoint // its last record
+	Last     LogPoint // last log record
 	Prepared bool
 	XID      []byte // as passed to Prepare or BeginGlobal
-	Changes  int    // puts and gets
+	Changes  int    // number of puts and gets
 }
 
 // Units returns the open and prepared units of work, oldest first.
@@ -70,8 +70,9 @@ func (e *Engine) Units() []UnitInfo {
 	return all
 }
 
-// Unit returns a unit of work by ID, for example to resolve one that is in doubt. It also
-// finds one that the queue manager backed out, until the application ends it.
+// Unit returns a unit of work by ID, for example to commit or back out a prepared one
+// after a restart. It also finds a unit of work that the queue manager backed out, until
+// the application ends it.
 func (e *Engine) Unit(id uint64) (*Unit, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -90,6 +91,7 @@ func (u *Unit) info() UnitInfo {
 	return UnitInfo{ID: u.id, First: u.first, Last: u.last, Prepared: u.state == unitPrepared, XID: u.xid, Changes: len(u.ops)}
 }
 
+// checkState returns an error unless u is in one of the given states.
 func (u *Unit) checkState(states ...unitState) error {
 	for _, s := range states {
 		if u.state == s {
@@ -110,9 +112,9 @@ func (u *Unit) trackRecord(at LogPoint) {
 	u.last = at
 }
 
-// Prepare makes the unit of work durable and in doubt until it is committed or backed
-// out. It accepts no further work. Changes to non-persistent messages do not survive a
-// crash.
+// Prepare performs the first phase of a two-phase commit. The unit of work becomes
+// durable, accepts no further puts or gets, and is "in doubt" until it is committed or
+// backed out. Changes to non-persistent messages do not survive a crash.
 func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 	return u.engine.updateDurably(ctx, func() (*record, error) {
 		if err := u.checkState(unitOpen); err != nil {
@@ -126,9 +128,10 @@ func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 
 // Commit commits the unit of work and waits until its persistent changes are durable.
 func (u *Unit) Commit(ctx context.Context) error {
-	return u.engine.updateDurably(ctx, u.commitRecord, func(LogPoint) { u.finish(true) })
+	return u.engine.updateDurably(ctx, u.commitRecord, func(LogPoint) { u.finish(true /* commit */) })
 }
 
+// commitRecord checks that u can be committed and returns the record to log, if any.
 func (u *Unit) commitRecord() (*record, error) {
 	if err := u.checkState(unitOpen, unitPrepared); err != nil {
 		u.acknowledgeBackout()
@@ -141,11 +144,12 @@ func (u *Unit) commitRecord() (*record, error) {
 // [Engine.Force] has returned for the returned LSN, which is zero if nothing was logged.
 // Until then it survives a crash completely or not at all.
 func (u *Unit) CommitAsync(ctx context.Context) (wal.LSN, error) {
-	return u.engine.update(ctx, u.commitRecord, func(LogPoint) { u.finish(true) })
+	return u.engine.update(ctx, u.commitRecord, func(LogPoint) { u.finish(true /* commit */) })
 }
 
-// Backout removes the messages put and restores the messages got. It waits for the disk
-// only if the unit of work was prepared, because a restart backs out open ones anyway.
+// Backout rolls back the unit of work: it removes the messages that u put and restores
+// those that u got. It waits for the disk only if u was prepared, because a restart backs
+// out open units of work anyway.
 func (u *Unit) Backout(ctx context.Context) error {
 	at, force, err := u.logBackout(ctx)
 	if err != nil || !force {
@@ -155,7 +159,7 @@ func (u *Unit) Backout(ctx context.Context) error {
 }
 
 // logBackout backs out u without waiting for the disk. It returns the LSN of the backout
-// record and whether the caller must force the log up to it.
+// record and whether the caller must force (sync) the log up to that LSN.
 func (u *Unit) logBackout(ctx context.Context) (wal.LSN, bool, error) {
 	force := false
 	at, err := u.engine.update(ctx, func() (*record, error) {
@@ -167,7 +171,7 @@ func (u *Unit) logBackout(ctx context.Context) (wal.LSN, bool, error) {
 		}
 		force = u.state == unitPrepared
 		return u.endRecord(recBackout), nil
-	}, func(LogPoint) { u.finish(false) })
+	}, func(LogPoint) { u.finish(false /* commit */) })
 	return at, force, err
 }
 
@@ -189,7 +193,7 @@ func (u *Unit) endRecord(kind recordKind) *record {
 // updates from the log.
 func (u *Unit) finish(commit bool) {
 	for i := range u.ops {
-		if o := u.engine.byID[u.ops[i].object]; o != nil && !o.damaged {
+		if o := u.engine.objectsByID[u.ops[i].object]; o != nil && !o.damaged {
 			o.resolveOp(u, &u.ops[i], commit)
 		}
 	}
@@ -197,26 +201,26 @@ func (u *Unit) finish(commit bool) {
 	delete(u.engine.units, u.id)
 }
 
-// resolveOp commits or backs out one op. A unit of work may both put and get the same
-// message.
-func (o *object) resolveOp(u *Unit, p *op, commit bool) {
-	m := o.find(p.message.Sequence)
+// resolveOp commits or backs out one put or get of u. A unit of work may both put and get
+// the same message.
+func (o *object) resolveOp(u *Unit, change *op, commit bool) {
+	m := o.find(change.message.Sequence)
 	if m == nil {
 		return
 	}
 	switch {
-	case p.get && m.gotBy == u && commit, !p.get && m.putBy == u && !commit:
+	case change.isGet && m.gotBy == u && commit, !change.isGet && m.putBy == u && !commit:
 		o.remove(m)
-	case p.get && m.gotBy == u:
+	case change.isGet && m.gotBy == u:
 		o.unhide(m)
-	case !p.get && m.putBy == u:
+	case !change.isGet && m.putBy == u:
 		o.commitPut(m)
 	}
 	o.dirty = true
 }
 
-// backOutAll backs out all open units of work. It requires e.mu.
-func (e *Engine) backOutAll(ctx context.Context) error {
+// backoutOpenUnits backs out all open units of work. It requires e.mu.
+func (e *Engine) backoutOpenUnits(ctx context.Context) error {
 	for _, u := range e.orderedUnits() {
 		if u.state != unitOpen {
 			continue
@@ -226,16 +230,16 @@ func (e *Engine) backOutAll(ctx context.Context) error {
 				return fmt.Errorf("backing out unit of work %d: %w", u.id, err)
 			}
 		}
-		u.finish(false)
+		u.finish(false /* commit */)
 	}
 	return nil
 }
 
-// BackOut backs out an open unit of work on behalf of the queue manager, as MQ does when
-// the log is full. Further work in it, and its commit, return [ErrBackedOut]; a commit or
-// backout ends it. A prepared unit of work stays in doubt, and BackOut returns
-// [ErrEnded].
-func (e *Engine) BackOut(ctx context.Context, unit uint64) error {
+// BackoutByManager backs out an open unit of work on the queue manager's initiative, as
+// MQ does when the log is full. Further puts and gets in the unit of work, and its
+// commit, return [ErrBackedOut]; the application ends it with a commit or backout. A
+// prepared unit of work is left unchanged, and the error is [ErrUnitEnded].
+func (e *Engine) BackOut /*rename:BackOut:BackoutByManager*/ (ctx context.Context, unit uint64) error {
 	var u *Unit
 	_, err := e.update(ctx, func() (*record, error) {
 		if u = e.units[unit]; u == nil || u.state != unitOpen {
@@ -243,7 +247,7 @@ func (e *Engine) BackOut(ctx context.Context, unit uint64) error {
 		}
 		return u.endRecord(recBackout), nil
 	}, func(LogPoint) {
-		u.finish(false)
+		u.finish(false /* commit */)
 		u.state = unitBackedOut
 		e.backedOut[unit] = u
 	})
@@ -261,21 +265,22 @@ func (u *Unit) acknowledgeBackout() bool {
 	return true
 }
 
-// Users counts the active units of work that have put to or got from a queue.
-type Users struct{ Putting, Getting int }
+// QueueUsers counts the active units of work that have put to or got from a queue.
+type Users /*rename:Users:QueueUsers*/ struct{ Putting, Getting int }
 
-// Users returns the counts by queue name, omitting unused queues.
-func (e *Engine) Users() map[string]Users {
+// QueueUsers returns the counts of active units of work by queue name, omitting unused
+// queues.
+func (e *Engine) Users /*rename:Users:QueueUsers*/ () map[string]Users {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	all := map[string]Users{}
 	for _, u := range e.units {
 		putting, getting := map[uint64]bool{}, map[uint64]bool{}
 		for i := range u.ops {
-			if p := &u.ops[i]; p.get {
-				getting[p.object] = true
+			if change := &u.ops[i]; change.isGet {
+				getting[change.object] = true
 			} else {
-				putting[p.object] = true
+				putting[change.object] = true
 			}
 		}
 		for id := range putting {
@@ -289,7 +294,7 @@ func (e *Engine) Users() map[string]Users {
 }
 
 func (e *Engine) addUsers(all map[string]Users, id uint64, delta Users) {
-	if o := e.byID[id]; o != nil {
+	if o := e.objectsByID[id]; o != nil {
 		prev := all[o.ref.Name]
 		all[o.ref.Name] = Users{prev.Putting + delta.Putting, prev.Getting + delta.Getting}
 	}

@@ -6,23 +6,23 @@ import (
 	"fmt"
 )
 
-// Image records media images of objects and advances their media recovery points. An
-// image includes uncommitted changes, so media recovery needs no older log records. Image
-// blocks other calls. If it fails for one object, the preceding objects keep their new
-// images.
-func (e *Engine) Image(ctx context.Context, objects ...Ref) error {
+// RecordImages records media images of objects and advances their media recovery points.
+// An image is a complete copy of an object in the log. It includes uncommitted changes,
+// so media recovery needs no older log records. RecordImages blocks other calls. If it
+// fails for one object, the preceding objects keep their new images.
+func (e *Engine) Image /*rename:Image:RecordImages*/ (ctx context.Context, objects ...Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {
 		return err
 	}
-	return e.recordImages(ctx, objects, false /* early */)
+	return e.recordImagesLocked(ctx, objects, false /* early */)
 }
 
-// recordImages logs the images and forces the log. It requires e.mu. early is set for
-// images taken before an Alter makes the objects recoverable; see
-// [Engine.ImageBeforeAlter].
-func (e *Engine) recordImages(ctx context.Context, objects []Ref, early bool) error {
+// recordImagesLocked logs the images and syncs the log to disk. It requires e.mu. The
+// argument early is set for images taken before an Alter enables media recovery for the
+// objects; see [Engine.ImageBeforeAlter].
+func (e *Engine) recordImagesLocked(ctx context.Context, objects []Ref, early bool) error {
 	begins := make([]LogPoint, 0, len(objects))
 	var imageErr error
 	for _, ref := range objects {
@@ -41,7 +41,7 @@ func (e *Engine) recordImages(ctx context.Context, objects []Ref, early bool) er
 	}
 	for i, begin := range begins {
 		o := e.objects[objects[i]]
-		o.media, o.hasEarlyImage = begin, o.hasEarlyImage || early
+		o.mediaPoint, o.hasEarlyImage = begin, o.hasEarlyImage || early
 	}
 	for _, ref := range objects[:len(begins)] {
 		e.platform.ImageRecorded(ref, e.recoveryPoints())
@@ -68,6 +68,8 @@ func (e *Engine) writeImage(ctx context.Context, ref Ref) (LogPoint, error) {
 	return begin, err
 }
 
+// imagePartSize returns the size limit of one image record. The content of an image is
+// split over as many records ("parts") as needed.
 func (e *Engine) imagePartSize() int {
 	switch {
 	case e.opts.ImagePartSize > 0:
@@ -75,20 +77,20 @@ func (e *Engine) imagePartSize() int {
 	case e.opts.PartSize > 0:
 		return e.opts.PartSize
 	}
-	return partBytes
+	return defaultPartSize
 }
 
-// opBytes is the maximum size of an op (one put or get) in an image, excluding the
-// message body.
-const opBytes = 40
+// opOverheadBytes is the maximum size of an op in an image, excluding the message body.
+// An op is one put or get (see record.go); an image stores each message as a put.
+const opOverheadBytes = 40
 
-// imageParts groups the ops of an image into records.
+// imageParts yields the ops of an image in groups that each fit in one log record.
 func (e *Engine) imageParts(o *object) func(yield func([]op) bool) {
 	return func(yield func([]op) bool) {
 		var part []op
 		size, limit := 0, e.imagePartSize()
 		for change := range e.splitImageOps(o) {
-			bytes := len(change.message.Body) + opBytes
+			bytes := len(change.message.Body) + opOverheadBytes
 			if len(part) > 0 && size+bytes > limit {
 				if !yield(part) {
 					return
@@ -106,12 +108,12 @@ func (e *Engine) imageParts(o *object) func(yield func([]op) bool) {
 // splitImageOps yields the ops of an image, splitting long messages if [Options.PartSize]
 // is set.
 func (e *Engine) splitImageOps(o *object) func(yield func(op) bool) {
-	limit := max(1, e.imagePartSize()-opBytes)
+	limit := max(1, e.imagePartSize()-opOverheadBytes)
 	return func(yield func(op) bool) {
 		for change := range e.imageOps(o) {
 			body := change.message.Body
 			if e.opts.PartSize > 0 && len(body) > limit {
-				change.total, change.message.Body = len(body), body[:limit]
+				change.totalLength, change.message.Body = len(body), body[:limit]
 			}
 			if !yield(change) {
 				return
@@ -143,8 +145,8 @@ func (e *Engine) imageOps(o *object) func(yield func(op) bool) {
 	}
 }
 
-// uncommittedOps yields the uncommitted changes to persistent messages of o, including
-// bodies.
+// uncommittedOps yields the uncommitted puts and gets of persistent messages on o. The
+// puts include the message bodies.
 func (e *Engine) uncommittedOps(o *object) func(yield func(op) bool) {
 	return func(yield func(op) bool) {
 		for _, u := range e.orderedUnits() {
@@ -156,7 +158,7 @@ func (e *Engine) uncommittedOps(o *object) func(yield func(op) bool) {
 				if m == nil || !m.Persistent {
 					continue
 				}
-				if !change.get {
+				if !change.isGet {
 					change.message = m.Message
 				}
 				if !yield(change) {
@@ -179,11 +181,11 @@ func (e *Engine) ImageBytes(ref Ref) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	limit := max(1, e.imagePartSize()-opBytes)
+	limit := max(1, e.imagePartSize()-opOverheadBytes)
 	bytes := int64(0)
 	for change := range e.imageOps(o) {
 		n := len(change.message.Body)
-		bytes += int64(n + opBytes*(1+n/limit))
+		bytes += int64(n + opOverheadBytes*(1+n/limit))
 	}
 	return bytes, nil
 }

@@ -16,7 +16,7 @@ func TestImageBytes(t *testing.T) {
 			f.put("A", strings.Repeat("x", n))
 		}
 		u := f.begin()
-		f.unitPut(u, "A", strings.Repeat("y", 3_000))
+		f.putInUnit(u, "A", strings.Repeat("y", 3_000))
 		if _, err := u.Get(t.Context(), "A"); err != nil {
 			t.Fatal(err)
 		}
@@ -28,10 +28,10 @@ func TestImageBytes(t *testing.T) {
 		const overhead = 600 // begin and end records, and record headers
 		// 8,901 is the sum of the sizes of the message bodies.
 		if minBytes := int64(8_901); estimate < minBytes || used > estimate+overhead {
-			t.Errorf("part size %d: image uses %d bytes, estimate is %d", partSize, used, estimate)
+			t.Errorf("part size %d: image uses %d bytes, estimate is %d; want an estimate that covers the image", partSize, used, estimate)
 		}
 		if _, err := f.engine.ImageBytes(Ref{Queue, "B"}); !errors.Is(err, ErrNoObject) {
-			t.Error(err)
+			t.Errorf("ImageBytes of an undefined queue: got %v, want ErrNoObject", err)
 		}
 	}
 }
