@@ -65,7 +65,7 @@ func FuzzParseListing(f *testing.F) {
 		names := map[string]bool{}
 		for _, file := range files {
 			if file.Name == "" || file.Bytes < 0 || names[file.Name] || strings.Contains(file.Name, "/") {
-				t.Errorf("%q: %+v", body, file)
+				t.Errorf("%q: got an invalid or duplicate file %+v", body, file)
 			}
 			names[file.Name] = true
 			line := strconv.Quote(file.Name) + " " + strconv.FormatInt(file.Bytes, 10) + "\n"

@@ -10,7 +10,7 @@ func FuzzParseSpace(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		space, err := ParseSpace(body)
 		if space.Size < 0 || space.Free < 0 || space.Free > space.Size || space.Unlimited && space.Size > 0 || err != nil && space != (PoolSpace{}) {
-			t.Errorf("%q: %+v, %v", body, space, err)
+			t.Errorf("ParseSpace(%q) = %+v, %v; want plausible sizes or only an error", body, space, err)
 		}
 	})
 }

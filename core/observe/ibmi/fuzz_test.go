@@ -18,7 +18,7 @@ func FuzzParseUserSpace(f *testing.F) {
 			return
 		}
 		if point.entry.IsZero() || point.deleted && point.name != "" || point.name != "" && !isObjectName(point.name) || point.library != "" && !isObjectName(point.library) {
-			t.Errorf("%q: %+v", body, point)
+			t.Errorf("parseUserSpace(%q) accepted the invalid point %+v", body, point)
 		}
 	})
 }
@@ -35,7 +35,7 @@ func FuzzMessagePoint(f *testing.F) {
 			return
 		}
 		if point.name == "" && point.entry.IsZero() || point.deleted && point.name != "" || point.library != "" && !isObjectName(point.library) {
-			t.Errorf("%q, %q, %q: %+v", tokens, text, secondLevel, point)
+			t.Errorf("message %q, %q, %q gave the invalid point %+v", tokens, text, secondLevel, point)
 		}
 	})
 }

@@ -65,7 +65,7 @@ func rowWithPrefix(t *testing.T, prefix string) string {
 			return line
 		}
 	}
-	t.Fatal(prefix)
+	t.Fatalf("no receiver row starts with %q", prefix)
 	return ""
 }
 
@@ -127,7 +127,7 @@ func TestQuerierErrors(t *testing.T) {
 		target := testTarget
 		target.Library = "LIBA"
 		if state := s.readAs(t, target); findingCodes(state) != string(want) {
-			t.Errorf("%v: %s", err, findingCodes(state))
+			t.Errorf("error %v: findings %q, want %q", err, findingCodes(state), want)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -238,7 +238,7 @@ func TestUnconventionalName(t *testing.T) {
 	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
 		state := fullSystem().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})
 		if !hasCode(state, finding.LibraryUnknown) {
-			t.Errorf("%q: %v", name, state.Inventory.Findings)
+			t.Errorf("%q: findings %v, want %s", name, state.Inventory.Findings, finding.LibraryUnknown)
 		}
 	}
 }
@@ -307,7 +307,7 @@ func TestUnchecked(t *testing.T) {
 			t.Errorf("%s: %q, want %q in it", test.name, got, test.want)
 		}
 		if worst, _ := finding.MaxSeverity(state.Inventory.Findings); worst == finding.Critical {
-			t.Errorf("%s: %+v", test.name, state.Inventory.Findings)
+			t.Errorf("%s: findings %+v, want no critical one", test.name, state.Inventory.Findings)
 		}
 	}
 	clockless := fullSystem()

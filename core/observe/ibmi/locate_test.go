@@ -82,7 +82,7 @@ func TestMissingReceivers(t *testing.T) {
 func TestNotListedNamesAllSources(t *testing.T) {
 	for _, f := range withPoints("003 050000", "009 160000", "003 050000", "009", "003").read(t).Inventory.Findings {
 		if want := "AMQJRNINF in LIBA; AMQ7462 in LIBA/QMQMMSG, sent 2026-05-27 17.30.00; MEDIALOG of DISPLAY QMSTATUS name AMQA000003, which"; f.Code == finding.ReceiverNotListed && !strings.Contains(f.Text, want) {
-			t.Error(f.Text)
+			t.Errorf("finding %q, want it to contain %q", f.Text, want)
 		}
 	}
 }

@@ -23,11 +23,11 @@ const (
 	entryMissingMessage = "AMQ7432" // a needed entry was not available
 	objectDamageMessage = "AMQ7472" // an object is damaged
 
-	attachFailedMessage     = "CPI70E3" // no new receiver could be attached
-	writeFailedInquiry      = "CPA7090" // an entry could not be journaled
-	writeFailedMessage      = "CPF7091" // like CPA7090, but not an inquiry
-	unsavedInquiryID        = "CPA7025" // a receiver to be deleted was never saved
-	inactiveRemoteInquiryID = "CPA705E" // a receiver to be deleted is attached to an inactive remote journal
+	attachFailedMessage       = "CPI70E3" // no new receiver could be attached
+	writeFailedInquiry        = "CPA7090" // an entry could not be journaled
+	writeFailedMessage        = "CPF7091" // like CPA7090, but not an inquiry
+	deleteUnsavedInquiry      = "CPA7025" // a receiver to be deleted was never saved
+	deleteUnreplicatedInquiry = "CPA705E" // a receiver to be deleted is attached to an inactive remote journal
 
 	journalDamageMessage  = "CPF8135"
 	receiverDamageMessage = "CPF8136"

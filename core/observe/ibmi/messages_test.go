@@ -83,7 +83,7 @@ func TestMessagePointInvalid(t *testing.T) {
 		m := message{startupMessage, localTime("12:00:00"), messageRow(test.tokens, test.text, "")}
 		got, err := m.point("LIBA")
 		if err == nil || !strings.Contains(err.Error(), test.wantErr) || !strings.Contains(err.Error(), "line 7") || !strings.Contains(err.Error(), "AMQ7460") {
-			t.Errorf("%s: %+v, %v", test.name, got, err)
+			t.Errorf("%s: got %+v, %v; want error %q about AMQ7460 in line 7", test.name, got, err, test.wantErr)
 		}
 	}
 }
@@ -118,7 +118,7 @@ func TestFilterMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		if found, err := filterMessages(table, "LIBA", "QMQMMSG", startupMessage); err == nil {
-			t.Errorf("%q: %+v", invalid, found)
+			t.Errorf("%q: got %+v, want an error", invalid, found)
 		}
 	}
 }

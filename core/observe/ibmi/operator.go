@@ -32,7 +32,7 @@ func (jr *journalReader) readOperatorMessages() {
 		if !ok {
 			continue
 		}
-		messages, err := filterMessages(t, queue.Library, queue.Name, attachFailedMessage, writeFailedInquiry, writeFailedMessage, unsavedInquiryID, inactiveRemoteInquiryID,
+		messages, err := filterMessages(t, queue.Library, queue.Name, attachFailedMessage, writeFailedInquiry, writeFailedMessage, deleteUnsavedInquiry, deleteUnreplicatedInquiry,
 			journalDamageMessage, receiverDamageMessage, partialDamageMessage)
 		if err != nil {
 			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", queue, err)
@@ -194,8 +194,8 @@ func (jr *journalReader) reportWaitingJobs(waiting []inquiry) {
 
 // deleteInquiries maps the inquiries that deleting a receiver can raise to their cause.
 var deleteInquiries = map[string]string{
-	unsavedInquiryID:        "was never saved",
-	inactiveRemoteInquiryID: "an inactive remote journal may lack",
+	deleteUnsavedInquiry:      "was never saved",
+	deleteUnreplicatedInquiry: "an inactive remote journal may lack",
 }
 
 // receiverOfInquiry returns the receiver that a delete inquiry is about. A receiver with

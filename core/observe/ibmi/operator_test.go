@@ -101,7 +101,7 @@ func TestInquiriesWithoutReplyColumns(t *testing.T) {
 		with("journal queue", "MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\nCPA7090,2026-05-27-18.00.00,AMQAJRN in LIBA\n")
 	state := s.read(t)
 	if want := "CPA7090 on LIBA/JRNMSGQ, sent 2026-05-27 18:00:00 (it may have been answered: the reply columns are missing)"; findingCodes(state) != "journaling-stopped" || !strings.HasSuffix(state.Inventory.Findings[0].Text, want) {
-		t.Errorf("%v", state.Inventory.Findings)
+		t.Errorf("findings %v, want journaling-stopped ending in %q", state.Inventory.Findings, want)
 	}
 }
 

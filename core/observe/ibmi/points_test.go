@@ -158,7 +158,7 @@ func TestMissingEntryInRepeatedHour(t *testing.T) {
 
 func TestRecoveryPointSources(t *testing.T) {
 	if sources := RecoveryPointSources(); len(sources) != 3 || !strings.HasPrefix(sources[0], "AMQJRNINF") {
-		t.Error(sources)
+		t.Errorf("got sources %q, want three with AMQJRNINF first", sources)
 	}
 }
 
@@ -197,7 +197,7 @@ func TestParseUserSpace(t *testing.T) {
 				t.Fatal(err)
 			}
 			if point.kind != recovery.Published || point.name != test.receiver || point.library != test.lib || point.deleted != test.deleted || point.entry.String() != test.entry {
-				t.Errorf("%+v", point)
+				t.Errorf("got %+v, want receiver %q in %q, deleted %t, entry %s", point, test.receiver, test.lib, test.deleted, test.entry)
 			}
 		})
 	}
@@ -229,7 +229,7 @@ func TestParseUserSpaceInvalid(t *testing.T) {
 	}
 	for _, test := range tests {
 		if point, err := parseUserSpace([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s: %+v, %v", test.name, point, err)
+			t.Errorf("%s: got %+v, %v; want error %q", test.name, point, err, test.wantErr)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func TestIsObjectName(t *testing.T) {
 		"": false, "ABCDEFGHIJK": false, "1A": false, ".A": false, "_A": false, "A B": false, "a": false, "A*": false, "\u00c4": false,
 	} {
 		if isObjectName(name) != want {
-			t.Errorf("%q: %t", name, !want)
+			t.Errorf("isObjectName(%q) = %t, want %t", name, !want, want)
 		}
 	}
 }

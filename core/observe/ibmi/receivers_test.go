@@ -31,7 +31,7 @@ func TestReadReceiverStates(t *testing.T) {
 	} {
 		receivers, err := parseReceiverTable(t, minimalHeader+"\nLIBA,AMQA000001,"+word+",1260527101500\n")
 		if err != nil || len(receivers) != 1 || receivers[0].State != want {
-			t.Errorf("%q: %+v, %v", word, receivers, err)
+			t.Errorf("status %q: got %+v, %v; want state %s", word, receivers, err, want)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func TestReadReceiversOfOneJournal(t *testing.T) {
 		"LIBC,AMQA000002,SAVED,1260527101500,LIBA,AMQAJRN\n"+ // a receiver of this journal in another library
 		"LIBA,AMQA000099,EMPTY,,,\n") // a receiver without a journal
 	if err != nil || len(receivers) != 2 || receivers[1].ID.Library != "LIBC" {
-		t.Errorf("%+v, %v", receivers, err)
+		t.Errorf("got %+v, %v; want the two receivers of LIBA/AMQAJRN", receivers, err)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestReadReceiversInvalid(t *testing.T) {
 	}
 	for _, test := range tests {
 		if receivers, err := parseReceiverTable(t, test.body); err == nil || !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s: %+v, %v", test.name, receivers, err)
+			t.Errorf("%s: got %+v, %v; want error %q", test.name, receivers, err, test.wantErr)
 		}
 	}
 	_, err := parseReceiverTable(t, "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS\n")
@@ -123,7 +123,7 @@ func TestReadSavedAndPool(t *testing.T) {
 			continue
 		}
 		if r := receivers[0]; r.Saved.String() != test.saved || r.ASP != test.pool || r.State != test.state || r.SaveDoubt != test.doubt {
-			t.Errorf("%s: %+v", test.row, r)
+			t.Errorf("%s: got %+v; want saved %q, pool %d, state %s, doubt %q", test.row, r, test.saved, test.pool, test.state, test.doubt)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func TestReadSavedAndPool(t *testing.T) {
 func TestReadEmptyReceiver(t *testing.T) {
 	receivers, err := parseReceiverTable(t, minimalHeader+"\nLIBA,AMQA000011,EMPTY,\n")
 	if err != nil || len(receivers) != 1 || !receivers[0].Attach.IsZero() {
-		t.Errorf("%+v, %v", receivers, err)
+		t.Errorf("got %+v, %v; want one receiver without an attach time", receivers, err)
 	}
 }
 

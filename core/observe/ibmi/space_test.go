@@ -48,7 +48,7 @@ func TestReadSpace(t *testing.T) {
 	for _, test := range tests {
 		got, err := ReadSpace(t.Context(), test.system, testTarget, test.asp)
 		if got != test.want || (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s: %+v, %v", test.name, got, err)
+			t.Errorf("%s: got %+v, %v; want %+v, error %q", test.name, got, err, test.want, test.wantErr)
 		}
 	}
 	if _, err := ReadSpace(t.Context(), &fakeSystem{}, testTarget, 1); !errors.As(err, new(*mq.NoResponseError)) {
@@ -62,7 +62,7 @@ func FuzzReadPool(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte, asp int) {
 		space, err := readPool(body, asp)
 		if space.Free < 0 || space.Free > space.Size || space.Unlimited || (err == nil) != (space.Size > 0) {
-			t.Errorf("%q: %+v, %v", body, space, err)
+			t.Errorf("readPool(%q) = %+v, %v; want plausible sizes or only an error", body, space, err)
 		}
 	})
 }

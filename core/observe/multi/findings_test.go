@@ -177,7 +177,7 @@ func TestCopiesOfAnotherLog(t *testing.T) {
 	} {
 		facts := base.with(manifests, manifestColumns+c.rows).read(t)
 		if findingCodes(facts) != c.findings || c.wantCount != "" && !strings.Contains(facts.Inventory.Findings[0].Text, c.wantCount+" of another log") {
-			t.Errorf("%s: %+v", c.name, facts.Inventory.Findings)
+			t.Errorf("%s: findings %+v, want %q about %q", c.name, facts.Inventory.Findings, c.findings, c.wantCount)
 		}
 	}
 }

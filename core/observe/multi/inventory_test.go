@@ -183,7 +183,7 @@ func TestUsableCopies(t *testing.T) {
 	} {
 		facts := withManifest(c.row).read(t)
 		if got := extentsWithVerdict(facts, fast, recovery.Delete); got != c.deleted || findingCodes(facts) != c.findings {
-			t.Errorf("%s: deleted %q, findings %v", c.name, got, facts.Inventory.Findings)
+			t.Errorf("%s: deleted %q, want %q; findings %v, want %q", c.name, got, c.deleted, facts.Inventory.Findings, c.findings)
 		}
 	}
 }

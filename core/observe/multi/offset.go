@@ -9,10 +9,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Extent numbers wrap around after S9999999.LOG, so they cannot be compared directly. This
-// package uses offsets instead. An offset is the distance of an extent from the origin
-// (logReader.origin), which is the number of the current extent or an estimate of it.
-// Older extents have negative offsets, and extents not yet written have positive ones.
+// Extent numbers wrap around after S9999999.LOG, so they cannot be compared directly.
+// This package uses offsets instead. An offset is the distance of an extent from the
+// origin (logReader.origin), which is the number of the current extent or an estimate of
+// it. Older extents have negative offsets, and extents not yet written have positive
+// ones.
 
 // offsetOf returns the offset of an extent number from the current extent.
 func (r *logReader) offsetOf(number int) int { return mq.ExtentDistance(r.origin, number) }

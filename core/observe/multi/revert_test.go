@@ -17,7 +17,7 @@ const (
 
 	// These are the kinds of history row that record a revert, as they are stored.
 	revertPending = "put-back-seen" // only a dry run has detected the revert
-	revertHandled = "put-back"      // an apply has detected it and refused to delete
+	revertHandled = "put-back"      // a run with --apply has detected it and refused to delete
 
 	// revertTimeKey precedes the time of the last revert in an incarnation, the string
 	// that identifies the log of an archived copy.
@@ -25,9 +25,9 @@ const (
 )
 
 // A recovery point that is older than one in the history shows a revert. Deletion is then
-// blocked, however many observations follow, until an apply has handled the revert.
+// blocked, however many observations follow, until a run with --apply has handled it.
 func TestRevertedLog(t *testing.T) {
-	base := defaultLog() // RECLOG 112, MEDIALOG 104
+	base := defaultLog() // the restart point is in extent 112
 	const (
 		restartIn120 = "2026-05-27T02:00:00Z,restart,,S0000120.LOG,\n"
 		restartIn112 = "2026-05-27T03:00:00Z,restart,,S0000112.LOG,\n"
@@ -85,19 +85,19 @@ func TestCopiesAcrossReverts(t *testing.T) {
 // Two incarnations belong to different logs if their revert times differ, or if only one
 // of them has a revert time.
 func TestSameLogAcrossReverts(t *testing.T) {
-	const revertedOnce, revertedTwice = defaultIncarnation + revertTimeKey + "2026-05-26T02:30:00Z", defaultIncarnation + revertTimeKey + "2026-05-27T02:30:00Z"
+	const revertedOn26May, revertedOn27May = defaultIncarnation + revertTimeKey + "2026-05-26T02:30:00Z", defaultIncarnation + revertTimeKey + "2026-05-27T02:30:00Z"
 	for _, c := range []struct {
 		a, b        string
 		same, known bool
 	}{
-		{revertedOnce, revertedOnce, true, true}, {defaultIncarnation, defaultIncarnation, true, true}, {"log=/l" + revertTimeKey + "x", "log=/l" + revertTimeKey + "x", true, false},
-		{revertedOnce, revertedTwice, false, true}, {revertedOnce, defaultIncarnation, false, true}, {defaultIncarnation, revertedOnce, false, true}, {revertedOnce, "", false, true}, {"", revertedOnce, false, true},
+		{revertedOn26May, revertedOn26May, true, true}, {defaultIncarnation, defaultIncarnation, true, true}, {"log=/l" + revertTimeKey + "x", "log=/l" + revertTimeKey + "x", true, false},
+		{revertedOn26May, revertedOn27May, false, true}, {revertedOn26May, defaultIncarnation, false, true}, {defaultIncarnation, revertedOn26May, false, true}, {revertedOn26May, "", false, true}, {"", revertedOn26May, false, true},
 	} {
 		if same, known := multi.SameLog(c.a, c.b); same != c.same || known != c.known {
 			t.Errorf("SameLog(%q, %q) = %t, %t; want %t, %t", c.a, c.b, same, known, c.same, c.known)
 		}
 	}
-	if dir, ok := multi.LogDirectory(strings.TrimPrefix(revertedTwice, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
-		t.Errorf("LogDirectory = %q, %t", dir, ok)
+	if dir, ok := multi.LogDirectory(strings.TrimPrefix(revertedOn27May, "qmid=QM1_2024-01-01_12.00.00; ")); dir != "/var/mqm/log/QM1" || !ok {
+		t.Errorf("LogDirectory = %q, %t; want /var/mqm/log/QM1, true", dir, ok)
 	}
 }

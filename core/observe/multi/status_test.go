@@ -114,10 +114,10 @@ func TestCircularLog(t *testing.T) {
 	for name, s := range map[string]fakeHost{"QMSTATUS and qm.ini say circular": base, "without LOGTYPE": base.edit(t, qmstatus, "LOGTYPE(CIRCULAR)", ""), "not running": base.without(qmstatus, dspmq)} {
 		facts := s.read(t)
 		if findingCodes(facts) != "log-not-pruned" || len(facts.Inventory.Segments) > 0 || facts.Inventory.Remover != recovery.ByManager {
-			t.Errorf("%s: %+v", name, facts.Inventory)
+			t.Errorf("%s: got %+v, want no segments, ByManager and only log-not-pruned", name, facts.Inventory)
 		}
 		if decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative); len(decision.Findings) > 0 {
-			t.Errorf("%s: %v", name, decision.Findings)
+			t.Errorf("%s: planning findings %v, want none", name, decision.Findings)
 		}
 	}
 }
@@ -238,7 +238,7 @@ func TestHistoryAheadOfExtents(t *testing.T) {
 	} {
 		facts := c.log.read(t)
 		if len(facts.Inventory.Required) != c.required || findingCodes(facts) != c.findings {
-			t.Errorf("%s: needs %+v, findings %v", c.name, facts.Inventory.Required, facts.Inventory.Findings)
+			t.Errorf("%s: required ranges %+v, want %d; findings %v, want %q", c.name, facts.Inventory.Required, c.required, facts.Inventory.Findings, c.findings)
 		}
 	}
 }
@@ -288,7 +288,7 @@ func TestHostState(t *testing.T) {
 	for name, test := range tests {
 		log := test.read(t).Log
 		if log.Host != test.want || (log.NotRunningReason == "") != (test.want == multi.HostRunning) {
-			t.Errorf("%s: %d, %q; want %d", name, log.Host, log.NotRunningReason, test.want)
+			t.Errorf("%s: host state %d with reason %q, want state %d", name, log.Host, log.NotRunningReason, test.want)
 		}
 	}
 }
