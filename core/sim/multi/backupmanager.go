@@ -14,11 +14,15 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// backupFile marks a backup queue manager. It is in the data directory, so a fresh copy
-// of the primary's data does not have it.
+// A backup queue manager is IBM MQ's cold standby for disaster recovery. It is a copy of
+// another queue manager, the primary. The administrator keeps it up to date by copying the
+// primary's filled log extents to it and running strmqm -r.
+
+// backupFile marks a queue manager as a backup queue manager. The file is in the data
+// directory, so replacing that directory with a copy of the primary's removes the mark.
 const backupFile = "sim-backup"
 
-// Contents of backupFile.
+// The possible contents of backupFile.
 const (
 	stateBackup    = "backup"
 	stateActivated = "activated"
@@ -38,11 +42,12 @@ func (h *Host) setBackupState(m *qmgr.Manager, state string) error {
 }
 
 // runBackupManager implements strmqm -r and strmqm -a. With -r it reads the copied log
-// and marks the queue manager as a backup, which cannot start. With -a it activates the
-// backup, which can then start but no longer be updated.
+// and marks the queue manager as a backup, which prevents it from starting. With -a it
+// activates the backup, which can then start but can no longer be updated.
 //
-// Unlike a real backup queue manager, it does not apply the log to its data until it
-// starts, so all copied extents must be kept. The state after takeover is the same.
+// Unlike a real backup queue manager, the simulated one does not apply the log to its
+// data until it starts, so all copied extents must be kept. Once started, both have the
+// same state.
 func (inv *invocation) runBackupManager(m *qmgr.Manager) int {
 	state, err := inv.backupState(m)
 	switch {
@@ -87,7 +92,8 @@ func (inv *invocation) activate(m *qmgr.Manager, state string) int {
 	return exitOK
 }
 
-// countLogRecords reads the log from the restart point to its end, as a restart would.
+// countLogRecords reads the log from the restart point to its end, as a restart would,
+// and returns the number of records.
 func (inv *invocation) countLogRecords(m *qmgr.Manager, settings extents.Settings) (records int64, err error) {
 	log, err := extents.Open(fsys.ReadOnly(inv.disk), m.LogDir(), settings)
 	if err != nil {

@@ -15,17 +15,17 @@ func TestBackupQueueManager(t *testing.T) {
 	primary.mustRun("endmqm", "-w", "QM1")
 	backup.mustRun("endmqm", "-w", "QM1")
 	backup.mustFail(exitUnexpected, "not a backup", "strmqm", "-a", "QM1")
-	copyTo := func(dir string) {
+	copyToBackup := func(dir string) {
 		restoreTree(t, filepath.Join(primary.root, dir), filepath.Join(backup.root, dir))
 	}
-	copyTo("var/mqm/qmgrs/QM1")
-	copyTo("var/mqm/log/QM1")
+	copyToBackup("var/mqm/qmgrs/QM1")
+	copyToBackup("var/mqm/log/QM1")
 	backup.editFile("var/mqm/qmgrs/QM1/qm.ini", primary.root, backup.root)
 	backup.mustRun("strmqm", "-r", "QM1")
 	backup.mustFail(exitUnexpected, "activated", "strmqm", "QM1")
 
 	primary.mustRun("strmqm", "QM1")
-	want := []string{"kept"}
+	want := []string{"kept"} // newRunningHost puts this message
 	for round := range 3 {
 		more := numberedMessages(round*40, round*40+40)
 		primary.put("Q", more...)
@@ -38,9 +38,11 @@ func TestBackupQueueManager(t *testing.T) {
 			}
 		}
 		if out := backup.mustRun("strmqm", "-r", "QM1"); !strings.Contains(out, "log records accessed on queue manager 'QM1' during the log replay phase.") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("strmqm -r did not report a log replay:\n%s", out)
 		}
 	}
+	// This message is in the current extent, which is never copied, so the backup lacks
+	// it.
 	primary.put("Q", "lost with the machine")
 	backup.mustRun("strmqm", "-a", "QM1")
 	backup.mustFail(exitUnexpected, "can no longer be updated", "strmqm", "-r", "QM1")
@@ -49,6 +51,7 @@ func TestBackupQueueManager(t *testing.T) {
 	backup.mustRun("endmqm", "-w", "QM1")
 	backup.mustRun("strmqm", "QM1")
 
+	// A backup queue manager must be stopped and must have a linear log.
 	circular := newRunningHost(t, extents.Circular)
 	circular.mustFail(exitRunning, "AMQ7005", "strmqm", "-r", "QM1")
 	circular.mustRun("endmqm", "-w", "QM1")

@@ -9,8 +9,10 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
+	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
@@ -21,8 +23,8 @@ type Result struct {
 	Code     int
 }
 
-// Exit codes of the control commands. Those of crtmqm, strmqm, endmqm and dltmqm are
-// unverified.
+// Exit codes of the control commands. The codes of crtmqm, strmqm, endmqm and dltmqm have
+// not been verified against a real IBM MQ installation.
 const (
 	exitOK                 = 0
 	exitRunning            = 5
@@ -64,7 +66,7 @@ type invocation struct {
 	stdin    []byte
 	stdout   bytes.Buffer
 	stderr   bytes.Buffer
-	info     bytes.Buffer // informational output for standard error, which -z does not suppress
+	info     bytes.Buffer // more text for standard error; unlike stderr, it is not suppressed by the -z flag
 }
 
 // command describes the syntax and implementation of a control command.
@@ -98,13 +100,14 @@ func (c *command) firstUnsupported(parsed flags) string {
 // commands returns all control commands by name.
 func commands() map[string]command {
 	all := map[string]command{}
-	for _, group := range []map[string]command{lifecycleCommands, displayCommands, transactionCommands, mediaCommands, mqscCommands, migrateCommands} {
+	for _, group := range []map[string]command{lifecycleCommands, displayCommands, transactionCommands, mediaCommands, mqscCommands, dumpLogCommands, migrateCommands} {
 		maps.Copy(all, group)
 	}
 	return all
 }
 
-// Run runs a control command. argv holds its name, optionally with a directory, and its
+// Run runs a control command, which is one of IBM MQ's command-line programs, such as
+// crtmqm or strmqm. argv holds the command name, optionally with a directory, and the
 // arguments after shell expansion.
 func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 	if len(argv) == 0 {
@@ -115,22 +118,22 @@ func (h *Host) Run(ctx context.Context, argv []string, stdin []byte) Result {
 	if !ok {
 		return Result{Err: fmt.Appendf(nil, "%s: command not found\n", name), Code: exitCommandNotFound}
 	}
-	c := &invocation{Host: h, command: cmd, ctx: ctx, stdin: stdin}
+	inv := &invocation{Host: h, command: cmd, ctx: ctx, stdin: stdin}
 	var code int
 	parsed, operands, err := parseArguments(argv[1:], cmd.flagNames())
-	c.flags, c.operands = parsed, operands
+	inv.flags, inv.operands = parsed, operands
 	switch unsupported := cmd.firstUnsupported(parsed); {
 	case err != nil:
-		code = c.usageError("%v", err)
+		code = inv.usageError("%v", err)
 	case unsupported != "":
-		code = c.usageError("-%s is not simulated", unsupported)
+		code = inv.usageError("-%s is not simulated", unsupported)
 	default:
-		code = cmd.run(c)
+		code = cmd.run(inv)
 	}
-	if c.flags.has("z") { // -z suppresses error messages
-		c.stderr.Reset()
+	if inv.flags.has("z") { // -z suppresses error messages
+		inv.stderr.Reset()
 	}
-	return Result{Out: c.stdout.Bytes(), Err: append(c.stderr.Bytes(), c.info.Bytes()...), Code: code}
+	return Result{Out: inv.stdout.Bytes(), Err: append(inv.stderr.Bytes(), inv.info.Bytes()...), Code: code}
 }
 
 // usageError prints a message and the usage text, and returns the exit code.
@@ -145,7 +148,8 @@ func (inv *invocation) fail(code int, id string, inserts amqerr.Inserts) int {
 	return code
 }
 
-// printMessage prints an AMQ message without its ID, as control commands do on success.
+// printMessage prints an AMQ message to standard output without its ID, as control
+// commands do on success.
 func (inv *invocation) printMessage(id string, inserts amqerr.Inserts) {
 	fmt.Fprintln(&inv.stdout, amqerr.FormatWithoutID(inv.level, id, inserts))
 }
@@ -171,7 +175,8 @@ func (inv *invocation) reportError(err error) int {
 	return exitUnexpected
 }
 
-// reportCommonError reports err if all commands treat it alike.
+// reportCommonError reports err if it is one of the errors that all commands report in
+// the same way. For any other error it prints nothing and returns false.
 func (inv *invocation) reportCommonError(err error) (code int, known bool) {
 	switch {
 	case errors.Is(err, qmgr.ErrNotRunning):
@@ -190,9 +195,10 @@ func (inv *invocation) reportCommonError(err error) (code int, known bool) {
 	return 0, false
 }
 
-// queueManager returns the named queue manager, or the default one if name is empty. If
-// it does not exist, queueManager prints message id and returns nil and code.
-func (inv *invocation) queueManager(name, id string, code int) (*qmgr.Manager, int) {
+// queueManager returns the named queue manager, or the default queue manager if name is
+// empty. If the queue manager does not exist, it prints the message notFoundID and
+// returns nil and notFoundCode.
+func (inv *invocation) queueManager(name, notFoundID string, notFoundCode int) (*qmgr.Manager, int) {
 	if name == "" {
 		ini, err := inv.readIni()
 		if err != nil {
@@ -209,7 +215,7 @@ func (inv *invocation) queueManager(name, id string, code int) (*qmgr.Manager, i
 	if unreadable := inv.findUnreadable(name); unreadable != nil {
 		return nil, inv.reportUnreadable(unreadable)
 	}
-	return nil, inv.fail(code, id, amqerr.Inserts{C1: name})
+	return nil, inv.fail(notFoundCode, notFoundID, amqerr.Inserts{C1: name})
 }
 
 // optionalOperand returns the operand, if any. It returns false if there are several.
@@ -223,8 +229,8 @@ func (inv *invocation) optionalOperand() (string, bool) {
 	return "", false
 }
 
-// flags maps each flag on a command line to its values. A flag that takes no value has an
-// empty string.
+// flags maps each flag on a command line to its values, one for each time the flag
+// occurs. The value of a flag that takes no value is the empty string.
 type flags map[string][]string
 
 func (f flags) has(name string) bool { return len(f[name]) > 0 }
@@ -237,14 +243,15 @@ func (f flags) value(name string) string {
 	return ""
 }
 
-// present returns the names that are on the command line.
+// present returns those of the given flag names that are on the command line.
 func (f flags) present(names ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return !f.has(n) })
 }
 
-// parseArguments splits args into flags and operands, which may be mixed. Flag names can
-// have several letters and cannot be combined: -ll is one flag. A value is either
-// attached to its flag or is the next argument.
+// parseArguments splits args into flags and operands, which may be mixed. known lists the
+// valid flags in the notation of command.supported. Flag names can have several letters
+// and cannot be combined: -ll is one flag. A value is either attached to its flag or is
+// the next argument.
 func parseArguments(args, known []string) (flags, []string, error) {
 	parsed := flags{}
 	var operands []string
@@ -286,4 +293,22 @@ func matchFlag(word string, known []string) (name, attached string, err error) {
 		return "", "", fmt.Errorf("unknown flag -%s", word)
 	}
 	return name, attached, nil
+}
+
+// runningManager returns the queue manager named by -m if it is running, or else nil and
+// an exit code.
+func (inv *invocation) runningManager() (*qmgr.Manager, int) {
+	manager, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
+	if manager == nil {
+		return nil, code
+	}
+	if manager.State() != qmgr.Running {
+		return nil, inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
+	}
+	return manager, exitOK
+}
+
+// isDiskOrLogFull reports whether err means that the disk or the log is full.
+func isDiskOrLogFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, extents.ErrFull)
 }

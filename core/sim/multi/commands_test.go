@@ -14,9 +14,14 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/xarm"
 )
+
+// These tests run the control commands on a simulated host. See helpers_test.go for
+// testHost and for newRunningHost, whose queue manager QM1 starts with the message "kept"
+// on queue Q.
 
 // failureCase is a command with its expected exit code and text on standard error.
 type failureCase struct {
@@ -25,6 +30,8 @@ type failureCase struct {
 	stderr string
 }
 
+// On a host without queue managers, each invalid command fails with the right exit code
+// and message, and creates nothing.
 func TestErrorsWithoutQueueManager(t *testing.T) {
 	host := newTestHost(t, Settings{})
 	for _, tc := range []failureCase{
@@ -48,9 +55,8 @@ func TestErrorsWithoutQueueManager(t *testing.T) {
 		{"dspmq -m QM1", exitNameError, "AMQ7048E"},
 		{"dspmq QM1", exitBadArguments, "Usage: dspmq"},
 		{"dspmqinf QM1", exitNameError, "AMQ7048E"},
-		// 20 is the exit code of runmqsc when it cannot run
-		{"runmqsc QM1", 20, ""},
-		{"runmqsc", 20, "AMQ7069S"},
+		{"runmqsc QM1", runmqsc.ExitNotRun, ""},
+		{"runmqsc", runmqsc.ExitNotRun, "AMQ7069S"},
 		{"rcdmqimg -m QM1 -t all *", exitNameError, "AMQ7048E"},
 		{"rcrmqobj -m QM1 -t all *", exitNameError, "AMQ7048E"},
 		{"dmpmqlog -m QM1", exitNameError, "AMQ7048E"},
@@ -60,15 +66,17 @@ func TestErrorsWithoutQueueManager(t *testing.T) {
 		host.mustFail(tc.code, tc.stderr, strings.Fields(tc.argv)...)
 	}
 	if out := host.mustRun("dspmq"); out != "" {
-		t.Errorf("unexpected output:\n%q", out)
+		t.Errorf("dspmq printed %q, want no queue managers", out)
 	}
 	for _, dir := range []string{"qmgrs", "log"} {
 		if entries, err := os.ReadDir(filepath.Join(host.root, "var/mqm", dir)); err != nil || len(entries) != 0 {
-			t.Errorf("%s: unexpected entries %v, error %v", dir, entries, err)
+			t.Errorf("%s has entries %v (error %v), want an empty directory", dir, entries, err)
 		}
 	}
 }
 
+// A queue manager is created, started, ended in each of the four ways and deleted.
+// Commands that do not fit its current state fail.
 func TestQueueManagerLifecycle(t *testing.T) {
 	host := newTestHost(t, Settings{})
 	out := host.mustRun("/opt/mqm/bin/crtmqm", "-q", "-u", "DEAD", "-d", "XMIT", "-c", "our first", "-ll", "-lf", "64", "QM1")
@@ -89,7 +97,7 @@ func TestQueueManagerLifecycle(t *testing.T) {
 	host.mustFail(exitRunning, "AMQ7005E", "strmqm", "QM1")
 	host.mustFail(exitRunning, "AMQ7005E", "dltmqm", "QM1")
 	if out := host.mqsc("DISPLAY QMGR DEADQ DEFXMITQ DESCR"); !strings.Contains(out, "DEADQ(DEAD)") || !strings.Contains(out, "DEFXMITQ(XMIT)") || !strings.Contains(out, "DESCR(our first)") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("want the attributes given to crtmqm, got:\n%s", out)
 	}
 	for _, end := range []struct{ flag, state string }{
 		{"-c", "Ended normally"}, {"-w", "Ended normally"}, {"-i", "Ended immediately"}, {"-p", "Ended preemptively"},
@@ -102,11 +110,11 @@ func TestQueueManagerLifecycle(t *testing.T) {
 	host.mustRun("endmqm", "-i", "QM1")
 	host.mustRun("dltmqm", "QM1")
 	if out := host.mustRun("dspmq"); out != "" {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("want no queue managers after dltmqm, got:\n%s", out)
 	}
 	for _, dir := range []string{"qmgrs/QM1", "log/QM1"} {
 		if _, err := os.Stat(filepath.Join(host.root, "var/mqm", dir)); !os.IsNotExist(err) {
-			t.Errorf("%s: unexpected error: %v", dir, err)
+			t.Errorf("stat of %s after dltmqm: got error %v, want it not to exist", dir, err)
 		}
 	}
 	host.mustFail(exitNameError, "AMQ7069S", "strmqm")
@@ -141,6 +149,8 @@ func TestQuiesce(t *testing.T) {
 	host.wantMessages("Q", "kept", "late")
 }
 
+// dspmq, dspmqinf, dspmqver and dspmqfls print the expected text. In file names, IBM MQ
+// replaces "." with "!" and "/" with "&".
 func TestDisplayCommands(t *testing.T) {
 	host := newTestHost(t, Settings{Release: "9.3.0.1"})
 	host.mustRun("crtmqm", "-lc", "-lf", "64", "A.B/C")
@@ -171,15 +181,17 @@ func TestDisplayCommands(t *testing.T) {
 	host.mqsc("DEFINE QLOCAL(QL.A)")
 	files := host.mustRun("dspmqfls", "-m", "QM1", "-t", "queue", "QL.*")
 	if want := host.root + "/var/mqm/qmgrs/QM1/queues/QL!A/q\n"; !strings.Contains(files, want) || !strings.Contains(files, "QLOCAL") {
-		t.Errorf("unexpected output:\n%s", files)
+		t.Errorf("want the file of local queue QL.A, got:\n%s", files)
 	}
 	host.mustFail(exitNothingProcessed, "AMQ7085E", "dspmqfls", "-m", "QM1", "-t", "queue", "NONE")
 	// The output of dspmqinf parses as mqs.ini.
 	if found, err := mqini.FindManager(mqini.Parse([]byte(stanza)), "A.B/C"); err != nil || found.Directory != "A!B&C" {
-		t.Errorf("unexpected queue manager %+v, error %v", found, err)
+		t.Errorf("got queue manager %+v, error %v; want directory A!B&C", found, err)
 	}
 }
 
+// rcdmqimg (record a media image) and rcrmqobj (re-create an object from its image) give
+// the right message and exit code for each kind of object and argument.
 func TestMediaCommands(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	host.mqsc("DEFINE PROCESS(P)", "DEFINE CHANNEL(CH) CHLTYPE(SVRCONN)", "DEFINE QLOCAL(NOIMAGE) IMGRCOVQ(NO)")
@@ -202,27 +214,29 @@ func TestMediaCommands(t *testing.T) {
 		ref := engine.Ref{Kind: engine.Queue, Name: "AMQ.REPLY"}
 		return manager.DefineObject(t.Context(), ref, map[string]string{"DEFTYPE": "TEMPDYN"})
 	})
-	host.mustFail(135, "AMQ7087", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "AMQ.REPLY")
+	host.mustFail(exitTemporaryObject, "AMQ7087", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "AMQ.REPLY")
 	host.mustRun("rcdmqimg", "-m", "QM1", "-t", "qlocal", "*")
 	if out := host.mustRun("rcdmqimg", "-m", "QM1", "-t", "ql", "Q"); out != "Media image for object Q, type qlocal recorded.\n" {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("want only the image of Q to be recorded, got:\n%s", out)
 	}
 	for _, args := range []string{"qmgr", "syncfile", "ctlg", "prcs P", "process *", "q *", "* *"} {
 		host.mustRun(append([]string{"rcdmqimg", "-m", "QM1", "-t"}, strings.Fields(args)...)...)
 	}
+	// Fill the first extent. After new images are recorded, it is no longer required.
 	host.put("Q", numberedMessages(0, 60)...)
 	loggedBefore := len(host.loggedIDs(0))
 	result := host.run("", "rcdmqimg", "-m", "QM1", "-l", "-t", "all", "*")
 	restart, media := host.oldestRequired()
 	if result.Code != 0 || !strings.Contains(string(result.Err), "AMQ7467I: The oldest log file required to start queue manager QM1 is "+restart) ||
 		!strings.Contains(string(result.Err), "AMQ7468I: The oldest log file required to perform media recovery of queue manager QM1 is "+media) {
-		t.Errorf("unexpected exit code %d, stderr %s", result.Code, result.Err)
+		t.Errorf("rcdmqimg -l: exit code %d, stderr %s; want 0 and the oldest required extents", result.Code, result.Err)
 	}
 	if restart == "S0000000.LOG" || media == "S0000000.LOG" || strings.Contains(string(result.Out), "CH, type") {
-		t.Errorf("unexpected restart %s, media %s, stdout:\n%s", restart, media, result.Out)
+		t.Errorf("restart needs %s, media recovery %s; want both past the first extent, and no image of channel CH in:\n%s", restart, media, result.Out)
 	}
 	host.wantLogged(loggedBefore, "AMQ7467")
 	host.wantLogged(loggedBefore, "AMQ7468")
+	// A damaged queue that was defined without media images cannot be re-created.
 	host.checkpoint()
 	host.corrupt(host.dataPath("queues/NOIMAGE/q"))
 	host.run("DISPLAY QLOCAL(NOIMAGE)\n", "runmqsc", "QM1")
@@ -238,14 +252,14 @@ func TestMediaCommandsCircularLog(t *testing.T) {
 	host.mustFail(exitNoMediaRecovery, "AMQ7044E", "rcrmqobj", "-m", "QM1", "-t", "all", "*")
 	for _, kind := range []string{"syncfile", "clchltab"} {
 		if out := host.mustRun("rcrmqobj", "-m", "QM1", "-t", kind); !strings.Contains(out, "type "+kind+" recreated.") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want the file to be recreated, got:\n%s", out)
 		}
 	}
 }
 
 // The client channel definition table tracks every change to client-connection channels.
-// A corrupt or missing table is reported as damaged, and rcrmqobj repairs it permanently
-// on either log type.
+// A corrupt or missing table is reported as damaged (AMQ7472), and rcrmqobj repairs it
+// permanently on either log type.
 func TestClientChannelTable(t *testing.T) {
 	const table = "@ipcc/AMQCLCHL.TAB"
 	forEachLogKind(t, func(host *testHost, _ extents.Kind) {
@@ -273,7 +287,7 @@ func TestClientChannelTable(t *testing.T) {
 			host.mustRun("strmqm", "QM1")
 			host.wantLogged(loggedBefore, "AMQ7472")
 			if out := host.mustRun("rcrmqobj", "-m", "QM1", "-t", "clchltab"); out != "Object AMQCLCHL.TAB, type clchltab recreated.\n" {
-				t.Errorf("unexpected output:\n%s", out)
+				t.Errorf("want the table to be recreated, got:\n%s", out)
 			}
 			wantTable("TO.QM1", "first(1414)")
 			wantTable("second(1414)", "")
@@ -294,10 +308,12 @@ func TestClientChannelTable(t *testing.T) {
 	})
 }
 
+// dspmqtrn lists the transactions (AMQ7056) that its flags select, and rsvmqtrn resolves
+// only a transaction that is in doubt.
 func TestTransactions(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	if out := host.mustRun("dspmqtrn", "-m", "QM1", "-a"); strings.Contains(out, "AMQ7056") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("want no transactions yet, got:\n%s", out)
 	}
 	active, inDoubt := host.beginActive("Q", "active"), host.beginInDoubt("Q", "in doubt")
 	all := host.mustRun("dspmqtrn", "-a", "-m", "QM1")
@@ -306,11 +322,12 @@ func TestTransactions(t *testing.T) {
 			t.Errorf("%q is not in\n%s", want, all)
 		}
 	}
+	// 786964 is the transaction ID "xid" in hexadecimal.
 	if out := host.mustRun("dspmqtrn", "-e", "-m", "QM1"); strings.Contains(out, "ACTIVE") || !strings.Contains(out, "XID(786964)") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("dspmqtrn -e: want only the in-doubt transaction, got:\n%s", out)
 	}
 	if out := host.mustRun("dspmqtrn", "-i", "-m", "QM1"); strings.Contains(out, "AMQ7056") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("dspmqtrn -i: want no internally coordinated transactions, got:\n%s", out)
 	}
 	host.mustFail(exitUnknownTransaction, "", "rsvmqtrn", "-m", "QM1", "-c", formatTransactionNumber(active))
 	host.mustFail(exitUnknownTransaction, "", "rsvmqtrn", "-m", "QM1", "-b", "0,999")
@@ -321,7 +338,8 @@ func TestTransactions(t *testing.T) {
 	host.wantMessages("Q", "kept")
 }
 
-// flakyResource is a resource manager that can be unavailable.
+// flakyResource is a resource manager (a simulated database of account balances) whose
+// commits fail while unavailable is set.
 type flakyResource struct {
 	*xarm.Ledger
 	unavailable bool
@@ -342,6 +360,7 @@ func TestTransactionsOfResourceManagers(t *testing.T) {
 	host.editFile("var/mqm/qmgrs/QM1/qm.ini", "Service:\n   Name=AuthorizationService",
 		"XAResourceManager:\n   Name=BANK\n   SwitchFile=bank.so\nService:\n   Name=AuthorizationService")
 	host.mustRun("strmqm", "QM1")
+	const bankDown, bankUp = true, false
 	withBank := func(unavailable bool, fn func(*Host, *qmgr.Manager, *flakyResource)) {
 		t.Helper()
 		host.withHost(func(h *Host) {
@@ -352,7 +371,7 @@ func TestTransactionsOfResourceManagers(t *testing.T) {
 			fn(h, h.Manager("QM1"), bank)
 		})
 	}
-	withBank(true, func(_ *Host, manager *qmgr.Manager, bank *flakyResource) {
+	withBank(bankDown, func(_ *Host, manager *qmgr.Manager, bank *flakyResource) {
 		u, err := manager.BeginGlobal(t.Context(), "PAY", "BANK")
 		host.must(err)
 		_, err = u.Put(t.Context(), "Q", engine.Message{Persistent: true, Body: []byte("paid")})
@@ -362,19 +381,19 @@ func TestTransactionsOfResourceManagers(t *testing.T) {
 	})
 	for range 2 {
 		if out := host.mustRun("dspmqtrn", "-i", "-m", "QM1"); !strings.Contains(out, "AMQ7104S: Resource manager 1 has prepared. RMName(BANK)") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want BANK to be listed as prepared, got:\n%s", out)
 		}
 		host.mustFail(exitUnresolved, "1 transactions", "rsvmqtrn", "-m", "QM1", "-a")
 		host.mustRun("endmqm", "-i", "QM1")
 		host.mustRun("strmqm", "QM1")
 	}
-	withBank(false, func(h *Host, _ *qmgr.Manager, bank *flakyResource) {
+	withBank(bankUp, func(h *Host, _ *qmgr.Manager, bank *flakyResource) {
 		if result := h.Run(t.Context(), []string{"rsvmqtrn", "-m", "QM1", "-a"}, nil); result.Code != exitOK || bank.Balance("A") != 10 {
-			t.Errorf("%d %s: %d", result.Code, result.Err, bank.Balance("A"))
+			t.Errorf("rsvmqtrn -a: exit code %d, stderr %q, balance %d; want success and balance 10", result.Code, result.Err, bank.Balance("A"))
 		}
 	})
 	if out := host.mustRun("dspmqtrn", "-m", "QM1"); strings.Contains(out, "BANK") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("BANK is still listed after rsvmqtrn -a:\n%s", out)
 	}
 	host.wantMessages("Q", "kept", "paid")
 }
@@ -388,23 +407,24 @@ func TestDumpLogByRelease(t *testing.T) {
 		host.mustRun("crtmqm", "-lf", "64", "QM1")
 		out := host.mustRun("dmpmqlog", "-m", "QM1")
 		if !strings.HasPrefix(out, "AMQ7701"+severity[0]+": ") || !strings.Contains(out, "\nAMQ7702"+severity[0]+": ") {
-			t.Errorf("%s: unexpected output:\n%s", release, out)
+			t.Errorf("%s: want the start and success messages, got:\n%s", release, out)
 		}
 		host.mustRun("strmqm", "QM1")
 		result := host.run("", "dmpmqlog", "-m", "QM1")
 		if out := string(result.Out); !strings.HasPrefix(out, "AMQ7701"+severity[0]+": ") || !strings.Contains(out, "\nAMQ7716"+severity[1]+": ") {
-			t.Errorf("%s: unexpected output:\n%s", release, out)
+			t.Errorf("%s: want the start and failure messages, got:\n%s", release, out)
 		}
 	}
 }
 
 // dmpmqlog rejects a running queue manager. Otherwise it dumps the log from one of four
-// starting points: the head of the log (the default), its base, an LSN or an extent.
+// starting points: the head (where a restart begins; the default), the base (the start of
+// the head's extent), a log sequence number (LSN) or an extent.
 func TestDumpLog(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, kind extents.Kind) {
 		result := host.run("", "dmpmqlog", "-m", "QM1")
 		if result.Code == 0 || !bytes.Contains(result.Out, []byte("AMQ7701")) || !bytes.Contains(result.Out, []byte("AMQ7716")) || !bytes.Contains(result.Err, []byte("AMQ7005")) {
-			t.Errorf("exit code %d, stdout:\n%s, stderr %s", result.Code, result.Out, result.Err)
+			t.Errorf("want the dump of a running queue manager to fail, got exit code %d, stdout:\n%s, stderr %s", result.Code, result.Out, result.Err)
 		}
 		host.put("Q", "seen in the dump")
 		host.mustRun("endmqm", "-i", "QM1")
@@ -412,12 +432,12 @@ func TestDumpLog(t *testing.T) {
 		head := host.mustRun("dmpmqlog", "-m", "QM1")
 		base := host.mustRun("dmpmqlog", "-b", "-m", "QM1")
 		if !strings.Contains(head, "AMQ7702") || !strings.Contains(head, "LOG FILE HEADER") || len(base) <= len(head) || strings.Contains(head, "Put Message") || !strings.Contains(base, "Put Message") {
-			t.Errorf("unexpected head: %s", head)
+			t.Errorf("want a complete dump from the head that, unlike the dump from the base, lacks the put; got:\n%s", head)
 		}
 		_, after, _ := strings.Cut(head, "LOG RECORD - LSN <")
 		lsn, _, _ := strings.Cut(after, ">")
 		if again := host.mustRun("dmpmqlog", "-s", lsn, "-m", "QM1"); again != head {
-			t.Errorf("from %s:\n%s", lsn, again)
+			t.Errorf("dump from LSN %s differs from the dump from the head:\n%s", lsn, again)
 		}
 		dir := host.root + "/var/mqm/log/QM1"
 		if again := host.mustRun("dmpmqlog", "-b", "-f", dir, "-m", "QM1"); again != base {

@@ -17,8 +17,9 @@ import (
 // created. Empty values select the defaults of the installation and mqs.ini.
 type parentDirs struct{ data, log string }
 
-// chooseDirs fills in the directories that spec leaves empty. Both get the same base
-// name, which no other queue manager uses ("IBM MQ file names").
+// chooseDirs sets the data and log directories of spec if they are empty. Both get the
+// same base name, which no other queue manager uses; see the IBM topic "IBM MQ file
+// names".
 func (h *Host) chooseDirs(spec *qmgr.Spec, parents parentDirs, ini machineIni) error {
 	if parents.data == "" {
 		parents.data = dataDir + "/qmgrs"
@@ -54,16 +55,18 @@ func (h *Host) isDir(name string) bool {
 	if names, err := h.disk.List(name); err != nil || len(names) > 0 {
 		return err == nil
 	}
-	f, err := h.disk.Open(name) // an in-memory disk lists any name as an empty directory
+	// An in-memory disk lists any name as an empty directory, so check that the name exists.
+	f, err := h.disk.Open(name)
 	if err != nil {
 		return errors.Is(err, fsys.ErrNotRegular)
 	}
-	_ = f.Close() // read-only
+	_ = f.Close() // nothing was written
 	return true
 }
 
-// logFlags maps crtmqm flags to log types. The meaning of -lla and -lln is unverified.
-var logFlags = map[string]extents.Settings{
+// logTypeFlags maps the flags of crtmqm and migmqlog to log types. The meanings of -lla and
+// -lln have not been verified against a real IBM MQ installation.
+var logTypeFlags = map[string]extents.Settings{
 	"lc":  {Kind: extents.Circular},
 	"ll":  {Kind: extents.Linear, Management: extents.Manual},
 	"lla": {Kind: extents.Linear, Management: extents.Automatic},
@@ -84,16 +87,16 @@ func crtmqm(inv *invocation) int {
 		return inv.usageError("%v", err)
 	}
 	spec := qmgr.Spec{Name: name, DeadQ: inv.flags.value("u"), Attributes: attributes}
-	kinds := inv.flags.present("lc", "ll", "lla", "lln")
-	if len(kinds) > 1 {
+	typeFlags := inv.flags.present("lc", "ll", "lla", "lln")
+	if len(typeFlags) > 1 {
 		return inv.usageError("specify only one of -lc, -ll, -lla and -lln")
 	}
-	for _, kind := range kinds {
+	for _, typeFlag := range typeFlags {
 		// -lla and -lln were added in 9.0.2.
-		if len(kind) == 3 && !inv.level.AtLeast(9, 0, 2) {
-			return inv.usageError("unknown flag -%s", kind)
+		if (typeFlag == "lla" || typeFlag == "lln") && !inv.level.AtLeast(9, 0, 2) {
+			return inv.usageError("unknown flag -%s", typeFlag)
 		}
-		spec.Log = logFlags[kind]
+		spec.Log = logTypeFlags[typeFlag]
 	}
 	for flag, field := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
 		if !inv.flags.has(flag) {
@@ -133,7 +136,8 @@ func (inv *invocation) managerAttributes() (map[string]string, error) {
 	return attributes, nil
 }
 
-// parseParentDirs parses -md and -ld.
+// parseParentDirs parses the flags -md (parent of the data directory) and -ld (parent of
+// the log directory).
 func (inv *invocation) parseParentDirs() (dirs parentDirs, err error) {
 	for flag, field := range map[string]*string{"md": &dirs.data, "ld": &dirs.log} {
 		if err == nil && inv.flags.has(flag) {

@@ -10,10 +10,19 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
+	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
 
-// These tests damage real files and recover with the control commands alone,
-// as an administrator would.
+// These tests damage real files and recover with the control commands alone, as an
+// administrator would. See helpers_test.go for testHost. Each test starts with a running
+// queue manager QM1 whose queue Q holds the message "kept". The tests expect these
+// messages:
+//
+//	AMQ6767  log file not available
+//	AMQ7017  log not available
+//	AMQ7081  object re-created
+//	AMQ7472  object damaged (in the error log)
+//	AMQ8149  object damaged (from runmqsc)
 
 // After a power failure, restart keeps committed work and backs out the rest.
 func TestPowerFailure(t *testing.T) {
@@ -50,12 +59,12 @@ func TestManagerObjectDamagedRunning(t *testing.T) {
 		file := host.dataPath("qmanager/QMANAGER")
 		host.corrupt(file)
 		if result := host.run("ALTER QMGR DESCR('x')\n", "runmqsc", "QM1"); result.Code == 0 {
-			t.Errorf("unexpected stdout:\n%s", result.Out)
+			t.Errorf("ALTER QMGR succeeded on a damaged queue manager object:\n%s", result.Out)
 		}
 		host.wantState("Ended preemptively")
 		host.wantLogged(0, "AMQ7472")
 		if out := host.mustRun("dspmqfls", "-m", "QM1", "-t", "qmgr", "*"); !strings.Contains(out, filepath.ToSlash(file)) {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want the file of the queue manager object, got:\n%s", out)
 		}
 		host.must(os.Remove(file))
 		if kind == extents.Linear {
@@ -74,7 +83,7 @@ func TestManagerObjectDamagedRunning(t *testing.T) {
 // A damaged queue manager object is re-created at startup from a linear log. With a
 // circular log the start fails.
 func TestManagerObjectDamagedAtStart(t *testing.T) {
-	for _, damage := range []string{"deleted", "rubbish", "flipped"} {
+	for _, damage := range []string{"deleted", "overwritten", "bit flipped"} {
 		forEachLogKind(t, func(host *testHost, kind extents.Kind) {
 			host.mqsc("ALTER QMGR DESCR('ours')")
 			host.mustRun("endmqm", "-i", "QM1")
@@ -82,20 +91,20 @@ func TestManagerObjectDamagedAtStart(t *testing.T) {
 			switch damage {
 			case "deleted":
 				host.must(os.Remove(file))
-			case "rubbish":
+			case "overwritten":
 				host.corrupt(file)
 			default:
 				host.flipBit(file, 100)
 			}
 			if kind == extents.Circular {
 				host.mustFail(exitObjectDamaged, "AMQ7084E: Object QM1, type qmgr damaged.", "strmqm", "QM1")
-				host.mustRun("dltmqm", "QM1") // deleting it still works
+				host.mustRun("dltmqm", "QM1") // deleting the queue manager still works
 				return
 			}
 			host.mustRun("strmqm", "QM1")
 			host.wantLogged(0, "AMQ7081")
 			if out := host.mqsc("DISPLAY QMGR DESCR"); !strings.Contains(out, "DESCR(ours)") {
-				t.Errorf("unexpected output:\n%s", out)
+				t.Errorf("want the altered DESCR to be recovered, got:\n%s", out)
 			}
 			host.wantMessages("Q", "kept")
 		})
@@ -133,15 +142,15 @@ func TestQueueWithWorkDamagedAtStart(t *testing.T) {
 			return
 		}
 		result := host.run("DISPLAY QLOCAL(Q) CURDEPTH\n", "runmqsc", "QM1")
-		// 10 is the exit code of runmqsc when a command failed.
-		if result.Code != 10 || !bytes.Contains(result.Out, []byte("AMQ8149")) {
-			t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
+		if result.Code != runmqsc.ExitSomeFailed || !bytes.Contains(result.Out, []byte("AMQ8149")) {
+			t.Errorf("want Q to be reported as damaged, got exit code %d, stdout:\n%s", result.Code, result.Out)
 		}
 		host.redefine("Q")
 	})
 }
 
-// redefine deletes and defines a queue, the only repair on a circular log.
+// redefine deletes a damaged queue and defines it again, which is the only repair on a
+// circular log. It checks that the new queue works, also after a restart.
 func (host *testHost) redefine(queue string) {
 	host.Helper()
 	host.mqsc("DELETE QLOCAL("+queue+") PURGE", "DEFINE QLOCAL("+queue+")")
@@ -156,7 +165,7 @@ func (host *testHost) redefine(queue string) {
 // operations on the queue fail. With a linear log rcrmqobj recovers all messages; with a
 // circular log the queue must be redefined.
 func TestSingleObjectDamagedRunning(t *testing.T) {
-	for _, damage := range []string{"deleted", "rubbish"} {
+	for _, damage := range []string{"deleted", "overwritten"} {
 		forEachLogKind(t, func(host *testHost, kind extents.Kind) {
 			host.mqsc("DEFINE QLOCAL(OTHER)")
 			host.put("Q", numberedMessages(0, 20)...)
@@ -168,15 +177,15 @@ func TestSingleObjectDamagedRunning(t *testing.T) {
 				host.corrupt(host.dataPath("queues/Q/q"))
 			}
 			result := host.run("DISPLAY QLOCAL(Q) CURDEPTH\n", "runmqsc", "QM1")
-			if result.Code != 10 || !bytes.Contains(result.Out, []byte("AMQ8149")) {
-				t.Fatalf("exit code %d, stdout:\n%s", result.Code, result.Out)
+			if result.Code != runmqsc.ExitSomeFailed || !bytes.Contains(result.Out, []byte("AMQ8149")) {
+				t.Fatalf("want Q to be reported as damaged, got exit code %d, stdout:\n%s", result.Code, result.Out)
 			}
 			host.wantLogged(0, "AMQ7472")
 			host.wantState("Running")
 			host.put("OTHER", "goes on")
 			host.withManager(func(manager *qmgr.Manager) error {
 				if _, err := manager.Get(t.Context(), "Q"); qmgr.Reason(err) != qmgr.ObjectDamaged {
-					t.Errorf("unexpected error: %v", err)
+					t.Errorf("get from the damaged queue: got error %v, want ObjectDamaged", err)
 				}
 				return nil
 			})
@@ -187,7 +196,7 @@ func TestSingleObjectDamagedRunning(t *testing.T) {
 			}
 			host.mustFail(exitObjectDamaged, "AMQ7084E: Object Q, type qlocal damaged.", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "Q")
 			if out := host.mustRun("rcrmqobj", "-m", "QM1", "-t", "qlocal", "Q"); out != "Object Q, type qlocal recreated.\n" {
-				t.Errorf("unexpected output:\n%s", out)
+				t.Errorf("want Q to be recreated, got:\n%s", out)
 			}
 			host.wantMessages("Q", slices.Concat([]string{"kept"}, numberedMessages(0, 20), []string{"after the checkpoint"})...)
 			host.wantMessages("OTHER", "goes on")
@@ -206,9 +215,9 @@ func TestExtentMissingForMediaRecovery(t *testing.T) {
 	names := host.extents()
 	from, to := slices.Index(names, media), slices.Index(names, restart)
 	if to-from < 2 {
-		t.Fatalf("unexpected restart %v, media %v, names %v", restart, media, names)
+		t.Fatalf("restart needs %v, media recovery %v; want them at least two extents apart in %v", restart, media, names)
 	}
-	restoreFirst, restoreSecond := host.hideFile(host.extentPath(names[from])), host.hideFile(host.extentPath(names[from+1]))
+	restoreFirst, restoreSecond := host.deleteTemporarily(host.extentPath(names[from])), host.deleteTemporarily(host.extentPath(names[from+1]))
 	host.corrupt(host.dataPath("queues/Q/q"))
 	recreate := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "Q"}
 	host.run("DISPLAY QLOCAL(Q)\n", "runmqsc", "QM1") // finds the damage
@@ -228,7 +237,7 @@ func TestExtentMissingForRestart(t *testing.T) {
 		host.put("Q", numberedMessages(0, 30)...)
 		host.crash()
 		name := host.extentPath("S0000000.LOG")
-		restore := host.hideFile(name)
+		restore := host.deleteTemporarily(name)
 		for range 2 { // the first attempt must not create a replacement
 			host.mustFail(exitLogNotAvailable, "AMQ7017", "strmqm", "QM1")
 		}
@@ -239,6 +248,7 @@ func TestExtentMissingForRestart(t *testing.T) {
 		restore()
 		content, err := os.ReadFile(name)
 		host.must(err)
+		// Corrupt the log record of message 3, in the middle of its 10,000-byte body.
 		host.flipBit(name, bytes.Index(content, []byte("000003 x"))+5000)
 		host.mustFail(exitLogNotAvailable, "AMQ7017", "strmqm", "QM1")
 		host.wantLogged(0, "AMQ7017")

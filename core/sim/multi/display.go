@@ -12,6 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
+// displayCommands are the control commands that only display information. See [command]
+// for the fields.
 var displayCommands = map[string]command{
 	"dspmq": {
 		usage:     "dspmq [-m QMgrName] [-o all | default | installation | standby | status] [-s] [-x] [-a] [-n]",
@@ -34,7 +36,8 @@ func (h *Host) displayState(m *qmgr.Manager) string {
 	return string(m.State())
 }
 
-// queueManagerFields are the fields of dspmq -o, in output order.
+// queueManagerFields are the fields that dspmq can print, in output order. The selectors
+// of a field are the values of the -o flag that request it.
 var queueManagerFields = []struct {
 	selectors []string
 	text      func(inv *invocation, m *qmgr.Manager, defaultName string) string
@@ -65,9 +68,9 @@ func dspmq(inv *invocation) int {
 		return inv.usageError("dspmq accepts no operands; name the queue manager with -m")
 	}
 	selectors := inv.flags["o"]
-	for _, w := range selectors {
-		if !slices.Contains([]string{"all", "default", "installation", "standby", "status"}, strings.ToLower(w)) {
-			return inv.usageError("invalid -o %s", w)
+	for _, selector := range selectors {
+		if !slices.Contains([]string{"all", "default", "installation", "standby", "status"}, strings.ToLower(selector)) {
+			return inv.usageError("invalid -o %s", selector)
 		}
 	}
 	if len(selectors) == 0 || inv.flags.has("s") {
@@ -96,7 +99,7 @@ func dspmq(inv *invocation) int {
 		}
 		var fields []string
 		for _, f := range queueManagerFields {
-			if slices.ContainsFunc(selectors, func(w string) bool { return slices.Contains(f.selectors, strings.ToLower(w)) }) {
+			if slices.ContainsFunc(selectors, func(selector string) bool { return slices.Contains(f.selectors, strings.ToLower(selector)) }) {
 				fields = append(fields, f.text(inv, m, ini.defaultManager()))
 			}
 		}
@@ -145,8 +148,8 @@ func dspmqinf(inv *invocation) int {
 	return exitOK
 }
 
-// versionFields are the fields of dspmqver. Field i is selected by bit i of -f. The list
-// and its order are unverified.
+// versionFields are the fields of dspmqver. Field i is selected by bit i of the value of
+// -f. The list and its order have not been verified against a real IBM MQ installation.
 var versionFields = []struct {
 	name  string
 	value func(*invocation) string
@@ -168,7 +171,7 @@ var versionFields = []struct {
 	{"MaxCmdLevel", func(inv *invocation) string { return strconv.Itoa(inv.level.CommandLevel()) }},
 }
 
-// dspmqver shows the installation.
+// dspmqver shows the version and other details of the IBM MQ installation.
 func dspmqver(inv *invocation) int {
 	mask := 1<<len(versionFields) - 1
 	if text := inv.flags.value("f"); text != "" {

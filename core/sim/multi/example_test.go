@@ -25,8 +25,8 @@ func ExampleHost_Run() {
 		"rcdmqimg -m QM1 -t qlocal SYSTEM.DEFAULT.LOCAL.QUEUE", "dspmq -o status", "endmqm -w QM1",
 	} {
 		result := host.Run(ctx, strings.Fields(line), nil)
-		last := strings.Split(strings.TrimSpace(string(result.Out)+string(result.Err)), "\n")
-		fmt.Printf("$ %s\n%s (%d)\n", line, last[len(last)-1], result.Code)
+		lines := strings.Split(strings.TrimSpace(string(result.Out)+string(result.Err)), "\n")
+		fmt.Printf("$ %s\n%s (%d)\n", line, lines[len(lines)-1], result.Code)
 	}
 	// Output:
 	// $ crtmqm -ll -lf 64 QM1

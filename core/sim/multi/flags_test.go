@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
 
 // Every ignored flag must be documented, and every accepted flag must be in the usage
@@ -35,6 +36,8 @@ func TestIgnoredFlagsAreDocumented(t *testing.T) {
 	}
 }
 
+// A flag that is not simulated, is unknown or has an invalid value is rejected, and the
+// queue manager keeps running.
 func TestUnsupportedFlags(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	for _, tc := range []failureCase{
@@ -49,8 +52,8 @@ func TestUnsupportedFlags(t *testing.T) {
 		{"endmqm -tp 10 QM1", exitBadParameter, "-tp is not simulated"},
 		{"endmqm -x QM1", exitBadParameter, "-x is not simulated"},
 		{"endmqm -s QM1", exitBadParameter, "-s is not simulated"},
-		{"runmqsc -n", 20, "-n is not simulated"},
-		{"runmqsc -w 30 QM1", 20, "-w is not simulated"},
+		{"runmqsc -n", runmqsc.ExitNotRun, "-n is not simulated"},
+		{"runmqsc -w 30 QM1", runmqsc.ExitNotRun, "-w is not simulated"},
 		{"rsvmqtrn -m QM1 -f 0,1", exitBadArguments, "-f is not simulated"},
 		{"dspmqtrn -m QM1 -h", exitBadArguments, "-h is not simulated"},
 		{"dspmqver -p 2", exitBadArguments, "-p is not simulated"},
@@ -61,7 +64,8 @@ func TestUnsupportedFlags(t *testing.T) {
 	host.wantState("Running")
 }
 
-// -z suppresses errors but not the output of rcdmqimg -l. strmqm -d sets the verbosity.
+// The flag -z suppresses error messages but not the output of rcdmqimg -l, and strmqm -d
+// sets the verbosity. Ignored flags, such as -ns, -g and -n, are accepted.
 func TestQuietFlags(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	for _, tc := range []failureCase{
@@ -70,23 +74,25 @@ func TestQuietFlags(t *testing.T) {
 		{"rcrmqobj -z -m QM1 -t qlocal Q", exitNothingProcessed, ""}, {"strmqm -z -d much QM1", exitBadParameter, ""},
 	} {
 		if got := host.run("", strings.Fields(tc.argv)...); got.Code != tc.code || len(got.Err) > 0 {
-			t.Errorf("%s: unexpected exit code %d, stderr %q", tc.argv, got.Code, got.Err)
+			t.Errorf("%s: exit code %d, stderr %q; want %d and no message", tc.argv, got.Code, got.Err, tc.code)
 		}
 	}
 	if result := host.run("", "rcdmqimg", "-z", "-l", "-m", "QM1", "-t", "all", "*"); result.Code != exitOK || !strings.Contains(string(result.Err), "AMQ7468I") {
-		t.Errorf("unexpected exit code %d, stderr %q", result.Code, result.Err)
+		t.Errorf("rcdmqimg -z -l: exit code %d, stderr %q; want success and AMQ7468I", result.Code, result.Err)
 	}
-	// For each verbosity: whether the "started" message and the restart summary are
-	// printed.
-	for verbosity, want := range map[string][2]bool{"none": {false, false}, "minimal": {true, false}, "all": {true, true}} {
+	for verbosity, want := range map[string]struct{ startedMessage, restartSummary bool }{
+		"none":    {},
+		"minimal": {startedMessage: true},
+		"all":     {startedMessage: true, restartSummary: true},
+	} {
 		host.mustRun("endmqm", "-i", "QM1")
 		out := host.mustRun("strmqm", "-d", verbosity, "-ns", "QM1")
-		if strings.Contains(out, "started") != want[0] || strings.Contains(out, "log records accessed") != want[1] || want[0] != (out != "") {
-			t.Errorf("-d %s:\n%s", verbosity, out)
+		if strings.Contains(out, "started") != want.startedMessage || strings.Contains(out, "log records accessed") != want.restartSummary || want.startedMessage != (out != "") {
+			t.Errorf("strmqm -d %s: want %+v, got:\n%s", verbosity, want, out)
 		}
 	}
 	host.mustRun("crtmqm", "-g", "mqapps", "-oa", "user", "QM2")
 	if out := host.mustRun("dspmq", "-a", "-s", "-n"); !strings.Contains(out, "QMNAME(QM1)") || strings.Contains(out, "QM2") || !strings.Contains(out, "STATUS(Running)") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("dspmq -a: want only the running QM1, got:\n%s", out)
 	}
 }

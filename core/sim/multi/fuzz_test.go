@@ -17,7 +17,7 @@ func FuzzParseArguments(f *testing.F) {
 	f.Add("-mQM1 -lla -lf 64 --")
 	f.Add("-l -z - -t")
 	f.Fuzz(func(t *testing.T, line string) {
-		known := []string{"m=", "z", "l", "ll", "lla", "lf=", "t="}
+		known := []string{"m=", "z", "l", "ll", "lla", "lf=", "t="} // a trailing = means that the flag takes a value
 		args := strings.Split(line, " ")
 		parsed, operands, err := parseArguments(args, known)
 		if err != nil {
@@ -27,7 +27,7 @@ func FuzzParseArguments(f *testing.F) {
 		for name, values := range parsed {
 			takesValue := slices.Contains(known, name+"=")
 			if !takesValue && !slices.Contains(known, name) {
-				t.Errorf("flag %q", name)
+				t.Errorf("parsed flag %q, which is not known", name)
 			}
 			for _, v := range values {
 				consumed++
@@ -37,22 +37,24 @@ func FuzzParseArguments(f *testing.F) {
 			}
 		}
 		if consumed > len(args) {
-			t.Errorf("%q parsed as %v and %q", args, parsed, operands)
+			t.Errorf("%q parsed as flags %v and operands %q, which is more than the input", args, parsed, operands)
 		}
 	})
 }
 
+// parseHostState never accepts an unsupported format version or a negative file system
+// size.
 func FuzzHostState(f *testing.F) {
 	f.Add([]byte(`{"Format":1,"Name":"lnx1","Release":"9.4","Quiescing":["QM1"]}`))
 	f.Add([]byte(`{"Format":2}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
 		if s, err := parseHostState(content); err == nil && (s.Format != hostFormat || s.FileSystem < 0) {
-			t.Errorf("unexpected value: %+v", s)
+			t.Errorf("accepted an invalid state: %+v", s)
 		}
 	})
 }
 
-// Removing a stanza leaves all others intact.
+// Removing a stanza (section) from mqs.ini leaves all other stanzas intact.
 func FuzzRemoveStanza(f *testing.F) {
 	f.Add([]byte("QueueManager:\n Name=QM1\nQueueManager:\n Name=A\nLog:\n"))
 	f.Add([]byte("QueueManager:\r\n   Name=QM1\r\n# QM1"))
@@ -61,7 +63,7 @@ func FuzzRemoveStanza(f *testing.F) {
 		after, err := ini.removeStanza("QueueManager", "QM1")
 		if err != nil {
 			if !bytes.Equal(after.content, content) {
-				t.Errorf("%q was changed", content)
+				t.Errorf("a failed removal changed the content %q", content)
 			}
 			return
 		}
@@ -98,7 +100,7 @@ func FuzzRun(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line, stdin string) {
 		if strings.Contains(line, "crtmqm") && len(h.Managers()) > 5 {
-			return // each takes a megabyte of memory
+			return // limit the number of queue managers, because each takes a megabyte of memory
 		}
 		result := h.Run(t.Context(), strings.Split(line, " "), []byte(stdin))
 		if result.Code != 0 && len(result.Err) == 0 && len(result.Out) == 0 && !strings.Contains(line, "-z") {

@@ -104,7 +104,7 @@ func (host *testHost) mustFail(code int, message string, argv ...string) {
 	}
 }
 
-// mqsc runs MQSC commands that must succeed.
+// mqsc runs MQSC commands on QM1 and returns their output. All commands must succeed.
 func (host *testHost) mqsc(script ...string) string {
 	host.Helper()
 	result := host.run(strings.Join(script, "\n")+"\n", "runmqsc", "QM1")
@@ -123,7 +123,7 @@ func (host *testHost) withManager(fn func(*qmgr.Manager) error) {
 	})
 }
 
-// put puts persistent messages.
+// put puts one persistent message for each body on a queue of QM1.
 func (host *testHost) put(queue string, bodies ...string) {
 	host.Helper()
 	host.withManager(func(manager *qmgr.Manager) error {
@@ -149,6 +149,7 @@ func (host *testHost) bodies(queue string) []string {
 	return all
 }
 
+// wantMessages checks that a queue of QM1 holds exactly the given messages, in order.
 func (host *testHost) wantMessages(queue string, want ...string) {
 	host.Helper()
 	if got := host.bodies(queue); !slices.Equal(got, want) {
@@ -156,10 +157,11 @@ func (host *testHost) wantMessages(queue string, want ...string) {
 	}
 }
 
-// numberedMessages returns distinct messages of 10,000 bytes each.
-func numberedMessages(from, to int) []string {
+// numberedMessages returns messages of 10,000 bytes each, numbered from first to end-1.
+// About 25 of them fill one extent of [newRunningHost].
+func numberedMessages(first, end int) []string {
 	var all []string
-	for n := from; n < to; n++ {
+	for n := first; n < end; n++ {
 		all = append(all, fmt.Sprintf("%06d ", n)+strings.Repeat("x", 9_993))
 	}
 	return all
@@ -188,7 +190,7 @@ func (host *testHost) extentPath(name string) string {
 	return filepath.Join(host.root, "var/mqm/log/QM1/active", name)
 }
 
-// extents lists the log's active directory.
+// extents returns the file names of QM1's log extents.
 func (host *testHost) extents() []string {
 	host.Helper()
 	entries, err := os.ReadDir(filepath.Join(host.root, "var/mqm/log/QM1/active"))
@@ -203,8 +205,8 @@ func (host *testHost) extents() []string {
 // corrupt overwrites a file with garbage.
 func (host *testHost) corrupt(name string) { host.must(os.WriteFile(name, []byte("rubbish"), 0o600)) }
 
-// hideFile deletes a file and returns a function that restores it.
-func (host *testHost) hideFile(name string) (restore func()) {
+// deleteTemporarily deletes a file and returns a function that restores it.
+func (host *testHost) deleteTemporarily(name string) (restore func()) {
 	host.Helper()
 	content, err := os.ReadFile(name)
 	host.must(err)
@@ -225,13 +227,15 @@ func (host *testHost) loggedIDs(skip int) []string {
 	host.must(err)
 	defer func() { _ = log.Close() }()
 	ids := []string{}
-	for result, err := range errlog.Scan(log) {
+	for entry, err := range errlog.Scan(log) {
 		host.must(err)
-		ids = append(ids, result.ID[:7])
+		ids = append(ids, entry.ID[:7])
 	}
 	return ids[min(skip, len(ids)):]
 }
 
+// wantLogged checks that the error log has a message with the given ID after its first
+// skip entries.
 func (host *testHost) wantLogged(skip int, id string) {
 	host.Helper()
 	if ids := host.loggedIDs(skip); !slices.Contains(ids, id) {
@@ -254,9 +258,15 @@ func attributeValue(out, name string) string {
 	return text
 }
 
+// logTypeFlag returns the flag of crtmqm and migmqlog that selects a log type.
+func logTypeFlag(kind extents.Kind) string {
+	return map[extents.Kind]string{extents.Circular: "-lc", extents.Linear: "-ll"}[kind]
+}
+
 var logKinds = []extents.Kind{extents.Circular, extents.Linear}
 
-// forEachLogKind runs test with a circular and a linear log.
+// forEachLogKind runs test twice, on a [newRunningHost] with a circular log and on one
+// with a linear log.
 func forEachLogKind(t *testing.T, test func(*testHost, extents.Kind)) {
 	for _, kind := range logKinds {
 		t.Run(string(kind), func(t *testing.T) { test(newRunningHost(t, kind), kind) })
@@ -264,12 +274,12 @@ func forEachLogKind(t *testing.T, test func(*testHost, extents.Kind)) {
 }
 
 // newRunningHost returns a host with a running queue manager QM1 whose queue Q holds the
-// message "kept". Its extents are 256 KiB.
+// message "kept". The log has 3 primary and 2 secondary extents of 64 pages (256 KiB)
+// each.
 func newRunningHost(t *testing.T, kind extents.Kind) *testHost {
 	t.Helper()
 	host := newTestHost(t, Settings{})
-	flag := map[extents.Kind]string{extents.Circular: "-lc", extents.Linear: "-ll"}[kind]
-	host.mustRun("crtmqm", flag, "-lf", "64", "-lp", "3", "-ls", "2", "QM1")
+	host.mustRun("crtmqm", logTypeFlag(kind), "-lf", "64", "-lp", "3", "-ls", "2", "QM1")
 	host.mustRun("strmqm", "QM1")
 	host.mqsc("DEFINE QLOCAL(Q) MAXDEPTH(100000)")
 	host.put("Q", "kept")
@@ -312,7 +322,7 @@ func copyTree(t *testing.T, from, to string) {
 	}
 }
 
-// restoreTree replaces a directory with a copy.
+// restoreTree replaces the directory to with a copy of the directory backup.
 func restoreTree(t *testing.T, backup, to string) {
 	t.Helper()
 	if err := os.RemoveAll(to); err != nil {
@@ -321,7 +331,7 @@ func restoreTree(t *testing.T, backup, to string) {
 	copyTree(t, backup, to)
 }
 
-// backup copies the data and log of QM1.
+// backup copies the data and log directories of QM1 and returns the paths of the copies.
 func (host *testHost) backup() (data, log string) {
 	host.Helper()
 	dir := host.TempDir()

@@ -35,7 +35,8 @@ type Options struct {
 type Settings struct {
 	// Name is the host name. The default is localhost.
 	Name string
-	// Release is the installed release, as V.R.M.F. The default is 9.4.0.0.
+	// Release is the installed release of IBM MQ, as version.release.modification.fix.
+	// The default is 9.4.0.0.
 	Release string
 	// Zone is the time zone, as Area/City.
 	Zone string
@@ -43,7 +44,8 @@ type Settings struct {
 	FileSystem int64
 }
 
-// Locations on the host's disk. Queue managers write to a single file system.
+// Paths on the host's disk, and the name of its IBM MQ installation. All queue managers
+// write to the one file system at dataDir.
 const (
 	dataDir      = "var/mqm"
 	mqsIni       = dataDir + "/mqs.ini"
@@ -73,7 +75,7 @@ var ErrNameInUse = errors.New("name is used by a queue manager on another host")
 // Create creates a host without queue managers on an empty disk.
 func Create(opts Options, settings Settings) (*Host, error) {
 	h := newHost(opts, hostState{Format: hostFormat, Settings: settings.withDefaults(), Root: opts.Root})
-	err := h.setLevel()
+	err := h.parseRelease()
 	for _, dir := range []string{"qmgrs", "log", "errors", "trace", "exits", "exits64", "sockets"} {
 		if err == nil {
 			err = h.disk.MkdirAll(path.Join(dataDir, dir))
@@ -117,7 +119,7 @@ func (h *Host) open() error {
 		return err
 	}
 	h.disk.Resize(h.state.FileSystem)
-	if err := h.setLevel(); err != nil {
+	if err := h.parseRelease(); err != nil {
 		return err
 	}
 	if roots := h.previousRoots(); len(roots) > 0 {
@@ -132,7 +134,7 @@ func (h *Host) open() error {
 	for _, entry := range dirs {
 		if m, err := qmgr.Open(h.site(), entry.name, entry.dir); err == nil {
 			h.managers = append(h.managers, m)
-		} else { // its files are missing, but may be restored later
+		} else { // the queue manager's files cannot be read, but may be restored later
 			h.unreadable = append(h.unreadable, unreadableManager{entry, err})
 		}
 	}
@@ -148,20 +150,23 @@ func newHost(opts Options, state hostState) *Host {
 	return h
 }
 
-// withQuota applies the host's size limit to d. The simulator's own files do not count,
-// so that state can be saved when the file system is full.
+// withQuota applies the host's size limit to d. The simulator's own files do not count
+// toward the limit, so that the simulator can save its state when the file system is
+// full.
 func (h *Host) withQuota(d fsys.FS) *quota.Disk {
 	limited := quota.New(d, dataDir, h.state.FileSystem)
 	limited.Exclude(qmgr.IsSimulatorFile)
 	return limited
 }
 
-func (h *Host) setLevel() (err error) {
+// parseRelease sets h.level from the release in the host's settings.
+func (h *Host) parseRelease() (err error) {
 	h.level, err = mqversion.Parse(h.state.Release)
 	return err
 }
 
-// site returns the environment of the host's queue managers.
+// site returns the environment that the host provides to its queue managers: disk, clock,
+// release and names.
 func (h *Host) site() qmgr.Site {
 	s := qmgr.Site{
 		Disk: h.disk, Root: h.opts.Root, Data: dataDir, Now: h.opts.Now, Release: h.level.String(),
@@ -193,7 +198,7 @@ func (h *Host) Name() string { return h.state.Name }
 // DataRoot returns the absolute path of the directory that contains mqs.ini.
 func (h *Host) DataRoot() string { return h.absPath(dataDir) }
 
-// absPath returns the absolute path of a name on the disk.
+// absPath converts a name relative to the root of the disk to an absolute path.
 func (h *Host) absPath(name string) string { return h.opts.Root + "/" + name }
 
 // replaceFile atomically replaces the content of a file.
@@ -254,9 +259,9 @@ func (h *Host) SetFreeSpace(free int64) error {
 	return h.saveState()
 }
 
-// Tick runs the work that is due on each running queue manager, and ends quiescing ones
-// that have no open units of work. An error in one queue manager does not stop the
-// others.
+// Tick runs the periodic work that is due on each running queue manager. It then ends
+// each quiescing queue manager (one that was asked to shut down) that has no more open
+// units of work. An error in one queue manager does not stop the others.
 func (h *Host) Tick(ctx context.Context) error {
 	var errs error
 	for _, m := range h.managers {
@@ -276,7 +281,8 @@ func (h *Host) Suspend(ctx context.Context) error {
 	return errs
 }
 
-// hostFile holds the host state that mqs.ini has no place for.
+// hostFile is the simulator's own file for the host state that does not belong in
+// mqs.ini.
 const hostFile = "sim-host.json"
 
 // hostFormat is the format version of hostFile.
@@ -288,7 +294,7 @@ type hostState struct {
 	Settings
 	// Root is the host's directory when its configuration files were last written.
 	Root string
-	// Earlier lists its previous directories, newest first.
+	// Earlier lists the directories that the host was in before Root, newest first.
 	Earlier []string `json:",omitempty"`
 	// Quiescing lists the queue managers that end when their units of work are complete.
 	Quiescing []string `json:",omitempty"`
@@ -332,13 +338,13 @@ func (h *Host) saveState() error {
 
 // setQuiescing records whether a queue manager is quiescing.
 func (h *Host) setQuiescing(name string, quiescing bool) error {
-	others := slices.DeleteFunc(slices.Clone(h.state.Quiescing), func(n string) bool { return n == name })
+	names := slices.DeleteFunc(slices.Clone(h.state.Quiescing), func(n string) bool { return n == name })
 	if quiescing {
-		others = append(others, name)
+		names = append(names, name)
 	}
-	if slices.Equal(others, h.state.Quiescing) {
+	if slices.Equal(names, h.state.Quiescing) {
 		return nil
 	}
-	h.state.Quiescing = others
+	h.state.Quiescing = names
 	return h.saveState()
 }

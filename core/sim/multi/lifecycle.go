@@ -12,11 +12,12 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/amqerr"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
+// lifecycleCommands are the control commands that create, start, end and delete a queue
+// manager. See [command] for the fields.
 var lifecycleCommands = map[string]command{
 	"crtmqm": {
 		usage:     "crtmqm [-z] [-q] [-c Text] [-d DefXmitQ] [-h MaxHandles] [-t TrigInt] [-x MaxUMsgs] [-u DeadQ] [-g Group] [-oa group | user] [-lc | -ll | -lla | -lln] [-lf Pages] [-lp Files] [-ls Files] [-ld LogPath] [-md DataPath] QMgrName",
@@ -109,11 +110,11 @@ func (inv *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
 	inv.printLine("Creating or replacing default objects for queue manager '%s'.", m.Name())
 	created, replaced, failed := 0, 0, 0
 	for _, def := range objects.System(inv.level) {
-		count := &replaced
+		counter := &replaced
 		o, err := m.Object(def.Ref)
 		switch {
 		case errors.Is(err, engine.ErrNoObject):
-			count, err = &created, m.DefineObject(inv.ctx, def.Ref, def.Attributes)
+			counter, err = &created, m.DefineObject(inv.ctx, def.Ref, def.Attributes)
 		case err == nil && o.Damaged:
 			if err = m.DeleteObject(inv.ctx, def.Ref, true); err == nil {
 				err = m.DefineObject(inv.ctx, def.Ref, def.Attributes)
@@ -123,9 +124,9 @@ func (inv *invocation) recreateDefaultObjects(m *qmgr.Manager) int {
 		}
 		if err != nil {
 			fmt.Fprintf(&inv.stderr, "%s: %v\n", def.Ref, err)
-			count = &failed
+			counter = &failed
 		}
-		*count++
+		*counter++
 	}
 	inv.printLine("Default objects statistics : %d created. %d replaced. %d failed.", created, replaced, failed)
 	if err := m.End(inv.ctx, qmgr.EndOptions{Immediate: true}); err != nil {
@@ -141,20 +142,20 @@ func (inv *invocation) reportStartError(m *qmgr.Manager, err error) int {
 	var missing *engine.FileError
 	switch {
 	case errors.As(err, &mqErr) && (mqErr.ID == "AMQ7017" || mqErr.ID == "AMQ6767"):
-		defer fmt.Fprintf(&inv.stderr, "   %v\n", mqErr.Err) // names the file
+		defer fmt.Fprintf(&inv.stderr, "   %v\n", mqErr.Err) // the underlying error names the file
 		return inv.fail(exitLogNotAvailable, mqErr.ID, mqErr.Inserts)
 	case errors.As(err, &missing):
 		return inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: inv.absPath(path.Join(m.DataDir(), missing.Name))})
 	case errors.Is(err, engine.ErrNotRecoverable), errors.Is(err, engine.ErrDamaged):
 		return inv.fail(exitObjectDamaged, "AMQ7084", amqerr.Inserts{C1: m.Name(), C2: "qmgr"})
-	case errors.Is(err, fs.ErrNotExist): // qm.ini
+	case errors.Is(err, fs.ErrNotExist): // qm.ini is missing
 		return inv.fail(exitUnexpected, "AMQ7018", amqerr.Inserts{C1: m.DataPath()})
 	}
 	return inv.reportError(err)
 }
 
-// endmqm ends a queue manager. In a controlled shutdown the queue manager quiesces until
-// its open units of work are complete.
+// endmqm ends a queue manager. In a controlled shutdown (-c, the default, or -w) the
+// queue manager quiesces: it keeps running until its open units of work are complete.
 func endmqm(inv *invocation) int {
 	name, ok := inv.optionalOperand()
 	modes := inv.flags.present("c", "w", "i", "p")
@@ -194,8 +195,9 @@ func endmqm(inv *invocation) int {
 	return exitOK
 }
 
-// startQuiescing marks m to end when its units of work are complete. A command cannot
-// wait for that, because simulated time stands still while it runs.
+// startQuiescing marks m to end when its units of work are complete. wait is true for
+// endmqm -w, which then fails: a command cannot wait, because simulated time does not
+// advance while it runs.
 func (inv *invocation) startQuiescing(m *qmgr.Manager, wait bool) int {
 	if err := inv.setQuiescing(m.Name(), true); err != nil {
 		return inv.reportError(err)
@@ -283,9 +285,4 @@ func (h *Host) removeTree(name string) error {
 		return err
 	}
 	return nil
-}
-
-// isDiskOrLogFull reports whether err means that the disk or the log is full.
-func isDiskOrLogFull(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, extents.ErrFull)
 }

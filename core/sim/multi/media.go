@@ -20,7 +20,8 @@ var mediaCommands = map[string]command{
 	"rcrmqobj": {usage: "rcrmqobj [-m QMgrName] [-z] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "t="}, usageCode: exitBadArguments, run: rcrmqobj},
 }
 
-// parseSelection parses -t and the object name.
+// parseSelection parses the object type (-t) and the object name. The name may be
+// generic: a trailing * matches any suffix.
 func (inv *invocation) parseSelection() (qmgr.Selection, error) {
 	selection := qmgr.Selection{Type: strings.ToLower(inv.flags.value("t"))}
 	var ok bool
@@ -144,13 +145,13 @@ func (inv *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
 	return inv.fail(report.code, report.id, inserts)
 }
 
-// worseCode combines the exit code so far, a, with that of the next object, b. Once an
-// object is damaged that code is kept; otherwise the latest failure wins.
-func worseCode(a, b int) int {
-	if a == exitObjectDamaged || b == exitOK {
-		return a
+// worseCode combines the exit code so far with the exit code for the next object. Once an
+// object is damaged, exitObjectDamaged is kept; otherwise the latest failure wins.
+func worseCode(soFar, next int) int {
+	if soFar == exitObjectDamaged || next == exitOK {
+		return soFar
 	}
-	return b
+	return next
 }
 
 // reportMediaError reports an error that stopped rcdmqimg or rcrmqobj and returns the

@@ -27,8 +27,8 @@ var migrateCommands = map[string]command{
 // until then the queue manager may not start. Migrating to a new directory leaves the old
 // log unchanged.
 func migmqlog(inv *invocation) int {
-	kinds := inv.flags.present("lc", "ll", "lla", "lln")
-	if len(inv.operands) > 0 || !inv.flags.has("m") || len(kinds) > 1 || len(kinds) == 0 && !inv.flags.has("ld") {
+	typeFlags := inv.flags.present("lc", "ll", "lla", "lln")
+	if len(inv.operands) > 0 || !inv.flags.has("m") || len(typeFlags) > 1 || len(typeFlags) == 0 && !inv.flags.has("ld") {
 		return inv.usageError("migmqlog requires -m, and -ld or one of -lc, -ll, -lla and -lln")
 	}
 	m, code := inv.queueManager(inv.flags.value("m"), "AMQ8118", exitNoManager)
@@ -40,20 +40,20 @@ func migmqlog(inv *invocation) int {
 	}
 	current := m.LogSettings()
 	target := current
-	for _, kind := range kinds {
+	for _, typeFlag := range typeFlags {
 		// -lla and -lln were added in 9.0.2.
-		if len(kind) == 3 && !inv.level.AtLeast(9, 0, 2) {
-			return inv.usageError("unknown flag -%s", kind)
+		if (typeFlag == "lla" || typeFlag == "lln") && !inv.level.AtLeast(9, 0, 2) {
+			return inv.usageError("unknown flag -%s", typeFlag)
 		}
-		target.Kind, target.Management = logFlags[kind].Kind, logFlags[kind].Management
+		target.Kind, target.Management = logTypeFlags[typeFlag].Kind, logTypeFlags[typeFlag].Management
 	}
 	newDir, err := inv.migrationDir(m)
 	if err != nil {
 		fmt.Fprintln(&inv.stderr, err)
 		return exitBadLogLocation
 	}
-	ini := path.Join(m.DataDir(), "qm.ini")
-	content, err := fsys.ReadAll(inv.disk, ini)
+	iniFile := path.Join(m.DataDir(), "qm.ini")
+	content, err := fsys.ReadAll(inv.disk, iniFile)
 	if err == nil {
 		iniSettings := target
 		if !inv.level.AtLeast(9, 0, 2) {
@@ -64,7 +64,7 @@ func migmqlog(inv *invocation) int {
 	if err != nil {
 		return inv.reportError(err)
 	}
-	updateIni := func() error { return inv.replaceFile(ini, content) }
+	updateIni := func() error { return inv.replaceFile(iniFile, content) }
 	if newDir == m.LogDir() {
 		err = extents.MigrateInPlace(inv.disk, newDir, current, target, updateIni)
 	} else {
@@ -73,8 +73,9 @@ func migmqlog(inv *invocation) int {
 	return inv.finishMigration(m, err)
 }
 
-// migrationDir returns the directory of the new log. With -ld, it has the same base name
-// as the data directory.
+// migrationDir returns the directory of the migrated log. With -ld, that is a
+// subdirectory of the given path, named like the queue manager's data directory. Without
+// -ld, the log stays where it is.
 func (inv *invocation) migrationDir(m *qmgr.Manager) (string, error) {
 	if !inv.flags.has("ld") {
 		return m.LogDir(), nil
@@ -86,14 +87,15 @@ func (inv *invocation) migrationDir(m *qmgr.Manager) (string, error) {
 	return path.Join(dir, path.Base(m.DataDir())), nil
 }
 
-// finishMigration reports the result of a migration and reopens the queue manager.
+// finishMigration reports the result of a migration, which is err, and returns the exit
+// code. After a successful migration it reopens the queue manager.
 func (inv *invocation) finishMigration(m *qmgr.Manager, err error) int {
 	var controlErr *extents.ControlError
 	switch {
 	case errors.As(err, &controlErr), errors.Is(err, extents.ErrForeign):
 		fmt.Fprintln(&inv.stderr, err)
 		return inv.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
-	case errors.Is(err, fs.ErrNotExist): // an extent
+	case errors.Is(err, fs.ErrNotExist): // an extent is missing
 		fmt.Fprintln(&inv.stderr, err)
 		return inv.fail(exitLogNotAvailable, "AMQ7017", amqerr.Inserts{})
 	case errors.Is(err, extents.ErrFull), errors.Is(err, extents.ErrSettings):

@@ -10,10 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// logTypeFlag returns the migmqlog flag for a log type.
-func logTypeFlag(kind extents.Kind) string {
-	return map[extents.Kind]string{extents.Circular: "-lc", extents.Linear: "-ll"}[kind]
-}
+// migmqlog changes the type or location of a log. See helpers_test.go for testHost. Each
+// test starts with a running queue manager QM1 whose queue Q holds the message "kept".
 
 func otherKind(kind extents.Kind) extents.Kind {
 	return map[extents.Kind]extents.Kind{extents.Circular: extents.Linear, extents.Linear: extents.Circular}[kind]
@@ -30,7 +28,7 @@ func (host *testHost) startAndVerify(kind extents.Kind, messages ...string) {
 		return
 	}
 	if _, media := host.oldestRequired(); !strings.HasPrefix(media, "S0") {
-		host.Errorf("MEDIALOG %q", media)
+		host.Errorf("MEDIALOG is %q, want the name of an extent", media)
 	}
 	host.checkpoint()
 	host.corrupt(host.dataPath("queues/Q/q"))
@@ -72,7 +70,7 @@ func TestMigrateLog(t *testing.T) {
 		}
 		host.startAndVerify(kind, want...)
 		if out := host.mqsc("DISPLAY QMSTATUS LOGPATH LOGTYPE"); !strings.Contains(out, "LOGPATH("+host.root+"/newlog/QM1/active/)") || !strings.Contains(out, "LOGTYPE("+string(kind)+")") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want the new log path and the original log type, got:\n%s", out)
 		}
 		host.put("Q", "later")
 		host.crash()
@@ -108,7 +106,7 @@ func TestMigrateLogRefused(t *testing.T) {
 	host.editFile("var/mqm/qmgrs/QM1/qm.ini", "LogSecondaryFiles=2", "LogSecondaryFiles=40")
 	host.mustRun("strmqm", "QM1")
 	if n := len(host.bodies("Q")); n != 201 {
-		t.Errorf("%d messages", n)
+		t.Errorf("Q holds %d messages, want 201", n)
 	}
 	host.mustRun("endmqm", "-i", "QM1")
 	host.must(os.Remove(filepath.Join(host.root, "var/mqm/log/QM1/amqhlctl.lfh")))
@@ -124,6 +122,8 @@ func TestKilledWhileMigrating(t *testing.T) {
 			host.put("Q", numberedMessages(0, 25)...)
 			host.crash()
 			data, log := host.backup()
+			// n is the number of changes to the disk before the kill. It grows in ever
+			// larger steps.
 			for n := 0; ; n += 1 + n/testrun.Pick(2, 8) {
 				argv := []string{"migmqlog", "-m", "QM1", logTypeFlag(otherKind(kind))}
 				if dirArgs != nil {
@@ -141,7 +141,7 @@ func TestKilledWhileMigrating(t *testing.T) {
 					host.wantMessages("Q", want...)
 					host.mustRun("endmqm", "-i", "QM1")
 				} else if result.Code != exitLogNotAvailable || !strings.Contains(string(result.Err), "AMQ7017") {
-					t.Fatalf("after %d changes: %d %s", n, result.Code, result.Err)
+					t.Fatalf("strmqm after a kill at change %d: exit code %d, stderr %s; want success or AMQ7017", n, result.Code, result.Err)
 				}
 				host.mustRun(argv...)
 				host.mustRun("strmqm", "QM1")

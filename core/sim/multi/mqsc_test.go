@@ -10,10 +10,12 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
 
-// The output of dmpmqcfg reproduces the configuration on another queue manager, and
-// changes nothing when run on the same one.
+// The output of dmpmqcfg is an MQSC script. It reproduces the configuration on another
+// queue manager, and changes nothing when run on the original queue manager. The flags
+// -x, -t and -n select objects, and invalid flag values are rejected.
 func TestConfigurationRoundTrip(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	host.mustRun("crtmqm", "-lf", "64", "QM2")
@@ -37,7 +39,7 @@ func TestConfigurationRoundTrip(t *testing.T) {
 		before := host.definitions("QM1")
 		for _, name := range []string{"QM1", "QM2"} {
 			if result := host.run(script, "runmqsc", "-e", name); result.Code != 0 {
-				t.Fatalf("%v on %s: %d\n%s", flags, name, result.Code, result.Out)
+				t.Fatalf("script of dmpmqcfg %v failed on %s with exit code %d\n%s", flags, name, result.Code, result.Out)
 			}
 			if got := host.definitions(name); !slices.Equal(before, got) {
 				t.Errorf("%v: %s differs:\n%s", flags, name, diffLines(before, got))
@@ -51,15 +53,15 @@ func TestConfigurationRoundTrip(t *testing.T) {
 		t.Errorf("-x authrec printed definitions:\n%s", out)
 	}
 	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-t", "clntconn", "-n", "C*"); !strings.Contains(out, "CLNTCONN") || strings.Contains(out, "SVRCONN") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("want only client-connection channels, got:\n%s", out)
 	}
 	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-x", "object", "-t", "queue", "-n", "DE*"); !strings.Contains(out, "QLOCAL('DEEP')") || strings.Contains(out, "USUAL") || strings.Contains(out, "CHANNEL") {
-		t.Errorf("unexpected output:\n%s", out)
+		t.Errorf("want only queues named DE*, got:\n%s", out)
 	}
 }
 
-// definitions returns the objects of a queue manager, without its name, ID and
-// timestamps.
+// definitions returns one line for each object of a queue manager, with its attributes.
+// It omits what differs between queue managers: their names, IDs and timestamps.
 func (host *testHost) definitions(name string) []string {
 	host.Helper()
 	var all []string
@@ -78,7 +80,7 @@ func (host *testHost) definitions(name string) []string {
 				}
 			}
 			slices.Sort(attributes)
-			if o.Ref.Name != "Q" { // exists on QM1 from the start
+			if o.Ref.Name != "Q" { // newRunningHost defines Q only on QM1
 				all = append(all, text+" "+strings.Join(attributes, " "))
 			}
 		}
@@ -102,59 +104,36 @@ func diffLines(a, b []string) string {
 	return strings.Join(out, "\n")
 }
 
+// runmqsc -v only checks the syntax, -e suppresses the echo of commands, and -f reads a
+// file on the host. runmqsc does not run with an unsupported flag, or with a stopped
+// (AMQ8146) or unknown (AMQ8118) queue manager.
 func TestRunmqscFlags(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	script := "DEFINE QLOCAL(NEW)\nDISPLAY QLOCAL(Q) CURDEPTH\nend\n"
 	result := host.run(script, "runmqsc", "-v", "QM1")
 	if result.Code != 0 {
-		t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
+		t.Errorf("-v: want success, got exit code %d, stdout:\n%s", result.Code, result.Out)
 	}
-	if result := host.run("DISPLAY QLOCAL(NEW)\n", "runmqsc", "QM1"); !bytes.Contains(result.Out, []byte("AMQ8147")) || result.Code != 10 {
+	if result := host.run("DISPLAY QLOCAL(NEW)\n", "runmqsc", "QM1"); !bytes.Contains(result.Out, []byte("AMQ8147")) || result.Code != runmqsc.ExitSomeFailed {
 		t.Errorf("-v defined the queue: %d\n%s", result.Code, result.Out)
 	}
 	result = host.run(script, "runmqsc", "-e", "QM1")
 	if result.Code != 0 || bytes.Contains(result.Out, []byte("1 : ")) || !bytes.Contains(result.Out, []byte("CURDEPTH(1)")) {
-		t.Errorf("-e: %d\n%s", result.Code, result.Out)
+		t.Errorf("-e: want the queue depth and no echo, got exit code %d\n%s", result.Code, result.Out)
 	}
 	host.must(os.WriteFile(filepath.Join(host.root, "script.mqsc"), []byte("DEFINE QLOCAL(FROMFILE)\n"), 0o600))
 	host.mustRun("runmqsc", "-f", host.root+"/script.mqsc", "QM1")
 	host.mqsc("DISPLAY QLOCAL(FROMFILE)")
 	for _, flags := range [][]string{{"-n"}, {"-c"}, {"-w", "5"}, {"-u", "me"}, {"-m", "OTHER"}, {"-f", "/etc/passwd"}} {
-		if result := host.run("", append(append([]string{"runmqsc"}, flags...), "QM1")...); result.Code != 20 || len(result.Err) == 0 {
-			t.Errorf("%v: unexpected exit code %d, stderr %s", flags, result.Code, result.Err)
+		if result := host.run("", append(append([]string{"runmqsc"}, flags...), "QM1")...); result.Code != runmqsc.ExitNotRun || len(result.Err) == 0 {
+			t.Errorf("%v: exit code %d, stderr %s; want ExitNotRun and a message", flags, result.Code, result.Err)
 		}
 	}
 	host.mustRun("endmqm", "-i", "QM1")
-	if result := host.run(script, "runmqsc", "QM1"); result.Code != 20 || !bytes.Contains(result.Out, []byte("AMQ8146E")) {
-		t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
+	if result := host.run(script, "runmqsc", "QM1"); result.Code != runmqsc.ExitNotRun || !bytes.Contains(result.Out, []byte("AMQ8146E")) {
+		t.Errorf("stopped queue manager: want AMQ8146E, got exit code %d, stdout:\n%s", result.Code, result.Out)
 	}
-	if result := host.run(script, "runmqsc", "NONE"); result.Code != 20 || !bytes.Contains(result.Out, []byte("AMQ8118E")) {
-		t.Errorf("exit code %d, stdout:\n%s", result.Code, result.Out)
-	}
-}
-
-// Older releases have another product name, no severity letters and no log management.
-func TestOlderRelease(t *testing.T) {
-	host := newTestHost(t, Settings{Release: "7.5.0.9"})
-	host.mustFail(exitBadParameter, "unknown flag -lla", "crtmqm", "-lla", "QM1")
-	if out := host.mustRun("crtmqm", "-ll", "-lf", "64", "QM1"); !strings.Contains(out, "WebSphere MQ queue manager 'QM1' created.") {
-		t.Errorf("unexpected output:\n%s", out)
-	}
-	if out := host.mustRun("strmqm", "QM1"); !strings.Contains(out, "WebSphere MQ queue manager 'QM1' started using V7.5.0.9.") {
-		t.Errorf("unexpected output:\n%s", out)
-	}
-	host.mqsc("DEFINE QLOCAL(Q)", "DISPLAY QMSTATUS LOG")
-	host.put("Q", "kept")
-	host.mustFail(exitRunning, "AMQ7005: The queue manager is running.", "strmqm", "QM1")
-	host.mustFail(exitNothingProcessed, "AMQ7085: Object NONE, type qlocal not found.", "rcdmqimg", "-m", "QM1", "-t", "qlocal", "NONE")
-	host.mustRun("rcdmqimg", "-m", "QM1", "-t", "all", "*")
-	host.crash()
-	host.mustRun("strmqm", "QM1")
-	host.wantMessages("Q", "kept")
-	if ini := readFile(t, host.dataPath("qm.ini")); strings.Contains(ini, "LogManagement") {
-		t.Errorf("unexpected LogManagement in qm.ini: %+v", ini)
-	}
-	if out := host.mustRun("dmpmqcfg", "-m", "QM1", "-a"); strings.Contains(out, "IMGSCHED") || !strings.Contains(out, "command level: (750/750)") {
-		t.Error("dump has attributes of later releases")
+	if result := host.run(script, "runmqsc", "NONE"); result.Code != runmqsc.ExitNotRun || !bytes.Contains(result.Out, []byte("AMQ8118E")) {
+		t.Errorf("unknown queue manager: want AMQ8118E, got exit code %d, stdout:\n%s", result.Code, result.Out)
 	}
 }

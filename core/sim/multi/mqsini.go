@@ -15,6 +15,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// mqs.ini is the host-wide configuration file of IBM MQ. It lists the queue managers and
+// holds defaults. It consists of stanzas: a heading such as "QueueManager:" followed by
+// Name=value lines.
+
 // initialIni returns the mqs.ini of a new installation, with the log defaults of its
 // release.
 func (h *Host) initialIni() []byte {
@@ -75,14 +79,15 @@ func (i machineIni) appendStanza(stanza string) []byte {
 
 var errAmbiguousIni = errors.New("cannot remove the stanza from mqs.ini without affecting others; edit the file manually")
 
-// removeStanza returns the file without the stanzas of the given kind and Name. It fails
-// with [errAmbiguousIni] if that would change any other stanza.
+// removeStanza returns the file without the stanzas whose heading is kind and whose Name
+// attribute is name. It fails with [errAmbiguousIni] if that would change any other
+// stanza.
 func (i machineIni) removeStanza(kind, name string) (machineIni, error) {
 	lines := strings.SplitAfter(string(i.content), "\n")
-	rest := mqini.File{}
+	kept := mqini.File{}
 	for _, s := range i.file.Stanzas {
 		if got, _ := s.Get("Name"); !strings.EqualFold(s.Name, kind) || got != name || len(s.All("Name")) != 1 {
-			rest.Stanzas = append(rest.Stanzas, s)
+			kept.Stanzas = append(kept.Stanzas, s)
 			continue
 		}
 		for n := s.Line; n <= s.End && n <= len(lines); n++ {
@@ -91,7 +96,7 @@ func (i machineIni) removeStanza(kind, name string) (machineIni, error) {
 	}
 	content := []byte(strings.Join(lines, ""))
 	after := machineIni{content, mqini.Parse(content)}
-	if !slices.EqualFunc(after.file.Stanzas, rest.Stanzas, sameStanza) {
+	if !slices.EqualFunc(after.file.Stanzas, kept.Stanzas, sameStanza) {
 		return i, errAmbiguousIni
 	}
 	return after, nil
@@ -104,8 +109,8 @@ func sameStanza(a, b mqini.Stanza) bool {
 	})
 }
 
-// removeManager returns the file without a queue manager, which is also cleared as the
-// default.
+// removeManager returns the file without the stanza of the named queue manager. If that
+// queue manager is the default, the DefaultQueueManager stanza is removed too.
 func (i machineIni) removeManager(name string) (machineIni, error) {
 	after, err := i.removeStanza("QueueManager", name)
 	if err != nil {
@@ -154,8 +159,8 @@ func (h *Host) logDefaultPath(ini machineIni) (string, error) {
 	return h.diskName(text)
 }
 
-// diskName converts an absolute path to a name on the disk, or fails with
-// [errOutsideRoot].
+// diskName converts an absolute path to a name relative to the root of the host's disk,
+// or fails with [errOutsideRoot].
 func (h *Host) diskName(abs string) (string, error) {
 	rel, ok := strings.CutPrefix(path.Clean(abs), strings.TrimSuffix(h.opts.Root, "/")+"/")
 	if !ok || rel == "" {

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
 
 // hostQuerier responds to queries like a local connection: it runs commands on the host
@@ -55,8 +56,8 @@ func (q hostQuerier) respond(_ context.Context, query mq.Query) ([]byte, error) 
 		return nil, fs.ErrNotExist
 	}
 	result := q.run(stdin, argv...)
-	// Exit code 10 means that runmqsc ran but an MQSC command failed.
-	if result.Code != 0 && result.Code != 10 {
+	// ExitSomeFailed means that runmqsc ran but an MQSC command failed, which is a valid response.
+	if result.Code != 0 && result.Code != runmqsc.ExitSomeFailed {
 		return nil, fmt.Errorf("exit code %d: %s%s", result.Code, result.Out, result.Err)
 	}
 	return result.Out, nil
@@ -77,7 +78,8 @@ func listDir(dir string) ([]byte, error) {
 }
 
 // When the agent observes a simulated host, it reports the queue manager's actual log
-// type, log management, log directory, status and oldest required extents.
+// type, log management, log directory, status and oldest required extents. In this file,
+// multi is the agent's observer package, not the package under test.
 func TestReadExtents(t *testing.T) {
 	for flag, want := range map[string]multi.LogManagement{"-ll": multi.Manual, "-lla": multi.Automatic, "-lln": multi.Archiving} {
 		host := newTestHost(t, Settings{})
@@ -93,7 +95,7 @@ func TestReadExtents(t *testing.T) {
 		log := observed.Log
 		if log.Type != multi.Linear || log.Management != want || log.Host != multi.HostRunning || log.NotRunningReason != "" ||
 			log.Restart != restart || log.Media != media || log.Primary != 8 || log.Directory != path.Dir(filepath.ToSlash(host.extentPath("x"))) {
-			t.Errorf("%s: %+v, want %s and %s", flag, log, restart, media)
+			t.Errorf("%s: observed log %+v, want a running linear log with restart extent %s and media extent %s", flag, log, restart, media)
 		}
 		for _, f := range observed.Inventory.Findings {
 			if f.Severity == finding.Critical && (want == multi.Manual) {
@@ -101,16 +103,16 @@ func TestReadExtents(t *testing.T) {
 			}
 		}
 		if len(observed.Inventory.Segments) < 4 {
-			t.Errorf("%s: %d segments", flag, len(observed.Inventory.Segments))
+			t.Errorf("%s: observed %d segments, want at least 4", flag, len(observed.Inventory.Segments))
 		}
 		host.mustRun("endmqm", "-i", "QM1")
 		if observed, err = multi.ReadExtents(t.Context(), hostQuerier{host}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"}); err != nil || observed.Log.Host != multi.HostEnded {
-			t.Errorf("ended: %v, %v", observed.Log.Host, err)
+			t.Errorf("after endmqm: observed status %v, error %v; want HostEnded", observed.Log.Host, err)
 		}
 	}
 	circular := newRunningHost(t, extents.Circular)
 	observed, err := multi.ReadExtents(t.Context(), hostQuerier{circular}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms, Zone: "Europe/Berlin"})
 	if err != nil || observed.Log.Type != multi.Circular || len(observed.Inventory.Segments) != 0 {
-		t.Errorf("unexpected observed.Log %+v, error %v", observed.Log, err)
+		t.Errorf("observed log %+v, error %v; want a circular log without segments", observed.Log, err)
 	}
 }

@@ -17,14 +17,15 @@ import (
 type pruneScenario struct {
 	*testHost
 	rng         *rand.Rand
-	want        map[string][]string
+	want        map[string][]string // the messages that each queue must hold
 	nextMessage int
 	// removed counts deleted extents.
 	removed int
 }
 
-// Extents older than both RECLOG and MEDIALOG are never needed: deleting them during any
-// mix of work, images, crashes and damage loses no committed message.
+// Extents older than both RECLOG (the oldest extent that restart needs) and MEDIALOG (the
+// oldest that media recovery needs) are never needed: deleting them during any mix of
+// work, media images, crashes and damage loses no committed message.
 func TestManualPruningLosesNothing(t *testing.T) {
 	removed := 0
 	for seed := range testrun.Pick[uint64](2, 20) {
@@ -47,7 +48,7 @@ func TestManualPruningLosesNothing(t *testing.T) {
 func (p *pruneScenario) step() {
 	p.Helper()
 	switch p.rng.IntN(8) {
-	case 0, 1, 2:
+	case 0, 1, 2: // put messages
 		queue := []string{"Q", "R"}[p.rng.IntN(2)]
 		more := numberedMessages(p.nextMessage, p.nextMessage+1+p.rng.IntN(30))
 		p.nextMessage += len(more)
@@ -56,22 +57,22 @@ func (p *pruneScenario) step() {
 	case 3:
 		// The media image of a queue with many messages may not fit in this small log.
 		if result := p.run("", "rcdmqimg", "-m", "QM1", "-t", "all", "*"); result.Code != exitOK && result.Code != exitResourceProblem {
-			p.Fatalf("rcdmqimg: %d\n%s", result.Code, result.Err)
+			p.Fatalf("rcdmqimg failed with exit code %d\n%s", result.Code, result.Err)
 		}
 	case 4:
 		p.checkpoint()
-	case 5:
+	case 5: // damage while the queue manager is stopped
 		p.mustRun("endmqm", "-i", "QM1")
 		p.damageQueues()
 		p.mustRun("strmqm", "QM1")
 		p.recoverQueues()
-	case 6:
+	case 6: // damage after a crash
 		p.beginActive("Q", "uncommitted")
 		p.crash()
 		p.damageQueues()
 		p.mustRun("strmqm", "QM1")
 		p.recoverQueues()
-	case 7:
+	case 7: // damage while the queue manager is running
 		p.damageQueues()
 		p.recoverQueues()
 	}
@@ -111,7 +112,7 @@ func (p *pruneScenario) recoverQueues() {
 	p.Helper()
 	p.run("DISPLAY QLOCAL(*) CURDEPTH\n", "runmqsc", "QM1") // finds the damage
 	if result := p.run("", "rcrmqobj", "-m", "QM1", "-t", "all", "*"); !slices.Contains([]int{exitOK, exitNothingProcessed}, result.Code) {
-		p.Fatalf("rcrmqobj: %d\n%s%s", result.Code, result.Out, result.Err)
+		p.Fatalf("rcrmqobj failed with exit code %d\n%s%s", result.Code, result.Out, result.Err)
 	}
 	for queue, want := range p.want {
 		p.wantMessages(queue, want...)

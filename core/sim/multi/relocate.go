@@ -11,12 +11,15 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// mqs.ini and each queue manager's qm.ini contain absolute paths. If the directory of a
+// simulated host (its root) is moved or copied, these paths must be rewritten.
+
 var errOutsideRoot = errors.New("path is outside the directory of the simulated host")
 
-// relocate rewrites paths under the host's previous directories to the current one. An
-// unreadable qm.ini is skipped and its queue manager is listed by [Host.Unreadable]. If
-// the file is restored later it still has old paths, so the host remembers all previous
-// directories.
+// relocate rewrites paths under the host's previous roots so that they are under the
+// current root. An unreadable qm.ini is skipped and its queue manager is listed by
+// [Host.Unreadable]. If that file is restored later it still has old paths, which is why
+// the host remembers all its previous roots.
 func (h *Host) relocate() error {
 	files := map[string][]byte{}
 	if err := h.rebaseFile(mqsIni, files); err != nil {
@@ -40,7 +43,9 @@ func (h *Host) relocate() error {
 	return nil
 }
 
-// rebaseFile adds the updated content of a file to files, if it needs to change.
+// rebaseFile reads a configuration file and rewrites its paths for the current root. If
+// that changes the content, rebaseFile stores the new content in files. It does not write
+// to the disk.
 func (h *Host) rebaseFile(name string, files map[string][]byte) error {
 	content, err := fsys.ReadAll(h.disk, name)
 	if err != nil {
@@ -56,7 +61,7 @@ func (h *Host) rebaseFile(name string, files map[string][]byte) error {
 	return nil
 }
 
-// previousRoots returns the host's previous directories, newest first.
+// previousRoots returns the directories that the host was in before, newest first.
 func (h *Host) previousRoots() []string {
 	var roots []string
 	for _, root := range append([]string{h.state.Root}, h.state.Earlier...) {
@@ -67,8 +72,8 @@ func (h *Host) previousRoots() []string {
 	return roots
 }
 
-// saveRelocated writes the files and then the new root, so that relocation is repeated
-// after a crash.
+// saveRelocated writes the updated files and then records the new root. With this order,
+// a relocation that is interrupted by a crash is repeated.
 func (h *Host) saveRelocated(files map[string][]byte) error {
 	for name, content := range files {
 		if err := h.replaceFile(name, content); err != nil {
@@ -82,8 +87,8 @@ func (h *Host) saveRelocated(files map[string][]byte) error {
 	return h.saveState()
 }
 
-// rebase rewrites the values in a configuration file that are paths under from to paths
-// under to. Paths already under to are kept.
+// rebase rewrites the paths in a configuration file that are under the directory from, so
+// that they are under the directory to. Paths that are already under to are kept.
 func rebase(content []byte, from, to string) []byte {
 	lines := strings.SplitAfter(string(content), "\n")
 	for i, line := range lines {
@@ -97,7 +102,8 @@ func rebase(content []byte, from, to string) []byte {
 	return []byte(strings.Join(lines, ""))
 }
 
-// overlayFS replaces the content of some files for readers.
+// overlayFS is a file system in which reading one of the names in files returns the
+// content in that map instead of the content on disk.
 type overlayFS struct {
 	fsys.FS
 	files map[string][]byte

@@ -22,13 +22,13 @@ func TestRebase(t *testing.T) {
 		content := []byte("Log:\n   LogPath=" + from + "/var/mqm/log/QM1/\n   LogType=LINEAR\n# LogPath=/somewhere\n   Other=" + from + "x/y\n")
 		moved := rebase(content, from, to)
 		if !bytes.Contains(moved, []byte("LogPath="+to+"/var/mqm/log/QM1/\n")) || !bytes.Contains(moved, []byte("Other="+from+"x/y")) {
-			t.Errorf("%s to %s:\n%s", from, to, moved)
+			t.Errorf("want only LogPath to be rebased from %s to %s, got:\n%s", from, to, moved)
 		}
 		if again := rebase(moved, from, to); !bytes.Equal(again, moved) {
-			t.Errorf("again, %s to %s:\n%s", from, to, again)
+			t.Errorf("a second rebase from %s to %s changed the text:\n%s", from, to, again)
 		}
 		if reverted := rebase(moved, to, from); !bytes.Equal(reverted, content) && !strings.HasPrefix(from+"x", to+"/") {
-			t.Errorf("back, %s to %s:\n%s", to, from, reverted)
+			t.Errorf("rebasing back from %s to %s did not restore the text:\n%s", to, from, reverted)
 		}
 	})
 }
@@ -50,10 +50,10 @@ func TestMovedHost(t *testing.T) {
 		h, err := Open(readOnly)
 		host.must(err)
 		if len(h.Managers()) != 2 || h.Manager("QM2").LogPath() != host.root+"/logs/QM2/active/" || readFile(t, ini) != before {
-			t.Errorf("unexpected queue managers %v or mqs.ini %s", h.Managers(), readFile(t, ini))
+			t.Errorf("read-only open: want two queue managers with new paths and an unchanged mqs.ini, got %v and %s", h.Managers(), readFile(t, ini))
 		}
 		if result := h.Run(t.Context(), []string{"dspmqinf", "QM1"}, nil); !bytes.Contains(result.Out, []byte("Prefix="+host.root+"/var/mqm\n")) {
-			t.Errorf("unexpected stdout:\n%s", result.Out)
+			t.Errorf("dspmqinf: want the new root, got:\n%s", result.Out)
 		}
 		host.wantState("Running")
 		host.wantMessages("Q", "kept")
@@ -63,7 +63,7 @@ func TestMovedHost(t *testing.T) {
 		host.wantMessages("Q", "kept")
 		for _, name := range []string{"var/mqm/mqs.ini", "var/mqm/qmgrs/QM1/qm.ini", "data/QM2/qm.ini"} {
 			if text := readFile(t, filepath.Join(host.root, name)); strings.Contains(text, oldRoot) || !strings.Contains(text, host.root) {
-				t.Errorf("%s: unexpected text: %s", name, text)
+				t.Errorf("%s: want only paths under the new root, got: %s", name, text)
 			}
 		}
 	}
@@ -73,9 +73,9 @@ func TestMovedHost(t *testing.T) {
 // is restored two moves later, with its old paths, its queue manager works again.
 func TestMovedHostWithUnreadableManager(t *testing.T) {
 	for label, damage := range map[string]func(name string) error{
-		"gone":  os.Remove,
-		"empty": func(name string) error { return os.Truncate(name, 0) },
-		"torn":  func(name string) error { return os.Truncate(name, 20) },
+		"qm.ini is deleted":   os.Remove,
+		"qm.ini is empty":     func(name string) error { return os.Truncate(name, 0) },
+		"qm.ini is truncated": func(name string) error { return os.Truncate(name, 20) },
 	} {
 		host := newRunningHost(t, extents.Linear)
 		host.mustRun("crtmqm", "-lf", "64", "QM2")
@@ -89,7 +89,7 @@ func TestMovedHostWithUnreadableManager(t *testing.T) {
 			h, err := Open(host.options())
 			host.must(err)
 			if len(h.Managers()) != 1 || h.Manager("QM1") == nil || h.Unreadable()["QM2"] == nil {
-				t.Errorf("%s: managers %v, unreadable %v", label, h.Managers(), h.Unreadable())
+				t.Errorf("%s: managers %v, unreadable %v; want QM1 readable and QM2 unreadable", label, h.Managers(), h.Unreadable())
 			}
 		}
 		host.must(os.WriteFile(iniPath(), []byte(content), 0o600))

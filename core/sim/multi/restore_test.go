@@ -7,7 +7,11 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
+
+// See helpers_test.go for testHost. Each test starts with a running queue manager QM1 whose
+// queue Q holds the message "kept".
 
 // A backup of data and log taken together while the queue manager is stopped restores
 // exactly that state. Later changes are lost.
@@ -29,13 +33,13 @@ func TestBackupAndRestore(t *testing.T) {
 		host.wantMessages("OTHER")
 		host.mqsc("DISPLAY PROCESS(P)")
 		if out := host.mqsc("DISPLAY QMGR DESCR"); !strings.Contains(out, "as backed up") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want the DESCR from the backup, got:\n%s", out)
 		}
 		if out := host.mustRun("dspmqtrn", "-m", "QM1"); !strings.Contains(out, "PREPARED") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want the in-doubt transaction from the backup, got:\n%s", out)
 		}
-		if result := host.run("DISPLAY QLOCAL(NEWER)\n", "runmqsc", "QM1"); result.Code != 10 {
-			t.Errorf("unexpected stdout:\n%s", result.Out)
+		if result := host.run("DISPLAY QLOCAL(NEWER)\n", "runmqsc", "QM1"); result.Code != runmqsc.ExitSomeFailed {
+			t.Errorf("queue NEWER, defined after the backup, still exists:\n%s", result.Out)
 		}
 	})
 }
@@ -52,11 +56,11 @@ func TestRestoredWithoutPermissions(t *testing.T) {
 	} {
 		info, err := os.Stat(name)
 		host.must(err)
-		host.must(os.Chmod(name, info.Mode().Perm()&^0o200))
+		host.must(os.Chmod(name, info.Mode().Perm()&^0o200)) // remove the owner's write permission
 		host.mustFail(exitNotAuthorized, filepath.ToSlash(name), "strmqm", "QM1")
 		if os.Geteuid() == 0 {
 			host.must(os.Chmod(name, info.Mode().Perm()))
-			host.must(os.Chown(name, 4711, 4711))
+			host.must(os.Chown(name, 4711, 4711)) // an arbitrary other user and group
 			host.mustFail(exitNotAuthorized, "4711", "strmqm", "QM1")
 		}
 		host.must(os.RemoveAll(host.dataPath(".")))
@@ -94,7 +98,8 @@ func TestRestoreCopyOfRunningManager(t *testing.T) {
 		host.put("Q", "last")
 		host.mustRun("endmqm", "-i", "QM1")
 		host.restoreData(data)
-		host.withHost(func(*Host) {}) // resuming fails, which counts as a crash
+		// The saved state does not match the log, so resuming fails, which counts as a crash.
+		host.withHost(func(*Host) {})
 		host.wantState("Ended unexpectedly")
 		host.mustRun("strmqm", "QM1")
 		host.wantMessages("Q", append(append([]string{"kept"}, numberedMessages(0, 20)...), "last")...)

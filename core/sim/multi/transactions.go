@@ -11,34 +11,29 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
+// transactionCommands are the control commands that display and resolve transactions
+// (units of work). A transaction is in doubt if it is prepared but not yet committed or
+// backed out. It is internally coordinated if the queue manager decides its outcome and
+// delivers that outcome to other resource managers, such as databases. It is externally
+// coordinated if another transaction manager decides.
 var transactionCommands = map[string]command{
 	"dspmqtrn": {
 		usage: "dspmqtrn [-a] [-e] [-i] [-q] -m QMgrName", supported: []string{"m=", "a", "e", "i", "q"}, usageCode: exitBadArguments, run: dspmqtrn,
 		unsupported: []string{"h"},
 	},
-	// Heuristic completion and forgetting resource managers are not simulated.
+	// The flags -f and -r of rsvmqtrn, which forget a transaction or a resource manager,
+	// are not simulated.
 	"rsvmqtrn": {
 		usage: "rsvmqtrn -m QMgrName (-a | -b Transaction | -c Transaction)", supported: []string{"m=", "a", "b=", "c="}, usageCode: exitBadArguments, run: rsvmqtrn,
 		unsupported: []string{"f=", "r="},
 	},
 }
 
-// runningManager returns the queue manager named by -m if it is running, or else nil and
-// an exit code.
-func (inv *invocation) runningManager() (*qmgr.Manager, int) {
-	manager, code := inv.queueManager(inv.flags.value("m"), "AMQ7048", exitNameError)
-	if manager == nil {
-		return nil, code
-	}
-	if manager.State() != qmgr.Running {
-		return nil, inv.fail(exitNotAvailable, "AMQ8146", amqerr.Inserts{C1: manager.Name()})
-	}
-	return manager, exitOK
-}
-
 // dspmqtrn shows in-doubt units of work: externally coordinated ones with -e, internally
 // coordinated ones with -i, and both by default. With -a it shows all units of work,
-// including the one that holds back RECLOG. The output format is unverified.
+// including an old active one that keeps RECLOG (the oldest extent needed for restart)
+// from advancing. The output format has not been verified against a real IBM MQ
+// installation.
 func dspmqtrn(inv *invocation) int {
 	if len(inv.operands) > 0 {
 		return inv.usageError("dspmqtrn accepts no operands; name the queue manager with -m")
@@ -119,9 +114,9 @@ func parseTransactionNumber(text string) (uint64, error) {
 	return highBits<<32 | lowBits, nil
 }
 
-// rsvmqtrn resolves in-doubt units of work. -c commits and -b backs out an externally
-// coordinated one. -a resolves all internally coordinated ones left by an unavailable
-// resource manager.
+// rsvmqtrn resolves in-doubt units of work. -c commits and -b backs out one externally
+// coordinated unit of work. -a resolves all internally coordinated units of work that are
+// in doubt because a resource manager was unavailable.
 func rsvmqtrn(inv *invocation) int {
 	modes := inv.flags.present("a", "b", "c")
 	if len(inv.operands) > 0 || len(modes) != 1 || !inv.flags.has("m") {

@@ -4,6 +4,9 @@ import (
 	"slices"
 )
 
+// See [Template] for the placeholders, such as {C1} and {P}, and [Catalog] for the values
+// of Source.
+
 // logMessages are the messages about the log, restart and control commands.
 var logMessages = []Template{
 	{ID: "AMQ3175", Severity: 'E', Text: "The log type, or the management of the log, is not correct for the requested operation.", Source: "real ID unknown, PCF reason code used instead; wording ours"},
@@ -125,9 +128,14 @@ var logMessages = []Template{
 	{ID: "AMQ7716", Severity: 'E', Text: "DMPMQLOG command has finished unsuccessfully.", Source: "published sources"},
 }
 
-// Catalog holds all messages, sorted by ID. In Source, "from memory" marks an entry
-// without a published source, and "wording ours" a text that is not IBM's. Correct them
-// when a source is found.
+// Catalog holds all messages, sorted by ID. The Source of an entry says how reliable it
+// is:
+//   - "published sources", "published output": taken from public documentation or from
+//     published command output.
+//   - "from memory", "unverified": no published source has been found.
+//   - "wording ours": the text was written for the simulator and is not IBM's.
+//
+// Correct an entry when a source is found.
 var Catalog = slices.Concat(logMessages, commandMessages)
 
 // commandMessages are the messages of runmqsc and of the queue manager lifecycle.

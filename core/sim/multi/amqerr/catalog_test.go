@@ -17,7 +17,8 @@ var (
 	insertPattern = regexp.MustCompile(`\{[^}]*\}`)
 )
 
-// IDs are unique and sorted, and severities and inserts are valid.
+// The catalog is sorted by ID without duplicates, and every entry has a valid severity
+// and uses only known placeholders.
 func TestCatalog(t *testing.T) {
 	if !slices.IsSortedFunc(Catalog, func(a, b Template) int { return strings.Compare(a.ID, b.ID) }) {
 		t.Error("the table is not sorted by id")
@@ -73,16 +74,16 @@ func TestFormat(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := Format(level, "AMQ8005", Inserts{}); got != want {
-			t.Errorf("%s: Format returned %s", release, got)
+			t.Errorf("%s: Format() = %q, want %q", release, got, want)
 		}
 	}
 	level := mqversion.Level{Version: 7, Release: 5}
 	if got := FormatWithoutID(level, "AMQ7086", Inserts{C1: "QL.A", C2: "qlocal"}); got != "Media image for object QL.A, type qlocal recorded." {
-		t.Errorf("FormatWithoutID returned %+v", got)
+		t.Errorf("FormatWithoutID() = %q, want the text of AMQ7086 alone", got)
 	}
 }
 
-// The log messages match published output.
+// The messages about the recovery log match the published output of real queue managers.
 func TestLogMessageTexts(t *testing.T) {
 	level := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
@@ -97,7 +98,7 @@ func TestLogMessageTexts(t *testing.T) {
 		{"AMQ5782", Inserts{Percent: 14.49, A2: 512, C1: "/var/mqm/log"}, "AMQ5782I: The file system containing '/var/mqm/log' is 14.49% used, with 512 MB free."},
 	} {
 		if got := Format(level, test.id, test.inserts); got != test.want {
-			t.Errorf("Format returned %+v", got)
+			t.Errorf("Format(%s) = %q, want %q", test.id, got, test.want)
 		}
 	}
 }

@@ -9,10 +9,10 @@ import (
 )
 
 // Template is an entry of the message catalog. In its texts, {A1}, {A2} and {C1} to {C3}
-// stand for the inserts and {P} for the product name.
+// stand for the fields of [Inserts], and {P} stands for the product name.
 type Template struct {
 	ID       string // such as AMQ7467, without the severity letter
-	Severity byte   // I, W, E, S or T
+	Severity byte   // I (information), W (warning), E (error), S (severe) or T (termination)
 	Text     string
 	// Explanation and Action follow the message in the error log. If they are empty, a
 	// generic sentence is written.
@@ -22,8 +22,8 @@ type Template struct {
 	Source string
 }
 
-// Inserts are the variables of a message. IBM calls A1 and A2 arithmetic inserts, and C1
-// to C3 comment inserts.
+// Inserts are the values that replace the placeholders in a message. IBM calls the
+// numbers A1 and A2 arithmetic inserts, and the strings C1 to C3 comment inserts.
 type Inserts struct {
 	A1, A2     int64
 	C1, C2, C3 string
@@ -72,17 +72,17 @@ func Known(id string) bool {
 
 // expand substitutes the inserts into text.
 func expand(text string, level mqversion.Level, inserts Inserts) string {
-	first := inserts.formatPercent()
-	if first == "" {
-		first = fmt.Sprint(inserts.A1)
+	a1 := inserts.formatPercent()
+	if a1 == "" {
+		a1 = fmt.Sprint(inserts.A1)
 	}
 	return strings.NewReplacer(
-		"{A1}", first, "{A2}", fmt.Sprint(inserts.A2), "{C1}", inserts.C1, "{C2}", inserts.C2, "{C3}", inserts.C3, "{P}", level.Product(),
+		"{A1}", a1, "{A2}", fmt.Sprint(inserts.A2), "{C1}", inserts.C1, "{C2}", inserts.C2, "{C3}", inserts.C3, "{P}", level.Product(),
 	).Replace(text)
 }
 
-// Format returns a message as a command of that release prints it, such as "AMQ8005I: IBM MQ
-// queue manager changed."
+// Format returns a message as a command of the given release prints it, such as
+// "AMQ8005I: IBM MQ queue manager changed."
 func Format(level mqversion.Level, id string, inserts Inserts) string {
 	t := Lookup(id)
 	return t.prefix(level) + expand(t.Text, level, inserts)

@@ -13,6 +13,10 @@ import (
 	"unicode/utf8"
 )
 
+// A record is one message in an error log. In the text log it consists of a header, the
+// message, an explanation, an action and a separator line. In the JSON log it is one line.
+// The inserts of a message are its variable parts; see [Inserts].
+
 // lineWidth is the maximum line length, and the length of the separator that ends a
 // record.
 const lineWidth = 79
@@ -24,7 +28,7 @@ const indent = "                    "
 // normalize sets defaults and sanitizes the inserts.
 func (m *Message) normalize() {
 	if m.Process == 0 {
-		// an arbitrary process ID
+		// Any process ID will do.
 		m.Process = 2272
 	}
 	if m.origin == (origin{}) {
@@ -151,8 +155,9 @@ type jsonRecord struct {
 	Message          string      `json:"message"`
 }
 
-// formatJSON returns the one-line record for the JSON log. There, IDs have a severity
-// letter in every release.
+// formatJSON returns the one-line record for the JSON log, in which message IDs have a
+// severity letter in every release. sequence is a unique time that becomes the record's
+// sequence number.
 func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
 	t := Lookup(m.ID)
 	id := t.ID + string(rune(t.Severity))
@@ -183,15 +188,16 @@ func (s Settings) formatJSON(m Message, sequence time.Time) []byte {
 // origin is the queue manager process that writes a message.
 type origin struct {
 	program   string
-	pidOffset int // offset from the first process ID
-	line      int // source line number
+	pidOffset int // added to Message.Process to get the ID of this process
+	line      int // line in the program's source code, which the record cites
 }
 
-// threadID is the thread of every message.
+// threadID is the thread number shown in every record.
 const threadID = 1
 
-// origins assigns messages to the execution controller, the agent process and, by
-// default, the logger. The assignment is unverified.
+// origins assigns message IDs to the programs of a queue manager: amqzxma0 (execution
+// controller), amqzlaa0 (agent) and, for all other IDs, amqzmuc0 (logger). The assignment
+// has not been verified against a real IBM MQ installation.
 var origins = []struct {
 	origin
 

@@ -17,6 +17,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
+// These tests write error logs and parse them with package errlog, as the agent does. The
+// shared helpers, such as extentMessage and settingsByLayout, are in writer_test.go.
+
 // readWatermarks parses all error logs as the agent does. Watermarks are the oldest
 // extents required for restart (AMQ7467) and for media recovery (AMQ7468).
 func readWatermarks(tb testing.TB, d fsys.FS, exts ...string) errlog.Marks {
@@ -43,6 +46,8 @@ func TestRotation(t *testing.T) {
 			s.Size = minSize
 			d := crashtest.New()
 			w := mustOpen(t, d, s)
+			// Each pair is an AMQ7467 and an AMQ7468; see checkOrder for how they are
+			// numbered.
 			const pairs = 150
 			for i := range pairs {
 				when := testTime.Add(time.Duration(i) * time.Hour)
@@ -58,26 +63,28 @@ func TestRotation(t *testing.T) {
 				for n := 3; n >= 1; n-- {
 					log := readLog(t, d, fmt.Sprintf("AMQERR%02d%s", n, ext))
 					if len(log) > minSize || len(log) == 0 {
-						t.Errorf("AMQERR%02d%s has %d bytes", n, ext, len(log))
+						t.Errorf("AMQERR%02d%s has %d bytes, want 1 to %d", n, ext, len(log), minSize)
 					}
 					next = checkOrder(t, log, next)
 				}
 				if next != 2*pairs {
-					t.Errorf("%s ends with message %d", ext, next)
+					t.Errorf("%s ends after message %d, want %d", ext, next, 2*pairs)
 				}
 				marks := readWatermarks(t, d, ext)
 				if marks.Restart == nil || marks.Media == nil || marks.Restart.Extent != "S0000169.LOG" || marks.Media.Extent != "S0000149.LOG" {
-					t.Errorf("%s: restart %+v, media %+v", ext, marks.Restart, marks.Media)
+					t.Errorf("%s: restart %+v, media %+v; want the extents of the last pair", ext, marks.Restart, marks.Media)
 				}
 				if marks.Damages != 0 || marks.Unfinished || len(marks.Gaps) > 0 || marks.Complete {
-					t.Errorf("%s: unexpected marks: %+v", ext, marks)
+					t.Errorf("%s: got %+v, want no damage or gaps, and an incomplete history", ext, marks)
 				}
 			}
 		})
 	}
 }
 
-// checkOrder checks that the messages in log are consecutive and returns the next number.
+// checkOrder checks that the messages in log are consecutive, starting with message
+// number next (or with any number if next is 0). It returns the number that must follow.
+// A message's number is derived from the extent that it names.
 func checkOrder(tb testing.TB, log string, next int) int {
 	tb.Helper()
 	for r, err := range errlog.Scan(strings.NewReader(log)) {
@@ -111,15 +118,15 @@ func checkOrder(tb testing.TB, log string, next int) int {
 // The default size is 2 MB before 9.0.4 and 32 MB since. Sizes out of range are rejected.
 func TestSizes(t *testing.T) {
 	if w := mustOpen(t, fsys.Dir(t.TempDir()), testSettings("7.5")); w.settings.Size != 2<<20 {
-		t.Errorf("unexpected default size: %+v", w.settings.Size)
+		t.Errorf("default size in 7.5 is %d, want 2 MiB", w.settings.Size)
 	}
 	if w := mustOpen(t, fsys.Dir(t.TempDir()), testSettings("9.4")); w.settings.Size != 32<<20 {
-		t.Errorf("unexpected default size: %+v", w.settings.Size)
+		t.Errorf("default size in 9.4 is %d, want 32 MiB", w.settings.Size)
 	}
 	s := testSettings("9.4")
 	for _, s.Size = range []int64{1, 32767, 2147483649, -1} {
 		if _, err := Open(fsys.Dir(t.TempDir()), errorDir, s); !errors.Is(err, ErrSize) {
-			t.Errorf("%d: unexpected error: %v", s.Size, err)
+			t.Errorf("Open with size %d: got error %v, want ErrSize", s.Size, err)
 		}
 	}
 }
@@ -140,11 +147,11 @@ func TestTornRecord(t *testing.T) {
 				mustWrite(t, w, extentMessage("AMQ7468", "S0000001.LOG", testTime.Add(time.Hour)))
 				marks := readWatermarks(t, d, ".LOG")
 				if marks.Restart == nil || marks.Restart.Extent != "S0000002.LOG" || marks.Media == nil || marks.Restart.Damaged || marks.Unfinished {
-					t.Fatalf("cut by %d: %+v", cut, marks)
+					t.Fatalf("text log cut by %d bytes: got %+v, want the two later records", cut, marks)
 				}
 				if s.JSON {
 					if marks := readWatermarks(t, d, ".json"); marks.Restart == nil || marks.Restart.Extent != "S0000002.LOG" || marks.Media == nil {
-						t.Fatalf("cut by %d: %+v", cut, marks)
+						t.Fatalf("JSON log cut by %d bytes: got %+v, want the two later records", cut, marks)
 					}
 				}
 			}
@@ -152,7 +159,7 @@ func TestTornRecord(t *testing.T) {
 	}
 }
 
-// truncate removes bytes from the end of a log, leaving at least one.
+// truncate removes cut bytes from the end of a log file, but leaves at least one byte.
 func truncate(tb testing.TB, d fsys.FS, name string, cut int) {
 	tb.Helper()
 	f, err := d.OpenWrite(errorDir + "/" + name)
@@ -185,6 +192,8 @@ func TestCrashWhileRotating(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			// The crash either keeps a random selection of the unsynced writes, or their
+			// first bytes.
 			if rapid.Bool().Draw(t, "scattered") {
 				d.CrashScattered(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1)))
 			} else {
@@ -209,7 +218,7 @@ func TestCrashWhileRotating(t *testing.T) {
 		}
 		marks, err := errlog.Watermarks("QM1", files...)
 		if err != nil || marks.Restart == nil || marks.Restart.Extent != "S0000777.LOG" {
-			t.Fatalf("unexpected error %v, marks.Restart %+v", err, marks.Restart)
+			t.Fatalf("got error %v, restart extent %+v; want the extent written after the crashes", err, marks.Restart)
 		}
 	})
 }
@@ -223,6 +232,6 @@ func TestDeletedLogIsRecreated(t *testing.T) {
 	}
 	mustWrite(t, w, extentMessage("AMQ7467", "S0000002.LOG", testTime))
 	if marks := readWatermarks(t, d, ".LOG"); marks.Restart.Extent != "S0000002.LOG" || marks.Records != 1 {
-		t.Errorf("unexpected marks: %+v", marks)
+		t.Errorf("got %+v, want only the record written after the deletion", marks)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// layout is the format of text records.
+// layout is the format of the records in the text log. The constants are named after
+// typical releases: 7.0, 7.5 and 9.1.
 type layout uint8
 
 const (
@@ -28,12 +29,14 @@ const dateLayout = "01/02/2006 03:04:05 PM"
 // Settings configure an error log and hold the values common to all its records.
 type Settings struct {
 	Release mqversion.Level
-	// JSON writes AMQERR01.json in addition to the text log, and OnlyJSON instead of it,
-	// like a DiagnosticMessages stanza.
+	// JSON writes AMQERR01.json in addition to the text log. OnlyJSON writes it instead
+	// of the text log. A real queue manager gets these settings from the
+	// DiagnosticMessages stanza of qm.ini.
 	JSON, OnlyJSON bool
 	// Prefix starts the file names. The default is AMQERR.
 	Prefix string
-	// Size is ErrorLogSize in bytes. The default depends on the release.
+	// Size is the maximum size of one file in bytes (ErrorLogSize in qm.ini). The default
+	// depends on the release.
 	Size   int64
 	NoSync bool
 
@@ -46,11 +49,12 @@ type Settings struct {
 // Message is a message to write. Its severity and texts come from the catalog.
 type Message struct {
 	ID string
-	// At is in the system's time zone, which the first line of a record uses.
+	// At is the time of the message, in the host's time zone. The first line of a record
+	// shows it in that zone.
 	At time.Time
 	Inserts
-	// Process is the queue manager's first process ID. An offset for the writing process
-	// is added.
+	// Process is the ID of the queue manager's first process. The record shows this ID
+	// plus a fixed offset for the program that writes the message.
 	Process int
 
 	origin origin
@@ -79,8 +83,8 @@ const (
 var ErrSize = errors.New("ErrorLogSize must be between 32768 and 2147483648")
 
 // Open returns a writer for the error logs in dir, creating the directory and the three
-// files of each format if necessary. A record torn by a crash is kept, and the next
-// record is appended after it.
+// files of each format if necessary. A record that a crash left incomplete is kept, and
+// the next record is appended after it.
 func Open(d fsys.FS, dir string, s Settings) (*Writer, error) {
 	s, err := s.withDefaults()
 	if err != nil {
@@ -119,8 +123,8 @@ func (s Settings) withDefaults() (Settings, error) {
 	return s, nil
 }
 
-// layoutOf returns the layout of a release. The first release of each layout is
-// unverified.
+// layoutOf returns the layout that a release uses. The release in which each layout first
+// appeared has not been verified.
 func layoutOf(level mqversion.Level) layout {
 	switch {
 	case level.AtLeast(9, 0, 0):
@@ -168,8 +172,8 @@ func (w *Writer) ensureFile(n int, ext string) error {
 	return nil
 }
 
-// Write appends m to each log. Like a real queue manager it does not sync, so a system
-// crash can lose or tear the last records.
+// Write appends m to the text log, the JSON log or both. Like a real queue manager it
+// does not sync, so a system crash can lose the last records or leave them incomplete.
 func (w *Writer) Write(m Message) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -215,7 +219,7 @@ func (w *Writer) appendRecord(ext string, record []byte) (err error) {
 	return errors.Join(err, f.Close())
 }
 
-// openNewest opens or creates AMQERR01 and returns its size.
+// openNewest opens or creates the newest file, AMQERR01, and returns it with its size.
 func (w *Writer) openNewest(ext string) (fsys.File, int64, error) {
 	name := w.fileName(1, ext)
 	f, err := w.disk.OpenWrite(name)

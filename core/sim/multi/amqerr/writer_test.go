@@ -55,6 +55,8 @@ func readLog(tb testing.TB, d fsys.FS, name string) string {
 	return string(body)
 }
 
+// extentMessage returns a message of QM1 that names a log extent, such as AMQ7467 (oldest
+// extent needed for restart) or AMQ7468 (oldest extent needed for media recovery).
 func extentMessage(id, extent string, at time.Time) Message {
 	return Message{ID: id, At: at, Inserts: Inserts{C1: "QM1", C2: extent}}
 }
@@ -85,7 +87,7 @@ func TestLayout91(t *testing.T) {
 	}
 	lines := strings.Split(strings.TrimSuffix(got, "\n"), "\n")
 	if last := lines[len(lines)-1]; last != "----- amqzmuc0.c : 439 "+strings.Repeat("-", 56) || len(last) != 79 {
-		t.Errorf("unexpected separator line: %+v", last)
+		t.Errorf("separator line is %q, want the source location padded to 79 characters", last)
 	}
 }
 
@@ -96,19 +98,20 @@ func TestWrapping(t *testing.T) {
 	level := mqversion.Level{Version: 9, Release: 4}
 	for _, test := range []struct {
 		id, manager string
-		token       int
+		wordNumber  int
 	}{{"AMQ7467", "QM1", 1}, {"AMQ7467", "PROD.PAYMENTS.QM01", 3}, {"AMQ7468", "QM1", 4}, {"AMQ7468", "PROD.PAYMENTS.QM01", 4}} {
 		lines := wrap(Format(level, test.id, Inserts{C1: test.manager, C2: "S0000112.LOG"}))
 		if len(lines) != 2 {
-			t.Errorf("%s %s: %q", test.id, test.manager, lines)
+			t.Errorf("%s %s: wrapped as %q, want two lines", test.id, test.manager, lines)
 			continue
 		}
-		if tokens := strings.Fields(lines[1]); len(tokens) < test.token || tokens[test.token-1] != "S0000112.LOG." {
-			t.Errorf("%s %s: %q", test.id, test.manager, lines)
+		if tokens := strings.Fields(lines[1]); len(tokens) < test.wordNumber || tokens[test.wordNumber-1] != "S0000112.LOG." {
+			t.Errorf("%s %s: wrapped as %q, want the extent as word %d of line 2", test.id, test.manager, lines, test.wordNumber)
 		}
 	}
 }
 
+// settingsByLayout has settings for each record layout, by the release that uses it.
 var settingsByLayout = map[string]Settings{"7.0": testSettings("7.0.1"), "7.5": testSettings("7.5.0.9"), "9.1": testSettings("9.1.0.0"), "9.4, JSON": settings94WithJSON()}
 
 func settings94WithJSON() Settings {
@@ -159,12 +162,12 @@ func checkRecords(t interface {
 		i++
 	}
 	if i != len(written) {
-		t.Fatalf("%d of %d messages", i, len(written))
+		t.Fatalf("parsed %d records, want %d", i, len(written))
 	}
 }
 
-// expectedRecord returns the record that parsing m must yield. Its position is copied
-// from got.
+// expectedRecord returns the record that parsing m must yield. The line number and file
+// offset are copied from got, so they are not checked.
 func expectedRecord(s Settings, m Message, got errlog.Record, layout errlog.Layout) errlog.Record {
 	m.normalize()
 	text := strings.Join(strings.Fields(Format(s.Release, m.ID, m.Inserts)), " ")
@@ -202,7 +205,7 @@ func wallClock(at time.Time) time.Time {
 	return time.Date(at.Year(), at.Month(), at.Day(), at.Hour(), at.Minute(), at.Second(), 0, time.UTC)
 }
 
-// Messages with arbitrary inserts can be parsed.
+// Messages can be parsed whatever their inserts (variable parts) are.
 func TestAnyInserts(t *testing.T) {
 	s, _ := settings94WithJSON().withDefaults()
 	ids := []string{"AMQ7467", "AMQ7472", "AMQ6767", "AMQ7490", "AMQ8003"}
@@ -227,8 +230,8 @@ func TestControlCharacters(t *testing.T) {
 	checkRecords(t, s, []Message{m}, string(s.formatJSON(m, m.At)), errlog.JSON)
 }
 
-// Records in a system-wide log have no queue manager in their header. They are attributed
-// only if the message names one.
+// Records in a host-wide error log have no queue manager in their header. The parser
+// attributes such a record to a queue manager only if the message text names it.
 func TestSystemLog(t *testing.T) {
 	d := crashtest.New()
 	s := settings94WithJSON()
@@ -239,11 +242,11 @@ func TestSystemLog(t *testing.T) {
 	for _, ext := range []string{".LOG", ".json"} {
 		log := readLog(t, d, "AMQERR01"+ext)
 		if strings.Contains(log, "QMgr(") || strings.Contains(log, "ibm_serverName") {
-			t.Errorf("unexpected log: %+v", log)
+			t.Errorf("a header names a queue manager:\n%s", log)
 		}
 		marks, err := errlog.Watermarks("QM1", errlog.File{Name: "AMQERR01" + ext, Log: strings.NewReader(log), Shared: true})
 		if err != nil || marks.Restart == nil || marks.Restart.Extent != "S0000112.LOG" {
-			t.Errorf("unexpected error %v, marks %+v", err, marks)
+			t.Errorf("got error %v and %+v, want restart extent S0000112.LOG", err, marks)
 		}
 	}
 }

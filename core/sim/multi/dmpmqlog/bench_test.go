@@ -37,7 +37,7 @@ func BenchmarkDump(b *testing.B) {
 		fx.must(u.Commit(b.Context()))
 	}
 	log := fx.end()
-	bytes := float64(fx.engine.Status().End - wal.First)
+	logBytes := float64(fx.engine.Status().End - wal.First)
 	var speeds []float64
 	for b.Loop() {
 		for range 5 {
@@ -45,7 +45,7 @@ func BenchmarkDump(b *testing.B) {
 			if err := Dump(b.Context(), io.Discard, log, Options{Extent: "0"}); err != nil {
 				b.Fatal(err)
 			}
-			speeds = append(speeds, bytes/time.Since(began).Seconds()/1e6)
+			speeds = append(speeds, logBytes/time.Since(began).Seconds()/1e6)
 		}
 	}
 	slices.Sort(speeds)

@@ -35,12 +35,14 @@ func Dump(ctx context.Context, w io.Writer, log Source, o Options) error {
 	return errors.Join(err, p.flush())
 }
 
-// printMessage prints the message id, using text unless the options override it.
-func (p *printer) printMessage(id, text string) {
+// printMessage prints the message with the given ID. It prints defaultText unless
+// Options.FormatMessage is set.
+func (p *printer) printMessage(id, defaultText string) {
 	if p.opts.FormatMessage != nil {
-		text = p.opts.FormatMessage(id)
+		p.write(p.opts.FormatMessage(id))
+		return
 	}
-	p.write(text)
+	p.write(defaultText)
 }
 
 func (p *printer) dump(ctx context.Context, log *Source) error {
@@ -54,15 +56,15 @@ func (p *printer) dump(ctx context.Context, log *Source) error {
 	}
 	p.printHeader(log, bounds)
 	if from == bounds.next {
-		return nil // no new records
+		return nil // the dump starts at the end of the log, so there are no records to print
 	}
 	p.collectXIDs(ctx, log, from)
-	first := true
+	isFirstRecord := true
 	for e, err := range engine.Entries(ctx, log.Open, log.Segments, from, 0) {
 		if err != nil {
-			return classifyReadError(err, from, first)
+			return classifyReadError(err, from, isFirstRecord)
 		}
-		first = false
+		isFirstRecord = false
 		if p.opts.End != 0 && e.LSN > p.opts.End {
 			return nil
 		}
@@ -74,10 +76,12 @@ func (p *printer) dump(ctx context.Context, log *Source) error {
 	return nil
 }
 
-// classifyReadError distinguishes an invalid start LSN from a damaged log.
-func classifyReadError(err error, from wal.LSN, first bool) error {
+// classifyReadError distinguishes an invalid start position from a damaged log. If the
+// very first record, at the log sequence number (LSN) from, cannot be decoded, it assumes
+// that no record starts there.
+func classifyReadError(err error, from wal.LSN, isFirstRecord bool) error {
 	var damage *wal.DamageError
-	if first && errors.As(err, &damage) && damage.LSN == from && damage.Err == nil {
+	if isFirstRecord && errors.As(err, &damage) && damage.LSN == from && damage.Err == nil {
 		return fmt.Errorf("%w: %s: %w", ErrStart, logformat.LSN(from), err)
 	}
 	return fmt.Errorf("reading the log: %w", err)
@@ -98,7 +102,7 @@ func (p *printer) printHeader(log *Source, bounds logBounds) {
 	} else {
 		p.printField("hflag1 . . . . . : ", "1\n  -> LOG RETAIN")
 	}
-	_, number, err := mq.ParseExtent(bounds.head)
+	_, number, err := mq.ParseExtent(bounds.headExtent)
 	if err == nil {
 		p.printNumberField("HeadExtentID . . : ", uint64(number))
 	}
@@ -113,7 +117,7 @@ type printer struct {
 	err  error
 
 	queues map[uint64][]byte // cached QueueName and Qid lines, by object number
-	xids   map[uint64][]byte // XIDs of global units of work, by unit number
+	xids   map[uint64][]byte // XIDs (XA transaction IDs) of global units of work, by unit number
 }
 
 // flushSize is the buffer size that triggers a write.

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// A log sequence number (LSN) is printed as four 16-bit numbers.
 func TestLSNFormat(t *testing.T) {
 	for lsn, want := range map[wal.LSN]string{589424: "<0:0:8:65136>", 4820: "<0:0:0:4820>", 1<<48 | 2<<32 | 3<<16 | 4: "<1:2:3:4>"} {
 		if got := logformat.LSN(lsn); got != want {
@@ -21,7 +22,8 @@ func TestLSNFormat(t *testing.T) {
 	}
 }
 
-// newFixtureWithAllRecords returns a queue manager that has logged every record type.
+// newFixtureWithAllRecords returns a queue manager that has logged every record type. See
+// helpers_test.go for fixture.
 func newFixtureWithAllRecords(t *testing.T) *fixture {
 	t.Helper()
 	ctx := t.Context()
@@ -35,6 +37,7 @@ func newFixtureWithAllRecords(t *testing.T) *fixture {
 	_, err = u.Get(ctx, "QL.A")
 	fx.must(err)
 	fx.must(u.Commit(ctx))
+	// Package logformat defines the keys "participant ..." and "prepared ...".
 	fx.must(fx.engine.SetValue(ctx, "participant 1", []byte(`{"Name":"DB2","SwitchFile":"db2swit","OpenString":"SAMPLE","CloseString":"NONE"}`)))
 	global, err := fx.engine.BeginGlobal([]byte{0xCA, 0xFE})
 	fx.must(err)
@@ -80,25 +83,25 @@ func TestRecordTypes(t *testing.T) {
 		"Stop Queue Manager", "ALM Start Checkpoint", "Transaction Table", "ALM End Checkpoint",
 	}
 	if got := strings.Join(kinds, ", "); got != strings.Join(want, ", ") {
-		t.Fatalf("records %s", got)
+		t.Fatalf("got records %s\nwant %s", got, strings.Join(want, ", "))
 	}
-	const mqi1, xa = "TranType: MQI    TranNum{High 0, Low 1}", "TranType: XA    XID{CAFE}"
+	const localID, globalID = "TranType: MQI    TranNum{High 0, Low 1}", "TranType: XA    XID{CAFE}"
 	// Expected field values, by index of the record in want.
 	for i, wants := range map[int]map[string][]string{
 		3: {"ObjName": {"QL.A"}, "UserId": {"mqm"}, "XTranid": {"TranType: NULL"}},
 		4: {"StartDate": {"20260528"}, "StartTime": {"02.15.30"}, "QueueName": {"NULL"}},
-		5: {"XTranid": {mqi1}, "PrevLSN": {"<0:0:0:0>"}},
-		6: {"XTranid": {mqi1}, "QueueName": {"QL.A"}, "SpcIndex": {"1"}, "PrevLSN": {logformat.LSN(records[5].lsn)}},
-		7: {"XTranid": {mqi1}, "QueueName": {"QL.A"}, "PrevLSN": {logformat.LSN(records[6].lsn)}},
-		8: {"XTranid": {mqi1}, "QueueName": {"QL.A"}, "SpcIndex": {"1"}, "QPriority": {"7"}, "Qid": records[6].fields["Qid"]},
-		9: {"XTranid": {mqi1}, "PrevLSN": {logformat.LSN(records[8].lsn)}},
+		5: {"XTranid": {localID}, "PrevLSN": {"<0:0:0:0>"}},
+		6: {"XTranid": {localID}, "QueueName": {"QL.A"}, "SpcIndex": {"1"}, "PrevLSN": {logformat.LSN(records[5].lsn)}},
+		7: {"XTranid": {localID}, "QueueName": {"QL.A"}, "PrevLSN": {logformat.LSN(records[6].lsn)}},
+		8: {"XTranid": {localID}, "QueueName": {"QL.A"}, "SpcIndex": {"1"}, "QPriority": {"7"}, "Qid": records[6].fields["Qid"]},
+		9: {"XTranid": {localID}, "PrevLSN": {logformat.LSN(records[8].lsn)}},
 		10: {"RMName": {"DB2"}, "RMID": {"1"}, "SwitchFile": {"db2swit"}, "XAOpenString": {"SAMPLE"},
 			"XACloseString": {"NONE"}},
-		11: {"XTranid": {xa}}, 12: {"XTranid": {xa}}, 13: {"XTranid": {xa}},
-		15: {"TranCount": {"1"}, "XTranid": {"TranType: NULL", xa + "    PREPARED"},
+		11: {"XTranid": {globalID}}, 12: {"XTranid": {globalID}}, 13: {"XTranid": {globalID}},
+		15: {"TranCount": {"1"}, "XTranid": {"TranType: NULL", globalID + "    PREPARED"},
 			"FirstLSN": {logformat.LSN(records[11].lsn)}, "LastLSN": {logformat.LSN(records[13].lsn)}},
 		16: {"ChkPtLSN": {logformat.LSN(records[14].lsn)}},
-		17: {"XTranid": {xa}, "RMID": {"0", "1"}}, 18: {"XTranid": {xa}}, 19: {"XTranid": {xa}},
+		17: {"XTranid": {globalID}, "RMID": {"0", "1"}}, 18: {"XTranid": {globalID}}, 19: {"XTranid": {globalID}},
 		23: {"PrevLSN": {logformat.LSN(records[22].lsn)}},
 		24: {"QueueName": {"QL.A"}}, 25: {"QueueName": {"QL.A"}},
 		28: {"ObjName": {"QL.A"}},
@@ -111,18 +114,18 @@ func TestRecordTypes(t *testing.T) {
 		}
 	}
 	if !strings.Contains(records[3].text, "  GET(ENABLED)\n") || !strings.Contains(records[24].text, "  GET(DISABLED)\n") {
-		t.Errorf("attributes: %s%s", records[3].text, records[24].text)
+		t.Errorf("want GET(ENABLED) in the create record and GET(DISABLED) in the alter record, got:\n%s%s", records[3].text, records[24].text)
 	}
 }
 
-// Message data starts with the MQMD and continues in Put Part records. It is printed only
-// if Data is set.
+// Message data starts with the message descriptor (MQMD) and continues in Put Part
+// records. It is printed only if Options.Data is set.
 func TestData(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
 	text := mustDump(t, log, Options{Base: true, Data: true})
 	_, records := parseDump(t, text)
 	var data string
-	for _, record := range records[6:8] {
+	for _, record := range records[6:8] { // the Put Message record and its Put Part
 		_, hex, ok := strings.Cut(record.text, "Data . . . . . . :\n")
 		if !ok {
 			t.Fatalf("no data: %s", record.text)
@@ -135,16 +138,19 @@ func TestData(t *testing.T) {
 		}
 	}
 	if !strings.HasPrefix(data, "MD  ") || !strings.HasSuffix(data, strings.Repeat("body", 5000)) || len(data) != mdSize+20_000 {
-		t.Errorf("%d bytes, %.20q", len(data), data)
+		t.Errorf("dumped %d bytes starting with %.20q, want the descriptor and the 20,000-byte body", len(data), data)
 	}
 	if !strings.Contains(records[6].text, "00000:  4D 44 20 20 01 00 00 00") {
-		t.Errorf("unexpected hex dump: %.600s", records[6].text)
+		t.Errorf("hex dump does not start with a version 1 descriptor: %.600s", records[6].text)
 	}
 	if without := mustDump(t, log, Options{Base: true}); strings.Contains(without, "body") || strings.Contains(without, "Data . .") {
 		t.Error("message data printed without the Data option")
 	}
 }
 
+// The log file header shows the log's settings and positions. A dump starts at the head
+// (the restart point) by default, and at the base (the start of the head's extent) with
+// Options.Base.
 func TestHeader(t *testing.T) {
 	for kind, flag := range map[extents.Kind]string{extents.Circular: "CIRCULAR", extents.Linear: "LOG RETAIN"} {
 		fx := newFixture(t, kind)
@@ -175,7 +181,7 @@ func TestHeader(t *testing.T) {
 			}
 		}
 		if !strings.Contains(text, "  -> "+flag+"\n") || records[0].lsn != log.Head || base == log.Head {
-			t.Errorf("%s: unexpected text: %.600s", kind, text)
+			t.Errorf("%s: want the log type and a dump that starts at the head, after the base; got: %.600s", kind, text)
 		}
 		if _, records = parseDump(t, mustDump(t, log, Options{Base: true})); records[0].lsn != base {
 			t.Errorf("%s: the base is %s, and the dump begins at %s", kind, base, records[0].lsn)
@@ -194,7 +200,7 @@ func TestRanges(t *testing.T) {
 	header, all := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
 	next := headerLSN(t, header, "nextlsn")
 	if all[0].lsn != log.Segments[0].Start || len(log.Segments) < 4 {
-		t.Fatalf("begins at %s, %d extents", all[0].lsn, len(log.Segments))
+		t.Fatalf("dump begins at %s in a log of %d extents, want the first record and at least 4 extents", all[0].lsn, len(log.Segments))
 	}
 	index := map[wal.LSN]int{next: len(all)}
 	for i, record := range all {
@@ -205,15 +211,15 @@ func TestRanges(t *testing.T) {
 		opts     Options
 		from, to wal.LSN
 	}{
-		{"-n", Options{Extent: "2"}, log.Segments[2].Start, next},
-		{"-n with zeros", Options{Extent: "0000002"}, log.Segments[2].Start, next},
-		{"-b", Options{Base: true}, headerLSN(t, header, "baselsn"), next},
+		{"start at an extent", Options{Extent: "2"}, log.Segments[2].Start, next},
+		{"extent number has leading zeros", Options{Extent: "0000002"}, log.Segments[2].Start, next},
+		{"start at the base", Options{Base: true}, headerLSN(t, header, "baselsn"), next},
 		{"no options", Options{}, log.Head, next},
-		{"-s", Options{Start: all[7].lsn}, all[7].lsn, next},
-		{"-s and -e", Options{Start: all[7].lsn, End: all[9].lsn}, all[7].lsn, all[10].lsn},
-		{"-s and -e within a record", Options{Start: all[7].lsn, End: all[9].lsn + 5}, all[7].lsn, all[10].lsn},
-		{"-n and -e", Options{Extent: "1", End: all[len(all)-3].lsn}, log.Segments[1].Start, all[len(all)-2].lsn},
-		{"-e before the head", Options{End: all[2].lsn}, log.Head, log.Head},
+		{"start at an LSN", Options{Start: all[7].lsn}, all[7].lsn, next},
+		{"start and end at LSNs", Options{Start: all[7].lsn, End: all[9].lsn}, all[7].lsn, all[10].lsn},
+		{"end LSN is inside a record", Options{Start: all[7].lsn, End: all[9].lsn + 5}, all[7].lsn, all[10].lsn},
+		{"start at an extent and end at an LSN", Options{Extent: "1", End: all[len(all)-3].lsn}, log.Segments[1].Start, all[len(all)-2].lsn},
+		{"end LSN is before the head", Options{End: all[2].lsn}, log.Head, log.Head},
 	} {
 		_, got := parseDump(t, mustDump(t, log, tc.opts))
 		var sum int64
@@ -263,6 +269,8 @@ func TestIncrementalDumps(t *testing.T) {
 	}
 }
 
+// Invalid options and a missing extent give the right error, and the output ends with the
+// failure message.
 func TestDumpErrors(t *testing.T) {
 	linear, circular := newFixture(t, extents.Linear), newFixture(t, extents.Circular)
 	for _, fx := range []*fixture{linear, circular} {
@@ -291,7 +299,7 @@ func TestDumpErrors(t *testing.T) {
 	} {
 		text, err := dump(t, tc.log, tc.opts)
 		if !errors.Is(err, tc.want) || !strings.HasSuffix(text, msgFailed) {
-			t.Errorf("%s: unexpected error: %v", name, err)
+			t.Errorf("%s: got error %v, want %v and the failure message", name, err, tc.want)
 		}
 	}
 	// With an extent missing, the dump prints the earlier records and then fails.
@@ -299,7 +307,7 @@ func TestDumpErrors(t *testing.T) {
 	text, err := dump(t, linearLog, Options{Extent: "0"})
 	var damage *wal.DamageError
 	if !errors.As(err, &damage) || damage.Segment != linearLog.Segments[2].Name || !strings.HasSuffix(text, msgFailed) {
-		t.Errorf("unexpected error: %v", err)
+		t.Errorf("got error %v, want a DamageError for the missing extent and the failure message", err)
 	}
 	if _, records := parseDump(t, text); len(records) == 0 {
 		t.Error("no records printed before the missing extent")
@@ -309,25 +317,26 @@ func TestDumpErrors(t *testing.T) {
 	}
 }
 
+// Options.FormatMessage replaces the start, success and failure messages.
 func TestFormatMessageOption(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
 	opts := Options{FormatMessage: func(id string) string { return id + " custom text\n" }}
 	text, err := dump(t, log, opts)
 	if err != nil || !strings.HasPrefix(text, "AMQ7701 custom text\n") || !strings.HasSuffix(text, "\nAMQ7702 custom text\n") {
-		t.Errorf("unexpected text %.60q, error %v", text, err)
+		t.Errorf("got %.60q, error %v; want the custom start and success messages", text, err)
 	}
 	opts.Extent = "none"
 	text, err = dump(t, log, opts)
 	if err == nil || !strings.HasSuffix(text, "AMQ7716 custom text\n") {
-		t.Errorf("unexpected text %.60q, error %v", text, err)
+		t.Errorf("got %.60q, error %v; want an error and the custom failure message", text, err)
 	}
 }
 
-func TestWriterFails(t *testing.T) {
+func TestDumpReturnsWriteError(t *testing.T) {
 	log := newFixtureWithAllRecords(t).end()
 	broken := errors.New("the pipe broke")
 	if err := Dump(t.Context(), failingWriter{broken}, log, Options{Base: true}); !errors.Is(err, broken) {
-		t.Errorf("unexpected error: %v", err)
+		t.Errorf("got error %v, want the writer's error", err)
 	}
 }
 

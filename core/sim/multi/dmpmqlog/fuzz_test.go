@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// FuzzKeyedRecord checks that a Note or Keep entry with any key and value is printed with
-// a valid record header.
+// FuzzKeyedRecord checks that a log entry that holds a key and a value (engine.EntryNote
+// or engine.EntryKeep) is printed with a valid record header, whatever the key and value
+// are.
 func FuzzKeyedRecord(f *testing.F) {
 	f.Add("participant 1", []byte(`{"Name":"DB2"}`), "", true)
 	f.Add("prepared cafe", []byte(`[0,1]`), "", true)

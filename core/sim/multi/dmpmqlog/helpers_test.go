@@ -21,7 +21,8 @@ var costs = engine.Costs{
 	Image: 800, Checkpoint: 750, CheckpointUnit: 200, Part: 300, ImagePart: 300,
 }
 
-// logOwner connects an engine to a Multiplatforms log.
+// logOwner connects an engine (the simulator's transactional core) to a Multiplatforms
+// log. The engine calls its methods when it starts an extent or completes a checkpoint.
 type logOwner struct {
 	*extents.Log
 	t testing.TB
@@ -37,7 +38,8 @@ func (o *logOwner) CheckpointCompleted(m engine.RecoveryPoints) {
 	}
 }
 
-// fixture is an engine with a log.
+// fixture is a minimal queue manager: an engine with one queue, QL.A, and a log on an
+// in-memory disk.
 type fixture struct {
 	t      testing.TB
 	disk   *crashtest.Disk
@@ -119,10 +121,11 @@ type dumpedRecord struct {
 	text   string
 }
 
+// field returns the value of a field that must occur exactly once in the record.
 func (r dumpedRecord) field(t *testing.T, name string) string {
 	t.Helper()
 	if len(r.fields[name]) != 1 {
-		t.Errorf("%s at %s: %s is %q", r.kind, r.lsn, name, r.fields[name])
+		t.Errorf("%s at %s: field %s has values %q, want exactly one", r.kind, r.lsn, name, r.fields[name])
 		return ""
 	}
 	return r.fields[name][0]
@@ -133,6 +136,7 @@ var (
 	sizeText  = regexp.MustCompile(`lrecsize (\d+)`)
 )
 
+// parseFields returns the values of all "Name . . . : value" lines, by name.
 func parseFields(text string) map[string][]string {
 	all := map[string][]string{}
 	for _, m := range fieldLine.FindAllStringSubmatch(text, -1) {
@@ -162,7 +166,7 @@ func parseLSN(t *testing.T, text string) wal.LSN {
 	t.Helper()
 	var a, b, c, d uint64
 	if _, err := fmt.Sscanf(text, "<%d:%d:%d:%d>", &a, &b, &c, &d); err != nil {
-		t.Fatalf("%q: unexpected error: %v", text, err)
+		t.Fatalf("parsing LSN %q: %v", text, err)
 	}
 	return wal.LSN(a<<48 | b<<32 | c<<16 | d)
 }
@@ -170,7 +174,7 @@ func parseLSN(t *testing.T, text string) wal.LSN {
 func headerLSN(t *testing.T, header map[string][]string, name string) wal.LSN {
 	t.Helper()
 	if len(header[name]) != 1 {
-		t.Fatalf("%s: unexpected header values: %q", name, header[name])
+		t.Fatalf("header field %s has values %q, want exactly one", name, header[name])
 	}
 	return parseLSN(t, header[name][0])
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
+// printPut prints the fields of a record that puts a message. With Options.Data it adds a
+// hex dump of the message descriptor (MQMD) and the message data.
 func (p *printer) printPut(e *engine.Entry) {
 	p.printNumberField("SpcIndex . . . . : ", e.Sequence)
 	if !p.opts.Data {
@@ -15,6 +17,7 @@ func (p *printer) printPut(e *engine.Entry) {
 	p.printHexDump(0, p.messageDescriptor(e), e.Body)
 }
 
+// printPutPart prints a record that continues the data of a long message.
 func (p *printer) printPutPart(e *engine.Entry) {
 	if !p.opts.Data {
 		return
@@ -23,7 +26,8 @@ func (p *printer) printPutPart(e *engine.Entry) {
 	p.printHexDump(0, e.Body)
 }
 
-// Size of a version 1 MQMD, and the offsets of the fields that are filled in.
+// The size of a version 1 message descriptor (MQMD), and the byte offsets of the fields
+// that are filled in.
 const (
 	mdSize        = 324
 	mdVersion     = 4
@@ -47,7 +51,7 @@ const (
 // put time vary.
 func (p *printer) messageDescriptor(e *engine.Entry) []byte {
 	md := make([]byte, mdSize)
-	blank := func(from, to int) {
+	fillWithSpaces := func(from, to int) {
 		for i := from; i < to; i++ {
 			md[i] = ' '
 		}
@@ -58,14 +62,14 @@ func (p *printer) messageDescriptor(e *engine.Entry) []byte {
 	set(mdMsgType, 8)    // a datagram
 	set(mdExpiry, -1)    // unlimited
 	set(mdEncoding, 546) // little-endian
-	set(mdCCSID, 1208)
+	set(mdCCSID, 1208)   // UTF-8
 	copy(md[mdFormat:], "MQSTR   ")
 	set(mdPriority, int32(e.Priority))
 	set(mdPersistence, 1)
-	blank(mdReplyToQ, mdAccounting)
-	blank(mdIdentity, mdPutApplType)
+	fillWithSpaces(mdReplyToQ, mdAccounting)
+	fillWithSpaces(mdIdentity, mdPutApplType)
 	set(mdPutApplType, 6) // UNIX
-	blank(mdPutApplName, mdSize)
+	fillWithSpaces(mdPutApplName, mdSize)
 	putTime := e.Time.UTC() // put time, to a hundredth of a second
 	copy(md[mdPutDate:], putTime.Format(dateLayout))
 	hundredths := putTime.Format("150405.00")
@@ -83,7 +87,7 @@ func (p *printer) writeHex(b []byte) {
 }
 
 // printHexDump prints the concatenated chunks in hexadecimal and as text, 16 bytes per
-// line.
+// line. offset is the position shown for the first byte.
 func (p *printer) printHexDump(offset int, chunks ...[]byte) {
 	var line [16]byte
 	n := 0
@@ -104,12 +108,13 @@ func (p *printer) printHexDump(offset int, chunks ...[]byte) {
 
 func (p *printer) printHexLine(offset int, b []byte) {
 	const width = 5 // minimum digits of the offset
-	from := len(p.buf)
+	offsetStart := len(p.buf)
 	p.writeNumber(uint64(offset))
-	for pad := width - (len(p.buf) - from); pad > 0; pad-- {
+	// Pad the offset with leading zeros, in place, to avoid an allocation.
+	for pad := width - (len(p.buf) - offsetStart); pad > 0; pad-- {
 		p.buf = append(p.buf, '0')
-		copy(p.buf[from+1:], p.buf[from:])
-		p.buf[from] = '0'
+		copy(p.buf[offsetStart+1:], p.buf[offsetStart:])
+		p.buf[offsetStart] = '0'
 	}
 	p.buf = append(p.buf, ':', ' ')
 	for i := range 16 {

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/xarm"
 )
 
-// The start, stop and XA records of a real queue manager log are printed with IBM's
-// names.
+// In the log of a complete simulated queue manager, the records for start, stop and a
+// two-phase (XA) commit with a database are printed with IBM's names, not the engine's.
 func TestQueueManagerLog(t *testing.T) {
 	ctx := t.Context()
 	must := func(err error) {
@@ -23,31 +23,31 @@ func TestQueueManagerLog(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	d := crashtest.New()
+	disk := crashtest.New()
 	now := time.Date(2026, 7, 14, 22, 0, 0, 0, time.UTC)
-	m, err := qmgr.Create(ctx, qmgr.Site{Disk: d, Now: func() time.Time { now = now.Add(time.Millisecond); return now }}, qmgr.Spec{
+	manager, err := qmgr.Create(ctx, qmgr.Site{Disk: disk, Now: func() time.Time { now = now.Add(time.Millisecond); return now }}, qmgr.Spec{
 		Name:      "QM1",
 		Log:       extents.Settings{Kind: extents.Linear, Management: extents.Manual, Primary: 3, Secondary: 2, FilePages: 64},
 		Resources: []qmgr.Resource{{Name: "BANK", SwitchFile: "bank.so", OpenString: "open", CloseString: "close"}},
 	})
 	must(err)
-	_, err = m.Start(ctx)
+	_, err = manager.Start(ctx)
 	must(err)
-	must(m.Define(ctx, "Q"))
-	bank, err := xarm.Open(d, "bank.json", "BANK")
+	must(manager.Define(ctx, "Q"))
+	bank, err := xarm.Open(disk, "bank.json", "BANK")
 	must(err)
-	must(m.Connect(ctx, bank))
-	u, err := m.BeginGlobal(ctx, "PAY", "BANK")
+	must(manager.Connect(ctx, bank))
+	unit, err := manager.BeginGlobal(ctx, "PAY", "BANK")
 	must(err)
-	_, err = u.Put(ctx, "Q", engine.Message{Persistent: true, Body: []byte("10")})
+	_, err = unit.Put(ctx, "Q", engine.Message{Persistent: true, Body: []byte("10")})
 	must(err)
-	must(bank.Add(u.XID(), "A", 10))
-	must(u.Commit(ctx))
-	must(m.End(ctx, qmgr.EndOptions{Immediate: true}))
-	l, err := extents.Open(fsys.ReadOnly(d), m.LogDir(), m.LogSettings())
+	must(bank.Add(unit.XID(), "A", 10))
+	must(unit.Commit(ctx))
+	must(manager.End(ctx, qmgr.EndOptions{Immediate: true}))
+	extentLog, err := extents.Open(fsys.ReadOnly(disk), manager.LogDir(), manager.LogSettings())
 	must(err)
-	restart, _ := l.RecoveryPoints()
-	log := Source{Segments: l.Segments(), Open: l.Open, Head: restart}
+	restart, _ := extentLog.RecoveryPoints()
+	log := Source{Segments: extentLog.Segments(), Open: extentLog.Open, Head: restart}
 	_, records := parseDump(t, mustDump(t, log, Options{Extent: "0"}))
 	found := map[string][]dumpedRecord{}
 	objects := 0
@@ -67,7 +67,7 @@ func TestQueueManagerLog(t *testing.T) {
 	} {
 		all := found[kind]
 		if len(all) == 0 {
-			t.Errorf("no %s", kind)
+			t.Errorf("the dump has no %s record", kind)
 			continue
 		}
 		last := all[len(all)-1]
@@ -77,7 +77,7 @@ func TestQueueManagerLog(t *testing.T) {
 			}
 		}
 		if xtranid := last.field(t, "XTranid"); kind == "Transaction Prepared" && !strings.HasPrefix(xtranid, "TranType: XA") {
-			t.Errorf("%s: unexpected xtranid: %s", kind, xtranid)
+			t.Errorf("%s: XTranid is %q, want an XA transaction", kind, xtranid)
 		}
 	}
 	if objects < 20 {
@@ -85,7 +85,7 @@ func TestQueueManagerLog(t *testing.T) {
 	}
 	for _, kind := range []string{"Note", "Keep", "Drop"} {
 		if len(found[kind]) > 0 {
-			t.Errorf("no name for %s", found[kind][0].text)
+			t.Errorf("record has the engine's type name instead of IBM's: %s", found[kind][0].text)
 		}
 	}
 }

@@ -13,6 +13,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
+// This file prints single log records. An LSN (log sequence number) is the position of a
+// record. A global unit of work is one that spans several resource managers (RMs), such as
+// the queue manager and a database, using the XA protocol. Its ID is called an XID.
+
 // recordType describes how a type of record is printed.
 type recordType struct {
 	name string
@@ -22,7 +26,8 @@ type recordType struct {
 
 // recordTypes maps the kinds of engine records to IBM's record types. Where known, a name
 // includes IBM's type number and the prefix of the component that writes it (ALM: log
-// manager, AQM: queue manager kernel). The last group has no IBM equivalent.
+// manager, AQM: queue manager kernel). The kinds from EntryDamage on have no IBM
+// equivalent.
 var recordTypes = map[engine.EntryKind]recordType{
 	engine.EntryCheckpoint:      {"ALM Start Checkpoint (1025)", nil},
 	engine.EntryCheckpointEnd:   {"ALM End Checkpoint", (*printer).printCheckpointEnd},

@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Source describes a log: its control file values and its extents.
+// Source describes a log: the values in its control file, and its extents. Positions in
+// the log are log sequence numbers (LSNs).
 type Source struct {
 	// Segments are all extents in the log directory, oldest first, including those that
 	// restart does not need.
@@ -30,9 +31,10 @@ type Source struct {
 
 // Options select what to print.
 type Options struct {
-	// At most one of these sets the start, which defaults to the head. Base starts at the
-	// extent that contains the head (-b), Start at a record (-s), and Extent at the
-	// extent with that number (-n).
+	// At most one of Base, Start and Extent may be set. Base (-b) starts the dump at the
+	// base, which is the start of the extent that contains the head. Start (-s) starts it
+	// at the record with that LSN, and Extent (-n) at the extent with that number. By
+	// default the dump starts at the head; see Source.Head.
 	Base   bool
 	Start  wal.LSN
 	Extent string
@@ -61,9 +63,9 @@ var (
 
 // logBounds are the limits of the active log.
 type logBounds struct {
-	base wal.LSN // start of the extent that contains the head
-	next wal.LSN // LSN of the next record to be written
-	head string  // name of the extent that contains the head
+	base       wal.LSN // start of the extent that contains the head
+	next       wal.LSN // LSN of the next record to be written
+	headExtent string  // name of the extent that contains the head
 }
 
 // findBounds reads the last extent to find the end of the log.
@@ -76,10 +78,10 @@ func (s *Source) findBounds(ctx context.Context) (logBounds, error) {
 		}
 		last = i
 		if seg.Start <= s.Head {
-			bounds.base, bounds.head = seg.Start, path.Base(seg.Name)
+			bounds.base, bounds.headExtent = seg.Start, path.Base(seg.Name)
 		}
 	}
-	if last < 0 || bounds.head == "" {
+	if last < 0 || bounds.headExtent == "" {
 		return bounds, fmt.Errorf("%w: the head of the log, %s, is not in any extent", ErrExtent, logformat.LSN(s.Head))
 	}
 	r, err := wal.NewReader(s.Open, s.Segments[last:], wal.ReadOptions{})

@@ -8,12 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// collectXIDs makes a first pass over the records to find the XIDs of global units of
-// work. Every record of such a unit is printed with its XTranid, but an external
-// coordinator's XID is only logged at prepare. Read errors are left for the second pass
-// to report.
+// collectXIDs makes a first pass over the records to find the XIDs (XA transaction IDs)
+// of global units of work. Every record of such a unit is printed with the XID, but if an
+// external transaction manager coordinates the unit, the XID is not logged until the unit
+// is prepared. Read errors are ignored here; the second pass, which prints the records,
+// reports them.
 func (p *printer) collectXIDs(ctx context.Context, log *Source, from wal.LSN) {
-	searched := map[uint64]bool{} // units that began before from and were already searched
+	searched := map[uint64]bool{} // units that began before the start of the dump and were already searched
 	for e, err := range engine.Entries(ctx, log.Open, log.Segments, from, 0) {
 		if err != nil {
 			break
@@ -40,20 +41,20 @@ func (p *printer) rememberXID(unit uint64, xid []byte) {
 	}
 }
 
-// findEarlierXID follows a unit of work's records backward until one has its XID. If an
-// extent is missing, the XID stays unknown.
+// findEarlierXID follows the records of e's unit of work backward until it finds a record
+// with the XID, and remembers that XID. If an extent is missing, the XID stays unknown.
 func (p *printer) findEarlierXID(ctx context.Context, log *Source, e *engine.Entry) {
 	for lsn := e.Prev; lsn != 0; {
 		prev := wal.LSN(0)
-		for e, err := range engine.Entries(ctx, log.Open, log.Segments, lsn, 0) {
+		for earlier, err := range engine.Entries(ctx, log.Open, log.Segments, lsn, 0) {
 			if err != nil {
 				return
 			}
-			if len(e.XID) > 0 {
-				p.rememberXID(e.Unit, e.XID)
+			if len(earlier.XID) > 0 {
+				p.rememberXID(earlier.Unit, earlier.XID)
 				return
 			}
-			prev = e.Prev
+			prev = earlier.Prev
 			break
 		}
 		lsn = prev

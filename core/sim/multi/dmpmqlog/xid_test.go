@@ -8,53 +8,55 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// All records of an externally coordinated unit of work have the same XTranid, wherever
-// the dump starts and ends.
+// An externally coordinated unit of work gets its XID (XA transaction ID) only when it is
+// prepared. Even so, all its records are printed with that XID in the field XTranid,
+// wherever the dump starts and ends.
 func TestXTranidIsConsistent(t *testing.T) {
-	const xa, mqi = "TranType: XA    XID{CAFE}", "TranType: MQI    TranNum{High 0, Low 2}"
+	const globalID, localID = "TranType: XA    XID{CAFE}", "TranType: MQI    TranNum{High 0, Low 2}"
 	for _, commit := range []bool{true, false} {
 		fx := newFixture(t, extents.Linear)
 		ctx := t.Context()
-		u, err := fx.engine.Begin()
+		globalUnit, err := fx.engine.Begin()
 		fx.must(err)
-		other, err := fx.engine.Begin()
+		localUnit, err := fx.engine.Begin()
 		fx.must(err)
-		for _, u := range []*engine.Unit{u, other, u} {
+		for _, u := range []*engine.Unit{globalUnit, localUnit, globalUnit} {
 			_, err := u.Put(ctx, "QL.A", engine.Message{Persistent: true, Body: make([]byte, 20_000)})
 			fx.must(err)
 		}
-		fx.must(other.Commit(ctx))
-		fx.must(u.Prepare(ctx, []byte{0xCA, 0xFE}))
+		fx.must(localUnit.Commit(ctx))
+		fx.must(globalUnit.Prepare(ctx, []byte{0xCA, 0xFE}))
 		if commit {
-			fx.must(u.Commit(ctx))
+			fx.must(globalUnit.Commit(ctx))
 		} else {
-			fx.must(u.Backout(ctx))
+			fx.must(globalUnit.Backout(ctx))
 		}
 		log := fx.end()
 		_, all := parseDump(t, mustDump(t, log, Options{Base: true}))
-		global := 0
+		globalRecords := 0
 		for i, record := range all {
-			if record.fields["XTranid"][0] == xa {
-				global++
+			if record.fields["XTranid"][0] == globalID {
+				globalRecords++
 			}
 			_, rest := parseDump(t, mustDump(t, log, Options{Start: record.lsn}))
-			for j, same := range rest {
-				if want, got := all[i+j].fields["XTranid"], same.fields["XTranid"]; !slices.Equal(want, got) {
-					t.Errorf("from %s: %s at %s has %q, not %q", record.kind, same.kind, same.lsn, got, want)
+			for j, again := range rest {
+				if want, got := all[i+j].fields["XTranid"], again.fields["XTranid"]; !slices.Equal(want, got) {
+					t.Errorf("dump from %s: %s at %s has XTranid %q, want %q", record.kind, again.kind, again.lsn, got, want)
 				}
 			}
 			_, upTo := parseDump(t, mustDump(t, log, Options{Base: true, End: record.lsn}))
 			if last := upTo[len(upTo)-1]; !slices.Equal(last.fields["XTranid"], record.fields["XTranid"]) {
-				t.Errorf("up to %s: it has %q", record.kind, last.fields["XTranid"])
+				t.Errorf("dump up to %s: the last record has XTranid %q, want %q", record.kind, last.fields["XTranid"], record.fields["XTranid"])
 			}
-			if xtranid := record.fields["XTranid"][0]; xtranid != xa && xtranid != mqi && xtranid != "TranType: NULL" {
-				t.Errorf("%s has %s", record.kind, xtranid)
+			if xtranid := record.fields["XTranid"][0]; xtranid != globalID && xtranid != localID && xtranid != "TranType: NULL" {
+				t.Errorf("%s has XTranid %q, which belongs to neither unit of work", record.kind, xtranid)
 			}
 		}
-		// The unit of work has a start record, two records for each of its two messages, a
-		// prepare record, and a commit or backout record.
-		if want := map[bool]int{true: 7, false: 8}[commit]; global != want {
-			t.Errorf("commit %v: %d global records, want %d", commit, global, want)
+		// The unit of work has a start record, two records for each of its two messages,
+		// a prepare record, and then either a commit record or a rollback and an end
+		// record.
+		if want := map[bool]int{true: 7, false: 8}[commit]; globalRecords != want {
+			t.Errorf("commit %v: %d global records, want %d", commit, globalRecords, want)
 		}
 	}
 }

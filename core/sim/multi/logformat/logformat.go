@@ -1,6 +1,7 @@
 // Package logformat defines the log entries that a Multiplatforms queue manager adds to
-// the engine's records, and the text form of log positions. Package qmgr writes them;
-// dmpmqlog and the DISPLAY commands read them.
+// those of the simulator's engine, and the text form of a log position (log sequence
+// number, LSN). Package qmgr writes the entries; dmpmqlog and the DISPLAY commands read
+// them.
 package logformat
 
 import (
@@ -11,20 +12,23 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Kinds of notes that record the start and end of a queue manager.
+// Keys of the informational log entries (engine.EntryNote) that record the start and end
+// of a queue manager.
 const (
 	Started = "started"
-	Stopped = "stopped" // the note's text is the shutdown mode
+	Stopped = "stopped" // the entry's value is the shutdown mode
 )
 
-// Key prefixes of the transaction coordinator's log entries: the participants, and the
-// commit decisions. Dropping a decision writes a Transaction Forget record.
+// Key prefixes of the entries that the queue manager logs when it coordinates a
+// transaction with other resource managers, such as databases. A Participant entry
+// describes a resource manager, and a Prepared entry records the decision to commit.
+// Deleting a Prepared entry appears in a dump as a Transaction Forget record.
 const (
-	Participant = "participant " // followed by the RMID; the value is a Resource in JSON
-	Prepared    = "prepared "    // followed by the XID in hex; the value is the RMIDs in JSON
+	Participant = "participant " // followed by the resource manager ID; the value is a Resource in JSON
+	Prepared    = "prepared "    // followed by the transaction ID in hex; the value is the resource manager IDs in JSON
 )
 
-// Resource is an XAResourceManager stanza of qm.ini.
+// Resource describes a resource manager, as an XAResourceManager stanza of qm.ini does.
 type Resource struct {
 	Name, SwitchFile, OpenString, CloseString string
 }

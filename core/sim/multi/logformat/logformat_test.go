@@ -8,13 +8,15 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// A log sequence number (LSN) is formatted as four 16-bit numbers and is parsed with or
+// without angle brackets. Malformed text is rejected.
 func TestLSN(t *testing.T) {
 	if got := LSN(0x8fe70); got != "<0:0:8:65136>" {
-		t.Errorf("unexpected LSN: %+v", got)
+		t.Errorf("LSN(0x8fe70) = %s, want <0:0:8:65136>", got)
 	}
 	for _, text := range []string{"<0:0:8:65136>", "0:0:8:65136"} {
 		if got, err := ParseLSN(text); got != 0x8fe70 || err != nil {
-			t.Errorf("%s: ParseLSN returned %s, error %v", text, got, err)
+			t.Errorf("ParseLSN(%q) = %s, %v; want 0x8fe70", text, got, err)
 		}
 	}
 	for _, text := range []string{"", "1:2", "0:0:0:65536", "0:0:0:x", "0:0:0:0:0", "-1:0:0:0", "0:0:0:"} {
@@ -33,6 +35,7 @@ func TestLSNRoundTrip(t *testing.T) {
 	})
 }
 
+// Any text that parses gives the same position after it is formatted and parsed again.
 func FuzzParseLSN(f *testing.F) {
 	for _, text := range []string{"<0:0:8:65136>", "0:0:0:0", "::::", "<>", "65535:65535:65535:65535"} {
 		f.Add(text)
@@ -43,7 +46,7 @@ func FuzzParseLSN(f *testing.F) {
 			return
 		}
 		if again, err := ParseLSN(LSN(lsn)); again != lsn || err != nil {
-			t.Errorf("%q: %s, then %s, %v", text, lsn, again, err)
+			t.Errorf("%q parsed as %s, but as %s (error %v) after formatting", text, lsn, again, err)
 		}
 	})
 }

@@ -1,5 +1,6 @@
-// Package mqversion parses and compares IBM MQ versions of the form V.R.M.F. The first
-// three numbers determine the features of a queue manager.
+// Package mqversion parses and compares IBM MQ versions of the form V.R.M.F: version,
+// release, modification and fix. The first three numbers determine the features of a
+// queue manager.
 package mqversion
 
 import (

@@ -7,12 +7,12 @@ func TestParse(t *testing.T) {
 		"9.4": {9, 4, 0, 0}, "9.3.2": {9, 3, 2, 0}, "9.1.0.25": {9, 1, 0, 25}, "7.5.0.9": {7, 5, 0, 9}, "10.0.0.0": {10, 0, 0, 0},
 	} {
 		if got, err := Parse(text); err != nil || got != want {
-			t.Errorf("%s: Parse returned %v, error %v", text, got, err)
+			t.Errorf("Parse(%q) = %v, %v; want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "9", "9.", "9.x", "9.4.0.0.1", "-9.4", "9.+4", "9.100"} {
 		if got, err := Parse(text); err == nil {
-			t.Errorf("%q: Parse returned %v", text, got)
+			t.Errorf("Parse(%q) = %v, want an error", text, got)
 		}
 	}
 }
@@ -35,7 +35,7 @@ func TestAtLeast(t *testing.T) {
 		want                           bool
 	}{{9, 3, 2, true}, {9, 3, 3, false}, {9, 2, 9, true}, {8, 9, 9, true}, {9, 4, 0, false}, {10, 0, 0, false}} {
 		if l.AtLeast(test.version, test.release, test.modification) != test.want {
-			t.Errorf("wrong result for case %+v", test)
+			t.Errorf("%v.AtLeast(%d, %d, %d) = %t, want %t", l, test.version, test.release, test.modification, !test.want, test.want)
 		}
 	}
 }

@@ -22,7 +22,10 @@ const (
 	List                    // up to Max comma-separated strings of up to Length characters
 )
 
-// Attribute describes an attribute of an object type.
+// Attribute describes an attribute of an object type, such as MAXDEPTH of a local queue.
+//
+// Some object types have subtypes. For example, the attribute CHLTYPE makes a channel a
+// sender or a receiver. That attribute is called the selector; see Class.Selector.
 type Attribute struct {
 	Name string
 	// Negation is the negative keyword of a flag, such as NOSHARE.
@@ -33,12 +36,13 @@ type Attribute struct {
 	Min, Max int64
 	Length   int
 	// Default is the value in a new object. DefaultBySubtype overrides it for certain
-	// values of the class's selector.
+	// subtypes.
 	Default          string
 	DefaultBySubtype map[string]string
-	// Subtypes lists the selector values that have the attribute. Nil means all.
+	// Subtypes lists the subtypes that have the attribute. Nil means that all have it.
 	Subtypes []string
-	// Since is the first release with the attribute. Zero means all.
+	// Since is the first release with the attribute. Zero means that every release has
+	// it.
 	Since mqversion.Level
 	// ReadOnly attributes cannot be set. DefineOnly attributes can be set only by DEFINE.
 	ReadOnly, DefineOnly bool
@@ -55,8 +59,8 @@ func (a *Attribute) defaultFor(subtype string) string {
 	return a.Default
 }
 
-// Check validates the values of NAME(values) and returns the value to store. A blank
-// value is treated as empty.
+// Check validates the values that an MQSC command gives as NAME(value, ...) and returns
+// the value to store. A value of only spaces is treated as empty.
 func (a *Attribute) Check(values []string) (string, error) {
 	switch {
 	case a.Type == List:
@@ -64,7 +68,7 @@ func (a *Attribute) Check(values []string) (string, error) {
 	case len(values) == 0:
 		values = []string{""}
 	case len(values) > 1 && a.Type == Text && a.Length > 0:
-		values = []string{strings.Join(values, ",")} // as in CONNAME
+		values = []string{strings.Join(values, ",")} // the commas are part of the text, as in CONNAME(host1,host2)
 	case len(values) > 1:
 		return "", fmt.Errorf("%s takes one value", a.Name)
 	}
@@ -105,6 +109,8 @@ func (a *Attribute) checkList(values []string) (string, error) {
 	return strings.Join(valid, ","), nil
 }
 
+// The functions below build the tables in the attributes_*.go files.
+
 // text describes a string attribute of up to length characters.
 func text(name string, length int) Attribute {
 	return Attribute{Name: name, Type: Text, Length: length}
@@ -123,7 +129,8 @@ func enum(name string, keywords ...string) Attribute {
 	return Attribute{Name: name, Type: Enum, Default: keywords[0], Keywords: keywords}
 }
 
-// flag describes a pair of keywords. The first is the default.
+// flag describes an attribute that is written as one of two keywords without a value,
+// such as SHARE or NOSHARE. The first keyword is the default.
 func flag(defaultValue, other string) Attribute {
 	name, negation := defaultValue, other
 	if strings.HasPrefix(defaultValue, "NO") {
@@ -146,7 +153,7 @@ func (a Attribute) withDefault(defaultValue string) Attribute {
 	return a
 }
 
-// withDefaultFor sets the default for one selector value.
+// withDefaultFor sets the default for one subtype.
 func (a Attribute) withDefaultFor(subtype, defaultValue string) Attribute {
 	defaults := map[string]string{subtype: defaultValue}
 	for k, v := range a.DefaultBySubtype {
@@ -156,7 +163,7 @@ func (a Attribute) withDefaultFor(subtype, defaultValue string) Attribute {
 	return a
 }
 
-// onlyFor restricts the attribute to objects with one of the given selector values.
+// onlyFor restricts the attribute to objects of the given subtypes.
 func (a Attribute) onlyFor(subtype ...string) Attribute {
 	a.Subtypes = subtype
 	return a

@@ -1,6 +1,11 @@
 package objects
 
-// Groups of channel types that share attributes.
+// The helpers that build the tables in this file are in attribute.go. Their arguments are
+// number(name, default, min, max, keywords...), text(name, maxLength) and
+// enum(name, default, otherKeywords...).
+
+// Groups of channel types (values of CHLTYPE) that share attributes. SDR is a sender, SVR a
+// server, RCVR a receiver and RQSTR a requester. The prefix CLUS means cluster.
 var (
 	senders         = []string{"SDR", "SVR", "CLUSSDR", "CLUSRCVR"}
 	messageChannels = []string{"SDR", "SVR", "RCVR", "RQSTR", "CLUSSDR", "CLUSRCVR"}
@@ -14,7 +19,8 @@ var (
 // ChannelTypes lists the values of CHLTYPE, except CLNTCONN, which is a separate kind.
 var ChannelTypes = []string{"SDR", "SVR", "RCVR", "RQSTR", "SVRCONN", "CLUSSDR", "CLUSRCVR", "AMQP"}
 
-// channelAttributes is in the order of DISPLAY CHANNEL ALL in MQ 9.4.
+// channelAttributes lists the attributes of a channel in the order of DISPLAY CHANNEL ALL
+// in MQ 9.4.
 var channelAttributes = []Attribute{
 	readOnly("ALTDATE", ""), readOnly("ALTTIME", ""),
 	number("BATCHHB", 0, 0, 999999).onlyFor(senders...), number("BATCHINT", 0, 0, maxNumber).onlyFor(senders...),

@@ -2,6 +2,8 @@ package objects
 
 // The tables in this file list the attributes of objects other than queues, channels and
 // the queue manager, in display order. The helpers that build them are in attribute.go.
+// Their arguments are number(name, default, min, max, keywords...), text(name,
+// maxLength), list(name, maxLength, maxItems) and enum(name, default, otherKeywords...).
 
 var processAttributes = []Attribute{
 	readOnly("ALTDATE", ""), readOnly("ALTTIME", ""), text("APPLICID", 256),

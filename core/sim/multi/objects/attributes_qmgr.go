@@ -1,6 +1,10 @@
 package objects
 
-// managerAttributes is in the order of DISPLAY QMGR ALL in MQ 9.4.
+// managerAttributes lists the attributes of the queue manager object in the order of
+// DISPLAY QMGR ALL in MQ 9.4. The helpers that build the table are in attribute.go. Their
+// arguments are number(name, default, min, max, keywords...), text(name, maxLength) and
+// enum(name, default, otherKeywords...). since gives the first release with the
+// attribute.
 var managerAttributes = []Attribute{
 	enum("ACCTCONO", "DISABLED", "ENABLED"), number("ACCTINT", 1800, 1, 604800), enum("ACCTMQI", "OFF", "ON"),
 	enum("ACCTQ", "OFF", "ON", "NONE"), enum("ACTIVREC", "MSG", "QUEUE", "DISABLED"), enum("ACTVCONO", "DISABLED", "ENABLED"),

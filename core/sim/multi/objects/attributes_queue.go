@@ -1,11 +1,16 @@
 package objects
 
+// The helpers that build the tables in this file are in attribute.go. Their arguments are
+// number(name, default, min, max, keywords...), text(name, maxLength) and
+// enum(name, default, otherKeywords...). since gives the first release with the attribute.
+
 const (
 	maxNumber    = 999999999
-	maxMsgLength = 104857600 // MAXMSGL
+	maxMsgLength = 104857600 // the highest value of MAXMSGL, 100 MiB
 )
 
-// localQueueAttributes is in the order of DISPLAY QLOCAL ALL in MQ 7.1 and 9.x.
+// localQueueAttributes lists the attributes of a local queue in the order of DISPLAY
+// QLOCAL ALL in MQ 7.1 and 9.x.
 var localQueueAttributes = []Attribute{
 	enum("ACCTQ", "QMGR", "ON", "OFF"), readOnly("ALTDATE", ""), readOnly("ALTTIME", ""),
 	objectName("BOQNAME"), number("BOTHRESH", 0, 0, maxNumber),

@@ -26,8 +26,9 @@ const (
 	QueueManager  = engine.Kind("queue-manager")
 )
 
-// Kinds of files that exist once per queue manager. They are not MQSC objects, but
-// rcdmqimg and rcrmqobj accept them.
+// Kinds of files that exist once per queue manager. They are not objects in MQSC (IBM
+// MQ's administration language), but the media recovery commands rcdmqimg and rcrmqobj
+// accept them.
 const (
 	Catalogue          = engine.Kind("catalogue")
 	SyncFile           = engine.Kind("syncfile")
@@ -43,8 +44,8 @@ type Class struct {
 	Synonyms []string
 	// Heading is the attribute under which DISPLAY shows the name, such as QUEUE.
 	Heading string
-	// TypeName names the kind in control command messages. TypeOptions lists the -t
-	// values that select it.
+	// TypeName names the kind in the messages of control commands. TypeOptions lists the
+	// values of the -t flag of rcdmqimg and rcrmqobj that select the kind.
 	TypeName    string
 	TypeOptions []string
 	// Family is the namespace of the kind. For example, a local queue and an alias queue
@@ -55,8 +56,8 @@ type Class struct {
 	// Selector is the attribute, such as CHLTYPE, that determines which other attributes
 	// an object has.
 	Selector string
-	// Default names the default object for each selector value, or for "" if there is no
-	// selector.
+	// Default names the default object, from which a new object inherits its attributes.
+	// The key is the selector value, or "" if the class has no selector.
 	Default map[string]string
 	// HasImage is set if objects of the kind have media images in a linear log. Channels
 	// do not.

@@ -3,5 +3,5 @@
 // values, and the default objects that crtmqm creates.
 //
 // An object is stored with only its non-default attributes, so that it uses about as much
-// log space as in MQ. See [Class.Value] and [Class.WithoutDefaults].
+// log space as in a real queue manager. See [Class.Value] and [Class.WithoutDefaults].
 package objects

@@ -19,7 +19,7 @@ var (
 )
 
 // Every class has its messages, no attribute is duplicated, every default is valid, and
-// every subtype exists.
+// every subtype (such as a channel type) that an attribute refers to exists.
 func TestTables(t *testing.T) {
 	for _, c := range Classes() {
 		for _, id := range []string{c.DisplayID, c.CreatedID, c.ChangedID, c.DeletedID} {
@@ -49,8 +49,8 @@ func TestTables(t *testing.T) {
 	}
 }
 
-// crtmqm creates 84 default objects (85 since 9.4), each with attributes that MQSC
-// accepts.
+// crtmqm creates about as many default objects as a real queue manager of the same
+// release (84, or 85 since 9.4), each with attributes that MQSC accepts.
 func TestSystemObjects(t *testing.T) {
 	for _, test := range []struct {
 		level mqversion.Level
@@ -59,7 +59,7 @@ func TestSystemObjects(t *testing.T) {
 	}{{mq94, 84, 86}, {mq91, 83, 86}, {mq75, 74, 80}} {
 		all := System(test.level)
 		if len(all) < test.min || len(all) > test.max {
-			t.Errorf("%s: %d objects", test.level, len(all))
+			t.Errorf("%s: %d objects, want %d to %d", test.level, len(all), test.min, test.max)
 		}
 		seen := map[engine.Ref]bool{}
 		for _, o := range all {
@@ -71,7 +71,7 @@ func TestSystemObjects(t *testing.T) {
 			for name, value := range o.Attributes {
 				if name == c.Selector {
 					if c.Default[value] == "" {
-						t.Errorf("%s: %s(%s)", o.Ref, name, value)
+						t.Errorf("%s has unknown subtype %s(%s)", o.Ref, name, value)
 					}
 					continue
 				}
@@ -80,18 +80,18 @@ func TestSystemObjects(t *testing.T) {
 				}
 				a, ok := c.Attribute(test.level, name)
 				if !ok || !c.Has(test.level, a, o.Attributes) {
-					t.Errorf("%s has no %s", o.Ref, name)
+					t.Errorf("%s sets %s, which is not one of its attributes", o.Ref, name)
 					continue
 				}
 				if _, err := a.Check(strings.Split(value, ",")); err != nil {
-					t.Errorf("%s: unexpected error: %v", o.Ref, err)
+					t.Errorf("%s has an invalid attribute: %v", o.Ref, err)
 				}
 			}
 		}
 		for _, c := range Classes() {
 			for subtype, name := range c.Default {
 				if subtype == "AMQP" || strings.HasPrefix(subtype, "IDPW") || c.Kind == CommInfo {
-					continue // not at every level
+					continue // these default objects do not exist in every release
 				}
 				if !seen[engine.Ref{Kind: c.Kind, Name: name}] {
 					t.Errorf("%s: %s is missing", test.level, name)
@@ -101,14 +101,15 @@ func TestSystemObjects(t *testing.T) {
 	}
 }
 
-// The expected order is that of DISPLAY QLOCAL ALL in MQ 7.0 and 7.5.
+// A local queue has its attributes in the order of DISPLAY QLOCAL ALL in MQ 7.0 and 7.5.
+// Newer attributes appear only in newer releases.
 func TestLocalQueueOrder(t *testing.T) {
 	want := strings.Fields(`ACCTQ ALTDATE ALTTIME BOQNAME BOTHRESH CLUSNL CLUSTER CLCHNAME CLWLPRTY CLWLRANK CLWLUSEQ CRDATE CRTIME CURDEPTH
 		CUSTOM DEFBIND DEFPRTY DEFPSIST DEFPRESP DEFREADA DEFSOPT DEFTYPE DESCR DISTL GET HARDENBO INITQ IPPROCS MAXDEPTH MAXMSGL MONQ
 		MSGDLVSQ TRIGGER NPMCLASS OPPROCS PROCESS PUT PROPCTL QDEPTHHI QDEPTHLO QDPHIEV QDPLOEV QDPMAXEV QSVCIEV QSVCINT RETINTVL SCOPE
 		SHARE STATQ TRIGDATA TRIGDPTH TRIGMPRI TRIGTYPE USAGE`)
 	if got := attributeNames(ClassOf(Queue).DisplayAttributes(mq75, nil)); !slices.Equal(got, want) {
-		t.Errorf("unexpected attribute names: %+v", got)
+		t.Errorf("attributes in 7.5 = %v, want %v", got, want)
 	}
 	got := attributeNames(ClassOf(Queue).DisplayAttributes(mq94, nil))
 	for _, name := range []string{"CAPEXPRY", "IMGRCOVQ", "MAXFSIZE", "STREAMQ", "STRMQOS"} {
@@ -118,7 +119,7 @@ func TestLocalQueueOrder(t *testing.T) {
 	}
 }
 
-// The expected attributes are those printed by MQ 9.4.2.
+// Each channel type has the attributes that MQ 9.4.2 prints for it, and its own defaults.
 func TestChannelTypes(t *testing.T) {
 	for kind, want := range map[string]string{
 		"SVRCONN": `ALTDATE ALTTIME CERTLABL COMPHDR COMPMSG DESCR DISCINT HBINT KAINT MAXINST MAXINSTC MAXMSGL MCAUSER MONCHL RCVDATA RCVEXIT
@@ -132,13 +133,13 @@ func TestChannelTypes(t *testing.T) {
 			USEDLQ USERID`,
 	} {
 		if got := attributeNames(ClassOf(Channel).DisplayAttributes(mq94, map[string]string{"CHLTYPE": kind})); !slices.Equal(got, strings.Fields(want)) {
-			t.Errorf("%s: unexpected attribute names: %v", kind, got)
+			t.Errorf("%s: attributes = %v, want %v", kind, got, want)
 		}
 	}
 	c := ClassOf(Channel)
 	discint, _ := c.Attribute(mq94, "DISCINT")
 	if server, sender := c.Value(discint, map[string]string{"CHLTYPE": "SVRCONN"}), c.Value(discint, map[string]string{"CHLTYPE": "SDR"}); server != "0" || sender != "6000" {
-		t.Errorf("unexpected DISCINT defaults: SVRCONN %v, SDR %v", server, sender)
+		t.Errorf("DISCINT defaults to %v for SVRCONN and %v for SDR, want 0 and 6000", server, sender)
 	}
 }
 
@@ -150,6 +151,7 @@ func attributeNames(attributes []*Attribute) []string {
 	return all
 }
 
+// Attribute.Check normalizes valid values and rejects invalid ones.
 func TestCheck(t *testing.T) {
 	c := ClassOf(Queue)
 	for _, test := range []struct {
@@ -169,19 +171,19 @@ func TestCheck(t *testing.T) {
 			t.Fatalf("unknown attribute: %+v", test.name)
 		}
 		if got, err := a.Check(test.values); got != test.want || (err != nil) != test.wantErr {
-			t.Errorf("%s%q: %q, %v", test.name, test.values, got, err)
+			t.Errorf("%s: Check(%q) = %q, %v; want %q, error: %t", test.name, test.values, got, err, test.want, test.wantErr)
 		}
 	}
 	list, _ := ClassOf(Namelist).Attribute(mq94, "NAMES")
 	if got, err := list.Check([]string{"A", " ", "B.C"}); err != nil || got != "A,B.C" {
-		t.Errorf("list.Check returned %v, error %v", got, err)
+		t.Errorf("NAMES: Check() = %q, %v; want A,B.C", got, err)
 	}
 	if _, err := list.Check([]string{strings.Repeat("x", 49)}); err == nil {
 		t.Error("a name of 49 characters was accepted")
 	}
 	conname, _ := ClassOf(Channel).Attribute(mq94, "CONNAME")
 	if got, err := conname.Check([]string{"A(1414)", "B(1415)"}); err != nil || got != "A(1414),B(1415)" {
-		t.Errorf("conname.Check returned %v, error %v", got, err)
+		t.Errorf("CONNAME: Check() = %q, %v; want both addresses", got, err)
 	}
 }
 
@@ -206,7 +208,7 @@ func TestWithoutDefaults(t *testing.T) {
 		stored := c.WithoutDefaults(attributes)
 		for _, a := range c.DisplayAttributes(mq94, attributes) {
 			if before, after := c.Value(a, attributes), c.Value(a, stored); before != after {
-				t.Fatalf("%s %s: %q, then %q", c.Kind, a.Name, before, after)
+				t.Fatalf("%s: %s is %q with defaults and %q without", c.Kind, a.Name, before, after)
 			}
 			if value, ok := stored[a.Name]; ok && value == a.defaultFor(attributes[c.Selector]) {
 				t.Fatalf("%s(%s) is stored although it is the default", a.Name, value)
@@ -223,20 +225,23 @@ func TestByTypeName(t *testing.T) {
 		"authinfo": {AuthInfo}, "comminfo": {CommInfo}, "syncfile": {SyncFile}, "clchltab": {ClientChannelTable}, "ctlg": {Catalogue}, "catalog": {Catalogue},
 	} {
 		if got, ok := ByTypeName(typeName); !ok || !slices.Equal(got, want) {
-			t.Errorf("%s: ByTypeName returned %v", typeName, got)
+			t.Errorf("ByTypeName(%q) = %v, want %v", typeName, got, want)
 		}
 	}
 	if all, ok := ByTypeName("all"); !ok || len(all) != len(classes) {
-		t.Errorf("unexpected kinds for all: %+v", all)
+		t.Errorf("ByTypeName(all) = %v, want every kind", all)
 	}
 	if got, ok := ByTypeName("colour"); ok {
-		t.Errorf("ByTypeName returned %+v", got)
+		t.Errorf("ByTypeName accepted an unknown type and returned %v", got)
 	}
 	if TypeName(Queue) != "qlocal" || TypeName(Catalogue) != "catalog" || TypeName(QueueManager) != "qmgr" {
 		t.Errorf("unexpected type names %v and %v", TypeName(Queue), TypeName(Catalogue))
 	}
 }
 
+// Whether an object can be recovered depends on its kind and on the attributes IMGRCOVQ
+// (for local queues) and IMGRCOVO (for most other objects). A queue's own setting
+// overrides the queue manager's.
 func TestRecoverable(t *testing.T) {
 	disabled := map[string]string{"IMGRCOVQ": "NO", "IMGRCOVO": "NO"}
 	for _, test := range []struct {
@@ -251,7 +256,7 @@ func TestRecoverable(t *testing.T) {
 		{Catalogue, nil, disabled, true}, {SyncFile, nil, disabled, true}, {ClientChannelTable, nil, nil, false},
 	} {
 		if got := Recoverable(engine.Ref{Kind: test.kind, Name: "A"}, test.object, test.manager); got != test.want {
-			t.Errorf("%s %v %v: %t", test.kind, test.object, test.manager, got)
+			t.Errorf("Recoverable(%s, %v, %v) = %t, want %t", test.kind, test.object, test.manager, got, test.want)
 		}
 	}
 }
@@ -262,7 +267,7 @@ func TestMatchName(t *testing.T) {
 		want          bool
 	}{{"*", "A", true}, {"A*", "A", true}, {"A.*", "A", false}, {"A", "A", true}, {"A", "AB", false}, {"", "A", false}} {
 		if MatchName(test.pattern, test.name) != test.want {
-			t.Errorf("wrong result for case %+v", test)
+			t.Errorf("MatchName(%q, %q) = %t, want %t", test.pattern, test.name, !test.want, test.want)
 		}
 	}
 }

@@ -7,7 +7,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// fileTypeNames maps the -t values for files that are not MQSC objects.
+// The media recovery commands rcdmqimg and rcrmqobj select objects by type (the -t flag)
+// and by name. This file resolves both, and decides which objects can be recovered.
+
+// fileTypeNames maps the -t values that name files instead of objects to their kinds.
 var fileTypeNames = map[string]engine.Kind{
 	"catalog": Catalogue, "ctlg": Catalogue, "syncfile": SyncFile, "clchltab": ClientChannelTable,
 }
@@ -33,7 +36,7 @@ func ByTypeName(typeName string) ([]engine.Kind, bool) {
 // type qlocal recorded."
 func TypeName(kind engine.Kind) string {
 	for typeName, other := range fileTypeNames {
-		if other == kind && typeName != "ctlg" {
+		if other == kind && typeName != "ctlg" { // "ctlg" is only an abbreviation of "catalog"
 			return typeName
 		}
 	}
@@ -50,10 +53,11 @@ func IsSingleton(kind engine.Kind) bool {
 	return false
 }
 
-// Recoverable reports whether an object can be recreated from a linear log: its kind has
-// media images, and neither IMGRCOVO nor IMGRCOVQ excludes it. By default they exclude
-// nothing.
-func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
+// Recoverable reports whether an object can be recreated from a linear log. Its kind must
+// have media images, and it must not be excluded by the attribute IMGRCOVQ (for local
+// queues) or IMGRCOVO (for most other objects). By default these exclude nothing.
+// attributes are those of the object, and managerAttrs those of the queue manager.
+func Recoverable(ref engine.Ref, attributes, managerAttrs map[string]string) bool {
 	switch ref.Kind {
 	case Catalogue, SyncFile:
 		return true // part of the queue manager itself
@@ -71,9 +75,9 @@ func Recoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 		case "NO":
 			return false
 		}
-		return manager["IMGRCOVQ"] != "NO"
+		return managerAttrs["IMGRCOVQ"] != "NO"
 	case AuthInfo, Listener, Namelist, Process, AliasQueue, RemoteQueue, Service:
-		return manager["IMGRCOVO"] != "NO"
+		return managerAttrs["IMGRCOVO"] != "NO"
 	}
 	return true
 }

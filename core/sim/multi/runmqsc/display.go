@@ -11,7 +11,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// display implements DISPLAY. DISPLAY LOG exists only on z/OS.
+// This file holds what all DISPLAY commands share. A command is parsed into a [query]. Each
+// displayed item becomes a list of cells, one [cell] for each attribute, which are printed
+// in two columns.
+
+// display implements DISPLAY. It rejects DISPLAY LOG, which exists only on z/OS.
 func (e *executor) display(command mqsc.Command) (string, error) {
 	switch object := command.Object(); object {
 	case "QMSTATUS":
@@ -38,7 +42,8 @@ func (e *executor) display(command mqsc.Command) (string, error) {
 	}
 }
 
-// attribute describes an attribute of a T in DISPLAY QMSTATUS, CONN or QSTATUS.
+// attribute describes one attribute in the output of DISPLAY QMSTATUS, CONN or QSTATUS. T
+// is the type of the displayed item, from which value computes the attribute's value.
 type attribute[T any] struct {
 	name  string
 	since mqversion.Level
@@ -87,13 +92,12 @@ func cells[T any](attributes []attribute[T], item T) []cell {
 	return shown
 }
 
-// format lays out the requested cells and those named in identity, which are always
-// shown.
-func (q query) format(all []cell, identity ...string) string {
+// format lays out the cells that the query requests and those named in alwaysShown.
+func (q query) format(all []cell, alwaysShown ...string) string {
 	var shown []cell
 	for _, c := range all {
 		keep := q.selects(c.name)
-		for _, name := range identity {
+		for _, name := range alwaysShown {
 			keep = keep || c.name == name
 		}
 		if keep {
@@ -106,13 +110,13 @@ func (q query) format(all []cell, identity ...string) string {
 // constant returns a value function that ignores its argument.
 func constant[T any](value string) func(T) string { return func(T) string { return value } }
 
-// formatMatching formats each matching item below the message id. It returns "" if none
-// matches.
-func formatMatching[T any](exec *executor, q query, id string, attributes []attribute[T], items []T, matches func(T) bool, identity ...string) string {
+// formatMatching formats each item that satisfies both matches and the query's WHERE
+// clause, each preceded by the message messageID. It returns "" if there is no such item.
+func formatMatching[T any](exec *executor, q query, messageID string, attributes []attribute[T], items []T, matches func(T) bool, alwaysShown ...string) string {
 	var b strings.Builder
 	for _, item := range items {
 		if shown := cells(attributes, item); matches(item) && q.matchesWhere(shown) {
-			b.WriteString(exec.formatMessage(id, amqerr.Inserts{}) + q.format(shown, identity...))
+			b.WriteString(exec.formatMessage(messageID, amqerr.Inserts{}) + q.format(shown, alwaysShown...))
 		}
 	}
 	return b.String()
@@ -121,9 +125,9 @@ func formatMatching[T any](exec *executor, q query, id string, attributes []attr
 // query is a parsed DISPLAY command.
 type query struct {
 	name    string
-	all     bool
-	wanted  map[string]bool
-	options map[string]string // TYPE(QLOCAL)
+	all     bool              // show all attributes
+	wanted  map[string]bool   // the attributes to show, unless all is set
+	options map[string]string // keywords with a value, such as TYPE(QLOCAL)
 	where   *mqsc.Filter
 }
 
@@ -136,8 +140,8 @@ type displaySyntax struct {
 	noWhere     bool
 }
 
-// parse parses a DISPLAY command. If no attributes are listed, it selects all of them,
-// unless the name is generic (see IBM's "DISPLAY QUEUE").
+// parse parses a DISPLAY command. If the command lists no attributes, it selects all of
+// them, unless the name is generic (ends in *). See the IBM topic "DISPLAY QUEUE".
 func (s displaySyntax) parse(command mqsc.Command) (query, error) {
 	q := query{name: command.Name(), wanted: map[string]bool{}, options: map[string]string{}}
 	if values := command.Params[0].Values; s.takesName != (len(values) == 1 && values[0] != "") || !s.takesName && values != nil {
@@ -214,7 +218,7 @@ func (c cell) text() string {
 
 // columnWidth is the width of a column. A line has three spaces, the first column, three
 // more spaces, and the second column from position 44. A wider cell gets its own line, as
-// does the cell it would have been paired with. This matches output of 7.1 to 9.4.
+// does the cell it would have been paired with. This matches the output of MQ 7.1 to 9.4.
 const columnWidth = 37
 
 // formatColumns lays out cells in two columns.
@@ -250,4 +254,12 @@ func singleCellLine(text string) string { return "   " + padded(text) + "\n" }
 
 func padded(text string) string {
 	return text + strings.Repeat(" ", max(0, columnWidth-utf8.RuneCountInString(text)))
+}
+
+// choose returns ifTrue or ifFalse, depending on cond.
+func choose(cond bool, ifTrue, ifFalse string) string {
+	if cond {
+		return ifTrue
+	}
+	return ifFalse
 }

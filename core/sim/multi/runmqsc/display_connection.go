@@ -4,7 +4,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"hash/crc32"
-	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -27,8 +26,9 @@ var systemConnections = []struct{ program, description string }{
 	{"amqpcsea", "IBM MQ Command Server"}, {"runmqchi", "IBM MQ Channel Initiator"}, {"runmqsc", "IBM MQ Command Processor"},
 }
 
-// connectionAttributes are the attributes of DISPLAY CONN TYPE(CONN), in the order of 8.0
-// and later.
+// connectionAttributes are the attributes of DISPLAY CONN TYPE(CONN), in the order that
+// MQ 8.0 and later print them. See display.go for attr and constant. The attributes whose
+// names contain UOW or UR describe the connection's unit of work.
 var connectionAttributes = []attribute[connection]{
 	attr("CONN", func(c connection) string { return c.ID }),
 	// 414D5143 is "AMQC" in hexadecimal; the padded queue manager name follows.
@@ -55,8 +55,8 @@ var connectionAttributes = []attribute[connection]{
 	attr("UOWSTATE", func(c connection) string { return choose(c.UnitState == "", "NONE", c.UnitState) }),
 }
 
-// displayConnections implements DISPLAY CONN(name) TYPE(CONN), which shows the unit of
-// work that holds back the restart point.
+// displayConnections implements DISPLAY CONN(name) TYPE(CONN). Administrators use it to
+// find an old unit of work that keeps the restart point of the log from advancing.
 func (e *executor) displayConnections(command mqsc.Command) (string, error) {
 	attributes := availableAt(e.level, connectionAttributes)
 	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(attributes), options: []string{"TYPE"}}.parse(command)
@@ -78,6 +78,7 @@ func (e *executor) displayConnections(command mqsc.Command) (string, error) {
 func (e *executor) connections() []connection {
 	var all []connection
 	name := e.manager.Name()
+	// The checksum of the name gives stable IDs that differ between queue managers.
 	sum := crc32.ChecksumIEEE([]byte(name))
 	for i, system := range systemConnections {
 		all = append(all, connection{manager: name, isSystem: true, Connection: qmgr.Connection{
@@ -100,62 +101,11 @@ func connectionDescription(c connection) string {
 	return ""
 }
 
-// formatExternalURID returns EXTURID, which is empty for a local unit of work.
+// formatExternalURID returns the value of EXTURID, the ID that an external transaction
+// manager gave to a unit of work. Its parts are empty for a local unit of work.
 func formatExternalURID(xid []byte) string {
 	if len(xid) == 0 {
 		return "XA_FORMATID[] XA_GTRID[] XA_BQUAL[]"
 	}
 	return "XA_FORMATID[00000001] XA_GTRID[" + strings.ToUpper(hex.EncodeToString(xid)) + "] XA_BQUAL[]"
-}
-
-// choose returns value if cond is true, and otherwise the third argument.
-func choose(cond bool, value, otherwise string) string {
-	if cond {
-		return value
-	}
-	return otherwise
-}
-
-// queueStatusAttributes are the attributes of DISPLAY QSTATUS TYPE(QUEUE).
-var queueStatusAttributes = []attribute[qmgr.QueueStatus]{
-	attr("QUEUE", func(s qmgr.QueueStatus) string { return s.Name }),
-	attr("TYPE", constant[qmgr.QueueStatus]("QUEUE")),
-	attr("CURDEPTH", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Current) }),
-	attrSince(9, 1, 5, "CURFSIZE", formatNumber(func(s qmgr.QueueStatus) int64 { return max(1, megabytes(s.FileBytes)) })),
-	attrSince(9, 1, 5, "CURMAXFS", formatNumber(func(s qmgr.QueueStatus) int64 { return s.MaxFile })),
-	attr("IPPROCS", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Getting) }),
-	attr("LGETDATE", constant[qmgr.QueueStatus]("")),
-	attr("LGETTIME", constant[qmgr.QueueStatus]("")),
-	attr("LPUTDATE", constant[qmgr.QueueStatus]("")),
-	attr("LPUTTIME", constant[qmgr.QueueStatus]("")),
-	attr("MEDIALOG", func(s qmgr.QueueStatus) string { return s.MediaLog }),
-	attr("MONQ", constant[qmgr.QueueStatus]("OFF")),
-	attr("MSGAGE", constant[qmgr.QueueStatus]("")),
-	attr("OPPROCS", func(s qmgr.QueueStatus) string { return strconv.Itoa(s.Putting) }),
-	attr("QTIME", constant[qmgr.QueueStatus](" , ")),
-	attr("UNCOM", func(s qmgr.QueueStatus) string { return choose(s.Uncommitted > 0, "YES", "NO") }),
-}
-
-// displayQueueStatus implements DISPLAY QSTATUS(name). A generic name skips damaged
-// queues; naming one causes AMQ8149.
-func (e *executor) displayQueueStatus(command mqsc.Command) (string, error) {
-	attributes := availableAt(e.level, queueStatusAttributes)
-	q, err := displaySyntax{takesName: true, isAttribute: hasAttribute(attributes), options: []string{"TYPE"}}.parse(command)
-	if err != nil {
-		return "", err
-	}
-	if kind, index, present := paramValue(command, "TYPE"); present && kind != "QUEUE" {
-		return "", &syntaxError{index}
-	}
-	for _, s := range e.manager.QueueStatus() {
-		if s.Name == q.name && s.Damaged {
-			return "", &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QUEUE", q.name)}
-		}
-	}
-	matches := func(s qmgr.QueueStatus) bool { return !s.Damaged && objects.MatchName(q.name, s.Name) }
-	shown := formatMatching(e, q, "AMQ8450", attributes, e.manager.QueueStatus(), matches, "QUEUE", "TYPE", "CURDEPTH")
-	if shown == "" {
-		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
-	}
-	return shown, nil
 }

@@ -13,6 +13,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
+// This file implements DISPLAY for objects and for the queue manager; see display.go for
+// query and cell. The heading of an object is the attribute that shows its name: QUEUE for
+// all kinds of queue, CHANNEL for all channels, and so on.
+
 func classesOf(kinds ...engine.Kind) []*objects.Class {
 	all := make([]*objects.Class, len(kinds))
 	for i, kind := range kinds {
@@ -43,25 +47,25 @@ func (e *executor) displayObjects(command mqsc.Command, classes []*objects.Class
 	if index, ok := e.checkTypes(command, heading); !ok {
 		return "", &syntaxError{index}
 	}
-	var b, damaged strings.Builder
+	var shown, damaged strings.Builder
 	for _, o := range e.matchingObjects(q, classes) {
 		if e.isDamaged(o) {
-			damaged.WriteString(e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(heading, o.Ref.Name))
+			damaged.WriteString(e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedObjectLine(heading, o.Ref.Name))
 			continue
 		}
 		class := objects.ClassOf(o.Ref.Kind)
 		objectCells := e.cells(class, o)
 		if q.matchesWhere(objectCells) && q.matchesType(objectCells) {
-			b.WriteString(e.formatMessage(class.DisplayID, amqerr.Inserts{}) + q.format(objectCells, append([]string{heading}, typeKeywords[heading]...)...))
+			shown.WriteString(e.formatMessage(class.DisplayID, amqerr.Inserts{}) + q.format(objectCells, append([]string{heading}, typeKeywords[heading]...)...))
 		}
 	}
 	switch {
 	case damaged.Len() > 0:
-		return b.String(), &commandError{damaged.String()}
-	case b.Len() == 0:
+		return shown.String(), &commandError{damaged.String()}
+	case shown.Len() == 0:
 		return "", &commandError{e.formatMessage("AMQ8147", amqerr.Inserts{C1: q.name})}
 	}
-	return b.String(), nil
+	return shown.String(), nil
 }
 
 // checkTypes reports whether the values of TYPE, CHLTYPE and so on are valid. If not, it
@@ -113,9 +117,9 @@ func (e *executor) matchingObjects(q query, classes []*objects.Class) []engine.O
 	return found
 }
 
-// isDamaged reports whether an object is damaged. It reads the object's file, because
-// DISPLAY QUEUE is IBM's documented way to detect damage. A queue manager that is open
-// only for inspection reads no files.
+// isDamaged reports whether an object is damaged. It reads the object's file, because IBM
+// documents DISPLAY QUEUE as the way to detect damage. If the queue manager is open only
+// for inspection, no file is read and only known damage is reported.
 func (e *executor) isDamaged(o engine.Object) bool {
 	return o.Damaged || errors.Is(e.manager.Verify(e.ctx, o.Ref), engine.ErrDamaged)
 }
@@ -144,8 +148,9 @@ func (e *executor) cells(class *objects.Class, o engine.Object) []cell {
 	return all
 }
 
-// computedValue returns the value of an attribute that is not stored. SYSTEM objects get
-// the creation time of the queue manager.
+// computedValue returns the value of an attribute that is not stored, and false for any
+// other attribute. The creation and alteration times of SYSTEM objects default to the
+// creation time of the queue manager.
 func (e *executor) computedValue(name string, o engine.Object) (string, bool) {
 	switch name {
 	case "CURDEPTH":
@@ -176,7 +181,7 @@ func (e *executor) displayManager(command mqsc.Command) (string, error) {
 	}
 	attributes := e.managerAttributes()
 	if attributes == nil {
-		return "", &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine("QMGR", e.manager.Name())}
+		return "", &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedObjectLine("QMGR", e.manager.Name())}
 	}
 	all := []cell{{name: class.Heading, value: e.manager.Name()}}
 	for _, a := range class.DisplayAttributes(e.level, attributes) {

@@ -14,7 +14,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// The attribute order is that of a real 9.4.2 queue manager.
+// See helpers_test.go for newFakeManager, run and the methods of its result. MQSC allows
+// abbreviations: DIS for DISPLAY, Q for QUEUE, QL for QLOCAL, QS for QSTATUS and so on.
+
+// DISPLAY QMSTATUS ALL prints the attributes in the order of a real 9.4.2 queue manager.
 func TestStatusAll(t *testing.T) {
 	got := run(t, newFakeManager("9.4.2.0"), "DISPLAY QMSTATUS ALL").body()
 	want := `AMQ8705I: Display Queue Manager Status Details.
@@ -64,13 +67,14 @@ func TestStatusByRelease(t *testing.T) {
 				got := run(t, fake, "DISPLAY QMSTATUS "+keyword)
 				wantKnown := slices.Index(levels, from) <= i
 				if wantKnown != (len(got.response.Objects) == 1 && got.attribute(0, keyword) != "not shown") || wantKnown == got.response.SyntaxError() {
-					t.Errorf("%s: unexpected keyword %s, output:\n%s", release, keyword, got.text)
+					t.Errorf("release %s, keyword %s: want accepted = %t, got:\n%s", release, keyword, wantKnown, got.text)
 				}
 			}
 		}
 	}
 }
 
+// DISPLAY QMSTATUS LOG shows the log attributes that exist in the release.
 func TestStatusLog(t *testing.T) {
 	got := run(t, newFakeManager("9.1"), "DISPLAY QMSTATUS LOG")
 	var shown []string
@@ -91,18 +95,19 @@ func TestStatusBlanks(t *testing.T) {
 	got := run(t, fake, "DISPLAY QMSTATUS ALL")
 	for _, name := range []string{"CURRLOG", "RECLOG", "MEDIALOG", "ARCHLOG", "ARCHSZ", "MEDIASZ", "RECSZ"} {
 		if value := got.attribute(0, name); value != "" || !strings.Contains(got.text, name+"( )") {
-			t.Errorf("%s(%s)", name, value)
+			t.Errorf("got %s(%s), want it shown blank", name, value)
 		}
 	}
 	if got.attribute(0, "LOGTYPE") != "CIRCULAR" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want LOGTYPE(CIRCULAR), got:\n%s", got.text)
 	}
+	// With archiving and a separate log file system, the related attributes have values.
 	fake = newFakeManager("9.4")
 	fake.status.Log.Management, fake.status.Log.Archived, fake.status.Log.ArchiveSize = extents.Archive, "S0000100.LOG", 64
 	fake.status.Log.SystemSize, fake.status.Log.SystemUsed = 1000<<20, 250<<20
 	got = run(t, fake, "DISPLAY QMSTATUS ARCHLOG ARCHSZ LOGFSSZ LOGFSUSE")
 	if got.attribute(0, "ARCHLOG") != "S0000100.LOG" || got.attribute(0, "ARCHSZ") != "64" || got.attribute(0, "LOGFSSZ") != "1000" || got.attribute(0, "LOGFSUSE") != "25" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the archive and file system values, got:\n%s", got.text)
 	}
 }
 
@@ -115,7 +120,7 @@ func TestConnections(t *testing.T) {
 	}, {ID: "6147BA6800DD0741", Application: "xa", UnitState: "PREPARED", URType: "XA", QMURID: "0.8", XID: []byte{0xAB, 1}}}
 	got := run(t, fake, "DISPLAY CONN(*) TYPE(CONN) UOWLOG UOWLOGDA UOWLOGTI UOWSTATE APPLTAG PID")
 	if len(got.response.Objects) != 2+len(systemConnections) || got.code != ExitOK {
-		t.Fatalf("unexpected output:\n%s", got.text)
+		t.Fatalf("want the system connections and two others, got:\n%s", got.text)
 	}
 	unit := got.response.Objects[len(systemConnections)]
 	for name, want := range map[string]string{
@@ -130,19 +135,21 @@ func TestConnections(t *testing.T) {
 		t.Error("QMURID is shown but was not requested")
 	}
 	if system := got.response.Objects[0]; got.attribute(0, "UOWLOG") != "" || got.attribute(0, "UOWSTATE") != "NONE" {
-		t.Errorf("unexpected system connection: %+v", system)
+		t.Errorf("system connection %+v has a unit of work", system)
 	}
 	if got := run(t, fake, "DISPLAY CONN(*) WHERE(UOWSTATE NE NONE)"); len(got.response.Objects) != 2 {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want only the two connections with a unit of work, got:\n%s", got.text)
 	}
 	if got := run(t, fake, "DISPLAY CONN(6147BA6800DD0741) ALL"); got.attribute(0, "EXTURID") != "XA_FORMATID[00000001] XA_GTRID[AB01] XA_BQUAL[]" || got.attribute(0, "URTYPE") != "XA" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the external transaction ID, got:\n%s", got.text)
 	}
 	if got := run(t, fake, "DISPLAY CONN(0000)"); got.messageIDs() != "AMQ8461I" || got.code != ExitSomeFailed {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the connection not to be found, got:\n%s", got.text)
 	}
 }
 
+// DISPLAY QSTATUS shows the status of queues. A generic name skips a damaged queue, and
+// its exact name causes AMQ8149 (object damaged).
 func TestQueueStatus(t *testing.T) {
 	fake := newFakeManager("8.0")
 	*fake.define(engine.Queue, "A1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A1"}, Depth: 12, Uncommitted: 1}
@@ -150,7 +157,7 @@ func TestQueueStatus(t *testing.T) {
 	fake.define(engine.Queue, "A3", nil).Damaged = true
 	got := run(t, fake, "DISPLAY QSTATUS(A*) TYPE(QUEUE) MEDIALOG UNCOM")
 	if len(got.response.Objects) != 2 || got.attribute(0, "CURDEPTH") != "12" || got.attribute(0, "UNCOM") != "YES" || got.attribute(1, "UNCOM") != "NO" || got.attribute(0, "MEDIALOG") != "S0000104.LOG" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the status of A1 and A2 only, got:\n%s", got.text)
 	}
 	got = run(t, fake, "DIS QSTATUS(A2)")
 	want := `AMQ8450: Display queue status details.
@@ -165,14 +172,16 @@ func TestQueueStatus(t *testing.T) {
 		t.Error(diff)
 	}
 	if got := run(t, fake, "DIS QS(A3)"); got.messageIDs() != "AMQ8149" || got.response.Messages[0].Lines[0] != "   [2016, A3]" {
-		t.Errorf("unexpected messages: %q", got.response.Messages)
+		t.Errorf("got messages %q, want A3 to be reported as damaged", got.response.Messages)
 	}
 	if got := run(t, fake, "DIS QS(NONE)"); !got.response.NotFound() || got.code != ExitSomeFailed {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the queue not to be found, got:\n%s", got.text)
 	}
 }
 
-// DISPLAY detects a damaged object (AMQ8149) and still shows the others.
+// DISPLAY detects a damaged object (AMQ8149) and still shows the others. In the line
+// after that message, 2016 and 2015 are IBM's codes for a queue name and a queue manager
+// name.
 func TestDamaged(t *testing.T) {
 	fake := newFakeManager("9.4")
 	fake.define(engine.Queue, "X0", nil)
@@ -180,7 +189,7 @@ func TestDamaged(t *testing.T) {
 	fake.hiddenDamage[engine.Ref{Kind: engine.Queue, Name: "X0"}] = true
 	got := run(t, fake, "DISPLAY QUEUE(X*)")
 	if len(got.response.Objects) != 1 || got.attribute(0, "QUEUE") != "X1" || got.code != ExitSomeFailed {
-		t.Fatalf("unexpected output:\n%s", got.text)
+		t.Fatalf("want a failure that still shows X1, got:\n%s", got.text)
 	}
 	damaged, found := got.response.Message("AMQ8149")
 	if !found || damaged.ID != "AMQ8149S" || damaged.Text != "IBM MQ object damaged." || damaged.Lines[0] != "   [2016, X0]" {
@@ -188,15 +197,15 @@ func TestDamaged(t *testing.T) {
 	}
 	for _, command := range []string{"DISPLAY QL(X0)", "ALTER QLOCAL(X0) PUT(DISABLED)", "DEFINE QLOCAL(X0) REPLACE", "CLEAR QLOCAL(X0)", "DEFINE QLOCAL(X2) LIKE(X0)"} {
 		if got := run(t, fake, command); got.messageIDs() != "AMQ8149S" || got.code != ExitSomeFailed {
-			t.Errorf("%s: unexpected output:\n%s", command, got.text)
+			t.Errorf("%s: want the object to be reported as damaged, got:\n%s", command, got.text)
 		}
 	}
 	if got := run(t, fake, "DELETE QLOCAL(X0)"); got.messageIDs() != "AMQ8007I" { // the only command that works on a damaged object
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the damaged queue to be deleted, got:\n%s", got.text)
 	}
-	fake.managerAttrs = nil
+	fake.managerAttrs = nil // damages the queue manager object
 	if got := run(t, fake, "DISPLAY QMGR"); got.messageIDs() != "AMQ8149S" || !strings.Contains(got.text, "[2015, QM1]") {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the queue manager object to be reported as damaged, got:\n%s", got.text)
 	}
 }
 
@@ -227,11 +236,12 @@ func TestManagerAll(t *testing.T) {
 		}
 	}
 	if got := run(t, newFakeManager("8.0"), "DISPLAY QMGR IMGSCHED"); !got.response.SyntaxError() {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want IMGSCHED to be a syntax error in 8.0, got:\n%s", got.text)
 	}
 }
 
-// DISPLAY selects objects by generic name, TYPE and WHERE.
+// DISPLAY selects objects by generic name, TYPE and WHERE. The WHERE operators LK, NL and
+// CT mean like, not like and contains.
 func TestObjects(t *testing.T) {
 	fake := newFakeManager("9.4")
 	*fake.define(engine.Queue, "A.1", nil) = engine.Object{Ref: engine.Ref{Kind: engine.Queue, Name: "A.1"}, Depth: 12, Attributes: map[string]string{"DESCR": "orders (of the day)"}}
@@ -261,19 +271,19 @@ func TestObjects(t *testing.T) {
 			names = append(names, o.Attributes[0].Value)
 		}
 		if strings.Join(names, " ") != test.names || (test.names == "") != got.response.NotFound() || (got.code == ExitOK) == (test.names == "") {
-			t.Errorf("%s: unexpected names %v, output:\n%s", test.command, names, got.text)
+			t.Errorf("%s: got objects %v, want %q; output:\n%s", test.command, names, test.names, got.text)
 		}
 	}
 	if got := run(t, fake, "DIS CHANNEL(C.1) ALL"); got.attribute(0, "CONNAME") != "10.0.0.42(1414)" || got.attribute(0, "CHLTYPE") != "SDR" || got.attribute(0, "SHARECNV") != "not shown" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want only the attributes of a sender channel, got:\n%s", got.text)
 	}
 	if got := run(t, fake, "DIS NAMELIST(NL)"); !slices.Equal(got.response.Objects[0].List("NAMES"), []string{"A.1", "B"}) || got.attribute(0, "NAMCOUNT") != "2" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the two names of the list, got:\n%s", got.text)
 	}
 	if got := run(t, fake, "DIS QL(A.2)"); !strings.Contains(got.text, " TRIGGER") || strings.Contains(got.text, "NOTRIGGER") || !strings.Contains(got.text, "HARDENBO") {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the keywords TRIGGER and HARDENBO, got:\n%s", got.text)
 	}
 	if got := run(t, fake, "DIS QL(SYSTEM.DEAD*) CRDATE ALTTIME"); got.attribute(0, "CRDATE") != "2026-05-01" || got.attribute(0, "ALTTIME") != "08.00.00" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the creation time of the queue manager, got:\n%s", got.text)
 	}
 }

@@ -31,8 +31,9 @@ type commandError struct{ text string }
 
 func (e *commandError) Error() string { return strings.TrimSpace(e.text) }
 
-// errorMessages maps queue manager errors to message IDs. The real IDs for SET LOG and
-// RESET QMGR are unknown; see the catalog in package amqerr.
+// errorMessages maps queue manager errors to message IDs. The IDs that a real queue
+// manager uses for errors of SET LOG and RESET QMGR are unknown, so AMQ3175 to AMQ3381
+// are substitutes; see the catalog in package amqerr.
 var errorMessages = []struct {
 	err error
 	id  string
@@ -59,7 +60,7 @@ func (s *session) formatError(command mqsc.Command, err error) string {
 	}
 	inserts := amqerr.Inserts{C1: name}
 	if errors.Is(err, engine.ErrDamaged) {
-		return amqerr.Format(s.level, "AMQ8149", inserts) + "\n" + damagedLine(command.Object(), name)
+		return amqerr.Format(s.level, "AMQ8149", inserts) + "\n" + damagedObjectLine(command.Object(), name)
 	}
 	for _, msg := range errorMessages {
 		if errors.Is(err, msg.err) {
@@ -74,22 +75,23 @@ func (s *session) formatError(command mqsc.Command, err error) string {
 	return amqerr.Format(s.level, "AMQ8101", inserts) + "\n"
 }
 
-// nameSelectors are the MQCA_* selectors of object names. The line after AMQ8149 shows
-// the selector and the name, as in [2016, QL.A].
-var nameSelectors = map[string]int{
+// nameAttributeCodes maps each object heading to IBM's numeric code (an MQCA_* constant) for
+// the attribute that holds the object's name.
+var nameAttributeCodes = map[string]int{
 	"QUEUE": 2016, "QMNAME": 2015, "PROCESS": 2012, "NAMELIST": 2010, "CHANNEL": 3501, "TOPIC": 2092, "AUTHINFO": 2045,
 	"LISTENER": 3554, "SERVICE": 2077, "COMMINFO": 2111, "SUB": 3152,
 }
 
-// damagedLine returns the line that follows AMQ8149.
-func damagedLine(object, name string) string {
+// damagedObjectLine returns the line that follows the message AMQ8149 (object damaged). It
+// shows the code from nameAttributeCodes and the object's name, as in [2016, QL.A].
+func damagedObjectLine(object, name string) string {
 	heading := object
 	if c, ok := objects.ByKeyword(object); ok {
 		heading = c.Heading
 	}
-	id, ok := nameSelectors[heading]
+	id, ok := nameAttributeCodes[heading]
 	if !ok {
-		id = nameSelectors["QUEUE"]
+		id = nameAttributeCodes["QUEUE"]
 	}
 	return fmt.Sprintf("   [%d, %s]\n", id, name)
 }

@@ -96,9 +96,9 @@ func paramValue(command mqsc.Command, keyword string) (value string, index int, 
 	return "", -1, false
 }
 
-// set implements SET LOG ARCHIVED(name), available from 9.0.2. The real success message
-// is unknown, so it uses that of ALTER QMGR, as reset does. SET AUTHREC and SET CHLAUTH
-// are rejected.
+// set implements SET LOG ARCHIVED(name), which exists from MQ 9.0.2. The real success
+// message is unknown, so set prints the success message of ALTER QMGR, as
+// [executor.reset] does. SET AUTHREC and SET CHLAUTH are rejected.
 func (e *executor) set(command mqsc.Command) (string, error) {
 	if kind := command.Object(); kind == "AUTHREC" || kind == "CHLAUTH" {
 		return "", e.unsupportedError("does not support authority records")
@@ -161,6 +161,8 @@ func (e *executor) reset(command mqsc.Command) (string, error) {
 	return e.formatMessage("AMQ8005", amqerr.Inserts{}), nil
 }
 
+// archiveLog implements RESET QMGR TYPE(ARCHLOG), which marks the extents up to the named
+// one as archived.
 func (e *executor) archiveLog(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "ARCHIVED"); err != nil {
 		return err
@@ -172,6 +174,7 @@ func (e *executor) archiveLog(command mqsc.Command) error {
 	return e.manager.ArchiveUpTo(name)
 }
 
+// reduceLog implements RESET QMGR TYPE(REDUCELOG), which deletes spare extents.
 func (e *executor) reduceLog(command mqsc.Command) error {
 	if err := checkKeywords(command, "TYPE", "REDUCE"); err != nil {
 		return err
@@ -202,7 +205,7 @@ func (e *executor) ping(command mqsc.Command) (string, error) {
 	return e.formatMessage("AMQ8415", amqerr.Inserts{}), nil
 }
 
-// refresh implements REFRESH SECURITY, which only checks its syntax.
+// refresh implements REFRESH SECURITY. It checks the syntax and does nothing else.
 func (e *executor) refresh(command mqsc.Command) (string, error) {
 	if command.Object() != "SECURITY" {
 		return "", &syntaxError{0}

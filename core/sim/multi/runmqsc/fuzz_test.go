@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// For any script, Run does not panic, counts every command, returns a matching exit code
-// and prints a reply that parses as complete.
+// For any script, Run does not panic, reports the right number of commands, returns an
+// exit code that agrees with its summary, and prints output that package mqsc can parse.
 func FuzzRun(fuzz *testing.F) {
 	for _, seed := range []string{
 		"DISPLAY QMSTATUS ALL", "DIS QL(*) WHERE(CURDEPTH GT 0)", "DEFINE QLOCAL(A) DESCR('x')\nDIS QL(A) DESCR\nDELETE QLOCAL(A)", "end\nDISPLAY QMGR",
@@ -29,12 +29,12 @@ func FuzzRun(fuzz *testing.F) {
 		// Text values are printed unquoted, so unbalanced parentheses can make the reply
 		// look truncated, as with a real queue manager.
 		if _, err := mqsc.ParseResponse(out); err != nil && !strings.Contains(string(script), "'") {
-			t.Errorf("%v: unexpected output:\n%s", err, out)
+			t.Errorf("cannot parse the output: %v\n%s", err, out)
 		}
 		text := string(out)
 		allProcessed := strings.Contains(text, "No commands have a syntax error.\nAll valid MQSC commands were processed.\n")
 		if code != ExitOK && code != ExitSomeFailed || allProcessed != (code == ExitOK) {
-			t.Errorf("exit code %d\n%s", code, text)
+			t.Errorf("exit code %d does not agree with the summary:\n%s", code, text)
 		}
 		commands := 0
 		for _, err := range mqsc.Script(script) {
@@ -44,7 +44,7 @@ func FuzzRun(fuzz *testing.F) {
 			commands++
 		}
 		if want := countLine(commands, "No MQSC commands read.", "One MQSC command read.", "%d MQSC commands read."); !strings.Contains(text, "\n"+want) {
-			t.Errorf("%d commands\n%s", commands, text)
+			t.Errorf("the summary does not report %d commands:\n%s", commands, text)
 		}
 	})
 }

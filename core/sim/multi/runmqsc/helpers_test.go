@@ -27,7 +27,7 @@ type fakeManager struct {
 	managerAttrs map[string]string   // nil if the queue manager object is damaged
 	hiddenDamage map[engine.Ref]bool // damage that Verify will detect
 	err          error               // returned by log commands
-	calls        []string
+	calls        []string            // the log commands that were called, as text
 }
 
 // newFakeManager returns a queue manager with a linear log and the default objects of its
@@ -158,6 +158,7 @@ func (fake *fakeManager) ReduceLog(_ context.Context, amount extents.Reduction) 
 	return 0, fake.recordCall(fmt.Sprint("reduce ", int(amount)))
 }
 
+// define adds an object directly, without MQSC, and returns it for further changes.
 func (fake *fakeManager) define(kind engine.Kind, name string, attributes map[string]string) *engine.Object {
 	fake.objects = append(fake.objects, engine.Object{Ref: engine.Ref{Kind: kind, Name: name}, Attributes: attributes})
 	return &fake.objects[len(fake.objects)-1]
@@ -170,6 +171,7 @@ type runResult struct {
 	response mqsc.Response
 }
 
+// run runs a script, given as lines, on m and parses the output.
 func run(tb testing.TB, m Manager, script ...string) runResult {
 	tb.Helper()
 	out, code := Options{}.Run(tb.Context(), m, "QM1", []byte(strings.Join(script, "\n")+"\n"))
@@ -189,8 +191,9 @@ func (r runResult) messageIDs() string {
 	return strings.Join(ids, " ")
 }
 
-// attribute returns an attribute of the ith displayed object, or "no such object" or "not
-// shown".
+// attribute returns an attribute of the displayed object with index i. It returns "no
+// such object" if there are too few objects, and "not shown" if the object lacks the
+// attribute.
 func (r runResult) attribute(i int, name string) string {
 	if i >= len(r.response.Objects) {
 		return "no such object"

@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// simQuerier responds to the agent's queries with runmqsc and the files of a simManager.
+// simQuerier responds to the agent's queries with runmqsc and the files of a simManager
+// (see qmgr_test.go).
 type simQuerier struct{ *simManager }
 
 func (q simQuerier) Query(_ context.Context, query mq.Query) (mq.Response, error) {
@@ -70,8 +71,8 @@ func listDir(dir string) ([]byte, error) {
 }
 
 // From the simulated runmqsc replies, the agent reads the right log type, log management
-// and oldest required extents (RECLOG and MEDIALOG). It reports no findings and deletes
-// only extents older than both.
+// and oldest extents required for restart (RECLOG) and media recovery (MEDIALOG). It
+// reports no findings and would delete only extents older than both.
 func TestReadExtents(t *testing.T) {
 	for _, release := range []string{"9.1.0.0", "9.4.2.0"} {
 		sim := newSimManager(t, release, linearLog(extents.Manual))
@@ -84,7 +85,7 @@ func TestReadExtents(t *testing.T) {
 		sim.must(err)
 		status := sim.manager.Status()
 		if log := observed.Log; log.Type != multi.Linear || log.Management != multi.Manual || log.Current != status.CurrLog || log.Restart != status.RecLog || log.Media != status.MediaLog {
-			t.Errorf("%s: unexpected log: %+v", release, log)
+			t.Errorf("%s: observed log %+v does not match status %+v", release, log, status)
 		}
 		for _, finding := range observed.Inventory.Findings {
 			t.Errorf("%s: unexpected finding %s: %s", release, finding.Code, finding.Text)

@@ -17,7 +17,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// simManager is a full simulated queue manager, QM1, in a temporary directory.
+// simManager is a complete simulated queue manager, QM1, in a temporary directory. The
+// tests in this file use it instead of the fakeManager of helpers_test.go. The texts of
+// the message IDs that they expect are in the catalog of package amqerr.
 type simManager struct {
 	*testing.T
 	root    string
@@ -65,7 +67,7 @@ func (sim *simManager) mustRun(commands ...string) runResult {
 	sim.Helper()
 	got := run(sim, sim.manager, commands...)
 	if got.code != ExitOK {
-		sim.Fatalf("unexpected output:\n%s", got.text)
+		sim.Fatalf("a command failed:\n%s", got.text)
 	}
 	return got
 }
@@ -74,22 +76,22 @@ func (sim *simManager) mustRun(commands ...string) runResult {
 func (sim *simManager) mustFail(id, command string) {
 	sim.Helper()
 	if got := run(sim, sim.manager, command); got.messageIDs() != id || got.code != ExitSomeFailed {
-		sim.Errorf("%s: unexpected output:\n%s", command, got.text)
+		sim.Errorf("%s: want failure %s, got:\n%s", command, id, got.text)
 	}
 }
 
 // advanceLog puts and gets messages until the log has advanced by a number of extents.
-func (sim *simManager) advanceLog(queue string, extents int) {
+func (sim *simManager) advanceLog(queue string, extentCount int) {
 	sim.Helper()
 	body := make([]byte, 20_000)
-	for last := sim.manager.Status().Log.Current; extents > 0; {
+	for last := sim.manager.Status().Log.Current; extentCount > 0; {
 		_, err := sim.manager.Put(sim.Context(), queue, engine.Message{Persistent: true, Body: body})
 		sim.must(err)
 		_, err = sim.manager.Get(sim.Context(), queue)
 		sim.must(err)
 		if current := sim.manager.Status().Log.Current; current != last {
 			last = current
-			extents--
+			extentCount--
 		}
 	}
 }
@@ -107,11 +109,11 @@ func TestDisplayDefaultObjects(t *testing.T) {
 			shown += len(sim.mustRun("DISPLAY " + kind + "(*) ALL").response.Objects)
 		}
 		if want := len(sim.manager.Objects()) - 4; shown != want { // excludes the queue manager, catalog, sync file and channel table
-			t.Errorf("%s: %d of %d objects", release, shown, want)
+			t.Errorf("%s: displayed %d objects, want %d", release, shown, want)
 		}
 		got := sim.mustRun("DISPLAY QMGR")
 		if got.attribute(0, "DEADQ") != "SYSTEM.DEAD.LETTER.QUEUE" || got.attribute(0, "QMID") != "QM1_2026-05-28_02.00.03" {
-			t.Errorf("unexpected output:\n%s", got.text)
+			t.Errorf("want the DEADQ and QMID from creation, got:\n%s", got.text)
 		}
 	}
 }
@@ -123,15 +125,15 @@ func TestDefinitionsSurviveCrash(t *testing.T) {
 	before := sim.mustRun("DISPLAY QLOCAL(A)", "DISPLAY CHANNEL(TO.QM2)", "DISPLAY QMGR").response.Objects
 	sim.must(sim.manager.Crash())
 	if got := run(t, sim.manager, "DISPLAY QMGR"); got.code != ExitNotRun || got.messageIDs() != "AMQ8146E" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the crashed queue manager to be unavailable, got:\n%s", got.text)
 	}
 	sim.start()
 	after := sim.mustRun("DISPLAY QLOCAL(A)", "DISPLAY CHANNEL(TO.QM2)", "DISPLAY QMGR").response.Objects
 	if fmt.Sprint(before) != fmt.Sprint(after) {
-		t.Errorf("before %v, after %v", before, after)
+		t.Errorf("objects changed in the crash: before %v, after %v", before, after)
 	}
-	sim.mustFail("AMQ8147E", "DISPLAY QLOCAL(B)")
-	sim.mustFail("AMQ8150E", "DEFINE QALIAS(A)")
+	sim.mustFail("AMQ8147E", "DISPLAY QLOCAL(B)") // B is not found
+	sim.mustFail("AMQ8150E", "DEFINE QALIAS(A)")  // A already exists
 }
 
 // The output of MQSC commands reflects the queue manager's messages, open units of work
@@ -150,23 +152,23 @@ func TestQueueCommands(t *testing.T) {
 	got := sim.mustRun("DISPLAY QSTATUS(A) CURDEPTH UNCOM MEDIALOG", "DISPLAY CONN(*) TYPE(CONN) APPLTAG UOWLOG UOWLOGDA UOWSTATE WHERE(APPLTAG EQ APPLONG)")
 	// CURDEPTH includes uncommitted puts (MQIA_CURRENT_Q_DEPTH).
 	if got.attribute(0, "CURDEPTH") != "4" || got.attribute(0, "UNCOM") != "YES" || got.attribute(0, "MEDIALOG") != "S0000000.LOG" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the uncommitted put in the queue status, got:\n%s", got.text)
 	}
 	if got.attribute(1, "UOWLOG") != "S0000000.LOG" || got.attribute(1, "UOWLOGDA") != "2026-05-28" || got.attribute(1, "UOWSTATE") != "ACTIVE" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the active unit of work of APPLONG, got:\n%s", got.text)
 	}
-	sim.mustFail("AMQ8148E", "CLEAR QLOCAL(A)")
+	sim.mustFail("AMQ8148E", "CLEAR QLOCAL(A)") // the queue is in use
 	sim.must(unit.Commit(t.Context()))
-	sim.mustFail("AMQ8143E", "DELETE QLOCAL(A)")
+	sim.mustFail("AMQ8143E", "DELETE QLOCAL(A)") // the queue is not empty
 	sim.mustRun("CLEAR QLOCAL(A)")
 	sim.must(sim.manager.Damage(t.Context(), engine.Ref{Kind: engine.Queue, Name: "A"}))
-	sim.mustFail("AMQ8149S", "DISPLAY QLOCAL(A)")
+	sim.mustFail("AMQ8149S", "DISPLAY QLOCAL(A)") // the queue is damaged
 	sim.mustFail("AMQ8149S", "ALTER QLOCAL(A) PUT(DISABLED)")
 	if _, err := sim.manager.Recreate(t.Context(), qmgr.Selection{Type: "qlocal", Name: "A"}); err != nil {
 		t.Fatal(err)
 	}
 	if got := sim.mustRun("DISPLAY QLOCAL(A) CURDEPTH"); got.attribute(0, "CURDEPTH") != "0" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the re-created queue to be empty, got:\n%s", got.text)
 	}
 }
 
@@ -178,27 +180,29 @@ func TestDisplayDetectsMissingQueueFile(t *testing.T) {
 	sim.must(os.Remove(filepath.Join(sim.root, "var/mqm/qmgrs/QM1/queues/A/q")))
 	got := run(t, sim.manager, "DISPLAY QUEUE(*)")
 	if damaged, found := got.response.Message("AMQ8149"); !found || !strings.Contains(strings.Join(damaged.Lines, " "), "[2016, A]") || got.code != ExitSomeFailed {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want queue A to be reported as damaged, got:\n%s", got.text)
 	}
 }
 
 // SET LOG and RESET QMGR succeed or fail depending on the log type and management.
+// ARCHLOG is the oldest extent that has not been marked as archived, and AMQ3175 means
+// that the command does not apply to this kind of log.
 func TestLogCommandsByLogType(t *testing.T) {
 	sim := newSimManager(t, "9.4.0.0", linearLog(extents.Archive))
 	sim.mustRun("DEFINE QLOCAL(A)")
 	sim.advanceLog("A", 3)
 	sim.mustRun("RESET QMGR TYPE(ADVANCELOG)")
 	if got := sim.mustRun("DISPLAY QMSTATUS CURRLOG ARCHLOG"); got.attribute(0, "CURRLOG") != "S0000004.LOG" || got.attribute(0, "ARCHLOG") != "S0000000.LOG" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want current extent 4 and nothing archived, got:\n%s", got.text)
 	}
 	sim.mustRun("SET LOG ARCHIVED(S0000001.LOG)", "SET LOG ARCHIVED(S0000001.LOG)", "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000002.LOG)")
 	if got := sim.mustRun("DISPLAY QMSTATUS LOG"); got.attribute(0, "ARCHLOG") != "S0000003.LOG" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want extents 0 to 2 to be archived, got:\n%s", got.text)
 	}
-	sim.mustFail("AMQ3378E", "SET LOG ARCHIVED(S0000004.LOG)")
-	sim.mustFail("AMQ3379E", "SET LOG ARCHIVED(S0009999.LOG)")
-	sim.mustFail("AMQ3381E", "SET LOG ARCHIVED(X)")
-	sim.mustFail("AMQ3381E", "SET LOG ARCHIVED(R0000001.LOG)")
+	sim.mustFail("AMQ3378E", "SET LOG ARCHIVED(S0000004.LOG)") // the current extent
+	sim.mustFail("AMQ3379E", "SET LOG ARCHIVED(S0009999.LOG)") // no such extent
+	sim.mustFail("AMQ3381E", "SET LOG ARCHIVED(X)")            // not an extent name
+	sim.mustFail("AMQ3381E", "SET LOG ARCHIVED(R0000001.LOG)") // an extent that is set aside for reuse
 	manual := newSimManager(t, "9.4.0.0", linearLog(extents.Manual))
 	manual.mustFail("AMQ3175E", "SET LOG ARCHIVED(S0000000.LOG)")
 	manual.mustFail("AMQ3175E", "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000000.LOG)")
@@ -207,7 +211,7 @@ func TestLogCommandsByLogType(t *testing.T) {
 	circular.mustFail("AMQ3175E", "RESET QMGR TYPE(ADVANCELOG)")
 	circular.mustFail("AMQ8518E", "ALTER QMGR LOGGEREV(ENABLED)")
 	if got := circular.mustRun("DISPLAY QMSTATUS ALL"); got.attribute(0, "CURRLOG") != "" || got.attribute(0, "LOGTYPE") != "CIRCULAR" || !strings.Contains(got.text, "MEDIALOG( )") {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want a circular log with blank extent names, got:\n%s", got.text)
 	}
 }
 
@@ -238,14 +242,14 @@ func TestInspectSuspendedManager(t *testing.T) {
 	before := sim.snapshot()
 	got := run(t, inspected, "DISPLAY QMSTATUS LOG", "DISPLAY QUEUE(A)", "DISPLAY QSTATUS(A)", "DISPLAY CONN(*)")
 	if got.code != ExitOK || fmt.Sprint(got.response.Objects) != fmt.Sprint(running) {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the same objects as before the suspension, got:\n%s", got.text)
 	}
 	for _, command := range []string{
 		"DEFINE QLOCAL(B)", "ALTER QLOCAL(A) PUT(DISABLED)", "DELETE QLOCAL(A)", "CLEAR QLOCAL(A)", "ALTER QMGR DESCR('x')",
 		"SET LOG ARCHIVED(S0000000.LOG)", "RESET QMGR TYPE(ADVANCELOG)", "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000000.LOG)", "RESET QMGR TYPE(REDUCELOG)",
 	} {
 		if got := run(t, inspected, command); got.code != ExitNotRun || got.messageIDs() != "AMQ8145E" {
-			t.Errorf("%s: unexpected output:\n%s", command, got.text)
+			t.Errorf("%s: want a broken connection (AMQ8145E), got:\n%s", command, got.text)
 		}
 	}
 	if diff := cmp.Diff(before, sim.snapshot()); diff != "" {
@@ -253,6 +257,9 @@ func TestInspectSuspendedManager(t *testing.T) {
 	}
 }
 
+// DISPLAY QSTATUS shows the current and maximum size of the queue's file in MB (CURFSIZE,
+// CURMAXFS), and how many applications have it open for input and output (IPPROCS,
+// OPPROCS).
 func TestQueueStatusOfActiveQueue(t *testing.T) {
 	sim := newSimManager(t, "9.4.0.0", linearLog(extents.Manual))
 	sim.mustRun("DEFINE QLOCAL(A) MAXFSIZE(20)")

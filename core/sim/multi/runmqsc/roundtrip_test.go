@@ -14,46 +14,46 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// DISPLAY ALL shows every attribute that DEFINE set, and its output defines an identical
-// object.
+// For a random object with random attributes, DISPLAY ALL shows every attribute that
+// DEFINE set, and a DEFINE built from that output creates an identical object.
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		classes := slices.DeleteFunc(objects.Classes(), func(c *objects.Class) bool { return c.Kind == objects.QueueManager })
 		class := rapid.SampledFrom(classes).Draw(rt, "class")
-		kind := ""
+		subtype := ""
 		if class.Selector != "" {
-			kind = rapid.SampledFrom(slices.Sorted(maps.Keys(class.Default))).Draw(rt, "type")
+			subtype = rapid.SampledFrom(slices.Sorted(maps.Keys(class.Default))).Draw(rt, "type")
 		}
 		fake := newFakeManager("9.4.2")
-		command, want := drawDefine(rt, class, kind)
-		reply := runAndParse(rt, fake, definePrefix(class, kind, "A")+command)
+		params, want := drawAttributes(rt, class, subtype)
+		reply := runAndParse(rt, fake, definePrefix(class, subtype, "A")+params)
 		if len(reply.Messages) != 1 || !reply.Messages[0].Is(class.CreatedID) {
-			rt.Fatalf("%s: unexpected messages: %v", command, reply.Messages)
+			rt.Fatalf("%s: want the object to be created, got: %v", params, reply.Messages)
 		}
-		show := "DISPLAY " + class.MQSC
+		displayCommand := "DISPLAY " + class.MQSC
 		if class.Kind == objects.ClientChannel {
-			show = "DISPLAY CHANNEL"
+			displayCommand = "DISPLAY CHANNEL"
 		}
-		shown := runAndParse(rt, fake, show+"(A) ALL")
+		shown := runAndParse(rt, fake, displayCommand+"(A) ALL")
 		if len(shown.Objects) != 1 {
-			rt.Fatalf("unexpected DISPLAY response: %v", shown)
+			rt.Fatalf("want one displayed object, got: %v", shown)
 		}
 		redefinition := ""
-		for _, a := range shown.Objects[0].Attributes[1:] {
-			if value, set := want[a.Name]; set && (value != a.Value && !a.Bare) {
-				rt.Fatalf("%s is %q, not %q", a.Name, a.Value, value)
+		for _, displayed := range shown.Objects[0].Attributes[1:] {
+			if value, set := want[displayed.Name]; set && (value != displayed.Value && !displayed.Bare) {
+				rt.Fatalf("%s is %q, not %q", displayed.Name, displayed.Value, value)
 			}
-			delete(want, a.Name)
-			attribute, ok := class.Attribute(defaultLevel, a.Name)
+			delete(want, displayed.Name)
+			attribute, ok := class.Attribute(defaultLevel, displayed.Name)
 			if ok && !attribute.ReadOnly {
-				redefinition += " " + formatParam(attribute, a)
+				redefinition += " " + formatParam(attribute, displayed)
 			}
 		}
 		if len(want) > 0 {
-			rt.Fatalf("not shown: %v", want)
+			rt.Fatalf("DISPLAY did not show these attributes: %v", want)
 		}
-		if reply := runAndParse(rt, fake, definePrefix(class, kind, "B")+redefinition); !reply.Messages[0].Is(class.CreatedID) {
-			rt.Fatalf("%s: unexpected messages: %v", redefinition, reply.Messages)
+		if reply := runAndParse(rt, fake, definePrefix(class, subtype, "B")+redefinition); !reply.Messages[0].Is(class.CreatedID) {
+			rt.Fatalf("%s: want the copy to be created, got: %v", redefinition, reply.Messages)
 		}
 		first, _ := fake.Object(engine.Ref{Kind: class.Kind, Name: "A"})
 		second, _ := fake.Object(engine.Ref{Kind: class.Kind, Name: "B"})
@@ -63,23 +63,24 @@ func TestRoundTrip(t *testing.T) {
 	})
 }
 
-// definePrefix returns the start of a DEFINE command.
-func definePrefix(class *objects.Class, kind, name string) string {
+// definePrefix returns the start of a DEFINE command. subtype is the value of CHLTYPE or
+// AUTHTYPE, or "".
+func definePrefix(class *objects.Class, subtype, name string) string {
 	switch {
 	case class.Kind == objects.ClientChannel:
 		return "DEFINE CHANNEL(" + name + ") CHLTYPE(CLNTCONN)"
-	case kind != "":
-		return "DEFINE " + class.MQSC + "(" + name + ") " + class.Selector + "(" + kind + ")"
+	case subtype != "":
+		return "DEFINE " + class.MQSC + "(" + name + ") " + class.Selector + "(" + subtype + ")"
 	}
 	return "DEFINE " + class.MQSC + "(" + name + ")"
 }
 
-// drawDefine draws random attributes and returns them as command text and as expected
-// display values.
-func drawDefine(rt *rapid.T, class *objects.Class, kind string) (string, map[string]string) {
-	command, want := "", map[string]string{}
+// drawAttributes chooses random attributes. It returns them as parameters for DEFINE, and
+// as the values that DISPLAY must show.
+func drawAttributes(rt *rapid.T, class *objects.Class, subtype string) (string, map[string]string) {
+	params, want := "", map[string]string{}
 	textGen := rapid.StringMatching(`[!-'*-~äß€ ]{0,32}(\([a-z ]{0,9}\))?`)
-	for _, a := range class.DisplayAttributes(defaultLevel, map[string]string{class.Selector: kind}) {
+	for _, a := range class.DisplayAttributes(defaultLevel, map[string]string{class.Selector: subtype}) {
 		if a.ReadOnly || !rapid.Bool().Draw(rt, a.Name) {
 			continue
 		}
@@ -88,7 +89,7 @@ func drawDefine(rt *rapid.T, class *objects.Class, kind string) (string, map[str
 		case a.Type == objects.Flag:
 			word := rapid.SampledFrom(a.Keywords).Draw(rt, "word")
 			want[word] = ""
-			command += " " + word
+			params += " " + word
 			continue
 		case a.Keywords != nil:
 			value = rapid.SampledFrom(a.Keywords).Draw(rt, "value")
@@ -98,8 +99,8 @@ func drawDefine(rt *rapid.T, class *objects.Class, kind string) (string, map[str
 				continue
 			}
 		case a.Type == objects.List:
-			want[a.Name] = "A       ,B" // as two lines
-			command += " " + a.Name + "(A,B)"
+			// The elements are printed on separate lines, so the value is not compared.
+			params += " " + a.Name + "(A,B)"
 			continue
 		default:
 			value = strings.TrimSpace(textGen.Draw(rt, "text"))
@@ -109,25 +110,20 @@ func drawDefine(rt *rapid.T, class *objects.Class, kind string) (string, map[str
 			}
 		}
 		want[a.Name] = value
-		command += " " + a.Name + "(" + mqsc.Quote(value) + ")"
+		params += " " + a.Name + "(" + mqsc.Quote(value) + ")"
 	}
-	for name := range want {
-		if name == "NAMES" {
-			delete(want, name) // its elements are printed on separate lines
-		}
-	}
-	return command, want
+	return params, want
 }
 
 // formatParam formats a displayed attribute as a command parameter.
-func formatParam(attribute *objects.Attribute, a mqsc.Attribute) string {
+func formatParam(attribute *objects.Attribute, displayed mqsc.Attribute) string {
 	switch {
-	case a.Bare:
-		return a.Name
+	case displayed.Bare:
+		return displayed.Name
 	case attribute.Type == objects.List:
-		return a.Name + "(" + strings.Join(strings.Fields(strings.ReplaceAll(a.Value, ",", " ")), ",") + ")"
+		return displayed.Name + "(" + strings.Join(strings.Fields(strings.ReplaceAll(displayed.Value, ",", " ")), ",") + ")"
 	}
-	return a.Name + "(" + mqsc.Quote(a.Value) + ")"
+	return displayed.Name + "(" + mqsc.Quote(displayed.Value) + ")"
 }
 
 // runAndParse runs one command and parses the reply.
@@ -135,7 +131,7 @@ func runAndParse(rt *rapid.T, fake *fakeManager, command string) mqsc.Response {
 	out, _ := Options{}.Run(rt.Context(), fake, "QM1", []byte(command+"\n"))
 	response, err := mqsc.ParseResponse(out)
 	if err != nil {
-		rt.Fatalf("%v: unexpected output:\n%s", err, out)
+		rt.Fatalf("cannot parse the output: %v\n%s", err, out)
 	}
 	return response
 }

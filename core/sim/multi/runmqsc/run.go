@@ -65,17 +65,17 @@ func (o Options) Run(ctx context.Context, m Manager, name string, script []byte)
 type session struct {
 	Options
 
-	manager Manager
-	level   mqversion.Level
-	out     strings.Builder
-	lines   []string
-	next    int // index of the first line not yet echoed
+	manager  Manager
+	level    mqversion.Level
+	out      strings.Builder
+	lines    []string
+	nextLine int // index of the first line not yet echoed
 
 	commandsRead, syntaxErrors, failed int // command counts for the summary
 	disconnected                       bool
 }
 
-// copyrights are the final copyright years in the banner, by release.
+// copyrights lists the last copyright year that the banner shows, by release.
 var copyrights = []struct {
 	since mqversion.Level
 	year  int
@@ -120,42 +120,43 @@ func (s *session) run(ctx context.Context, script []byte) {
 	s.echoRest()
 }
 
-// echo prints the script up to the end of a command. Its first line gets the command
-// number, and other lines only a colon.
+// echo prints the script up to the end of a command. The command's first line is prefixed
+// with its number; all other lines are prefixed with only a colon.
 func (s *session) echo(stmt mqsc.Statement) {
-	for ; s.next < stmt.Line-1 && s.next < len(s.lines); s.next++ {
-		s.printLine("       : ", s.lines[s.next])
+	for ; s.nextLine < stmt.Line-1 && s.nextLine < len(s.lines); s.nextLine++ {
+		s.printLine("       : ", s.lines[s.nextLine])
 	}
 	for i := max(stmt.Line-1, 0); i < stmt.Last && i < len(s.lines); i++ {
 		prefix, text := "       : ", s.lines[i]
 		if i == stmt.Line-1 {
 			prefix = fmt.Sprintf("%6d : ", s.commandsRead)
-			if i < s.next { // an earlier command started on this line
+			if i < s.nextLine { // an earlier command started on this line
 				text = fromColumn(text, stmt.Column)
 			}
 		}
 		s.printLine(prefix, text)
 	}
-	s.next = max(s.next, stmt.Last)
+	s.nextLine = max(s.nextLine, stmt.Last)
 }
 
-// echoRest prints the lines after the last command: comments and END, which is numbered
-// but not counted.
+// echoRest prints the lines after the last command: comments and END. END is printed with
+// a number, but is not counted in the summary.
 func (s *session) echoRest() {
-	for ; s.next < len(s.lines); s.next++ {
-		text := strings.TrimSpace(s.lines[s.next])
+	for ; s.nextLine < len(s.lines); s.nextLine++ {
+		text := strings.TrimSpace(s.lines[s.nextLine])
 		keyword := strings.TrimRight(strings.ToUpper(text), "; ")
 		switch {
 		case slices.Contains([]string{"END", "EXIT", "QUIT"}, keyword):
 			s.printLine(fmt.Sprintf("%6d : ", s.commandsRead+1), text)
 			return
-		case text != "" || s.next < len(s.lines)-1:
-			s.printLine("       : ", s.lines[s.next])
+		case text != "" || s.nextLine < len(s.lines)-1:
+			s.printLine("       : ", s.lines[s.nextLine])
 		}
 	}
 }
 
-// printLine prints a script line without byte order marks and control characters.
+// printLine prints a script line without byte order marks and control characters. A line
+// with a prefix is part of the echo, which NoEcho suppresses.
 func (s *session) printLine(prefix, text string) {
 	if s.NoEcho && prefix != "" {
 		return
@@ -201,11 +202,12 @@ func (s *session) textUpToError(stmt mqsc.Statement, parseErr *mqsc.Error) strin
 	return strings.Join(lines, "\n")
 }
 
-// reportSyntaxError prints AMQ8405 and the command segment.
-func (s *session) reportSyntaxError(segment string) {
+// reportSyntaxError prints the syntax error message AMQ8405, followed by the command up
+// to the error.
+func (s *session) reportSyntaxError(commandText string) {
 	s.syntaxErrors++
 	s.printMessage("AMQ8405", amqerr.Inserts{})
-	for text := range strings.SplitSeq(segment, "\n") {
+	for text := range strings.SplitSeq(commandText, "\n") {
 		s.printLine("", text)
 	}
 	s.out.WriteString("\n")

@@ -56,11 +56,12 @@ One valid MQSC command could not be processed.
 		t.Error(diff)
 	}
 	if code != ExitSomeFailed {
-		t.Errorf("unexpected exit code: %+v", code)
+		t.Errorf("exit code = %d, want ExitSomeFailed", code)
 	}
 }
 
-// The second column starts at position 44, and a wide cell gets its own line.
+// The second column of DISPLAY output starts at position 44, and an attribute that is too
+// wide for its column gets its own line.
 func TestColumns(t *testing.T) {
 	fake := newFakeManager("9.4")
 	fake.define(engine.Queue, "A.VERY.LONG.NAME.OF.A.QUEUE.THAT.TAKES.A.LINE", nil)
@@ -86,20 +87,22 @@ func TestSummaryAndExitCode(t *testing.T) {
 	} {
 		got := run(t, newFakeManager("9.4"), test.script...)
 		if !strings.HasSuffix(got.text, "\n"+test.want) || got.code != test.code {
-			t.Errorf("%q: exit code %d\n%s", test.script, got.code, got.text)
+			t.Errorf("%q: exit code %d, want %d and summary %q; output:\n%s", test.script, got.code, test.code, test.want, got.text)
 		}
 	}
 }
 
+// No command is run if the queue manager is stopped (AMQ8146) or does not exist
+// (AMQ8118).
 func TestNotAvailable(t *testing.T) {
 	fake := newFakeManager("9.4")
 	fake.status.State = qmgr.EndedNormally
 	got := run(t, fake, "DISPLAY QMSTATUS ALL")
 	if got.messageIDs() != "AMQ8146E" || got.code != ExitNotRun || len(got.response.Objects) > 0 || !strings.Contains(got.text, "Starting MQSC for queue manager QM1.\n") {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("stopped queue manager: want AMQ8146E, got:\n%s", got.text)
 	}
 	if got := run(t, nil, "DISPLAY QMSTATUS ALL"); got.messageIDs() != "AMQ8118E" || got.code != ExitNotRun {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("no queue manager: want AMQ8118E, got:\n%s", got.text)
 	}
 }
 
@@ -109,11 +112,12 @@ func TestConnectionBroken(t *testing.T) {
 	fake.err = qmgr.ErrNotRunning
 	got := run(t, fake, "RESET QMGR TYPE(ADVANCELOG)", "PING QMGR")
 	if got.messageIDs() != "AMQ8145E" || got.code != ExitNotRun || !strings.Contains(got.text, "One MQSC command read.") {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want a broken connection (AMQ8145E) after one command, got:\n%s", got.text)
 	}
 }
 
-// -v only reports syntax errors, and -e only suppresses the echo.
+// Options.Verify (-v) reports syntax errors but runs nothing. Options.NoEcho (-e)
+// suppresses the echo of the commands and nothing else.
 func TestOptions(t *testing.T) {
 	fake := newFakeManager("9.4")
 	script := []byte("* x\nDEFINE QLOCAL(A)\nDEFINE QLOCAL(A) COLOUR(RED)\nRESET QMGR TYPE(ADVANCELOG)\nDISPLAY QLOCAL(A)\nend\n")
@@ -123,15 +127,17 @@ func TestOptions(t *testing.T) {
 		t.Error("-v changed the queue manager")
 	}
 	if code != ExitSomeFailed || !strings.Contains(text, "AMQ8405I") || strings.Contains(text, "AMQ8006I") || strings.Contains(text, "AMQ8147E") || !strings.Contains(text, "One command has a syntax error.") {
-		t.Errorf("exit code %d, text: %s", code, text)
+		t.Errorf("-v: want only the syntax error, got exit code %d and: %s", code, text)
 	}
 	out, _ = Options{NoEcho: true}.Run(t.Context(), fake, "QM1", script)
 	want := "AMQ8006I: IBM MQ queue created.\nAMQ8405I: Syntax error detected at or near end of command segment below:-\nDEFINE QLOCAL(A) COLOUR(RED)\n\nAMQ8005I"
 	if text = string(out); !strings.Contains(text, want) || strings.Contains(text, " : ") {
-		t.Errorf("unexpected output:\n%s", text)
+		t.Errorf("-e: want the replies without the echo, got:\n%s", text)
 	}
 }
 
+// MQ 7.5 has another banner and product name, no severity letters, and rejects newer
+// attributes.
 func TestOlderReleaseOutput(t *testing.T) {
 	got := run(t, newFakeManager("7.5.0.9"), "DEFINE QLOCAL(A)", "DISPLAY QLOCAL(A) IMGRCOVQ").text
 	for _, part := range []string{
@@ -143,11 +149,12 @@ func TestOlderReleaseOutput(t *testing.T) {
 	}
 }
 
-// AMQ8405 shows an invalid command up to the error.
+// An invalid command causes the syntax error message AMQ8405, followed by the command up
+// to the error.
 func TestSyntax(t *testing.T) {
 	fake := newFakeManager("9.4")
 	fake.define(engine.Queue, "A", nil)
-	for _, test := range []struct{ command, segment string }{
+	for _, test := range []struct{ command, wantShown string }{
 		{"DISPLAY LOG", "DISPLAY LOG"},
 		{"DISPLAY QMGR LOGTYPE", "DISPLAY QMGR LOGTYPE"},
 		{"DISPLAY QMSTATUS RESTARTSZ ALL", "DISPLAY QMSTATUS RESTARTSZ"},
@@ -199,9 +206,9 @@ func TestSyntax(t *testing.T) {
 		{"123", "123"},
 	} {
 		got := run(t, fake, test.command)
-		segment := strings.TrimSuffix(strings.TrimPrefix(got.body(), "AMQ8405I: Syntax error detected at or near end of command segment below:-\n"), "\n")
-		if got.messageIDs() != "AMQ8405I" || got.code != ExitSomeFailed || segment != test.segment {
-			t.Errorf("%s: unexpected segment %q, output:\n%s", test.command, segment, got.text)
+		shown := strings.TrimSuffix(strings.TrimPrefix(got.body(), "AMQ8405I: Syntax error detected at or near end of command segment below:-\n"), "\n")
+		if got.messageIDs() != "AMQ8405I" || got.code != ExitSomeFailed || shown != test.wantShown {
+			t.Errorf("%s: the syntax error shows %q, want %q; output:\n%s", test.command, shown, test.wantShown, got.text)
 		}
 	}
 }

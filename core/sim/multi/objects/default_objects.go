@@ -18,7 +18,7 @@ type systemObject struct {
 	kind       engine.Kind
 	name       string
 	attributes map[string]string
-	since      mqversion.Level
+	since      mqversion.Level // first release with the object; zero means every release
 }
 
 // System returns the default objects that crtmqm creates at a release, excluding the
@@ -35,8 +35,9 @@ func System(level mqversion.Level) []Definition {
 
 type attrs = map[string]string
 
-// systemQueues lists the local queues with only default attributes, by the release that
-// introduced them.
+// systemQueues lists the default local queues whose attributes all have default values,
+// by the release that introduced them. The queues under the zero key exist in every
+// release.
 var systemQueues = map[mqversion.Level][]string{
 	{}: {
 		"SYSTEM.ADMIN.ACCOUNTING.QUEUE", "SYSTEM.ADMIN.ACTIVITY.QUEUE", "SYSTEM.ADMIN.CHANNEL.EVENT", "SYSTEM.ADMIN.COMMAND.EVENT",
@@ -54,9 +55,9 @@ var systemQueues = map[mqversion.Level][]string{
 	{Version: 8}:             {"SYSTEM.AMQP.COMMAND.QUEUE", "SYSTEM.REST.REPLY.QUEUE"},
 }
 
-// systemObjects lists the objects that crtmqm creates. Not all releases in it have been
-// checked against IBM's documentation.
-var systemObjects = append(defaultQueues(), []systemObject{
+// systemObjects lists the objects that crtmqm creates. Not all of the first releases
+// given here have been checked against IBM's documentation.
+var systemObjects = append(systemQueueRows(), []systemObject{
 	{Queue, "SYSTEM.ADMIN.COMMAND.QUEUE", attrs{"MAXDEPTH": "3000", "MAXMSGL": "104857600"}, mqversion.Level{}},
 	{Queue, "SYSTEM.CLUSTER.REPOSITORY.QUEUE", attrs{"MAXDEPTH": "999999999", "DEFPSIST": "YES"}, mqversion.Level{}},
 	{Queue, "SYSTEM.CLUSTER.TRANSMIT.QUEUE", attrs{"USAGE": "XMITQ", "MAXDEPTH": "999999999", "PROPCTL": "ALL"}, mqversion.Level{}},
@@ -109,8 +110,8 @@ var baseTopic = attrs{
 	"SUB": "ENABLED", "SUBSCOPE": "ALL", "USEDLQ": "YES", "CAPEXPRY": "NOLIMIT", "DESCR": "Base topic for resolving attributes",
 }
 
-// defaultQueues returns the table rows for systemQueues, in release order.
-func defaultQueues() []systemObject {
+// systemQueueRows returns the table rows for systemQueues, in release order.
+func systemQueueRows() []systemObject {
 	var all []systemObject
 	for _, level := range []mqversion.Level{{}, {Version: 7, Release: 1}, {Version: 7, Release: 5}, {Version: 8}} {
 		for _, name := range systemQueues[level] {

@@ -11,6 +11,16 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
+// These tests lose or mix up whole directories and log files, and then recover. See
+// helpers_test.go for testHost. Each test starts with a running queue manager QM1 whose
+// queue Q holds the message "kept". The tests expect these messages:
+//
+//	AMQ7017  log not available
+//	AMQ7018  queue manager directory not available
+//	AMQ7084  object damaged (from a control command)
+//	AMQ8147  object not found
+//	AMQ8149  object damaged (from runmqsc)
+
 // With missing data or log directories the queue manager does not start until a backup is
 // restored.
 func TestDirectoryStructureBroken(t *testing.T) {
@@ -62,16 +72,16 @@ func TestDataLost(t *testing.T) {
 		}
 		host.mustRun("strmqm", "QM1")
 		if result := host.run("DISPLAY QUEUE(*)\n", "runmqsc", "QM1"); !bytes.Contains(result.Out, []byte("AMQ8149")) {
-			t.Errorf("unexpected stdout:\n%s", result.Out)
+			t.Errorf("want the queues to be reported as damaged, got:\n%s", result.Out)
 		}
 		out := host.mustRun("rcrmqobj", "-m", "QM1", "-t", "all", "*")
 		for _, want := range []string{"Object Q, type qlocal recreated.", "Object P, type process recreated.", "Object N, type namelist recreated."} {
 			if !strings.Contains(out, want) {
-				t.Errorf("%s: unexpected output:\n%s", want, out)
+				t.Errorf("%q is not in the output of rcrmqobj:\n%s", want, out)
 			}
 		}
 		if strings.Contains(out, "TO.B") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("rcrmqobj processed channel TO.B, which has no media image:\n%s", out)
 		}
 		host.wantMessages("Q", "kept", "newer")
 		host.mustFail(exitNotRecoverable, "", "rcrmqobj", "-m", "QM1", "-t", "channel", "TO.B")
@@ -94,7 +104,7 @@ func TestDataRestoredLogsKept(t *testing.T) {
 	host.mustRun("endmqm", "-w", "QM1")
 	data, _ := host.backup()
 	host.mustRun("strmqm", "QM1")
-	required, _ := host.oldestRequired() // at or after the shutdown checkpoint, where the restart began
+	required, _ := host.oldestRequired() // the oldest extent that a restart from the backup needs
 	host.mustRun("endmqm", "-w", "QM1")
 	want := []string{"kept"}
 	for round := range 3 {
@@ -118,12 +128,12 @@ func TestDataRestoredLogsKept(t *testing.T) {
 		host.wantMessages(name, "new")
 	}
 	if result := host.run("DISPLAY QLOCAL(GONE)\n", "runmqsc", "QM1"); !bytes.Contains(result.Out, []byte("AMQ8147")) {
-		t.Errorf("unexpected stdout:\n%s", result.Out)
+		t.Errorf("want the deleted queue GONE not to be found, got:\n%s", result.Out)
 	}
 	host.mustRun("endmqm", "-w", "QM1")
 
 	host.restoreData(data)
-	restore := host.hideFile(host.extentPath(required))
+	restore := host.deleteTemporarily(host.extentPath(required))
 	host.mustFail(exitLogNotAvailable, "AMQ7017", "strmqm", "QM1")
 	restore()
 	host.mustRun("strmqm", "QM1")
@@ -164,15 +174,17 @@ func TestMismatchedDataAndLog(t *testing.T) {
 // does not restart until the extent is restored.
 func TestRequiredExtentDeletedWhileRunning(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, _ extents.Kind) {
-		host.beginInDoubt("Q", "in doubt") // needs the first extent
+		host.beginInDoubt("Q", "in doubt") // while this transaction is in doubt, restart needs the first extent
 		host.put("Q", numberedMessages(0, 40)...)
 		host.checkpoint()
-		restore := host.hideFile(host.extentPath("S0000000.LOG"))
+		restore := host.deleteTemporarily(host.extentPath("S0000000.LOG"))
 		loggedBefore := len(host.loggedIDs(0))
 		host.put("Q", "after the deletion")
 		host.wantState("Running")
 		host.mustRun("endmqm", "-i", "QM1")
 		host.wantState("Ended immediately")
+		// The running queue manager must not have noticed a missing log file or a damaged
+		// object.
 		for _, id := range host.loggedIDs(loggedBefore) {
 			if id == "AMQ6767" || id == "AMQ7017" || id == "AMQ7472" {
 				t.Errorf("unexpected %s in the error log", id)
@@ -183,7 +195,7 @@ func TestRequiredExtentDeletedWhileRunning(t *testing.T) {
 		host.mustRun("strmqm", "QM1")
 		host.wantMessages("Q", slices.Concat([]string{"kept"}, numberedMessages(0, 40), []string{"after the deletion"})...)
 		if out := host.mustRun("dspmqtrn", "-m", "QM1"); !strings.Contains(out, "PREPARED") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want the transaction to be still in doubt, got:\n%s", out)
 		}
 	})
 }
@@ -209,13 +221,14 @@ func TestDataDirectoryMissing(t *testing.T) {
 		host.must(os.RemoveAll(host.dataPath(".")))
 		host.mustRun("dltmqm", "QM1")
 		if out := host.mustRun("dspmq"); strings.Contains(out, "QM1") || !strings.Contains(out, "QM2") {
-			t.Errorf("unexpected output:\n%s", out)
+			t.Errorf("want only QM2 after deleting QM1, got:\n%s", out)
 		}
 	})
 }
 
-// Old data with the current checkpoint file must not lose messages silently: either the
-// start fails, or the stale objects are reported as damaged and recovered from the log.
+// Restoring an old data directory but keeping the current checkpoint file (amqalchk.fil)
+// must not lose messages silently: either the start fails, or the stale objects are
+// reported as damaged and, with a linear log, are recovered.
 func TestRestoreWithNewerCheckpointFile(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, kind extents.Kind) {
 		host.mustRun("endmqm", "-w", "QM1")
@@ -246,10 +259,9 @@ func TestRestoreWithNewerCheckpointFile(t *testing.T) {
 }
 
 // The log of another queue manager is rejected, even if it has the same size.
-func TestForeignLogRejected(t *testing.T) {
+func TestLogOfAnotherQueueManagerRejected(t *testing.T) {
 	forEachLogKind(t, func(host *testHost, kind extents.Kind) {
-		flag := map[extents.Kind]string{extents.Circular: "-lc", extents.Linear: "-ll"}[kind]
-		host.mustRun("crtmqm", flag, "-lf", "64", "-lp", "3", "-ls", "2", "QM2")
+		host.mustRun("crtmqm", logTypeFlag(kind), "-lf", "64", "-lp", "3", "-ls", "2", "QM2")
 		host.crash()
 		_, log := host.backup()
 		host.restoreLog(filepath.Join(host.root, "var/mqm/log/QM2"))

@@ -10,12 +10,14 @@ import (
 
 var errKilled = errors.New("the process was killed")
 
-// killedFS simulates a process that is killed after a number of changes to the disk.
+// killedFS simulates a process that is killed after a number of changes to the disk. Once
+// the remaining changes are used up, every further change fails with errKilled.
 type killedFS struct {
 	fsys.FS
 	remaining *int
 }
 
+// countChange uses up one of the remaining changes, or fails if there is none left.
 func (k killedFS) countChange() error {
 	if *k.remaining--; *k.remaining < 0 {
 		return errKilled
@@ -65,7 +67,7 @@ type killedFile struct {
 
 func (f killedFile) WriteAt(b []byte, off int64) (int, error) {
 	if err := f.disk.countChange(); err != nil {
-		n, _ := f.File.WriteAt(b[:len(b)/2], off) // a torn write
+		n, _ := f.File.WriteAt(b[:len(b)/2], off) // a torn write: only the first half reaches the disk
 		return n, err
 	}
 	return f.File.WriteAt(b, off)
@@ -91,14 +93,14 @@ func (host *testHost) runKilled(changes int, argv ...string) bool {
 // does not list it at all, and the command can be run again.
 func TestKilledWhileCreatingOrDeleting(t *testing.T) {
 	create := []string{"crtmqm", "-lf", "64", "-ll", "QM1"}
-	for n := 0; ; n += 1 + n/2 { // every step at first, then increasingly sparse
+	for n := 0; ; n += 1 + n/2 { // n is the number of changes before the kill; it grows in ever larger steps
 		host := newTestHost(t, Settings{})
 		if !host.runKilled(n, create...) {
 			break
 		}
 		if out := host.mustRun("dspmq"); strings.Contains(out, "QM1") {
 			if !strings.Contains(out, "Ended normally") {
-				t.Fatalf("after %d changes: %s", n, out)
+				t.Fatalf("crtmqm killed after %d changes: want a listed QM1 to have ended normally, got %s", n, out)
 			}
 		} else {
 			host.mustRun(create...)

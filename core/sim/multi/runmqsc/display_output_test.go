@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// A local queue has the attributes and order of a real 7.5 queue manager.
-func TestLocalQueue75(t *testing.T) {
+// DISPLAY QUEUE shows the same attributes, in the same order, as a real MQ 7.5 queue
+// manager.
+func TestLocalQueueOutputMatchesMQ75(t *testing.T) {
 	fake := newFakeManager("7.5.0.9")
 	fake.define(engine.Queue, "TI.LOG", map[string]string{
 		"DESCR": "no description", "ALTDATE": "2017-05-09", "ALTTIME": "18.07.00", "CRDATE": "2017-05-09", "CRTIME": "18.07.00",
@@ -49,8 +50,9 @@ func TestLocalQueue75(t *testing.T) {
 	}
 }
 
-// A receiver channel, a listener and a namelist match real 9.x output.
-func TestObjects94(t *testing.T) {
+// DISPLAY of a receiver channel, a listener, a namelist and the queue manager matches the
+// output of real MQ 9 queue managers.
+func TestObjectOutputMatchesMQ9(t *testing.T) {
 	fake := newFakeManager("9.4.2.0")
 	fake.define(objects.Listener, "DEV.LISTENER.TCP", map[string]string{"CONTROL": "QMGR", "PORT": "1414", "ALTDATE": "2025-04-22", "ALTTIME": "03.01.08"})
 	for command, want := range map[string]string{

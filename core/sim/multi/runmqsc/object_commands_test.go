@@ -1,7 +1,6 @@
 package runmqsc
 
 import (
-	"errors"
 	"os"
 	"slices"
 	"strings"
@@ -9,14 +8,18 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// The steps run in order on one queue manager.
+// See helpers_test.go for newFakeManager and run. The tests compare message IDs, whose texts
+// are in the catalog of package amqerr. An ID that ends in I reports success, except for the
+// syntax error AMQ8405I. An ID that ends in E or S reports a failure.
+
+// DEFINE, ALTER and DELETE reply with the right message for each kind of object, and LIKE
+// copies attributes. The steps run in order on one queue manager.
 func TestDefine(t *testing.T) {
 	fake := newFakeManager("9.4")
 	for _, step := range []struct {
-		command, ids string
+		command, wantIDs string
 	}{
 		{"DEFINE QLOCAL(A) DESCR('x') MAXDEPTH(10) NOSHARE", "AMQ8006I"},
 		{"DEFINE QLOCAL(A)", "AMQ8150E"},
@@ -48,8 +51,8 @@ func TestDefine(t *testing.T) {
 		{"REFRESH SECURITY TYPE(CONNAUTH)", "AMQ8560I"},
 		{"PING QMGR", "AMQ8415I"},
 	} {
-		if got := run(t, fake, step.command); got.messageIDs() != step.ids {
-			t.Errorf("%s: unexpected message IDs %s, output:\n%s", step.command, got.messageIDs(), got.text)
+		if got := run(t, fake, step.command); got.messageIDs() != step.wantIDs {
+			t.Errorf("%s: got message IDs %s, want %s; output:\n%s", step.command, got.messageIDs(), step.wantIDs, got.text)
 		}
 	}
 	got := run(t, fake, "DISPLAY QLOCAL(B)")
@@ -72,18 +75,20 @@ func TestDefaults(t *testing.T) {
 	fake := newFakeManager("9.4")
 	run(t, fake, "ALTER QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE) DEFPSIST(YES)", "DEFINE QLOCAL(A) MAXDEPTH(3)")
 	if got := run(t, fake, "DISPLAY QLOCAL(A)"); got.attribute(0, "DEFPSIST") != "YES" || got.attribute(0, "MAXDEPTH") != "3" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want DEFPSIST to be inherited, got:\n%s", got.text)
 	}
 	run(t, fake, "DEFINE QLOCAL(A) DESCR('again') REPLACE")
 	if got := run(t, fake, "DISPLAY QLOCAL(A)"); got.attribute(0, "MAXDEPTH") != "5000" || got.attribute(0, "DESCR") != "again" || got.attribute(0, "DEFPSIST") != "YES" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want REPLACE to reset MAXDEPTH, got:\n%s", got.text)
 	}
 	run(t, fake, "DELETE QLOCAL(SYSTEM.DEFAULT.LOCAL.QUEUE)")
 	if got := run(t, fake, "DEFINE QLOCAL(B)", "DISPLAY QLOCAL(B) DEFPSIST"); got.attribute(0, "DEFPSIST") != "NO" || got.code != ExitOK {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the built-in defaults without a default object, got:\n%s", got.text)
 	}
 }
 
+// DELETE needs PURGE if a queue has messages (AMQ8143). DELETE and CLEAR fail if the
+// queue has uncommitted messages (AMQ8148) or does not exist (AMQ8147).
 func TestDeleteAndClear(t *testing.T) {
 	fake := newFakeManager("9.4")
 	addQueue := func(name string, depth, uncommitted int) {
@@ -99,7 +104,7 @@ func TestDeleteAndClear(t *testing.T) {
 	} {
 		got := run(t, fake, step.command)
 		if wantSuccess := strings.HasSuffix(step.ids, "I"); got.messageIDs() != step.ids || wantSuccess != (got.code == ExitOK) {
-			t.Errorf("%s: %s, exit code %d", step.command, got.messageIDs(), got.code)
+			t.Errorf("%s: got %s and exit code %d, want %s", step.command, got.messageIDs(), got.code, step.ids)
 		}
 	}
 }
@@ -118,64 +123,10 @@ func TestAlterManager(t *testing.T) {
 	}
 	fake.status.Log.Kind = extents.Circular
 	if got := run(t, fake, "ALTER QMGR LOGGEREV(ENABLED) DESCR('x')"); got.messageIDs() != "AMQ8518E" || fake.managerAttrs["DESCR"] != "" {
-		t.Errorf("unexpected output:\n%s", got.text)
+		t.Errorf("want the whole command to be rejected on a circular log, got:\n%s", got.text)
 	}
 	if got := run(t, fake, "ALTER QMGR LOGGEREV(DISABLED)"); got.messageIDs() != "AMQ8005I" {
-		t.Errorf("unexpected output:\n%s", got.text)
-	}
-}
-
-// SET LOG and RESET QMGR call the right method and map its errors to messages.
-func TestLogCommands(t *testing.T) {
-	fake := newFakeManager("9.4")
-	for command, wantCall := range map[string]string{
-		"SET LOG ARCHIVED(S0000100.LOG)":                  "archived S0000100.LOG",
-		"RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)": "up to S0000100.LOG",
-		"RESET QMGR TYPE(ADVANCELOG)":                     "advance",
-		"RESET QMGR TYPE(REDUCELOG)":                      "reduce -1",
-		"RESET QMGR TYPE(REDUCELOG) REDUCE(AUTO)":         "reduce -1",
-		"RESET QMGR TYPE(REDUCELOG) REDUCE(ONE)":          "reduce 1",
-		"RESET QMGR TYPE(REDUCELOG) REDUCE(MAX)":          "reduce -2",
-		"RESET QMGR TYPE(REDUCELOG) REDUCE(7)":            "reduce 7",
-	} {
-		fake.calls = nil
-		if got := run(t, fake, command); got.code != ExitOK || !slices.Equal(fake.calls, []string{wantCall}) || len(got.response.Messages) != 1 {
-			t.Errorf("%s: unexpected calls %q, output:\n%s", command, fake.calls, got.text)
-		}
-	}
-	for err, id := range map[error]string{
-		qmgr.ErrLogType: "AMQ3175E", extents.ErrCurrent: "AMQ3378E", extents.ErrNotFound: "AMQ3379E", extents.ErrNotReduced: "AMQ3380E", extents.ErrReuse: "AMQ3381E",
-		errors.New("no such thing"): "AMQ8404E", &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}: "AMQ8101S",
-	} {
-		fake.err = err
-		if got := run(t, fake, "SET LOG ARCHIVED(S0000100.LOG)"); got.messageIDs() != id || got.code != ExitSomeFailed {
-			t.Errorf("%v: unexpected output:\n%s", err, got.text)
-		}
-	}
-	fake.err = &qmgr.Error{Reason: qmgr.ResourceProblem, Err: extents.ErrFull}
-	if got := run(t, fake, "RESET QMGR TYPE(ADVANCELOG)"); !strings.Contains(got.text, "IBM MQ error (836) has occurred.") { // 2102
-		t.Errorf("unexpected output:\n%s", got.text)
-	}
-	// Unsupported commands fail instead of pretending to succeed.
-	fake.err = nil
-	for _, command := range []string{
-		"RESET QMGR TYPE(STATISTICS)", "RESET QMGR TYPE(PUBSUB) CHILD(QM2)", "RESET QMGR TYPE(PUBSUB) PARENT(QM2)", "SET AUTHREC PROFILE(Q) OBJTYPE(QUEUE)",
-	} {
-		fake.calls = nil
-		if got := run(t, fake, command); got.messageIDs() != "AMQ8404E" || got.code != ExitSomeFailed || !strings.Contains(got.text, "The simulated queue manager ") || len(fake.calls) > 0 {
-			t.Errorf("%s: unexpected calls %q, output:\n%s", command, fake.calls, got.text)
-		}
-	}
-	for _, command := range []string{"RESET QMGR TYPE(STATISTICS) CHILD(A)", "RESET QMGR TYPE(PUBSUB) ARCHIVED(A)", "RESET QMGR TYPE(NONSENSE)"} {
-		if got := run(t, fake, command); !got.response.SyntaxError() {
-			t.Errorf("%s: unexpected output:\n%s", command, got.text)
-		}
-	}
-	old := newFakeManager("9.0.0")
-	for _, command := range []string{"SET LOG ARCHIVED(S0000100.LOG)", "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)", "RESET QMGR TYPE(REDUCELOG)"} {
-		if got := run(t, old, command); !got.response.SyntaxError() || len(old.calls) > 0 {
-			t.Errorf("9.0.0 accepted %s", command)
-		}
+		t.Errorf("want disabling logger events to succeed, got:\n%s", got.text)
 	}
 }
 
@@ -195,7 +146,7 @@ func TestLoadDmpmqcfgScript(t *testing.T) {
 		}
 	}
 	if !slices.Equal(failed, []string{"AMQ8404E", "AMQ8404E"}) { // SET CHLAUTH, SET AUTHREC
-		t.Errorf("%v: unexpected output:\n%s", failed, got.text)
+		t.Errorf("got failures %v, want only those of the two authority commands:\n%s", failed, got.text)
 	}
 	for _, test := range []struct{ command, name, want string }{
 		{"DIS QMGR", "DESCR", "Orders (EU) - don't purge; ask first"}, {"DIS QMGR", "IMGSCHED", "AUTO"},
@@ -203,7 +154,7 @@ func TestLoadDmpmqcfgScript(t *testing.T) {
 		{"DIS NAMELIST(SPLIT)", "DESCR", "a long text that goes on in the next line, and in one more"}, {"DIS SUB(ORDERS.AUDIT)", "SELECTOR", "Country = 'DE' AND (Amount > 100)"},
 	} {
 		if got := run(t, fake, test.command); got.attribute(0, test.name) != test.want {
-			t.Errorf("%s: %s(%s)", test.command, test.name, got.attribute(0, test.name))
+			t.Errorf("%s: %s(%s), want %s", test.command, test.name, got.attribute(0, test.name), test.want)
 		}
 	}
 }

@@ -13,20 +13,25 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
+// This file implements the MQSC commands that change objects: DEFINE, ALTER, DELETE and
+// CLEAR. A class's Selector is the attribute that gives an object's subtype: CHLTYPE for a
+// channel, AUTHTYPE for authentication information. A [syntaxError] holds the index of the
+// invalid parameter; index 0 is the object, as in QLOCAL(A).
+
 // definition is a parsed DEFINE or ALTER command.
 type definition struct {
 	class      *objects.Class
 	name       string
-	like       string
+	like       string // the object named by LIKE, whose attributes are copied
 	replace    bool
 	attributes map[string]string
-	typeIndex  int // parameter index of CHLTYPE or AUTHTYPE, or 0
+	typeIndex  int // index of the CHLTYPE or AUTHTYPE parameter, or 0 if there is none
 }
 
 // define implements DEFINE. Omitted attributes come from the LIKE object, or else from
 // the default object.
 func (e *executor) define(command mqsc.Command) (string, error) {
-	def, err := e.parseDefinition(command, true)
+	def, err := e.parseDefinition(command, forDefine)
 	if err != nil {
 		return "", err
 	}
@@ -36,9 +41,10 @@ func (e *executor) define(command mqsc.Command) (string, error) {
 	}
 	maps.Copy(attributes, def.attributes)
 	now := e.manager.Now()
-	for _, name := range []string{"ALT", "CR"} {
-		if _, has := def.class.Attribute(e.level, name+"DATE"); has {
-			attributes[name+"DATE"], attributes[name+"TIME"] = now.Format(dateLayout), now.Format(timeLayout)
+	// Set the alteration and creation times.
+	for _, prefix := range []string{"ALT", "CR"} {
+		if _, has := def.class.Attribute(e.level, prefix+"DATE"); has {
+			attributes[prefix+"DATE"], attributes[prefix+"TIME"] = now.Format(dateLayout), now.Format(timeLayout)
 		}
 	}
 	ref := engine.Ref{Kind: def.class.Kind, Name: def.name}
@@ -83,7 +89,7 @@ func (e *executor) baseAttributes(def definition) (map[string]string, error) {
 	case err != nil:
 		return nil, err
 	case e.isDamaged(o):
-		return nil, &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedLine(def.class.Heading, name)}
+		return nil, &commandError{e.formatMessage("AMQ8149", amqerr.Inserts{}) + damagedObjectLine(def.class.Heading, name)}
 	case def.class.Selector != "" && o.Attributes[def.class.Selector] != def.attributes[def.class.Selector]:
 		return nil, &commandError{e.formatMessage("AMQ8151", amqerr.Inserts{})}
 	}
@@ -99,7 +105,7 @@ func (e *executor) alter(command mqsc.Command) (string, error) {
 	if command.Object() == "QMGR" {
 		return e.alterManager(command)
 	}
-	def, err := e.parseDefinition(command, false)
+	def, err := e.parseDefinition(command, forAlter)
 	if err != nil {
 		return "", err
 	}
@@ -136,7 +142,7 @@ func (e *executor) alterManager(command mqsc.Command) (string, error) {
 		if param.Keyword == "FORCE" && param.Values == nil {
 			continue
 		}
-		if !e.parseAttribute(class, changes, param, false) {
+		if !e.parseAttribute(class, changes, param, forAlter) {
 			return "", &syntaxError{i + 1}
 		}
 	}
@@ -156,6 +162,12 @@ func (e *executor) alterManager(command mqsc.Command) (string, error) {
 	}
 	return e.formatMessage(class.ChangedID, amqerr.Inserts{}), nil
 }
+
+// Values of the isDefine parameters below.
+const (
+	forDefine = true
+	forAlter  = false
+)
 
 // parseDefinition parses a DEFINE or ALTER command for an object.
 func (e *executor) parseDefinition(command mqsc.Command, isDefine bool) (definition, error) {
@@ -177,7 +189,7 @@ func (e *executor) parseDefinition(command mqsc.Command, isDefine bool) (definit
 	}
 	for i, param := range command.Params[1:] {
 		switch {
-		case i+1 == def.typeIndex:
+		case i+1 == def.typeIndex: // CHLTYPE or AUTHTYPE, which was parsed above
 		case isDefine && def.parseOption(param):
 		case !isDefine && param.Values == nil && (param.Keyword == "FORCE" || param.Keyword == "NOFORCE"):
 		case e.parseAttribute(def.class, def.attributes, param, isDefine):
@@ -246,7 +258,7 @@ func (e *executor) parseAttribute(class *objects.Class, attributes map[string]st
 // naming IBM MQ objects".
 func isValidName(name string, maxLen int) bool {
 	for _, c := range name {
-		letter := c|0x20 >= 'a' && c|0x20 <= 'z'
+		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
 		if !letter && !slices.Contains([]rune("0123456789./_%"), c) {
 			return false
 		}

@@ -71,8 +71,9 @@ func (inv *invocation) reportUnreadable(unreadable *unreadableManager) int {
 	return code
 }
 
-// deleteUnreadable deletes the stanza and remaining data of an unreadable queue manager.
-// Its log is left behind, because its location is unknown.
+// deleteUnreadable deletes the mqs.ini stanza and the remaining data of an unreadable
+// queue manager. The log is not deleted, because its location is recorded only in the
+// unreadable files.
 func (inv *invocation) deleteUnreadable(unreadable *unreadableManager) int {
 	err := inv.removeFromIni(unreadable.name)
 	if err == nil {

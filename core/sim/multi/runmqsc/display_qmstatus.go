@@ -17,8 +17,10 @@ var logGroup = []string{
 	"LOGSTRDA", "LOGSTRL", "LOGSTRTI", "LOGTYPE", "LOGUTIL", "MEDIALOG", "MEDIASZ", "RECLOG", "RECSZ", "REUSESZ",
 }
 
-// statusAttributes are the attributes of DISPLAY QMSTATUS, in the order of 9.4.2. The
-// release that introduced each is unverified, except for ARCHLOG.
+// statusAttributes are the attributes of DISPLAY QMSTATUS, in the order that MQ 9.4.2
+// prints them. See display.go for attr, attrSince and constant. The three numbers passed
+// to attrSince are the release that introduced the attribute; only that of ARCHLOG has
+// been verified.
 var statusAttributes = []attribute[qmgr.Status]{
 	attr("QMNAME", func(s qmgr.Status) string { return s.Name }),
 	attrSince(9, 2, 0, "TYPE", constant[qmgr.Status]("QMGR")),
@@ -46,7 +48,7 @@ var statusAttributes = []attribute[qmgr.Status]{
 	attrSince(7, 1, 0, "INSTNAME", func(s qmgr.Status) string { return s.Installation }),
 	attrSince(7, 1, 0, "INSTPATH", func(s qmgr.Status) string { return s.InstallationPath }),
 	attrSince(8, 0, 0, "LDAPCONN", constant[qmgr.Status]("INACTIVE")),
-	// in KiB, including the two header pages
+	// LOGEXTSZ is in KiB. An extent consists of 4 KiB pages, including two header pages.
 	attrSince(9, 3, 2, "LOGEXTSZ", formatNumber(func(s qmgr.Status) int64 { return 4 * int64(s.Log.FilePages+2) })),
 	attrSince(9, 3, 2, "LOGFSSZ", ifSeparateFS(func(s qmgr.Status) int64 { return megabytes(s.Log.SystemSize) })),
 	attrSince(9, 3, 2, "LOGFSUSE", ifSeparateFS(func(s qmgr.Status) int64 { return percent(s.Log.SystemUsed, s.Log.SystemSize) })),
@@ -138,8 +140,9 @@ func ifArchiving(value func(qmgr.Status) int64) func(qmgr.Status) string {
 	}
 }
 
-// sharedFS is shown for a file system that is the same as the queue manager's
-// (MQFS_SHARED, unverified). Queue data always shares it.
+// sharedFS is shown instead of the size or usage of a file system that is the same as the
+// queue manager's. The word is derived from IBM's constant MQFS_SHARED and has not been
+// verified. In the simulator, queue data is always on the queue manager's file system.
 const sharedFS = "SHARED"
 
 // ifSeparateFS is like formatNumber, but yields sharedFS unless the log has its own file
@@ -153,6 +156,7 @@ func ifSeparateFS(value func(qmgr.Status) int64) func(qmgr.Status) string {
 	}
 }
 
+// megabytes converts bytes to MiB, rounding up.
 func megabytes(bytes int64) int64 { return (bytes + 1<<20 - 1) >> 20 }
 
 func percent(part, total int64) int64 {
