@@ -8,9 +8,14 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// With LogManagement=Archive, an administrator marks each extent as archived after
+// copying it. Only then may the log release the extent, that is, delete or reuse its
+// file. List indexes refer to the extent list in the control file, oldest extent first.
+
 // MarkArchived implements SET LOG ARCHIVED. It accepts any extent except the current one,
-// in any order, even if it is still required or already marked. Extents that are no
-// longer required are released immediately, so the archive copy must be durable first.
+// in any order, even if recovery still needs the extent or it is already marked. A marked
+// extent that no recovery needs may be deleted or reused immediately, so the archive copy
+// must be durable before the call.
 func (l *Log) MarkArchived(name string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -36,11 +41,11 @@ func (l *Log) MarkArchivedUpTo(name string) error {
 	return l.markRange(0, i)
 }
 
-// markRange marks list entries from through to as archived and releases the extents that
-// were only waiting for that.
-func (l *Log) markRange(from, to int) error {
+// markRange marks the extents at the list indexes first to last, inclusive, as archived.
+// It then releases the extents that were kept only because they had not been archived.
+func (l *Log) markRange(first, last int) error {
 	before := slices.Clone(l.state.extents)
-	for i := from; i <= to; i++ {
+	for i := first; i <= last; i++ {
 		l.state.extents[i].archived = true
 	}
 	if err := l.save(); err != nil {
@@ -53,8 +58,8 @@ func (l *Log) markRange(from, to int) error {
 	return l.release()
 }
 
-// findArchivable returns the list index of the named extent if it may be marked as
-// archived.
+// findArchivable returns the list index of the named extent, or an error if that extent
+// may not be marked as archived.
 func (l *Log) findArchivable(name string) (int, error) {
 	if l.settings.Management != Archive {
 		return 0, fmt.Errorf("%w: archiving requires LogManagement=%s", ErrLogType, Archive)
@@ -78,7 +83,8 @@ func (l *Log) findArchivable(name string) (int, error) {
 	return 0, ErrNotFound
 }
 
-// currentIndex returns the list index of the extent being written, or -1.
+// currentIndex returns the list index of the extent being written, or -1 if the list is
+// empty. It skips a last extent that is prepared but holds no records yet.
 func (l *Log) currentIndex() int {
 	i := len(l.state.extents) - 1
 	if i > 0 && l.state.extents[i].start == 0 {

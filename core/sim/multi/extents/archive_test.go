@@ -9,14 +9,14 @@ import (
 // Rnnnnnnn.LOG for reuse) only when it is marked as archived and neither restart nor media
 // recovery needs it. Extents are released oldest first.
 func TestReleaseWaitsForArchive(t *testing.T) {
-	fx := newFixture(t, linearSettings(Archive, 2, 6))
-	fx.fillExtents(t, 5) // S0000000 to S0000005
+	fx := newFixture(t, linearSettings(Archive, 2, 6)) // two primary and six secondary files
+	fx.fillExtents(t, 5)                               // S0000000 to S0000005
 	_, err := fx.checkpoint(recordsBack{restart: 1, media: 1})
 	must(t, err)
 	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004", "S0000005")
 	s := fx.log.Status(fx.writer.End())
 	if s.Archived != "S0000000.LOG" || s.ArchiveSize != 1 || s.Restart != "S0000004.LOG" {
-		t.Errorf("ARCHLOG %s, ARCHSZ %d, RECLOG %s", s.Archived, s.ArchiveSize, s.Restart)
+		t.Errorf("got ARCHLOG %s, ARCHSZ %d, RECLOG %s; want S0000000.LOG, 1, S0000004.LOG", s.Archived, s.ArchiveSize, s.Restart)
 	}
 	markArchived := func(name string) {
 		t.Helper()
@@ -42,11 +42,11 @@ func TestReleaseWaitsForArchive(t *testing.T) {
 	must(t, err)
 	fx.wantExtentList(t, "S0000005") // S0000004 was marked while still needed
 	if s := fx.log.Status(fx.writer.End()); s.Archived != "" || s.ArchiveSize != 0 {
-		t.Errorf("ARCHLOG %q, ARCHSZ %d", s.Archived, s.ArchiveSize)
+		t.Errorf("got ARCHLOG %q, ARCHSZ %d; want no extent waiting to be archived", s.Archived, s.ArchiveSize)
 	}
 }
 
-func TestArchivedUpTo(t *testing.T) {
+func TestMarkArchivedUpToReleasesOlderExtents(t *testing.T) {
 	fx := newFixture(t, linearSettings(Archive, 2, 6))
 	fx.fillExtents(t, 5)
 	_, err := fx.checkpoint(atLastRecord)
@@ -54,7 +54,7 @@ func TestArchivedUpTo(t *testing.T) {
 	must(t, fx.log.MarkArchivedUpTo("S0000002.LOG")) // up to and including
 	fx.wantExtentList(t, "S0000003", "S0000004", "S0000005")
 	if s := fx.log.Status(fx.writer.End()); s.Archived != "S0000003.LOG" {
-		t.Errorf("ARCHLOG %s", s.Archived)
+		t.Errorf("ARCHLOG = %s, want S0000003.LOG", s.Archived)
 	}
 	must(t, fx.log.MarkArchivedUpTo("S0000004.LOG"))
 	fx.wantExtentList(t, "S0000005")
@@ -77,12 +77,12 @@ func TestMarkArchivedErrors(t *testing.T) {
 		{linearSettings(Archive, 3, 2), "", ErrName},
 	} {
 		fx := newFixture(t, tc.settings)
-		fx.fillExtents(t, 2)
+		fx.fillExtents(t, 2) // S0000002 is now the current extent
 		if err := fx.log.MarkArchived(tc.name); !errors.Is(err, tc.want) {
-			t.Errorf("%s %s: archived %q: %v, want %v", tc.settings.Kind, tc.settings.Management, tc.name, err, tc.want)
+			t.Errorf("%s %s: MarkArchived(%q) = %v, want %v", tc.settings.Kind, tc.settings.Management, tc.name, err, tc.want)
 		}
 		if err := fx.log.MarkArchivedUpTo(tc.name); !errors.Is(err, tc.want) {
-			t.Errorf("%s %s: archived up to %q: %v, want %v", tc.settings.Kind, tc.settings.Management, tc.name, err, tc.want)
+			t.Errorf("%s %s: MarkArchivedUpTo(%q) = %v, want %v", tc.settings.Kind, tc.settings.Management, tc.name, err, tc.want)
 		}
 	}
 }
@@ -109,7 +109,7 @@ func TestCrashDuringRelease(t *testing.T) {
 	fx.fillExtents(t, 3)
 	must(t, fx.log.MarkArchivedUpTo("S0000001.LOG"))
 	fx.restart, fx.media = fx.lsnFromEnd(0), fx.lsnFromEnd(0)
-	l := fx.log
+	l := fx.log // perform only the first step, for the two oldest extents
 	l.state.restart, l.state.media, l.hasCheckpoint = fx.restart, fx.media, true
 	l.state.extents, l.state.released = l.state.extents[2:], l.state.extents[:2]
 	must(t, l.save()) // the power fails here

@@ -8,18 +8,19 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// demandWindow is the number of checkpoints for which a secondary file is kept after it
-// was last needed.
+// demandWindow is the number of checkpoints for which a circular log keeps a secondary
+// file after restart last needed it. See the field Log.recentDemand.
 const demandWindow = 3
 
-// RecordCheckpoint stores the restart and media recovery points of a completed checkpoint
-// and releases unneeded extents according to the log type and management. It returns the
-// file operations since the previous checkpoint. After an error all required extents are
-// intact, and the next call retries the rest.
+// RecordCheckpoint stores the recovery points of a completed checkpoint: the oldest log
+// positions that restart and media recovery need. It then deletes or reuses the extents
+// that are no longer needed, as far as the log type and management allow. It returns the
+// counts of file operations since the previous checkpoint. After an error all required
+// extents are intact, and the next call retries the remaining work.
 func (l *Log) RecordCheckpoint(restart, media wal.LSN) (FileStats, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.demand = append([]int{l.extentsFrom(l.state.restart)}, l.demand[:min(len(l.demand), demandWindow-1)]...)
+	l.recentDemand = append([]int{l.extentsFrom(l.state.restart)}, l.recentDemand[:min(len(l.recentDemand), demandWindow-1)]...)
 	l.state.restart, l.state.media, l.hasCheckpoint = restart, media, true
 	var err error
 	if l.settings.Kind == Circular {
@@ -31,39 +32,42 @@ func (l *Log) RecordCheckpoint(restart, media wal.LSN) (FileStats, error) {
 		err = fmt.Errorf("after a checkpoint: %w", err)
 	}
 	stats := l.stats
-	l.stats, l.started = FileStats{}, 0
+	l.stats, l.startedExtents = FileStats{}, 0
 	return stats, err
 }
 
-// resizeRing deletes the secondary files that recent checkpoints did not need and creates
-// missing primary files.
+// resizeRing adjusts the files of a circular log. It deletes the secondary files that
+// restart did not need at any recent checkpoint, and creates missing primary files.
 func (l *Log) resizeRing() error {
 	if err := l.save(); err != nil {
 		return err
 	}
-	if _, err := l.dropSecondaries(max(0, slices.Max(l.demand)-l.settings.Primary)); err != nil {
+	if _, err := l.deleteSecondaries(max(0, slices.Max(l.recentDemand)-l.settings.Primary)); err != nil {
 		return err
 	}
 	return l.createMissingPrimaries()
 }
 
-// Reduction is the number of extents that [Log.Reduce] removes, or the PCF value of a
-// REDUCE keyword of RESET QMGR TYPE(REDUCELOG).
+// Reduction is the REDUCE parameter of RESET QMGR TYPE(REDUCELOG). A positive value is
+// the number of files that [Log.Reduce] deletes.
 type Reduction int
 
-// The REDUCE keywords.
+// The keywords of the REDUCE parameter, with their values in IBM's programmable command
+// format (PCF).
 const (
 	ReduceAuto Reduction = -1
 	ReduceOne  Reduction = 1
 	ReduceMax  Reduction = -2
 )
 
-// Reduce deletes unused files: inactive secondary files of a circular log, or extents
-// waiting for reuse in a linear log. ReduceAuto keeps one more than were started since
-// the last checkpoint.
+// Reduce deletes unused files: the secondary files of a circular log that restart does
+// not need, or the files of a linear log that are waiting for reuse. ReduceMax deletes
+// all unused files. ReduceAuto keeps as many of them as the log has started extents since
+// the last checkpoint, plus one.
 //
-// It returns the number deleted. If that is zero or less than requested, the error wraps
-// [ErrNotReduced]. For a manually managed linear log the error wraps [ErrLogType].
+// Reduce returns the number of deleted files. If that number is zero or less than
+// requested, the error wraps [ErrNotReduced]. For a manually managed linear log the error
+// wraps [ErrLogType].
 func (l *Log) Reduce(amount Reduction) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -95,36 +99,37 @@ func (l *Log) reduce(amount Reduction) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	idle := len(slices.DeleteFunc(existing, func(n int) bool { return n < minNumber }))
+	unusedCount := len(slices.DeleteFunc(existing, func(n int) bool { return n < minNumber }))
 	keep := 0 // ReduceMax
 	switch {
 	case amount == ReduceAuto:
-		keep = l.started + 1
+		keep = l.startedExtents + 1
 	case amount > 0:
-		keep = max(0, idle-int(amount))
+		keep = max(0, unusedCount-int(amount))
 	}
 	if l.settings.Kind == Circular {
-		return l.dropSecondaries(keep)
+		return l.deleteSecondaries(keep)
 	}
-	return l.dropReusable(existing[:idle], keep)
+	return l.deleteReusable(existing[:unusedCount], keep)
 }
 
-// dropReusable deletes all but keep of the extents waiting for reuse.
-func (l *Log) dropReusable(waiting []int, keep int) (int, error) {
+// deleteReusable deletes the files that are waiting for reuse, highest number first, until
+// only keep of them remain. It returns the number of deleted files.
+func (l *Log) deleteReusable(waiting []int, keep int) (int, error) {
 	l.counts.valid = false
-	dropped := 0
+	deleted := 0
 	for _, n := range slices.Backward(waiting) {
-		if len(waiting)-dropped <= keep {
+		if len(waiting)-deleted <= keep {
 			break
 		}
 		if err := l.remove(reuseName(mq.ExtentName(n))); err != nil {
-			return dropped, err
+			return deleted, err
 		}
-		dropped++
+		deleted++
 	}
-	l.stats.Deleted += dropped
-	if dropped == 0 {
+	l.stats.Deleted += deleted
+	if deleted == 0 {
 		return 0, nil
 	}
-	return dropped, l.disk.SyncDir(l.ActiveDir())
+	return deleted, l.disk.SyncDir(l.ActiveDir())
 }

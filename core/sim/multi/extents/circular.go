@@ -8,9 +8,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// prepareNextCircular prepares the next file of a circular log and returns its number:
-// the next primary file that restart does not need, or else a secondary file. The file's
-// old entry and all older ones are dropped from the list first.
+// A circular log overwrites a ring of files in turn. Its primary files, numbered from 0,
+// always exist. Secondary files have the numbers after them, and are added when restart
+// recovery needs all primary files. The extent list in the control file records the order
+// in which the files were written. A foreign file is one that this log did not create.
+
+// prepareNextCircular prepares the file for the next extent of a circular log and returns
+// its number. It chooses the next primary file that restart does not need, or else a
+// secondary file. Because the file is overwritten, its old entry and all older entries
+// are first removed from the extent list.
 func (l *Log) prepareNextCircular() (int, error) {
 	required := map[int]bool{}
 	for _, e := range l.state.extents[l.indexOf(l.state.restart):] {
@@ -27,7 +33,7 @@ func (l *Log) prepareNextCircular() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := l.prepare(mq.ExtentName(number), true); err != nil {
+	if err := l.prepare(mq.ExtentName(number), mayHoldRecords); err != nil {
 		return 0, err
 	}
 	if !slices.Contains(existing, number) {
@@ -36,8 +42,8 @@ func (l *Log) prepareNextCircular() (int, error) {
 	return number, nil
 }
 
-// nextUsable returns the next file that is not needed, skipping names occupied by foreign
-// files.
+// nextUsable is like nextFree, but also skips the numbers whose file names are occupied
+// by foreign files. It adds those numbers to required.
 func (l *Log) nextUsable(required map[int]bool) (int, error) {
 	var occupiedErr error
 	for {
@@ -45,7 +51,7 @@ func (l *Log) nextUsable(required map[int]bool) (int, error) {
 		if occupiedErr != nil && number >= l.settings.maxActive() {
 			return 0, occupiedErr
 		}
-		err := l.checkUsable(mq.ExtentName(number), true)
+		err := l.checkUsable(mq.ExtentName(number), mayHoldRecords)
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			return number, nil
 		}
@@ -56,17 +62,18 @@ func (l *Log) nextUsable(required map[int]bool) (int, error) {
 	}
 }
 
-// nextFree returns the next primary file that is not needed, or else the first such
-// secondary file.
+// nextFree returns the number of the next primary file in the ring that is not in
+// required. If all primary files are required, it returns the number of the first
+// secondary file that is not.
 func (l *Log) nextFree(required map[int]bool) int {
-	last := -1
+	lastPrimary := -1
 	for _, e := range l.state.extents {
 		if e.number < l.settings.Primary {
-			last = e.number
+			lastPrimary = e.number
 		}
 	}
 	for i := range l.settings.Primary {
-		if n := (last + 1 + i) % l.settings.Primary; !required[n] {
+		if n := (lastPrimary + 1 + i) % l.settings.Primary; !required[n] {
 			return n
 		}
 	}
@@ -77,7 +84,8 @@ func (l *Log) nextFree(required map[int]bool) int {
 	return n
 }
 
-// unlistThrough durably drops an extent and all older ones from the list.
+// unlistThrough removes the extent with this number, and all older extents, from the
+// extent list and saves the control file.
 func (l *Log) unlistThrough(number int) error {
 	i := slices.IndexFunc(l.state.extents, func(e entry) bool { return e.number == number })
 	if i < 0 {
@@ -92,9 +100,10 @@ func (l *Log) unlistThrough(number int) error {
 	return nil
 }
 
-// dropSecondaries deletes all but keep of the secondary files that restart does not need,
-// highest number first. Files beyond the limit in qm.ini are deleted regardless of keep.
-func (l *Log) dropSecondaries(keep int) (int, error) {
+// deleteSecondaries deletes the secondary files that restart does not need, highest
+// number first, until only keep secondary files remain. Files beyond the limit in qm.ini
+// are deleted regardless of keep. It returns the number of deleted files.
+func (l *Log) deleteSecondaries(keep int) (int, error) {
 	l.counts.valid = false
 	existing, err := l.listNumbers(mq.LogExtent)
 	if err != nil {
@@ -102,34 +111,34 @@ func (l *Log) dropSecondaries(keep int) (int, error) {
 	}
 	existing = slices.DeleteFunc(existing, func(n int) bool { return n < l.settings.Primary })
 	required := l.state.extents[l.indexOf(l.state.restart):]
-	dropped := 0
+	deleted := 0
 	for _, n := range slices.Backward(existing) {
-		if n < l.settings.maxActive() && len(existing)-dropped <= keep {
+		if n < l.settings.maxActive() && len(existing)-deleted <= keep {
 			break
 		}
 		if slices.ContainsFunc(required, func(e entry) bool { return e.number == n }) {
 			continue
 		}
-		if l.checkUsable(mq.ExtentName(n), true) != nil {
-			continue // a foreign file
+		if l.checkUsable(mq.ExtentName(n), mayHoldRecords) != nil {
+			continue // never delete a foreign file
 		}
 		if err := l.unlistThrough(n); err != nil {
-			return dropped, err
+			return deleted, err
 		}
 		if err := l.remove(mq.ExtentName(n)); err != nil {
-			return dropped, err
+			return deleted, err
 		}
-		dropped++
+		deleted++
 	}
-	l.stats.Deleted += dropped
-	if dropped == 0 {
+	l.stats.Deleted += deleted
+	if deleted == 0 {
 		return 0, nil
 	}
-	return dropped, l.disk.SyncDir(l.ActiveDir())
+	return deleted, l.disk.SyncDir(l.ActiveDir())
 }
 
-// createMissingPrimaries creates primary files after their count was raised in qm.ini. If
-// the file system is full, they are created later.
+// createMissingPrimaries creates the additional primary files after LogPrimaryFiles was
+// raised in qm.ini. If the file system is full, they are created later.
 func (l *Log) createMissingPrimaries() error {
 	l.counts.valid = false
 	existing, err := l.listNumbers(mq.LogExtent)
@@ -138,9 +147,9 @@ func (l *Log) createMissingPrimaries() error {
 	}
 	for n := range l.settings.Primary {
 		if slices.Contains(existing, n) || slices.ContainsFunc(l.state.extents, func(e entry) bool { return e.number == n }) {
-			continue // present, or lost, which restart reports
+			continue // the file exists, or it is listed but lost, which restart must report
 		}
-		if err := l.prepare(mq.ExtentName(n), false); err != nil {
+		if err := l.prepare(mq.ExtentName(n), mustBeEmpty); err != nil {
 			return ignoreNoSpace(err)
 		}
 		l.stats.Created++

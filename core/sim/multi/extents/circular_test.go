@@ -5,6 +5,9 @@ import (
 	"testing"
 )
 
+// See fixture_test.go for the helpers. Each extent written by fillExtents holds one
+// record, and recordsBack places a recovery point that many records before the last one.
+
 // A circular log cycles through its primary files as long as restart needs fewer than all
 // of them.
 func TestCircularReusesPrimaries(t *testing.T) {
@@ -44,7 +47,7 @@ func TestCircularLogFills(t *testing.T) {
 		stats, err := fx.checkpoint(atLastRecord)
 		must(t, err)
 		if stats.Deleted != 0 {
-			t.Errorf("deleted too early: %+v", stats)
+			t.Errorf("secondary files were deleted too early: %+v", stats)
 		}
 	}
 	stats, err := fx.checkpoint(atLastRecord)
@@ -74,9 +77,9 @@ func TestCircularKeepsRequiredSecondaries(t *testing.T) {
 	must(t, fx.reopen())
 }
 
-// New file counts take effect at a restart: missing files are created, and surplus ones
-// are deleted once unneeded.
-func TestCountsChangeAtRestart(t *testing.T) {
+// New numbers of primary and secondary files take effect at a restart. Missing files are
+// created, and surplus files are deleted once restart no longer needs them.
+func TestFileCountsChangeAtRestart(t *testing.T) {
 	fx := newFixture(t, circularSettings(3, 2))
 	fx.fillExtents(t, 4) // uses all five files
 	fx.settings = circularSettings(6, 4)

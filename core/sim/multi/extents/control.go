@@ -22,16 +22,17 @@ type controlState struct {
 	created time.Time // when logging started
 
 	restart, media wal.LSN // restart and media recovery points of the last checkpoint
-	extents        []entry // oldest first; the last may not be started yet
-	// released are the extents that the last checkpoint released. If a crash prevented
-	// their removal, Open lists them again and they keep their archived flag.
+	extents        []entry // the extent list, oldest first; the last extent may be empty
+	// released holds the extents that the last checkpoint removed from the list so that
+	// their files could be deleted or reused. If a crash left the files in place, Open
+	// adds them to the list again and takes their archived flags from here.
 	released []entry
 }
 
-// entry is an extent in the control file's list.
+// entry describes one extent in the control file.
 type entry struct {
 	number   int
-	start    wal.LSN // 0 if not known to be started
+	start    wal.LSN // position of the first record; 0 if no record is known yet
 	archived bool
 }
 
@@ -45,7 +46,8 @@ const (
 
 var littleEndian = binary.LittleEndian
 
-// encode returns the state in its binary form, little-endian (offset, length):
+// encode returns the state in its little-endian binary form. The columns are offset,
+// length and content. An LSN (log sequence number) is a position in the log.
 //
 //	 0   8  magic
 //	 8  16  log ID
@@ -130,8 +132,8 @@ func readEntries(b []byte) ([]entry, error) {
 	return list, nil
 }
 
-// validate checks that the list is in log order and that only the last entry lacks a
-// start.
+// validate checks that the extent list is in log order, that only its last entry lacks a
+// start LSN, and that the extent size is positive.
 func (c *controlState) validate() error {
 	for i, e := range c.extents {
 		switch {
@@ -156,13 +158,13 @@ const (
 )
 
 // The control file has two slots of equal size. Each write goes to the slot that does not
-// hold the newest valid state, so a torn write loses nothing. The file is updated in
-// place, so extents can be released even when the file system is full. It is replaced
-// only when the list outgrows the slots.
+// hold the newest valid state, so a torn (incomplete) write loses nothing. The file is
+// updated in place, so extents can be released even when the file system is full. It is
+// replaced only when the state no longer fits in a slot.
 //
-// A slot contains (offset, length):
+// A slot contains the following (the columns are offset, length and content):
 //
-//	 0  8  generation, from 1; the higher one wins
+//	 0  8  generation, counted from 1; the slot with the higher one is newer
 //	 8  4  n, the length of the state
 //	12  4  CRC-32C of the preceding bytes and the state
 //	16  n  the state
@@ -192,7 +194,7 @@ func (f *controlFile) create(state []byte) error {
 	content := make([]byte, 2*slot)
 	copy(content, encodeSlot(f.generation+1, state))
 	if err := fsys.Replace(f.disk, f.name, content); err != nil {
-		f.slotSize = 0 // either file may be there now, so the next write creates it again
+		f.slotSize = 0 // the old or the new file may exist, so the next write recreates it
 		return err
 	}
 	f.slotSize, f.newest, f.generation = slot, 0, f.generation+1
@@ -233,7 +235,8 @@ func slotChecksum(header, state []byte) uint32 {
 	return crc32.Update(crc32.Checksum(header, castagnoli), castagnoli, state)
 }
 
-// openControl reads the newest state. The error is a *[ControlError].
+// openControl reads the newest state from the control file in dir. Any error is a
+// *[ControlError].
 func openControl(d fsys.FS, dir string) (*controlFile, *controlState, error) {
 	return readControl(d, path.Join(dir, ControlName))
 }

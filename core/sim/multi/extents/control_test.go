@@ -12,6 +12,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests cover the log control file, amqhlctl.lfh, and the creation and opening of a
+// log. See fixture_test.go for the helpers. The numbers passed to linearSettings and
+// circularSettings are those of the primary and secondary files.
+
 func TestControlFileRoundTrip(t *testing.T) {
 	settings := linearSettings(Archive, 3, 2)
 	settings.Began = time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
@@ -21,30 +25,30 @@ func TestControlFileRoundTrip(t *testing.T) {
 	l, err := Open(fx.disk, logDir, settings)
 	must(t, err)
 	if !bytes.Equal(l.state.encode(), fx.log.state.encode()) {
-		t.Errorf("read\n%+v, written\n%+v", l.state, fx.log.state)
+		t.Errorf("state read from the control file:\n%+v\nwant the state that was written:\n%+v", l.state, fx.log.state)
 	}
 	if s := l.Status(fx.writer.End()); !s.Started.Equal(settings.Began) || s.StartedLSN != wal.First {
-		t.Errorf("logging started at %v, %v", s.Started, s.StartedLSN)
+		t.Errorf("log start = %v at LSN %v, want the creation time and the first LSN", s.Started, s.StartedLSN)
 	}
 }
 
-// Open rejects a control file that is missing, torn (partly written) or not that of this
-// log.
+// Open rejects a control file that is missing, is torn (partly written) or belongs to
+// another log.
 func TestUnusableControlFile(t *testing.T) {
 	for name, tc := range map[string]struct {
 		damage func(t *testing.T, fx *fixture)
 		want   error
 	}{
-		"missing": {func(t *testing.T, fx *fixture) { must(t, fx.disk.Remove(fx.log.file.name)) }, fs.ErrNotExist},
-		"empty":   {func(_ *testing.T, fx *fixture) { writeControlFile(fx, nil) }, ErrTorn},
-		"zeros":   {func(_ *testing.T, fx *fixture) { writeControlFile(fx, make([]byte, 2*minSlotSize)) }, ErrTorn},
-		"both states are torn": {func(t *testing.T, fx *fixture) {
+		"file is missing":       {func(t *testing.T, fx *fixture) { must(t, fx.disk.Remove(fx.log.file.name)) }, fs.ErrNotExist},
+		"file is empty":         {func(_ *testing.T, fx *fixture) { writeControlFile(fx, nil) }, ErrTorn},
+		"file holds only zeros": {func(_ *testing.T, fx *fixture) { writeControlFile(fx, make([]byte, 2*minSlotSize)) }, ErrTorn},
+		"both copies of the state are corrupt": {func(t *testing.T, fx *fixture) {
 			b := readControlFile(t, fx)
 			b[slotHeaderSize+20]++
 			b[minSlotSize+slotHeaderSize+20]++
 			writeControlFile(fx, b)
 		}, ErrTorn},
-		"foreign": {func(t *testing.T, fx *fixture) {
+		"file belongs to another log": {func(t *testing.T, fx *fixture) {
 			other := newFixture(t, fx.settings)
 			other.fillExtents(t, 2)
 			writeControlFile(fx, readControlFile(t, other))
@@ -57,7 +61,7 @@ func TestUnusableControlFile(t *testing.T) {
 			_, err := Open(fx.disk, logDir, fx.settings)
 			var controlErr *ControlError
 			if !errors.As(err, &controlErr) || controlErr.Name != logDir+"/amqhlctl.lfh" || !errors.Is(err, tc.want) {
-				t.Errorf("%v, want %v", err, tc.want)
+				t.Errorf("Open returned %v, want a ControlError that wraps %v", err, tc.want)
 			}
 		})
 	}
@@ -81,7 +85,7 @@ func TestOneSlotTorn(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	fx.fillExtents(t, 3)
 	b := readControlFile(t, fx)
-	b[int64(fx.log.file.newest)*fx.log.file.slotSize+slotHeaderSize+3]++
+	b[int64(fx.log.file.newest)*fx.log.file.slotSize+slotHeaderSize+3]++ // corrupt the newer slot
 	writeControlFile(fx, b)
 	must(t, fx.reopen())
 	fx.wantExtentList(t, "S0000000", "S0000001", "S0000002", "S0000003")
@@ -104,14 +108,14 @@ func TestOpenDoesNotWrite(t *testing.T) {
 func TestCreateOverExistingLog(t *testing.T) {
 	fx := newFixture(t, circularSettings(3, 2))
 	if _, err := Create(fx.disk, logDir, fx.settings); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("second Create: %v", err)
+		t.Errorf("second Create returned %v, want fs.ErrExist", err)
 	}
 }
 
 // A failed Create removes its files.
 func TestCreateOnFullDisk(t *testing.T) {
 	d := crashtest.New()
-	d.Limit(20000)
+	d.Limit(20000) // bytes: enough for only one of the three primary files
 	if _, err := Create(d, logDir, circularSettings(3, 2)); err == nil {
 		t.Fatal("Create succeeded on a full disk")
 	}
@@ -125,7 +129,7 @@ func TestInvalidSettings(t *testing.T) {
 		{}, {Kind: "REPLICATED"}, {Kind: Linear, Management: "Some"}, {Kind: Circular, Primary: 1}, {Kind: Circular, Primary: 510, Secondary: 2},
 	} {
 		if _, err := Create(crashtest.New(), logDir, s); !errors.Is(err, ErrSettings) {
-			t.Errorf("%+v: unexpected error: %v", s, err)
+			t.Errorf("Create(%+v) returned %v, want ErrSettings", s, err)
 		}
 	}
 	// Open ignores a changed log type and extent size.
@@ -133,12 +137,12 @@ func TestInvalidSettings(t *testing.T) {
 	l, err := Open(fx.disk, logDir, Settings{Kind: Linear, FilePages: 77, Limits: tinyLimits})
 	must(t, err)
 	if s := l.Settings(); s.Kind != Circular || s.FilePages != 1 {
-		t.Errorf("unexpected value: %+v", s)
+		t.Errorf("settings after Open = %+v, want the original circular log with one page per file", s)
 	}
 }
 
 // An extent file is two pages larger than LogFilePages.
-func TestFileLength(t *testing.T) {
+func TestExtentFileSize(t *testing.T) {
 	for pages, want := range map[int]int{64: 270336, 1024: 4202496} {
 		d := crashtest.New()
 		_, err := Create(d, logDir, Settings{Kind: Circular, Primary: 2, Secondary: 1, FilePages: pages})
@@ -203,7 +207,7 @@ func TestControlFileSyncFails(t *testing.T) {
 			return nil
 		})
 		if err := fx.rotate(); !errors.Is(err, syscall.EIO) {
-			t.Fatalf("a failed sync: %v", err)
+			t.Fatalf("rotate with a failing sync returned %v, want EIO", err)
 		}
 		d.Fault(nil)
 		must(t, fx.rotate())
@@ -217,7 +221,7 @@ func TestControlFileSyncFails(t *testing.T) {
 func TestExtentOfLSN(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 3, 2))
 	if fx.log.Oldest() != "S0000000.LOG" || fx.log.Current() != "S0000000.LOG" {
-		t.Errorf("oldest %s, current %s", fx.log.Oldest(), fx.log.Current())
+		t.Errorf("oldest extent %s, current extent %s; want S0000000.LOG for both", fx.log.Oldest(), fx.log.Current())
 	}
 	fx.fillExtents(t, 2)
 	segments := fx.log.Segments()
@@ -233,7 +237,7 @@ func TestExtentOfLSN(t *testing.T) {
 		{fx.writer.End(), "S0000002.LOG", true},
 	} {
 		if got, ok := fx.log.Extent(tc.lsn); got != tc.want || ok != tc.ok {
-			t.Errorf("%s: %s, %v; want %s, %v", tc.lsn, got, ok, tc.want, tc.ok)
+			t.Errorf("Extent(%s) = %s, %v; want %s, %v", tc.lsn, got, ok, tc.want, tc.ok)
 		}
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// See fixture_test.go for the helpers. The numbers passed to linearSettings and
+// circularSettings are those of the primary and secondary files.
+
 // runWorkload exercises a log with writes, archiving, checkpoints and a call of Reduce.
 func runWorkload(fx *fixture) error {
 	for step := range 8 {
@@ -44,9 +47,9 @@ func checkListedExtents(t *testing.T, l *Log) {
 		if s.Start == 0 {
 			continue
 		}
-		head, err := l.readHeader(s.Name[len(l.ActiveDir())+1:])
-		if err != nil || head.Start != s.Start || head.ID != l.state.id {
-			t.Fatalf("listed extent %s, from %s: %+v, %v", s.Name, s.Start, head, err)
+		header, err := l.readHeader(s.Name[len(l.ActiveDir())+1:])
+		if err != nil || header.Start != s.Start || header.ID != l.state.id {
+			t.Fatalf("extent %s is listed with start LSN %s, but its header is %+v (error %v)", s.Name, s.Start, header, err)
 		}
 	}
 }
@@ -61,7 +64,7 @@ func TestCrashAtEveryStep(t *testing.T) {
 		"archive":   linearSettings(Archive, 2, 4),
 	}
 	wrapped := linearSettings(Archive, 2, 4)
-	wrapped.First = 9_999_998
+	wrapped.First = 9_999_998 // extent numbers wrap after 9999999
 	tests["archive with wraparound"] = wrapped
 	for name, settings := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -85,7 +88,8 @@ func TestCrashAtEveryStep(t *testing.T) {
 	}
 }
 
-// crash crashes the disk in one of three ways, chosen by n.
+// crash simulates a power failure. n selects what happens to the writes that were not
+// synced: all are lost, the first half survives, or a random part survives.
 func crash(d *crashtest.Disk, n int) {
 	d.Fault(nil)
 	switch n % 3 {
@@ -102,11 +106,11 @@ func crash(d *crashtest.Disk, n int) {
 func recoverAndContinue(t *testing.T, fx *fixture, failAt int) {
 	t.Helper()
 	if len(fx.acked) == 0 { // creation did not finish, so repeat it
-		again, err := createFixture(resetDisk(t, fx), fx.settings)
+		recreated, err := createFixture(resetDisk(t, fx), fx.settings)
 		if err != nil {
 			t.Fatalf("operation %d: re-creating: %v", failAt, err)
 		}
-		*fx = *again
+		*fx = *recreated
 	} else if err := fx.reopen(); err != nil {
 		t.Fatalf("operation %d: starting: %v", failAt, err)
 	}
@@ -124,7 +128,7 @@ func recoverAndContinue(t *testing.T, fx *fixture, failAt int) {
 	checkListedExtents(t, fx.log)
 	for i, e := range fx.log.state.extents[1:] {
 		if before := fx.log.state.extents[i]; fx.settings.Kind == Linear && mq.ExtentDistance(before.number, e.number) != 1 {
-			t.Fatalf("operation %d: %d follows %d", failAt, e.number, before.number)
+			t.Fatalf("operation %d: extent %d follows extent %d, want consecutive numbers", failAt, e.number, before.number)
 		}
 	}
 }

@@ -3,6 +3,12 @@
 // recovery needs. It names, creates and lists segments for the engine; package wal
 // handles the records in them.
 //
+// The extent list ("the list") is the sequence of extents that the control file records.
+// Restart recovery and media recovery each need the log from a certain position on, their
+// recovery point. To release an extent means to remove it from the list and then delete
+// its file or keep the file for reuse. A foreign file is a file in active/ that this log
+// did not create.
+//
 // # Log types
 //
 // A circular log is a ring of files with fixed names: the primary files, plus secondary

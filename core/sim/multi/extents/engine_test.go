@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"testing"
 	"time"
@@ -17,7 +18,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// logOwner connects an engine to a log.
+// These tests run the simulator's queue manager engine on a log from this package.
+
+// logOwner adapts a log to the interface that the engine requires of its platform. It
+// collects the errors of RecordCheckpoint in err.
 type logOwner struct {
 	*extents.Log
 	err error
@@ -68,7 +72,7 @@ func newManager(t *testing.T, settings extents.Settings) *testManager {
 	return m
 }
 
-// start restarts the queue manager and checks the queue.
+// start restarts the queue manager and checks that its queue holds the expected messages.
 func (m *testManager) start(t *testing.T) {
 	t.Helper()
 	l, err := extents.Open(m.disk, logDir, m.settings)
@@ -91,7 +95,7 @@ func (m *testManager) checkQueue(t *testing.T) {
 func (m *testManager) checkpointIfNearlyFull(t *testing.T) {
 	t.Helper()
 	restart, _ := m.owner.RecoveryPoints()
-	if m.owner.FreeSpace(restart, m.engine.Status().End) < 40<<10 {
+	if m.owner.FreeSpace(restart, m.engine.Status().End) < 40<<10 { // 40 KiB
 		_, err := m.engine.Checkpoint(t.Context())
 		must(t, err)
 	}
@@ -141,7 +145,7 @@ func TestQueueManagerOnExtents(t *testing.T) {
 		smallSettings(extents.Linear, extents.Automatic), smallSettings(extents.Linear, extents.Archive),
 	} {
 		if settings.Management == extents.Automatic {
-			settings.First = 9_999_990
+			settings.First = 9_999_990 // extent numbers wrap after 9999999
 		}
 		t.Run(fmt.Sprint(settings.Kind, settings.Management), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(7, 7))
@@ -149,7 +153,7 @@ func TestQueueManagerOnExtents(t *testing.T) {
 			for step := range 600 {
 				m.checkpointIfNearlyFull(t)
 				must(t, m.runUnitOfWork(t.Context(), rng))
-				m.housekeep(t, rng, step)
+				m.runPeriodicEvent(t, rng, step)
 			}
 			must(t, m.engine.End(t.Context()))
 			m.start(t)
@@ -161,8 +165,10 @@ func TestQueueManagerOnExtents(t *testing.T) {
 	}
 }
 
-// housekeep performs the periodic events that are due at step.
-func (m *testManager) housekeep(t *testing.T, rng *rand.Rand, step int) {
+// runPeriodicEvent performs the event that is due at this step, if any: a crash, a media
+// image, damage followed by media recovery, archiving, or manual deletion of extents. The
+// periods are arbitrary.
+func (m *testManager) runPeriodicEvent(t *testing.T, rng *rand.Rand, step int) {
 	t.Helper()
 	switch {
 	case step%101 == 100:
@@ -183,7 +189,7 @@ func (m *testManager) housekeep(t *testing.T, rng *rand.Rand, step int) {
 		segments := m.owner.Segments()
 		if len(segments) > 2 {
 			name := segments[rng.IntN(len(segments)-1)].Name
-			if err := m.owner.MarkArchivedUpTo(name[len(name)-12:]); !errors.Is(err, extents.ErrCurrent) {
+			if err := m.owner.MarkArchivedUpTo(path.Base(name)); !errors.Is(err, extents.ErrCurrent) {
 				must(t, err)
 			}
 		}
@@ -197,7 +203,7 @@ func (m *testManager) prune(t *testing.T) {
 	t.Helper()
 	s := m.owner.Status(m.engine.Status().End)
 	for _, segment := range m.owner.Segments() {
-		name := segment.Name[len(segment.Name)-12:]
+		name := path.Base(segment.Name)
 		if slices.Contains([]string{s.Restart, s.Media, s.Current}, name) {
 			return
 		}

@@ -28,13 +28,14 @@ var (
 	ErrNotReduced = errors.New("the log was not reduced as requested")
 	// ErrSettings means that the log settings in qm.ini are invalid.
 	ErrSettings = errors.New("invalid log settings")
-	// ErrTorn means that the control file exists but holds no valid state.
+	// ErrTorn means that the control file exists but holds no valid state, for example
+	// after a torn (incomplete) write.
 	ErrTorn = errors.New("file is corrupt")
-	// ErrOccupied means that a foreign file has the name of the next extent. Logging
-	// continues once the file is removed.
+	// ErrOccupied means that a foreign file, which this log did not create, has the name
+	// of the next extent. Logging continues once the file is removed.
 	ErrOccupied = wal.ErrOccupied
-	// ErrGap means that the control file is older than the log, and an extent between its
-	// list and the newer extents is missing.
+	// ErrGap means that the control file is out of date, and that an extent is missing
+	// between the last extent it lists and the newer extents on the disk.
 	ErrGap = errors.New("an extent of the log is missing")
 	// ErrForeign means that the control file and the extents belong to different logs.
 	ErrForeign = errors.New("file belongs to another log")

@@ -7,18 +7,31 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// This file calculates how much can still be written to the log. There are three limits:
+// the number of extents that qm.ini allows, the free disk space, and foreign files. A
+// foreign file is one that this log did not create. If it has the name of a future
+// extent, that name is occupied and the log cannot use it.
+
 // freeSpacer is a disk of limited size that can report its free space cheaply.
 type freeSpacer interface {
 	CachedFree(name string) (bytes int64, limited bool)
 }
 
-// fileCounts caches the counts of files in active/ until they change.
+// fileCounts caches the numbers of files in active/.
 type fileCounts struct {
-	valid                               bool
-	extentFiles, preallocated, reusable int   // S files, preallocated S files, R files
-	occupied                            int   // circular: names used by foreign files
-	firstOccupied                       int   // linear: distance to the first such name, or 0
-	occupiedErr                         error // the error for such a name
+	valid bool // false once the files have changed
+
+	extentFiles  int // files named Snnnnnnn.LOG
+	preallocated int // linear log: empty Snnnnnnn.LOG files after the last extent
+	reusable     int // linear log: Rnnnnnnn.LOG files, which are waiting for reuse
+
+	// occupied is the number of a circular log's file names that foreign files occupy.
+	occupied int
+	// firstOccupied is the distance from the last extent of a linear log to the first
+	// occupied name: 1 if the very next name is occupied, and 0 if no name is.
+	firstOccupied int
+	// occupiedErr describes an occupied name, if there is one.
+	occupiedErr error
 }
 
 // FreeSpace returns how many bytes of records fit before the log is full, given the
@@ -32,15 +45,15 @@ func (l *Log) FreeSpace(restart, end wal.LSN) int64 {
 	if n == 0 {
 		return 0
 	}
-	rest := int64(0)
+	freeInCurrent := int64(0)
 	if current := l.state.extents[l.currentIndex()]; current.start != 0 {
-		rest = max(0, l.settings.extentCapacity()-int64(end-min(end, current.start)))
+		freeInCurrent = max(0, l.settings.extentCapacity()-int64(end-min(end, current.start)))
 	}
 	available, _ := l.availableExtents(restart)
 	if n > 1 && l.state.extents[n-1].start == 0 {
-		available++ // listed but still empty
+		available++ // the last extent is in the list but still empty
 	}
-	return rest + int64(available)*l.settings.extentCapacity()
+	return freeInCurrent + int64(available)*l.settings.extentCapacity()
 }
 
 // LimitedByDisk reports whether [Log.FreeSpace] is limited by the file system rather than
@@ -69,8 +82,8 @@ func (l *Log) OccupiedErr() error {
 	return l.counts.occupiedErr
 }
 
-// availableExtents returns how many more extents can be started, and whether the file
-// system is the limit.
+// availableExtents returns how many more extents can be started. limited reports whether
+// free disk space or foreign files allow fewer extents than qm.ini does.
 func (l *Log) availableExtents(restart wal.LSN) (extents int, limited bool) {
 	available := max(0, l.settings.maxActive()-l.extentsFrom(restart))
 	if !l.counts.valid {
@@ -97,7 +110,8 @@ func (f fileCounts) unoccupied(n int) int {
 	return max(0, n-f.occupied)
 }
 
-// spareFiles returns the number of existing files that can become extents.
+// spareFiles returns the number of existing files that can be used for new extents, and
+// so need no further disk space.
 func (l *Log) spareFiles(restart wal.LSN) int {
 	if l.settings.Kind == Circular {
 		return max(0, l.counts.extentFiles-l.extentsFrom(restart))
@@ -125,26 +139,25 @@ func (l *Log) countFiles() {
 	last := l.state.extents[len(l.state.extents)-1].number
 	for _, n := range extentNumbers {
 		ahead := mq.ExtentDistance(last, n)
-		switch {
-		case ahead <= 0:
-		default:
-			switch err := l.checkUsable(mq.ExtentName(n), false); {
-			case err == nil:
-				l.counts.preallocated++
-			case l.counts.firstOccupied == 0 || ahead < l.counts.firstOccupied:
-				l.counts.firstOccupied, l.counts.occupiedErr = ahead, err
-			}
+		if ahead <= 0 {
+			continue
+		}
+		switch err := l.checkUsable(mq.ExtentName(n), mustBeEmpty); {
+		case err == nil:
+			l.counts.preallocated++
+		case l.counts.firstOccupied == 0 || ahead < l.counts.firstOccupied:
+			l.counts.firstOccupied, l.counts.occupiedErr = ahead, err
 		}
 	}
 }
 
-// countOccupied counts the foreign files that have names of the ring.
+// countOccupied counts the foreign files that occupy file names of a circular log.
 func (l *Log) countOccupied(existing []int) {
 	for _, n := range existing {
 		if n >= l.settings.maxActive() || slices.ContainsFunc(l.state.extents, func(e entry) bool { return e.number == n }) {
 			continue
 		}
-		if err := l.checkUsable(mq.ExtentName(n), true); err != nil {
+		if err := l.checkUsable(mq.ExtentName(n), mayHoldRecords); err != nil {
 			l.counts.occupied++
 			l.counts.occupiedErr = err
 		}

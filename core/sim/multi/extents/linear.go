@@ -9,7 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// ignoreNoSpace drops ENOSPC, for files that can be created later.
+// A linear log gives each new extent the next number, in a file named Snnnnnnn.LOG. The
+// control file records the extents in the extent list. With Automatic or Archive
+// management, the file of an extent that no recovery needs is deleted, or is renamed to
+// Rnnnnnnn.LOG and waits to be reused for a later extent.
+
+// ignoreNoSpace returns nil if err means that the file system is full. It is used for
+// files that can be created later.
 func ignoreNoSpace(err error) error {
 	if errors.Is(err, syscall.ENOSPC) {
 		return nil
@@ -25,9 +31,9 @@ func (l *Log) prepareNextLinear() (int, error) {
 		number = mq.WrapExtentNumber(l.state.extents[n-1].number + 1)
 	}
 	name := mq.ExtentName(number)
-	switch err := l.checkUsable(name, false); {
+	switch err := l.checkUsable(name, mustBeEmpty); {
 	case err == nil:
-		return number, l.prepare(name, false)
+		return number, l.prepare(name, mustBeEmpty)
 	case !errors.Is(err, fs.ErrNotExist):
 		return 0, err
 	}
@@ -35,23 +41,23 @@ func (l *Log) prepareNextLinear() (int, error) {
 	if err != nil || reused {
 		return number, err
 	}
-	if err := l.prepare(name, false); err != nil {
+	if err := l.prepare(name, mustBeEmpty); err != nil {
 		return 0, err
 	}
 	l.stats.Created++
 	return number, nil
 }
 
-// reuse renames a file that is waiting for reuse to name, and reports whether there was
-// one. The file is cleared first, so that a crash cannot leave old records under the new
-// name.
+// reuse takes a file that is waiting for reuse and gives it the new name. It reports
+// whether such a file existed. The file is cleared first, so that a crash cannot leave
+// old records under the new name.
 func (l *Log) reuse(name string) (bool, error) {
 	waiting, err := l.listReusable()
 	if err != nil || len(waiting) == 0 {
 		return false, err
 	}
 	from := reuseName(mq.ExtentName(waiting[0]))
-	if err := l.prepare(from, true); err != nil {
+	if err := l.prepare(from, mayHoldRecords); err != nil {
 		return false, err
 	}
 	if err := l.disk.Rename(l.path(from), l.path(name)); err != nil {
@@ -64,15 +70,16 @@ func (l *Log) reuse(name string) (bool, error) {
 // superfluousCount returns how many of the oldest extents neither restart nor media
 // recovery needs ("superfluous extents" in IBM's documentation).
 func (l *Log) superfluousCount() int {
-	keep, n := min(l.state.restart, l.state.media), 0
-	for n+1 < len(l.state.extents) && l.state.extents[n+1].start != 0 && l.state.extents[n+1].start <= keep {
+	oldestRequired, n := min(l.state.restart, l.state.media), 0
+	for n+1 < len(l.state.extents) && l.state.extents[n+1].start != 0 && l.state.extents[n+1].start <= oldestRequired {
 		n++
 	}
 	return n
 }
 
-// release removes the superfluous extents that the log management allows. The list is
-// saved without them before their files are touched.
+// release removes superfluous extents from the extent list, oldest first, as far as the
+// log management allows, and then deletes their files or keeps them for reuse. The
+// shortened list is saved before any file is changed.
 func (l *Log) release() error {
 	l.counts.valid = false
 	existing, err := l.listNumbers(mq.LogExtent)
@@ -106,7 +113,8 @@ func (l *Log) release() error {
 	return l.recycle(released)
 }
 
-// recycle renames up to Primary-1 extents for reuse and deletes the rest.
+// recycle renames the files of released extents for reuse until Primary-1 files are
+// waiting for reuse. It deletes the remaining files.
 func (l *Log) recycle(released []entry) error {
 	if len(released) == 0 {
 		return nil

@@ -12,6 +12,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// See fixture_test.go for the helpers. The numbers passed to linearSettings are those of
+// the primary and secondary files. Each extent written by fillExtents holds one record,
+// and recordsBack places a recovery point that many records before the last one.
+
 // With Manual management the log deletes no files. It drops an extent from its extent list
 // only after the administrator has deleted that extent and all older ones, and only if no
 // recovery needs it.
@@ -56,7 +60,7 @@ func TestDeletedExtentRestored(t *testing.T) {
 	must(t, fx.reopen()) // restart does not need it
 	from := fx.acked[1].lsn
 	if _, err := fx.read(from); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("reading the missing extent: %v", err)
+		t.Errorf("reading the missing extent returned %v, want fs.ErrNotExist", err)
 	}
 	fx.disk.(*crashtest.Disk).Put(logDir+"/active/S0000001.LOG", saved)
 	if _, err := fx.read(from); err != nil {
@@ -84,16 +88,16 @@ func TestRequiredExtentRemovedWhileRunning(t *testing.T) {
 			must(t, fx.writer.Close())
 			var damage *wal.DamageError
 			if err := fx.reopen(); !errors.As(err, &damage) || !errors.Is(err, fs.ErrNotExist) {
-				t.Fatalf("start without the extent: %v", err)
+				t.Fatalf("start without the extent returned %v, want a DamageError for a missing file", err)
 			}
 			if _, err := d.Contents(file); !errors.Is(err, fs.ErrNotExist) {
 				t.Fatal("the log re-created the missing file")
 			}
 			// A dummy file of the right name and size is rejected.
-			for _, other := range [][]byte{make([]byte, len(saved)), slices.Repeat([]byte("junk"), len(saved)/4)} {
-				d.Put(file, other)
+			for _, dummy := range [][]byte{make([]byte, len(saved)), slices.Repeat([]byte("junk"), len(saved)/4)} {
+				d.Put(file, dummy)
 				if err := fx.reopen(); !errors.As(err, &damage) {
-					t.Fatalf("start with a dummy file: %v", err)
+					t.Fatalf("start with a dummy file returned %v, want a DamageError", err)
 				}
 			}
 			d.Put(file, saved)
@@ -103,8 +107,9 @@ func TestRequiredExtentRemovedWhileRunning(t *testing.T) {
 }
 
 // With Automatic management, extents that no recovery needs are renamed to Rnnnnnnn.LOG
-// and kept for reuse, up to the number of primary files. The rest are deleted.
-func TestAutomaticReuses(t *testing.T) {
+// and kept for reuse, up to one less than the number of primary files. The rest are
+// deleted.
+func TestAutomaticManagementReusesExtents(t *testing.T) {
 	fx := newFixture(t, linearSettings(Automatic, 3, 2))
 	fx.wantFiles(t, "R0000001", "R0000002", "S0000000")
 	fx.fillExtents(t, 4)
@@ -113,13 +118,13 @@ func TestAutomaticReuses(t *testing.T) {
 	stats, err := fx.log.RecordCheckpoint(fx.lsnFromEnd(0), fx.restart)
 	must(t, err)
 	if want := (FileStats{Created: 2, Reused: 2}); stats != want {
-		t.Errorf("%+v, want %+v", stats, want)
+		t.Errorf("file operations = %+v, want %+v", stats, want)
 	}
 	fx.wantFiles(t, "S0000000", "S0000001", "S0000002", "S0000003", "S0000004")
 	stats, err = fx.checkpoint(atLastRecord)
 	must(t, err)
 	if want := (FileStats{Deleted: 2}); stats != want {
-		t.Errorf("%+v, want %+v", stats, want)
+		t.Errorf("file operations = %+v, want %+v", stats, want)
 	}
 	fx.wantFiles(t, "R0000000", "R0000001", "S0000004")
 	fx.wantExtentList(t, "S0000004")
@@ -144,12 +149,12 @@ func TestNumbersWrap(t *testing.T) {
 			must(t, fx.reopen())
 			fx.wantExtentList(t, slices.Clone(want)...)
 			if s := fx.log.Status(fx.writer.End()); s.Current != "S0000002.LOG" || s.Restart != "S9999998.LOG" {
-				t.Errorf("CURRLOG %s, RECLOG %s", s.Current, s.Restart)
+				t.Errorf("got CURRLOG %s, RECLOG %s; want S0000002.LOG, S9999998.LOG", s.Current, s.Restart)
 			}
 			if management == Archive {
 				must(t, fx.log.MarkArchivedUpTo("S0000000.LOG"))
 				if s := fx.log.Status(fx.writer.End()); s.Archived != "S0000001.LOG" {
-					t.Errorf("ARCHLOG %s", s.Archived)
+					t.Errorf("ARCHLOG = %s, want S0000001.LOG", s.Archived)
 				}
 			}
 			if management == Manual {
@@ -174,7 +179,7 @@ func TestNumbersWrap(t *testing.T) {
 				must(t, fx.reopen())
 			}
 			if got := fx.log.Current(); got != "S0000010.LOG" {
-				t.Errorf("current %s", got)
+				t.Errorf("current extent = %s, want S0000010.LOG", got)
 			}
 		})
 	}
@@ -182,7 +187,7 @@ func TestNumbersWrap(t *testing.T) {
 
 // The numbers of primary and secondary files limit how many extents restart recovery may
 // need. Media recovery may need any number.
-func TestLinearSpanIsBounded(t *testing.T) {
+func TestFileCountsLimitOnlyRestartExtents(t *testing.T) {
 	fx := newFixture(t, linearSettings(Manual, 2, 1))
 	fx.fillExtents(t, 2)
 	if err := fx.writeRecord(largeRecordSize); !errors.Is(err, ErrFull) {
@@ -209,7 +214,7 @@ func TestFileSystemFull(t *testing.T) {
 	must(t, err)
 	fx.fillExtents(t, 3)
 	if free := fx.log.FreeSpace(fx.restart, fx.writer.End()); free != 4096-int64(fx.writer.End()-fx.log.Segments()[3].Start) {
-		t.Errorf("%d bytes free", free)
+		t.Errorf("FreeSpace = %d, want only the rest of the current extent", free)
 	}
 	err = fx.writeRecord(largeRecordSize)
 	if !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFull) {
@@ -217,7 +222,7 @@ func TestFileSystemFull(t *testing.T) {
 	}
 	must(t, fx.writeRecord(500))
 	if s := fx.log.Status(fx.writer.End()); s.SystemSize != d.Size() || s.SystemUsed != d.Used() {
-		t.Errorf("%d of %d bytes", s.SystemUsed, s.SystemSize)
+		t.Errorf("status shows %d of %d bytes used, want the figures of the file system", s.SystemUsed, s.SystemSize)
 	}
 	if _, err := fx.read(fx.restart); err != nil {
 		t.Error(err)

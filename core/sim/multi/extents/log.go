@@ -15,22 +15,24 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Log is the log of one queue manager. It is safe for concurrent use.
+// Log is the log of one queue manager: its control file and its extents. The control file
+// holds the extent list, which names the extents in the order in which they were written.
+// A Log is safe for concurrent use.
 type Log struct {
 	disk fsys.FS
 	dir  string
 	file *controlFile
 
-	mu            sync.Mutex
-	settings      Settings
-	state         controlState
-	hasCheckpoint bool      // a checkpoint since Open has established the recovery points
-	stats         FileStats // since the last checkpoint
-	started       int       // extents started since the last checkpoint
-	counts        fileCounts
-	// demand is the number of extents that restart needed before each recent checkpoint,
-	// newest first.
-	demand []int
+	mu             sync.Mutex
+	settings       Settings
+	state          controlState
+	hasCheckpoint  bool      // a checkpoint since Open has established the recovery points
+	stats          FileStats // since the last checkpoint
+	startedExtents int       // extents started since the last checkpoint
+	counts         fileCounts
+	// recentDemand holds, for each of the last demandWindow checkpoints, the number of
+	// extents that restart needed just before that checkpoint. The newest comes first.
+	recentDemand []int
 }
 
 // FileStats counts the file operations between two checkpoints (AMQ7490).
@@ -71,10 +73,10 @@ func (l *Log) allocate() error {
 		if i > 0 && l.settings.Kind == Linear && l.settings.Management != Manual {
 			name = reuseName(name)
 		}
-		err := l.checkUsable(name, false)
+		err := l.checkUsable(name, mustBeEmpty)
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			created = append(created, name)
-			err = l.prepare(name, false)
+			err = l.prepare(name, mustBeEmpty)
 		}
 		if err != nil {
 			for _, name := range created {
@@ -142,9 +144,10 @@ func (l *Log) Segments() []wal.Segment {
 // Open opens an extent by its name on the disk.
 func (l *Log) Open(name string) (wal.Source, error) { return l.disk.Open(name) }
 
-// NextSegment prepares the next extent, lists it durably and returns it. The error wraps
-// [ErrFull] if restart needs all allowed extents, or syscall.ENOSPC if the file system is
-// full (AMQ6708). In both cases the log's records are unchanged.
+// NextSegment prepares the next extent, adds it to the extent list in the control file
+// and returns it. The error wraps [ErrFull] if restart needs all allowed extents, or
+// syscall.ENOSPC if the file system is full (AMQ6708). In both cases the log's records
+// are unchanged.
 func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	if err := ctx.Err(); err != nil {
 		return wal.Layout{}, context.Cause(ctx)
@@ -152,7 +155,7 @@ func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if n := len(l.state.extents); n > 0 && l.state.extents[n-1].start == 0 {
-		return l.layout(l.state.extents[n-1].name(), false), nil
+		return l.layout(l.state.extents[n-1].name(), mustBeEmpty), nil
 	}
 	number, err := l.prepareNext()
 	if err != nil {
@@ -163,7 +166,7 @@ func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 		l.state.extents = l.state.extents[:len(l.state.extents)-1]
 		return wal.Layout{}, fmt.Errorf("starting the next log extent: %w", err)
 	}
-	return l.layout(mq.ExtentName(number), false), nil
+	return l.layout(mq.ExtentName(number), mustBeEmpty), nil
 }
 
 // prepareNext chooses the next extent and prepares its file.
@@ -179,7 +182,8 @@ func (l *Log) prepareNext() (int, error) {
 	return l.prepareNextLinear()
 }
 
-// RecordStart saves the first LSN of the last extent in the list.
+// RecordStart saves the LSN (log position) of the first record of the last extent in the
+// list. The caller calls it when it starts to write that extent.
 func (l *Log) RecordStart(s wal.Segment) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -188,11 +192,19 @@ func (l *Log) RecordStart(s wal.Segment) error {
 		return fmt.Errorf("recording the start of log extent %s: not the last listed extent", s.Name)
 	}
 	l.state.extents[n-1].start = s.Start
-	l.started++
+	l.startedExtents++
 	l.counts.valid = false
 	return l.save()
 }
 
+// Values of the reuse argument of layout, prepare and checkUsable. They say what an
+// existing file may contain.
+const (
+	mustBeEmpty    = false // the file must not contain records
+	mayHoldRecords = true  // the file may contain old records of this log
+)
+
+// layout describes the file of an extent for package wal.
 func (l *Log) layout(name string, reuse bool) wal.Layout {
 	return wal.Layout{Name: l.path(name), Size: l.settings.extentCapacity(), Reuse: reuse}
 }
@@ -214,7 +226,9 @@ func (l *Log) checkUsable(name string, reuse bool) error {
 	return err
 }
 
-// openNoFollow opens a file for writing if possible, which rejects links.
+// openNoFollow opens a file without following a symbolic link. It opens the file for
+// writing, because only OpenWrite rejects links. On a read-only disk it opens the file
+// normally.
 func (l *Log) openNoFollow(name string) (wal.Source, error) {
 	f, err := l.disk.OpenWrite(name)
 	if errors.Is(err, fsys.ErrReadOnly) {
@@ -236,8 +250,8 @@ func (l *Log) remove(name string) error {
 	return nil
 }
 
-// indexOf returns the list index of the last extent that starts at or before an LSN, or
-// 0.
+// indexOf returns the list index of the last extent that starts at or before lsn, or 0 if
+// there is no such extent.
 func (l *Log) indexOf(lsn wal.LSN) int {
 	i := len(l.state.extents) - 1
 	for i > 0 && (l.state.extents[i].start == 0 || l.state.extents[i].start > lsn) {
@@ -246,10 +260,12 @@ func (l *Log) indexOf(lsn wal.LSN) int {
 	return max(0, i)
 }
 
-// extentsFrom returns the number of extents from an LSN to the end of the log.
-func (l *Log) extentsFrom(restart wal.LSN) int { return len(l.state.extents) - l.indexOf(restart) }
+// extentsFrom returns the number of extents from the one that contains lsn to the end of
+// the log.
+func (l *Log) extentsFrom(lsn wal.LSN) int { return len(l.state.extents) - l.indexOf(lsn) }
 
-// listNumbers returns the sorted numbers of the S or R files in active/.
+// listNumbers returns the sorted numbers of one kind of file in active/: extents
+// (Snnnnnnn.LOG) or files waiting for reuse (Rnnnnnnn.LOG).
 func (l *Log) listNumbers(kind mq.ExtentKind) ([]int, error) {
 	names, err := l.disk.List(l.ActiveDir())
 	if err != nil {
@@ -265,15 +281,15 @@ func (l *Log) listNumbers(kind mq.ExtentKind) ([]int, error) {
 	return found, nil
 }
 
-// listReusable returns the numbers of the extents waiting for reuse. Circular and
-// manually managed logs have none, even if R files exist.
+// listReusable returns the numbers of the files that are waiting for reuse. Circular and
+// manually managed logs have none, even if files named Rnnnnnnn.LOG exist.
 func (l *Log) listReusable() ([]int, error) {
 	if l.settings.Management == Manual || l.settings.Kind == Circular {
 		return nil, nil
 	}
 	existing, err := l.listNumbers(mq.ReuseExtent)
 	return slices.DeleteFunc(existing, func(n int) bool {
-		return l.checkUsable(reuseName(mq.ExtentName(n)), true) != nil
+		return l.checkUsable(reuseName(mq.ExtentName(n)), mayHoldRecords) != nil
 	}), err
 }
 

@@ -18,10 +18,10 @@ import (
 // attempt.
 const markerName = "migmqlog.part"
 
-// Migrate copies the log of a stopped queue manager to another directory with a new type
-// or management, keeping the records and their LSNs. A linear log keeps all records. A
-// circular log keeps those that restart needs, or fails with [ErrFull] if they do not
-// fit.
+// Migrate implements migmqlog: it copies the log of a stopped queue manager to another
+// directory with a new type or management, keeping the records and their positions
+// (LSNs). A new linear log gets all records. A new circular log gets the records that
+// restart needs; if they do not fit, Migrate fails with [ErrFull].
 //
 // The control file is written last, so that an incomplete log cannot be opened. Then
 // commit is called to update the configuration. The old log is unchanged. If the
@@ -72,8 +72,9 @@ func (l *Log) checkTargetEmpty() error {
 	return nil
 }
 
-// migrate builds the new log in the directory to. It calls claimTarget before it changes
-// anything there.
+// migrate builds the new log in the target directory. Before it changes anything there,
+// it calls claimTarget, which checks that the directory may be used and marks it as in
+// use.
 func migrate(d fsys.FS, from, to string, current, target Settings, claimTarget func(*Log) error) (*Log, error) {
 	old, err := Open(d, from, current)
 	if err != nil {
@@ -110,7 +111,7 @@ func migrate(d fsys.FS, from, to string, current, target Settings, claimTarget f
 func (l *Log) planMigration(to string, target Settings) (*Log, []entry, error) {
 	list := l.state.extents
 	if n := len(list); n > 0 && list[n-1].start == 0 {
-		list = list[:n-1] // not written yet
+		list = list[:n-1] // the last extent holds no records yet
 	}
 	target.FilePages, target.First, target.Began = l.state.pages, l.state.first, l.state.created
 	settings, err := target.normalize()
@@ -132,7 +133,7 @@ func (l *Log) planMigration(to string, target Settings) (*Log, []entry, error) {
 		newLog.state.extents = append(newLog.state.extents, e)
 	}
 	if settings.Kind != l.state.kind && len(list) > 0 {
-		newLog.state.media = list[0].start // no media image is older
+		newLog.state.media = list[0].start // the new log holds no earlier media image
 	}
 	return newLog, list, nil
 }
@@ -191,8 +192,9 @@ func copyExtent(d fsys.FS, from, to string) error {
 	return errors.Join(err, target.Close())
 }
 
-// An in-place migration builds the new log in the stagingName directory and moves the old
-// control file there as retiredName.
+// An in-place migration builds the new log in the subdirectory stagingName. It then
+// retires the old log: it moves the old control file into that subdirectory under the
+// name retiredName, so that the old log can no longer be opened.
 const (
 	stagingName = "migmqlog"
 	retiredName = "amqhlctl.old"

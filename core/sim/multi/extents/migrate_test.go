@@ -8,6 +8,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// See fixture_test.go for the helpers. The numbers passed to linearSettings and
+// circularSettings are those of the primary and secondary files. In the loops, failAt is
+// the number of disk operations after which the power fails.
+
 // newClosedLog returns a log that was filled by runWorkload (see crash_test.go) and then
 // closed.
 func newClosedLog(t *testing.T, settings Settings) (*fixture, *crashtest.Disk) {
@@ -20,8 +24,8 @@ func newClosedLog(t *testing.T, settings Settings) (*fixture, *crashtest.Disk) {
 	return fx, d
 }
 
-// migrations are pairs of old and new settings.
-var migrations = map[string][2]Settings{
+// migrations lists the changes of settings that the tests try.
+var migrations = map[string]struct{ from, to Settings }{
 	"circular to linear": {circularSettings(2, 4), linearSettings(Automatic, 2, 4)},
 	"linear to circular": {linearSettings(Manual, 2, 4), circularSettings(2, 4)},
 	"manual to archive":  {linearSettings(Manual, 2, 4), linearSettings(Archive, 2, 4)},
@@ -32,14 +36,14 @@ var migrations = map[string][2]Settings{
 // or one that cannot be opened. Repeating the call completes the migration with all
 // records.
 func TestMigrationInPlaceInterrupted(t *testing.T) {
-	for name, pair := range migrations {
+	for name, migration := range migrations {
 		t.Run(name, func(t *testing.T) {
 			for failAt := 0; ; failAt++ {
-				fx, d := newClosedLog(t, pair[0])
-				configured := pair[0]
-				commit := func() error { configured = pair[1]; return nil }
+				fx, d := newClosedLog(t, migration.from)
+				configured := migration.from // the settings in qm.ini, which commit updates
+				commit := func() error { configured = migration.to; return nil }
 				d.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
-				err := MigrateInPlace(d, logDir, pair[0], pair[1], commit)
+				err := MigrateInPlace(d, logDir, migration.from, migration.to, commit)
 				if err == nil {
 					return
 				}
@@ -61,10 +65,10 @@ func TestMigrationInPlaceInterrupted(t *testing.T) {
 						t.Fatalf("operation %d: %v", failAt, err)
 					}
 				}
-				if err := MigrateInPlace(d, logDir, configured, pair[1], commit); err != nil {
+				if err := MigrateInPlace(d, logDir, configured, migration.to, commit); err != nil {
 					t.Fatalf("operation %d: repeating the migration: %v", failAt, err)
 				}
-				checkMigrated(t, fx, pair[1], failAt)
+				checkMigrated(t, fx, migration.to, failAt)
 			}
 		})
 	}
@@ -99,12 +103,12 @@ func checkMigrated(t *testing.T, fx *fixture, settings Settings, failAt int) {
 func TestMigrationToNewDirectory(t *testing.T) {
 	const newDir = "new/QM1"
 	commit := func() error { return nil }
-	for name, pair := range migrations {
+	for name, migration := range migrations {
 		t.Run(name, func(t *testing.T) {
 			for failAt := 0; ; failAt++ {
-				fx, d := newClosedLog(t, pair[0])
+				fx, d := newClosedLog(t, migration.from)
 				d.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
-				err := Migrate(d, logDir, newDir, pair[0], pair[1], commit)
+				err := Migrate(d, logDir, newDir, migration.from, migration.to, commit)
 				done := err == nil
 				if !done && !errors.Is(err, crashtest.ErrPower) {
 					t.Fatalf("operation %d: %v", failAt, err)
@@ -114,9 +118,9 @@ func TestMigrationToNewDirectory(t *testing.T) {
 					must(t, fx.reopen()) // the old log is still in use
 					must(t, fx.writeRecord(100))
 					must(t, fx.writer.Close())
-					must(t, Migrate(d, logDir, newDir, pair[0], pair[1], commit))
+					must(t, Migrate(d, logDir, newDir, migration.from, migration.to, commit))
 				}
-				fx.log, err = Open(d, newDir, pair[1])
+				fx.log, err = Open(d, newDir, migration.to)
 				must(t, err)
 				if _, err := fx.read(fx.restart); err != nil {
 					t.Fatalf("operation %d: %v", failAt, err)
@@ -133,21 +137,21 @@ func TestMigrationToNewDirectory(t *testing.T) {
 	if err := Migrate(d, logDir, newDir, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got error %v, want fs.ErrExist", err)
 	}
-	// Migration keeps the files that already exist, including extents without a control
-	// file and the log from before an earlier migration.
+	// Migration fails instead of overwriting existing files, such as extents without a
+	// control file or the log from before an earlier migration.
 	fx, d := newClosedLog(t, circularSettings(2, 4))
 	d.Put(newDir+"/active/S0000000.LOG", []byte("kept"))
 	if err := Migrate(d, logDir, newDir, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got error %v, want fs.ErrExist", err)
 	}
 	if content, err := d.Contents(newDir + "/active/S0000000.LOG"); err != nil || string(content) != "kept" {
-		t.Errorf("unexpected content %q, error %v", content, err)
+		t.Errorf("the existing file holds %q (error %v), want it unchanged", content, err)
 	}
 	must(t, Migrate(d, logDir, "b", circularSettings(2, 4), linearSettings(Manual, 2, 4), commit))
 	if err := Migrate(d, "b", logDir, linearSettings(Manual, 2, 4), circularSettings(2, 4), commit); !errors.Is(err, fs.ErrExist) {
 		t.Errorf("got error %v, want fs.ErrExist", err)
 	}
-	must(t, fx.reopen()) // untouched
+	must(t, fx.reopen()) // the original log is unchanged
 }
 
 // A lost control file is not mistaken for an interrupted migration, and an interrupted
@@ -155,11 +159,11 @@ func TestMigrationToNewDirectory(t *testing.T) {
 func TestMigrationWithLostControlFile(t *testing.T) {
 	commit := func() error { return nil }
 	_, d := newClosedLog(t, circularSettings(2, 4))
-	must(t, Migrate(d, logDir, logDir+"/"+stagingName, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit)) // staged, but never moved in
+	must(t, Migrate(d, logDir, logDir+"/"+stagingName, circularSettings(2, 4), linearSettings(Manual, 2, 4), commit)) // build a log in the staging directory without retiring the old log
 	must(t, d.Remove(logDir+"/"+ControlName))
 	var controlErr *ControlError
 	if err := MigrateInPlace(d, logDir, circularSettings(2, 4), linearSettings(Manual, 2, 4), func() error { return nil }); !errors.As(err, &controlErr) {
-		t.Error(err)
+		t.Errorf("MigrateInPlace without a control file returned %v, want a ControlError", err)
 	}
 	_, d = newClosedLog(t, circularSettings(2, 4))
 	stopped := errors.New("stopped")

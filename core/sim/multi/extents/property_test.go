@@ -31,12 +31,12 @@ func TestRequiredExtentsAreNeverLost(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(t *rapid.T) {
-				set := settings
-				if set.Kind == Linear {
-					set.First = rapid.SampledFrom([]int{0, 9_999_995}).Draw(t, "first")
+				runSettings := settings
+				if runSettings.Kind == Linear {
+					runSettings.First = rapid.SampledFrom([]int{0, 9_999_995}).Draw(t, "first")
 				}
 				d := crashtest.New()
-				fx, err := createFixture(d, set)
+				fx, err := createFixture(d, runSettings)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -51,7 +51,7 @@ func TestRequiredExtentsAreNeverLost(t *testing.T) {
 					"restore":    func(*rapid.T) { m.restoreDeleted() },
 					"crash":      m.crash,
 					"restart":    m.restartWithNewCounts,
-					"":           m.check,
+					"":           m.check, // rapid runs this action after every step
 				})
 			})
 		})
@@ -65,7 +65,7 @@ func (m *stateMachine) must(t *rapid.T, err error) {
 	}
 }
 
-// ignoreFull drops ErrFull, which loses no data.
+// ignoreFull returns nil for ErrFull, because a full log loses no data.
 func ignoreFull(err error) error {
 	if errors.Is(err, ErrFull) {
 		return nil
@@ -182,13 +182,13 @@ func (m *stateMachine) check(t *rapid.T) {
 		t.Fatalf("reading from %s: %v (listed %v, deleted %v)", from, err, m.extentList(), m.deletedNames())
 	}
 	if n := m.log.extentsFrom(m.restart); n > m.settings.Primary+m.settings.Secondary && m.log.hasCheckpoint && m.hasStartedExtent() {
-		t.Fatalf("%d extents for a restart", n)
+		t.Fatalf("restart needs %d extents, more than the primary and secondary files allow", n)
 	}
 }
 
 // hasStartedExtent reports whether the log has started a new extent since the last
 // checkpoint. If it has not, it may have more files than its current settings allow.
-func (m *stateMachine) hasStartedExtent() bool { return m.log.started > 0 }
+func (m *stateMachine) hasStartedExtent() bool { return m.log.startedExtents > 0 }
 
 func (m *stateMachine) deletedNames() (names []string) {
 	for name := range m.deleted {

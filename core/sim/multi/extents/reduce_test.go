@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// Reduce deletes the requested number of secondary files from a circular log, but never a
+// file that restart needs.
 func TestReduceCircular(t *testing.T) {
 	newFullLog := func(t *testing.T) *fixture {
 		fx := newFixture(t, circularSettings(2, 5))
@@ -18,12 +20,12 @@ func TestReduceCircular(t *testing.T) {
 		want        int  // files removed
 		notReduced  bool // Reduce returns ErrNotReduced
 	}{
-		{"remove one", ReduceOne, 0, 1, false},
-		{"remove two", 2, 0, 2, false},
-		{"remove all", ReduceMax, 0, 3, false}, // S0000005 is current and stays
-		{"remove more than exist", 7, 0, 3, true},
-		{"required files are kept", ReduceMax, 2, 1, false},
-		{"all files are required", ReduceOne, wholeLog, 0, true},
+		{name: "remove one", amount: ReduceOne, want: 1},
+		{name: "remove two", amount: 2, want: 2},
+		{name: "remove all", amount: ReduceMax, want: 3}, // S0000005 is current and stays
+		{name: "remove more than exist", amount: 7, want: 3, notReduced: true},
+		{name: "required files are kept", amount: ReduceMax, restartBack: 2, want: 1},
+		{name: "all files are required", amount: ReduceOne, restartBack: wholeLog, want: 0, notReduced: true},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			fx := newFullLog(t)
@@ -34,7 +36,7 @@ func TestReduceCircular(t *testing.T) {
 			before := len(fx.activeFiles(t))
 			got, err := fx.log.Reduce(tc.amount)
 			if got != tc.want || errors.Is(err, ErrNotReduced) != tc.notReduced || !tc.notReduced && err != nil {
-				t.Errorf("%d removed, %v; want %d", got, err, tc.want)
+				t.Errorf("Reduce removed %d files with error %v, want %d files", got, err, tc.want)
 			}
 			if len(fx.activeFiles(t)) != before-tc.want {
 				t.Errorf("files after Reduce: %v; there were %d before", fx.activeFiles(t), before)
@@ -44,6 +46,7 @@ func TestReduceCircular(t *testing.T) {
 	}
 }
 
+// Reduce deletes the requested number of files that a linear log keeps for reuse.
 func TestReduceLinear(t *testing.T) {
 	for _, tc := range []struct {
 		name       string
@@ -63,7 +66,7 @@ func TestReduceLinear(t *testing.T) {
 			fx := newFixture(t, linearSettings(tc.management, 4, 2)) // one current extent and three kept for reuse
 			got, err := fx.log.Reduce(tc.amount)
 			if got != tc.want || !errors.Is(err, tc.wantErr) {
-				t.Errorf("%d removed, %v; want %d, %v", got, err, tc.want, tc.wantErr)
+				t.Errorf("Reduce = %d, %v; want %d, %v", got, err, tc.want, tc.wantErr)
 			}
 			must(t, fx.reopen())
 			fx.fillExtents(t, 3)

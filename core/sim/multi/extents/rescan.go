@@ -9,8 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// When a log is opened, the extent list in its control file may not match the files in
+// active/: older extents may have been restored, or the control file may be out of date.
+// This file corrects the list by reading the headers of the files. A header with Start ==
+// 0 belongs to a file that holds no records.
+
 // checkLogID checks that the newest extent belongs to the same log as the control file. A
-// missing or unreadable extent is left for restart to report.
+// missing or unreadable extent is not an error here, because restart reports it.
 func (l *Log) checkLogID() error {
 	for i := len(l.state.extents) - 1; i >= 0; i-- {
 		e := l.state.extents[i]
@@ -40,8 +45,9 @@ func (l *Log) rescan() error {
 	return l.checkNoNewerExtents()
 }
 
-// checkNoNewerExtents checks that no started extent lies beyond the list. Its records
-// were acknowledged, so starting without it would silently lose messages.
+// checkNoNewerExtents checks that no extent with records is newer than the last extent in
+// the list. The records of such an extent were confirmed to applications, so starting
+// without it would silently lose messages.
 func (l *Log) checkNoNewerExtents() error {
 	next := l.state.first
 	if n := len(l.state.extents); n > 0 {
@@ -75,8 +81,8 @@ func (l *Log) checkNoNewerExtents() error {
 	return nil
 }
 
-// gapError returns the error for an out-of-date control file from which the log cannot be
-// followed.
+// gapError returns the error for an out-of-date control file whose extent list cannot be
+// connected to the newer extents on the disk.
 func (l *Log) gapError(format string, args ...any) error {
 	return &ControlError{Name: l.file.name, Err: fmt.Errorf("%w: the file is older than the log: "+format, append([]any{ErrGap}, args...)...)}
 }
@@ -148,11 +154,14 @@ func (l *Log) wasArchived(number int, start wal.LSN) bool {
 	return false
 }
 
-// rescanRing adds the extents of a circular log that are newer than an out-of-date
-// control file. Each overwritten file drops its old entry, and all older ones, from the
-// list. If the ring has wrapped completely, the list becomes the chain that ends at the
-// newest extent, and restart checks that it reaches back far enough. A newer extent that
-// continues nothing means a gap, or a log that was restored to an older state.
+// rescanRing updates the extent list of a circular log whose control file is out of date.
+// It appends the newer extents. If a newer extent has overwritten the file of a listed
+// extent, that entry and all older entries are removed.
+//
+// If even the last listed extent was overwritten, the list is replaced by the result of
+// newestChain, and restart checks that this reaches back far enough. If the last listed
+// extent is intact but the newer extents do not follow it, rescanRing returns an error:
+// an extent is missing, or the log was restored to an older state.
 func (l *Log) rescanRing() error {
 	chain, err := l.newestChain()
 	if err != nil || len(chain) == 0 {
@@ -198,8 +207,8 @@ func dropOverwritten(list, newer []entry) []entry {
 	return slices.Clone(list)
 }
 
-// newestChain returns the consecutive extents in active/ that end with this log's newest
-// one, oldest first.
+// newestChain returns the longest sequence of consecutive extents in active/ that ends
+// with the newest extent of this log. The oldest extent comes first.
 func (l *Log) newestChain() ([]entry, error) {
 	existing, err := l.listNumbers(mq.LogExtent)
 	if err != nil {

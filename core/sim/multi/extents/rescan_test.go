@@ -7,10 +7,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// At a start, the log adds older extents that were restored to its extent list again. It
-// stops at the first one that is missing, belongs to another log or has a header that does
-// not match.
+// When older extents have been restored to the directory, the next start adds them to the
+// log's extent list again. It works backwards, and stops at the first extent that is
+// missing, belongs to another log or has a header that does not match.
 func TestOlderExtentsAreListedAgain(t *testing.T) {
+	// setup deletes S0000000 to S0000003 from a new log and returns their contents.
 	setup := func(t *testing.T) (*fixture, [][]byte) {
 		fx := newFixture(t, linearSettings(Manual, 3, 4))
 		fx.fillExtents(t, 6)
@@ -35,25 +36,27 @@ func TestOlderExtentsAreListedAgain(t *testing.T) {
 		return content
 	}
 	for name, tc := range map[string]struct {
+		// returns the files to restore, by extent number
 		restored func(t *testing.T, saved [][]byte) map[int][]byte
-		want     []string
+		// the extents that are listed again
+		want []string
 	}{
-		"all restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+		"all extents are restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
 			return map[int][]byte{0: saved[0], 1: saved[1], 2: saved[2], 3: saved[3]}
 		}, []string{"S0000000", "S0000001", "S0000002", "S0000003"}},
-		"one not restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+		"extent 2 is not restored": {func(_ *testing.T, saved [][]byte) map[int][]byte {
 			return map[int][]byte{0: saved[0], 1: saved[1], 3: saved[3]}
 		}, []string{"S0000003"}},
-		"foreign extent": {func(t *testing.T, saved [][]byte) map[int][]byte {
+		"extent 3 comes from another log": {func(t *testing.T, saved [][]byte) map[int][]byte {
 			return map[int][]byte{2: saved[2], 3: foreignExtent(t)}
 		}, nil},
-		"restored under the wrong name": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+		"extent 2 is restored as extent 3": {func(_ *testing.T, saved [][]byte) map[int][]byte {
 			return map[int][]byte{3: saved[2]}
 		}, nil},
-		"truncated extent": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+		"extent 3 is truncated": {func(_ *testing.T, saved [][]byte) map[int][]byte {
 			return map[int][]byte{3: saved[3][:8192]}
 		}, nil},
-		"zeroed extent": {func(_ *testing.T, saved [][]byte) map[int][]byte {
+		"extent 3 holds only zeros": {func(_ *testing.T, saved [][]byte) map[int][]byte {
 			return map[int][]byte{3: make([]byte, len(saved[3]))}
 		}, nil},
 	} {

@@ -12,6 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
+// These tests restore the data or the log of a queue manager from a backup and then start
+// it. See engine_test.go for testManager.
+
 const dataDir = "var/mqm/qmgrs/QM1"
 
 // snapshot returns the files in dir and in its active subdirectory.
@@ -41,6 +44,7 @@ func (m *testManager) restore(t *testing.T, dir string, files map[string][]byte)
 	}
 }
 
+// smallSettings describes a log with six extents of 32 KiB, which is smaller than MQ allows.
 func smallSettings(kind extents.Kind, management extents.Management) extents.Settings {
 	s := extents.Settings{Kind: kind, Management: management, Primary: 3, Secondary: 3, FilePages: 8}
 	s.Limits.MinPrimary, s.Limits.MaxPrimary, s.Limits.MaxSecondary, s.Limits.MaxSum, s.Limits.MaxPages = 2, 9, 9, 18, 64
@@ -76,34 +80,34 @@ func TestDataAndLogOfDifferentAges(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
 	m.workAndEnd(t, rng)
-	data, logs, before := m.snapshot(t, dataDir), m.snapshot(t, logDir), maps.Clone(m.wantBodies)
+	oldData, oldLogs, oldBodies := m.snapshot(t, dataDir), m.snapshot(t, logDir), maps.Clone(m.wantBodies)
 	m.start(t)
 	m.workAndEnd(t, rng)
 	newData, newLogs := m.snapshot(t, dataDir), m.snapshot(t, logDir)
 
-	m.restore(t, dataDir, data)
+	m.restore(t, dataDir, oldData)
 	m.start(t) // recovers all current messages
 	must(t, m.engine.End(t.Context()))
 
-	m.restore(t, logDir, logs)
+	m.restore(t, logDir, oldLogs)
 	m.restore(t, dataDir, newData)
 	var logErr *engine.LogError
 	if err := m.tryStart(t); !errors.As(err, &logErr) {
-		t.Errorf("current data with an old log: %v", err)
+		t.Errorf("start with current data and an old log returned %v, want a LogError", err)
 	}
 
-	m.restore(t, dataDir, data)
-	m.wantBodies = before
+	m.restore(t, dataDir, oldData)
+	m.wantBodies = oldBodies
 	m.start(t) // old data and old log
 	must(t, m.engine.End(t.Context()))
 
 	// A missing extent prevents the start.
-	m.restore(t, dataDir, data)
+	m.restore(t, dataDir, oldData)
 	m.restore(t, logDir, newLogs)
 	segment := m.owner.Segments()[len(m.owner.Segments())-1].Name
 	must(t, m.disk.Remove(segment))
 	if err := m.tryStart(t); !errors.As(err, &logErr) || !errors.Is(err, fs.ErrNotExist) && logErr.Segment != segment {
-		t.Errorf("without %s: %v", segment, err)
+		t.Errorf("start without %s returned %v, want a LogError for that extent", segment, err)
 	}
 }
 
@@ -152,23 +156,23 @@ func TestForeignLog(t *testing.T) {
 		m.workAndEnd(t, rng)
 		other.workAndEnd(t, rng)
 		own, foreign := m.snapshot(t, logDir), other.snapshot(t, logDir)
-		controlErr := path.Join(logDir, extents.ControlName)
+		controlPath := path.Join(logDir, extents.ControlName)
 
 		mixed := maps.Clone(own)
-		mixed[controlErr] = foreign[controlErr]
+		mixed[controlPath] = foreign[controlPath]
 		m.restore(t, logDir, mixed)
 		if err := m.tryStart(t); !errors.Is(err, extents.ErrForeign) {
-			t.Errorf("%s: foreign control file: %v", kind, err)
+			t.Errorf("%s: start with another log's control file returned %v, want ErrForeign", kind, err)
 		}
 		mixed = maps.Clone(foreign)
-		mixed[controlErr] = own[controlErr]
+		mixed[controlPath] = own[controlPath]
 		m.restore(t, logDir, mixed)
 		if err := m.tryStart(t); err == nil {
 			t.Errorf("%s: started with foreign extents", kind)
 		}
 		m.restore(t, logDir, foreign)
 		if err := m.tryStart(t); !errors.As(err, new(*engine.LogError)) {
-			t.Errorf("%s: foreign log: %v", kind, err)
+			t.Errorf("%s: start with another queue manager's log returned %v, want a LogError", kind, err)
 		}
 		m.restore(t, logDir, own)
 		m.start(t)

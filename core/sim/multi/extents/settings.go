@@ -28,26 +28,30 @@ const (
 )
 
 // Settings are the log settings in qm.ini. Kind and FilePages are fixed when the log is
-// created, and [Open] ignores them. The others take effect at each start.
+// created, and [Open] ignores them. The other settings take effect at each start.
+//
+// Primary files are allocated when the log is created. Secondary files are added when
+// restart recovery needs more extents than the primary files hold.
 type Settings struct {
 	Kind       Kind
 	Management Management // default: Manual
 	Primary    int        // number of files; 0 for the default in Limits
 	Secondary  int        // number of files; 0 for the default in Limits
 	FilePages  int        // 4 KiB pages per file; 0 for the default in Limits
-	// Limits are the limits of the release. The zero value selects those of the newest
-	// release on AIX and Linux.
+	// Limits holds the defaults and allowed ranges of the MQ release. The zero value
+	// selects those of the newest release on AIX and Linux.
 	Limits logsize.Limits
-	// First is the number of a new linear log's first extent, for testing wraparound.
-	// Began is the creation time.
+	// First is the number of the first extent of a new linear log. Tests set it close to
+	// 9999999, where the numbers wrap.
 	First int
+	// Began is the time at which the log was created.
 	Began time.Time
 }
 
 // normalize fills in defaults and validates the settings.
 func (s Settings) normalize() (Settings, error) {
 	if s.Limits == (logsize.Limits{}) {
-		s.Limits = logsize.LimitsOf("", false)
+		s.Limits = logsize.LimitsOf("", false) // newest release, not on Windows
 	}
 	if s.Primary == 0 {
 		s.Primary = s.Limits.Primary
@@ -79,5 +83,5 @@ func (s Settings) normalize() (Settings, error) {
 func (s Settings) extentCapacity() int64 { return int64(s.FilePages) * logsize.PageSize }
 func (s Settings) fileSize() int64       { return s.extentCapacity() + 2*logsize.PageSize }
 
-// maxActive is the number of extents that restart may need at most.
+// maxActive returns the maximum number of extents that restart may need.
 func (s Settings) maxActive() int { return s.Primary + s.Secondary }

@@ -17,24 +17,24 @@ type Status struct {
 	Secondary  int        // LOGSEC
 	FilePages  int        // LOGEXTSZ, in 4 KiB pages
 
-	Current  string // CURRLOG; empty for a circular log
-	Restart  string // RECLOG; empty for a circular log
-	Media    string // MEDIALOG; empty for a circular log
+	Current  string // CURRLOG: the extent being written; empty for a circular log
+	Restart  string // RECLOG: the oldest extent that restart needs; empty for a circular log
+	Media    string // MEDIALOG: the oldest that media recovery needs; empty for a circular log
 	Archived string // ARCHLOG: the oldest extent waiting to be archived, if any
 
 	// Sizes in MB, rounded up.
-	ArchiveSize int64 // ARCHSZ: superfluous but not archived
-	MediaSize   int64 // MEDIASZ
-	RestartSize int64 // RECSZ
-	ReuseSize   int64 // REUSESZ
+	ArchiveSize int64 // ARCHSZ: extents that no recovery needs but that are not archived
+	MediaSize   int64 // MEDIASZ: extents that media recovery needs
+	RestartSize int64 // RECSZ: extents that restart needs
+	ReuseSize   int64 // REUSESZ: files waiting for reuse
 
 	InUse    int // LOGINUSE: percent of the primary space that a restart needs
-	Utilised int // LOGUTIL: the same, over recent checkpoints
+	Utilised int // LOGUTIL: the highest such percentage at recent checkpoints
 
 	Started    time.Time // when the log was created
-	StartedLSN wal.LSN   // LSN of the first record
+	StartedLSN wal.LSN   // log position of the first record
 
-	SystemSize, SystemUsed int64 // LOGFSSZ and LOGFSUSE in bytes; 0 if the file system is unlimited
+	SystemSize, SystemUsed int64 // size and used bytes of the file system (LOGFSSZ, LOGFSUSE); 0 if unlimited
 }
 
 // spaceReporter is a disk of limited size.
@@ -57,7 +57,7 @@ func (l *Log) Status(end wal.LSN) Status {
 	}
 	primaryBytes := int64(l.settings.Primary) * l.settings.extentCapacity()
 	s.InUse = int(100 * int64(end-min(end, l.state.restart)) / primaryBytes)
-	s.Utilised = max(s.InUse, 100*slices.Max(append([]int{l.extentsFrom(l.state.restart)}, l.demand...))/l.settings.Primary)
+	s.Utilised = max(s.InUse, 100*slices.Max(append([]int{l.extentsFrom(l.state.restart)}, l.recentDemand...))/l.settings.Primary)
 	s.RestartSize = l.megabytes(l.extentsFrom(l.state.restart))
 	if l.settings.Kind == Linear {
 		l.addLinearStatus(&s)
@@ -89,7 +89,7 @@ func (l *Log) addLinearStatus(s *Status) {
 	s.ArchiveSize = l.megabytes(unarchived)
 }
 
-// megabytes returns the size of a number of extents, rounded up.
+// megabytes returns the size of a number of extents in MB, rounded up.
 func (l *Log) megabytes(extents int) int64 {
 	return (int64(extents)*l.settings.extentCapacity() + 1<<20 - 1) >> 20
 }
@@ -101,8 +101,8 @@ func (l *Log) space() (size, used int64, limited bool) {
 	return 0, 0, false
 }
 
-// Extent returns the name of the extent that contains an LSN, or false if the log starts
-// after it.
+// Extent returns the name of the extent that contains the log position lsn, or false if
+// the oldest extent starts after that position.
 func (l *Log) Extent(lsn wal.LSN) (string, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

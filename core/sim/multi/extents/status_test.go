@@ -9,7 +9,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// An extent of 256 pages is 1 MB, which makes the sizes easy to check.
+// See fixture_test.go for the helpers, and [Status] for the meaning of IBM's attribute
+// names. The numbers passed to linearSettings and circularSettings are those of the
+// primary and secondary files.
+
+// The status of a linear log names the required extents and gives their sizes. The
+// extents have 256 pages, or 1 MB, so each size in MB equals a number of extents.
 func TestLinearStatus(t *testing.T) {
 	settings := linearSettings(Automatic, 4, 4)
 	settings.FilePages = 256
@@ -23,15 +28,16 @@ func TestLinearStatus(t *testing.T) {
 	must(t, err)
 	s := fx.log.Status(fx.writer.End())
 	if s.Current != "S0000005.LOG" || s.Restart != "S0000003.LOG" || s.Media != "S0000002.LOG" {
-		t.Errorf("CURRLOG %s, RECLOG %s, MEDIALOG %s", s.Current, s.Restart, s.Media)
+		t.Errorf("got CURRLOG %s, RECLOG %s, MEDIALOG %s; want extents 5, 3 and 2", s.Current, s.Restart, s.Media)
 	}
 	if s.RestartSize != 3 || s.MediaSize != 4 || s.ReuseSize != 2 || s.ArchiveSize != 0 || s.Archived != "" {
-		t.Errorf("RECSZ %d, MEDIASZ %d, REUSESZ %d, ARCHSZ %d, ARCHLOG %q", s.RestartSize, s.MediaSize, s.ReuseSize, s.ArchiveSize, s.Archived)
+		t.Errorf("got RECSZ %d, MEDIASZ %d, REUSESZ %d, ARCHSZ %d, ARCHLOG %q; want 3, 4, 2, 0 and no name", s.RestartSize, s.MediaSize, s.ReuseSize, s.ArchiveSize, s.Archived)
 	}
-	// LOGINUSE is 25%: restart needs two half extents and a few bytes, out of four primary
+	// LOGINUSE is 25%: restart needs two half extents and a few bytes, out of four
+	// primary extents. LOGUTIL is 150%: before the checkpoint, restart needed six
 	// extents.
 	if s.InUse != 25 || s.Utilised != 150 {
-		t.Errorf("LOGINUSE %d, LOGUTIL %d", s.InUse, s.Utilised)
+		t.Errorf("got LOGINUSE %d, LOGUTIL %d; want 25, 150", s.InUse, s.Utilised)
 	}
 	if s.Path != logDir+"/active" || s.Primary != 4 || s.Secondary != 4 || s.FilePages != 256 {
 		t.Errorf("unexpected log status: %+v", s)
@@ -47,28 +53,29 @@ func TestCircularStatus(t *testing.T) {
 	if s.Current != "" || s.Restart != "" || s.Media != "" || s.MediaSize != 0 {
 		t.Errorf("unexpected log status: %+v", s)
 	}
-	// 1500 + 3*3000 bytes plus record headers, out of 2*4096.
+	// The log holds 1500 + 3*3000 bytes plus record headers, and the primary files have
+	// space for 2*4096 bytes.
 	if s.InUse != 129 {
-		t.Errorf("LOGINUSE %d", s.InUse)
+		t.Errorf("LOGINUSE = %d, want 129", s.InUse)
 	}
 }
 
 // FreeSpace is exact: the writer can start as many more extents as FreeSpace counts, and
 // the one after that fails.
 func TestFreeSpace(t *testing.T) {
-	fileSize := int64(3 * 4096)
+	fileSize := int64(3 * 4096) // one page of records and two pages of overhead
 	for name, tc := range map[string]struct {
 		settings Settings
 		size     int64 // file system size excluding the control file; 0 for no limit
 		want     int64 // extents available after the current one
 	}{
-		"circular":                    {circularSettings(3, 2), 0, 4},
-		"linear":                      {linearSettings(Manual, 3, 2), 0, 4},
-		"circular, disk full":         {circularSettings(3, 2), 3 * fileSize, 2},
-		"circular, space for one":     {circularSettings(3, 2), 4*fileSize + 50, 3},
-		"linear, preallocated":        {linearSettings(Manual, 3, 2), 3 * fileSize, 2},
-		"linear, with some for reuse": {linearSettings(Archive, 3, 2), 3 * fileSize, 2},
-		"linear, enough disk space":   {linearSettings(Automatic, 3, 2), 9 * fileSize, 4},
+		"circular":                                {circularSettings(3, 2), 0, 4},
+		"linear":                                  {linearSettings(Manual, 3, 2), 0, 4},
+		"circular, disk full":                     {circularSettings(3, 2), 3 * fileSize, 2},
+		"circular, space for one more file":       {circularSettings(3, 2), 4*fileSize + 50, 3},
+		"linear, disk full, files preallocated":   {linearSettings(Manual, 3, 2), 3 * fileSize, 2},
+		"linear, disk full, files kept for reuse": {linearSettings(Archive, 3, 2), 3 * fileSize, 2},
+		"linear, enough disk space":               {linearSettings(Automatic, 3, 2), 9 * fileSize, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			size := tc.size
@@ -85,7 +92,7 @@ func TestFreeSpace(t *testing.T) {
 				must(t, fx.rotate())
 			}
 			if got := fx.log.FreeSpace(fx.restart, fx.writer.End()); got != 4096 {
-				t.Errorf("%d bytes free in the last extent", got)
+				t.Errorf("%d bytes free in the last extent, want 4096", got)
 			}
 			if err := fx.rotate(); err == nil || errors.Is(err, crashtest.ErrPower) {
 				t.Error("rotation succeeded on a full log")

@@ -10,7 +10,7 @@ import (
 
 // BenchmarkCommit measures a unit of work with one 1 KiB message.
 func BenchmarkCommit(b *testing.B) {
-	for name, noSync := range map[string]bool{"forced": false, "no sync": true} {
+	for name, noSync := range map[string]bool{"with sync": false, "without sync": true} {
 		b.Run(name, func(b *testing.B) {
 			root, c := b.TempDir(), newClock()
 			site := Site{Disk: fsys.Dir(root), Root: root, Now: c.read, NoSync: noSync}

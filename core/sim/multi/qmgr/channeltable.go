@@ -17,8 +17,8 @@ import (
 // log. The simulator stores it as an engine object, which provides damage detection, and
 // does not use IBM's binary format.
 
-// updateChannelTableFor updates the table if the changed object is a client-connection
-// channel.
+// updateChannelTableFor updates the table if ref, the object that has changed, is a
+// client-connection channel.
 func (m *Manager) updateChannelTableFor(ctx context.Context, e *engine.Engine, ref engine.Ref) error {
 	if ref.Kind != objects.ClientChannel {
 		return nil
@@ -35,7 +35,8 @@ func (m *Manager) channelTableCost(ref engine.Ref, attributes map[string]string)
 }
 
 // updateChannelTable brings the table and its file up to date with the current channels.
-// A damaged table stays damaged until rcrmqobj recreates it.
+// A damaged table stays damaged until the command rcrmqobj (recreate object) recreates
+// it.
 func (m *Manager) updateChannelTable(ctx context.Context, e *engine.Engine) error {
 	m.channelTableMu.Lock()
 	defer m.channelTableMu.Unlock()
@@ -61,7 +62,8 @@ func (m *Manager) updateChannelTable(ctx context.Context, e *engine.Engine) erro
 }
 
 // channelTableEntries maps the name of each client-connection channel to its attributes
-// in MQSC syntax. Clients do not need ALTDATE and ALTTIME.
+// in MQSC syntax. It omits the date and time of the last change (ALTDATE and ALTTIME),
+// which clients do not need.
 func channelTableEntries(defined []engine.Object) map[string]string {
 	table := map[string]string{}
 	for _, object := range defined {

@@ -24,7 +24,7 @@ func TestChannelTable(t *testing.T) {
 		channel := engine.Ref{Kind: objects.ClientChannel, Name: "TO.QM1"}
 		fx.must(fx.manager.DefineObject(fx.ctx, channel, map[string]string{"CONNAME": "h(1414)"}))
 		if content := readTable(); !bytes.Contains(content, []byte("TO.QM1")) || !bytes.Contains(content, []byte("CONNAME('h(1414)')")) {
-			t.Errorf("unexpected content: %q", content)
+			t.Errorf("channel table = %q, want an entry for TO.QM1", content)
 		}
 		// Define the channel directly in the engine, so that the table is not updated.
 		// This simulates a crash right after the definition.
@@ -32,17 +32,17 @@ func TestChannelTable(t *testing.T) {
 		fx.must(fx.manager.Crash())
 		fx.start()
 		if content := readTable(); !bytes.Contains(content, []byte("CONNAME('late')")) {
-			t.Errorf("unexpected content: %q", content)
+			t.Errorf("channel table after the crash = %q, want an entry for LATE", content)
 		}
 		// The change is logged before the file is written, so it survives a power
 		// failure.
-		fx.must(fx.manager.DeleteObject(fx.ctx, channel, false))
+		fx.must(fx.manager.DeleteObject(fx.ctx, channel, noPurge))
 		fx.crashDisk.Crash()
 		fx.reopen()
 		fx.start()
-		o, err := fx.manager.Object(channelTable)
-		if _, found := o.Attributes[channel.Name]; err != nil || o.Damaged || found || o.Attributes["LATE"] != "CONNAME('late')" {
-			t.Errorf("unexpected object %+v, error %v", o, err)
+		table, err := fx.manager.Object(channelTable)
+		if _, found := table.Attributes[channel.Name]; err != nil || table.Damaged || found || table.Attributes["LATE"] != "CONNAME('late')" {
+			t.Errorf("channel table = %+v (error %v), want an undamaged table with LATE and without TO.QM1", table, err)
 		}
 	}
 }

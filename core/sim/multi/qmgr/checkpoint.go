@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/logformat"
-	"github.com/mqhk/mqhk/core/wal"
 )
 
-// Tick performs time-driven work: checkpoints, automatic images and file system usage
-// messages. It does nothing if the queue manager is not running. Operations on messages
-// and objects take due checkpoints themselves.
+// Tick performs the queue manager's periodic work: checkpoints, automatic media images
+// and messages about file system usage. It does nothing if the queue manager is not
+// running. Operations on messages and objects do not depend on Tick: they take a
+// checkpoint themselves when one is due.
 func (m *Manager) Tick(ctx context.Context) error {
 	err := m.withEngine("housekeeping", func(e *engine.Engine) error {
 		m.checkpointMu.Lock()
@@ -23,7 +21,7 @@ func (m *Manager) Tick(ctx context.Context) error {
 			err = ignoreLogFull(m.translateError(e, m.imageAutomatically(ctx, e)))
 		}
 		m.putPendingEvent(ctx, e)
-		return errors.Join(err, m.logDiskUsage(false))
+		return errors.Join(err, m.logDiskUsage(onlyIfChanged))
 	})
 	m.endIfDamaged(ctx)
 	if errors.Is(err, ErrNotRunning) {
@@ -32,8 +30,8 @@ func (m *Manager) Tick(ctx context.Context) error {
 	return err
 }
 
-// ignoreLogFull returns nil for a log-full error, which has already been logged. The work
-// stays due and is retried on the next tick.
+// ignoreLogFull returns nil if err means that the log is full. Such an error is already
+// in the error log, and the next call of Tick retries the work.
 func ignoreLogFull(err error) error {
 	if isLogFull(err) {
 		return nil
@@ -41,8 +39,8 @@ func ignoreLogFull(err error) error {
 	return err
 }
 
-// checkpointIfDue takes a checkpoint if one is due. If that fails, it stays due. The
-// caller must hold checkpointMu and share lifecycleMu.
+// checkpointIfDue takes a checkpoint if one is due. If the checkpoint fails, it stays
+// due. The caller must hold checkpointMu and a read lock on lifecycleMu.
 func (m *Manager) checkpointIfDue(ctx context.Context, e *engine.Engine) error {
 	if !m.isCheckpointDue(e) {
 		return nil
@@ -50,15 +48,16 @@ func (m *Manager) checkpointIfDue(ctx context.Context, e *engine.Engine) error {
 	return m.checkpoint(ctx, e)
 }
 
-// isCheckpointDue reports whether a checkpoint is due. Only persistent puts and gets
-// count as operations.
+// isCheckpointDue reports whether a checkpoint is due, either because the log is filling
+// or because of the time and the number of operations since the last checkpoint. Only
+// persistent puts and gets count as operations.
 func (m *Manager) isCheckpointDue(e *engine.Engine) bool {
 	points, _ := m.logOwner.published()
 	return m.isLogFilling(e) || engine.CheckpointDue(uint64(m.operations.Load()), points.Published, m.site.Now()) != engine.TriggerNone
 }
 
-// isLogFilling reports whether a new extent was started, less than half of the log is
-// free, and a checkpoint would free some of it.
+// isLogFilling reports whether a new extent was started since the last call, less than
+// half of the log is free, and a checkpoint would free some log space.
 func (m *Manager) isLogFilling(e *engine.Engine) bool {
 	if !m.logOwner.extentStarted.Swap(false) {
 		return false
@@ -66,7 +65,8 @@ func (m *Manager) isLogFilling(e *engine.Engine) bool {
 	return m.logOwner.freeSpace(e) < m.logCapacity()/2 && m.checkpointWouldFree(e)
 }
 
-// checkpoint takes a checkpoint and reports any damage that it finds.
+// checkpoint takes a checkpoint and reports any damaged objects that it finds in the
+// error log.
 func (m *Manager) checkpoint(ctx context.Context, e *engine.Engine) error {
 	_, err := e.Checkpoint(ctx)
 	m.reportNewDamage(e)
@@ -76,8 +76,8 @@ func (m *Manager) checkpoint(ctx context.Context, e *engine.Engine) error {
 	return m.logOwner.takeError()
 }
 
-// Checkpoint takes a checkpoint now. On a real queue manager only rcdmqimg can request
-// one.
+// Checkpoint takes a checkpoint now. On a real queue manager only the command rcdmqimg
+// (record media image) can request a checkpoint.
 func (m *Manager) Checkpoint(ctx context.Context) error {
 	err := m.withEngine("taking a checkpoint", func(e *engine.Engine) error {
 		m.checkpointMu.Lock()
@@ -87,10 +87,3 @@ func (m *Manager) Checkpoint(ctx context.Context) error {
 	m.endIfDamaged(ctx)
 	return err
 }
-
-// LSN formats a log position as MQ does: four decimal 16-bit words, such as
-// <0:0:8:65136>.
-func LSN(lsn wal.LSN) string { return logformat.LSN(lsn) }
-
-// formatTime formats t for use in a message.
-func formatTime(t time.Time) string { return t.Format("Mon Jan 2 15:04:05 2006") }

@@ -22,6 +22,7 @@ func TestConcurrentApplications(t *testing.T) {
 			fx.define("Q")
 			var mu sync.Mutex
 			want := []string{}
+			// A full log may roll back or reject work. Any other error fails the test.
 			checkErr := func(err error) {
 				if err != nil && !errors.Is(err, engine.ErrBackedOut) && Reason(err) != ResourceProblem {
 					t.Error(err)
@@ -69,8 +70,9 @@ func TestConcurrentApplications(t *testing.T) {
 	}
 }
 
-// runTransaction runs one step of an application, either a unit of work or a single put, and
-// returns the committed messages.
+// runTransaction runs one step of an application and returns the messages that it
+// committed. The steps cycle through a single put, a unit of work that is backed out, and
+// a unit of work that is committed.
 func (fx *fixture) runTransaction(app, step int, checkErr func(error)) []string {
 	body := func(i int) string { return fmt.Sprintf("%d.%d.%d:%s", app, step, i, payload(6000)) }
 	if step%3 == 0 {

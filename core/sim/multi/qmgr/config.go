@@ -3,11 +3,16 @@ package qmgr
 import (
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
+
+// This file writes and parses qm.ini, the configuration file of a queue manager.
 
 const configFile = "qm.ini"
 
@@ -19,7 +24,8 @@ type stanza struct {
 
 type attribute struct{ name, value string }
 
-// formatINI formats stanzas as crtmqm does, indenting attributes by three spaces.
+// formatINI formats stanzas as crtmqm, the command that creates a queue manager, does. It
+// indents attributes by three spaces.
 func formatINI(stanzas []stanza) []byte {
 	var b strings.Builder
 	for _, s := range stanzas {
@@ -123,10 +129,29 @@ func (s Site) parseConfig(content []byte) (config, error) {
 	return c, nil
 }
 
-// logKind converts a LogType. A replicated log is linear.
+// logKind converts the LogType value of qm.ini. It treats a replicated log as linear.
 func logKind(t mqini.LogType) extents.Kind {
 	if t == mqini.Circular {
 		return extents.Circular
 	}
 	return extents.Linear
+}
+
+func (m *Manager) isLinear() bool { return m.currentConfig().log.Kind == extents.Linear }
+
+// hasLogManagement reports whether a release supports LogManagement.
+func hasLogManagement(l mqversion.Level) bool { return l.AtLeast(9, 0, 2) }
+
+// loadConfig reads the qm.ini in dataDir.
+func (s Site) loadConfig(dataDir string) (config, error) {
+	name := path.Join(dataDir, configFile)
+	content, err := fsys.ReadAll(s.Disk, name)
+	var c config
+	if err == nil {
+		c, err = s.parseConfig(content)
+	}
+	if err != nil {
+		return config{}, fmt.Errorf("reading %s: %w", s.Path(name), err)
+	}
+	return c, nil
 }

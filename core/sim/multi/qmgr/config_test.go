@@ -22,14 +22,14 @@ func TestConfiguration(t *testing.T) {
 	if log.Type.Value != mqini.Linear || log.Management.Value != mqini.Archive || log.PrimaryFiles.Value != 3 ||
 		log.SecondaryFiles.Value != 2 || log.FilePages.Value != 64 || log.Path.Value != fx.root+"/var/mqm/log/QM!1/" ||
 		log.WriteIntegrity.Value != mqini.TripleWrite || len(f.Problems)+len(log.Problems) != 0 {
-		t.Errorf("unexpected log: %+v", log)
+		t.Errorf("Log stanza = %+v, want the settings given to Create", log)
 	}
 	if services := mqini.MessageServices(f); len(services) == 0 {
 		t.Error("no message services")
 	}
 	// Attributes are indented by three spaces.
 	if !strings.Contains(string(content), "\nLog:\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n") {
-		t.Errorf("unexpected content: %s", content)
+		t.Errorf("qm.ini lacks the indented Log stanza:\n%s", content)
 	}
 	c, err := fx.manager.site.parseConfig(content)
 	fx.must(err)
@@ -39,7 +39,7 @@ func TestConfiguration(t *testing.T) {
 	}
 }
 
-// Before 9.0.2 there is no LogManagement.
+// Before MQ 9.0.2, qm.ini has no LogManagement attribute.
 func TestConfigurationOldRelease(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "8.0.0.4")
@@ -47,7 +47,7 @@ func TestConfigurationOldRelease(t *testing.T) {
 	content, err := fsys.ReadAll(fx.site.Disk, fx.manager.path("qm.ini"))
 	fx.must(err)
 	if strings.Contains(string(content), "LogManagement") {
-		t.Errorf("unexpected content: %s", content)
+		t.Errorf("qm.ini contains LogManagement:\n%s", content)
 	}
 }
 
@@ -61,11 +61,11 @@ func TestExtentCountsChangeAtRestart(t *testing.T) {
 		fx.must(fsys.Replace(fx.site.Disk, fx.manager.path("qm.ini"), []byte(changed)))
 		fx.end()
 		if got := fx.manager.Status().Log.Primary; got != 0 { // no log status while ended
-			t.Errorf("unexpected Status.Log.Primary: %+v", got)
+			t.Errorf("the ended queue manager shows %d primary extents, want 0", got)
 		}
 		fx.start()
 		if got := fx.manager.Status().Log.Primary; got != 6 {
-			t.Errorf("%s: unexpected Status.Log.Primary %v", kind, got)
+			t.Errorf("%s: %d primary extents after the restart, want 6", kind, got)
 		}
 		fx.wantQueue("Q", "kept")
 	}
@@ -93,12 +93,14 @@ func TestLogTypeAndExtentSizeAreFixed(t *testing.T) {
 			fx.must(err)
 		}
 		if _, err := fx.manager.Image(fx.ctx, Selection{"queue", "Q"}); (err == nil) != (kind == extents.Linear) {
-			t.Errorf("%s: unexpected error %v", kind, err)
+			t.Errorf("%s: Image returned %v, want success only for a log that was created as linear", kind, err)
 		}
 		fx.end()
 	}
 }
 
+// The queue manager does not start if the Log stanza is missing, is incomplete, sets a
+// value twice or names a path outside the simulated disk.
 func TestInvalidLogStanza(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.end()
@@ -114,6 +116,8 @@ func TestInvalidLogStanza(t *testing.T) {
 	}
 }
 
+// Any qm.ini that parseConfig accepts has a log directory inside the simulated disk and
+// positive log sizes.
 func FuzzConfiguration(f *testing.F) {
 	f.Add([]byte("Log:\n   LogType=LINEAR\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n   LogFilePages=64\n   LogPath=/r/var/mqm/log/Q/\nQMErrorLog:\n   ErrorLogSize=65536\n"))
 	f.Add([]byte("XAResourceManager:\n   Name=A\n"))

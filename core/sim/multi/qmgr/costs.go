@@ -3,12 +3,13 @@ package qmgr
 import (
 	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 )
 
-// The cost functions return an upper bound, in bytes, on the log space that an operation
-// uses. The space is reserved before the operation begins. It covers the documented log
-// overhead and the space wasted at extent boundaries.
+// The cost functions in this file return an upper bound, in bytes, on the log space that
+// an operation uses. That space is reserved before the operation begins (see
+// logspace.go). A cost covers the data, the overhead that IBM documents, and the space
+// wasted at the ends of extents. A large message or media image is split into parts, each
+// of which is one log record.
 
 // putCost returns the cost of putting msg.
 func (m *Manager) putCost(msg engine.Message) int64 {
@@ -20,10 +21,11 @@ func (m *Manager) putCost(msg engine.Message) int64 {
 	return m.withBoundaryWaste(int64(m.costs.Put+len(msg.Body)+m.costs.Part*parts), min(len(msg.Body), part))
 }
 
-// withBoundaryWaste adds to size the space that records of partSize bytes may leave
-// unused at the end of each extent. In the worst case, with concurrent writers, that is
-// one whole record per extent. If the worst case exceeds the size of the log, it assumes
-// no concurrent writers, so that a message that fits is not rejected.
+// withBoundaryWaste returns size plus the space that may stay unused at the ends of
+// extents, because a record of partSize bytes cannot span two extents. In the worst case,
+// with concurrent writers, one whole record per extent is wasted. If that worst case
+// exceeds the size of the log, withBoundaryWaste assumes a single writer, so that a
+// message that fits is not rejected.
 func (m *Manager) withBoundaryWaste(size int64, partSize int) int64 {
 	extent, waste := m.extentBytes(), int64(partSize+m.costs.Put)
 	worstCase := size + (size/max(1, extent-waste)+1)*waste
@@ -61,27 +63,29 @@ func (m *Manager) imageCost(e *engine.Engine, object engine.Object) (int64, erro
 	return m.withBoundaryWaste(size, int(min(bytes, partSize))), nil
 }
 
-// Log overhead in bytes of operations that package logsize does not need.
+// The log overhead, in bytes, of defining, deleting and altering an object. Package
+// logsize has no figures for these operations.
 const (
 	defineCost = 1500
 	deleteCost = 300
 	alterCost  = 1024
 )
 
-// costsOf converts the log overhead of a release to engine costs. All published figures
-// are approximate.
-func costsOf(object logsize.Overhead) engine.Costs {
+// costsOf converts the log overhead of an MQ release to the engine's costs. All figures
+// that IBM publishes are approximate.
+func costsOf(overhead logsize.Overhead) engine.Costs {
 	return engine.Costs{
-		Put: int(object.Put), Part: int(object.PutSegment), Get: int(object.Get),
-		Commit: int(object.Commit), Backout: int(object.Backout), BackoutEach: int(object.BackoutEach),
+		Put: int(overhead.Put), Part: int(overhead.PutSegment), Get: int(overhead.Get),
+		Commit: int(overhead.Commit), Backout: int(overhead.Backout), BackoutEach: int(overhead.BackoutEach),
 		Define: defineCost, Delete: deleteCost, Alter: alterCost,
-		Image: int(object.Image), ImagePart: int(object.ImageSegment),
-		Checkpoint: int(object.Checkpoint), CheckpointUnit: int(object.ActiveUnit),
+		Image: int(overhead.Image), ImagePart: int(overhead.ImageSegment),
+		Checkpoint: int(overhead.Checkpoint), CheckpointUnit: int(overhead.ActiveUnit),
 	}
 }
 
-// messagePartSize and imagePartSize return the most message or image data in one record:
-// the release's limit, reduced if necessary so that four records fit in an extent.
+// messagePartSize and imagePartSize return the maximum number of message or image bytes
+// in one log record. This is the limit of the MQ release, reduced if necessary so that
+// four records fit in an extent.
 func (m *Manager) messagePartSize() int { return int(min(m.overhead.Segment, m.quarterExtent())) }
 func (m *Manager) imagePartSize() int   { return int(min(m.overhead.ImagePart, m.quarterExtent())) }
 
@@ -96,6 +100,3 @@ const maxPartOverhead = 1 << 10
 func (m *Manager) extentBytes() int64 {
 	return int64(m.currentConfig().log.FilePages) * logsize.PageSize
 }
-
-// hasLogManagement reports whether a release supports LogManagement.
-func hasLogManagement(l mqversion.Level) bool { return l.AtLeast(9, 0, 2) }

@@ -11,14 +11,14 @@ import (
 	"github.com/mqhk/mqhk/core/logsize"
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
+	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Create creates a queue manager as crtmqm does: its directories, the log with its
-// primary extents, the queue manager object, the SYSTEM objects and qm.ini. The queue
-// manager is left ended, and the caller adds it to mqs.ini. If Create fails, there is no
-// qm.ini and the files created so far are left for inspection.
+// Create creates a queue manager as the command crtmqm does: its directories, the log
+// with its primary extents, the queue manager object, the SYSTEM objects and qm.ini. It
+// does not start the queue manager, and the caller must add it to mqs.ini. If Create
+// fails, there is no qm.ini and the files created so far are left for inspection.
 func Create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 	m, err := create(ctx, site, spec)
 	if err != nil {
@@ -38,7 +38,7 @@ func create(ctx context.Context, site Site, spec Spec) (*Manager, error) {
 	if err := m.chooseDirs(&spec); err != nil {
 		return nil, err
 	}
-	spec.Log.Limits, spec.Log.Began = logsize.LimitsOf(m.level.String(), false), m.site.Now()
+	spec.Log.Limits, spec.Log.Began = logsize.LimitsOf(m.level.String(), false), m.site.Now() // limits for AIX and Linux
 	if err := m.disk().MkdirAll(m.dataDir); err != nil {
 		return nil, err
 	}
@@ -136,7 +136,9 @@ func (m *Manager) createObjects(ctx context.Context, log *extents.Log, spec Spec
 	return errors.Join(e.End(ctx), owner.takeError())
 }
 
-// Files that exist once per queue manager and that control commands treat as objects.
+// The object catalogue, the channel synchronization file and the client channel
+// definition table. Each exists once per queue manager, and MQ's commands treat these
+// files as objects.
 var (
 	catalogue    = engine.Ref{Kind: objects.Catalogue, Name: "QMQMOBJCAT"}
 	syncFile     = engine.Ref{Kind: objects.SyncFile, Name: "AMQRSYNA.DAT"}
@@ -158,48 +160,28 @@ func (m *Manager) engineOptions() engine.Options {
 	}
 }
 
-// Open opens the queue manager in dataDir and reads its qm.ini. It starts nothing and
-// writes nothing. A suspended queue manager waits for [Manager.Resume]; one that was
-// running and not suspended is treated as crashed.
-func Open(site Site, name, dataDir string) (*Manager, error) {
-	m, err := newManager(site, name, dataDir)
-	if err != nil {
-		return nil, err
-	}
-	if err := m.reloadConfig(); err != nil {
-		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
-	}
-	state, err := readState(m.disk(), m.path(stateFile))
-	if err != nil {
-		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
-	}
-	if state.State == Running && !state.Suspended {
-		state.State = EndedUnexpectedly
-	}
-	if state.Root != m.site.Root || !state.Owner.Known {
-		state.Owner, state.Root = m.dataDirOwner(), m.site.Root // the estate was moved
-	}
-	m.state = state
-	m.applications = engine.NewApplicationTable(state.Applications)
-	for number, g := range state.Globals {
-		m.globals[number] = g
-	}
-	if state.Suspended {
-		m.suspendedSnapshot, err = m.readSnapshot()
-	}
-	return m, err
+// Spec holds the arguments of crtmqm, the command that creates a queue manager.
+type Spec struct {
+	// Name is the queue manager name: 1 to 48 letters, digits and . / _ %.
+	Name string
+	// Log holds the log type, management and sizes (-lc, -ll, -lla, -lln, -lp, -ls and
+	// -lf).
+	Log extents.Settings
+	// DataDir and LogDir are directories on the disk. By default they are below
+	// [Site.Data] and named by [DirectoryFor].
+	DataDir, LogDir string
+	// DeadQ is the dead-letter queue (-u).
+	DeadQ string
+	// Attributes holds further queue manager attributes (-c and -d).
+	Attributes map[string]string
+	// JSON adds a DiagnosticMessages stanza that writes AMQERR01.json.
+	JSON bool
+	// ErrorLogSize is written to the QMErrorLog stanza, in bytes. Zero selects the
+	// default of the release.
+	ErrorLogSize int64
+	// Resources are the XAResourceManager stanzas.
+	Resources []Resource
 }
 
-// loadConfig reads the qm.ini in dataDir.
-func (s Site) loadConfig(dataDir string) (config, error) {
-	name := path.Join(dataDir, configFile)
-	content, err := fsys.ReadAll(s.Disk, name)
-	var c config
-	if err == nil {
-		c, err = s.parseConfig(content)
-	}
-	if err != nil {
-		return config{}, fmt.Errorf("reading %s: %w", s.Path(name), err)
-	}
-	return c, nil
-}
+// Resource is an XAResourceManager stanza of qm.ini.
+type Resource = logformat.Resource

@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// reportNewDamage writes AMQ7472 for each damaged object that has not been reported yet.
-// If the queue manager object is damaged, it also marks the queue manager for a
-// pre-emptive end.
+// reportNewDamage writes AMQ7472 (object damaged) to the error log for each damaged
+// object that has not been reported yet. If the queue manager object is damaged, it also
+// sets mustEnd, so that endIfDamaged stops the queue manager after the current operation.
 func (m *Manager) reportNewDamage(e *engine.Engine) {
 	for _, object := range e.Objects() {
 		if !object.Damaged || m.markDamageReported(object.Ref) {
@@ -23,8 +23,8 @@ func (m *Manager) reportNewDamage(e *engine.Engine) {
 	}
 }
 
-// markDamageReported records that the damage to an object was reported, and returns
-// whether it had been before.
+// markDamageReported records that the damage to an object has been reported. It returns
+// true if the damage had already been reported before this call.
 func (m *Manager) markDamageReported(ref engine.Ref) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -41,13 +41,13 @@ func (m *Manager) clearDamageReported(ref engine.Ref) {
 
 func (m *Manager) logDamage(ref engine.Ref) error { return m.logMessage("AMQ7472", objectInserts(ref)) }
 
-// objectInserts returns the inserts for a message about an object.
+// objectInserts returns the inserts (the variable parts) of a message about an object.
 func objectInserts(ref engine.Ref) Inserts {
 	return Inserts{C1: ref.Name, C2: objects.TypeName(ref.Kind)}
 }
 
-// reportStartupDamage writes AMQ7472 for each object that the start found damaged, and
-// AMQ7081 for each one that it recreated.
+// reportStartupDamage writes AMQ7472 for each object that was found damaged during the
+// start, and AMQ7081 (object recreated) for each object that the start recreated.
 func (m *Manager) reportStartupDamage(e *engine.Engine, restarted engine.RestartReport) error {
 	m.mu.Lock()
 	clear(m.damageReported)
@@ -72,8 +72,8 @@ func (m *Manager) Damage(ctx context.Context, ref engine.Ref) error {
 	})
 }
 
-// Verify reads the file of an object, as its first use after a start would, and marks the
-// object damaged if the file is invalid.
+// Verify reads the file of an object, as MQ does when the object is first used after a
+// start. If the file is invalid, Verify marks the object as damaged.
 func (m *Manager) Verify(ctx context.Context, ref engine.Ref) error {
 	return m.withLogSpace(ctx, "opening "+ref.String(), int64(m.costs.Delete), func(e *engine.Engine) error {
 		return e.Verify(ctx, ref)

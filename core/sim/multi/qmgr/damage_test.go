@@ -16,9 +16,13 @@ import (
 )
 
 // These tests cover IBM's damage and recovery scenarios by corrupting or deleting real
-// files.
-
-func queueRef(name string) engine.Ref { return engine.Ref{Kind: engine.Queue, Name: name} }
+// files. See fixture_test.go for the helpers; startWithMessage puts the message "kept" on
+// queue Q. The tests expect these MQ messages:
+//
+//   - AMQ6767: an extent that media recovery needs is missing.
+//   - AMQ7017: the log is not available, so the queue manager cannot start.
+//   - AMQ7044: media recovery is not possible with a circular log.
+//   - AMQ7472: an object is damaged.
 
 // Damage to the queue manager object causes a pre-emptive end. With a linear log the next
 // start recreates the object, whether or not its file was deleted. With a circular log
@@ -32,10 +36,10 @@ func TestManagerObjectDamagedRunning(t *testing.T) {
 			}
 			fx.wantError(fx.manager.Verify(fx.ctx, fx.manager.managerRef()), engine.ErrDamaged)
 			if fx.manager.State() != EndedPreemptively || fx.manager.Engine() != nil {
-				t.Fatalf("%s: unexpected State %v", kind, fx.manager.State())
+				t.Fatalf("%s: state = %v, want a pre-emptive end", kind, fx.manager.State())
 			}
 			if !slices.Contains(fx.loggedIDs(0), "AMQ7472") {
-				t.Errorf("unexpected logged message IDs: %+v", fx.loggedIDs(0))
+				t.Errorf("logged %v, want AMQ7472", fx.loggedIDs(0))
 			}
 			if deleted {
 				fx.must(os.Remove(fx.dataPath("qmanager/QMANAGER")))
@@ -49,7 +53,7 @@ func TestManagerObjectDamagedRunning(t *testing.T) {
 			}
 			fx.must(err)
 			if !slices.Contains(restarted.Rebuilt, fx.manager.managerRef()) {
-				t.Errorf("unexpected recreated objects: %+v", restarted.Rebuilt)
+				t.Errorf("recreated objects = %+v, want the queue manager object", restarted.Rebuilt)
 			}
 			fx.wantQueue("Q", "kept")
 			fx.end()
@@ -57,20 +61,24 @@ func TestManagerObjectDamagedRunning(t *testing.T) {
 	}
 }
 
+// A checkpoint that finds the file of the queue manager object missing ends the queue
+// manager. The next start recreates the object with its latest attributes.
 func TestManagerObjectDamagedAtCheckpoint(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.must(fx.manager.AlterManager(fx.ctx, map[string]string{"DESCR": "changed"}))
 	fx.must(os.Remove(fx.dataPath("qmanager/QMANAGER")))
 	_ = fx.manager.Checkpoint(fx.ctx) // only the resulting state matters
 	if fx.manager.State() != EndedPreemptively {
-		t.Fatalf("unexpected state: %+v", fx.manager.State())
+		t.Fatalf("state = %v, want a pre-emptive end", fx.manager.State())
 	}
 	fx.start()
 	if got := fx.manager.Attributes()["DESCR"]; got != "changed" {
-		t.Errorf("unexpected DESCR: %+v", got)
+		t.Errorf("DESCR = %q, want \"changed\"", got)
 	}
 }
 
+// If the file of the queue manager object is missing at a start, the start succeeds only
+// with a linear log.
 func TestManagerObjectDamagedAtStart(t *testing.T) {
 	for _, kind := range logKinds {
 		fx := startWithMessage(t, kind)
@@ -79,7 +87,7 @@ func TestManagerObjectDamagedAtStart(t *testing.T) {
 		_, err := fx.manager.Start(fx.ctx)
 		if kind == extents.Circular {
 			if err == nil {
-				t.Error("Start succeeded")
+				t.Error("Start succeeded without the queue manager object")
 			}
 			continue
 		}
@@ -105,21 +113,21 @@ func TestQueueWithWorkDamagedAtStart(t *testing.T) {
 		loggedBefore := len(fx.loggedIDs(0))
 		restarted := fx.start()
 		if !slices.Contains(fx.loggedIDs(loggedBefore), "AMQ7472") {
-			t.Errorf("%s: unexpected logged message IDs %v", kind, fx.loggedIDs(loggedBefore))
+			t.Errorf("%s: logged %v, want AMQ7472", kind, fx.loggedIDs(loggedBefore))
 		}
 		if kind == extents.Linear {
 			if !slices.Equal(restarted.Rebuilt, []engine.Ref{queueRef("Q")}) {
-				t.Errorf("unexpected restart result: %+v", restarted)
+				t.Errorf("restart report = %+v, want Q recreated", restarted)
 			}
 			fx.wantQueue("Q", "kept")
 			continue
 		}
 		if !slices.Equal(restarted.Damaged, []engine.Ref{queueRef("Q")}) {
-			t.Errorf("unexpected restart result: %+v", restarted)
+			t.Errorf("restart report = %+v, want Q damaged", restarted)
 		}
 		_, err = fx.manager.Get(fx.ctx, "Q")
 		fx.wantReason(err, ObjectDamaged)
-		fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), true))
+		fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), withPurge))
 		fx.define("Q")
 		fx.put("Q", "new")
 		fx.end()
@@ -130,16 +138,16 @@ func TestQueueWithWorkDamagedAtStart(t *testing.T) {
 // remedy is rcrmqobj for a linear log, and DELETE and DEFINE for a circular log.
 func TestSingleObjectDamagedRunning(t *testing.T) {
 	damages := map[string]func(*fixture){
-		"flipped bytes": func(fx *fixture) { fx.must(os.WriteFile(fx.dataPath("queues/Q/q"), []byte("rubbish"), 0o600)) },
-		"rm":            func(fx *fixture) { fx.must(os.Remove(fx.dataPath("queues/Q/q"))) },
-		"directory": func(fx *fixture) {
+		"file overwritten": func(fx *fixture) { fx.must(os.WriteFile(fx.dataPath("queues/Q/q"), []byte("rubbish"), 0o600)) },
+		"file deleted":     func(fx *fixture) { fx.must(os.Remove(fx.dataPath("queues/Q/q"))) },
+		"file replaced by a directory": func(fx *fixture) {
 			fx.must(os.Remove(fx.dataPath("queues/Q/q")))
 			fx.must(os.Mkdir(fx.dataPath("queues/Q/q"), 0o700))
 		},
 	}
 	for name, damage := range damages {
 		for _, kind := range logKinds {
-			t.Run(name+string(kind), func(t *testing.T) {
+			t.Run(name+", "+string(kind), func(t *testing.T) {
 				fx := startWithMessage(t, kind)
 				fx.must(fx.manager.Checkpoint(fx.ctx))
 				damage(fx)
@@ -149,21 +157,21 @@ func TestSingleObjectDamagedRunning(t *testing.T) {
 				_, err = fx.manager.Put(fx.ctx, "Q", persistent("x"))
 				fx.wantReason(err, ObjectDamaged)
 				if fx.manager.State() != Running || !slices.Contains(fx.loggedIDs(0), "AMQ7472") {
-					t.Errorf("unexpected State %v, logged message IDs %v", fx.manager.State(), fx.loggedIDs(0))
+					t.Errorf("state %v, logged %v; want a running queue manager and AMQ7472", fx.manager.State(), fx.loggedIDs(0))
 				}
-				if name == "directory" {
+				if name == "file replaced by a directory" {
 					fx.must(os.Remove(fx.dataPath("queues/Q/q"))) // the administrator must remove the directory
 				}
 				got, err := fx.manager.Recreate(fx.ctx, Selection{"queue", "Q"})
 				if kind == extents.Circular {
 					fx.wantMessageID(err, "AMQ7044")
-					fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), true))
+					fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), withPurge))
 					fx.define("Q")
 					return
 				}
 				fx.must(err)
 				if len(got) != 1 || got[0].Outcome != Recreated || got[0].Err != nil {
-					t.Errorf("unexpected result: %+v", got)
+					t.Errorf("Recreate returned %+v, want Q recreated", got)
 				}
 				fx.wantQueue("Q", "kept", "later")
 				fx.end()
@@ -184,7 +192,7 @@ func TestExtentMissingForMediaRecovery(t *testing.T) {
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	restart, media := fx.loggedRecoveryPoints()
 	if restart == media {
-		t.Fatalf("unexpected restart %v, media %v", restart, media)
+		t.Fatalf("restart needs %v and media recovery needs %v, want different extents", restart, media)
 	}
 	content, err := os.ReadFile(fx.extentPath(media))
 	fx.must(err)
@@ -197,14 +205,14 @@ func TestExtentMissingForMediaRecovery(t *testing.T) {
 		t.Errorf("Recreate returned %+v", got)
 	}
 	if last := fx.errorLog(); !strings.Contains(last[len(last)-1], media) {
-		t.Errorf("unexpected last message: %+v", last[len(last)-1])
+		t.Errorf("last message = %q, want the name of the missing extent in it", last[len(last)-1])
 	}
 	fx.must(os.WriteFile(fx.extentPath(media), content, 0o600))
 	if _, err = fx.manager.Recreate(fx.ctx, Selection{"all", "*"}); err != nil {
 		t.Fatal(err)
 	}
 	if depth, err := fx.manager.Depth("Q"); err != nil || depth != 101 {
-		t.Errorf("unexpected depth %v, error %v", depth, err)
+		t.Errorf("depth = %d (error %v), want 101", depth, err)
 	}
 }
 
@@ -231,27 +239,28 @@ func TestRequiredExtentDeletedRunning(t *testing.T) {
 			fx.put("Q", "after the deletion")
 			fx.end()
 			if fx.manager.State() != EndedImmediately {
-				t.Errorf("unexpected state: %+v", fx.manager.State())
+				t.Errorf("state = %v, want an immediate end", fx.manager.State())
 			}
 			fx.reopen()
 			_, err = fx.manager.Start(fx.ctx)
 			fx.wantMessageID(err, "AMQ7017")
-			// The failed start must not create a replacement extent (APAR IT24871).
+			// The failed start must not create a replacement extent (see IBM's defect
+			// report APAR IT24871).
 			if _, err := os.Stat(fx.extentPath(first)); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("got error %v, want fs.ErrNotExist", err)
 			}
 			_, err = fx.manager.Start(fx.ctx)
 			fx.wantMessageID(err, "AMQ7017")
 			if !slices.Contains(fx.loggedIDs(0), "AMQ7017") {
-				t.Errorf("unexpected logged message IDs: %+v", fx.loggedIDs(0))
+				t.Errorf("logged %v, want AMQ7017", fx.loggedIDs(0))
 			}
 			fx.must(os.WriteFile(fx.extentPath(first), content, 0o600))
 			restarted := fx.start()
 			if len(restarted.InDoubt) != 1 {
-				t.Errorf("unexpected restart result: %+v", restarted)
+				t.Errorf("restart report = %+v, want one in-doubt unit of work", restarted)
 			}
 			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 42 {
-				t.Errorf("unexpected depth %v, error %v", depth, err)
+				t.Errorf("depth = %d (error %v), want 42", depth, err)
 			}
 		})
 	}
@@ -269,19 +278,20 @@ func TestRestartExtentDamaged(t *testing.T) {
 		content, err := os.ReadFile(name)
 		fx.must(err)
 		broken := slices.Clone(content)
-		broken[bytes.Index(broken, []byte(payload(100)))+5000] ^= 0x40
+		broken[bytes.Index(broken, []byte(payload(100)))+5000] ^= 0x40 // flip a bit in the first large message
 		fx.must(os.WriteFile(name, broken, 0o600))
 		_, err = fx.manager.Start(fx.ctx)
 		fx.wantMessageID(err, "AMQ7017")
 		fx.must(os.WriteFile(name, content, 0o600))
 		fx.start()
 		if depth, err := fx.manager.Depth("Q"); err != nil || depth != 11 {
-			t.Errorf("unexpected depth %v, error %v", depth, err)
+			t.Errorf("depth = %d (error %v), want 11", depth, err)
 		}
 	}
 }
 
-// The start fails if automatic media recovery does. Restoring a backup of data and log
+// A start recreates a damaged queue that has uncommitted work. If an extent needed for
+// that media recovery is missing, the start fails. Restoring a backup of data and log
 // together fixes it.
 func TestAutomaticMediaRecoveryFails(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
@@ -322,7 +332,7 @@ func TestDirectoryStructureBroken(t *testing.T) {
 		_, err := fx.manager.Start(fx.ctx)
 		var missing *engine.FileError
 		if !errors.As(err, &missing) || !strings.Contains(missing.Name, "startprm") || !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("unexpected error: %v", err)
+			t.Errorf("Start returned %v, want a FileError for the missing directory startprm", err)
 		}
 		fx.must(os.RemoveAll(filepath.Join(fx.root, fx.manager.LogDir())))
 		fx.must(os.Mkdir(fx.dataPath("startprm"), 0o700))
@@ -359,15 +369,15 @@ func TestDataLost(t *testing.T) {
 		got, err := fx.manager.Recreate(fx.ctx, Selection{"all", "*"})
 		fx.must(err)
 		if len(got) < 60 {
-			t.Errorf("unexpected number of results: %+v", len(got))
+			t.Errorf("Recreate returned %d results, want at least 60, including the SYSTEM objects", len(got))
 		}
 		fx.wantQueue("Q", "kept")
 		channel, err := fx.manager.Object(engine.Ref{Kind: objects.Channel, Name: "TO.B"})
 		if err != nil || !channel.Damaged {
-			t.Errorf("unexpected channel %v, error %v", channel, err)
+			t.Errorf("channel = %v (error %v), want it still damaged", channel, err)
 		}
-		if one, err := fx.manager.Recreate(fx.ctx, Selection{"channel", "TO.B"}); err != nil || one[0].Outcome != NotRecoverable {
-			t.Errorf("Recreate returned %v, error %v", one, err)
+		if results, err := fx.manager.Recreate(fx.ctx, Selection{"channel", "TO.B"}); err != nil || results[0].Outcome != NotRecoverable {
+			t.Errorf("Recreate returned %v, error %v", results, err)
 		}
 		fx.end()
 	}
@@ -390,7 +400,7 @@ func TestDataRestoredLogsKept(t *testing.T) {
 		fx.define("NEW" + string(rune('A'+round)))
 		fx.put("NEW"+string(rune('A'+round)), "new")
 		if round == 1 {
-			fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("GONE"), true))
+			fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("GONE"), withPurge))
 		}
 		fx.must(fx.manager.Checkpoint(fx.ctx))
 		fx.end()
@@ -402,7 +412,7 @@ func TestDataRestoredLogsKept(t *testing.T) {
 		t.Errorf("replay began in %s, want %s", extent, backupRestart)
 	}
 	if depth, err := fx.manager.Depth("Q"); err != nil || depth != 91 {
-		t.Errorf("unexpected depth %v, error %v", depth, err)
+		t.Errorf("depth = %d (error %v), want 91", depth, err)
 	}
 	for _, name := range []string{"NEWA", "NEWB", "NEWC"} {
 		fx.wantQueue(name, "new")

@@ -12,19 +12,20 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// When the file system of a linear log is full, puts fail with AMQ6708 but commits and a
-// clean end succeed. Work resumes when space is added.
+// When the file system of a linear log is full, puts fail with AMQ6708 (disk full), and
+// no unit of work is rolled back (AMQ7469). Commits and a clean end succeed. Work resumes
+// when space is added.
 func TestLogFileSystemFull(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm/log", 0)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm/log", 0) // 0 means no size limit yet
 	fx.site.Disk = disk
 	fx.create(Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}})
 	t.Cleanup(fx.close)
 	fx.start()
 	fx.define("Q", "FILL")
-	fx.advanceLog(11) // the primary extents are used up
-	disk.Resize(disk.Used() + 600_000)
+	fx.advanceLog(11)                  // the primary extents are used up
+	disk.Resize(disk.Used() + 600_000) // space for two more extents
 	u, err := fx.manager.Begin("APP")
 	fx.must(err)
 	_, err = u.Put(fx.ctx, "Q", persistent("of a unit of work"))
@@ -39,21 +40,21 @@ func TestLogFileSystemFull(t *testing.T) {
 	fx.wantMessageID(err, "AMQ6708")
 	fx.wantError(err, syscall.ENOSPC)
 	if putCount < 20 || putCount > 110 {
-		t.Errorf("%d messages fit", putCount)
+		t.Errorf("%d messages fit, want 20 to 110", putCount)
 	}
 	logged := fx.loggedIDs(0)
 	if !slices.Contains(logged, "AMQ6708") || slices.Contains(logged, "AMQ7469") {
-		t.Errorf("unexpected logged messages: %+v", logged)
+		t.Errorf("logged %v, want AMQ6708 and no AMQ7469", logged)
 	}
 	fx.must(u.Commit(fx.ctx))
 	if status := fx.manager.Status(); status.Log.SystemSize == 0 || status.Log.SystemUsed == 0 {
-		t.Errorf("unexpected status.Log: %+v", status.Log)
+		t.Errorf("log status = %+v, want the size and usage of the file system", status.Log)
 	}
 	// The queue manager ends and starts on the full file system.
 	fx.end()
 	fx.start()
 	if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
-		t.Errorf("unexpected depth %v, error %v", depth, err)
+		t.Errorf("depth = %d (error %v), want every successful put", depth, err)
 	}
 	if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(200_000))); err == nil {
 		_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(200_000)))
@@ -84,7 +85,7 @@ func TestFileSystemUsageMessages(t *testing.T) {
 		}
 		return n
 	}
-	if got := countUsageMessages(); got != 2 { // data and log
+	if got := countUsageMessages(); got != 2 { // one message each for the data and log directories
 		t.Errorf("AMQ5782 logged %d times, want 2", got)
 	}
 	fx.must(fx.manager.Tick(fx.ctx))
@@ -97,7 +98,7 @@ func TestFileSystemUsageMessages(t *testing.T) {
 		t.Errorf("AMQ5782 logged %d times, want 4", got)
 	}
 	if status := fx.manager.Status(); status.DataSize != 5<<20 || status.DataUsed == 0 {
-		t.Errorf("%d of %d", status.DataUsed, status.DataSize)
+		t.Errorf("status shows %d of %d bytes used, want some of 5 MiB", status.DataUsed, status.DataSize)
 	}
 }
 
@@ -114,8 +115,9 @@ func TestCreateOnFullFileSystem(t *testing.T) {
 	}
 }
 
-// If the file system has enough space, a full log rolls back the oldest unit of work.
-// Space wasted at the ends of extents must not be mistaken for a full file system.
+// If the file system has enough space, a full log rolls back the oldest unit of work
+// (AMQ7469). Space wasted at the ends of extents must not be mistaken for a full file
+// system (AMQ6708).
 func TestLogFullWithFreeDiskSpace(t *testing.T) {
 	for _, kind := range logKinds {
 		fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
@@ -138,7 +140,7 @@ func TestLogFullWithFreeDiskSpace(t *testing.T) {
 		fx.wantReason(err, BackedOut)
 		logged := fx.loggedIDs(0)
 		if slices.Contains(logged, "AMQ6708") || !slices.Contains(logged, "AMQ7469") {
-			t.Errorf("%s: unexpected logged messages %v", kind, logged)
+			t.Errorf("%s: logged %v, want AMQ7469 and no AMQ6708", kind, logged)
 		}
 	}
 }
@@ -148,7 +150,7 @@ func TestLogFullWithFreeDiskSpace(t *testing.T) {
 func TestNoSpaceForErrorLog(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 0)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 0) // 0 means no size limit yet
 	fx.site.Disk = disk
 	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	t.Cleanup(fx.close)
@@ -180,7 +182,7 @@ func TestNoSpaceForErrorLog(t *testing.T) {
 func TestEndOnFullFileSystem(t *testing.T) {
 	fx := &fixture{tester: t, ctx: t.Context(), clock: newClock(), root: t.TempDir()}
 	fx.site = siteAt(fx.root, fx.clock, "")
-	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 0)
+	disk := quota.New(fsys.NoSync(fsys.Dir(fx.root)), "var/mqm", 0) // 0 means no size limit yet
 	fx.site.Disk = disk
 	fx.create(Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	t.Cleanup(fx.close)
@@ -193,7 +195,7 @@ func TestEndOnFullFileSystem(t *testing.T) {
 	fx.end()
 	fx.reopen()
 	if state := fx.manager.State(); state != EndedImmediately {
-		t.Errorf("unexpected state: %+v", state)
+		t.Errorf("state = %v, want an immediate end", state)
 	}
 	_, err := fx.manager.Start(fx.ctx)
 	fx.wantMessageID(err, "AMQ6708")

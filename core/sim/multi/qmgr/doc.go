@@ -4,7 +4,7 @@
 // log-full handling, publication of the recovery points (AMQ7467, AMQ7468,
 // AMQ7490), the error log, and coordination of global units of work.
 //
-//	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1"})    // crtmqm, left ended
+//	m, err := qmgr.Create(ctx, site, qmgr.Spec{Name: "QM1"})    // crtmqm
 //	done, err := m.Start(ctx)                                   // strmqm
 //	_, err = m.Put(ctx, "ORDERS", engine.Message{...})
 //	all, err := m.Image(ctx, qmgr.Selection{"all", "*"})        // rcdmqimg -t all '*'

@@ -1,7 +1,6 @@
 package qmgr
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
@@ -10,22 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// withAttributes returns a copy of attributes with the given name-value pairs set.
-func withAttributes(attributes map[string]string, changes ...string) map[string]string {
-	all := maps.Clone(attributes)
-	if all == nil {
-		all = map[string]string{}
-	}
-	for i := 0; i < len(changes); i += 2 {
-		all[changes[i]] = changes[i+1]
-	}
-	return all
-}
-
-// recoverySwitches lists the attributes that turn media recovery of an object off and on.
+// recoverySwitches lists the attributes that turn media recovery of an object off and on:
+// IMGRCOVQ for queues and IMGRCOVO for other objects.
 var recoverySwitches = map[string]struct {
-	ref               engine.Ref
-	off, on           func(*fixture)
+	// the object that is affected
+	ref     engine.Ref
+	off, on func(*fixture)
+	// the attribute belongs to the object, not to the queue manager
 	isObjectAttribute bool
 }{
 	"IMGRCOVQ of the queue manager": {ref: queueRef("Q"), off: alterManager("IMGRCOVQ", "NO"), on: alterManager("IMGRCOVQ", "YES")},
@@ -33,13 +23,7 @@ var recoverySwitches = map[string]struct {
 	"IMGRCOVQ of the queue":         {ref: queueRef("Q"), off: alterQueue("NO"), on: alterQueue("YES"), isObjectAttribute: true},
 }
 
-func alterManager(name, value string) func(*fixture) {
-	return func(fx *fixture) {
-		fx.Helper()
-		fx.must(fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), name, value)))
-	}
-}
-
+// alterQueue returns a function that sets IMGRCOVQ of queue Q.
 func alterQueue(value string) func(*fixture) {
 	return func(fx *fixture) {
 		fx.Helper()
@@ -65,7 +49,7 @@ func discardHistory(fx *fixture, off func(*fixture), management extents.Manageme
 	}
 	media := fx.manager.Status().MediaLog
 	if media == "S0000000.LOG" || media == "" {
-		fx.Fatalf("MEDIALOG(%s)", media)
+		fx.Fatalf("MEDIALOG = %q, want an extent after the first", media)
 	}
 	restart := fx.manager.Status().RecLog
 	for _, name := range fx.extentNames() { // delete or archive, as mqhk would
@@ -82,8 +66,8 @@ func discardHistory(fx *fixture, off func(*fixture), management extents.Manageme
 }
 
 // An object can be recreated as soon as media recovery is turned on for it, even after a
-// crash that loses its file and the simulator's state file, sim.json. MEDIALOG never moves
-// back and is never blank.
+// crash that loses its file and the simulator's state file, sim.json. MEDIALOG, the
+// oldest extent that media recovery needs, never moves back and is never blank.
 func TestEnableMediaRecovery(t *testing.T) {
 	for name, toggle := range recoverySwitches {
 		for _, management := range []extents.Management{extents.Manual, extents.Automatic, extents.Archive} {
@@ -102,7 +86,7 @@ func TestEnableMediaRecovery(t *testing.T) {
 					fx.must(fx.site.Disk.Remove(fx.manager.path(stateFile)))
 					fx.reopen()
 					fx.start()
-					fx.must(fx.manager.Resolve(fx.ctx, u.Number(), false))
+					fx.must(fx.manager.Resolve(fx.ctx, u.Number(), resolveByBackout))
 				},
 			} {
 				t.Run(name+", "+string(management)+", "+failure, func(t *testing.T) {
@@ -121,12 +105,12 @@ func TestEnableMediaRecovery(t *testing.T) {
 					}
 					for _, r := range got {
 						if r.Outcome != Recreated {
-							t.Errorf("unexpected result: %+v", r)
+							t.Errorf("Recreate returned %+v, want the object recreated", r)
 						}
 					}
 					fx.wantQueue("Q", "1", "2")
 					if o, err := fx.manager.Object(toggle.ref); err != nil || o.Damaged || !o.Recoverable {
-						t.Errorf("unexpected object %+v, error %v", o, err)
+						t.Errorf("object = %+v (error %v), want it undamaged and recoverable", o, err)
 					}
 				})
 			}
@@ -140,12 +124,12 @@ func TestEnableMediaRecovery(t *testing.T) {
 func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 	for name, toggle := range recoverySwitches {
 		t.Run(name, func(t *testing.T) {
-			for ops := 0; ; ops += 3 {
-				fx := newCrashFixture(t.Context(), t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
+			for failAt := 0; ; failAt += 3 {
+				fx := newUnmanagedFixture(t.Context(), t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
 				discardHistory(fx, toggle.off, extents.Automatic)
 				before := fx.manager.Status().MediaLog
 				opCount, completed := 0, true
-				fx.crashDisk.Fault(failAfter(ops, &opCount, &completed))
+				fx.crashDisk.Fault(failAfter(failAt, &opCount, &completed))
 				o, err := fx.manager.Object(toggle.ref)
 				if fx.must(err); toggle.isObjectAttribute {
 					err = fx.manager.AlterObject(fx.ctx, o.Ref, withAttributes(o.Attributes, "IMGRCOVQ", "YES"))
@@ -159,12 +143,13 @@ func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 				fx.reopen()
 				started := fx.start()
 				if _, media := fx.loggedRecoveryPoints(); media == "" || media < before {
-					t.Fatalf("%d operations: MEDIALOG went from %s to %q", ops, before, media)
+					t.Fatalf("power failure after %d operations: MEDIALOG went from %s to %q", failAt, before, media)
 				}
 				after, lookupErr := fx.manager.Object(toggle.ref)
 				fx.must(lookupErr)
 				if !slices.Contains(started.Damaged, toggle.ref) || err == nil && !after.Recoverable {
-					t.Fatalf("%d operations: %+v, %+v", ops, started, after)
+					t.Fatalf("power failure after %d operations: restart report %+v, object %+v; "+
+						"want it damaged, and recoverable if the ALTER succeeded", failAt, started, after)
 				}
 				want := NotRecoverable
 				if after.Recoverable {
@@ -172,7 +157,7 @@ func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 				}
 				got, recreateErr := fx.manager.Recreate(fx.ctx, Selection{objects.TypeName(toggle.ref.Kind), toggle.ref.Name})
 				if recreateErr != nil || got[0].Outcome != want {
-					t.Fatalf("%d operations: %+v, %v", ops, got, recreateErr)
+					t.Fatalf("power failure after %d operations: Recreate returned %+v, error %v", failAt, got, recreateErr)
 				}
 				fx.close()
 				if completed {
@@ -183,8 +168,9 @@ func TestEnableMediaRecoveryPowerFailure(t *testing.T) {
 	}
 }
 
-// If the images do not fit in the log together, checkpoints are taken between them and
-// the earlier images are retained.
+// Turning media recovery on records an image of each queue. If the images do not fit in
+// the log together, checkpoints are taken between them and the earlier images are
+// retained.
 func TestEnableMediaRecoverySmallLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
 	discardHistory(fx, alterManager("IMGRCOVQ", "NO"), extents.Automatic)

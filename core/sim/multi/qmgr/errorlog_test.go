@@ -13,9 +13,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// The recovery points that mqhk's parser finds in the error logs match QMSTATUS, for each
-// release's layout and in both text and JSON. Right after a start, they must not appear
-// to belong to the previous run.
+// The recovery points are the oldest extents that restart and media recovery need. Those
+// that mqhk's parser finds in the error logs match RECLOG and MEDIALOG of DISPLAY
+// QMSTATUS, for each release's layout and in both text and JSON. Right after a start, the
+// parser must not attribute them to the time before that start.
 func TestErrorLogMatchesStatus(t *testing.T) {
 	for _, release := range []string{"7.5.0.0", "9.1.0.0", "9.4.0.0"} {
 		for _, name := range []string{"Q", "PROD.PAYMENTS.QM01"} {
@@ -35,7 +36,7 @@ func TestErrorLogMatchesStatus(t *testing.T) {
 					fx.must(fx.manager.Checkpoint(fx.ctx))
 					fx.checkLoggedRecoveryPoints(t, suffix)
 					if st := fx.manager.Status(); st.RecLog == "S0000000.LOG" || st.MediaLog == "S0000000.LOG" {
-						t.Errorf("unexpected RECLOG %s, MEDIALOG %s", st.RecLog, st.MediaLog)
+						t.Errorf("got RECLOG %s, MEDIALOG %s; want both after the first extent", st.RecLog, st.MediaLog)
 					}
 					fx.must(fx.manager.Crash())
 					fx.start()
@@ -46,6 +47,8 @@ func TestErrorLogMatchesStatus(t *testing.T) {
 	}
 }
 
+// checkLoggedRecoveryPoints parses the error log files with this suffix and compares the
+// recovery points in them with the status.
 func (fx *fixture) checkLoggedRecoveryPoints(t *testing.T, suffix string) {
 	t.Helper()
 	var files []errlog.File
@@ -55,20 +58,20 @@ func (fx *fixture) checkLoggedRecoveryPoints(t *testing.T, suffix string) {
 		fx.must(err)
 		files = append(files, errlog.File{Name: file, Log: bytes.NewReader(content)})
 	}
-	marks, err := errlog.Watermarks(fx.manager.Name(), files...)
+	parsed, err := errlog.Watermarks(fx.manager.Name(), files...)
 	fx.must(err)
 	status := fx.manager.Status()
-	if marks.Restart == nil || marks.Media == nil || marks.Damages+marks.Rejects != 0 {
-		t.Fatalf("unexpected marks: %+v", marks)
+	if parsed.Restart == nil || parsed.Media == nil || parsed.Damages+parsed.Rejects != 0 {
+		t.Fatalf("parsed %+v, want both recovery points and no unreadable entries", parsed)
 	}
-	if marks.Restart.Extent != status.RecLog || marks.Media.Extent != status.MediaLog {
-		t.Errorf("error log has %s and %s, want RECLOG(%s) MEDIALOG(%s)", marks.Restart.Extent, marks.Media.Extent, status.RecLog, status.MediaLog)
+	if parsed.Restart.Extent != status.RecLog || parsed.Media.Extent != status.MediaLog {
+		t.Errorf("error log has %s and %s, want RECLOG(%s) MEDIALOG(%s)", parsed.Restart.Extent, parsed.Media.Extent, status.RecLog, status.MediaLog)
 	}
-	if marks.Restart.LaterLifecycleEvent != nil || marks.Media.LaterLifecycleEvent != nil || len(marks.Restart.Alternatives) != 0 {
-		t.Errorf("recovery points are ambiguous: %+v", marks.Restart)
+	if parsed.Restart.LaterLifecycleEvent != nil || parsed.Media.LaterLifecycleEvent != nil || len(parsed.Restart.Alternatives) != 0 {
+		t.Errorf("recovery points are ambiguous: %+v", parsed.Restart)
 	}
-	if marks.Started == nil {
-		t.Error("AMQ8003 is missing")
+	if parsed.Started == nil {
+		t.Error("the start message AMQ8003 is missing")
 	}
 }
 
@@ -97,6 +100,8 @@ DiagnosticMessages:
    SuppressInterval=60
 `
 	})
+	// The start and each checkpoint write AMQ7467 and AMQ7468 (the required extents). The
+	// damage writes AMQ7472, which has severity E.
 	fx.start()
 	fx.define("Q")
 	fx.must(fx.manager.Checkpoint(fx.ctx))
@@ -131,7 +136,7 @@ DiagnosticMessages:
 		var record map[string]any
 		fx.must(json.Unmarshal([]byte(line), &record))
 		if record["ibm_qmgrId"] != fx.manager.Attributes()["QMID"] || record["ibm_qmgrId"] == "" {
-			t.Errorf("unexpected record: %v", record)
+			t.Errorf("JSON record %v does not have the queue manager's QMID", record)
 		}
 	}
 }

@@ -20,9 +20,11 @@ var (
 	ErrNotRunning = fmt.Errorf("not started: %w", engine.ErrStopped)
 	// ErrNotSuspended reports that there is nothing to resume.
 	ErrNotSuspended = errors.New("the queue manager is not suspended")
-	// ErrOpenUnits reports that open units of work prevent a controlled end.
+	// ErrOpenUnits reports that open units of work prevent a controlled end (endmqm -c or
+	// -w).
 	ErrOpenUnits = errors.New("units of work are open")
-	// ErrNotInDoubt reports an attempt to resolve a unit of work that is not prepared.
+	// ErrNotInDoubt reports an attempt to resolve a unit of work that is not in doubt,
+	// that is, not prepared by a two-phase commit.
 	ErrNotInDoubt = errors.New("the unit of work is not in doubt")
 	// ErrLogType reports that a command does not apply to this log type or log management
 	// mode (MQRCCF_LOG_TYPE_ERROR).
@@ -57,7 +59,7 @@ type Error struct {
 	ID string
 	// Reason is the MQRC returned to the application, or 0.
 	Reason int
-	// Inserts holds the message inserts.
+	// Inserts holds the variable parts of the message text.
 	Inserts Inserts
 	// Err is the cause.
 	Err error

@@ -11,22 +11,25 @@ import (
 
 const loggerEventQueue = "SYSTEM.ADMIN.LOGGER.EVENT"
 
-// PCF constants for a logger event. The header constants and MQCA_Q_MGR_NAME have not
-// been checked against IBM's documentation.
+// A logger event is a message that tells monitoring tools which extents the queue manager
+// is writing and which it needs for recovery. It uses IBM's programmable command format
+// (PCF): a header structure, MQCFH, followed by string parameters, MQCFST.
+//
+// These are the constants of the two structures. The header constants and MQCA_Q_MGR_NAME
+// have not been checked against IBM's documentation.
 const (
-	pcfEvent            = 7  // MQCFT_EVENT
-	pcfString           = 4  // MQCFT_STRING
-	pcfLast             = 1  // MQCFC_LAST
-	pcfWarning          = 1  // MQCC_WARNING
-	pcfHeaderSize       = 36 // bytes of MQCFH
-	pcfStringHeaderSize = 20 // bytes of MQCFST before the string
-	loggerEvent         = 91 // MQCMD_LOGGER_EVENT
-	// MQRC_LOGGER_STATUS
-	loggerStatus = 2411
-	// coded character set ID of UTF-8
-	ccsidUTF8 = 1208
+	pcfEvent            = 7    // MQCFT_EVENT
+	pcfString           = 4    // MQCFT_STRING
+	pcfLast             = 1    // MQCFC_LAST
+	pcfWarning          = 1    // MQCC_WARNING
+	pcfHeaderSize       = 36   // bytes of MQCFH
+	pcfStringHeaderSize = 20   // bytes of MQCFST before the string
+	loggerEvent         = 91   // MQCMD_LOGGER_EVENT
+	loggerStatus        = 2411 // MQRC_LOGGER_STATUS
+	ccsidUTF8           = 1208 // coded character set ID of UTF-8
 )
 
+// IDs of the parameters of a logger event.
 const (
 	pcfManager    = 2015 // MQCA_Q_MGR_NAME
 	pcfCurrentLog = 3071 // MQCACF_CURRENT_LOG_EXTENT_NAME
@@ -42,34 +45,36 @@ type pcfParameter struct {
 	value string
 }
 
-// loggerEventsEnabled reports whether LOGGEREV is enabled and the log is linear.
+// loggerEventsEnabled reports whether the queue manager attribute LOGGEREV is enabled and
+// the log is linear.
 func (m *Manager) loggerEventsEnabled() bool {
 	return m.isLinear() && m.attribute("LOGGEREV") == "ENABLED"
 }
 
-// putLoggerEvent writes a logger event. MQ writes one for a new extent, at startup, when
-// events are enabled, and after recording media images. As in MQ, an event that cannot be
-// put is lost without affecting applications.
+// putLoggerEvent puts a logger event on the event queue. MQ does so when it starts a new
+// extent, at startup, when events are enabled, and after recording media images. As in
+// MQ, an event that cannot be put is lost without affecting applications.
 func (m *Manager) putLoggerEvent(ctx context.Context, e *engine.Engine) {
 	if !m.loggerEventsEnabled() {
 		return
 	}
 	msg := engine.Message{AsQueue: true, Priority: engine.PriorityAsQueue, Body: encodeEvent(m.loggerEventParameters(e))}
-	if !e.IsPersistent(loggerEventQueue, msg) {
+	persistent := e.IsPersistent(loggerEventQueue, msg)
+	if !persistent {
 		_, _ = e.Put(ctx, loggerEventQueue, msg)
 		return
 	}
 	size := m.putCost(msg)
 	ok, wasFull := m.tryReserveSpace(e, size)
 	if !ok {
-		return // no log space, and an event never causes a rollback
+		return // drop the event instead of rolling back work to free log space
 	}
 	defer m.releaseSpace(size)
 	if wasFull {
 		m.logOwner.deferError(m.logMessage("AMQ7464", Inserts{C1: m.name}))
 	}
 	_, err := e.Put(ctx, loggerEventQueue, msg)
-	m.countOperation(err, true)
+	m.countOperation(err, persistent)
 }
 
 // putPendingEvent writes a logger event if one is pending.
@@ -95,8 +100,8 @@ func (m *Manager) loggerEventParameters(e *engine.Engine) []pcfParameter {
 // encodeEvent returns an event message: an MQCFH followed by one MQCFST per parameter,
 // little-endian, each padded to a multiple of four bytes.
 func encodeEvent(parameters []pcfParameter) []byte {
-	// Type, StrucLength, Version, Command, MsgSeqNumber, Control, CompCode, Reason,
-	// ParameterCount.
+	// The fields of MQCFH: Type, StrucLength, Version, Command, MsgSeqNumber, Control,
+	// CompCode, Reason, ParameterCount.
 	b := appendUint32s(nil, pcfEvent, pcfHeaderSize, 1, loggerEvent, 1, pcfLast, pcfWarning, loggerStatus, uint32(len(parameters)))
 	for _, p := range parameters {
 		padding := (4 - len(p.value)%4) % 4

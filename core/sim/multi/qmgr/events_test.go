@@ -7,8 +7,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// loggerEvents drains the logger event queue and decodes each PCF message using its
-// length fields.
+// loggerEvents removes all messages from the logger event queue and returns the
+// parameters of each, by parameter ID. See events.go for the message format (PCF) and its
+// constants.
 func (fx *fixture) loggerEvents() []map[uint32]string {
 	fx.Helper()
 	var events []map[uint32]string
@@ -42,6 +43,8 @@ func (fx *fixture) loggerEvents() []map[uint32]string {
 	}
 }
 
+// With LOGGEREV(ENABLED), each new extent, media image command and start produces one
+// logger event, which names the same extents as the status.
 func TestLoggerEvents(t *testing.T) {
 	for _, management := range []extents.Management{extents.Manual, extents.Archive} {
 		fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, management)})
@@ -61,18 +64,18 @@ func TestLoggerEvents(t *testing.T) {
 			want := map[uint32]string{2015: "QM1", 3071: status.CurrLog, 3072: status.RecLog, 3073: status.MediaLog, 3074: status.LogPath}
 			got := fx.loggerEvents()
 			if len(got) != 1 {
-				t.Fatalf("%s: %d events", step, len(got))
+				t.Fatalf("%s: got %d events, want 1", step, len(got))
 			}
 			// 3208 is MQCACF_ARCHIVE_LOG_EXTENT_NAME.
 			archive, hasArchive := got[0][3208]
 			delete(got[0], 3208)
 			for id, value := range want {
 				if got[0][id] != value {
-					t.Errorf("%s: %d is %q, want %q", step, id, got[0][id], value)
+					t.Errorf("%s: parameter %d is %q, want %q", step, id, got[0][id], value)
 				}
 			}
 			if hasArchive != (management == extents.Archive) || archive != status.Log.Archived || len(got[0]) != len(want) {
-				t.Errorf("%s: unexpected result: %v", step, got)
+				t.Errorf("%s: the event has a wrong archive extent or extra parameters: %v", step, got)
 			}
 		}
 		wantNoEvent("disabled by default")
@@ -115,18 +118,18 @@ func TestLoggerEventQueueUnavailable(t *testing.T) {
 	fx.must(fx.manager.AdvanceLog(fx.ctx))
 	alterEventQueue("DEFPSIST", "YES")
 	fx.must(fx.manager.AdvanceLog(fx.ctx))
-	fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("SYSTEM.ADMIN.QMGR.EVENT"), true))
+	fx.must(fx.manager.DeleteObject(fx.ctx, queueRef("SYSTEM.ADMIN.QMGR.EVENT"), withPurge))
 	fx.must(fx.manager.Crash())
 	fx.start()
 	if got := fx.loggerEvents(); len(got) != 2 { // one for the last extent, one for the start
-		t.Errorf("%d events", len(got))
+		t.Errorf("got %d events, want 2", len(got))
 	}
-	fx.must(fx.manager.DeleteObject(fx.ctx, queueRef(loggerEventQueue), true))
+	fx.must(fx.manager.DeleteObject(fx.ctx, queueRef(loggerEventQueue), withPurge))
 	fx.must(fx.manager.AdvanceLog(fx.ctx))
 	circular := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, "")})
 	circular.start()
 	alterManager("LOGGEREV", "ENABLED")(circular)
 	if got := circular.loggerEvents(); got != nil {
-		t.Errorf("unexpected logger events: %v", got)
+		t.Errorf("got logger events %v, want none for a circular log", got)
 	}
 }

@@ -2,5 +2,6 @@
 
 package qmgr
 
-// otherUserStat is nil: this platform has no Unix user IDs.
+// otherUserStat is nil, because this platform has no Unix user IDs. See
+// fileowner_unix_test.go and permissions_test.go.
 var otherUserStat any

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"context"
 	"errors"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -82,13 +83,13 @@ func newDiskFixture(t *testing.T, spec Spec) *fixture {
 // than real files.
 func newMemoryFixture(t *testing.T, spec Spec) *fixture {
 	t.Helper()
-	fx := newCrashFixture(t.Context(), t, spec)
+	fx := newUnmanagedFixture(t.Context(), t, spec)
 	t.Cleanup(fx.close)
 	return fx
 }
 
-// newCrashFixture is like newMemoryFixture, but the caller must call close.
-func newCrashFixture(ctx context.Context, t tester, spec Spec) *fixture {
+// newUnmanagedFixture is like newMemoryFixture, but the caller must call close.
+func newUnmanagedFixture(ctx context.Context, t tester, spec Spec) *fixture {
 	t.Helper()
 	d := crashtest.New()
 	fx := &fixture{tester: t, ctx: ctx, clock: newClock(), crashDisk: d}
@@ -200,7 +201,20 @@ func persistent(body string) engine.Message {
 	return engine.Message{Persistent: true, Body: []byte(body)}
 }
 
+// payload returns a message body of n bytes.
 func payload(n int) string { return strings.Repeat("x", n) }
+
+// Values of the purge argument of DeleteObject.
+const (
+	withPurge = true
+	noPurge   = false
+)
+
+// Values of the commit argument of Resolve.
+const (
+	resolveByCommit  = true
+	resolveByBackout = false
+)
 
 // loggedIDs returns the message IDs in the error log, without the first skip entries.
 func (fx *fixture) loggedIDs(skip int) []string {
@@ -310,8 +324,8 @@ func failAfter(n int, count *int, completed *bool) func(crashtest.Op) error {
 	}
 }
 
-// siteAt returns a Site (the disk, clock and MQ installation that a queue manager runs on)
-// that uses real files below root.
+// siteAt returns a Site (the disk, clock and MQ installation that a queue manager runs
+// on) that uses real files below root. An empty release selects the default release.
 func siteAt(root string, c *clock, release string) Site {
 	return Site{Disk: fsys.NoSync(fsys.Dir(root)), Root: root, Now: c.read, NoSync: true, Stat: StatBelow(root), Host: "lnx1", Release: release}
 }
@@ -343,4 +357,30 @@ func startWithMessage(t *testing.T, kind extents.Kind) *fixture {
 	fx.define("Q")
 	fx.put("Q", "kept")
 	return fx
+}
+
+// logKinds lists both log types. They fill in the same way, because a linear log also
+// limits the number of extents that restart recovery may need.
+var logKinds = []extents.Kind{extents.Circular, extents.Linear}
+
+func queueRef(name string) engine.Ref { return engine.Ref{Kind: engine.Queue, Name: name} }
+
+// withAttributes returns a copy of attributes with the given name-value pairs set.
+func withAttributes(attributes map[string]string, changes ...string) map[string]string {
+	all := maps.Clone(attributes)
+	if all == nil {
+		all = map[string]string{}
+	}
+	for i := 0; i < len(changes); i += 2 {
+		all[changes[i]] = changes[i+1]
+	}
+	return all
+}
+
+// alterManager returns a function that sets one attribute of the queue manager.
+func alterManager(name, value string) func(*fixture) {
+	return func(fx *fixture) {
+		fx.Helper()
+		fx.must(fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), name, value)))
+	}
 }

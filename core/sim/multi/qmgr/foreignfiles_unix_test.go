@@ -18,12 +18,13 @@ import (
 // block on it (a FIFO). It can still end and start, and work resumes when the file is
 // removed.
 func TestForeignFileAtNextExtent(t *testing.T) {
-	for name, create := range map[string]func(fx *fixture, path, outside string) error{
+	// Each function creates a foreign file at name. outside is a file outside the log.
+	for name, create := range map[string]func(fx *fixture, name, outside string) error{
 		"pipe":          func(_ *fixture, name, _ string) error { return syscall.Mkfifo(name, 0o600) },
 		"directory":     func(_ *fixture, name, _ string) error { return os.Mkdir(name, 0o700) },
 		"link":          func(_ *fixture, name, outside string) error { return os.Symlink(outside, name) },
 		"dangling link": func(_ *fixture, name, outside string) error { return os.Symlink(outside+".none", name) },
-		"link to an empty file of the right length": func(_ *fixture, name, outside string) error {
+		"link to an empty file of the right length": func(_ *fixture, name, outside string) error { // 64 pages plus two of overhead
 			if err := os.Truncate(outside, 66*4096); err != nil {
 				return err
 			}
@@ -78,7 +79,7 @@ func TestForeignFileAtNextExtent(t *testing.T) {
 	}
 }
 
-// A start ignores foreign files in the log directories.
+// Foreign files in the log and data directories do not prevent a start.
 func TestForeignFilesInLogDirectories(t *testing.T) {
 	fx := newDiskFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	for _, dir := range []string{fx.extentPath(""), filepath.Dir(fx.extentPath(""))} {

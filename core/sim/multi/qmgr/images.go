@@ -3,21 +3,22 @@ package qmgr
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// Image records media images of the selected objects as rcdmqimg does, then takes a
-// checkpoint, which publishes the recovery points. It returns an outcome for each object;
-// an object that cannot be recorded does not stop the others. The error is [ErrLogType]
-// for a circular log and [engine.ErrNoObject] if nothing matches.
+// Image records media images of the selected objects as the command rcdmqimg does. A
+// media image is a copy of an object in the log, from which the object can be recreated
+// if it is damaged. Image then takes a checkpoint, which publishes the new recovery
+// points.
+//
+// It returns an outcome for each object; an object that cannot be recorded does not stop
+// the others. The error is [ErrLogType] for a circular log and [engine.ErrNoObject] if
+// nothing matches.
 func (m *Manager) Image(ctx context.Context, selection Selection) ([]ImageResult, error) {
 	var results []ImageResult
 	err := m.withEngine("recording media images", func(e *engine.Engine) error {
@@ -43,8 +44,6 @@ func (m *Manager) Image(ctx context.Context, selection Selection) ([]ImageResult
 	m.endIfDamaged(ctx)
 	return results, err
 }
-
-func (m *Manager) isLinear() bool { return m.currentConfig().log.Kind == extents.Linear }
 
 // imageEach records an image of each object, stopping at the first error.
 func (m *Manager) imageEach(ctx context.Context, e *engine.Engine, found []engine.Object) ([]ImageResult, error) {
@@ -87,8 +86,8 @@ func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.
 	}
 }
 
-// imageAtEnd records the images that every clean end does: those of processes, non-local
-// queues and empty local queues.
+// imageAtEnd records the images that MQ records at every clean shutdown: those of
+// processes, non-local queues and empty local queues.
 func (m *Manager) imageAtEnd(ctx context.Context, e *engine.Engine) error {
 	if !m.isLinear() {
 		return nil
@@ -113,26 +112,10 @@ func isImagedAtEnd(object engine.Object) bool {
 	return false
 }
 
-// cacheAttributes caches the attributes of the queue manager object.
-func (m *Manager) cacheAttributes(e *engine.Engine) {
-	if object, err := e.Object(m.managerRef()); err == nil && !object.Damaged {
-		m.attributes.Store(&object.Attributes)
-	}
-}
-
-// attribute returns a cached queue manager attribute, or its default.
-func (m *Manager) attribute(name string) string {
-	if cached := m.attributes.Load(); cached != nil {
-		if value, ok := (*cached)[name]; ok {
-			return value
-		}
-	}
-	return objects.DefaultValue(objects.QueueManager, m.level, name)
-}
-
-// isRecoverable reports whether an object is media-recoverable. That requires a linear
-// log, an object type that has images (channels do not), and that neither IMGRCOVO nor
-// IMGRCOVQ excludes the object.
+// isRecoverable reports whether an object can be recreated from a media image. That
+// requires a linear log and an object type that has images (channels do not). In
+// addition, the attribute IMGRCOVQ (for queues) or IMGRCOVO (for other objects) must not
+// turn media recovery off.
 func (m *Manager) isRecoverable(ref engine.Ref, attributes, manager map[string]string) bool {
 	if !m.isLinear() || ref.Kind == objects.Queue && isTemporary(attributes) {
 		return false
@@ -188,12 +171,13 @@ func (m *Manager) imageAutomatically(ctx context.Context, e *engine.Engine) erro
 	return m.checkpoint(ctx, e)
 }
 
-// imageFits reports whether the log has space for an image of object, taking a checkpoint if
-// that would help. If not, it writes the log-full messages.
+// imageFits reports whether the log has space for an image of object. It first takes a
+// checkpoint if that would free space. If the image does not fit, it reports a full log
+// in the error log.
 func (m *Manager) imageFits(ctx context.Context, e *engine.Engine, object engine.Object) (bool, error) {
 	size, err := m.imageCost(e, object)
 	if err != nil {
-		return false, nil // damaged or deleted in the meantime
+		return false, nil // the object was damaged or deleted in the meantime
 	}
 	m.checkpointMu.Lock()
 	defer m.checkpointMu.Unlock()
@@ -221,13 +205,6 @@ func (m *Manager) isImageDue(object engine.Object, status engine.Status) bool {
 	return false
 }
 
-// ErrObjectType reports an object type that rcdmqimg and rcrmqobj do not accept.
-var ErrObjectType = errors.New("invalid object type")
-
-// Selection selects objects for rcdmqimg and rcrmqobj by type (the -t value, such as all
-// or qlocal) and by name, which may be generic.
-type Selection struct{ Type, Name string }
-
 // Outcome is the result of recording or recreating one object.
 type Outcome string
 
@@ -247,122 +224,4 @@ const (
 type ImageResult struct {
 	Ref     engine.Ref
 	Outcome Outcome
-}
-
-// RecreateResult is the result of rcrmqobj for one object.
-type RecreateResult struct {
-	Ref     engine.Ref
-	Outcome Outcome
-	Err     error
-}
-
-// find returns the selected objects in definition order, or [engine.ErrNoObject] if there
-// are none.
-func (s Selection) find(e *engine.Engine) ([]engine.Object, error) {
-	kinds, ok := objects.ByTypeName(s.Type)
-	if !ok {
-		return nil, fmt.Errorf("%w: %q", ErrObjectType, s.Type)
-	}
-	if len(kinds) > 1 && slices.Contains(kinds, objects.QueueManager) {
-		// "all" selects only the kinds that have images, which excludes channels.
-		kinds = slices.DeleteFunc(kinds, func(kind engine.Kind) bool { return !objects.ClassOf(kind).HasImage })
-		kinds = append(kinds, objects.Catalogue, objects.SyncFile)
-	}
-	var found []engine.Object
-	for _, object := range e.Objects() {
-		if slices.Contains(kinds, object.Ref.Kind) && s.matchesName(object.Ref) {
-			found = append(found, object)
-		}
-	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("%s, type %s: %w", s.Name, s.Type, engine.ErrNoObject)
-	}
-	return found, nil
-}
-
-// matchesName reports whether the name of ref is selected. The name is optional for
-// objects that exist once per queue manager.
-func (s Selection) matchesName(ref engine.Ref) bool {
-	if objects.IsSingleton(ref.Kind) && s.Name == "" {
-		return true
-	}
-	return objects.MatchName(s.Name, ref.Name)
-}
-
-// isGeneric reports whether the name ends in a wildcard.
-func (s Selection) isGeneric() bool { return strings.HasSuffix(s.Name, "*") }
-
-// Recreate performs media recovery as rcrmqobj does: it recreates damaged objects from
-// their images and the log that follows, and returns an outcome for each.
-//
-// If an extent is missing, Recreate stops at that object and returns an [*Error] with ID
-// AMQ6767 that wraps the [*engine.LogError]. It succeeds once that extent and all later
-// ones are restored. For a circular log it returns [ErrLogType], unless the selection is
-// a derived file, which needs no image.
-func (m *Manager) Recreate(ctx context.Context, selection Selection) ([]RecreateResult, error) {
-	var results []RecreateResult
-	err := m.withLogSpace(ctx, "recreating objects", int64(m.costs.Define+m.costs.Delete), func(e *engine.Engine) error {
-		found, err := selection.find(e)
-		if errors.Is(err, ErrObjectType) || err != nil && m.isLinear() {
-			return err
-		}
-		if !m.isLinear() && (err != nil || !isDerived(found[0].Ref.Kind)) {
-			return &Error{ID: "AMQ7044", Err: ErrLogType}
-		}
-		for _, object := range found {
-			if selection.isGeneric() && !object.Damaged {
-				continue // a generic name selects only damaged objects
-			}
-			result := m.recreateOne(ctx, e, object)
-			results = append(results, result)
-			if result.Err != nil && result.Outcome == NoImage {
-				return result.Err
-			}
-		}
-		return nil
-	})
-	return results, err
-}
-
-// isDerived reports whether a file is recreated from the queue manager's other data
-// instead of from an image.
-func isDerived(kind engine.Kind) bool {
-	return kind == objects.SyncFile || kind == objects.ClientChannelTable
-}
-
-func (m *Manager) recreateOne(ctx context.Context, e *engine.Engine, object engine.Object) RecreateResult {
-	result := RecreateResult{Ref: object.Ref}
-	recreated, err := m.recreateObject(ctx, e, object.Ref)
-	var logErr *engine.LogError
-	switch {
-	case err == nil && recreated:
-		m.clearDamageReported(object.Ref)
-		result.Outcome, result.Err = Recreated, m.logMessage("AMQ7081", objectInserts(object.Ref))
-	case err == nil:
-		result.Outcome = NotDamaged
-	case errors.Is(err, engine.ErrNotRecoverable):
-		result.Outcome, result.Err = NotRecoverable, err
-	case errors.As(err, &logErr):
-		mqErr := m.missingExtentError(logErr, fmt.Errorf("%w: %w", ErrNoImage, err))
-		result.Outcome, result.Err = NoImage, errors.Join(mqErr, m.logMessage(mqErr.ID, mqErr.Inserts))
-	default:
-		result.Outcome, result.Err = Damaged, err
-	}
-	return result
-}
-
-func (m *Manager) recreateObject(ctx context.Context, e *engine.Engine, ref engine.Ref) (bool, error) {
-	if !isDerived(ref.Kind) {
-		return e.RecoverObject(ctx, ref)
-	}
-	if err := e.Delete(ctx, ref, false); err != nil {
-		return false, err
-	}
-	if ref == channelTable {
-		return true, m.updateChannelTable(ctx, e)
-	}
-	if err := e.Define(ctx, ref, nil); err != nil {
-		return true, err
-	}
-	return true, e.Harden(ctx, ref)
 }

@@ -22,22 +22,23 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	fx.define("YOUNG")
 	fx.put("YOUNG", "y")
 	fx.advanceLog(2)
+	// image records the selected images and returns the new MEDIALOG.
 	image := func(selection Selection) string {
 		t.Helper()
 		got, err := fx.manager.Image(fx.ctx, selection)
 		fx.must(err)
 		for _, result := range got {
 			if result.Outcome != Recorded {
-				t.Errorf("unexpected result: %+v", result)
+				t.Errorf("Image returned %+v, want the image recorded", result)
 			}
 		}
 		_, media := fx.loggedRecoveryPoints()
 		if shown := fx.manager.Status().MediaLog; shown != media {
-			t.Errorf("MEDIALOG(%s), AMQ7468 %s", shown, media)
+			t.Errorf("the status shows MEDIALOG(%s), but the error log (AMQ7468) names %s", shown, media)
 		}
 		return media
 	}
-	for _, o := range fx.manager.Objects() { // everything but the two queues
+	for _, o := range fx.manager.Objects() { // record images of all objects except OLD and YOUNG
 		if name := o.Ref.Name; name != "OLD" && name != "YOUNG" && o.Recoverable {
 			fx.must(fx.manager.Engine().Image(fx.ctx, o.Ref))
 		}
@@ -45,7 +46,7 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	before := fx.manager.Status().MediaLog
 	if before != "S0000000.LOG" {
-		t.Fatalf("unexpected initial value: %+v", before)
+		t.Fatalf("initial MEDIALOG = %s, want S0000000.LOG", before)
 	}
 	if got := image(Selection{"qlocal", "YOUNG"}); got != before {
 		t.Errorf("an image of YOUNG moved MEDIALOG to %s", got)
@@ -53,13 +54,14 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	queues := fx.manager.QueueStatus()
 	i := slices.IndexFunc(queues, func(q QueueStatus) bool { return q.Name == "OLD" })
 	if queues[i].MediaLog != before {
-		t.Errorf("unexpected queue status: %+v", queues[i])
+		t.Errorf("status of queue OLD = %+v, want its image in the first extent", queues[i])
 	}
 	if got := image(Selection{"qlocal", "OLD"}); got == before {
 		t.Error("an image of OLD left MEDIALOG where it was")
 	}
 }
 
+// Image and Recreate return the outcome that fits the type and state of each object.
 func TestImageOutcomes(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -100,7 +102,7 @@ func TestImageOutcomes(t *testing.T) {
 		t.Errorf("Recreate returned %+v, error %v", got, err)
 	}
 
-	for _, kind := range logKinds { // derived files need no image
+	for _, kind := range logKinds { // these two files are recreated without an image, for both log types
 		other := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
 		other.start()
 		for _, ref := range []engine.Ref{syncFile, channelTable} {
@@ -110,7 +112,7 @@ func TestImageOutcomes(t *testing.T) {
 				t.Errorf("%s: Recreate returned %+v, error %v", ref, got, err)
 			}
 			if o, err := other.manager.Object(ref); err != nil || o.Damaged {
-				t.Errorf("unexpected object %+v, error %v", o, err)
+				t.Errorf("object = %+v (error %v), want it undamaged", o, err)
 			}
 		}
 		other.end()
@@ -148,25 +150,27 @@ func TestImagesAtEnd(t *testing.T) {
 			want = o.Ref.Name != "FULL"
 		}
 		if moved != want {
-			t.Errorf("%s: media recovery point moved = %v", o.Ref, moved)
+			t.Errorf("%s: image recorded at the end = %v, want the opposite", o.Ref, moved)
 		}
 	}
 }
 
+// With IMGSCHED(AUTO), the queue manager records a new image of an object after IMGINTVL
+// minutes (default 60) or after IMGLOGLN MB of log.
 func TestAutomaticImages(t *testing.T) {
 	for _, test := range []struct {
 		name       string
 		attributes map[string]string
-		minutes    int
-		extents    int
-		want       bool
+		minutes    int  // time that passes
+		extents    int  // extents of 256 KiB that are written
+		want       bool // an image is recorded
 	}{
-		{"off", nil, 300, 6, false},
-		{"60 minutes", map[string]string{"IMGSCHED": "AUTO"}, 61, 1, true},
-		{"too early", map[string]string{"IMGSCHED": "AUTO"}, 30, 1, false},
-		{"1 MB", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "1"}, 0, 5, true},
-		{"less than 1 MB", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "1"}, 300, 2, false},
-		{"both off", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "OFF"}, 300, 6, false},
+		{"automatic images are off", nil, 300, 6, false},
+		{"60 minutes have passed", map[string]string{"IMGSCHED": "AUTO"}, 61, 1, true},
+		{"only 30 minutes have passed", map[string]string{"IMGSCHED": "AUTO"}, 30, 1, false},
+		{"1 MB was logged", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "1"}, 0, 5, true},
+		{"less than 1 MB was logged", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "1"}, 300, 2, false},
+		{"both triggers are off", map[string]string{"IMGSCHED": "AUTO", "IMGINTVL": "OFF", "IMGLOGLN": "OFF"}, 300, 6, false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
@@ -190,10 +194,10 @@ func TestAutomaticImages(t *testing.T) {
 			after, err := fx.manager.Object(queueRef("Q"))
 			fx.must(err)
 			if moved := after.Media != q.Media; moved != test.want {
-				t.Errorf("an image was taken: %v", moved)
+				t.Errorf("image recorded = %v, want %v", moved, test.want)
 			}
 			if media := fx.manager.Status().MediaLog; (media != "S0000000.LOG") != (test.want && test.extents > 1) && test.extents > 1 {
-				t.Errorf("unexpected MEDIALOG: %+v", media)
+				t.Errorf("MEDIALOG = %s, want it to advance only if an image was recorded", media)
 			}
 		})
 	}
@@ -217,9 +221,9 @@ func TestUnrecoverableObjectsReleaseMediaLog(t *testing.T) {
 	}
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	if got := fx.manager.Status().MediaLog; got == "S0000000.LOG" {
-		t.Errorf("unexpected Status.MediaLog: %+v", got)
+		t.Errorf("MEDIALOG = %s, want a later extent", got)
 	}
 	if _, media := fx.loggedRecoveryPoints(); media == "S0000000.LOG" {
-		t.Errorf("unexpected MEDIALOG: %+v", media)
+		t.Errorf("the error log names %s for media recovery, want a later extent", media)
 	}
 }

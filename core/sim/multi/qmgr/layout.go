@@ -55,13 +55,14 @@ var singletonFiles = map[engine.Kind]string{
 	objects.ClientChannelTable: "AMQCLCHL.TAB",
 }
 
-// otherDirs lists further directories that a start requires, even if empty. A backup that
-// omits empty directories is therefore unusable.
+// otherDirs lists further directories that must exist for a start, even if they are
+// empty. A backup that omits empty directories is therefore unusable.
 var otherDirs = []string{"errors", "ssl", "startprm", "plugcomp", "@ipcc", "@qmpersist", "shmem"}
 
 // Object returns the file of an object, such as queues/QL!A/q or procdef/P. Each queue
-// has a directory, and the file name in it depends on the queue type: a restored backup
-// may hold a local queue whose name is now that of a remote queue.
+// has its own directory. The file name in that directory depends on the queue type, so
+// that a restored file of a local queue is not mistaken for that of a newer remote queue
+// with the same name.
 func (fileLayout) Object(ref engine.Ref) string {
 	if name, ok := singletonFiles[ref.Kind]; ok {
 		return objectDirs[ref.Kind] + "/" + name
@@ -137,7 +138,8 @@ func DirectoryFor(name string, isTaken func(string) bool) (string, error) {
 	return "", fmt.Errorf("%w: directories %s to %s.%03d are in use", ErrExists, base, base, maxDirSuffix)
 }
 
-// ObjectFile is the file of an object, as dspmqfls shows it.
+// ObjectFile is the file of an object, as the command dspmqfls (display file names) shows
+// it.
 type ObjectFile struct {
 	Ref engine.Ref
 	// Name is the file name, relative to the data directory.
@@ -174,7 +176,7 @@ func (m *Manager) listObjectFiles(kinds []engine.Kind, selection Selection) ([]O
 			}
 			continue
 		}
-		// Any object name yields the directory.
+		// Find the directory of this kind from the path of an arbitrary object, X.
 		dir := path.Dir(fileLayout{}.Object(engine.Ref{Kind: kind, Name: "X"}))
 		if objectDirs[kind] == "queues" {
 			dir = "queues"

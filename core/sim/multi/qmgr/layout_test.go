@@ -2,6 +2,7 @@ package qmgr
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,7 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// See the IBM topic "IBM MQ file names".
+// DirectoryFor replaces "." and "/" in a queue manager name, and adds a numeric suffix if
+// the directory name is taken. See the IBM topic "IBM MQ file names".
 func TestDirectoryNames(t *testing.T) {
 	for _, test := range []struct {
 		name  string
@@ -23,16 +25,9 @@ func TestDirectoryNames(t *testing.T) {
 		{"QM1", []string{"QM1"}, "QM1.000"},
 		{"QM1", []string{"QM1", "QM1.000"}, "QM1.001"},
 	} {
-		got, err := DirectoryFor(test.name, func(d string) bool {
-			for _, taken := range test.taken {
-				if d == taken {
-					return true
-				}
-			}
-			return false
-		})
+		got, err := DirectoryFor(test.name, func(dir string) bool { return slices.Contains(test.taken, dir) })
 		if err != nil || got != test.want {
-			t.Errorf("%s: unexpected result %s, error %v", test.name, got, err)
+			t.Errorf("DirectoryFor(%q) = %q, %v; want %q", test.name, got, err, test.want)
 		}
 	}
 	if _, err := DirectoryFor("QM1", func(string) bool { return true }); !errors.Is(err, ErrExists) {
@@ -41,22 +36,24 @@ func TestDirectoryNames(t *testing.T) {
 }
 
 func TestQueueManagerNames(t *testing.T) {
-	for name, want := range map[string]bool{
+	for name, wantValid := range map[string]bool{
 		"QM1": true, "a.b/c_d%9": true, strings.Repeat("Q", 48): true,
 		"": false, strings.Repeat("Q", 49): false, "QM 1": false, "QM!": false, "Ü": false, "QM-1": false,
 	} {
-		if err := checkName(name); (err == nil) != want {
-			t.Errorf("%q: unexpected error: %v", name, err)
+		if err := checkName(name); (err == nil) != wantValid {
+			t.Errorf("checkName(%q) = %v, want valid = %v", name, err, wantValid)
 		}
 	}
 }
 
+// Create picks new directories if the default ones are taken, but rejects a data directory
+// that is given explicitly and already holds a queue manager.
 func TestCreateDirectoryCollision(t *testing.T) {
 	fx := newDiskFixture(t, Spec{Name: "QM1", Log: smallLog(extents.Circular, extents.Manual)})
 	second, err := Create(fx.ctx, fx.site, Spec{Name: "QM1", Log: smallLog(extents.Linear, extents.Manual)})
 	fx.must(err) // duplicate names are detected by the caller, using mqs.ini
 	if got := second.DataDir() + " " + second.LogDir(); got != "var/mqm/qmgrs/QM1.000 var/mqm/log/QM1.000" {
-		t.Errorf("unexpected data and log directories: %+v", got)
+		t.Errorf("data and log directories = %s, want both to end in QM1.000", got)
 	}
 	_, err = Create(fx.ctx, fx.site, Spec{Name: "QM1", DataDir: "var/mqm/qmgrs/QM1", Log: smallLog(extents.Linear, extents.Manual)})
 	fx.wantError(err, ErrExists)
@@ -72,7 +69,8 @@ func TestCreateDirectoryCollision(t *testing.T) {
 	fx.must(other.End(fx.ctx, EndOptions{}))
 }
 
-// See the IBM topic "Directory structure on AIX and Linux systems".
+// Each object has its file where a real queue manager has it. See the IBM topic
+// "Directory structure on AIX and Linux systems".
 func TestFileLayout(t *testing.T) {
 	for ref, want := range map[engine.Ref]string{
 		{Kind: objects.Queue, Name: "QL.A"}:            "queues/QL!A/q",
@@ -89,7 +87,7 @@ func TestFileLayout(t *testing.T) {
 		{Kind: objects.AliasQueue, Name: "QL.A"}:       "queues/QL!A/alias-queue",
 	} {
 		if got := (fileLayout{}).Object(ref); got != want {
-			t.Errorf("%s: object file = %s", ref, got)
+			t.Errorf("%s: object file = %s, want %s", ref, got, want)
 		}
 	}
 	dirs := strings.Join(fileLayout{}.Dirs(), " ") + " "

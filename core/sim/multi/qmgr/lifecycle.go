@@ -12,14 +12,15 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
-// Start starts the queue manager as strmqm does. It replays the log from the restart
-// point, recreates essential damaged objects if the log allows, backs out open units of
-// work, takes a checkpoint and publishes the recovery points.
+// Start starts the queue manager as the command strmqm does. It replays the log from the
+// restart point (the oldest record that restart needs), recreates essential damaged
+// objects if the log allows, backs out open units of work, takes a checkpoint and
+// publishes the recovery points.
 //
 // If the log cannot be opened or does not reach back to the restart point, Start returns
-// an [*Error] with ID AMQ7017; it succeeds once the extents are restored. It returns an
-// [*engine.FileError] for a missing file or directory, [ErrAccess] for a wrong owner or
-// mode, and [ErrRunning] if the queue manager is running or suspended.
+// an [*Error] with ID AMQ7017; a new call succeeds once the extents are restored. Start
+// returns an [*engine.FileError] for a missing file or directory, [ErrAccess] for a wrong
+// owner or mode, and [ErrRunning] if the queue manager is running or suspended.
 func (m *Manager) Start(ctx context.Context) (engine.RestartReport, error) {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
@@ -54,16 +55,18 @@ func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
 // qm.ini.
 const maxExtraExtents = 16
 
-// startEngine opens the log and starts the engine. An in-doubt unit of work can keep the
-// log full, every start and end writes a little more, and only a running queue manager
-// can resolve the unit. So if less than the reserve is free, startEngine retries with one
-// more extent than qm.ini allows. This is specific to the simulator; MQ has other
-// mechanisms, such as the soft log.
+// startEngine opens the log and starts the engine. It returns the restart report of the
+// first attempt.
+//
+// An in-doubt unit of work can keep the log full, and only a running queue manager can
+// resolve that unit. Yet every start and end writes a little more to the log. So while
+// less than minFreeSpace is free, startEngine retries with one more extent than before,
+// beyond the limit in qm.ini. This is specific to the simulator; MQ has other mechanisms.
 func (m *Manager) startEngine(ctx context.Context) (owner *logOwner, e *engine.Engine, firstAttempt engine.RestartReport, err error) {
 	maxExtra := maxExtraExtents
 	for extra := 0; ; extra++ {
 		if owner, err = m.openLog(extra); extra > 0 && errors.Is(err, extents.ErrSettings) {
-			maxExtra = extra - 1 // the release allows no more
+			maxExtra = extra - 1 // the MQ release does not allow more extents
 			owner, err = m.openLog(maxExtra)
 		}
 		if err != nil {
@@ -100,9 +103,9 @@ func (m *Manager) reloadConfig() error {
 }
 
 // reportStartFailure converts a start error to an MQ error and writes it to the error
-// log: AMQ7017 if the log is unavailable, AMQ6767 if an extent needed for media recovery
-// is, and AMQ7472 if the queue manager object cannot be recreated. Errors unrelated to
-// the log are returned unchanged.
+// log. The message is AMQ7017 if the log is unavailable, AMQ6767 if an extent needed for
+// media recovery is unavailable, and AMQ7472 if the queue manager object cannot be
+// recreated. Errors unrelated to the log are returned unchanged.
 func (m *Manager) reportStartFailure(err error) error {
 	var logErr *engine.LogError
 	var controlErr *extents.ControlError
@@ -148,8 +151,10 @@ func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.En
 	m.resetUnits(restarted.InDoubt)
 	m.cacheAttributes(e)
 	err := m.logReplay(owner, restarted)
+	// Other errors, such as a full log, are ignored: the next change to a channel updates
+	// the table.
 	if tableErr := m.updateChannelTable(ctx, e); errors.Is(tableErr, engine.ErrStopped) {
-		err = errors.Join(err, tableErr) // after other errors, such as a full log, the next change updates the table
+		err = errors.Join(err, tableErr)
 	}
 	if err == nil {
 		err = m.reportStartupDamage(e, restarted)
@@ -167,7 +172,8 @@ func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.En
 		err = errors.Join(m.resolveInternal(ctx, e), ignoreDiskFull(m.ensureReserveFile()))
 	}
 	if err == nil {
-		// MQ writes AMQ7467 and AMQ7468 before AMQ8003 (docs/evidence.md).
+		// MQ writes the recovery points (AMQ7467 and AMQ7468) before it reports the start
+		// (AMQ8003); see docs/evidence.md.
 		owner.quiet = false
 		err = errors.Join(owner.publish(), m.logStarted(), owner.takeError())
 		owner.eventPending.Store(false)
@@ -179,7 +185,8 @@ func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.En
 	return err
 }
 
-// Kinds of log notes that record a start and an end.
+// The kinds of informational log record (see [engine.Engine.Note]) that mark a start and
+// an end of the queue manager.
 const (
 	noteStarted = logformat.Started
 	noteStopped = logformat.Stopped
@@ -199,11 +206,12 @@ func (m *Manager) logReplay(owner *logOwner, restarted engine.RestartReport) err
 	)
 }
 
-// logStarted writes AMQ8003 and the file system usage.
+// logStarted writes AMQ8003 (queue manager started) and the file system usage to the
+// error log.
 func (m *Manager) logStarted() error {
 	return errors.Join(
 		m.logMessage("AMQ8003", Inserts{C1: m.name, C2: m.level.String()}),
-		m.logDiskUsage(true),
+		m.logDiskUsage(evenIfUnchanged),
 	)
 }
 
@@ -216,10 +224,10 @@ type EndOptions struct {
 	Preemptive bool
 }
 
-// End ends the queue manager as endmqm does. With a linear log it first records images of
-// processes, non-local queues and empty local queues. It then takes a checkpoint. If the
-// shutdown itself fails, the queue manager is left as after a crash; after an earlier
-// error it is still running.
+// End ends the queue manager as the command endmqm does. With a linear log it first
+// records images of processes, non-local queues and empty local queues. It then takes a
+// checkpoint. If the images or open units of work cause an error, the queue manager keeps
+// running. After any later error it is left as after a crash.
 func (m *Manager) End(ctx context.Context, opts EndOptions) error {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
@@ -248,8 +256,8 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	if err := m.imageAtEnd(ctx, e); err != nil && errors.Is(err, engine.ErrStopped) {
 		return err
 	}
-	// Neither does a file system with no space for the last checkpoint: all acknowledged
-	// work is in the log, and the next start replays it.
+	// A file system with no space for the last checkpoint does not prevent the end
+	// either: all committed work is in the log, and the next start replays it.
 	err := ignoreDiskFull(e.Note(ctx, noteStopped, []byte(mode)))
 	err = errors.Join(err, ignoreDiskFull(e.End(ctx)), ignoreDiskFull(m.logOwner.takeError()))
 	m.engine, m.logOwner = nil, nil
@@ -308,16 +316,17 @@ func (m *Manager) endIfDamaged(ctx context.Context) {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
 	if m.engine != nil && m.mustEnd.Load() {
-		_ = m.endPreemptively(ctx) // it ends regardless; the next start reports any problem
+		_ = m.endPreemptively(ctx) // the queue manager ends even on error; the next start reports any problem
 	}
 }
 
-// endPreemptively forces the log and stops without a checkpoint.
+// endPreemptively writes the log to disk and stops the queue manager without a
+// checkpoint.
 func (m *Manager) endPreemptively(ctx context.Context) error {
 	e := m.engine
 	err := e.Note(ctx, noteStopped, []byte("Preemptive"))
 	if err == nil {
-		err = e.Force(ctx, 0)
+		err = e.Force(ctx, 0) // 0 means up to the latest record
 	}
 	err = errors.Join(err, e.Crash())
 	m.engine, m.logOwner = nil, nil

@@ -8,22 +8,23 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
+// Messages survive an end and a crash, and State shows how the queue manager last ended.
 func TestLifecycle(t *testing.T) {
 	for _, kind := range []extents.Kind{extents.Circular, extents.Linear} {
 		t.Run(string(kind), func(t *testing.T) {
 			fx := newMemoryFixture(t, Spec{Log: smallLog(kind, extents.Manual)})
 			if fx.manager.State() != EndedNormally {
-				t.Errorf("unexpected state: %+v", fx.manager.State())
+				t.Errorf("state after Create = %v, want a normal end", fx.manager.State())
 			}
 			restarted := fx.start()
 			if len(restarted.Damaged)+len(restarted.Rebuilt) != 0 {
-				t.Errorf("unexpected restart result: %+v", restarted)
+				t.Errorf("restart report = %+v, want no damaged or recreated objects", restarted)
 			}
 			fx.define("Q")
 			fx.put("Q", "one", "two")
 			fx.end()
 			if fx.manager.State() != EndedImmediately {
-				t.Errorf("unexpected state: %+v", fx.manager.State())
+				t.Errorf("state = %v, want an immediate end", fx.manager.State())
 			}
 			fx.reopen()
 			fx.start()
@@ -31,13 +32,13 @@ func TestLifecycle(t *testing.T) {
 			fx.must(fx.manager.Crash())
 			fx.reopen()
 			if fx.manager.State() != EndedUnexpectedly {
-				t.Errorf("unexpected state: %+v", fx.manager.State())
+				t.Errorf("state after a crash = %v, want an unexpected end", fx.manager.State())
 			}
 			fx.start()
 			fx.wantQueue("Q", "one", "two")
 			fx.must(fx.manager.End(fx.ctx, EndOptions{}))
 			if fx.manager.State() != EndedNormally {
-				t.Errorf("unexpected state: %+v", fx.manager.State())
+				t.Errorf("state = %v, want a normal end", fx.manager.State())
 			}
 			_, err := fx.manager.Put(fx.ctx, "Q", persistent("x"))
 			fx.wantError(err, ErrNotRunning)
@@ -45,30 +46,31 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
+// A start and an end write the same messages to the error log as MQ, in the same order.
 func TestStartAndEndMessages(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Automatic)})
 	fx.start()
 	want := []string{
-		"AMQ7374", "AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233",
-		"AMQ7467", "AMQ7468", "AMQ7490", // from the checkpoint taken at startup
-		"AMQ8003",
+		"AMQ7374", "AMQ7229", "AMQ7230", "AMQ7231", "AMQ7232", "AMQ7233", // progress of restart recovery
+		"AMQ7467", "AMQ7468", "AMQ7490", // required extents and extent statistics, from the first checkpoint
+		"AMQ8003", // queue manager started
 	}
 	if got := fx.loggedIDs(0); !slices.Equal(got, want) {
-		t.Errorf("unexpected logged message IDs: %q", got)
+		t.Errorf("the start logged %q, want %q", got, want)
 	}
 	loggedBefore := len(fx.loggedIDs(0))
 	fx.end()
 	if got := fx.loggedIDs(loggedBefore); !slices.Equal(got, []string{"AMQ7467", "AMQ7468", "AMQ7490", "AMQ8004"}) {
-		t.Errorf("unexpected logged message IDs: %q", got)
+		t.Errorf("the end logged %q, want the checkpoint messages and AMQ8004 (ended)", got)
 	}
 	restart, media := fx.loggedRecoveryPoints()
 	if restart != "S0000000.LOG" || media != "S0000000.LOG" {
-		t.Errorf("unexpected restart %v, media %v", restart, media)
+		t.Errorf("restart needs %v and media recovery needs %v, want S0000000.LOG for both", restart, media)
 	}
 }
 
-// A controlled end is refused while units of work are open. A pre-emptive end takes no
-// checkpoint and records no images.
+// A controlled end (the default of endmqm) is refused while units of work are open. A
+// pre-emptive end (endmqm -p) takes no checkpoint and records no images.
 func TestEndModes(t *testing.T) {
 	for _, kind := range logKinds {
 		fx := startWithMessage(t, kind)
@@ -78,16 +80,16 @@ func TestEndModes(t *testing.T) {
 		fx.must(err)
 		fx.wantError(fx.manager.End(fx.ctx, EndOptions{}), ErrOpenUnits)
 		if fx.manager.State() != Running {
-			t.Errorf("unexpected state: %+v", fx.manager.State())
+			t.Errorf("state after the refused end = %v, want running", fx.manager.State())
 		}
 		loggedBefore := len(fx.loggedIDs(0))
 		fx.must(fx.manager.End(fx.ctx, EndOptions{Preemptive: true}))
 		if got := fx.loggedIDs(loggedBefore); fx.manager.State() != EndedPreemptively || !slices.Equal(got, []string{"AMQ8004"}) {
-			t.Errorf("unexpected State %v, logged message IDs %v", fx.manager.State(), got)
+			t.Errorf("state %v, logged %v; want a pre-emptive end and only AMQ8004", fx.manager.State(), got)
 		}
 		restarted := fx.start()
 		if len(restarted.BackedOut) != 1 {
-			t.Errorf("unexpected restart result: %+v", restarted)
+			t.Errorf("restart report = %+v, want one unit of work backed out", restarted)
 		}
 		fx.wantQueue("Q", "kept")
 		u, err = fx.manager.Begin("APP")
@@ -114,7 +116,7 @@ func TestReasonCodes(t *testing.T) {
 	_, err = fx.manager.Get(fx.ctx, "Q")
 	fx.wantReason(err, NoMessage)
 	fx.put("Q", "x")
-	fx.wantReason(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), false), NotEmpty)
+	fx.wantReason(fx.manager.DeleteObject(fx.ctx, queueRef("Q"), noPurge), NotEmpty)
 	u, err := fx.manager.Begin("APP")
 	fx.must(err)
 	_, err = u.Get(fx.ctx, "Q")
@@ -154,7 +156,7 @@ func TestCommitLater(t *testing.T) {
 		fx.reopen()
 		fx.start()
 		if depth, err := fx.manager.Depth("Q"); err != nil || depth != 0 && depth != 3 || forced && depth != 3 {
-			t.Errorf("forced=%v: unexpected depth %v, error %v", forced, depth, err)
+			t.Errorf("forced=%v: depth = %d (error %v), want 3, or 0 if not forced", forced, depth, err)
 		}
 	}
 }
@@ -167,7 +169,7 @@ func TestManagerAttributesAndStatus(t *testing.T) {
 	fx.start()
 	attributes := fx.manager.Attributes()
 	if attributes["DEADQ"] != "DLQ" || !strings.HasPrefix(attributes["QMID"], "QM.1_2026-07-14_") {
-		t.Errorf("unexpected attributes: %+v", attributes)
+		t.Errorf("attributes = %+v, want the DEADQ given to Create and a QMID with the creation date", attributes)
 	}
 	attributes["DESCR"] = "changed"
 	fx.must(fx.manager.AlterObject(fx.ctx, fx.manager.managerRef(), attributes))
@@ -175,7 +177,7 @@ func TestManagerAttributesAndStatus(t *testing.T) {
 	fx.reopen()
 	fx.start()
 	if got := fx.manager.Attributes(); got["DESCR"] != "changed" || got["DEADQ"] != "DLQ" {
-		t.Errorf("unexpected Attributes: %+v", got)
+		t.Errorf("attributes after the crash = %+v, want DESCR and DEADQ kept", got)
 	}
 	status := fx.manager.Status()
 	if status.State != Running || status.Name != "QM.1" || status.Host != "lnx1" || status.LogPath != "/var/mqm/log/QM!1/active/" ||

@@ -9,25 +9,26 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// SetArchived records that an extent was archived: SET LOG ARCHIVED(name). Repeating the
-// call is not an error. MQ then writes an error log message, which is omitted here
-// because its ID is not documented. Errors come from package extents.
+// SetArchived implements the MQSC command SET LOG ARCHIVED(name), which records that an
+// extent was archived. Repeating the call is not an error. Real MQ also writes a message
+// to the error log, which is omitted here because its ID is not documented. See
+// [extents.Log.MarkArchived] for the rules.
 func (m *Manager) SetArchived(name string) error {
 	return m.withEngine("SET LOG", func(*engine.Engine) error {
 		return m.wrapLogTypeError(m.logOwner.log.MarkArchived(name))
 	})
 }
 
-// ArchiveUpTo records that an extent and all older ones were archived: RESET QMGR
-// TYPE(ARCHLOG) ARCHIVED(name).
+// ArchiveUpTo implements RESET QMGR TYPE(ARCHLOG) ARCHIVED(name), which records that an
+// extent and all older ones were archived.
 func (m *Manager) ArchiveUpTo(name string) error {
 	return m.withEngine("RESET QMGR TYPE(ARCHLOG)", func(*engine.Engine) error {
 		return m.wrapLogTypeError(m.logOwner.log.MarkArchivedUpTo(name))
 	})
 }
 
-// AdvanceLog switches a linear log to the next extent, so that the previous one can be
-// copied: RESET QMGR TYPE(ADVANCELOG).
+// AdvanceLog implements RESET QMGR TYPE(ADVANCELOG), which switches a linear log to the
+// next extent so that the previous extent can be copied.
 func (m *Manager) AdvanceLog(ctx context.Context) error {
 	const command = "RESET QMGR TYPE(ADVANCELOG)"
 	if !m.isLinear() {
@@ -36,8 +37,9 @@ func (m *Manager) AdvanceLog(ctx context.Context) error {
 	return m.withLogSpace(ctx, command, m.extentBytes(), func(e *engine.Engine) error { return e.Rotate(ctx) })
 }
 
-// ReduceLog removes unused extents: RESET QMGR TYPE(REDUCELOG). It returns the number
-// removed, with [extents.ErrNotReduced] if that is fewer than requested.
+// ReduceLog implements RESET QMGR TYPE(REDUCELOG), which deletes unused extents. It
+// returns the number deleted, with [extents.ErrNotReduced] if that is fewer than
+// requested.
 func (m *Manager) ReduceLog(_ context.Context, reduction extents.Reduction) (int, error) {
 	removed := 0
 	err := m.withEngine("RESET QMGR TYPE(REDUCELOG)", func(*engine.Engine) (err error) {

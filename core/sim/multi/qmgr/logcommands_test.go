@@ -27,16 +27,17 @@ func TestAutomaticManagement(t *testing.T) {
 		}
 	}
 	if reused < 6 {
-		t.Errorf("%d created, %d reused", created, reused)
+		t.Errorf("%d extents created and %d reused, want at least 6 reused", created, reused)
 	}
 	if names := fx.extentNames(); len(names) > 8 {
-		t.Errorf("unexpected names: %q", names)
+		t.Errorf("log files = %q, want at most 8", names)
 	}
 	fx.wantError(fx.manager.SetArchived("S0000000.LOG"), ErrLogType)
 }
 
 // With LogManagement=Archive an extent is reused or deleted only after SET LOG or RESET
-// QMGR TYPE(ARCHLOG) marks it as archived.
+// QMGR TYPE(ARCHLOG) marks it as archived. Status.Log.Archived (ARCHLOG) names the oldest
+// extent that is waiting to be archived.
 func TestArchiveManagement(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Archive)})
 	fx.start()
@@ -45,11 +46,11 @@ func TestArchiveManagement(t *testing.T) {
 	_, err := fx.manager.Image(fx.ctx, Selection{"all", "*"})
 	fx.must(err)
 	if !slices.Contains(fx.extentNames(), "S0000000.LOG") || fx.manager.Status().Log.Archived != "S0000000.LOG" {
-		t.Errorf("unexpected extentNames %v, Status.Log.Archived %v", fx.extentNames(), fx.manager.Status().Log.Archived)
+		t.Errorf("got files %v and ARCHLOG %v, want S0000000.LOG kept and waiting to be archived", fx.extentNames(), fx.manager.Status().Log.Archived)
 	}
 	fx.must(fx.manager.SetArchived("S0000000.LOG"))
 	if slices.Contains(fx.extentNames(), "S0000000.LOG") || fx.manager.Status().Log.Archived != "S0000001.LOG" {
-		t.Errorf("unexpected extentNames %v, Status.Log.Archived %v", fx.extentNames(), fx.manager.Status().Log.Archived)
+		t.Errorf("got files %v and ARCHLOG %v, want S0000000.LOG gone and S0000001.LOG waiting", fx.extentNames(), fx.manager.Status().Log.Archived)
 	}
 	fx.wantError(fx.manager.SetArchived(fx.manager.Status().CurrLog), extents.ErrCurrent)
 	fx.wantError(fx.manager.SetArchived("S0000000.LOG"), extents.ErrNotFound)
@@ -67,13 +68,13 @@ func TestArchiveManagement(t *testing.T) {
 	}
 }
 
-func TestLogCommandsOnCircularLog(t *testing.T) {
+func TestLogCommandsRejectCircularLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, extents.Manual)})
 	fx.start()
 	fx.wantError(fx.manager.SetArchived("S0000000.LOG"), ErrLogType)
 	fx.wantError(fx.manager.ArchiveUpTo("S0000000.LOG"), ErrLogType)
 	fx.wantError(fx.manager.AdvanceLog(fx.ctx), ErrLogType)
 	if status := fx.manager.Status(); status.CurrLog+status.RecLog+status.MediaLog != "" {
-		t.Errorf("unexpected status: %+v", status)
+		t.Errorf("status = %+v, want no extent names for a circular log", status)
 	}
 }

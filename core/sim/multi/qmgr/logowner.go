@@ -13,22 +13,25 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// logOwner implements [engine.Platform]: it gives the engine access to the extents and
-// publishes the recovery points. Its methods may be called with the engine locked, so
-// they must not call the engine.
+// logOwner connects the engine to the log by implementing [engine.Platform]. It gives the
+// engine access to the extents. It also publishes the recovery points, the oldest log
+// positions that restart and media recovery need: after each checkpoint it stores them
+// for status queries and writes them to the error log.
+//
+// Its methods may be called with the engine locked, so they must not call the engine.
 type logOwner struct {
 	manager *Manager
 	log     *extents.Log
 	linear  bool
-	// quiet suppresses publication. It is set during startup, which takes its checkpoint
-	// before the queue manager is running.
+	// quiet stops the recovery points from being written to the error log. It is set
+	// during startup, which takes a checkpoint before the queue manager is running.
 	quiet        bool
 	extraExtents int // secondary extents beyond the limit in qm.ini
 
 	// restartLSN is the restart point as of the last checkpoint.
 	restartLSN atomic.Uint64
-	// extentStarted is set when a new extent starts, and triggers a check for a filling
-	// log.
+	// extentStarted is set when a new extent starts. It makes isLogFilling check the free
+	// space.
 	extentStarted atomic.Bool
 	// eventPending is set when a logger event is due.
 	eventPending atomic.Bool
@@ -36,7 +39,7 @@ type logOwner struct {
 	mu          sync.Mutex
 	points      recoveryPoints
 	extentStats extents.FileStats // result of the last checkpoint
-	checkpoints int64             // since the start
+	checkpoints int64             // number of checkpoints since the queue manager started
 	deferredErr error             // from callbacks that cannot return an error
 }
 
@@ -84,12 +87,12 @@ func (owner *logOwner) SegmentStarted(s wal.Segment, _ uint64) error {
 	return owner.log.RecordStart(s)
 }
 
-// CheckpointCompleted releases the extents that recovery no longer needs, then writes AMQ7467,
-// AMQ7468 and AMQ7490, in that order.
-func (owner *logOwner) CheckpointCompleted(marks engine.RecoveryPoints) {
-	owner.restartLSN.Store(uint64(marks.Restart.LSN))
-	stats, err := owner.log.RecordCheckpoint(marks.Restart.LSN, marks.Media.LSN)
-	points := recoveryPoints{Restart: owner.pointAt(marks.Restart), Media: owner.pointAt(marks.Media), Published: owner.Now()}
+// CheckpointCompleted releases the extents that recovery no longer needs, then publishes
+// the new recovery points.
+func (owner *logOwner) CheckpointCompleted(enginePoints engine.RecoveryPoints) {
+	owner.restartLSN.Store(uint64(enginePoints.Restart.LSN))
+	stats, err := owner.log.RecordCheckpoint(enginePoints.Restart.LSN, enginePoints.Media.LSN)
+	points := recoveryPoints{Restart: owner.pointAt(enginePoints.Restart), Media: owner.pointAt(enginePoints.Media), Published: owner.Now()}
 	owner.mu.Lock()
 	owner.points, owner.extentStats = points, stats
 	owner.checkpoints++
@@ -105,8 +108,9 @@ func (owner *logOwner) CheckpointCompleted(marks engine.RecoveryPoints) {
 // follows the images.
 func (owner *logOwner) ImageRecorded(engine.Ref, engine.RecoveryPoints) {}
 
-// publish writes the recovery points to the error log. It writes nothing for a circular
-// log, whose extents are all needed.
+// publish writes to the error log the oldest extents that restart (AMQ7467) and media
+// recovery (AMQ7468) need, followed by the extent statistics (AMQ7490). It writes nothing
+// for a circular log, whose extents are all needed.
 func (owner *logOwner) publish() error {
 	if !owner.linear {
 		return nil
@@ -125,14 +129,14 @@ func (owner *logOwner) publish() error {
 	return err
 }
 
-// pointAt returns the recovery point for a mark. If the log no longer reaches back to the
-// mark, it names the oldest extent, because a blank could be mistaken for "no extent is
-// needed".
-func (owner *logOwner) pointAt(mark engine.LogPoint) recoveryPoint {
-	p := recoveryPoint{LSN: mark.LSN, Time: mark.Time}
-	if name, ok := owner.log.Extent(mark.LSN); ok {
+// pointAt adds the name of the containing extent to a log position. If the log no longer
+// reaches back to that position, it names the oldest extent, because a blank name could
+// be mistaken for "no extent is needed".
+func (owner *logOwner) pointAt(position engine.LogPoint) recoveryPoint {
+	p := recoveryPoint{LSN: position.LSN, Time: position.Time}
+	if name, ok := owner.log.Extent(position.LSN); ok {
 		p.Extent = name
-	} else if mark.LSN != 0 {
+	} else if position.LSN != 0 {
 		p.Extent = owner.log.Oldest()
 	}
 	return p

@@ -13,14 +13,19 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// logSpace tracks the log space reserved by operations in progress. A further reserve
-// (see minFreeSpace) ensures that every unit of work can be committed or backed out, and
-// that the checkpoint that frees the log still fits.
+// logSpace tracks the log space that operations in progress have reserved. Each operation
+// reserves its estimated size (see costs.go) before it writes to the log. Some space is
+// never given to operations (see minFreeSpace), so that every unit of work can be
+// committed or backed out and the checkpoint that frees the log still fits.
 type logSpace struct {
-	mu              sync.Mutex
-	reserved        int64
-	fullLogged      bool // AMQ7463 was written and not yet followed by AMQ7464
-	rejectionLogged bool // the same for AMQ6709, or AMQ6767 for the next extent
+	mu       sync.Mutex
+	reserved int64 // bytes
+	// fullLogged is set when AMQ7463 (log full) is written to the error log. It is cleared
+	// when space is available again, which AMQ7464 reports.
+	fullLogged bool
+	// rejectionLogged is set when the error log reports that an operation was rejected
+	// for lack of space (AMQ6709 or AMQ6767). It is cleared together with fullLogged.
+	rejectionLogged bool
 }
 
 func (s *logSpace) reset() {
@@ -58,8 +63,8 @@ func (m *Manager) reserveSpace(ctx context.Context, e *engine.Engine, size int64
 	}
 }
 
-// tryReserveSpace reserves size bytes if they are available, and also reports whether the
-// log had been full.
+// tryReserveSpace reserves size bytes if they are available. wasFull reports whether this
+// is the first successful reservation since the log was reported as full.
 func (m *Manager) tryReserveSpace(e *engine.Engine, size int64) (ok, wasFull bool) {
 	m.logSpace.mu.Lock()
 	defer m.logSpace.mu.Unlock()
@@ -82,8 +87,8 @@ func (owner *logOwner) freeSpace(e *engine.Engine) int64 {
 	return owner.log.FreeSpace(wal.LSN(owner.restartLSN.Load()), e.Position())
 }
 
-// isDiskLimited reports whether the file system, not the number of extents, limits the
-// log.
+// isDiskLimited reports whether the file system limits the log, instead of the number of
+// extents in qm.ini.
 func (owner *logOwner) isDiskLimited() bool {
 	return owner.log.LimitedByDisk(wal.LSN(owner.restartLSN.Load()))
 }
@@ -97,7 +102,8 @@ func (m *Manager) logCapacity() int64 {
 // record for each object that a checkpoint finds damaged.
 const safetyMargin = 32 << 10
 
-// decisionBytes is the size of a coordinator's decision record.
+// decisionBytes is the size of the log record that holds the commit decision of a
+// two-phase commit.
 const decisionBytes = 2048
 
 // minFreeSpace returns the log space that must stay free: enough to commit or back out
@@ -109,7 +115,7 @@ func (m *Manager) minFreeSpace(e *engine.Engine) int64 {
 	for _, u := range units {
 		endCosts += int64(max(costs.Commit, costs.Backout+costs.BackoutEach*u.Changes)) + wal.Align
 		if len(u.XID) > 0 {
-			endCosts += int64(2*costs.Commit) + decisionBytes // the first phase, and the decision
+			endCosts += int64(2*costs.Commit) + decisionBytes // the prepare and decision records of a two-phase commit
 		}
 	}
 	checkpoint := int64(costs.Checkpoint + costs.CheckpointUnit*len(units))
@@ -135,8 +141,8 @@ func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, size int64
 		return m.logFullError(extents.ErrFull)
 	}
 	if m.logOwner.isDiskLimited() && !m.checkpointWouldFree(e) {
-		if taken := m.logOwner.log.OccupiedErr(); taken != nil {
-			return m.logFullError(taken)
+		if occupiedErr := m.logOwner.log.OccupiedErr(); occupiedErr != nil {
+			return m.logFullError(occupiedErr)
 		}
 		return m.logFullError(fmt.Errorf("the log file system is full: %w", syscall.ENOSPC))
 	}
@@ -149,8 +155,8 @@ func (m *Manager) reclaimSpace(ctx context.Context, e *engine.Engine, size int64
 	return m.translateError(e, m.checkpoint(ctx, e))
 }
 
-// checkpointWouldFree reports whether a checkpoint would move the restart point to
-// another extent.
+// checkpointWouldFree reports whether a checkpoint would free log space, by moving the
+// oldest record that restart needs to a later extent.
 func (m *Manager) checkpointWouldFree(e *engine.Engine) bool {
 	oldest := e.Position()
 	for _, u := range e.Units() {
@@ -163,9 +169,9 @@ func (m *Manager) checkpointWouldFree(e *engine.Engine) bool {
 	return before != after
 }
 
-// rollBackOldest rolls back the unit of work with the oldest log record. If that unit is
-// prepared, it fails: the unit cannot be rolled back, and rolling back another would free
-// nothing.
+// rollBackOldest rolls back the unit of work with the oldest log record. It fails if that
+// unit is prepared: a prepared unit cannot be rolled back, and rolling back another unit
+// would free nothing.
 func (m *Manager) rollBackOldest(ctx context.Context, e *engine.Engine) error {
 	var oldest *engine.UnitInfo
 	for _, u := range e.Units() {
@@ -190,8 +196,8 @@ func (m *Manager) rollBackOldest(ctx context.Context, e *engine.Engine) error {
 // threshold.
 const longRunningAge = time.Minute
 
-// reportLogFull writes AMQ7463 and its cause, once each time the log fills. The oldest
-// unit of work is nil if there is none.
+// reportLogFull writes AMQ7463 (log full) and its cause to the error log, once each time
+// the log fills. oldest is the oldest unit of work, or nil if there is none.
 func (m *Manager) reportLogFull(oldest *engine.UnitInfo) error {
 	m.logSpace.mu.Lock()
 	logged := m.logSpace.fullLogged
@@ -217,13 +223,14 @@ func isLogFull(err error) bool {
 	return errors.Is(err, extents.ErrFull) || errors.Is(err, extents.ErrOccupied) || errors.Is(err, syscall.ENOSPC)
 }
 
-// logFullError logs and returns the MQ error for a log that cannot accept records:
-// AMQ6708 if the file system is full, AMQ6767 if a foreign file has the name of the next
-// extent, and AMQ7463 otherwise.
+// logFullError returns the MQ error for a log that cannot accept records, and writes it
+// to the error log. The message is AMQ6708 if the file system is full, AMQ6767 if a
+// foreign file (one that the log did not create) has the name of the next extent, and
+// AMQ7463 otherwise.
 func (m *Manager) logFullError(err error) error {
-	var taken *extents.OccupiedError
-	if errors.As(err, &taken) {
-		return m.extentNameTakenError(taken, err)
+	var occupied *extents.OccupiedError
+	if errors.As(err, &occupied) {
+		return m.extentNameOccupiedError(occupied, err)
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		inserts := Inserts{C1: m.LogPath(), C2: m.name}
@@ -232,11 +239,11 @@ func (m *Manager) logFullError(err error) error {
 	return errors.Join(m.noLogSpaceError(err), m.reportLogFull(nil))
 }
 
-// extentNameTakenError returns the error for a foreign file that has the name of the next
-// extent, and logs it once. MQ's behaviour is not documented; the simulator treats it
-// like a full file system.
-func (m *Manager) extentNameTakenError(taken *extents.OccupiedError, err error) error {
-	inserts := Inserts{C1: m.site.Path(taken.Name), C2: m.name}
+// extentNameOccupiedError returns the error for a foreign file that has the name of the
+// next extent, and writes it to the error log once. MQ's behaviour is not documented; the
+// simulator treats this case like a full file system.
+func (m *Manager) extentNameOccupiedError(occupied *extents.OccupiedError, err error) error {
+	inserts := Inserts{C1: m.site.Path(occupied.Name), C2: m.name}
 	mqErr := &Error{ID: "AMQ6767", Reason: ResourceProblem, Inserts: inserts, Err: err}
 	if !m.markRejectionLogged() {
 		return errors.Join(mqErr, m.logMessage(mqErr.ID, inserts))
@@ -244,8 +251,7 @@ func (m *Manager) extentNameTakenError(taken *extents.OccupiedError, err error) 
 	return mqErr
 }
 
-// markRejectionLogged records that a rejection was logged, and returns whether one had
-// been since space was last available.
+// markRejectionLogged sets rejectionLogged and returns its previous value.
 func (m *Manager) markRejectionLogged() bool {
 	m.logSpace.mu.Lock()
 	defer m.logSpace.mu.Unlock()
@@ -255,7 +261,7 @@ func (m *Manager) markRejectionLogged() bool {
 }
 
 // noLogSpaceError returns the error for an operation for which no log space can be freed.
-// The first time, it also writes AMQ6709 and an FDC file.
+// The first time, it also writes AMQ6709 and a failure report (see fdc.go).
 func (m *Manager) noLogSpaceError(err error) error {
 	mqErr := &Error{ID: "AMQ7463", Reason: ResourceProblem, Inserts: Inserts{C1: m.name}, Err: err}
 	if m.markRejectionLogged() {

@@ -3,6 +3,7 @@ package qmgr
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -13,9 +14,16 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// logKinds lists both log types. They fill in the same way, because a linear log also
-// limits the number of extents that restart recovery may need.
-var logKinds = []extents.Kind{extents.Circular, extents.Linear}
+// These tests fill the log. See fixture_test.go for the helpers; smallLog has five
+// extents of 256 KiB. A prepared (in-doubt) unit of work waits for the outcome of a
+// two-phase commit. The tests expect these MQ messages:
+//
+//   - AMQ7463 and AMQ7464: the log is full, and it is no longer full.
+//   - AMQ7465 and AMQ7466: the cause is a long unit of work, or a log that is too small.
+//   - AMQ7486 and AMQ7487: the unit of work and the application that filled the log.
+//   - AMQ7469: a unit of work was rolled back to free log space.
+//   - AMQ6709: an operation was rejected because no log space could be freed.
+//   - AMQ7467 and AMQ7468: the extents that recovery needs, written at each checkpoint.
 
 // When the log fills, the oldest unit of work is rolled back and its application gets
 // reason 2003 (MQRC_BACKED_OUT). Other applications continue.
@@ -52,15 +60,15 @@ func TestLogFullRollsBackOldestUnit(t *testing.T) {
 
 			logged := slices.DeleteFunc(fx.loggedIDs(loggedBefore), func(id string) bool { return id == "AMQ7467" || id == "AMQ7468" })
 			if want := []string{"AMQ7463", causeID, "AMQ7486", "AMQ7487", "AMQ7469", "AMQ7464"}; !slices.Equal(logged, want) {
-				t.Errorf("%q, want %q", logged, want)
+				t.Errorf("logged %q, want %q", logged, want)
 			}
 			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 200 {
-				t.Errorf("unexpected depth %v, error %v", depth, err)
+				t.Errorf("depth = %d (error %v), want 200", depth, err)
 			}
 			fx.must(fx.manager.Crash())
 			fx.start()
 			if depth, err := fx.manager.Depth("Q"); err != nil || depth != 200 {
-				t.Errorf("unexpected depth %v, error %v", depth, err)
+				t.Errorf("depth after the crash = %d (error %v), want 200", depth, err)
 			}
 			fx.wantQueue("OLD")
 		})
@@ -120,7 +128,7 @@ func TestLogFullWithPreparedUnit(t *testing.T) {
 			fx.wantError(err, extents.ErrFull)
 			// The log spans five extents of 262144 bytes, and a message uses 5750.
 			if putCount < 150 || putCount > 227 {
-				t.Errorf("%d messages fit", putCount)
+				t.Errorf("%d messages fit, want 150 to 227", putCount)
 			}
 			for i, u := range units {
 				if i%2 == 0 {
@@ -131,26 +139,26 @@ func TestLogFullWithPreparedUnit(t *testing.T) {
 			}
 			fx.must(fx.manager.Checkpoint(fx.ctx))
 			if transactions := fx.manager.Transactions(); len(transactions) != 1 || !transactions[0].Prepared || transactions[0].Application != "XAAPP" || transactions[0].Internal {
-				t.Errorf("unexpected transactions: %+v", transactions)
+				t.Errorf("transactions = %+v, want only the externally coordinated, prepared unit of XAAPP", transactions)
 			}
-			fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, true))
+			fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, resolveByCommit))
 			fx.put("Q", payload(5000))
 			fx.wantQueue("DOUBT", "in doubt")
 			if depth, err := fx.manager.Depth("U"); err != nil || depth != 10 {
-				t.Errorf("unexpected depth %v, error %v", depth, err)
+				t.Errorf("depth of U = %d (error %v), want the 10 committed messages", depth, err)
 			}
-			report, err := fsys.ReadAll(fx.site.Disk, fmt.Sprintf("var/mqm/errors/AMQ%05d.0.FDC", fx.manager.pid(0)))
+			report, err := fsys.ReadAll(fx.site.Disk, fmt.Sprintf("var/mqm/errors/AMQ%05d.0.FDC", fx.manager.managerPID()))
 			if err != nil || strings.Count(string(report), "Probe Id          :- HL010004") != 1 || !strings.Contains(string(report), "hrcE_LOG_FULL") {
-				t.Errorf("unexpected report %s, error %v", report, err)
+				t.Errorf("FDC file = %s (error %v), want one failure report for the full log", report, err)
 			}
 			if logged := strings.Join(fx.loggedIDs(0), " "); strings.Count(logged, "AMQ6709") != 1 || !strings.Contains(logged, "AMQ7463 AMQ7465") || !strings.Contains(logged, "AMQ7464") ||
 				strings.Contains(logged, "AMQ7469") {
-				t.Errorf("unexpected logged messages: %+v", logged)
+				t.Errorf("logged %s, want one rejection, a full log, its cause and its end, and no rollback", logged)
 			}
 			fx.must(fx.manager.Crash())
 			fx.start()
 			if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
-				t.Errorf("unexpected depth %v, putCount %v, error %v", depth, putCount, err)
+				t.Errorf("depth = %d, want %d plus one (error %v)", depth, putCount, err)
 			}
 		})
 	}
@@ -176,6 +184,7 @@ func TestUnitLargerThanLog(t *testing.T) {
 	}
 }
 
+// A message that can never fit in the log is rejected without rolling back other work.
 func TestMessageLargerThanLog(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Circular, extents.Manual)})
 	fx.start()
@@ -192,7 +201,7 @@ func TestMessageLargerThanLog(t *testing.T) {
 	fx.must(fx.manager.Crash())
 	fx.start()
 	if got := fx.bodies("Q"); len(got) != 1 || len(got[0]) != 600_000 {
-		t.Errorf("unexpected number of results: %+v", len(got))
+		t.Errorf("got %d messages, want one of 600,000 bytes", len(got))
 	}
 }
 
@@ -215,6 +224,8 @@ func TestFullLogSurvivesRestarts(t *testing.T) {
 			}
 		}
 		fx.wantReason(err, ResourceProblem)
+		// Restart at least 10 times, and until a start has to exceed the number of extents
+		// in qm.ini (see startEngine).
 		for n := 0; n < 300 && (n < 10 || fx.manager.logOwner.extraExtents == 0); n++ {
 			if n%2 == 0 {
 				fx.must(fx.manager.Crash())
@@ -230,12 +241,12 @@ func TestFullLogSurvivesRestarts(t *testing.T) {
 		if fx.manager.logOwner.extraExtents == 0 {
 			t.Error("the log never needed an extra extent")
 		}
-		fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, true))
+		fx.must(fx.manager.Resolve(fx.ctx, fx.manager.Transactions()[0].Number, resolveByCommit))
 		fx.must(fx.manager.Checkpoint(fx.ctx))
 		fx.put("Q", "goes on")
 		fx.wantQueue("DOUBT", "in doubt")
 		if depth, err := fx.manager.Depth("Q"); err != nil || depth != putCount+1 {
-			t.Errorf("%s: unexpected depth %v, putCount %v, error %v", kind, depth, putCount, err)
+			t.Errorf("%s: depth = %d, want %d plus one (error %v)", kind, depth, putCount, err)
 		}
 		fx.end()
 	}
@@ -267,7 +278,7 @@ func TestNoLogSpaceForImage(t *testing.T) {
 	}
 	fx.wantReason(err, ResourceProblem)
 	if attempts > 2 {
-		t.Errorf("%d images fit", attempts-1)
+		t.Errorf("%d images fit, want at most 1", attempts-1)
 	}
 	fx.must(u.Commit(fx.ctx))
 	fx.must(inDoubt.Commit(fx.ctx))
@@ -298,7 +309,7 @@ func TestAutomaticImageWaitsForSpace(t *testing.T) {
 	}
 	logged := fx.loggedIDs(loggedBefore)
 	if !slices.Contains(logged, "AMQ7463") || slices.Contains(logged, "AMQ7469") {
-		t.Errorf("unexpected logged messages: %+v", logged)
+		t.Errorf("logged %v, want AMQ7463 and no AMQ7469", logged)
 	}
 	fx.must(u.Commit(fx.ctx))
 	fx.wantQueue("Q", "of a unit of work")
@@ -322,7 +333,7 @@ func TestImagesLargerThanLog(t *testing.T) {
 	results, err := fx.manager.Image(fx.ctx, Selection{Type: "queue", Name: "Q*"})
 	fx.must(err)
 	if len(results) != 4 || slices.ContainsFunc(results, func(i ImageResult) bool { return i.Outcome != Recorded }) {
-		t.Errorf("unexpected results: %+v", results)
+		t.Errorf("Image returned %+v, want four recorded images", results)
 	}
 	loggedBefore := len(fx.loggedIDs(0))
 	for range 20 {
@@ -331,7 +342,7 @@ func TestImagesLargerThanLog(t *testing.T) {
 	_, err = fx.manager.Image(fx.ctx, Selection{Type: "queue", Name: "Q1"})
 	fx.wantError(err, extents.ErrFull)
 	if logged := strings.Join(fx.loggedIDs(loggedBefore), " "); !strings.Contains(logged, "AMQ7463 AMQ7466") {
-		t.Errorf("unexpected logged messages: %+v", logged)
+		t.Errorf("logged %s, want AMQ7463 followed by AMQ7466", logged)
 	}
 }
 
@@ -347,6 +358,55 @@ func TestLongMessageInManySmallExtents(t *testing.T) {
 	fx.reopen()
 	fx.start()
 	if got := fx.bodies("Q"); len(got) != 1 || len(got[0]) != 10_485_760 {
-		t.Errorf("%d messages", len(got))
+		t.Errorf("got %d messages, want one of 10 MiB", len(got))
+	}
+}
+
+// If a file that the queue manager did not create has the name of the next extent, it is
+// left untouched. Applications get reason 2102 (MQRC_RESOURCE_PROBLEM) and the error log
+// names the file once. Periodic work (Tick) and a clean shutdown still succeed. Puts
+// succeed again when the file is removed.
+func TestNextExtentNameOccupied(t *testing.T) {
+	for name, content := range map[string]string{"short file": "some note", "long file": strings.Repeat("junk", 1300)} {
+		fx := newMemoryFixture(t, Spec{Log: extents.Settings{Kind: extents.Linear, Primary: 3, Secondary: 20, FilePages: 64}})
+		fx.start()
+		fx.define("Q")
+		occupied := fx.manager.LogDir() + "/active/S0000004.LOG"
+		fx.crashDisk.Put(occupied, []byte(content))
+		loggedBefore := len(fx.loggedIDs(0))
+		var err error
+		for range 40 {
+			if _, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000))); err != nil {
+				break
+			}
+		}
+		fx.wantReason(err, ResourceProblem)
+		fx.wantMessageID(err, "AMQ6767")
+		fx.clock.advance(time.Hour)
+		fx.must(fx.manager.Tick(fx.ctx))
+		_, err = fx.manager.Put(fx.ctx, "Q", persistent(payload(60_000)))
+		fx.wantReason(err, ResourceProblem)
+		if logged := strings.Join(fx.loggedIDs(loggedBefore), " "); strings.Count(logged, "AMQ6767") != 1 {
+			t.Errorf("%s: logged %s, want AMQ6767 exactly once", name, logged)
+		}
+		depth, err := fx.manager.Depth("Q")
+		fx.must(err)
+		fx.end()
+		if got, err := fx.crashDisk.Contents(occupied); err != nil || string(got) != content {
+			t.Errorf("%s: the foreign file was changed: it has %d bytes (error %v)", name, len(got), err)
+		}
+		fx.reopen()
+		fx.start()
+		fx.must(fx.crashDisk.Remove(occupied))
+		fx.must(fx.manager.Checkpoint(fx.ctx))
+		for range 10 {
+			fx.put("Q", payload(60_000))
+		}
+		if newDepth, err := fx.manager.Depth("Q"); err != nil || newDepth != depth+10 {
+			t.Errorf("%s: %d messages (error %v), want ten more than before", name, newDepth, err)
+		}
+		if _, err := fx.crashDisk.Contents(occupied); errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("%s: the log did not advance", name)
+		}
 	}
 }

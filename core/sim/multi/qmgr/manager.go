@@ -17,9 +17,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Manager is a simulated queue manager. Only one process may use it at a time.
+// Manager is a simulated queue manager. It adds the behaviour of IBM MQ on Multiplatforms
+// to an [engine.Engine], which holds the objects and messages. Only one process may use a
+// queue manager at a time.
 type Manager struct {
-	site  Site
+	site Site
+	// the MQ release
 	level mqversion.Level
 	// overhead and costs give the log space that operations use at this release.
 	overhead logsize.Overhead
@@ -33,7 +36,7 @@ type Manager struct {
 	// operations that need it running.
 	lifecycleMu       sync.RWMutex
 	engine            *engine.Engine // nil if ended or suspended
-	logOwner          *logOwner      // nil whenever engine is
+	logOwner          *logOwner      // nil whenever engine is nil
 	suspendedSnapshot *snapshot      // set only while suspended
 
 	checkpointMu   sync.Mutex // serializes checkpoints and attempts to free log space
@@ -41,7 +44,7 @@ type Manager struct {
 	logSpace       logSpace
 	// operations counts persistent puts and gets since the last checkpoint.
 	operations atomic.Int64
-	// mustEnd is set when the queue manager object is damaged.
+	// mustEnd is set when the queue manager object is damaged; see endIfDamaged.
 	mustEnd atomic.Bool
 	// attributes caches the attributes of the queue manager object. The map is never
 	// modified.
@@ -56,7 +59,7 @@ type Manager struct {
 	state          savedState
 	damageReported map[engine.Ref]bool // objects for which AMQ7472 was written
 	resources      map[string]ResourceManager
-	globals        map[uint64]*globalUnit // by unit of work
+	globals        map[uint64]*globalUnit // by unit of work number
 	stepHook       func(string) error     // for tests; see runStepHook
 }
 
@@ -100,7 +103,7 @@ func (m *Manager) LogPath() string { return m.site.Path(m.currentConfig().logDir
 // Now returns the current time in the system's time zone.
 func (m *Manager) Now() time.Time { return m.site.Now() }
 
-// path returns the disk name of a file in the data directory.
+// path returns the name, relative to [Site.Disk], of a file in the data directory.
 func (m *Manager) path(name string) string { return path.Join(m.dataDir, name) }
 
 func (m *Manager) currentConfig() *config { return m.config.Load() }
@@ -158,8 +161,8 @@ func (m *Manager) withLogSpace(ctx context.Context, op string, size int64, fn fu
 	return err
 }
 
-// translateError converts an engine or log error to the error that MQ would return, and
-// reports any damage found.
+// translateError converts an engine or log error to the error that MQ would return. It
+// also reports damaged objects and a full log in the error log.
 func (m *Manager) translateError(e *engine.Engine, err error) error {
 	var mqErr *Error
 	switch {
@@ -176,10 +179,45 @@ func (m *Manager) translateError(e *engine.Engine, err error) error {
 	return err
 }
 
-// pid returns a simulated process ID: that of the queue manager for number 0, otherwise
-// that of the application with this unit of work number. It is derived from the queue
-// manager name so that runs are reproducible.
+// managerPID returns the simulated process ID of the queue manager.
+func (m *Manager) managerPID() int { return m.pid(0) }
+
+// pid returns the simulated process ID of the application with this unit of work number.
+// It is derived from the queue manager name so that runs are reproducible.
 func (m *Manager) pid(number uint64) int {
 	base := uint64(crc32.ChecksumIEEE([]byte(m.name))) % 20_000
 	return int(2_000 + (base+number)%30_000)
+}
+
+// Open opens the queue manager in dataDir and reads its qm.ini. It starts nothing and
+// writes nothing. A suspended queue manager (see [Manager.Suspend]) waits for
+// [Manager.Resume]. A queue manager that was running and not suspended is treated as
+// crashed.
+func Open(site Site, name, dataDir string) (*Manager, error) {
+	m, err := newManager(site, name, dataDir)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.reloadConfig(); err != nil {
+		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
+	}
+	state, err := readState(m.disk(), m.path(stateFile))
+	if err != nil {
+		return nil, fmt.Errorf("opening queue manager %s: %w", name, err)
+	}
+	if state.State == Running && !state.Suspended {
+		state.State = EndedUnexpectedly
+	}
+	if state.Root != m.site.Root || !state.Owner.Known {
+		state.Owner, state.Root = m.dataDirOwner(), m.site.Root // the simulator's directory was moved
+	}
+	m.state = state
+	m.applications = engine.NewApplicationTable(state.Applications)
+	for number, g := range state.Globals {
+		m.globals[number] = g
+	}
+	if state.Suspended {
+		m.suspendedSnapshot, err = m.readSnapshot()
+	}
+	return m, err
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/objects"
 )
 
-// Objects returns all objects in definition order. It returns the snapshot for a
-// suspended queue manager and nil for an ended one.
+// Objects returns all objects (queues, channels and so on) in the order in which they
+// were defined. For a suspended queue manager it returns the objects as of the
+// suspension, and for an ended queue manager it returns nil.
 func (m *Manager) Objects() []engine.Object {
 	if snap := m.snapshot(); snap != nil {
 		return snap.Objects
@@ -76,8 +77,8 @@ func (m *Manager) Attributes() map[string]string {
 	return maps.Clone(object.Attributes)
 }
 
-// Define creates a local queue for a workload, with the maximum MAXDEPTH and MAXMSGL. It
-// is not an error if the queue exists.
+// Define creates a local queue for a simulated workload, with the highest allowed depth
+// (MAXDEPTH) and message length (MAXMSGL). It is not an error if the queue exists.
 func (m *Manager) Define(ctx context.Context, queue string) error {
 	err := m.DefineObject(ctx, engine.Ref{Kind: engine.Queue, Name: queue}, map[string]string{"MAXDEPTH": "999999999", "MAXMSGL": "104857600"})
 	if errors.Is(err, engine.ErrExists) {
@@ -135,10 +136,12 @@ func (m *Manager) AlterManager(ctx context.Context, attributes map[string]string
 	return m.AlterObject(ctx, m.managerRef(), attributes)
 }
 
-// AlterObject replaces the attributes of an object. If that makes objects
-// media-recoverable (through IMGRCOVQ or IMGRCOVO), their images are first recorded
-// durably, because older extents may be gone and MEDIALOG never moves back. If the log
-// has no space for the images, nothing is altered.
+// AlterObject replaces the attributes of an object.
+//
+// A change of IMGRCOVQ or IMGRCOVO can turn media recovery on for objects. AlterObject
+// first records durable media images of those objects, because the extents with their
+// earlier records may have been deleted. If the log has no space for the images, nothing
+// is altered.
 func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes map[string]string) error {
 	m.alterMu.Lock()
 	defer m.alterMu.Unlock()
@@ -159,8 +162,8 @@ func (m *Manager) AlterObject(ctx context.Context, ref engine.Ref, attributes ma
 			e.DiscardEarlyImages()
 			return err
 		}
-		wereEnabled := m.loggerEventsEnabled()
-		if m.cacheAttributes(e); !wereEnabled {
+		eventsWereEnabled := m.loggerEventsEnabled()
+		if m.cacheAttributes(e); !eventsWereEnabled {
 			m.logOwner.eventPending.Store(true)
 		}
 		return m.updateChannelTableFor(ctx, e, ref)
@@ -197,8 +200,8 @@ func (m *Manager) recordImage(ctx context.Context, e *engine.Engine, object engi
 // docs/limits.md).
 func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rules {
 	value := func(name string) string {
-		if set, ok := attributes[name]; ok {
-			return set
+		if explicit, ok := attributes[name]; ok {
+			return explicit
 		}
 		return objects.DefaultValue(ref.Kind, m.level, name)
 	}
@@ -219,4 +222,21 @@ func (m *Manager) rules(ref engine.Ref, attributes map[string]string) engine.Rul
 		return engine.Rules{MaxDepth: -1, MaxLength: number("MAXMSGL"), MaxChanges: number("MAXUMSGS")}
 	}
 	return engine.Rules{MaxDepth: -1, MaxLength: -1, MaxChanges: -1}
+}
+
+// cacheAttributes caches the attributes of the queue manager object.
+func (m *Manager) cacheAttributes(e *engine.Engine) {
+	if object, err := e.Object(m.managerRef()); err == nil && !object.Damaged {
+		m.attributes.Store(&object.Attributes)
+	}
+}
+
+// attribute returns a cached queue manager attribute, or its default.
+func (m *Manager) attribute(name string) string {
+	if cached := m.attributes.Load(); cached != nil {
+		if value, ok := (*cached)[name]; ok {
+			return value
+		}
+	}
+	return objects.DefaultValue(objects.QueueManager, m.level, name)
 }

@@ -8,18 +8,19 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// Queue and queue manager attributes are enforced with the reason codes of MQPUT and
-// MQGET.
+// The limits that queue and queue manager attributes set are enforced, with the reason
+// codes of MQPUT and MQGET. Each queue in the test is named after its limit.
 func TestAttributeLimits(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
+	// define creates a queue. The attributes are alternating names and values.
 	define := func(name string, attributes ...string) {
 		fx.must(fx.manager.DefineObject(fx.ctx, queueRef(name), withAttributes(nil, attributes...)))
 	}
 	put := func(queue string, msg engine.Message) error { _, err := fx.manager.Put(fx.ctx, queue, msg); return err }
 	define("NONE", "MAXDEPTH", "0")
 	fx.wantReason(put("NONE", persistent("x")), QueueFull)
-	define("TWO", "MAXDEPTH", "2")
+	define("TWO", "MAXDEPTH", "2") // uncommitted messages count towards the depth
 	u, err := fx.manager.Begin("app")
 	fx.must(err)
 	for range 2 {
@@ -35,6 +36,7 @@ func TestAttributeLimits(t *testing.T) {
 	define("SHORT", "MAXMSGL", "10")
 	fx.must(put("SHORT", persistent("0123456789")))
 	fx.wantReason(put("SHORT", persistent("0123456789a")), TooBigForQueue)
+	// MAXUMSGS limits the number of uncommitted messages in a unit of work.
 	fx.must(fx.manager.AlterManager(fx.ctx, withAttributes(fx.manager.Attributes(), "MAXMSGL", "32768", "MAXUMSGS", "3")))
 	define("LONG", "MAXMSGL", "104857600")
 	fx.wantReason(put("LONG", persistent(payload(32769))), TooBigForManager)
@@ -49,6 +51,8 @@ func TestAttributeLimits(t *testing.T) {
 	fx.wantReason(err, SyncpointLimit)
 	fx.must(u.Commit(fx.ctx))
 
+	// Queue FIFO delivers in the order of the puts. Queue PRIORITY delivers the highest
+	// priority first, and its messages are persistent by default.
 	define("FIFO", "MSGDLVSQ", "FIFO", "DEFPRTY", "4")
 	define("PRIORITY", "DEFPRTY", "4", "DEFPSIST", "YES")
 	for _, q := range []string{"FIFO", "PRIORITY"} {
@@ -59,14 +63,14 @@ func TestAttributeLimits(t *testing.T) {
 		}
 	}
 	if got := strings.Join(fx.bodies("FIFO"), ""); got != "b`i" {
-		t.Errorf("FIFO: %s", got)
+		t.Errorf("queue FIFO delivers %q, want the order of the puts", got)
 	}
 	if got := strings.Join(fx.bodies("PRIORITY"), ""); got != "i`b" {
-		t.Errorf("PRIORITY: %s", got)
+		t.Errorf("queue PRIORITY delivers %q, want the highest priority first", got)
 	}
 	fx.must(fx.manager.Crash())
 	fx.start()
 	if got := strings.Join(fx.bodies("PRIORITY"), "") + strings.Join(fx.bodies("FIFO"), ""); got != "i`b" {
-		t.Errorf("after a restart: %s", got)
+		t.Errorf("after a restart the queues hold %q, want only the persistent messages of PRIORITY", got)
 	}
 }

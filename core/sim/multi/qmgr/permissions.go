@@ -21,8 +21,9 @@ const (
 	requiredDirMode  = 0o700
 )
 
-// checkAccess checks every file and directory that a start uses. It compares modes and
-// owners instead of opening the files, so it also detects problems when running as root.
+// checkAccess checks the owner and permissions of every file and directory that the queue
+// manager uses when it starts. It compares modes and owners instead of opening the files,
+// so it also detects problems when running as root.
 func (m *Manager) checkAccess() error {
 	if m.site.Stat == nil {
 		return nil

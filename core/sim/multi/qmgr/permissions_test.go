@@ -15,7 +15,8 @@ type otherUserFile struct{ fs.FileInfo }
 
 func (otherUserFile) Sys() any { return otherUserStat }
 
-// A wrong mode or owner prevents a start, even as root, so a restore must preserve both.
+// A file or directory with the wrong mode or owner prevents a start, even when the test
+// runs as root. A restore from a backup must therefore preserve both.
 func TestStartChecksPermissions(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.end()
@@ -29,7 +30,7 @@ func TestStartChecksPermissions(t *testing.T) {
 		_, err = fx.manager.Start(fx.ctx)
 		fx.must(os.Chmod(name, info.Mode().Perm()))
 		if !errors.Is(err, ErrAccess) && !errors.Is(err, fs.ErrPermission) {
-			t.Errorf("%s: unexpected error: %v", name, err)
+			t.Errorf("Start with read-only %s returned %v, want an access error", name, err)
 		}
 	}
 	fx.start()

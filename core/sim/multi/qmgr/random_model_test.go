@@ -8,11 +8,13 @@ type modelMessage struct {
 	putBy, gotBy uint64 // units of work with an uncommitted put or get, or 0
 }
 
-// model is the expected state of the queue manager.
+// model is the expected state of the queue manager in the randomized test in
+// random_test.go. Units of work are identified by their numbers.
 type model struct {
 	queues map[string][]modelMessage
 	units  map[uint64]*Unit
-	// prepared holds the units of work that survive a crash.
+	// prepared holds the units of work that have completed the first phase of a two-phase
+	// commit. They survive a crash.
 	prepared     map[uint64]bool
 	messageCount int
 }
@@ -27,6 +29,9 @@ func (m *model) clone() *model {
 	}
 	return c
 }
+
+// byBackout is the commit argument of model.end for a unit of work that is backed out.
+const byBackout = false
 
 // end commits or backs out a unit of work.
 func (m *model) end(unit uint64, commit bool) {
@@ -55,7 +60,7 @@ func (m *model) crash() {
 		for _, msg := range items {
 			for _, unit := range []uint64{msg.putBy, msg.gotBy} {
 				if unit != 0 && !m.prepared[unit] {
-					m.end(unit, false)
+					m.end(unit, byBackout)
 				}
 			}
 		}

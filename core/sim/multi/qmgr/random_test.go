@@ -3,11 +3,13 @@ package qmgr
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"path"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -18,35 +20,37 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// history is the state of a randomized test. It applies the same random operations to a
+// randomRun is one run of the randomized test. It applies the same random operations to a
 // queue manager and to a model of it (see random_model_test.go) and compares the two.
-type history struct {
+// Methods whose names start with "draw" choose a random value using package rapid.
+type randomRun struct {
 	*fixture
 	rapidT *rapid.T
 	model  *model
-	// before is the model before the current step.
+	// before is the model as it was before the current step. A power failure during the
+	// step may leave the queue manager in either state.
 	before *model
 	prune  bool // delete extents older than both recovery points
 	kind   extents.Kind
 }
 
-var historyQueues = []string{"A", "B"}
+var randomRunQueues = []string{"A", "B"}
 
-func (h *history) setUp() {
+func (h *randomRun) setUp() {
 	h.start()
-	h.define(historyQueues...)
+	h.define(randomRunQueues...)
 	h.model = &model{queues: map[string][]modelMessage{}, units: map[uint64]*Unit{}, prepared: map[uint64]bool{}}
 }
 
 // drawBody draws a message body, which may be longer than one log record.
-func (h *history) drawBody() string {
+func (h *randomRun) drawBody() string {
 	h.model.messageCount++
 	n := rapid.SampledFrom([]int{10, 3000, 20_000, 70_000}).Draw(h.rapidT, "bytes")
 	return fmt.Sprintf("%d:%s", h.model.messageCount, strings.Repeat("m", n))
 }
 
 // openUnits returns the units of work that are not prepared.
-func (h *history) openUnits() []uint64 {
+func (h *randomRun) openUnits() []uint64 {
 	var ids []uint64
 	for id := range h.model.units {
 		if !h.model.prepared[id] {
@@ -57,8 +61,9 @@ func (h *history) openUnits() []uint64 {
 	return ids
 }
 
-// drawUnit returns an open unit of work, a new one, or 0 for none.
-func (h *history) drawUnit() uint64 {
+// drawUnit returns the number of an open or new unit of work, or 0 to work outside a unit
+// of work.
+func (h *randomRun) drawUnit() uint64 {
 	ids := h.openUnits()
 	switch n := rapid.IntRange(0, 4).Draw(h.rapidT, "unit"); {
 	case n < 2:
@@ -76,18 +81,18 @@ func (h *history) drawUnit() uint64 {
 
 // handleBackedOut reports whether err is reason 2003 (MQRC_BACKED_OUT) and, if so, ends
 // the unit of work in the model.
-func (h *history) handleBackedOut(unit uint64, err error) bool {
+func (h *randomRun) handleBackedOut(unit uint64, err error) bool {
 	if unit == 0 || !errors.Is(err, engine.ErrBackedOut) {
 		return false
 	}
 	_ = h.model.units[unit].Backout(h.ctx)
-	h.model.end(unit, false)
+	h.model.end(unit, byBackout)
 	delete(h.model.units, unit)
 	return true
 }
 
-func (h *history) put() error {
-	queue, unit, body := rapid.SampledFrom(historyQueues).Draw(h.rapidT, "queue"), h.drawUnit(), h.drawBody()
+func (h *randomRun) put() error {
+	queue, unit, body := rapid.SampledFrom(randomRunQueues).Draw(h.rapidT, "queue"), h.drawUnit(), h.drawBody()
 	var err error
 	msg := modelMessage{body: body, putBy: unit}
 	h.model.queues[queue] = append(h.model.queues[queue], msg)
@@ -106,7 +111,7 @@ func (h *history) put() error {
 
 // syncRollbacks updates the model for units of work that a full log rolled back but whose
 // applications have not yet seen the error.
-func (h *history) syncRollbacks() {
+func (h *randomRun) syncRollbacks() {
 	e := h.manager.Engine()
 	if e == nil {
 		return
@@ -117,13 +122,13 @@ func (h *history) syncRollbacks() {
 	}
 	for id := range h.model.units {
 		if !active[id] {
-			h.model.end(id, false)
+			h.model.end(id, byBackout)
 		}
 	}
 }
 
-func (h *history) get() error {
-	queue, unit := rapid.SampledFrom(historyQueues).Draw(h.rapidT, "queue"), h.drawUnit()
+func (h *randomRun) get() error {
+	queue, unit := rapid.SampledFrom(randomRunQueues).Draw(h.rapidT, "queue"), h.drawUnit()
 	var msg engine.Message
 	var err error
 	if unit == 0 {
@@ -158,21 +163,16 @@ func ignore(err, target error) error {
 	return err
 }
 
-// finishUnit commits, backs out or prepares a unit of work.
-func (h *history) finishUnit() error {
-	ids := slices.Sorted(func(yield func(uint64) bool) {
-		for id := range h.model.units {
-			if !yield(id) {
-				return
-			}
-		}
-	})
+// finishUnit chooses a unit of work and commits it, backs it out or prepares it. At most
+// one unit is prepared at a time.
+func (h *randomRun) finishUnit() error {
+	ids := slices.Sorted(maps.Keys(h.model.units))
 	if len(ids) == 0 {
 		return nil
 	}
 	id := rapid.SampledFrom(ids).Draw(h.rapidT, "which")
 	u := h.model.units[id]
-	action := rapid.IntRange(0, 3).Draw(h.rapidT, "how")
+	action := rapid.IntRange(0, 3).Draw(h.rapidT, "action") // 0: back out; 1, 2: commit; 3: prepare if possible
 	if action == 3 && !h.model.prepared[id] && len(h.model.prepared) == 0 {
 		h.model.prepared[id] = true
 		err := u.Prepare(h.ctx, fmt.Appendf(nil, "other %d", id))
@@ -198,7 +198,7 @@ func (h *history) finishUnit() error {
 	}
 	if errors.Is(err, engine.ErrBackedOut) {
 		h.model = h.before.clone()
-		h.model.end(id, false)
+		h.model.end(id, byBackout)
 		delete(h.model.units, id)
 		return nil
 	}
@@ -206,8 +206,8 @@ func (h *history) finishUnit() error {
 }
 
 // housekeep advances the clock, triggers a tick, checkpoint or image, and prunes the log.
-func (h *history) housekeep() error {
-	h.clock.advance(40 * 60e9)
+func (h *randomRun) housekeep() error {
+	h.clock.advance(40 * time.Minute)
 	var err error
 	switch rapid.IntRange(0, 2).Draw(h.rapidT, "housekeeping action") {
 	case 0:
@@ -231,7 +231,7 @@ func (h *history) housekeep() error {
 
 // pruneExtents deletes the extents older than both recovery points, or marks them
 // archived.
-func (h *history) pruneExtents() error {
+func (h *randomRun) pruneExtents() error {
 	status := h.manager.Status()
 	_, oldestRequired, err := mq.ParseExtent(status.RecLog)
 	if err != nil {
@@ -260,8 +260,8 @@ func (h *history) pruneExtents() error {
 	return nil
 }
 
-// step performs one random operation. It fails if the disk loses power.
-func (h *history) step() error {
+// step performs one random operation. It returns an error if the disk loses power.
+func (h *randomRun) step() error {
 	h.before = h.model.clone()
 	switch n := rapid.IntRange(0, 19).Draw(h.rapidT, "step"); {
 	case n < 9:
@@ -277,7 +277,7 @@ func (h *history) step() error {
 }
 
 // restartOrSuspend either ends and starts the queue manager, or suspends and resumes it.
-func (h *history) restartOrSuspend() error {
+func (h *randomRun) restartOrSuspend() error {
 	if rapid.Bool().Draw(h.rapidT, "suspend") {
 		if err := h.manager.Suspend(h.ctx); err != nil {
 			return err
@@ -311,7 +311,7 @@ func (h *history) restartOrSuspend() error {
 
 // powerCycle simulates a power failure, restarts the queue manager and compares it with
 // the model.
-func (h *history) powerCycle(seed uint64) {
+func (h *randomRun) powerCycle(seed uint64) {
 	h.crashDisk.Fault(nil)
 	if h.manager.Engine() != nil {
 		_ = h.manager.Crash()
@@ -323,7 +323,7 @@ func (h *history) powerCycle(seed uint64) {
 	h.model.units, h.before.units = map[uint64]*Unit{}, map[uint64]*Unit{}
 	if !h.matchesQueues(h.model) || !h.matchesPrepared(h.model) {
 		if !h.matchesQueues(h.before) || !h.matchesPrepared(h.before) {
-			for _, q := range historyQueues {
+			for _, q := range randomRunQueues {
 				h.Logf("%s: %.30q; the model %.30q; before the last step %.30q", q, messageIDs(h.bodies(q)), messageIDs(h.model.visible(q)), messageIDs(h.before.visible(q)))
 			}
 			h.Fatal("the queues do not match the acknowledged operations")
@@ -335,8 +335,9 @@ func (h *history) powerCycle(seed uint64) {
 	}
 }
 
-// restartAfterCrash starts the queue manager. The power may fail again during the start.
-func (h *history) restartAfterCrash() {
+// restartAfterCrash starts the queue manager. The power may fail again during the first
+// attempt; a negative powerFailsAfter means that it does not.
+func (h *randomRun) restartAfterCrash() {
 	for powerFailsAfter := rapid.IntRange(-100, 100).Draw(h.rapidT, "disk operations before the start fails"); ; powerFailsAfter = -1 {
 		h.reopen()
 		if h.manager.Suspended() {
@@ -359,7 +360,7 @@ func (h *history) restartAfterCrash() {
 
 // matchesPrepared reports whether the in-doubt units of work match the model. A unit that
 // changed nothing may be present or absent.
-func (h *history) matchesPrepared(m *model) bool {
+func (h *randomRun) matchesPrepared(m *model) bool {
 	inDoubt := map[uint64]bool{}
 	for _, tr := range h.manager.Transactions() {
 		inDoubt[tr.Number] = true
@@ -388,8 +389,8 @@ func messageIDs(bodies []string) []string {
 	return ids
 }
 
-func (h *history) matchesQueues(m *model) bool {
-	for _, q := range historyQueues {
+func (h *randomRun) matchesQueues(m *model) bool {
+	for _, q := range randomRunQueues {
 		if !slices.Equal(h.bodies(q), m.visible(q)) {
 			return false
 		}
@@ -397,7 +398,9 @@ func (h *history) matchesQueues(m *model) bool {
 	return true
 }
 
-func TestRandomHistories(t *testing.T) {
+// After random operations and power failures, the queues hold exactly the messages that the
+// model predicts. The linear logs start just before their extent numbers wrap.
+func TestRandomOperations(t *testing.T) {
 	testrun.Checks(t, 8, 300)
 	tests := map[string]extents.Settings{
 		"circular":  {Kind: extents.Circular, Primary: 2, Secondary: 2, FilePages: 64},
@@ -408,7 +411,7 @@ func TestRandomHistories(t *testing.T) {
 	for name, settings := range tests {
 		t.Run(name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
-				h := &history{fixture: newCrashFixture(t.Context(), r, Spec{Log: settings}), rapidT: r, kind: settings.Kind}
+				h := &randomRun{fixture: newUnmanagedFixture(t.Context(), r, Spec{Log: settings}), rapidT: r, kind: settings.Kind}
 				h.prune = settings.Kind == extents.Linear
 				h.setUp()
 				defer h.close()

@@ -7,13 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/core/sim/multi/extents"
-	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 	"github.com/mqhk/mqhk/core/sim/multi/mqversion"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Site describes the system and IBM MQ installation on which queue managers run.
+// Site describes the simulated system and the IBM MQ installation on which queue managers
+// run.
 type Site struct {
 	// Disk holds all files, named relative to Root.
 	Disk fsys.FS
@@ -75,28 +74,3 @@ func (s Site) diskName(absPath string) (string, bool) {
 	rest = strings.TrimPrefix(rest, "/")
 	return rest, ok && rest != ""
 }
-
-// Spec holds the arguments of crtmqm.
-type Spec struct {
-	// Name is the queue manager name: 1 to 48 letters, digits and . / _ %.
-	Name string
-	// Log corresponds to -lc, -ll, -lla, -lln, -lp, -ls and -lf.
-	Log extents.Settings
-	// DataDir and LogDir are directories on the disk. By default they are below
-	// [Site.Data] and named by [DirectoryFor].
-	DataDir, LogDir string
-	// DeadQ is the dead-letter queue (-u).
-	DeadQ string
-	// Attributes holds further queue manager attributes (-c and -d).
-	Attributes map[string]string
-	// JSON adds a DiagnosticMessages stanza that writes AMQERR01.json.
-	JSON bool
-	// ErrorLogSize is written to the QMErrorLog stanza, in bytes. Zero selects the
-	// default of the release.
-	ErrorLogSize int64
-	// Resources are the XAResourceManager stanzas.
-	Resources []Resource
-}
-
-// Resource is an XAResourceManager stanza of qm.ini.
-type Resource = logformat.Resource

@@ -13,11 +13,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// State is the status that dspmq shows for a queue manager.
+// State is the status of a queue manager, as the command dspmq shows it.
 type State string
 
-// Queue manager states. Suspension is internal to the simulator, so a suspended queue
-// manager is shown as running.
+// Queue manager states. A suspended queue manager, which the simulator has saved to disk
+// between two commands (see [Manager.Suspend]), is shown as running.
 const (
 	Running           State = "Running"
 	EndedNormally     State = "Ended normally"
@@ -44,16 +44,18 @@ type savedState struct {
 	// began to replay the log.
 	LogStart     uint64
 	LogStartTime time.Time
-	// Owner is the owner of the queue manager's files. It cannot use files that belong to
-	// another user.
+	// Owner is the user who owns the queue manager's files. The queue manager cannot use
+	// files that belong to another user.
 	Owner fileOwner
 	// Root is the value of Site.Root when Owner was recorded.
 	Root string
 	// Applications names the application of each open unit of work.
 	Applications map[uint64]string `json:",omitempty"`
-	// Globals holds the global units of work of a suspended queue manager.
+	// Globals holds the global (XA) units of work of a suspended queue manager, by
+	// number.
 	Globals map[uint64]*globalUnit `json:",omitempty"`
-	// Operations counts the operations between the last checkpoint and the suspension.
+	// Operations counts the persistent puts and gets between the last checkpoint and the
+	// suspension.
 	Operations int64 `json:",omitempty"`
 	// ExtraExtents is the number of extents that a suspended queue manager may use beyond
 	// the limit in qm.ini. The JSON keys of this field and the next keep their former

@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
+// Any content of the state file, sim.json, that parseState accepts has the current format
+// and is suspended only if it is running.
 func FuzzState(f *testing.F) {
 	f.Add([]byte(`{"Format":1,"State":"Running","Suspended":true,"Owner":{"User":1,"Known":true},"Applications":{"3":"APP"}}`))
 	f.Add([]byte(`{"Format":1,"State":"Ended normally"}`))
@@ -29,8 +31,9 @@ func TestParseStateInvalid(t *testing.T) {
 	}
 }
 
-// When the simulator's directory is moved, its files belong to the user who moved it.
-func TestMovedEstate(t *testing.T) {
+// A queue manager whose files were copied to another directory can be opened and started
+// there, once the paths in its qm.ini have been corrected.
+func TestMovedQueueManager(t *testing.T) {
 	fx := startWithMessage(t, extents.Linear)
 	fx.end()
 	newRoot := t.TempDir()
@@ -51,7 +54,7 @@ func TestMovedEstate(t *testing.T) {
 	_, err = m.Start(fx.ctx)
 	fx.must(err)
 	if got, want := m.LogPath(), newRoot+"/var/mqm/log/QM1/active/"; got != want {
-		t.Errorf("unexpected log path: %+v", got)
+		t.Errorf("LogPath = %s, want %s", got, want)
 	}
 	fx.must(m.End(fx.ctx, EndOptions{Immediate: true}))
 }
@@ -64,11 +67,11 @@ func TestStateFileLost(t *testing.T) {
 	fx.must(os.Remove(fx.dataPath(stateFile)))
 	fx.reopen()
 	if fx.manager.State() != EndedUnexpectedly {
-		t.Errorf("unexpected state: %+v", fx.manager.State())
+		t.Errorf("state = %v, want an unexpected end", fx.manager.State())
 	}
 	fx.start()
 	fx.wantQueue("Q", "kept")
 	if fx.manager.Status().Started.IsZero() || fx.manager.Status().Started.Before(fx.clock.read().Add(-time.Minute)) {
-		t.Errorf("unexpected Status.Started: %+v", fx.manager.Status().Started)
+		t.Errorf("start time = %v, want the time of the last start", fx.manager.Status().Started)
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// This file supplies the values that MQ's DISPLAY commands show. Names in capitals in the
+// comments are the attribute names in the output of those commands.
+
 // Status holds the values of DISPLAY QMSTATUS ALL.
 type Status struct {
 	Name    string
@@ -20,20 +23,22 @@ type Status struct {
 	Release string
 	// Started is the time of the last start in the system's time zone, or zero.
 	Started time.Time
-	// Connections is CONNS.
+	// Connections is the number of connected applications (CONNS).
 	Connections int
 	// Host, Installation and InstallationPath are HOSTNAME, INSTNAME and INSTPATH.
 	Host, Installation, InstallationPath string
-	// CurrLog, RecLog and MediaLog are extent names as last published. They are empty for
-	// a circular log and before the first checkpoint.
+	// CurrLog is the extent being written. RecLog and MediaLog are the oldest extents
+	// that restart and media recovery needed at the last checkpoint. All three are empty
+	// for a circular log and before the first checkpoint.
 	CurrLog, RecLog, MediaLog string
 	// LogPath is the absolute path of the extent directory, including "active".
 	LogPath string
 	// Log is the status of the log itself, such as ARCHLOG and the sizes in MB.
 	Log extents.Status
-	// DiskLSN is DISKLSN. LogStart and LogStartTime are LOGSTRL, LOGSTRDA and
-	// LOGSTRTI: the record at which the last start began to replay the log.
-	// They advance at every restart, as in published output of MQ 9.4.2.
+	// DiskLSN (DISKLSN) is the position up to which the log has been written to disk.
+	// LogStart and LogStartTime (LOGSTRL, LOGSTRDA and LOGSTRTI) identify the record at
+	// which the last start began to replay the log. They advance at every restart, as
+	// they do in published output of MQ 9.4.2.
 	DiskLSN, LogStart wal.LSN
 	LogStartTime      time.Time
 	// Checkpoints, CheckpointOperations and CheckpointBytes are CHKPTCNT, CHKPTOPS and
@@ -52,8 +57,9 @@ type Connection struct {
 	Application string // APPLTAG
 	User        string // USERID
 	PID, TID    int
-	// Unit is the unit of work number, or 0. UnitState is NONE, ACTIVE or PREPARED, and
-	// URType is QMGR or XA. QMURID and XID (EXTURID) identify the unit.
+	// Unit is the unit of work number, or 0. UnitState is NONE, ACTIVE or PREPARED.
+	// URType names the kind of coordinator, QMGR or XA. QMURID is the queue manager's ID
+	// for the unit, and XID (EXTURID) is its ID in a global transaction.
 	Unit      uint64
 	UnitState string
 	URType    string
@@ -75,7 +81,8 @@ type QueueStatus struct {
 	Depth       int // messages whose put is committed
 	Current     int // CURDEPTH: includes uncommitted puts, excludes uncommitted gets
 	Uncommitted int // UNCOM is YES when there are any
-	// Putting and Getting are OPPROCS and IPPROCS. Only handles used by units of work are
+	// Putting and Getting (OPPROCS and IPPROCS) count the applications that have the
+	// queue open for output and for input. Only applications with a unit of work are
 	// counted.
 	Putting, Getting int
 	// FileBytes is the size of the queue file, which CURFSIZE shows in MB. MaxFile is
@@ -89,14 +96,14 @@ type QueueStatus struct {
 	MediaRecoverable bool
 }
 
-// Transaction is a unit of work as dspmqtrn shows it.
+// Transaction is a unit of work as the command dspmqtrn (display transactions) shows it.
 type Transaction struct {
 	Number      uint64
 	Prepared    bool
 	Application string
 	XID         []byte
-	// Internal is set if the queue manager itself is the coordinator. Externally
-	// coordinated units are resolved with rsvmqtrn.
+	// Internal is set if the queue manager itself is the coordinator. Units with an
+	// external coordinator are resolved with the command rsvmqtrn.
 	Internal bool
 	Started  time.Time
 	UOWLog   string
@@ -110,7 +117,8 @@ type recoveryPoint struct {
 	Time   time.Time
 }
 
-// recoveryPoints holds the last published recovery points.
+// recoveryPoints holds the oldest log positions that restart and media recovery needed at
+// the last checkpoint, and the time of that checkpoint.
 type recoveryPoints struct {
 	Restart, Media recoveryPoint
 	Published      time.Time
@@ -147,7 +155,7 @@ func (m *Manager) Status() Status {
 		status.CurrLog, status.RecLog, status.MediaLog = snap.Log.Current, snap.Points.Restart.Extent, snap.Points.Media.Extent
 	}
 	status.DiskLSN, status.LogStart, status.LogStartTime = snap.Durable, snap.Log.StartedLSN, m.localTime(snap.Log.Started)
-	if state.LogStart != 0 { // not recorded in older estates
+	if state.LogStart != 0 { // older versions of the simulator did not save LogStart
 		status.LogStart, status.LogStartTime = wal.LSN(state.LogStart), m.localTime(state.LogStartTime)
 	}
 	status.Checkpoints, status.CheckpointOperations, status.CheckpointBytes = snap.Checkpoints, snap.Operations, snap.Bytes
@@ -160,8 +168,8 @@ func (m *Manager) Suspended() bool { return m.currentState().Suspended }
 // State returns the state of the queue manager.
 func (m *Manager) State() State { return m.currentState().State }
 
-// Connections returns the applications that have a unit of work, oldest first. Any
-// application that holds back RECLOG is among them.
+// Connections returns the applications that have a unit of work, oldest first. These
+// include any application that keeps RECLOG from advancing.
 func (m *Manager) Connections() []Connection {
 	snap := m.snapshot()
 	if snap == nil {
@@ -202,8 +210,8 @@ func unitState(u engine.UnitInfo) string {
 	return "NONE"
 }
 
-// Transactions returns the open units of work that have written to the log, oldest first:
-// dspmqtrn -a.
+// Transactions implements dspmqtrn -a. It returns the open units of work that have
+// written to the log, oldest first.
 func (m *Manager) Transactions() []Transaction {
 	snap := m.snapshot()
 	if snap == nil {

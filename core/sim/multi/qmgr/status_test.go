@@ -6,9 +6,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/extents"
 )
 
-// CURDEPTH includes uncommitted puts and excludes uncommitted gets, and IPPROCS and
-// OPPROCS count the units of work. The values stay the same while the queue manager is
-// suspended (saved to disk between simulator commands).
+// The current depth of a queue (CURDEPTH) includes uncommitted puts and excludes
+// uncommitted gets. The numbers of getting and putting applications (IPPROCS and OPPROCS)
+// count the units of work. The values stay the same while the queue manager is suspended
+// (saved to disk between simulator commands).
 func TestQueueStatusWithOpenUnits(t *testing.T) {
 	fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 	fx.start()
@@ -37,11 +38,13 @@ func TestQueueStatusWithOpenUnits(t *testing.T) {
 			if q.Name != "Q" {
 				continue
 			}
+			// There are three committed messages. PUT has two uncommitted puts, and each of
+			// the two BOTH applications has one uncommitted put and one uncommitted get.
 			if q.Current != 3+2+2-2 || q.Depth != 3 || q.Putting != 3 || q.Getting != 2 || q.Uncommitted != 6 {
 				t.Errorf("unexpected queue status: %+v", q)
 			}
 			if q.FileBytes < 1_200_000 || q.FileBytes > 1_210_000 || q.MaxFile != 20 {
-				t.Errorf("FileBytes = %d, MaxFile = %d MB", q.FileBytes, q.MaxFile)
+				t.Errorf("FileBytes = %d, MaxFile = %d MB; want about 1,200,000 and 20", q.FileBytes, q.MaxFile)
 			}
 			return
 		}

@@ -13,9 +13,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Suspend unloads the queue manager between two simulator commands. It takes no
-// checkpoint and writes no message or log record, so [Manager.Resume] continues as if
-// nothing had happened. A suspended queue manager supports only status queries.
+// Suspend saves a running queue manager to disk and unloads it. Each simulator command is
+// a separate process, so this is how a queue manager keeps "running" between two
+// commands. Suspend takes no checkpoint and writes no message or log record, so
+// [Manager.Resume] continues as if nothing had happened. A suspended queue manager
+// supports only status queries.
 func (m *Manager) Suspend(ctx context.Context) error {
 	m.lifecycleMu.Lock()
 	defer m.lifecycleMu.Unlock()
@@ -48,9 +50,9 @@ func (m *Manager) suspend(ctx context.Context) error {
 }
 
 // Resume continues after [Manager.Suspend]. It first clears the suspended flag durably,
-// so that a later crash is treated as one. If the engine's suspend files are incomplete
-// ([engine.ErrNotSuspended]), the queue manager is treated as crashed. After any other
-// error the call can be retried.
+// so that a later crash is not mistaken for a suspension. If the files that the engine
+// wrote at the suspension are incomplete ([engine.ErrNotSuspended]), the queue manager is
+// treated as crashed. After any other error the call can be retried.
 func (m *Manager) Resume(ctx context.Context) error {
 	if err := m.lockAndResume(ctx); err != nil {
 		return fmt.Errorf("resuming queue manager %s: %w", m.name, err)
@@ -85,9 +87,9 @@ func (m *Manager) resume(ctx context.Context) error {
 		}
 		return errors.Join(err, m.updateState(update))
 	}
-	marks := e.Status().Marks
-	owner.restartLSN.Store(uint64(marks.Restart.LSN))
-	owner.restore(m.suspendedSnapshot, marks)
+	enginePoints := e.Status().Marks
+	owner.restartLSN.Store(uint64(enginePoints.Restart.LSN))
+	owner.restore(m.suspendedSnapshot, enginePoints)
 	if m.suspendedSnapshot != nil {
 		for _, object := range m.suspendedSnapshot.Objects {
 			if object.Damaged {
@@ -100,19 +102,20 @@ func (m *Manager) resume(ctx context.Context) error {
 	m.logSpace.reset()
 	m.cacheAttributes(e)
 	m.reportNewDamage(e)                            // files may have changed while suspended
-	_ = m.disk().Remove(m.path(suspendedStateFile)) // a leftover file is ignored
+	_ = m.disk().Remove(m.path(suspendedStateFile)) // if this fails, the leftover file is harmless
 	return nil
 }
 
-// restore restores the recovery points that were published before a suspension.
-func (owner *logOwner) restore(snap *snapshot, marks engine.RecoveryPoints) {
+// restore restores the recovery points that were published before a suspension. If there
+// is no snapshot, it uses the engine's recovery points instead.
+func (owner *logOwner) restore(snap *snapshot, enginePoints engine.RecoveryPoints) {
 	owner.mu.Lock()
 	defer owner.mu.Unlock()
 	if snap != nil {
 		owner.points, owner.checkpoints = snap.Points, snap.Checkpoints
 		return
 	}
-	owner.points = recoveryPoints{Restart: owner.pointAt(marks.Restart), Media: owner.pointAt(marks.Media)}
+	owner.points = recoveryPoints{Restart: owner.pointAt(enginePoints.Restart), Media: owner.pointAt(enginePoints.Media)}
 }
 
 // snapshot holds all status data of a running queue manager. It is saved on suspension,

@@ -39,11 +39,11 @@ func TestSuspendAndResume(t *testing.T) {
 			got := []any{m.Status(), m.Connections(), m.Transactions(), m.QueueStatus(), m.Objects(), m.Attributes()}
 			for i := range want {
 				if !equalIgnoringZones(got[i], want[i]) {
-					t.Errorf("suspended:\n%+v\nbefore:\n%+v", got[i], want[i])
+					t.Errorf("status while suspended:\n%+v\nwant the status before:\n%+v", got[i], want[i])
 				}
 			}
 			if m.State() != Running {
-				t.Errorf("unexpected state: %+v", m.State())
+				t.Errorf("state while suspended = %v, want running", m.State())
 			}
 			_, err = m.Put(fx.ctx, "Q", persistent("x"))
 			fx.wantError(err, ErrNotRunning)
@@ -55,7 +55,7 @@ func TestSuspendAndResume(t *testing.T) {
 			got = []any{fx.manager.Status(), fx.manager.Connections(), fx.manager.Transactions(), fx.manager.QueueStatus(), fx.manager.Objects(), fx.manager.Attributes()}
 			for i := range want {
 				if !equalIgnoringZones(got[i], want[i]) {
-					t.Errorf("resumed:\n%+v\nbefore:\n%+v", got[i], want[i])
+					t.Errorf("status after Resume:\n%+v\nwant the status before:\n%+v", got[i], want[i])
 				}
 			}
 			fx.wantQueue("Q", "one", "in memory")
@@ -64,7 +64,7 @@ func TestSuspendAndResume(t *testing.T) {
 			fx.must(u.Commit(fx.ctx))
 			fx.wantQueue("Q", "one", "in memory", "uncommitted")
 			if logged := fx.loggedIDs(loggedBefore); len(logged) != 0 {
-				t.Errorf("unexpected messages %q", logged)
+				t.Errorf("Suspend and Resume logged %q, want no messages", logged)
 			}
 			fx.wantError(fx.manager.Resume(fx.ctx), ErrNotSuspended)
 			fx.end()
@@ -112,7 +112,7 @@ func TestCrashWhileSuspended(t *testing.T) {
 	fx.must(fx.manager.Crash())
 	fx.reopen()
 	if fx.manager.State() != EndedUnexpectedly || fx.manager.Objects() != nil {
-		t.Errorf("unexpected state: %+v", fx.manager.State())
+		t.Errorf("state = %v, want an unexpected end and no objects", fx.manager.State())
 	}
 	fx.start()
 	fx.wantQueue("Q", "kept")
@@ -128,7 +128,7 @@ func TestSuspendFilesLost(t *testing.T) {
 	fx.reopen()
 	fx.wantError(fx.manager.Resume(fx.ctx), engine.ErrNotSuspended)
 	if fx.manager.State() != EndedUnexpectedly {
-		t.Errorf("unexpected state: %+v", fx.manager.State())
+		t.Errorf("state = %v, want an unexpected end", fx.manager.State())
 	}
 	fx.start()
 	fx.wantQueue("Q", "kept")
@@ -139,10 +139,10 @@ func TestOperationCountSurvivesSuspend(t *testing.T) {
 	fx.must(fx.manager.Suspend(fx.ctx))
 	fx.must(fx.manager.Resume(fx.ctx))
 	if got := fx.manager.Status().CheckpointOperations; got != 1 {
-		t.Errorf("unexpected Status.CheckpointOperations: %+v", got)
+		t.Errorf("operations since the checkpoint = %d, want 1 for the put before the suspension", got)
 	}
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	if got := fx.manager.Status().CheckpointOperations; got != 0 {
-		t.Errorf("unexpected Status.CheckpointOperations: %+v", got)
+		t.Errorf("operations after a new checkpoint = %d, want 0", got)
 	}
 }

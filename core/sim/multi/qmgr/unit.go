@@ -7,12 +7,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Unit is an application's unit of work. It is valid only while the queue manager is in
-// memory; after [Manager.Resume], get it again with [Manager.Unit].
+// Unit is an application's unit of work (a transaction). It is valid only while the queue
+// manager is in memory; after [Manager.Resume], get it again with [Manager.Unit].
 type Unit struct {
 	manager *Manager
 	unit    *engine.Unit
-	global  *globalUnit // nil for a local unit of work
+	global  *globalUnit // set if the unit includes other resource managers; see xa.go
 }
 
 // Begin starts a unit of work. DISPLAY CONN shows the application name as APPLTAG.
@@ -58,9 +58,9 @@ func (m *Manager) Unit(number uint64) (*Unit, error) {
 // manager.
 func (u *Unit) Number() uint64 { return u.unit.ID() }
 
-// Put puts a message, which other applications see after the commit. Reason 2003 means
-// that the unit of work was rolled back because the log was full. The application must
-// then call Backout, or Commit, which fails with the same reason.
+// Put puts a message, which other applications see after the commit. The reason code
+// [BackedOut] means that the unit of work was rolled back because the log was full. The
+// application must then call Backout, or Commit, which fails with the same reason.
 func (u *Unit) Put(ctx context.Context, queue string, msg engine.Message) (uint64, error) {
 	var sequence uint64
 	err := u.manager.withLogSpace(ctx, "putting", u.manager.putCost(msg), func(e *engine.Engine) (err error) {
@@ -90,8 +90,9 @@ func (m *Manager) countOperation(err error, persistent bool) {
 	}
 }
 
-// Prepare makes the unit of work and its application name durable. The unit stays in
-// doubt, across crashes, until its external coordinator resolves it.
+// Prepare performs the first phase of a two-phase commit for an external transaction
+// coordinator. It makes the unit of work and its application name durable. The unit stays
+// in doubt, even across crashes, until the coordinator commits it or backs it out.
 func (u *Unit) Prepare(ctx context.Context, xid []byte) error {
 	return u.manager.withLogSpace(ctx, "preparing", int64(u.manager.costs.Commit), func(*engine.Engine) error {
 		if err := u.unit.Prepare(ctx, xid); err != nil {
@@ -110,8 +111,8 @@ func (u *Unit) Commit(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error { return u.unit.Commit(ctx) })
 }
 
-// CommitLater commits the changes without forcing the log. They are durable after the
-// next [Manager.Force]; an earlier crash keeps all of them or none.
+// CommitLater commits the changes without waiting for the log to be written to disk. They
+// are durable after the next [Manager.Force]; an earlier crash keeps all of them or none.
 func (u *Unit) CommitLater(ctx context.Context) error {
 	if u.global != nil {
 		return u.manager.commitGlobal(ctx, u)
@@ -130,8 +131,9 @@ func (u *Unit) Backout(ctx context.Context) error {
 	return u.end(ctx, "backing out", func() error { return u.unit.Backout(ctx) })
 }
 
-// end ends the unit of work by calling fn, using the log's reserve. A unit that was
-// already rolled back is ended too, although fn returns an error.
+// end ends the unit of work by calling fn. It reserves no log space, because minFreeSpace
+// keeps enough free. A unit that was already rolled back is ended too, although fn
+// returns an error.
 func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	return u.manager.withLogSpace(ctx, op, 0, func(e *engine.Engine) error {
 		err := fn()
@@ -142,13 +144,14 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	})
 }
 
-// Force makes the changes committed by [Unit.CommitAsync] durable.
+// Force writes the log to disk, which makes the changes committed by [Unit.CommitLater]
+// durable.
 func (m *Manager) Force(ctx context.Context) error {
 	return m.withEngine("forcing the log", func(e *engine.Engine) error { return m.translateError(e, e.Force(ctx, 0)) })
 }
 
-// Resolve commits or backs out an in-doubt unit of work as rsvmqtrn does. It returns
-// [ErrNotInDoubt] if the unit is not prepared.
+// Resolve commits or backs out an in-doubt unit of work as the command rsvmqtrn does. It
+// returns [ErrNotInDoubt] if the unit is not prepared.
 func (m *Manager) Resolve(ctx context.Context, number uint64, commit bool) error {
 	for _, t := range m.Transactions() {
 		if t.Number == number && !t.Prepared {

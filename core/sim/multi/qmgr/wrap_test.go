@@ -23,7 +23,7 @@ func TestCrashesWhileLogWraps(t *testing.T) {
 			fx.start()
 			fx.define("FILL", "KEPT")
 			var kept, inDoubt []string
-			seen := map[string]bool{}
+			seenExtents := map[string]bool{}
 			for round := range 16 {
 				body := fmt.Sprint("message ", round)
 				fx.put("KEPT", body)
@@ -36,43 +36,43 @@ func TestCrashesWhileLogWraps(t *testing.T) {
 				if settings.Kind == extents.Linear {
 					_, err = fx.manager.Image(fx.ctx, Selection{"all", "*"})
 					fx.must(err)
-					seen[fx.manager.Status().CurrLog], seen[fx.manager.Status().RecLog] = true, true
+					seenExtents[fx.manager.Status().CurrLog], seenExtents[fx.manager.Status().RecLog] = true, true
 				}
-				if round == 7 { // stays in doubt for two rounds
+				if round == 7 { // this unit of work stays in doubt until the next round
 					fx.must(u.Prepare(fx.ctx, []byte("in doubt")))
 					inDoubt = append(inDoubt, "open "+body)
 				}
 				if round == 8 {
 					for _, tr := range fx.manager.Transactions() {
 						if tr.Prepared {
-							fx.must(fx.manager.Resolve(fx.ctx, tr.Number, true))
+							fx.must(fx.manager.Resolve(fx.ctx, tr.Number, resolveByCommit))
 							kept = append(kept, inDoubt...)
 						}
 					}
 				}
 				fx.must(fx.manager.Crash())
-				fx.crashDisk.CrashAfter(int64(round * 100))
+				fx.crashDisk.CrashAfter(int64(round * 100)) // this many unsynced bytes survive
 				fx.reopen()
 				fx.start()
 				got := fx.bodies("KEPT")
 				slices.Sort(got)
 				want := slices.Sorted(slices.Values(kept))
 				if !slices.Equal(got, want) {
-					t.Fatalf("round %d: %q, want %q", round, got, want)
+					t.Fatalf("round %d: queue KEPT holds %q, want %q", round, got, want)
 				}
 			}
 			status, err := fx.manager.EngineStatus()
 			fx.must(err)
-			if logSize := wal.LSN(6 * 64 * 4096); status.End < 2*logSize {
+			if logSize := wal.LSN(6 * 64 * 4096); status.End < 2*logSize { // six extents of 64 pages
 				t.Errorf("the log ends at %d, want at least twice its size of %d", status.End, logSize)
 			}
-			if settings.Kind == extents.Linear && (!seen["S9999999.LOG"] || !seen["S0000000.LOG"] || !seen["S0000001.LOG"]) {
-				t.Errorf("the extents seen are %v", seen)
+			if settings.Kind == extents.Linear && (!seenExtents["S9999999.LOG"] || !seenExtents["S0000000.LOG"] || !seenExtents["S0000001.LOG"]) {
+				t.Errorf("extents seen = %v, want S9999999.LOG, S0000000.LOG and S0000001.LOG among them", seenExtents)
 			}
 			if settings.Kind == extents.Circular {
 				names := strings.Join(fx.extentNames(), " ")
 				if !strings.HasPrefix(names, "S0000000.LOG S0000001.LOG S0000002.LOG") || len(fx.extentNames()) > 6 {
-					t.Errorf("unexpected names: %+v", names)
+					t.Errorf("log files = %s, want the three primary files and at most three more", names)
 				}
 			}
 		})

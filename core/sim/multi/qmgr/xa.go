@@ -19,6 +19,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/logformat"
 )
 
+// This file implements global units of work, in which the queue manager coordinates a
+// two-phase commit with other resource managers, such as databases, following the XA
+// standard. It first asks every participant to prepare, then writes its commit decision
+// to the log, and then tells every participant to commit. A prepared participant that has
+// not learned the decision is in doubt. An XID identifies a transaction. An RMID is the
+// number of a resource manager; RMID 0 is the queue manager itself.
+
 // ResourceManager is an XA resource, such as a database, whose changes the queue manager
 // commits together with its own. One-phase commit is not supported. Each method is
 // durable when it returns and is idempotent: an unknown transaction is treated as already
@@ -34,11 +41,13 @@ type ResourceManager interface {
 	Recover(ctx context.Context) ([][]byte, error)
 }
 
-// Key prefixes of the coordinator's log entries: the participants, and the commit
-// decisions. Dropping a decision writes a Transaction Forget record.
+// Prefixes of the keys under which the coordinator stores values in the log (see
+// [engine.Engine.SetValue]). keyParticipant is followed by an RMID and stores that
+// resource manager's stanza. keyDecision is followed by an XID and stores the commit
+// decision. Deleting a decision writes a Transaction Forget record.
 const (
 	keyParticipant = logformat.Participant
-	keyPrepared    = logformat.Prepared
+	keyDecision    = logformat.Prepared
 )
 
 // globalUnit is a unit of work that the queue manager coordinates.
@@ -71,8 +80,8 @@ func (m *Manager) hasResourceStanza(name string) bool {
 	return slices.ContainsFunc(m.currentConfig().resources, func(r Resource) bool { return r.Name == name })
 }
 
-// BeginGlobal begins a unit of work that the queue manager coordinates with
-// resource managers: MQBEGIN.
+// BeginGlobal implements MQBEGIN. It begins a unit of work that the queue manager
+// coordinates with the named resource managers.
 func (m *Manager) BeginGlobal(ctx context.Context, application string, resources ...string) (*Unit, error) {
 	for _, name := range resources {
 		if m.resource(name) == nil {
@@ -114,8 +123,8 @@ func (m *Manager) xidPrefix() string {
 // isOwnXID reports whether this queue manager coordinates the transaction.
 func (m *Manager) isOwnXID(xid []byte) bool { return strings.HasPrefix(string(xid), m.xidPrefix()) }
 
-// registerParticipants logs each resource manager the first time it takes part, assigning
-// it a permanent RMID. RMID 0 is the queue manager.
+// registerParticipants writes each resource manager to the log the first time that it
+// takes part in a unit of work, and assigns it a permanent RMID.
 func (m *Manager) registerParticipants(ctx context.Context, resources []string) error {
 	const maxStanzaBytes = 1024
 	return m.withLogSpace(ctx, "writing participants", maxStanzaBytes*int64(len(resources)), func(e *engine.Engine) error {
@@ -192,7 +201,7 @@ func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) 
 	if err != nil {
 		return err
 	}
-	// RMID 0 is the queue manager itself
+	// RMID 0 is the queue manager itself.
 	ids := []int{0}
 	for _, name := range u.global.Resources {
 		r := m.resource(name)
@@ -217,7 +226,7 @@ func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) 
 	if err != nil {
 		return fmt.Errorf("preparing: %w", err)
 	}
-	return e.SetValue(ctx, keyPrepared+hex.EncodeToString(u.global.XID), value)
+	return e.SetValue(ctx, keyDecision+hex.EncodeToString(u.global.XID), value)
 }
 
 // commitResources performs the second phase on the resource managers. If one is
@@ -237,7 +246,7 @@ func (m *Manager) commitResources(ctx context.Context, e *engine.Engine, xid []b
 	if !allCommitted {
 		return nil
 	}
-	return e.DeleteValue(ctx, keyPrepared+hex.EncodeToString(xid))
+	return e.DeleteValue(ctx, keyDecision+hex.EncodeToString(xid))
 }
 
 // backOutGlobal backs out the queue manager and all resource managers.
@@ -277,9 +286,10 @@ func (m *Manager) runStepHook(step string) error {
 	return m.stepHook(step)
 }
 
-// resolveInternal resolves the internally coordinated transactions left by a crash or an
-// unavailable resource manager. It commits those with a logged decision and rolls back
-// the rest. Externally coordinated units of work stay in doubt.
+// resolveInternal resolves the transactions that this queue manager coordinates and that
+// a crash or an unavailable resource manager left in doubt. It commits those with a
+// logged commit decision and rolls back the rest. Units of work with an external
+// coordinator stay in doubt.
 func (m *Manager) resolveInternal(ctx context.Context, e *engine.Engine) error {
 	decided, err := decisions(e)
 	if err != nil {
@@ -315,7 +325,7 @@ func decisions(e *engine.Engine) (map[string][]string, error) {
 	}
 	decided := map[string][]string{}
 	for key, value := range e.Values() {
-		text, ok := strings.CutPrefix(key, keyPrepared)
+		text, ok := strings.CutPrefix(key, keyDecision)
 		if !ok {
 			continue
 		}
@@ -329,7 +339,7 @@ func decisions(e *engine.Engine) (map[string][]string, error) {
 		}
 		names := []string{}
 		for _, id := range ids {
-			if id != 0 { // the queue manager itself
+			if id != 0 { // skip RMID 0, the queue manager itself
 				names = append(names, nameByRMID[id])
 			}
 		}
@@ -388,14 +398,14 @@ func (m *Manager) inProgress(xid []byte) bool {
 	return false
 }
 
-// ResolveInternal resolves the internally coordinated in-doubt transactions with the
-// resource managers that are available: rsvmqtrn -a.
+// ResolveInternal implements rsvmqtrn -a. It resolves the in-doubt transactions that this
+// queue manager coordinates, as far as their resource managers are available.
 func (m *Manager) ResolveInternal(ctx context.Context) error {
 	return m.withLogSpace(ctx, "resolving transactions", 0, func(e *engine.Engine) error { return m.resolveInternal(ctx, e) })
 }
 
-// Undelivered is an internally coordinated transaction whose commit decision has not
-// reached every resource manager.
+// Undelivered is a transaction that this queue manager coordinates and whose commit
+// decision has not yet reached every resource manager.
 type Undelivered struct {
 	XID []byte
 	// Resources lists the participants, sorted by RMID.

@@ -15,14 +15,15 @@ import (
 
 var errCrashed = errors.New("simulated crash")
 
-// xaFixture is a queue manager with a connected resource manager.
+// xaFixture is a queue manager that coordinates global (XA) units of work with one
+// resource manager, a simulated bank database named BANK. See xa.go for the terms.
 type xaFixture struct {
 	*fixture
-	ledger *xarm.Ledger
+	bank *xarm.Ledger
 }
 
 func newXAFixture(t *testing.T, kind extents.Kind) *xaFixture {
-	base := newCrashFixture(t.Context(), t, Spec{
+	base := newUnmanagedFixture(t.Context(), t, Spec{
 		Log: smallLog(kind, extents.Manual),
 		Resources: []Resource{
 			{Name: "OTHER", SwitchFile: "other.so"},
@@ -40,9 +41,9 @@ func newXAFixture(t *testing.T, kind extents.Kind) *xaFixture {
 func (fx *xaFixture) connect() {
 	fx.Helper()
 	var err error
-	fx.ledger, err = xarm.Open(fx.crashDisk, "bank.json", "BANK")
+	fx.bank, err = xarm.Open(fx.crashDisk, "bank.json", "BANK")
 	fx.must(err)
-	fx.must(fx.manager.Connect(fx.ctx, fx.ledger))
+	fx.must(fx.manager.Connect(fx.ctx, fx.bank))
 }
 
 // transfer puts a message and credits an account in one global unit of work.
@@ -54,7 +55,7 @@ func (fx *xaFixture) transfer(message string, amount int64) (*Unit, error) {
 	if _, err := u.Put(fx.ctx, "Q", persistent(message)); err != nil {
 		return nil, err
 	}
-	return u, fx.ledger.Add(u.XID(), "A", amount)
+	return u, fx.bank.Add(u.XID(), "A", amount)
 }
 
 // crashAndRestart crashes and restarts both the queue manager and the resource manager.
@@ -71,22 +72,24 @@ func (fx *xaFixture) crashAndRestart() {
 // want transfers (each credits 10 to the account) and that nothing is in doubt.
 func (fx *xaFixture) wantTransfers(want int) {
 	fx.Helper()
-	if got := len(fx.bodies("Q")); got != want || fx.ledger.Balance("A") != int64(10*want) {
-		fx.Fatalf("%d messages and a balance of %d, want %d transfers", got, fx.ledger.Balance("A"), want)
+	if got := len(fx.bodies("Q")); got != want || fx.bank.Balance("A") != int64(10*want) {
+		fx.Fatalf("%d messages and a balance of %d, want %d transfers", got, fx.bank.Balance("A"), want)
 	}
-	if pending, err := fx.ledger.Recover(fx.ctx); err != nil || pending != nil {
-		fx.Fatalf("the ledger has in-doubt transactions %q, %v", pending, err)
+	if pending, err := fx.bank.Recover(fx.ctx); err != nil || pending != nil {
+		fx.Fatalf("the resource manager has in-doubt transactions %q (error %v)", pending, err)
 	}
 	if pending := fx.manager.Transactions(); pending != nil {
 		fx.Fatalf("the queue manager has open transactions %+v", pending)
 	}
 	for key := range fx.manager.Engine().Values() {
-		if strings.HasPrefix(key, keyPrepared) {
+		if strings.HasPrefix(key, keyDecision) {
 			fx.Fatalf("decision %s was not dropped", key)
 		}
 	}
 }
 
+// A global unit of work is committed or backed out in both the queue manager and the
+// resource manager. Resource managers that are not in qm.ini are rejected.
 func TestGlobalUnits(t *testing.T) {
 	for _, kind := range logKinds {
 		fx := newXAFixture(t, kind)
@@ -119,7 +122,7 @@ func TestCrashDuringTwoPhaseCommit(t *testing.T) {
 	fx.must(err)
 	fx.must(u.Commit(fx.ctx))
 	if want := []string{"prepared BANK", "prepared", "decided", "committed", "committed BANK"}; !slices.Equal(steps, want) {
-		t.Fatalf("unexpected steps: %q", steps)
+		t.Fatalf("steps of the two-phase commit = %q, want the five steps of commitGlobal", steps)
 	}
 	for _, kind := range logKinds {
 		for n, crashStep := range steps {
@@ -161,7 +164,7 @@ func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
 		fx.crashAndRestart()
 		got := len(fx.bodies("Q"))
 		if committed && got != 1 {
-			t.Fatalf("after %d operations: committed, and %d messages", n, got)
+			t.Fatalf("power failure after %d operations: Commit succeeded, but the queue has %d messages, want 1", n, got)
 		}
 		fx.wantTransfers(got)
 		if n > 1000 {
@@ -174,7 +177,7 @@ func TestPowerFailureDuringTwoPhaseCommit(t *testing.T) {
 // delivered later.
 func TestResourceManagerUnavailable(t *testing.T) {
 	fx := newXAFixture(t, extents.Linear)
-	failing := &failingLedger{Ledger: fx.ledger}
+	failing := &failingLedger{Ledger: fx.bank}
 	fx.must(fx.manager.Connect(fx.ctx, failing))
 	u, err := fx.transfer("one", 10)
 	fx.must(err)
@@ -187,7 +190,7 @@ func TestResourceManagerUnavailable(t *testing.T) {
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	fx.end()
 	fx.start()
-	if fx.ledger.Balance("A") != 0 {
+	if fx.bank.Balance("A") != 0 {
 		t.Error("the unavailable resource manager committed")
 	}
 	fx.connect()
@@ -197,12 +200,12 @@ func TestResourceManagerUnavailable(t *testing.T) {
 // If a resource manager cannot prepare, both sides roll back.
 func TestResourceManagerPrepareFails(t *testing.T) {
 	fx := newXAFixture(t, extents.Linear)
-	failing := &failingLedger{Ledger: fx.ledger, failPrepare: true}
+	failing := &failingLedger{Ledger: fx.bank, failPrepare: true}
 	fx.must(fx.manager.Connect(fx.ctx, failing))
 	u, err := fx.transfer("one", 10)
 	fx.must(err)
 	if err := u.Commit(fx.ctx); err == nil {
-		t.Error("Commit succeeded")
+		t.Error("Commit succeeded although the resource manager could not prepare")
 	}
 	fx.wantTransfers(0)
 }
@@ -215,7 +218,7 @@ func TestGlobalUnitSuspended(t *testing.T) {
 	fx.must(fx.manager.Suspend(fx.ctx))
 	fx.reopen()
 	fx.must(fx.manager.Resume(fx.ctx))
-	fx.must(fx.manager.Connect(fx.ctx, fx.ledger))
+	fx.must(fx.manager.Connect(fx.ctx, fx.bank))
 	u, err = fx.manager.Unit(u.Number())
 	fx.must(err)
 	fx.must(u.Commit(fx.ctx))
@@ -233,7 +236,7 @@ func TestExternalCoordinator(t *testing.T) {
 	fx.must(u.Prepare(fx.ctx, []byte("CICS 1")))
 	before := fx.manager.Connections()[0]
 	if before.URType != "XA" || before.UnitState != "PREPARED" || before.UOWLog != "S0000000.LOG" || before.Application != "CICS" {
-		t.Errorf("unexpected initial value: %+v", before)
+		t.Errorf("connection = %+v, want a prepared XA unit of CICS in the first extent", before)
 	}
 	for range 60 {
 		fx.put("Q", payload(10_000))
@@ -241,13 +244,13 @@ func TestExternalCoordinator(t *testing.T) {
 	fx.crashAndRestart()
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	if status := fx.manager.Status(); status.RecLog != "S0000000.LOG" || status.CurrLog == "S0000000.LOG" {
-		t.Errorf("RECLOG %s, CURRLOG %s", status.RecLog, status.CurrLog)
+		t.Errorf("got RECLOG %s, CURRLOG %s; want only RECLOG still at S0000000.LOG", status.RecLog, status.CurrLog)
 	}
 	pending := fx.manager.Transactions()
 	if len(pending) != 1 || pending[0].Internal || string(pending[0].XID) != "CICS 1" || pending[0].Application != "CICS" {
-		t.Fatalf("unexpected transactions: %+v", pending)
+		t.Fatalf("transactions = %+v, want only the externally coordinated unit of CICS", pending)
 	}
-	fx.must(fx.manager.Resolve(fx.ctx, pending[0].Number, true))
+	fx.must(fx.manager.Resolve(fx.ctx, pending[0].Number, resolveByCommit))
 	fx.must(fx.manager.Checkpoint(fx.ctx))
 	if status := fx.manager.Status(); status.RecLog == "S0000000.LOG" {
 		t.Error("RECLOG did not advance after the unit was resolved")
@@ -256,8 +259,8 @@ func TestExternalCoordinator(t *testing.T) {
 	fx.must(err)
 	_, err = open.Put(fx.ctx, "Q", persistent("x"))
 	fx.must(err)
-	fx.wantError(fx.manager.Resolve(fx.ctx, open.Number(), true), ErrNotInDoubt)
-	fx.wantError(fx.manager.Resolve(fx.ctx, 999, true), engine.ErrEnded)
+	fx.wantError(fx.manager.Resolve(fx.ctx, open.Number(), resolveByCommit), ErrNotInDoubt)
+	fx.wantError(fx.manager.Resolve(fx.ctx, 999, resolveByCommit), engine.ErrEnded)
 }
 
 // failingLedger is a simulated resource manager whose Commit or Prepare can be made to

@@ -160,11 +160,11 @@ func (fx *fixture) checkpoint(back recordsBack) (FileStats, error) {
 // record if there are not that many.
 func (fx *fixture) lsnFromEnd(n int) wal.LSN { return fx.acked[max(0, len(fx.acked)-1-n)].lsn }
 
-// fillExtents writes one large record per extent, so that each record starts a new
-// extent.
-func (fx *fixture) fillExtents(tb testing.TB, extents int) {
+// fillExtents writes n large records, each of which starts a new extent. A new fixture is
+// writing S0000000, so fillExtents(tb, 2) makes S0000002 the current extent.
+func (fx *fixture) fillExtents(tb testing.TB, n int) {
 	tb.Helper()
-	for range extents {
+	for range n {
 		must(tb, fx.writeRecord(largeRecordSize))
 	}
 }
@@ -209,7 +209,7 @@ func (fx *fixture) read(from wal.LSN) (wal.Tail, error) {
 			return wal.Tail{}, err
 		}
 		if len(want) == 0 || rec.LSN < want[0].lsn {
-			continue // written but not acknowledged
+			continue // the record was written, but not confirmed as forced
 		}
 		if rec.LSN != want[0].lsn || !bytes.Equal(rec.Payload, want[0].payload) {
 			return wal.Tail{}, fmt.Errorf("record at %s does not match the acknowledged record at %s", rec.LSN, want[0].lsn)
