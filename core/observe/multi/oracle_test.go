@@ -21,20 +21,16 @@ import (
 // independent calculation of what may be deleted. It identifies extents by an index that
 // starts at 0 and never wraps; responses show only extent numbers.
 type logModel struct {
-	base  int // extent number of index 0
-	first int // oldest extent on disk
-	// extent being written
-	current int
-	// oldest extent that a restart needs
-	restart int
-	// oldest extent that media recovery needs
-	media        int
-	preformatted int // number of empty extents after the current one
-	missing      map[int]bool
-	abnormal     map[int]string // listing attributes of extents with a wrong size, owner or type
-	// extents that have a copy in a store
-	stored           map[int]bool
-	otherLog         map[int]bool // copies of another log with the same name
+	base             int // extent number of index 0
+	first            int // oldest extent on disk
+	current          int // extent being written
+	restart          int // oldest extent that a restart needs
+	media            int // oldest extent that media recovery needs
+	preformatted     int // number of empty extents after the current one
+	missing          map[int]bool
+	abnormal         map[int]string // listing attributes of extents with a wrong size, owner or type
+	stored           map[int]bool   // extents that have a copy in a store
+	otherLog         map[int]bool   // copies of another log with the same name
 	reuseFiles       int
 	backup           int    // first extent that a data backup needs, or -1
 	held             int    // first extent that an operator holds, or -1
