@@ -32,16 +32,16 @@ func newDiskLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	return d, w
 }
 
-// BenchmarkCommitAgainstPlainWrites compares one committer with plain writes and syncs to
-// a preallocated file. They alternate on every write because sync time depends on other
-// disk activity.
+// BenchmarkCommitAgainstPlainWrites compares the commits of one goroutine with plain
+// writes and syncs to a preallocated file. The two kinds of write alternate, because the
+// time of a sync depends on other disk activity.
 func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 	const commitsPerSample, payloadSize = 200, 300
-	size := recordBytes(recordsOffset, payloadSize)
+	size := recordSize(recordsOffset, payloadSize)
 	var ratios []float64
 	for b.Loop() {
 		d, w := newDiskLog(b, 2*samplePairs*commitsPerSample*size)
-		plain, err := prepare(d, segmentLayout(1, 2*samplePairs*commitsPerSample*size, 0))
+		plain, err := openPrepared(d, segmentLayout(1, 2*samplePairs*commitsPerSample*size, 0))
 		must(b, err)
 		record := make([]byte, size)
 		commit := func(int) {
@@ -76,8 +76,8 @@ func timeCall(f func(int), i int) time.Duration {
 	return time.Since(start)
 }
 
-// BenchmarkGroupCommit compares 64 concurrent committers with one, and measures the
-// commits per sync.
+// BenchmarkGroupCommit compares the commit rate of 64 concurrent goroutines with that of
+// one goroutine, and measures how many commits share a sync.
 func BenchmarkGroupCommit(b *testing.B) {
 	var ratios, perSync []float64
 	for b.Loop() {
@@ -91,7 +91,7 @@ func BenchmarkGroupCommit(b *testing.B) {
 			perSync = append(perSync, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
 		}
 	}
-	b.ReportMetric(median(ratios), "times-one")
+	b.ReportMetric(median(ratios), "times-single-goroutine")
 	b.ReportMetric(median(perSync), "commits/sync")
 }
 
@@ -139,7 +139,7 @@ func BenchmarkScan(b *testing.B) {
 	for b.Loop() {
 		for range samplePairs {
 			scanTime := timeCall(func(int) { scanRecords(b, d, segments, count) }, 0)
-			readTime := timeCall(func(int) { readWindows(b, f, size) }, 0)
+			readTime := timeCall(func(int) { readChunks(b, f, size) }, 0)
 			speeds = append(speeds, float64(count*payloadSize)/scanTime.Seconds()/1e9)
 			ratios = append(ratios, float64(readTime)/float64(scanTime))
 		}
@@ -166,12 +166,12 @@ func scanRecords(b *testing.B, d fsys.FS, segments []Segment, want int) {
 	}
 }
 
-// readWindows reads the file in blocks of the size that a Reader uses, without decoding
+// readChunks reads the file in chunks of the size that a Reader uses, without decoding
 // them.
-func readWindows(b *testing.B, f fsys.File, size int64) {
+func readChunks(b *testing.B, f fsys.File, size int64) {
 	b.Helper()
-	buf := make([]byte, windowSize)
-	for off := int64(recordsOffset); off < size; off += windowSize {
+	buf := make([]byte, chunkSize)
+	for off := int64(recordsOffset); off < size; off += chunkSize {
 		_, err := f.ReadAt(buf, off)
 		must(b, err)
 	}

@@ -13,6 +13,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests cover concurrent commits. segmentLayout(n, size, grow) and readLog are in
+// log_test.go.
+
 // slowDisk takes a millisecond for each sync.
 type slowDisk struct{ fsys.FS }
 
@@ -28,7 +31,7 @@ func (f slowFile) Sync() error {
 	return f.File.Sync()
 }
 
-// Concurrent commits share syncs.
+// Concurrent commits share syncs: on average, at least 20 commits per sync.
 func TestGroupCommit(t *testing.T) {
 	const committers, commitsEach = 64, 50
 	synctest.Test(t, func(t *testing.T) {
@@ -40,18 +43,19 @@ func TestGroupCommit(t *testing.T) {
 		took := time.Since(start)
 		c := w.Counts()
 		if c.Records != committers*commitsEach {
-			t.Errorf("%d records", c.Records)
+			t.Errorf("got %d records, want %d", c.Records, committers*commitsEach)
 		}
 		if 20*c.Syncs > c.Records {
-			t.Errorf("%d syncs for %d commits, more than one for 20", c.Syncs, c.Records)
+			t.Errorf("got %d syncs for %d commits, want at most one sync per 20 commits", c.Syncs, c.Records)
 		}
 		t.Logf("%d commits, %d syncs, %s", c.Records, c.Syncs, took)
 		must(t, w.Close())
 	})
 }
 
-// commitAll commits concurrently and checks that each record is durable when Commit
-// returns.
+// commitAll runs the given number of goroutines, which each commit commitsEach records. A
+// payload starts with the number of the goroutine and the number of the record, four
+// bytes each. commitAll checks that each record is durable when Commit returns.
 func commitAll(tb testing.TB, w *Writer, committers, commitsEach int) {
 	tb.Helper()
 	var group sync.WaitGroup
@@ -63,7 +67,7 @@ func commitAll(tb testing.TB, w *Writer, committers, commitsEach int) {
 				binary.LittleEndian.PutUint32(payload[4:], uint32(j))
 				at, err := w.Commit(context.Background(), payload)
 				if err != nil || w.Durable() <= at {
-					tb.Errorf("committer %d, record %d: at %s, durable up to %s, %v", i, j, at, w.Durable(), err)
+					tb.Errorf("committer %d, record %d at %s: the log is durable up to %s, error %v; want the record to be durable", i, j, at, w.Durable(), err)
 					return
 				}
 			}
@@ -72,8 +76,9 @@ func commitAll(tb testing.TB, w *Writer, committers, commitsEach int) {
 	group.Wait()
 }
 
-// With concurrent commits and rotations, all records survive in each committer's order.
-// With -race this also tests the locking.
+// Several goroutines commit while another keeps starting new segments. All records must
+// survive a crash, in the order in which each goroutine wrote them. With -race this also
+// tests the locking.
 func TestConcurrentWriters(t *testing.T) {
 	const committers, commitsEach = 8, 120
 	d := crashtest.New()
@@ -109,7 +114,7 @@ func TestConcurrentWriters(t *testing.T) {
 	for _, e := range got {
 		committer := binary.LittleEndian.Uint32(e.payload)
 		if seq := binary.LittleEndian.Uint32(e.payload[4:]); seq != next[committer] {
-			t.Fatalf("committer %d: record %d, want %d", committer, seq, next[committer])
+			t.Fatalf("committer %d: got record %d, want %d", committer, seq, next[committer])
 		}
 		next[committer]++
 	}
@@ -134,7 +139,7 @@ func TestSyncFailureReachesAllWaiters(t *testing.T) {
 		}
 		for range 20 {
 			if err := <-errs; err == nil {
-				t.Error("a commit was acknowledged")
+				t.Error("Commit succeeded although every sync fails")
 			}
 		}
 	})

@@ -15,8 +15,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// drawLog returns a random log of up to three segments. Some of its records may not have
-// been forced to disk, and so are not acknowledged.
+// These tests check that a reader tells damage (the loss of acknowledged records) from a
+// torn tail (incomplete records left by a crash). A force writes and syncs records, which
+// acknowledges them. See "Torn or damaged" in doc.go, and log_test.go for the helpers.
+
+// drawLog returns a random log of up to three segments (see history_test.go). Some of its
+// records may not have been forced to disk, and so are not acknowledged.
 func drawLog(t *rapid.T) *history {
 	h := newHistory(t)
 	for range rapid.IntRange(1, 3).Draw(t, "segments") - 1 {
@@ -44,7 +48,7 @@ func (h *history) locate(i int) (segment string, off, end int64) {
 			segment, off = s.Name, recordsOffset+int64(h.records[i].lsn-s.Start)
 		}
 	}
-	return segment, off, off + recordBytes(off, len(h.records[i].payload))
+	return segment, off, off + recordSize(off, len(h.records[i].payload))
 }
 
 // A flipped bit in an acknowledged record is reported with its segment and offset, after
@@ -69,7 +73,7 @@ func TestFlippedBitIsDamage(t *testing.T) {
 		got, _, err := readLog(h.disk, h.segments, ReadOptions{})
 		damage := new(DamageError)
 		if !errors.As(err, &damage) || damage.Segment != name || damage.Offset != off || damage.LSN != h.records[i].lsn {
-			t.Fatalf("record %d at %s %d (%s): %v", i, name, off, h.records[i].lsn, err)
+			t.Fatalf("flipped a bit in record %d (segment %s, offset %d, LSN %s): got %v, want a DamageError at that position", i, name, off, h.records[i].lsn, err)
 		}
 		if !equalEntries(got, h.records[:i]) {
 			t.Fatalf("%d records before the damage, want %d", len(got), i)
@@ -123,7 +127,7 @@ func TestTruncationBeforeLastForceIsDamage(t *testing.T) {
 		h.disk.Put(name, b)
 		got, _, err := readLog(h.disk, h.segments, ReadOptions{Durable: h.durable()})
 		if damage := new(DamageError); !errors.As(err, &damage) || damage.Segment != name {
-			t.Fatalf("cut at byte %d of %s: %v", cut, name, err)
+			t.Fatalf("cut at byte %d of %s: got %v, want a DamageError for that segment", cut, name, err)
 		}
 		if !equalEntries(got, h.records[:len(got)]) {
 			t.Fatal("a record differs from the one written")
@@ -131,17 +135,17 @@ func TestTruncationBeforeLastForceIsDamage(t *testing.T) {
 	})
 }
 
-// Each kind of damage is detected even without ReadOptions.Durable. A 300-byte record
-// uses 320 bytes of the log.
-func TestDamage(t *testing.T) {
+// Each kind of damage is detected even without ReadOptions.Durable. The log has three
+// segments with ten records each, and each record uses 320 bytes.
+func TestEachKindOfDamageIsReported(t *testing.T) {
 	const size = 16 << 10
 	cases := []struct {
 		name    string
-		damage  func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment
-		segment int // index of the damaged segment in the list that is read
-		// expected file offset of the damage
+		damage  func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment // damages the log and returns the segment list to read
+		segment int                                                                 // index of the damaged segment in the list that is read
+		// offset is the expected file offset of the damage.
 		offset int64
-		// expected part of the error message
+		// reason must be part of the error message.
 		reason string
 	}{
 		{"segment is missing", func(t *testing.T, d *crashtest.Disk, segments []Segment) []Segment {
@@ -240,7 +244,7 @@ func modifyFile(t *testing.T, d *crashtest.Disk, name string, modify func([]byte
 
 // A crash during the last force may lose any subset of its sectors, because disks reorder
 // writes. That is a torn tail, not damage, and the log can be resumed.
-func TestHolesInTheLastForceAreTorn(t *testing.T) {
+func TestLostSectorsInLastForceAreTorn(t *testing.T) {
 	for seed := range uint64(300) {
 		d := crashtest.New()
 		w, err := Create(d, segmentLayout(0, 64<<10, 0), testID, 0, Options{})
@@ -254,7 +258,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 			return nil
 		})
 		for range 20 {
-			_, err = w.Append(make([]byte, 700)) // zeros at the ends of sectors
+			_, err = w.Append(make([]byte, 700)) // only the marker bytes at the sector ends are non-zero
 			must(t, err)
 		}
 		must(t, w.Close())
@@ -263,7 +267,7 @@ func TestHolesInTheLastForceAreTorn(t *testing.T) {
 		segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 		got, tail, err := readLog(d, segments, ReadOptions{})
 		if err != nil || len(got) == 0 || got[0].lsn != first {
-			t.Fatalf("seed %d: %d records, %v", seed, len(got), err)
+			t.Fatalf("seed %d: got %d records, error %v; want at least the acknowledged record", seed, len(got), err)
 		}
 		w, err = Resume(d, tail, Options{})
 		must(t, err)
@@ -285,28 +289,30 @@ func TestSeekToNoRecordIsDamage(t *testing.T) {
 	must(t, err)
 	// The last segment has ten records of 320 bytes each.
 	end := segments[2].Start + 10*320
+	// Seek into the middle of two records, to the end of the log, and beyond the end.
 	for _, at := range []LSN{segments[2].Start + 9*320 + Align, segments[0].Start + Align, end, end + 64} {
 		must(t, r.Seek(at))
 		_, _, err := readRemaining(r)
 		if damage := new(DamageError); !errors.As(err, &damage) {
-			t.Errorf("at %s: %v", at, err)
+			t.Errorf("reading from %s: got %v, want a DamageError", at, err)
 		}
 	}
+	// Seek itself rejects a position that is unaligned or before the first segment.
 	for _, at := range []LSN{3, 0} {
 		if err := r.Seek(at); err == nil {
-			t.Errorf("at %s: no error", at)
+			t.Errorf("Seek(%s) succeeded, want an error", at)
 		}
 	}
 	r, err = NewReader(FileOpener(d), segments, ReadOptions{Durable: end})
 	must(t, err)
 	must(t, r.Seek(end))
 	if got, tail, err := readRemaining(r); err != nil || len(got) != 0 || tail.LSN != end {
-		t.Errorf("at the known end: %v", err)
+		t.Errorf("reading from the end of the log, known from ReadOptions.Durable: got error %v, want no records and that end", err)
 	}
 }
 
 // Out-of-range header values are rejected before they are used.
-func TestHugeHeaders(t *testing.T) {
+func TestOutOfRangeHeaderIsDamage(t *testing.T) {
 	for _, h := range []header{
 		{ID: testID, Start: First, Size: 1 << 62},
 		{ID: testID, Start: First, Size: 1 << 50},
@@ -321,10 +327,10 @@ func TestHugeHeaders(t *testing.T) {
 		d.Put("S", h.encode())
 		_, _, err := readLog(d, []Segment{{Name: "S"}}, ReadOptions{})
 		if damage := new(DamageError); !errors.As(err, &damage) || damage.Segment != "S" {
-			t.Errorf("%+v: %v", h, err)
+			t.Errorf("header %+v: got %v, want a DamageError", h, err)
 		}
 	}
 	if err := Prepare(crashtest.New(), Layout{Name: "S", Grow: MaxGrow + 512}); err == nil {
-		t.Error("prepared a segment that grows without bounds")
+		t.Error("Prepare accepted a Grow above MaxGrow")
 	}
 }

@@ -1,14 +1,16 @@
-// Package wal implements an append-only write-ahead log. The caller names,
-// lists and deletes its segment files. An acknowledged record survives any
-// crash; an unacknowledged record survives completely or not at all. All
-// simulated queue managers use this package, but it knows nothing about MQ.
+// Package wal implements an append-only write-ahead log, stored in files called
+// segments. The caller names, lists and deletes the segments. A position in the log is
+// an [LSN]. To force a record is to write and sync it; the record is acknowledged once
+// the force has returned. An acknowledged record survives any crash; an unacknowledged
+// record survives completely or not at all. All simulated queue managers use this
+// package, but it knows nothing about MQ.
 //
 // # Writing
 //
 //	w, err := wal.Create(fsys.Dir(dir), wal.Layout{Name: "S0000000.LOG", Size: 16 << 20}, id, 0, wal.Options{})
 //	at, err := w.Commit(ctx, payload)   // Append and Force: durable on return
 //	at, err = w.Append(payload)         // does not wait
-//	err = w.Force(ctx, at)              // that record and all before it
+//	err = w.Force(ctx, at)              // waits for that record and all before it
 //
 // Concurrent commits are grouped: one sync covers all records appended during
 // the previous one. [Writer.Append] returns [ErrFull] when the segment is full.
@@ -39,13 +41,15 @@
 // # File format
 //
 // All numbers are little-endian. A sector is 512 bytes, a page 4096. A segment
-// file has its header in the first sector of its first page, a note in the first
-// sector of its second page, and records from byte 8192 on. All bytes after the
+// file has its header in the first sector of its first page, a state record in the first
+// sector of its second page, and log records from byte 8192 on. All bytes after the
 // last record are zero; bytes past the end of the file count as zeros.
 //
-// The note is a small marker that lets an operation continue after a crash.
-// [Prepare] writes it once the file is filled with zeros, and [Resume] writes it
-// before erasing a torn tail (incomplete records left by a crash).
+// The state record lets an operation continue after a crash. [Prepare] writes it
+// once the file is filled with zeros, and [Resume] writes it before erasing a torn
+// tail (incomplete records left by a crash).
+//
+// The columns below are offset, length in bytes and content. A5 is the marker byte 0xA5.
 //
 //	header   0  8  "mqhk wal"
 //	         8  4  version, 1
@@ -58,7 +62,7 @@
 //	        64  4  checksum of the header of the segment before it; 0 in the first
 //	       511  1  A5
 //
-//	note     0  8  "mqhknote"
+//	state    0  8  "mqhknote"
 //	         8  4  kind: 1 prepared, 2 a torn tail is being erased
 //	        12  4  CRC-32C, as in the header
 //	        16  8  prepared: length of the file; torn: LSN of the torn record
@@ -112,7 +116,7 @@
 //
 // Otherwise the position is the end of the log, and the tail is torn if any
 // later byte is non-zero. A half-erased tail would not match the crash model, so
-// a note records the end of the log until erasing is complete.
+// the state record holds the end of the log until erasing is complete.
 //
 // As a result, a flipped bit, or any change that leaves the markers non-zero, is
 // detected in every acknowledged record, at the cost of only one sync per force.

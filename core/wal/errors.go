@@ -21,12 +21,12 @@ var (
 )
 
 // DamageError reports that a durable part of the log is unreadable: a record is corrupt,
-// or a segment is missing, truncated, from another log or out of order. No record at or
-// after LSN was returned.
+// or a segment (log file) is missing, truncated, from another log or out of order. The
+// reader has returned no record at or after the position LSN.
 type DamageError struct {
 	Segment string
 	Offset  int64 // in the segment's file, in bytes
-	LSN     LSN   // of the expected record; 0 if unknown
+	LSN     LSN   // position of the expected record; 0 if unknown
 	Reason  string
 	Err     error // underlying error, if any; fs.ErrNotExist for a missing segment
 }

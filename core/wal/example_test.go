@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// This example writes two segments, crashes, and restarts from a checkpoint in the
-// second.
+// This example writes two segments, crashes, and restarts from a checkpoint in the second
+// segment.
 func Example() {
 	ctx := context.Background()
 	d := crashtest.New() // use fsys.Dir(dir) for a real disk
@@ -22,11 +22,14 @@ func Example() {
 		}
 	}
 
+	// Create the log. The start position 0 selects wal.First.
 	w, err := wal.Create(d, wal.Layout{Name: "log/S0000000.LOG", Size: 64 << 10}, id, 0, wal.Options{})
 	check(err)
 	_, err = w.Commit(ctx, []byte("put 1"))
 	check(err)
 
+	// Add a second segment: prepare it, list it, rotate, and then record its start
+	// position.
 	next := wal.Layout{Name: "log/S0000001.LOG", Size: 64 << 10}
 	check(wal.Prepare(d, next))
 	list := []wal.Segment{{Name: "log/S0000000.LOG", Start: wal.First}, {Name: next.Name}}
@@ -41,6 +44,7 @@ func Example() {
 	check(err)
 	d.Crash()
 
+	// Restart: read from the checkpoint to the end. The first segment is not opened.
 	open := func(name string) (wal.Source, error) {
 		fmt.Println("opening", name)
 		return d.Open(name)
@@ -58,6 +62,7 @@ func Example() {
 	}
 	tail, _ := r.Tail()
 	fmt.Println("end", tail.LSN, "torn", tail.Torn)
+	// Continue writing where the log ends.
 	w, err = wal.Resume(d, tail, wal.Options{})
 	check(err)
 	_, err = w.Commit(ctx, []byte("put 3"))

@@ -9,12 +9,13 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// For any segment content, reading terminates with increasing LSNs and reports an end or
-// damage within the file. Resuming at the end preserves the records.
+// FuzzReader reads a segment with arbitrary content. Reading must return increasing LSNs
+// and then report either the end of the log or damage within the file. Resuming at the
+// end must preserve the records.
 //
-// The header, the first record and the note (the marker that Resume writes before it
-// erases a torn tail) are built by buildSegment, because random input would never pass
-// their checksums; this also keeps the inputs short. FuzzHeader covers arbitrary headers.
+// The header, the first record and the [stateRecord] are built by buildSegment, because
+// random input would never pass their checksums; this also keeps the inputs short.
+// FuzzHeader covers arbitrary headers.
 func FuzzReader(f *testing.F) {
 	for _, firstLen := range []uint16{0, 400, 1000} {
 		// Add two records; for some lengths the second spans sectors.
@@ -27,6 +28,8 @@ func FuzzReader(f *testing.F) {
 			b = append(b, sealedRecord(off, []byte(payload), 32, testID.seed().at(at))...)
 		}
 		records := b[prefixLen:]
+		// The seeds have intact, truncated and corrupt records. The arguments are those
+		// of the function passed to f.Fuzz.
 		f.Add(uint64(First), uint16(2048), uint16(0), firstLen, uint16(0), records)
 		f.Add(uint64(First), uint16(512), uint16(512), firstLen, uint16(700), records[:40])
 		records = bytes.Clone(records)
@@ -41,15 +44,15 @@ func FuzzReader(f *testing.F) {
 
 // buildSegment returns a segment file with the header h, one valid record with firstLen
 // payload bytes, and then the arbitrary bytes in records. If erased is not zero, the file
-// also has a note saying that Resume was erasing a torn tail, up to that many bytes into
-// the record area.
+// also has a state record saying that Resume was erasing a torn tail (incomplete records
+// left by a crash), up to that many bytes into the record area.
 func buildSegment(h *header, firstLen, erased uint16, records []byte) []byte {
 	b := make([]byte, recordsOffset)
 	copy(b, h.encode())
 	b = append(b, sealedRecord(recordsOffset, make([]byte, firstLen), 0, h.ID.seed().at(h.Start))...)
 	if erased > 0 {
-		n := note{Kind: noteTorn, Value: uint64(h.lsn(int64(len(b)))), End: recordsOffset + uint64(erased), HeaderSum: h.Sum}
-		copy(b[noteOffset:], n.encode())
+		n := stateRecord{Kind: stateErasing, Value: uint64(h.lsn(int64(len(b)))), End: recordsOffset + uint64(erased), HeaderSum: h.Sum}
+		copy(b[stateOffset:], n.encode())
 	}
 	return append(b, records...)
 }
@@ -68,7 +71,7 @@ func checkArbitrarySegment(t *testing.T, contents []byte) {
 		rec, err := r.Next()
 		if err == nil {
 			if rec.LSN <= last && last != 0 || rec.Next <= rec.LSN || rec.LSN%Align != 0 {
-				t.Fatalf("record at %s after %s", rec.LSN, last)
+				t.Fatalf("got a record at %s after one at %s, want aligned and increasing LSNs", rec.LSN, last)
 			}
 			last = rec.LSN
 			count++
@@ -94,12 +97,13 @@ func checkArbitrarySegment(t *testing.T, contents []byte) {
 	must(t, err)
 	must(t, w.Close())
 	if got, newTail, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != count || newTail.Torn {
-		t.Fatalf("%d records after Resume, %d before; %+v, %v", len(got), count, newTail, err)
+		t.Fatalf("got %d records after Resume, want %d and no torn tail; tail %+v, error %v", len(got), count, newTail, err)
 	}
 	checkAppend(t, d, segments, count)
 }
 
-// checkAppend checks that a log with count records accepts another.
+// checkAppend commits one more record to a log that has count records, and checks that
+// the record can be read back. A segment without space may reject the record.
 func checkAppend(t *testing.T, d *crashtest.Disk, segments []Segment, count int) {
 	w, _, err := openLog(d, segments, ReadOptions{}, Options{})
 	must(t, err)
@@ -111,14 +115,16 @@ func checkAppend(t *testing.T, d *crashtest.Disk, segments []Segment, count int)
 	}
 	must(t, w.Close())
 	if got, _, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != count {
-		t.Fatalf("%d records after one more, want %d; %v", len(got), count, err)
+		t.Fatalf("got %d records after another commit, want %d; error %v", len(got), count, err)
 	}
 }
 
+// FuzzHeader checks that every header that decodeHeader accepts encodes to the same
+// checksum again.
 func FuzzHeader(f *testing.F) {
 	h := header{ID: testID, Start: First, Size: 4096, Grow: 512, Sequence: 7, PrevSum: 9}
 	f.Add(h.encode())
-	f.Add(note{Kind: notePrepared, Value: 12288}.encode())
+	f.Add(stateRecord{Kind: statePrepared, Value: 12288}.encode())
 	f.Add(make([]byte, sectorSize))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) != sectorSize {

@@ -9,10 +9,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// A segment file starts with two pages: one for the header and one for the note (see type
-// note). Writing records therefore never touches either.
+// A segment file starts with two pages: one for the header and one for the [stateRecord].
+// Writing log records therefore never touches either page.
 const (
-	noteOffset    = 4096
+	stateOffset   = 4096
 	recordsOffset = 8192 // the offset of the first record
 )
 
@@ -23,8 +23,8 @@ const (
 
 // header is a segment header; see doc.go for the format.
 type header struct {
-	ID       ID
-	Start    LSN    // of its first record
+	ID       ID     // identifies the log
+	Start    LSN    // position of the segment's first record
 	Size     int64  // preallocated bytes for records
 	Grow     int64  // growth increment in bytes; 0 for a fixed size
 	Sequence uint64 // 0 is the log's first segment
@@ -34,8 +34,8 @@ type header struct {
 
 // Errors for a header sector that was not completely written.
 var (
-	errBlank = errors.New("the header was never written")
-	errTorn  = errors.New("the header is incomplete")
+	errBlankHeader = errors.New("the header was never written")
+	errTornHeader  = errors.New("the header is incomplete")
 )
 
 // shortFileError reports a file that is shorter than its preallocated size.
@@ -61,14 +61,14 @@ func (h *header) encode() []byte {
 	return b
 }
 
-// decodeHeader decodes a header sector. A complete header ends in a marker, so a final
-// zero byte yields errBlank or errTorn. Any other error means damage.
+// decodeHeader decodes a header sector. A complete header ends in the marker byte, so a
+// final zero byte yields errBlankHeader or errTornHeader. Any other error means damage.
 func decodeHeader(b []byte) (header, error) {
 	switch {
 	case bytes.Equal(b, zeros[:sectorSize]):
-		return header{}, errBlank
+		return header{}, errBlankHeader
 	case b[sectorSize-1] == 0:
-		return header{}, errTorn
+		return header{}, errTornHeader
 	case string(b[:8]) != headerMagic:
 		return header{}, errors.New("not a log segment")
 	}
@@ -86,7 +86,7 @@ func decodeHeader(b []byte) (header, error) {
 		Size: int64(byteOrder.Uint64(b[40:])), Grow: int64(byteOrder.Uint64(b[48:])),
 		Sequence: byteOrder.Uint64(b[56:]), PrevSum: byteOrder.Uint32(b[64:]), Sum: sum,
 	}
-	const limit = 1 << 60 // sums of positions and lengths cannot overflow
+	const limit = 1 << 60 // low enough that sums of positions and lengths cannot overflow
 	if h.Start == 0 || h.Start%Align != 0 || h.Start > limit || uint64(h.Size) > limit || uint64(h.Grow) > MaxGrow {
 		return header{}, errors.New("the header has invalid values")
 	}
@@ -117,7 +117,8 @@ func (h *header) offset(l LSN) int64 { return recordsOffset + int64(l-h.Start) }
 // lsn converts a file offset to an LSN.
 func (h *header) lsn(off int64) LSN { return h.Start + LSN(off-recordsOffset) }
 
-// writeHeader durably turns a prepared file into a segment.
+// writeHeader writes and syncs the header, which turns a file made by [Prepare] into a
+// segment.
 func writeHeader(f fsys.File, h *header) error {
 	if _, err := f.WriteAt(h.encode(), 0); err != nil {
 		return fmt.Errorf("writing its header: %w", err)
@@ -128,15 +129,16 @@ func writeHeader(f fsys.File, h *header) error {
 	return nil
 }
 
-// SegmentInfo is the content of a segment header. It identifies the segment's log and its
-// place in it.
+// SegmentInfo is the content of a segment header. It identifies the log to which the
+// segment belongs and the segment's place in that log.
 type SegmentInfo struct {
 	Name     string
 	ID       ID
-	Start    LSN    // of its first record; 0 if the file never became a segment
+	Start    LSN    // position of the first record; 0 if the file never became a segment
 	Sequence uint64 // 0 is the log's first segment
 
-	// checksums of the previous segment's header and of this one
+	// prevSum is the checksum of the previous segment's header, and sum that of this
+	// header.
 	prevSum, sum uint32
 }
 
@@ -156,7 +158,7 @@ func ReadSegmentInfo(open Opener, name string) (SegmentInfo, error) {
 	defer src.Close()
 	h, _, err := readHeader(src)
 	switch {
-	case errors.Is(err, errBlank), errors.Is(err, errTorn):
+	case errors.Is(err, errBlankHeader), errors.Is(err, errTornHeader):
 		return SegmentInfo{Name: name}, nil
 	case err != nil:
 		return SegmentInfo{}, newOpenError(name, 0, err)
@@ -164,28 +166,28 @@ func ReadSegmentInfo(open Opener, name string) (SegmentInfo, error) {
 	return SegmentInfo{Name: name, ID: h.ID, Start: h.Start, Sequence: h.Sequence, prevSum: h.PrevSum, sum: h.Sum}, nil
 }
 
-// A note is a one-sector marker in a segment's second page that lets an operation
-// continue after a crash. Prepare writes one when it has filled the file with zeros, and
-// Resume writes one before it erases a torn tail.
-type note struct {
-	Kind      uint32
-	Value     uint64 // prepared: the file's length; torn: the LSN of the torn record
-	End       uint64 // torn: the offset after the last byte being erased
-	HeaderSum uint32 // torn: checksum of the segment's header
+// A stateRecord is one sector in a segment's second page that lets an operation continue
+// after a crash. Prepare writes one when it has filled the file with zeros. Resume writes
+// one before it erases a torn tail, that is, incomplete records left by a crash.
+type stateRecord struct {
+	Kind      uint32 // statePrepared or stateErasing
+	Value     uint64 // statePrepared: the file's length; stateErasing: the LSN of the torn record
+	End       uint64 // stateErasing: the offset after the last byte being erased
+	HeaderSum uint32 // stateErasing: the checksum of the segment's header
 }
 
 const (
-	noteMagic = "mqhknote"
+	stateMagic = "mqhknote"
 
-	// notePrepared means that the record area is all zeros.
-	notePrepared = 1
-	// noteTorn means that the data from the LSN on is torn and being erased.
-	noteTorn = 2
+	// statePrepared means that the record area is all zeros.
+	statePrepared = 1
+	// stateErasing means that the data from the LSN in Value on is torn and being erased.
+	stateErasing = 2
 )
 
-func (n note) encode() []byte {
+func (n stateRecord) encode() []byte {
 	b := make([]byte, sectorSize)
-	copy(b, noteMagic)
+	copy(b, stateMagic)
 	byteOrder.PutUint32(b[8:], n.Kind)
 	byteOrder.PutUint64(b[16:], n.Value)
 	byteOrder.PutUint64(b[24:], n.End)
@@ -195,30 +197,31 @@ func (n note) encode() []byte {
 	return b
 }
 
-// readNote returns a file's note, or the zero note if it is incomplete. That is safe
-// because nothing relies on a note until it is durable.
-func readNote(f Source) (note, error) {
+// readState returns a file's state record, or the zero value if the record is missing or
+// incomplete. Ignoring an incomplete one is safe, because nothing relies on a state
+// record until it is durable.
+func readState(f Source) (stateRecord, error) {
 	b := make([]byte, sectorSize)
-	if err := readPadded(f, b, noteOffset); err != nil {
-		return note{}, err
+	if err := readPadded(f, b, stateOffset); err != nil {
+		return stateRecord{}, err
 	}
-	n := note{
+	state := stateRecord{
 		Kind: byteOrder.Uint32(b[8:]), Value: byteOrder.Uint64(b[16:]),
 		End: byteOrder.Uint64(b[24:]), HeaderSum: byteOrder.Uint32(b[32:]),
 	}
-	if !bytes.Equal(b, n.encode()) {
-		return note{}, nil
+	if !bytes.Equal(b, state.encode()) {
+		return stateRecord{}, nil
 	}
-	return n, nil
+	return state, nil
 }
 
-// writeNote writes a note and syncs the file.
-func writeNote(f fsys.File, n note) error {
-	if _, err := f.WriteAt(n.encode(), noteOffset); err != nil {
-		return fmt.Errorf("writing its note: %w", err)
+// writeState writes a state record and syncs the file.
+func writeState(f fsys.File, state stateRecord) error {
+	if _, err := f.WriteAt(state.encode(), stateOffset); err != nil {
+		return fmt.Errorf("writing its state record: %w", err)
 	}
 	if err := f.Sync(); err != nil {
-		return fmt.Errorf("forcing its note to disk: %w", err)
+		return fmt.Errorf("forcing its state record to disk: %w", err)
 	}
 	return nil
 }

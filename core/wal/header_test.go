@@ -9,6 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// The test writes a log with the segments a, b and c, a file d that is only prepared, and
+// a segment of another log. ReadSegmentInfo must return each header, and Follows must be
+// true only for b after a and c after b.
 func TestReadSegmentInfo(t *testing.T) {
 	d := crashtest.New()
 	layout := func(name string) wal.Layout { return wal.Layout{Name: name, Size: 4096} }
@@ -38,15 +41,15 @@ func TestReadSegmentInfo(t *testing.T) {
 		}
 	}
 	if b := infos["b"]; b.Name != "b" || b.ID != (wal.ID{1}) || b.Start != secondStart || b.Sequence != 1 {
-		t.Errorf("info of segment b: %+v", b)
+		t.Errorf("segment b: got %+v, want the second segment of log 1", b)
 	}
 	if d := infos["d"]; d.Start != 0 {
-		t.Errorf("prepared file has a start: %+v", d)
+		t.Errorf("prepared file d: got %+v, want Start 0", d)
 	}
 	for name, predecessor := range map[string]string{"b": "a", "c": "b"} {
 		for other, h := range infos {
 			if got := infos[name].Follows(h); got != (other == predecessor) {
-				t.Errorf("%s follows %s: %v", name, other, got)
+				t.Errorf("%s.Follows(%s) = %v, want the opposite", name, other, got)
 			}
 		}
 	}
@@ -54,6 +57,6 @@ func TestReadSegmentInfo(t *testing.T) {
 		t.Error("an unstarted segment has a predecessor or successor")
 	}
 	if _, err := wal.ReadSegmentInfo(wal.FileOpener(d), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.DamageError)) {
-		t.Errorf("missing: %v", err)
+		t.Errorf("missing file: got %v, want a DamageError that wraps fs.ErrNotExist", err)
 	}
 }

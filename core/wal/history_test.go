@@ -20,10 +20,10 @@ type history struct {
 	w        *Writer
 	opts     Options
 	segments []Segment
-	// number of segment names used so far
+	// segmentCount is the number of segment names used so far.
 	segmentCount int
-	records      []entry
-	acked        int // number of records that were acknowledged
+	records      []entry // all records appended, in order
+	acked        int     // number of records that were acknowledged
 }
 
 func newHistory(t *rapid.T) *history {
@@ -66,7 +66,7 @@ func (h *history) append(t *rapid.T) {
 	}
 }
 
-// force forces the log up to a random record.
+// force forces the log to disk up to a random record.
 func (h *history) force(t *rapid.T) {
 	if len(h.records) == 0 {
 		return
@@ -97,29 +97,30 @@ func (h *history) rotate(t *rapid.T) {
 	h.segments = append(h.segments, s)
 }
 
-// crash loses all, some or none of the unsynced data.
+// crash simulates a random kind of crash, which loses all, some or none of the unsynced
+// data.
 func (h *history) crash(t *rapid.T) {
-	switch rapid.SampledFrom([]string{"forget", "torn", "torn", "scattered", "scattered", "killed"}).Draw(t, "crash") {
-	case "forget":
+	switch rapid.SampledFrom([]string{"lose all", "keep prefix", "keep prefix", "keep random sectors", "keep random sectors", "keep all"}).Draw(t, "crash") {
+	case "lose all":
 		h.disk.Crash()
-	case "torn":
+	case "keep prefix":
 		h.disk.CrashAfter(rapid.Int64Range(0, h.disk.Unsynced()).Draw(t, "kept"))
-	case "scattered":
+	case "keep random sectors":
 		h.disk.CrashScattered(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "scatter"), 0)))
-	case "killed":
+	case "keep all":
 		h.disk.Kill()
 	}
 }
 
-// reopen checks the records and resumes writing, retrying if Resume is interrupted by a
-// crash.
+// reopen reads the log, checks that it has all acknowledged records, and resumes writing.
+// It may inject a crash into Resume, and then starts again.
 func (h *history) reopen(t *rapid.T) {
 	got, tail, err := readLog(h.disk, h.segments, ReadOptions{ID: testID, Durable: h.durable()})
 	if err != nil {
-		t.Fatalf("after a crash: %v", err)
+		t.Fatalf("reading the log after a crash: %v", err)
 	}
 	if len(got) < h.acked || len(got) > len(h.records) || !equalEntries(got, h.records[:len(got)]) {
-		t.Fatalf("read %d records; %d of %d were acknowledged", len(got), h.acked, len(h.records))
+		t.Fatalf("read %d records, want at least the %d acknowledged of the %d written, unchanged", len(got), h.acked, len(h.records))
 	}
 	if opsLeft := rapid.IntRange(0, 6).Draw(t, "operations until a crash"); opsLeft > 0 {
 		h.disk.Fault(failAfter(opsLeft, errors.New("power failed")))
@@ -149,7 +150,8 @@ func (h *history) durable() LSN {
 	return h.records[h.acked-1].lsn + Align
 }
 
-// failAfter fails all modifying operations after the first n.
+// failAfter returns a disk fault that fails all modifying operations after the first n. A
+// failing write stores half of its data.
 func failAfter(n int, err error) func(crashtest.Op) error {
 	return func(op crashtest.Op) error {
 		if op.Kind == crashtest.Read || op.Kind == crashtest.Open {
@@ -165,19 +167,19 @@ func failAfter(n int, err error) func(crashtest.Op) error {
 	}
 }
 
-// Acknowledged records survive every crash, others survive completely and in order or not
-// at all, and the log stays writable.
+// In any random sequence of operations, acknowledged records survive every crash. Other
+// records survive completely and in order, or not at all. The log stays writable.
 func TestRandomHistories(t *testing.T) {
 	testrun.Checks(t, 40, 300)
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
 		t.Repeat(map[string]func(*rapid.T){
 			"append": h.append,
-			// listed twice to make appends more likely
-			"more":  h.append,
-			"force": h.force,
+			// The append action is listed twice to make it more likely.
+			"append again": h.append,
+			"force":        h.force,
 			"rotate": func(t *rapid.T) {
-				if rapid.IntRange(0, 4).Draw(t, "really") == 0 {
+				if rapid.IntRange(0, 4).Draw(t, "rotate if 0") == 0 {
 					h.rotate(t)
 				}
 			},
@@ -197,7 +199,7 @@ func TestRandomHistories(t *testing.T) {
 func TestRandomHistoriesWithIOErrors(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(t)
-		for range rapid.IntRange(0, 8).Draw(t, "before") {
+		for range rapid.IntRange(0, 8).Draw(t, "records before the failure") {
 			h.append(t)
 		}
 		h.force(t)

@@ -16,11 +16,13 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// killVariable makes the test binary run as the writer process of TestKilledWriter.
-const killVariable = "MQHK_WAL_KILL_TEST"
+// writerDirVariable names an environment variable. If it is set, the test binary runs as
+// the writer process of TestKilledWriter and writes a log in the directory that the
+// variable names.
+const writerDirVariable = "MQHK_WAL_KILL_TEST"
 
 func TestMain(m *testing.M) {
-	if root := os.Getenv(killVariable); root != "" {
+	if root := os.Getenv(writerDirVariable); root != "" {
 		err := commitForever(fsys.Dir(root))
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -28,7 +30,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// listSegments returns the started segments in the log directory, oldest first.
+// listSegments returns the segments in the log directory, oldest first. It skips files
+// that have no header yet.
 func listSegments(d fsys.FS) ([]Segment, error) {
 	names, err := d.List("log")
 	var segments []Segment
@@ -78,7 +81,8 @@ func commitForever(d fsys.FS) error {
 	return err
 }
 
-// A killed writer loses no acknowledged record, and the next one can resume.
+// When a writer process is killed, the log keeps every record that the process reported
+// as durable, and the next process can continue the log.
 func TestKilledWriter(t *testing.T) {
 	root := t.TempDir()
 	rounds := 6
@@ -87,18 +91,18 @@ func TestKilledWriter(t *testing.T) {
 	}
 	lastAcked := -1
 	for round := range rounds {
-		lastAcked = max(lastAcked, runAndKill(t, root, 20+37*round))
+		lastAcked = max(lastAcked, runAndKill(t, root, 20+37*round)) // kill at a different point in each round
 		d := fsys.Dir(root)
 		segments, err := listSegments(d)
 		must(t, err)
 		got, _, err := readLog(d, segments, ReadOptions{ID: testID})
 		must(t, err)
 		if len(got) <= lastAcked {
-			t.Fatalf("%d records, but record %d was acknowledged", len(got), lastAcked)
+			t.Fatalf("the log has %d records, but the writer reported record %d as durable", len(got), lastAcked)
 		}
 		for i, e := range got {
 			if want := fmt.Sprintf("%0300d", i); string(e.payload) != want {
-				t.Fatalf("record %d is %s", i, e.payload)
+				t.Fatalf("record %d has payload %s, want its own number", i, e.payload)
 			}
 		}
 	}
@@ -109,7 +113,7 @@ func TestKilledWriter(t *testing.T) {
 func runAndKill(t *testing.T, root string, killAfterLines int) int {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env = append(os.Environ(), killVariable+"="+root)
+	cmd.Env = append(os.Environ(), writerDirVariable+"="+root)
 	out, err := cmd.StdoutPipe()
 	must(t, err)
 	var stderr strings.Builder
@@ -132,7 +136,7 @@ func runAndKill(t *testing.T, root string, killAfterLines int) int {
 		}
 	}
 	if err := cmd.Wait(); err == nil || stderr.Len() > 0 {
-		t.Fatalf("the writer ended by itself: %v %s", err, stderr.String())
+		t.Fatalf("the writer process failed or ended before it was killed: %v %s", err, stderr.String())
 	}
 	return lastAcked
 }

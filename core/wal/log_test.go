@@ -12,6 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// This file holds the helpers that the package's tests share, and tests that read back a
+// written log.
+
 var testID = ID{'t', 'e', 's', 't'}
 
 // segmentLayout returns the layout of the n-th segment of a test log, with size
@@ -58,7 +61,8 @@ func readRemaining(r *Reader) ([]entry, Tail, error) {
 	}
 }
 
-// writeLog writes a durable log with the given number of records in each segment.
+// writeLog writes a durable log with one segment for each number in perSegment, which is
+// the number of records in that segment. The records have varying sizes.
 func writeLog(tb testing.TB, d fsys.FS, l Layout, perSegment ...int) (segments []Segment, all []entry) {
 	tb.Helper()
 	w, err := Create(d, l, testID, 0, Options{})
@@ -101,15 +105,15 @@ func TestLogReadsBack(t *testing.T) {
 		got, tail, err := readLog(d, segments, ReadOptions{ID: testID})
 		must(t, err)
 		if !equalEntries(got, want) {
-			t.Errorf("grow %d: %d records, want %d", grow, len(got), len(want))
+			t.Errorf("grow %d: got %d records, want the %d written", grow, len(got), len(want))
 		}
 		if tail.Torn || tail.Segment != segments[2].Name {
-			t.Errorf("grow %d: unexpected tail %+v", grow, tail)
+			t.Errorf("grow %d: got tail %+v, want a clean end in the last segment", grow, tail)
 		}
 	}
 }
 
-func TestSeek(t *testing.T) {
+func TestSeekOpensOnlyNeededSegments(t *testing.T) {
 	d := crashtest.New()
 	segments, all := writeLog(t, d, segmentLayout(0, 16<<10, 0), 10, 10, 10)
 	var opened []string
@@ -130,12 +134,14 @@ func TestSeek(t *testing.T) {
 		// Each of the three segments has ten records, so record i is in segment i/10.
 		// Earlier segments must not be opened.
 		if len(opened) != 3-i/10 || opened[0] != segments[i/10].Name {
-			t.Errorf("from record %d: opened %q", i, opened)
+			t.Errorf("from record %d: opened %q, want only the record's segment and later ones", i, opened)
 		}
 	}
 }
 
-// The last listed segment may lack a start position, whether or not it was started.
+// The last listed segment may lack a start position. If the segment has a header, its
+// records are read. If the file is missing, only prepared or has an incomplete header,
+// the log ends in the segment before it.
 func TestLastSegmentOfUnknownStart(t *testing.T) {
 	d := crashtest.New()
 	segments, all := writeLog(t, d, segmentLayout(0, 16<<10, 0), 10, 10)
@@ -145,7 +151,7 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	for _, i := range []int{5, 15} {
 		must(t, r.Seek(all[i].lsn))
 		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, all[i:]) {
-			t.Errorf("from record %d: %d records, %v", i, len(got), err)
+			t.Errorf("from record %d: got %d records, error %v; want all remaining records", i, len(got), err)
 		}
 	}
 	name := segmentLayout(9, 0, 0).Name
@@ -155,16 +161,18 @@ func TestLastSegmentOfUnknownStart(t *testing.T) {
 	}{
 		{"missing", func() {}},
 		{"prepared", func() { must(t, Prepare(d, segmentLayout(9, 4096, 0))) }},
-		{"torn", func() { d.Put(name, []byte(headerMagic)) }},
+		{"incomplete header", func() { d.Put(name, []byte(headerMagic)) }},
 	} {
 		c.setup()
 		got, tail, err := readLog(d, append(segments[:1:1], Segment{Name: name}), ReadOptions{})
 		if err != nil || !equalEntries(got, all[:10]) || tail.Unstarted != name {
-			t.Errorf("%s: %d records, %+v, %v", c.state, len(got), tail, err)
+			t.Errorf("last file %s: got %d records, tail %+v, error %v; want 10 records and the file reported as Unstarted", c.state, len(got), tail, err)
 		}
 	}
 }
 
+// ReadOptions.Until stops reading without reporting a tail. A log that ends before Until
+// is damaged. The log starts at the arbitrary position 0x1230.
 func TestReadUntil(t *testing.T) {
 	d := crashtest.New()
 	w, err := Create(d, segmentLayout(0, 16<<10, 0), testID, 0x1230, Options{})
@@ -172,17 +180,17 @@ func TestReadUntil(t *testing.T) {
 	at, err := w.Commit(t.Context(), []byte("one"))
 	must(t, err)
 	if at != 0x1230 {
-		t.Errorf("the log begins at %s", at)
+		t.Errorf("the first record is at %s, want 0x1230", at)
 	}
 	_, err = w.Append([]byte("two"))
 	must(t, err)
 	got, tail, err := readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.Durable()})
 	if err != nil || len(got) != 1 || tail.Segment != "" {
-		t.Errorf("%d records, %+v, %v", len(got), tail, err)
+		t.Errorf("reading up to the durable position: got %d records, tail %+v, error %v; want 1 record and no tail", len(got), tail, err)
 	}
 	_, _, err = readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, 0x1230}}, ReadOptions{Until: w.End()})
 	if damage := new(DamageError); !errors.As(err, &damage) {
-		t.Errorf("reading past the written records: %v", err)
+		t.Errorf("reading past the written records: got %v, want a DamageError", err)
 	}
 }
 

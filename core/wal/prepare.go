@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Layout describes a segment to be created.
+// Layout describes a segment (a log file) to be created.
 type Layout struct {
 	// Name is the name of the file.
 	Name string
@@ -19,10 +19,10 @@ type Layout struct {
 	// changes no file metadata.
 	Size int64
 	// Grow is the number of bytes by which a full file is extended, a multiple of 512 and
-	// at most [MaxGrow]. If zero, a full segment returns [ErrFull].
+	// at most [MaxGrow]. If it is zero, appending to a full segment returns [ErrFull].
 	Grow int64
-	// Reuse allows overwriting an existing segment. Without it, the error wraps
-	// fs.ErrExist.
+	// Reuse allows overwriting an existing segment. If Reuse is false and the segment
+	// exists, the error wraps fs.ErrExist.
 	Reuse bool
 }
 
@@ -44,21 +44,22 @@ func (l Layout) validate() error {
 	return nil
 }
 
-// Prepare durably creates a zero-filled file that can become a segment. [Writer.Rotate]
-// does this if necessary, which delays the caller. An already prepared file is left
-// unchanged; a partly prepared one is redone. On a full disk the error wraps
-// syscall.ENOSPC and the log is unaffected.
+// Prepare durably creates a zero-filled file that can become a segment. Calling it is
+// optional: [Writer.Rotate] prepares the file if necessary, but then takes longer. An
+// already prepared file is left unchanged; a partly prepared file is prepared again. On a
+// full disk the error wraps syscall.ENOSPC and the log is unaffected.
 func Prepare(d fsys.FS, l Layout) error {
-	f, err := prepare(d, l)
+	f, err := openPrepared(d, l)
 	if err != nil {
 		return err
 	}
 	return f.Close()
 }
 
-// prepare returns the prepared file, open and without a header. On failure it removes the
-// file if it created it, to free the space.
-func prepare(d fsys.FS, l Layout) (fsys.File, error) {
+// openPrepared prepares a file and returns it open, still without a header. If
+// openPrepared created the file and cannot fill it, it removes the file to free the
+// space.
+func openPrepared(d fsys.FS, l Layout) (fsys.File, error) {
 	if err := l.validate(); err != nil {
 		return nil, err
 	}
@@ -83,7 +84,8 @@ func prepare(d fsys.FS, l Layout) (fsys.File, error) {
 	return f, nil
 }
 
-// formatFile brings a file from any state to the prepared state.
+// formatFile brings a file from any state to the prepared state: zero-filled, with the
+// right size, and with a [stateRecord] that says so.
 func formatFile(f fsys.File, l Layout) error {
 	size, err := f.Size()
 	if err != nil {
@@ -96,29 +98,29 @@ func formatFile(f fsys.File, l Layout) error {
 	wantSize := recordsOffset + l.Size
 	_, err = decodeHeader(sector)
 	switch {
-	case errors.Is(err, errBlank), errors.Is(err, errTorn):
+	case errors.Is(err, errBlankHeader), errors.Is(err, errTornHeader):
 	case !l.Reuse:
 		return fmt.Errorf("it is a segment already: %w", fs.ErrExist)
 	default:
-		// The file has records. First erase the note, the marker that says that the file
-		// is prepared, because it is trusted when there is no header. Erase the header
-		// before the records, so that a crash cannot leave a valid header with zeroed
-		// records.
-		if err := erase(f, noteOffset, sectorSize); err != nil {
+		// The file has records. Erase the state record first, because it would otherwise
+		// claim that the file is prepared as soon as the header is gone. Then invalidate
+		// the header by erasing its last byte, so that a crash cannot leave a valid
+		// header with zeroed records.
+		if err := erase(f, stateOffset, sectorSize); err != nil {
 			return err
 		}
-		if err := erase(f, sectorSize-1, 1); err != nil { // a single byte cannot be torn
+		if err := erase(f, sectorSize-1, 1); err != nil { // a crash cannot leave a single byte half written
 			return err
 		}
 	}
-	n, err := readNote(f)
-	if err == nil && n.Kind == notePrepared && size == wantSize && n.Value == uint64(wantSize) {
+	state, err := readState(f)
+	if err == nil && state.Kind == statePrepared && size == wantSize && state.Value == uint64(wantSize) {
 		return nil
 	}
 	return zeroFill(f, size, wantSize)
 }
 
-// erase durably zeroes n bytes of the header or note.
+// erase durably zeroes n bytes of the header or of the state record.
 func erase(f fsys.File, off int64, n int) error {
 	if _, err := f.WriteAt(zeros[:n], off); err != nil {
 		return fmt.Errorf("erasing segment metadata: %w", err)
@@ -129,8 +131,8 @@ func erase(f fsys.File, off int64, n int) error {
 	return nil
 }
 
-// zeroFill resizes the file from size to want bytes, zeroes it and then writes the note
-// (see header.go) that marks it as prepared.
+// zeroFill resizes the file from size to want bytes, zeroes it and then writes the state
+// record that marks it as prepared.
 func zeroFill(f fsys.File, size, want int64) error {
 	if size > want {
 		if err := f.Truncate(want); err != nil {
@@ -143,7 +145,7 @@ func zeroFill(f fsys.File, size, want int64) error {
 	if err := f.Sync(); err != nil {
 		return err
 	}
-	return writeNote(f, note{Kind: notePrepared, Value: uint64(want)})
+	return writeState(f, stateRecord{Kind: statePrepared, Value: uint64(want)})
 }
 
 // writeZeros zeroes the range [from, to).
@@ -161,11 +163,11 @@ func writeZeros(f fsys.File, from, to int64) error {
 // ErrOccupied means that a file must not be overwritten by this log.
 var ErrOccupied = errors.New("the file does not belong to this log")
 
-// CheckUsable checks that an existing file may become a segment of the log id: it is
-// fully or partly prepared or, if l.Reuse is set, a segment of that log. Otherwise the
-// error wraps [ErrOccupied], and also fs.ErrExist for a segment of that log. Call it if
-// other programs can write to the directory, because [Prepare] overwrites the file it
-// finds.
+// CheckUsable checks that an existing file may become a segment of the log id. The file
+// must be fully or partly prepared or, if l.Reuse is set, a segment of that log.
+// Otherwise the error wraps [ErrOccupied]; for a segment of that log it also wraps
+// fs.ErrExist. Call CheckUsable if other programs can write to the directory, because
+// [Prepare] overwrites the file that it finds.
 func CheckUsable(open Opener, l Layout, id ID) error {
 	if err := checkUsable(open, l, id); err != nil {
 		return fmt.Errorf("file %s: %w", l.Name, err)
@@ -197,12 +199,12 @@ func checkUsable(open Opener, l Layout, id ID) error {
 		return fmt.Errorf("%w: it is a segment of log %s", ErrOccupied, h.ID)
 	case err == nil && !l.Reuse:
 		return fmt.Errorf("%w: it is a segment already: %w", ErrOccupied, fs.ErrExist)
-	case err == nil, size == wantSize && errors.Is(err, errBlank):
+	case err == nil, size == wantSize && errors.Is(err, errBlankHeader):
 		return nil
-	case size < wantSize && errors.Is(err, errBlank):
+	case size < wantSize && errors.Is(err, errBlankHeader):
 		return checkAllZeros(f, size)
-	case size == wantSize && (errors.Is(err, errTorn) || l.Reuse) && hasMagicPrefix(b):
-		return nil // a torn or damaged header
+	case size == wantSize && (errors.Is(err, errTornHeader) || l.Reuse) && hasMagicPrefix(b):
+		return nil // the header is incomplete or damaged
 	}
 	return fmt.Errorf("%w: it has %d bytes, a prepared one has %d and no header", ErrOccupied, size, wantSize)
 }

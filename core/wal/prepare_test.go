@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// Only fully or partly prepared files are usable and, with Reuse, segments of the same
-// log.
+// CheckUsable accepts only files that Prepare has fully or partly filled with zeros,
+// files whose header a crash left incomplete (torn) and, with Layout.Reuse, segments of
+// the same log.
 func TestCheckUsable(t *testing.T) {
 	own, other := ID{1}, ID{2}
 	l := Layout{Name: "s", Size: 4096}
@@ -27,16 +28,16 @@ func TestCheckUsable(t *testing.T) {
 		content                 []byte
 		usable, usableWithReuse bool
 	}{
-		"empty":                           {nil, true, true},
-		"zeros":                           {make([]byte, fileSize), true, true},
-		"fewer zeros":                     {make([]byte, 5000), true, true},
-		"more zeros":                      {make([]byte, fileSize+1), false, false},
-		"text file":                       {[]byte("some note"), false, false},
-		"short file with a non-zero byte": {append(make([]byte, 5000), 1), false, false},
-		"garbage of the right length":     {slices.Repeat([]byte{7}, fileSize), false, false},
-		"torn header":                     {torn, true, true},
-		"torn header in a short file":     {torn[:sectorSize], false, false},
-		"segment of this log":             {segment(own), false, true},
+		"empty file":                                {nil, true, true},
+		"zeros of the right length":                 {make([]byte, fileSize), true, true},
+		"zeros, shorter than a segment":             {make([]byte, 5000), true, true},
+		"zeros, longer than a segment":              {make([]byte, fileSize+1), false, false},
+		"text file":                                 {[]byte("some note"), false, false},
+		"short file with a non-zero byte":           {append(make([]byte, 5000), 1), false, false},
+		"garbage of the right length":               {slices.Repeat([]byte{7}, fileSize), false, false},
+		"torn header":                               {torn, true, true},
+		"torn header in a short file":               {torn[:sectorSize], false, false},
+		"segment of this log":                       {segment(own), false, true},
 		"segment of this log with a damaged header": {damaged, false, true},
 		"segment of another log":                    {segment(other), false, false},
 	} {
@@ -50,12 +51,12 @@ func TestCheckUsable(t *testing.T) {
 				want = c.usableWithReuse
 			}
 			if err := CheckUsable(open, l, own); (err == nil) != want || err != nil && !errors.Is(err, ErrOccupied) {
-				t.Errorf("%s, reuse %t: %v", name, reuse, err)
+				t.Errorf("%s, reuse %t: got %v, want usable=%t (ErrOccupied if not)", name, reuse, err, want)
 			}
 		}
 	}
 	open := func(name string) (Source, error) { return crashtest.New().Open(name) }
 	if err := CheckUsable(open, l, own); !errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrOccupied) {
-		t.Errorf("missing file: %v", err)
+		t.Errorf("missing file: got %v, want fs.ErrNotExist and not ErrOccupied", err)
 	}
 }

@@ -12,8 +12,9 @@ import (
 // Segment is an entry in the caller's list of log files.
 type Segment struct {
 	Name string
-	// Start is the LSN of the first record. It may be zero in the last entry, if the
-	// caller does not know whether the segment was started.
+	// Start is the position of the first record. It may be zero in the last entry, if the
+	// caller does not know whether the segment was started, that is, whether its header
+	// was written.
 	Start LSN
 }
 
@@ -28,11 +29,11 @@ type Record struct {
 type ReadOptions struct {
 	// ID is the expected log ID. If zero, the ID of the first segment opened is used.
 	ID ID
-	// Durable is a position up to which the log is known to have been forced, for example
-	// from a checkpoint. A log that ends earlier is damaged.
+	// Durable is a position up to which the log is known to have been synced to disk, for
+	// example from a checkpoint. A log that ends earlier is damaged.
 	Durable LSN
-	// Until, if non-zero, stops reading at a position. Everything before it must be
-	// durable. To read a log that is being written, use [Writer.Durable].
+	// Until, if non-zero, is the position at which reading stops. All records before it
+	// must be durable. To read a log that is being written, use [Writer.Durable].
 	Until LSN
 }
 
@@ -45,11 +46,11 @@ type Reader struct {
 	current   int      // index into segments
 	scan      *scanner // nil if no segment is open
 	start     LSN      // where reading starts; 0 for the beginning
-	seekLSN   LSN      // a record must exist here
+	seekLSN   LSN      // the position passed to Seek, at which a record must exist
 	durable   LSN      // highest position known to be durable
-	unstarted string   // the last listed segment, if it was never started
-	id        ID       // of the log
-	prev      *header  // of the previous segment, if it was read
+	unstarted string   // name of the last listed segment, if that segment was never started
+	id        ID       // identifies the log
+	prev      *header  // header of the previous segment, if it was read
 	pool      bufferPool
 	tail      Tail
 	err       error
@@ -72,9 +73,10 @@ func NewReader(open Opener, segments []Segment, opts ReadOptions) (*Reader, erro
 	return &Reader{open: open, segments: segments, opts: opts, id: opts.ID, durable: opts.Durable, pool: newBufferPool()}, nil
 }
 
-// Seek positions the reader at a record, which must exist. Otherwise Next returns a
-// *[DamageError], even if the position looks like a torn tail; the only exception is a
-// log that ends exactly at [ReadOptions.Durable]. Earlier segments are not opened.
+// Seek positions the reader at lsn without opening earlier segments. A record must exist
+// at lsn. If none does, Next returns a *[DamageError], even if the position looks like
+// the end of the log after a crash. The only exception is a log that ends exactly at
+// [ReadOptions.Durable].
 func (r *Reader) Seek(lsn LSN) error {
 	if lsn%Align != 0 || lsn < r.segments[0].Start {
 		return &DamageError{Segment: r.segments[0].Name, Offset: recordsOffset, LSN: lsn,
@@ -90,8 +92,9 @@ func (r *Reader) Seek(lsn LSN) error {
 	return nil
 }
 
-// Next returns the next record. At the end of the log, torn or not, it returns io.EOF;
-// see [Reader.Tail]. After a *[DamageError] it keeps returning that error.
+// Next returns the next record. At the end of the log it returns io.EOF, even if a crash
+// left an incomplete record there; see [Reader.Tail]. After a *[DamageError] it keeps
+// returning that error.
 func (r *Reader) Next() (Record, error) {
 	for r.err == nil {
 		if r.scan == nil {
@@ -115,8 +118,8 @@ func (r *Reader) Next() (Record, error) {
 	return Record{}, r.err
 }
 
-// Tail returns the end of the log. The second result is false until Next has returned
-// io.EOF, and if reading stopped at [ReadOptions.Until].
+// Tail returns the end of the log. The second result is true only after Next has returned
+// io.EOF at the real end, not at [ReadOptions.Until].
 func (r *Reader) Tail() (Tail, bool) { return r.tail, r.tail.Segment != "" }
 
 // Close closes the open segment. It is not needed after Next has returned an error.
@@ -177,9 +180,9 @@ func (r *Reader) startsInLastSegment() bool {
 	return err == nil && s.Start != 0 && s.Start <= r.start
 }
 
-// advance is called when the current segment has no valid record at a position. It opens
-// the next segment, or returns io.EOF at the end of the log, or a *DamageError. readErr
-// is the I/O error, if any.
+// advance is called when the current segment has no valid record at lsn. It opens the
+// next segment, or returns io.EOF at the end of the log, or returns a *DamageError.
+// readErr is the I/O error, if any, that stopped reading at lsn.
 func (r *Reader) advance(lsn LSN, readErr error) error {
 	damage := DamageError{Segment: r.segments[r.current].Name, Offset: r.scan.offset(), LSN: lsn}
 	if readErr != nil {
@@ -219,7 +222,7 @@ func (r *Reader) advance(lsn LSN, readErr error) error {
 // neverStarted reports whether err means that the segment's header was never completely
 // written.
 func neverStarted(err error) bool {
-	return errors.Is(err, errBlank) || errors.Is(err, errTorn) || errors.Is(err, fs.ErrNotExist)
+	return errors.Is(err, errBlankHeader) || errors.Is(err, errTornHeader) || errors.Is(err, fs.ErrNotExist)
 }
 
 // openSegment opens the i-th segment and returns its header and file size.
@@ -235,15 +238,15 @@ func (r *Reader) openSegment(i int) (Source, header, int64, error) {
 	return src, h, size, nil
 }
 
-// startScan starts reading an open segment. All earlier records are durable, because a
-// segment is started only after they were forced.
+// startScan starts reading an open segment at lsn. The records of all earlier segments
+// are durable, because the writer syncs them before it starts a segment.
 func (r *Reader) startScan(src Source, h header, size int64, lsn LSN) {
 	r.durable = max(r.durable, h.Start)
 	r.scan = newScanner(src, h, size, h.offset(lsn), r.pool)
 }
 
-// checkSegment verifies that the header fits the i-th place in the log, and limits the
-// scanner to the start of the next segment.
+// checkSegment verifies that header h belongs to the i-th listed segment and follows the
+// previous segment. It also limits the scanner to the start of the next segment.
 func (r *Reader) checkSegment(i int, h *header, lsn LSN) error {
 	listed := r.segments[i].Start
 	damage := DamageError{Segment: r.segments[i].Name, LSN: lsn}

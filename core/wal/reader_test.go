@@ -11,14 +11,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A Reader reads a file in blocks of windowSize bytes, and reserves headroom bytes before
-// each for a record that began in the previous block. The record lengths cover all cases:
-// within one block, spanning two, longer than the headroom, and longer than two blocks.
-func TestRecordsAcrossWindows(t *testing.T) {
+// The helper newLog(t, size, grow, opts) is in writer_test.go; segmentLayout(n, size,
+// grow) and readLog are in log_test.go.
+
+// A Reader reads a file in chunks of chunkSize bytes, and reserves headroom bytes before
+// each chunk for a record that began in the previous chunk. Records of all lengths must
+// be read correctly: within one chunk, spanning two, longer than the headroom, and longer
+// than two chunks.
+func TestRecordsAcrossChunks(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, w := newLog(t, 0, 1<<20, Options{})
 	var want []entry
-	for i, n := range []int{windowSize - 3*recordHeaderSize, 100, headroom, 2 * headroom, 5, windowSize - 40, 3 * windowSize, 0, 17, headroom + 1, windowSize} {
+	for i, n := range []int{chunkSize - 3*recordHeaderSize, 100, headroom, 2 * headroom, 5, chunkSize - 40, 3 * chunkSize, 0, 17, headroom + 1, chunkSize} {
 		payload := bytes.Repeat([]byte{byte(i), 0, 255}, n/3+1)[:n]
 		at, err := w.Append(payload)
 		must(t, err)
@@ -29,18 +33,20 @@ func TestRecordsAcrossWindows(t *testing.T) {
 	got, _, err := readLog(d, segments, ReadOptions{})
 	must(t, err)
 	if !equalEntries(got, want) {
-		t.Errorf("%d records are not the %d written", len(got), len(want))
+		t.Errorf("got %d records that differ from the %d written", len(got), len(want))
 	}
 	for i := range want { // also seek to each record
 		r, err := NewReader(FileOpener(d), segments, ReadOptions{})
 		must(t, err)
 		must(t, r.Seek(want[i].lsn))
 		if got, _, err := readRemaining(r); err != nil || !equalEntries(got, want[i:]) {
-			t.Errorf("from record %d: %d records, %v", i, len(got), err)
+			t.Errorf("from record %d: got %d records, error %v; want all remaining records", i, len(got), err)
 		}
 	}
 }
 
+// Closing a reader in the middle of a segment leaks no goroutine, and Seek makes the
+// reader usable again.
 func TestReaderClosesInTheMiddle(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	d, w := newLog(t, 4<<20, 0, Options{})
@@ -57,7 +63,7 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 	}
 	must(t, r.Close())
 	if _, err := r.Next(); !errors.Is(err, ErrClosed) {
-		t.Errorf("after close: %v", err)
+		t.Errorf("Next after Close: got %v, want ErrClosed", err)
 	}
 	must(t, r.Seek(First))
 	_, err = r.Next()
@@ -65,7 +71,8 @@ func TestReaderClosesInTheMiddle(t *testing.T) {
 	must(t, r.Close())
 }
 
-// A read error must not be mistaken for the end of the log.
+// A read error must not be mistaken for the end of the log. The test fails each read in
+// turn; reading this log takes at least eight reads.
 func TestReadErrorIsDamage(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 1<<20)
@@ -85,28 +92,28 @@ func TestReadErrorIsDamage(t *testing.T) {
 func TestReaderRejectsInvalidList(t *testing.T) {
 	d := crashtest.New()
 	for _, segments := range [][]Segment{
-		nil,
-		{{"a", 0}, {"b", 64}},
-		{{"a", 64}, {"b", 32}},
-		{{"a", 17}},
+		nil,                    // no segments
+		{{"a", 0}, {"b", 64}},  // only the last start may be unknown
+		{{"a", 64}, {"b", 32}}, // the starts decrease
+		{{"a", 17}},            // the start is not a multiple of Align
 	} {
 		if _, err := NewReader(FileOpener(d), segments, ReadOptions{}); err == nil {
-			t.Errorf("%v: no error", segments)
+			t.Errorf("NewReader accepted the list %v", segments)
 		}
 	}
 }
 
-func TestInspect(t *testing.T) {
+func TestInspectReturnsSegmentStart(t *testing.T) {
 	d := crashtest.New()
 	segments := writeThreeSegments(t, d, 8192)
 	for _, want := range segments {
 		if s, err := Inspect(FileOpener(d), want.Name); err != nil || s != want {
-			t.Errorf("%+v, %v; want %+v", s, err, want)
+			t.Errorf("Inspect returned %+v, %v; want %+v", s, err, want)
 		}
 	}
 	must(t, Prepare(d, segmentLayout(5, 4096, 0)))
 	if s, err := Inspect(FileOpener(d), segmentLayout(5, 0, 0).Name); err != nil || s.Start != 0 {
-		t.Errorf("prepared: %+v, %v", s, err)
+		t.Errorf("Inspect of a prepared file returned %+v, %v; want Start 0", s, err)
 	}
 	d.Put("foreign", bytes.Repeat([]byte("x"), 9000))
 	if _, err := Inspect(FileOpener(d), "foreign"); err == nil {
@@ -132,6 +139,6 @@ func TestScanAllocatesNothing(t *testing.T) {
 			t.Error(err)
 		}
 	}); allocs > 0 {
-		t.Errorf("%v allocations for each record", allocs)
+		t.Errorf("got %v allocations per record, want 0", allocs)
 	}
 }

@@ -6,6 +6,11 @@ import (
 	"hash/crc32"
 )
 
+// This file encodes log records; doc.go specifies the format. The last byte of a record,
+// and of every disk sector within it, is a non-zero marker, which shows a reader how much
+// was written before a crash. The payload bytes that markers replace are "displaced" and
+// saved after the payload. To seal a record is to add its markers and checksums.
+
 const (
 	// Align is the alignment of LSNs in bytes. It equals the size of a record header, so
 	// a header never spans sectors.
@@ -15,27 +20,27 @@ const (
 
 	recordHeaderSize = 16
 	sectorBits       = 9
-	sectorSize       = 1 << sectorBits // a torn write leaves a prefix of a sector
+	sectorSize       = 1 << sectorBits // a write that a crash interrupts leaves a prefix of each sector
 	marker           = 0xA5            // the last byte of every record and of every sector within one
 )
 
 // Offsets in a record header; see doc.go for the format.
 const (
-	sumOffset       = 0  // CRC-32C of all that follows
-	lengthOffset    = 4  // of the payload
-	lagOffset       = 8  // distance back to the durable position when the record was written
-	headerSumOffset = 12 // three bytes, covering length and lag
+	sumOffset       = 0  // CRC-32C of the rest of the record
+	lengthOffset    = 4  // length of the payload
+	lagOffset       = 8  // the lag: how far before the record the log was durable when it was written
+	headerSumOffset = 12 // three-byte checksum of the length and the lag
 	markerOffset    = 15
 )
 
 var byteOrder = binary.LittleEndian
 
-// sectorEnds counts the last bytes of sectors in the range [from, to).
+// sectorEnds returns how many sectors have their last byte in the range [from, to).
 func sectorEnds(from, to int64) int64 { return to>>sectorBits - from>>sectorBits }
 
-// recordBytes returns the size of a record with n payload bytes at a file offset: header,
+// recordSize returns the size of a record with n payload bytes at a file offset: header,
 // payload, displaced bytes and at least one marker, rounded up to Align.
-func recordBytes(off int64, n int) int64 {
+func recordSize(off int64, n int) int64 {
 	end := off + recordHeaderSize + int64(n)
 	if displaced := sectorEnds(off+recordHeaderSize, end); displaced != 0 {
 		end += displacedSize(end, displaced)
@@ -50,26 +55,26 @@ func displacedSize(off, displaced int64) int64 {
 	return last/(sectorSize-1)*sectorSize + last%(sectorSize-1) + 1 - off%sectorSize
 }
 
-// paddedPayloadLen returns the longest payload with which a record at an offset fits in
-// the given size, rounded up to Align, or 0 if none fits.
-func paddedPayloadLen(off int64, bytes int) int {
-	want := (int64(bytes) + Align - 1) &^ (Align - 1)
+// paddedPayloadLen returns the longest payload length with which a record at offset off
+// fits in size bytes, rounded up to Align. It returns 0 if no payload fits.
+func paddedPayloadLen(off int64, size int) int {
+	want := (int64(size) + Align - 1) &^ (Align - 1)
 	// Start from a low estimate: each sector end costs at most two bytes.
 	n := int(want - recordHeaderSize - 1 - 2*(sectorEnds(off, off+want)+1))
 	if n < 0 {
 		n = 0
 	}
-	for n > 0 && recordBytes(off, n) > want {
+	for n > 0 && recordSize(off, n) > want {
 		n--
 	}
-	for recordBytes(off, n+1) <= want {
+	for recordSize(off, n+1) <= want {
 		n++
 	}
 	return n
 }
 
-// putPayload stores the length n and the payload, zero-padded to n bytes, in rec. seal
-// completes the record.
+// putPayload stores the length n and the payload, zero-padded to n bytes, in rec. The
+// record is not complete until [seal] is called.
 func putPayload(rec, payload []byte, n int) {
 	byteOrder.PutUint32(rec[lengthOffset:], uint32(n))
 	clear(rec[recordHeaderSize+copy(rec[recordHeaderSize:], payload) : recordHeaderSize+n])
@@ -77,8 +82,8 @@ func putPayload(rec, payload []byte, n int) {
 
 func payloadLen(rec []byte) int { return int(byteOrder.Uint32(rec[lengthOffset:])) }
 
-// seal completes a record at a file offset. It adds the markers, the checksums and the
-// lag, which is the distance in bytes back to the durable position.
+// seal completes a record that will be written at file offset off. It adds the markers,
+// the lag (see lagOffset) and the checksums, whose initial value is seed.
 func seal(rec []byte, off int64, lag, seed uint32) {
 	end := recordHeaderSize + payloadLen(rec)
 	for i := end; i < len(rec); i++ {
@@ -102,8 +107,9 @@ func unseal(rec []byte, off int64, n int) {
 	forEachDisplaced(off, end, func(index, savedIndex int) { rec[index] = rec[savedIndex] })
 }
 
-// forEachDisplaced calls swap for each payload byte at the end of a sector, with its
-// index in the record and the index where it is saved.
+// forEachDisplaced calls swap for each payload byte at the end of a sector, with the
+// byte's index in the record and the index at which the byte is saved. off is the
+// record's file offset, and end is the index after its payload.
 func forEachDisplaced(off int64, end int, swap func(index, savedIndex int)) {
 	savedIndex := end
 	first := int(sectorSize-1-(off+recordHeaderSize)%sectorSize) + recordHeaderSize
@@ -116,7 +122,8 @@ func forEachDisplaced(off int64, end int, swap func(index, savedIndex int)) {
 	}
 }
 
-// headerSum returns the low 24 bits of the checksum of length and lag.
+// headerSum returns the low 24 bits of the checksum of a record header's length and lag
+// fields.
 func headerSum(head []byte, seed uint32) uint32 {
 	return crc32.Update(seed, castagnoli, head[lengthOffset:headerSumOffset]) & 0xFFFFFF
 }
@@ -138,8 +145,8 @@ const unknownLag = 1<<32 - 1
 // durableLag returns the distance from a record back to the durable position.
 func durableLag(lsn, durable LSN) uint32 { return uint32(min(lsn-durable, unknownLag)) }
 
-// durableBefore returns the position up to which the log was durable when the record was
-// written, or zero if unknown.
+// durableBefore returns the position up to which the log was durable when the record with
+// header head was written at lsn. It returns zero if that position is unknown.
 func durableBefore(head []byte, lsn LSN) LSN {
 	lag := LSN(byteOrder.Uint32(head[lagOffset:]))
 	if lag == unknownLag || lag > lsn {
@@ -173,7 +180,8 @@ type checksumSeed uint32
 
 func (id ID) seed() checksumSeed { return checksumSeed(crc32.Checksum(id[:], castagnoli)) }
 
-// at returns the initial checksum value for a record at l. The values for positions less
-// than 32 GiB apart differ, and a CRC is one-to-one in its initial value, so a record in
-// the wrong position or log can be valid only by chance.
+// at returns the initial checksum value for a record at position l. Positions less than
+// 32 GiB apart get different values, and different initial values give different CRCs for
+// the same data. A record in the wrong position or log can therefore be valid only by
+// chance.
 func (s checksumSeed) at(l LSN) uint32 { return uint32(s) ^ uint32(l/Align) ^ uint32(l>>36) }

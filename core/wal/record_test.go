@@ -9,6 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests cover the encoding of a single record; see record.go for the terms marker,
+// displaced and seal. recordsOffset is the file offset of a segment's first record.
+
 // payloads generates random payloads of up to longest bytes, including difficult ones
 // such as runs of zeros or of the marker byte that ends every record and sector.
 func payloads(longest int) *rapid.Generator[[]byte] {
@@ -24,11 +27,11 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 			for i := range b {
 				b[i] = marker
 			}
-		case 2:
+		case 2: // zeros with a single non-zero byte
 			if n > 0 {
-				b[rapid.IntRange(0, n-1).Draw(t, "one")] = 1
+				b[rapid.IntRange(0, n-1).Draw(t, "index of the non-zero byte")] = 1
 			}
-		default:
+		default: // pseudo-random bytes
 			seed := rapid.Uint32().Draw(t, "seed")
 			for i := range b {
 				seed = seed*1664525 + 1013904223
@@ -43,7 +46,7 @@ func payloads(longest int) *rapid.Generator[[]byte] {
 // checksums. lag is its distance from the durable position and seed the initial checksum
 // value; most tests pass arbitrary values for both.
 func sealedRecord(off int64, payload []byte, lag, seed uint32) []byte {
-	rec := make([]byte, recordBytes(off, len(payload)))
+	rec := make([]byte, recordSize(off, len(payload)))
 	putPayload(rec, payload, len(payload))
 	seal(rec, off, lag, seed)
 	return rec
@@ -58,15 +61,15 @@ func TestRecordRoundTrip(t *testing.T) {
 		rec := sealedRecord(off, payload, lag, seed)
 
 		if len(rec)%Align != 0 || rec[len(rec)-1] != marker {
-			t.Fatalf("%d bytes, the last %#x", len(rec), rec[len(rec)-1])
+			t.Fatalf("the record has %d bytes and ends in %#x, want a multiple of Align and the marker", len(rec), rec[len(rec)-1])
 		}
 		for i := range rec {
 			if (off+int64(i))%sectorSize == sectorSize-1 && rec[i] != marker {
-				t.Fatalf("byte %d ends a sector and is %#x", i, rec[i])
+				t.Fatalf("byte %d ends a sector and is %#x, want the marker", i, rec[i])
 			}
 		}
 		if !headerValid(rec, seed) || !sumValid(rec, seed) {
-			t.Fatal("its checksums are wrong")
+			t.Fatal("the checksums of a sealed record are invalid")
 		}
 		if headerValid(rec, seed^1) || sumValid(rec, seed^1) {
 			t.Fatal("the record is valid with a different seed")
@@ -79,6 +82,7 @@ func TestRecordRoundTrip(t *testing.T) {
 }
 
 func TestChecksumDetectsEveryFlippedBit(t *testing.T) {
+	// The record starts 16 bytes before the end of a sector, so it spans three sectors.
 	rec := sealedRecord(recordsOffset+496, bytes.Repeat([]byte{0}, 700), 32, 7)
 	for bit := range 8 * len(rec) {
 		rec[bit/8] ^= 1 << (bit % 8)
@@ -100,10 +104,10 @@ func TestSealOverwritesTheBuffer(t *testing.T) {
 	}
 }
 
-func TestRecordBytes(t *testing.T) {
+func TestRecordSize(t *testing.T) {
 	cases := []struct {
-		off  int64
-		n    int
+		off  int64 // file offset of the record
+		n    int   // payload length
 		want int64
 	}{
 		{recordsOffset, 0, 32},          // header and one marker
@@ -116,28 +120,32 @@ func TestRecordBytes(t *testing.T) {
 		{recordsOffset + 320, 300, 320}, // across two sectors
 	}
 	for _, c := range cases {
-		if got := recordBytes(c.off, c.n); got != c.want {
-			t.Errorf("%d bytes at %d: %d, want %d", c.n, c.off, got, c.want)
+		if got := recordSize(c.off, c.n); got != c.want {
+			t.Errorf("payload of %d bytes at offset %d: got record size %d, want %d", c.n, c.off, got, c.want)
 		}
 	}
 }
 
+// A record header stores how far the log was durable as a four-byte distance, the lag.
+// durableBefore must recover the position from the lag, or return 0 if the distance was
+// too large.
 func TestDurableLag(t *testing.T) {
 	head := make([]byte, recordHeaderSize)
 	cases := []struct{ at, durable, want LSN }{
 		{0x1000, 0x1000, 0x1000},
 		{0x1000, 0x10, 0x10},
 		{1 << 40, 16, 0}, // too far for four bytes
-		{1 << 40, 1<<40 - unknownLag + 15, 1<<40 - unknownLag + 15},
+		{1 << 40, 1<<40 - unknownLag + 15, 1<<40 - unknownLag + 15}, // the largest aligned distance that fits
 	}
 	for _, c := range cases {
 		byteOrder.PutUint32(head[lagOffset:], durableLag(c.at, c.durable))
 		if got := durableBefore(head, c.at); got != c.want {
-			t.Errorf("at %s, durable to %s: %s", c.at, c.durable, got)
+			t.Errorf("record at %s, log durable up to %s: got %s, want %s", c.at, c.durable, got, c.want)
 		}
 	}
 }
 
+// Records that are less than 32 GiB apart get different initial checksum values.
 func TestSeedsDiffer(t *testing.T) {
 	s := ID{1}.seed()
 	rapid.Check(t, func(t *rapid.T) {
@@ -153,16 +161,18 @@ func TestSeedsDiffer(t *testing.T) {
 func TestPaddedPayloadLen(t *testing.T) {
 	for off := int64(recordsOffset); off < recordsOffset+3*sectorSize; off += Align {
 		for _, want := range []int64{32, 48, 272, 512, 752, 1024, 1504, 5 * sectorSize, 16 << 10, 260_000} {
-			if got := recordBytes(off, paddedPayloadLen(off, int(want))); got != (want+Align-1)&^(Align-1) {
+			if got := recordSize(off, paddedPayloadLen(off, int(want))); got != (want+Align-1)&^(Align-1) {
 				t.Fatalf("at %d: a record takes %d bytes, want %d", off, got, want)
 			}
 		}
 	}
 	if n := paddedPayloadLen(recordsOffset, 0); n != 0 {
-		t.Errorf("size 0 is padded to %d bytes", n)
+		t.Errorf("size 0: got a payload of %d bytes, want 0", n)
 	}
 }
 
+// A padded record takes at least minSize bytes, rounded up to Align. Its payload reads
+// back followed by zeros.
 func TestAppendPadded(t *testing.T) {
 	d := crashtest.New()
 	w, err := Create(d, Layout{Name: "S0", Size: 64 << 10}, testID, 0, Options{})
@@ -173,10 +183,10 @@ func TestAppendPadded(t *testing.T) {
 	for _, c := range []struct{ payload, minSize, want int }{{10, 750, 752}, {10, 0, 32}, {900, 260, 928}, {0, 4096, 4096}, {240, 300, 304}} {
 		at, err := w.AppendPadded(bytes.Repeat([]byte{7}, c.payload), c.minSize)
 		if err != nil || at != last {
-			t.Fatalf("%+v: at %s, %v", c, at, err)
+			t.Fatalf("%+v: the record is at %s, error %v; want it at the end of the log", c, at, err)
 		}
 		if took := int(w.End() - at); took != c.want {
-			t.Errorf("%+v: %d bytes", c, took)
+			t.Errorf("%+v: the record takes %d bytes", c, took)
 		}
 		last = w.End()
 	}
@@ -190,7 +200,7 @@ func TestAppendPadded(t *testing.T) {
 	for _, n := range []int{10, 10, 900, 0, 240} {
 		rec, err := r.Next()
 		if err != nil || len(rec.Payload) < n || !bytes.Equal(bytes.TrimRight(rec.Payload, "\x00"), bytes.Repeat([]byte{7}, n)) {
-			t.Fatalf("%d bytes of payload: %x, %v", n, rec.Payload, err)
+			t.Fatalf("payload of %d bytes: read back %x, error %v; want the payload followed only by zeros", n, rec.Payload, err)
 		}
 	}
 }

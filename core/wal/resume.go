@@ -7,9 +7,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Resume returns a writer that continues a log at the tail found by a [Reader]. It erases
-// a torn tail and makes every record that the reader returned durable. After a crash
-// during Resume, the log ends at the same position.
+// Resume returns a writer that continues a log at its end, which a [Reader] has found. It
+// erases a torn tail (incomplete records left by a crash) and makes every record that the
+// reader returned durable. After a crash during Resume, the log ends at the same
+// position.
 func Resume(d fsys.FS, t Tail, opts Options) (*Writer, error) {
 	f, err := d.OpenWrite(t.Segment)
 	if err != nil {
@@ -27,9 +28,9 @@ func Resume(d fsys.FS, t Tail, opts Options) (*Writer, error) {
 }
 
 // repairTail makes the file durable up to the tail and zero after it, and returns the
-// file size. A half-erased record would look like damage, so before erasing a torn record
-// it stores the end of the log in the segment's note (see header.go), and it clears the
-// note afterwards.
+// file size. A half-erased record would look like damage. Before erasing a torn tail,
+// repairTail therefore stores the end of the log in the segment's [stateRecord], which it
+// clears afterwards.
 func repairTail(f fsys.File, t Tail) (int64, error) {
 	h, size, err := readHeader(f)
 	if err == nil && h != t.head {
@@ -39,8 +40,8 @@ func repairTail(f fsys.File, t Tail) (int64, error) {
 		return 0, err
 	}
 	if t.Torn {
-		torn := note{Kind: noteTorn, Value: uint64(t.LSN), End: uint64(t.Offset + t.Dropped), HeaderSum: h.Sum}
-		if err := writeNote(f, torn); err != nil {
+		state := stateRecord{Kind: stateErasing, Value: uint64(t.LSN), End: uint64(t.Offset + t.Dropped), HeaderSum: h.Sum}
+		if err := writeState(f, state); err != nil {
 			return 0, err
 		}
 		if err := writeZeros(f, t.Offset, t.Offset+t.Dropped); err != nil {
@@ -57,15 +58,16 @@ func repairTail(f fsys.File, t Tail) (int64, error) {
 		return 0, err
 	}
 	if t.Torn {
-		err = erase(f, noteOffset, sectorSize)
+		err = erase(f, stateOffset, sectorSize)
 	}
 	return size, err
 }
 
-// rewrite writes a range again, unchanged. After a failed fsync Linux marks the pages
-// clean, so a later fsync succeeds without writing them.
+// rewrite writes a range of the file again, unchanged, so that the next sync covers it.
+// This is necessary because after a failed fsync Linux marks the pages clean, and a later
+// fsync succeeds without writing them.
 func rewrite(f fsys.File, from, to int64) error {
-	b := make([]byte, min(windowSize, to-from))
+	b := make([]byte, min(chunkSize, to-from))
 	for from < to {
 		part := b[:min(int64(len(b)), to-from)]
 		if _, err := f.ReadAt(part, from); err != nil {

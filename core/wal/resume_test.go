@@ -34,20 +34,20 @@ func newTornLog(t *testing.T, tornBytes int64) (*crashtest.Disk, []Segment, Tail
 	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	got, tail, err := readLog(d, segments, ReadOptions{})
 	if err != nil || len(got) != 1 || !tail.Torn {
-		t.Fatalf("%d torn bytes: %d records, %+v, %v", tornBytes, len(got), tail, err)
+		t.Fatalf("%d torn bytes: got %d records, tail %+v, error %v; want 1 record and a torn tail", tornBytes, len(got), tail, err)
 	}
 	return d, segments, tail
 }
 
-// The power fails at every step of Resume's erasing of a torn tail, leaving it partly
-// erased. The log must still end at the same position.
+// While Resume erases a torn tail, the power fails at each of its steps in turn, which
+// leaves the tail partly erased. The log must still end at the same position.
 //
 // A partly erased record can look completely written but corrupt, which a reader would
-// report as damage. To prevent that, Resume stores the end of the log in a marker sector
-// of the segment (type note) before it erases anything, and readers trust that marker.
+// report as damage. To prevent that, Resume stores the end of the log in the segment's
+// [stateRecord] before it erases anything, and readers trust that record.
 func TestCrashWhileErasingTornTail(t *testing.T) {
-	// The ways in which the crash during Resume can happen. The keys say how much of the
-	// unsynced data survives.
+	// crashes lists the ways in which the crash during Resume can happen. The keys say
+	// how much of the unsynced data survives.
 	crashes := map[string]func(*crashtest.Disk){
 		"nothing": (*crashtest.Disk).Crash, "everything": (*crashtest.Disk).Kill,
 	}
@@ -88,10 +88,12 @@ func checkResumable(t *testing.T, d *crashtest.Disk, segments []Segment, end LSN
 	must(t, err)
 	d.Crash()
 	if got, tail, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 2 || tail.Torn {
-		t.Fatalf("%s: %d records, %+v, %v", scenario, len(got), tail, err)
+		t.Fatalf("%s: got %d records, tail %+v, error %v; want 2 records and no torn tail", scenario, len(got), tail, err)
 	}
 }
 
+// A log can be resumed after each of 20 crashes without losing a record. Resuming fails
+// if the log was not read to its end, has another ID, or the tail is invented.
 func TestResumeRepeatedly(t *testing.T) {
 	d, w := newLog(t, 8192, 0, Options{})
 	must(t, w.Close())
@@ -100,7 +102,7 @@ func TestResumeRepeatedly(t *testing.T) {
 		w, tail, err := openLog(d, segments, ReadOptions{ID: testID}, Options{})
 		must(t, err)
 		if tail.Torn {
-			t.Fatalf("round %d: torn tail %+v", i, tail)
+			t.Fatalf("round %d: got torn tail %+v, want a clean end", i, tail)
 		}
 		_, err = w.Commit(context.Background(), []byte{byte(i)})
 		must(t, err)
@@ -108,10 +110,10 @@ func TestResumeRepeatedly(t *testing.T) {
 	}
 	got, _, err := readLog(d, segments, ReadOptions{})
 	if err != nil || len(got) != 20 || got[19].payload[0] != 19 {
-		t.Errorf("%d records, %v", len(got), err)
+		t.Errorf("got %d records, error %v; want the 20 committed records", len(got), err)
 	}
 	if _, _, err := openLog(d, segments, ReadOptions{Until: got[3].lsn}, Options{}); err == nil || errors.Is(err, io.EOF) {
-		t.Errorf("opening a log that was not read to its end: %v", err)
+		t.Errorf("opening a log that was not read to its end: got %v, want an error other than io.EOF", err)
 	}
 	if _, _, err := openLog(d, segments, ReadOptions{ID: ID{1}}, Options{}); err == nil {
 		t.Error("opened a log with the wrong ID")

@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// scanner reads the records of one segment in order. The payloads it returns alias its
-// buffer.
+// scanner reads the records of one segment in order. It reads the file in chunks of
+// chunkSize bytes. The payloads that it returns point into its buffer.
 type scanner struct {
 	src   Source
 	head  header
@@ -15,7 +15,7 @@ type scanner struct {
 	limit int64 // offset after the last byte that can belong to a record
 
 	pool     bufferPool
-	prefetch *prefetcher // nil until a second window is needed
+	prefetch *prefetcher // nil until a second chunk is needed
 	backing  []byte      // the buffer that buf is a slice of
 
 	buf  []byte
@@ -48,9 +48,9 @@ func (s *scanner) offset() int64 { return s.base + int64(s.pos) }
 // lsn returns the LSN of the next record.
 func (s *scanner) lsn() LSN { return s.head.lsn(s.offset()) }
 
-// next returns the next payload and the position up to which the log was durable when it
-// was written. If there is no valid record, ok is false and the scanner does not advance.
-// err reports only I/O errors.
+// next returns the next payload, and the position up to which the log was durable when
+// that record was written. If there is no valid record, ok is false and the scanner does
+// not advance. err reports only I/O errors.
 func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 	if len(s.buf)-s.pos < recordHeaderSize {
 		if enough, err := s.fill(recordHeaderSize); !enough {
@@ -65,7 +65,7 @@ func (s *scanner) next() (payload []byte, durable LSN, ok bool, err error) {
 	if rec[markerOffset] != marker || n > MaxPayload {
 		return nil, 0, false, nil
 	}
-	size := recordBytes(off, n)
+	size := recordSize(off, n)
 	if off+size > s.limit {
 		return nil, 0, false, nil
 	}
@@ -105,8 +105,8 @@ func (s *scanner) fill(n int) (bool, error) {
 	return true, nil
 }
 
-// read returns the next window. Prefetching starts with the second, since some callers
-// need only one record.
+// read returns the next chunk. Prefetching starts only with the second chunk, because
+// some callers need just one record.
 func (s *scanner) read() chunk {
 	off := s.base + int64(len(s.buf))
 	if s.backing == nil {
@@ -118,8 +118,9 @@ func (s *scanner) read() chunk {
 	return s.prefetch.next()
 }
 
-// appendChunk adds a chunk to the unread bytes. These are copied into the chunk's
-// headroom if they fit; otherwise a buffer of at least n bytes is allocated.
+// appendChunk adds a chunk to the unread bytes. The unread bytes are copied into the
+// chunk's headroom if they fit; otherwise both are joined in a buffer of at least n
+// bytes.
 func (s *scanner) appendChunk(c chunk, n int) {
 	unread := s.buf[s.pos:]
 	s.base += int64(s.pos)
@@ -132,7 +133,7 @@ func (s *scanner) appendChunk(c chunk, n int) {
 		return
 	}
 	if cap(unread) < n {
-		unread = append(make([]byte, 0, n+windowSize), unread...)
+		unread = append(make([]byte, 0, n+chunkSize), unread...)
 		s.pool.put(s.backing)
 		s.backing = unread
 	}
@@ -144,15 +145,15 @@ func (s *scanner) appendChunk(c chunk, n int) {
 }
 
 const (
-	// windowSize is the size of one read: small enough to stay in the CPU cache until it
-	// is checked, large enough to keep system calls rare.
-	windowSize = 256 << 10
-	// headroom is the space reserved before a window for the start of a record that began
-	// in the previous window.
+	// chunkSize is the size of one read: small enough for the data to stay in the CPU
+	// cache until its checksums are verified, and large enough to keep system calls rare.
+	chunkSize = 256 << 10
+	// headroom is the space reserved in a buffer before a chunk, for the start of a
+	// record that began in the previous chunk.
 	headroom = 64 << 10
 )
 
-// bufferPool reuses read buffers across windows and segments.
+// bufferPool reuses read buffers across chunks and segments.
 type bufferPool chan []byte
 
 func newBufferPool() bufferPool { return make(bufferPool, 4) }
@@ -162,12 +163,12 @@ func (p bufferPool) get() []byte {
 	case b := <-p:
 		return b
 	default:
-		return make([]byte, headroom+windowSize)
+		return make([]byte, headroom+chunkSize)
 	}
 }
 
 func (p bufferPool) put(b []byte) {
-	if len(b) != headroom+windowSize {
+	if len(b) != headroom+chunkSize {
 		return
 	}
 	select {
@@ -183,10 +184,10 @@ type chunk struct {
 	err error // io.EOF if this is the last chunk
 }
 
-// readChunk reads one window at an offset.
+// readChunk reads one chunk at an offset.
 func readChunk(src io.ReaderAt, pool bufferPool, off int64) chunk {
 	c := chunk{buf: pool.get()}
-	c.n, c.err = src.ReadAt(c.buf[headroom:headroom+windowSize], off)
+	c.n, c.err = src.ReadAt(c.buf[headroom:headroom+chunkSize], off)
 	switch {
 	case errors.Is(c.err, io.EOF):
 		c.err = io.EOF
@@ -208,7 +209,7 @@ func newPrefetcher(src io.ReaderAt, pool bufferPool, off, limit int64) *prefetch
 	p := &prefetcher{pool: pool, chunks: make(chan chunk, 2), stop: make(chan struct{})}
 	go func() {
 		defer close(p.chunks)
-		for ; off < limit; off += windowSize {
+		for ; off < limit; off += chunkSize {
 			c := readChunk(src, pool, off)
 			select {
 			case p.chunks <- c:

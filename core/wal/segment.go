@@ -6,7 +6,7 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// segment is the segment being written.
+// segment is the log file that a [Writer] is currently writing.
 type segment struct {
 	name     string
 	file     fsys.File
@@ -14,8 +14,8 @@ type segment struct {
 	capacity int64 // allocated bytes for records
 }
 
-// startSegment turns a prepared file into a segment. prev is the header of the previous
-// segment, or nil for the first.
+// startSegment turns a file made by [Prepare] into a segment by writing its header. prev
+// is the header of the previous segment, or nil for the first segment.
 func startSegment(f fsys.File, l Layout, id ID, start LSN, prev *header) (*segment, error) {
 	s := &segment{name: l.Name, file: f, capacity: l.Size, head: header{ID: id, Start: start, Size: l.Size, Grow: l.Grow}}
 	if prev != nil {
@@ -28,15 +28,15 @@ func startSegment(f fsys.File, l Layout, id ID, start LSN, prev *header) (*segme
 	return s, nil
 }
 
-// reserve ensures that a record with n payload bytes fits at a position and returns its
-// size. The file is extended before the record is written, so a full disk only rejects
-// this record.
+// reserve ensures that a record with n payload bytes fits at position lsn, and returns
+// the record's size. The file is extended before the record is written, so a full disk
+// only rejects this record.
 func (s *segment) reserve(lsn LSN, n int) (int64, error) {
 	if n > MaxPayload {
 		return 0, fmt.Errorf("%w: %d bytes", ErrTooLong, n)
 	}
 	off := s.head.offset(lsn)
-	size := recordBytes(off, n)
+	size := recordSize(off, n)
 	missing := off - recordsOffset + size - s.capacity
 	switch {
 	case missing <= 0:
@@ -48,21 +48,21 @@ func (s *segment) reserve(lsn LSN, n int) (int64, error) {
 		}
 		s.capacity += growth
 		return size, nil
-	case recordBytes(recordsOffset, n) > s.head.Size:
+	case recordSize(recordsOffset, n) > s.head.Size:
 		return 0, fmt.Errorf("%w: %d bytes in a segment for %d", ErrTooLong, n, s.head.Size)
 	default:
 		return 0, fmt.Errorf("%w: %s has %d bytes left, the record needs %d", ErrFull, s.name, size-missing, size)
 	}
 }
 
-// batch is a sequence of records that are written together. They are unsealed: their
-// markers and checksums are added only by write.
+// batch is a sequence of records that are written together. The records are not sealed
+// yet: write adds their marker bytes and checksums (see [seal]).
 type batch struct {
 	seg     *segment
 	start   LSN
 	records []byte
-	durable LSN // durable position when the batch was taken; 0 if unknown
-	force   bool
+	durable LSN  // how far the log was durable when the batch was made; 0 if unknown
+	force   bool // sync the file after the write
 }
 
 func (b *batch) end() LSN { return b.start + LSN(len(b.records)) }
@@ -74,7 +74,7 @@ func (b *batch) write() error {
 	for done := 0; done < len(b.records); {
 		rest := b.records[done:]
 		lsn := b.start + LSN(done)
-		size := int(recordBytes(base+int64(done), payloadLen(rest)))
+		size := int(recordSize(base+int64(done), payloadLen(rest)))
 		seal(rest[:size], base+int64(done), durableLag(lsn, b.durable), seed.at(lsn))
 		done += size
 	}

@@ -6,26 +6,31 @@ import (
 	"io"
 )
 
+// This file decides what it means when no valid record follows: the clean end of the log,
+// a torn tail (incomplete records left by a crash, which are safe to erase), or damage
+// (the loss of durable records). The rules are under "Torn or damaged" in doc.go.
+
 // Tail is the end of a log, as found by a [Reader].
 type Tail struct {
-	Segment string // in which the log ends
+	Segment string // name of the segment in which the log ends
 	Offset  int64  // file offset of the next record
-	LSN     LSN    // of the next record
-	// Torn means that a crash left incomplete, unacknowledged records. Dropped is their
-	// length up to the last non-zero byte, including bytes that an interrupted [Resume]
-	// has already erased.
+	LSN     LSN    // position of the next record
+	// Torn means that a crash left incomplete records, which were never reported as
+	// durable. Dropped is their length up to the last non-zero byte, including bytes that
+	// an interrupted [Resume] has already erased.
 	Torn    bool
 	Dropped int64
-	// Unstarted is the last listed segment if it was never started. Its file may or may
-	// not exist. It can be passed to [Writer.Rotate] again.
+	// Unstarted names the last listed segment if its header was never written. Its file
+	// may or may not exist. The name can be passed to [Writer.Rotate] again.
 	Unstarted string
 
 	head    header
 	durable LSN // position known to be durable; at most LSN
 }
 
-// classifyEnd is called where the last segment has no valid record. It sets r.tail and
-// returns io.EOF for a clean or torn end, and otherwise a *DamageError.
+// classifyEnd is called at the position where the last segment has no further valid
+// record. If the log ends there, cleanly or torn, classifyEnd sets r.tail and returns
+// io.EOF. Otherwise it adds a reason to damage, which holds the position, and returns it.
 func (r *Reader) classifyEnd(damage DamageError) error {
 	knownDurable := max(r.opts.Durable, r.opts.Until)
 	switch {
@@ -66,8 +71,8 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 	lsn := s.head.lsn(off)
 	b := s.pool.get()
 	defer s.pool.put(b)
-	for from := off; from < s.limit; from += windowSize {
-		data := b[:min(windowSize, s.limit-from)]
+	for from := off; from < s.limit; from += chunkSize {
+		data := b[:min(chunkSize, s.limit-from)]
 		if err := readPadded(s.src, data, from); err != nil {
 			return found, err
 		}
@@ -76,20 +81,19 @@ func examineTail(s *scanner, off int64) (trailingData, error) {
 			continue
 		}
 		found.end = from + int64(n)
-		if later, durable := s.findLaterForce(data[:n], from, lsn); later != 0 {
+		if later, durable := s.findLaterRecord(data[:n], from, lsn); later != 0 {
 			found.damageReason = fmt.Sprintf("no valid record, but the record at %s was written after the log was durable up to %s", later, durable)
 			return found, nil
 		}
 	}
-	erasing, err := readNote(s.src)
+	state, err := readState(s.src)
 	if err != nil {
 		return found, err
 	}
-	if erasing.Kind == noteTorn && erasing.Value == uint64(lsn) && erasing.HeaderSum == s.head.Sum {
-		// The segment's note (see header.go) says that Resume was interrupted while
-		// erasing a torn tail here. Bytes that read as erased may not be erased on disk
-		// yet.
-		found.end = max(found.end, min(int64(erasing.End), s.limit))
+	if state.Kind == stateErasing && state.Value == uint64(lsn) && state.HeaderSum == s.head.Sum {
+		// The segment's stateRecord says that Resume was interrupted while it erased a
+		// torn tail here. Bytes that read as erased may not be erased on disk yet.
+		found.end = max(found.end, min(int64(state.End), s.limit))
 		return found, nil
 	}
 	if found.end == 0 {
@@ -118,10 +122,12 @@ func trimmedLen(b []byte) int {
 	return 0
 }
 
-// findLaterForce looks for a record header written when the log was durable past at, and
-// returns its LSN and that durable position. A header is sufficient evidence because its
-// checksum covers its position and log ID.
-func (s *scanner) findLaterForce(data []byte, from int64, at LSN) (later, durable LSN) {
+// findLaterRecord searches data, which starts at file offset from, for the header of a
+// record that was written when the log was already durable beyond position at. Such a
+// record proves that the data at that position is damaged, not torn. findLaterRecord
+// returns the record's LSN and that durable position, or zeros. A header alone is
+// sufficient evidence, because its checksum covers its position and the log ID.
+func (s *scanner) findLaterRecord(data []byte, from int64, at LSN) (later, durable LSN) {
 	for i := 0; i+recordHeaderSize <= len(data); i += Align {
 		head := data[i : i+recordHeaderSize]
 		if head[markerOffset] != marker {
@@ -135,9 +141,11 @@ func (s *scanner) findLaterForce(data []byte, from int64, at LSN) (later, durabl
 	return 0, 0
 }
 
-// isFullyWritten reports whether the record's part of every sector was written, which
-// rules out a torn write. A part was written if its final marker or a later byte in the
-// sector is non-zero. If the header is invalid, only the header is checked.
+// isFullyWritten reports whether the record at offset off was written completely, which
+// rules out a torn write. It checks each sector that the record touches. The record's
+// part of a sector ends in a non-zero marker byte, so the part was written if that byte
+// or a later byte of the sector is non-zero. If the record header is invalid, only the
+// header is checked.
 func (s *scanner) isFullyWritten(off int64) (bool, error) {
 	head := make([]byte, recordHeaderSize)
 	if err := readPadded(s.src, head, off); err != nil {
@@ -145,7 +153,7 @@ func (s *scanner) isFullyWritten(off int64) (bool, error) {
 	}
 	end := off + recordHeaderSize
 	if headerValid(head, s.seed.at(s.head.lsn(off))) {
-		end = off + recordBytes(off, int(byteOrder.Uint32(head[lengthOffset:])))
+		end = off + recordSize(off, int(byteOrder.Uint32(head[lengthOffset:])))
 	}
 	b := make([]byte, sectorSize)
 	for from := off / sectorSize * sectorSize; from < end; from += sectorSize {

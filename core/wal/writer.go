@@ -13,8 +13,8 @@ import (
 
 // Options configure a [Writer].
 type Options struct {
-	// Buffer is the number of record bytes buffered before they are written without a
-	// force. The default is 1 MiB.
+	// Buffer is the number of record bytes that are kept in memory. When the buffer is
+	// full, it is written to the file without a sync. The default is 1 MiB.
 	Buffer int
 	// NoSync skips syncing records. A system crash, but not a process crash, may then
 	// lose acknowledged records or leave the log damaged.
@@ -33,34 +33,35 @@ type Writer struct {
 	disk fsys.FS
 	opts Options
 
-	// token holds one value while no goroutine is writing to the segment. The goroutine
-	// that receives it writes on behalf of all.
+	// token grants the right to write to the segment file. It holds one value while no
+	// goroutine is writing. The goroutine that receives the value writes the records of
+	// all goroutines and then puts the value back.
 	token chan struct{}
 
 	mu       sync.Mutex
 	seg      *segment
 	buf      []byte // records not yet passed to a write
 	spare    []byte // buffer of the previous write, for reuse
-	bufStart LSN    // of the first record in buf
-	durable  LSN    // all earlier records are durable
+	bufStart LSN    // position of the first record in buf
+	durable  LSN    // all records before this position are durable
 	err      error
 
 	// Force waits for the running sync if it includes the record, and otherwise for the
 	// next one.
 	currentSync    chan struct{} // closed when the running sync completes; nil if there is none
-	currentSyncEnd LSN
-	nextSync       chan struct{}
-	waiting        atomic.Int32 // number of goroutines in Force
+	currentSyncEnd LSN           // the running sync covers the records before this position
+	nextSync       chan struct{} // closed when the next sync completes
+	waiting        atomic.Int32  // number of goroutines in Force
 
 	counts Counts
 }
 
 // Counts are the statistics of a [Writer].
 type Counts struct {
-	Records uint64 // appended
+	Records uint64 // records appended
 	Bytes   uint64 // log space used by the records
-	Writes  uint64
-	Syncs   uint64
+	Writes  uint64 // write calls for records
+	Syncs   uint64 // syncs of records
 }
 
 // Create creates a log and its first segment. start is the LSN of the first record: a
@@ -72,7 +73,7 @@ func Create(d fsys.FS, l Layout, id ID, start LSN, opts Options) (*Writer, error
 	if start%Align != 0 {
 		return nil, fmt.Errorf("log start %s is not a multiple of %d", start, Align)
 	}
-	f, err := prepare(d, l)
+	f, err := openPrepared(d, l)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +121,7 @@ func (w *Writer) AppendPadded(payload []byte, minSize int) (LSN, error) {
 		if len(w.buf) == 0 || int64(len(w.buf))+size <= int64(w.opts.Buffer) {
 			return w.add(payload, n, int(size)), nil
 		}
-		w.spill()
+		w.writeBuffer()
 	}
 }
 
@@ -145,11 +146,13 @@ func grow(b []byte, n int) []byte {
 	return larger
 }
 
-// spill writes the buffer without syncing. It temporarily releases the lock.
-func (w *Writer) spill() {
+// writeBuffer writes the buffer without syncing. The caller holds w.mu, which writeBuffer
+// releases while it works.
+func (w *Writer) writeBuffer() {
 	w.mu.Unlock()
 	<-w.token
-	w.flush(false)
+	const force = false
+	w.flush(force)
 	w.token <- struct{}{}
 	w.mu.Lock()
 }
@@ -212,7 +215,8 @@ func (w *Writer) Force(ctx context.Context, lsn LSN) error {
 		if err != nil || wait == nil {
 			return err
 		}
-		// Without contention the token is available and no other goroutine is woken.
+		// If no other goroutine is writing, the token is available at once and this
+		// goroutine does the sync itself.
 		select {
 		case <-wait:
 		case <-token:
@@ -223,9 +227,10 @@ func (w *Writer) Force(ctx context.Context, lsn LSN) error {
 	}
 }
 
-// waitChannels returns the channels that Force must wait on: none if the record is
-// durable, the running sync if it includes the record, and otherwise the next sync and
-// the token that lets the caller perform it.
+// waitChannels returns the channels that Force must wait on. If the record at lsn is
+// durable, both are nil. If the running sync includes the record, wait is that sync's
+// channel. Otherwise wait is the channel of the next sync, and token lets the caller
+// perform that sync itself.
 func (w *Writer) waitChannels(lsn LSN) (wait, token <-chan struct{}, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -243,21 +248,23 @@ func (w *Writer) waitChannels(lsn LSN) (wait, token <-chan struct{}, err error) 
 	}
 }
 
-// forceAsLeader writes and syncs on behalf of all waiters and releases the token.
+// forceAsLeader writes and syncs on behalf of all goroutines in Force. The caller holds
+// the token, which forceAsLeader releases.
 func (w *Writer) forceAsLeader(lsn LSN) {
-	// Yield so that committers woken by the last sync can add their next records to this
-	// one. Without other waiters this would only add latency.
+	// Yield, so that the goroutines woken by the last sync can append their next records
+	// in time for this sync. Without other waiters, yielding would only add latency.
 	if w.waiting.Load() > 1 {
 		runtime.Gosched()
 	}
 	if lsn >= w.Durable() {
-		w.flush(true)
+		const force = true
+		w.flush(force)
 	}
 	w.token <- struct{}{}
 }
 
 // flush writes the buffered records and, if force is set, syncs them. The caller holds
-// the token. The lock is released during I/O so that others can append.
+// the token but not w.mu. The I/O runs without w.mu, so that other goroutines can append.
 func (w *Writer) flush(force bool) {
 	w.mu.Lock()
 	if w.err != nil {
@@ -322,13 +329,14 @@ func (w *Writer) abortNextSync() {
 	w.nextSync = make(chan struct{})
 }
 
-// Rotate forces all records and starts the segment described by l, preparing its file if
-// [Prepare] was not called. Appends block while it switches segments.
+// Rotate forces all records to disk and starts the segment described by l, preparing its
+// file if [Prepare] was not called. Appends block while Rotate switches segments.
 //
 // After an error other than [ErrFailed], the old segment is still current. The caller
-// must list the new segment before calling Rotate; see the package comment.
+// must add the new segment to its list of segments before calling Rotate; see the package
+// comment.
 func (w *Writer) Rotate(ctx context.Context, l Layout) error {
-	f, err := prepare(w.disk, l)
+	f, err := openPrepared(w.disk, l)
 	if err != nil {
 		return err
 	}
@@ -337,7 +345,7 @@ func (w *Writer) Rotate(ctx context.Context, l Layout) error {
 	}
 	defer w.unlockWithToken()
 	if w.err == nil {
-		w.drain()
+		w.forceAll()
 	}
 	if w.err != nil {
 		return errors.Join(w.err, f.Close())
@@ -365,7 +373,7 @@ func (w *Writer) Close() error {
 		return nil
 	}
 	if w.err == nil {
-		w.drain()
+		w.forceAll()
 	}
 	writeErr := w.err
 	return errors.Join(writeErr, w.closeFile())
@@ -390,10 +398,11 @@ func (w *Writer) closeFile() error {
 	return w.seg.file.Close()
 }
 
-// drain writes and syncs all records. It requires the token and the lock.
-func (w *Writer) drain() {
+// forceAll writes and syncs all records. The caller holds the token and w.mu.
+func (w *Writer) forceAll() {
 	if w.end() > w.durable {
-		b := w.takeBatch(true)
+		const force = true
+		b := w.takeBatch(force)
 		w.finishBatch(&b, b.write())
 	}
 }

@@ -12,6 +12,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests run on a simulated disk: Fault injects I/O errors, Kill ends the process
+// but keeps unsynced data, and Crash loses unsynced data. The helpers segmentLayout(n,
+// size, grow), readLog and openLog are in log_test.go.
+
 // failFromNth returns a disk fault that fails the n-th operation of one kind (counted
 // from 0) on the named file, and all later ones. An empty name matches all files.
 func failFromNth(kind crashtest.Kind, name string, n int, err error) func(crashtest.Op) error {
@@ -46,32 +50,33 @@ func TestWriterStopsAfterIOError(t *testing.T) {
 		d.Fault(failFromNth(kind, "", 0, syscall.EIO))
 		lost, err := w.Commit(t.Context(), []byte("not durable"))
 		if !errors.Is(err, ErrFailed) || !errors.Is(err, syscall.EIO) {
-			t.Fatalf("a %s that fails: %v", kind, err)
+			t.Fatalf("Commit with a failing %s: got %v, want ErrFailed and EIO", kind, err)
 		}
 		d.Fault(nil) // the disk works again, but its content is unknown
 		if _, err := w.Append(nil); !errors.Is(err, ErrFailed) {
-			t.Errorf("append after a failed %s: %v", kind, err)
+			t.Errorf("Append after a failed %s: got %v, want ErrFailed", kind, err)
 		}
 		if err := w.Force(t.Context(), lost); !errors.Is(err, ErrFailed) {
-			t.Errorf("force after a failed %s: %v", kind, err)
+			t.Errorf("Force after a failed %s: got %v, want ErrFailed", kind, err)
 		}
 		if err := w.Rotate(t.Context(), segmentLayout(1, 8192, 0)); !errors.Is(err, ErrFailed) {
-			t.Errorf("rotation after a failed %s: %v", kind, err)
+			t.Errorf("Rotate after a failed %s: got %v, want ErrFailed", kind, err)
 		}
 		if err := w.Force(t.Context(), first); err != nil {
-			t.Errorf("force of an already durable record: %v", err)
+			t.Errorf("Force of an already durable record: got %v, want nil", err)
 		}
 		if !errors.Is(w.Err(), ErrFailed) || w.Durable() != lost {
-			t.Errorf("error %v, durable up to %s", w.Err(), w.Durable())
+			t.Errorf("got error %v and durable position %s, want ErrFailed and the position of the lost record", w.Err(), w.Durable())
 		}
 		if err := w.Close(); !errors.Is(err, ErrFailed) {
-			t.Errorf("close after a failed %s: %v", kind, err)
+			t.Errorf("Close after a failed %s: got %v, want ErrFailed", kind, err)
 		}
 	}
 }
 
-// After a failed sync Linux still shows the data but will not write it, so Resume must
-// rewrite it.
+// After a failed sync, Linux still returns the data to readers but never writes it to
+// disk. Resume must therefore write the records again, so that they survive a later
+// crash.
 func TestResumeRewritesUnsyncedRecords(t *testing.T) {
 	d, w := newLog(t, 8192, 0, Options{})
 	d.Fault(failFromNth(crashtest.Sync, "", 0, syscall.EIO))
@@ -88,7 +93,7 @@ func TestResumeRewritesUnsyncedRecords(t *testing.T) {
 	}
 	d.Crash()
 	if got, _, err := readLog(d, segments, ReadOptions{Durable: tail.LSN}); err != nil || len(got) != 1 {
-		t.Errorf("%d records, %v", len(got), err)
+		t.Errorf("after a crash: got %d records, error %v; want 1 record", len(got), err)
 	}
 }
 
@@ -114,36 +119,38 @@ func TestResumeRewritesUnsyncedHeader(t *testing.T) {
 	must(t, err)
 	d.Crash()
 	if got, _, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 1 {
-		t.Errorf("%d records, %v", len(got), err)
+		t.Errorf("after a crash: got %d records, error %v; want 1 record", len(got), err)
 	}
 }
 
+// A record that can never fit gets ErrTooLong. A record that only lacks space in the
+// current segment gets ErrFull, and fits after Rotate.
 func TestFullSegment(t *testing.T) {
 	d, w := newLog(t, 1024, 0, Options{})
 	if _, err := w.Append(make([]byte, 1024)); !errors.Is(err, ErrTooLong) {
-		t.Errorf("longer than a segment: %v", err)
+		t.Errorf("payload longer than a segment: got %v, want ErrTooLong", err)
 	}
 	if _, err := w.Append(make([]byte, MaxPayload+1)); !errors.Is(err, ErrTooLong) {
-		t.Errorf("longer than a record: %v", err)
+		t.Errorf("payload longer than MaxPayload: got %v, want ErrTooLong", err)
 	}
 	_, err := w.Append(make([]byte, 900))
 	must(t, err)
 	if _, err := w.Append(make([]byte, 900)); !errors.Is(err, ErrFull) {
-		t.Errorf("in a full segment: %v", err)
+		t.Errorf("Append to a full segment: got %v, want ErrFull", err)
 	}
 	s, used := w.Current()
 	if s.Name != segmentLayout(0, 0, 0).Name || used == 0 || used > 1024 {
-		t.Errorf("%+v, %d bytes used", s, used)
+		t.Errorf("Current returned %+v with %d bytes used, want the first segment, partly used", s, used)
 	}
 	must(t, w.Rotate(t.Context(), segmentLayout(1, 1024, 0)))
 	if _, used := w.Current(); used != 0 {
-		t.Errorf("%d bytes used in a new segment", used)
+		t.Errorf("got %d bytes used in a new segment, want 0", used)
 	}
 	_, err = w.Commit(t.Context(), make([]byte, 900))
 	must(t, err)
 	names, err := d.List("log")
 	if err != nil || len(names) != 2 {
-		t.Errorf("files %q, %v", names, err)
+		t.Errorf("got files %q, error %v; want 2 files", names, err)
 	}
 }
 
@@ -154,22 +161,22 @@ func TestDiskFull(t *testing.T) {
 	_, err := w.Append(make([]byte, 100))
 	must(t, err)
 	if _, err := w.Append(make([]byte, 800)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
-		t.Fatalf("extending on a full disk: %v", err)
+		t.Fatalf("extending on a full disk: got %v, want ENOSPC without ErrFailed", err)
 	}
 	if err := w.Rotate(t.Context(), segmentLayout(1, 4096, 0)); !errors.Is(err, syscall.ENOSPC) || errors.Is(err, ErrFailed) {
-		t.Fatalf("rotating on a full disk: %v", err)
+		t.Fatalf("rotating on a full disk: got %v, want ENOSPC without ErrFailed", err)
 	}
 	if names, _ := d.List("log"); len(names) != 1 {
 		t.Errorf("an incomplete segment file remains: %q", names)
 	}
-	d.Limit(0)
+	d.Limit(0) // 0 removes the limit
 	at, err := w.Append(make([]byte, 800))
 	must(t, err)
 	must(t, w.Force(t.Context(), at))
 	must(t, w.Close())
 	d.Crash()
 	if got, _, err := readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 2 {
-		t.Errorf("%d records, %v", len(got), err)
+		t.Errorf("after a crash: got %d records, error %v; want 2 records", len(got), err)
 	}
 }
 
@@ -196,7 +203,7 @@ func TestFailedRotation(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := w.Append(nil); !errors.Is(err, ErrFailed) {
-			t.Errorf("append: %v", err)
+			t.Errorf("Append after the failed rotation: got %v, want ErrFailed", err)
 		}
 	})
 	t.Run("record sync fails", func(t *testing.T) {
@@ -208,7 +215,7 @@ func TestFailedRotation(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s, err := Inspect(FileOpener(d), next.Name); err != nil || s.Start != 0 {
-			t.Errorf("the next segment was begun: %+v, %v", s, err)
+			t.Errorf("next segment: got %+v, error %v; want a file without a header", s, err)
 		}
 	})
 	t.Run("segment exists", func(t *testing.T) {
@@ -221,7 +228,7 @@ func TestFailedRotation(t *testing.T) {
 		_, w := newLog(t, 4096, 0, Options{})
 		for _, l := range []Layout{{}, {Name: "x"}, {Name: "x", Size: 100}, {Name: "x", Size: 512, Grow: -512}} {
 			if err := w.Rotate(t.Context(), l); err == nil || errors.Is(err, ErrFailed) {
-				t.Errorf("%+v: %v", l, err)
+				t.Errorf("Rotate to layout %+v: got %v, want an error other than ErrFailed", l, err)
 			}
 		}
 	})
@@ -230,7 +237,7 @@ func TestFailedRotation(t *testing.T) {
 // A segment file that is reused contains none of its old records. After a crash while it
 // is being prepared for reuse, it either is still the intact old segment or has no valid
 // header.
-func TestReuse(t *testing.T) {
+func TestReusedSegmentHasNoOldRecords(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		d := crashtest.New()
@@ -263,6 +270,8 @@ func TestReuse(t *testing.T) {
 	}
 }
 
+// Close forces the buffered records to disk, and Abandon discards them. Afterwards the
+// writer returns ErrClosed.
 func TestClosedAndAbandoned(t *testing.T) {
 	d, w := newLog(t, 4096, 0, Options{})
 	_, err := w.Append([]byte("forced by close"))
@@ -270,7 +279,7 @@ func TestClosedAndAbandoned(t *testing.T) {
 	must(t, w.Close())
 	must(t, w.Close())
 	if _, err := w.Append(nil); !errors.Is(err, ErrClosed) {
-		t.Errorf("append: %v", err)
+		t.Errorf("Append after Close: got %v, want ErrClosed", err)
 	}
 	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
 	w, _, err = openLog(d, segments, ReadOptions{}, Options{})
@@ -279,17 +288,19 @@ func TestClosedAndAbandoned(t *testing.T) {
 	must(t, err)
 	must(t, w.Abandon())
 	if err := w.Force(t.Context(), at); !errors.Is(err, ErrClosed) {
-		t.Errorf("force: %v", err)
+		t.Errorf("Force after Abandon: got %v, want ErrClosed", err)
 	}
 	if got, _, err := readLog(d, segments, ReadOptions{}); err != nil || len(got) != 1 {
-		t.Errorf("%d records, %v", len(got), err)
+		t.Errorf("got %d records, error %v; want only the record that Close forced", len(got), err)
 	}
 }
 
+// A position beyond the end of the log or a canceled context fails the call, but leaves
+// the writer usable.
 func TestForceErrors(t *testing.T) {
 	_, w := newLog(t, 4096, 0, Options{})
 	if err := w.Force(t.Context(), w.End()); err == nil || errors.Is(err, ErrFailed) {
-		t.Errorf("beyond the end: %v", err)
+		t.Errorf("Force beyond the end: got %v, want an error other than ErrFailed", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -297,10 +308,10 @@ func TestForceErrors(t *testing.T) {
 	must(t, err)
 	<-w.token // simulate a write in progress
 	if err := w.Force(ctx, at); !errors.Is(err, context.Canceled) {
-		t.Errorf("with a context that has ended: %v", err)
+		t.Errorf("Force with a canceled context: got %v, want context.Canceled", err)
 	}
 	if err := w.Rotate(ctx, segmentLayout(1, 4096, 0)); !errors.Is(err, context.Canceled) {
-		t.Errorf("rotation: %v", err)
+		t.Errorf("Rotate with a canceled context: got %v, want context.Canceled", err)
 	}
 	w.token <- struct{}{}
 	must(t, w.Force(t.Context(), at))
@@ -311,14 +322,14 @@ func TestNoSyncSyncsNothing(t *testing.T) {
 	at, err := w.Commit(t.Context(), []byte("rehearsal"))
 	must(t, err)
 	if c := w.Counts(); c.Syncs != 0 || c.Writes != 1 || c.Records != 1 || w.Durable() <= at {
-		t.Errorf("%+v, durable up to %s", c, w.Durable())
+		t.Errorf("got counts %+v and durable position %s, want 1 record, 1 write, no sync and a position after the record", c, w.Durable())
 	}
 	if d.Unsynced() == 0 {
 		t.Error("the record was synced despite NoSync")
 	}
 	d.Crash()
 	if got, _, err := readLog(d, []Segment{{segmentLayout(0, 0, 0).Name, First}}, ReadOptions{}); err != nil || len(got) != 0 {
-		t.Errorf("%d records, %v", len(got), err)
+		t.Errorf("after a crash: got %d records, error %v; want none", len(got), err)
 	}
 }
 

@@ -5,6 +5,11 @@ import (
 	"time"
 )
 
+// This file simulates BACKUP CFSTRUCT. A member backs up a coupling facility structure by
+// copying its persistent messages to the member's own log; the copy is called the image.
+// An RBA is a byte position in one member's log. An LRSN is a time stamp that orders the
+// log records of all members. See doc.go for other terms.
+
 // Reason codes of CSQE106E and CSQE158E.
 const (
 	reasonNoDB2       = "00C50006"
@@ -21,18 +26,17 @@ const (
 
 // backup is a structure backup, finished or in progress.
 type backup struct {
-	Member     string // whose log holds the image
-	Start, End uint64 // RBAs
-	// LRSN is the start of the backup minus the exclusion interval (EXCLINT). The image,
-	// which is the copy of the messages that the backup writes to the log, holds the
-	// messages put before this LRSN.
+	Member     string // the member whose log holds the image
+	Start, End uint64 // RBAs of the backup's first and last log record
+	// LRSN is the time at which the backup started, minus the exclusion interval
+	// (EXCLINT). The image holds the messages that were put before this LRSN.
 	LRSN  uint64
-	Ended time.Time // when it is due, while in progress
-	Bytes int64
+	Ended time.Time // while the backup is in progress: the time at which it will end
+	Bytes int64     // total size of the message bodies in the image
 }
 
-// startBackup starts a backup of the structure on member m. exclude is the EXCLINT
-// parameter.
+// startBackup starts a backup of the structure on member m. The backup leaves out the
+// messages that were put within the duration exclude (the EXCLINT parameter).
 func (s *structure) startBackup(m *member, exclude time.Duration) error {
 	begin := record{kind: backupRecord, structure: s.Name}
 	if err := m.log.append(&begin); err != nil {
@@ -55,8 +59,8 @@ func (s *structure) startBackup(m *member, exclude time.Duration) error {
 	return nil
 }
 
-// continueBackup completes the backup task if it is due. The task hangs while the
-// member's log is full.
+// continueBackup completes the backup in progress (s.Task) if its end time has been
+// reached. The backup hangs while the member's log is full.
 func (s *structure) continueBackup() error {
 	g, task := s.group, s.Task
 	if task == nil || g.now().Before(task.Ended) {
@@ -134,7 +138,8 @@ func (s *structure) writeImage(m *member, task *backup) error {
 	return m.force()
 }
 
-// abortBackup ends the backup task. The previous backup stays valid.
+// abortBackup ends the backup in progress with an error message. The previous backup
+// stays valid.
 func (s *structure) abortBackup(reason string) {
 	s.group.member(s.Task.Member).issue("CSQE106E", "CSQELBK1 Unable to backup structure %s, reason=%s", s.Name, reason)
 	s.Task = nil

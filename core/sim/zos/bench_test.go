@@ -15,6 +15,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// These benchmarks, and one test, measure how much log a structure recovery reads and how
+// fast it reads. See helpers_test.go for the fixture and its members QM01, QM02 and QMBK.
+
 // logBytes returns the total log written by the named members, or by all members if none
 // is named.
 func (f *fixture) logBytes(members ...string) (n int64) {
@@ -38,15 +41,16 @@ func (f *fixture) failAndRecover(names ...string) int64 {
 	return f.Status().RecoveryBytes - before
 }
 
-// exchanger holds the methods that units of work of this package and of package engine
-// have in common.
-type exchanger interface {
+// getCommitter holds the methods that the units of work of this package and of package
+// engine have in common.
+type getCommitter interface {
 	Get(context.Context, string) (engine.Message, error)
 	Commit(context.Context) error
 }
 
-// exchange runs one unit of work that replaces 200 messages of 1,000 bytes.
-func exchange(tb testing.TB, u exchanger, queue string, put func(engine.Message) error) {
+// replaceMessages gets up to 200 messages from the queue, puts 200 new messages of 1,000
+// bytes, and commits the unit of work u.
+func replaceMessages(tb testing.TB, u getCommitter, queue string, put func(engine.Message) error) {
 	tb.Helper()
 	msg := engine.Message{Persistent: true, Body: make([]byte, 1000)}
 	for range 200 {
@@ -72,32 +76,33 @@ func (f *fixture) generateLog(total int64, queues ...string) {
 		u, err := f.Connect(f.Spec.Name).Begin("BENCH")
 		f.check(err)
 		queue := queues[i%len(queues)]
-		exchange(f.t, u, queue, func(msg engine.Message) error { return u.Put(f.t.Context(), queue, msg) })
+		replaceMessages(f.t, u, queue, func(msg engine.Message) error { return u.Put(f.t.Context(), queue, msg) })
 	}
 }
 
 // recoverEightStructures measures how much log is read to recover eight structures, first
-// with one RECOVER command and then with one command each. Both results are multiples of
-// the log written since the backups began, so 1 is the ideal. logSize is the size of an
-// active log, and traffic is the number of log bytes to write after the backups.
+// with one RECOVER command and then with one command each. Both results are divided by
+// the amount of log written since the backups began, so 1 is the ideal. logSize is the
+// size of an active log, and traffic is the number of log bytes to write after the
+// backups.
 func recoverEightStructures(tb testing.TB, logSize, traffic int64) (together, separately float64) {
 	spec := smallSpec()
 	spec.LogSize = logSize
-	r := newFixture(tb, spec)
+	fx := newFixture(tb, spec)
 	var names []string
 	for i := range 8 {
 		names = append(names, fmt.Sprint("S", i))
-		r.mustRun("QM01", "DEFINE CFSTRUCT("+names[i]+") RECOVER(YES)")
-		r.mustRun("QM01", "DEFINE QLOCAL("+names[i]+") QSGDISP(SHARED) CFSTRUCT("+names[i]+")")
+		fx.mustRun("QM01", "DEFINE CFSTRUCT("+names[i]+") RECOVER(YES)")
+		fx.mustRun("QM01", "DEFINE QLOCAL("+names[i]+") QSGDISP(SHARED) CFSTRUCT("+names[i]+")")
 	}
-	r.generateLog(traffic/5, names...)
-	before := r.logBytes()
-	r.backUp()
-	r.generateLog(traffic, names...)
-	required := float64(r.logBytes() - before)
-	together = float64(r.failAndRecover(names...)) / required
+	fx.generateLog(traffic/5, names...)
+	before := fx.logBytes()
+	fx.backUp()
+	fx.generateLog(traffic, names...)
+	required := float64(fx.logBytes() - before)
+	together = float64(fx.failAndRecover(names...)) / required
 	for _, name := range names {
-		separately += float64(r.failAndRecover(name)) / required
+		separately += float64(fx.failAndRecover(name)) / required
 	}
 	return together, separately
 }
@@ -105,7 +110,7 @@ func recoverEightStructures(tb testing.TB, logSize, traffic int64) (together, se
 func TestOneRecoverReadsTheLogOnce(t *testing.T) {
 	const logSize, traffic = 64 << 10, 8 << 20
 	if together, separately := recoverEightStructures(t, logSize, traffic); together < 1 || together > 1.05 || separately < 8 {
-		t.Errorf("one command read %.3f times the required log, eight commands %.3f times", together, separately)
+		t.Errorf("one command read %.3f times the required log, want 1 to 1.05; eight commands read %.3f times, want at least 8", together, separately)
 	}
 }
 
@@ -118,7 +123,7 @@ func BenchmarkRecoverEightStructures(b *testing.B) {
 	}
 }
 
-// segmentList is a minimal [engine.Platform].
+// segmentList is a minimal [engine.Platform]: a list of log segments that only grows.
 type segmentList struct {
 	disk     fsys.FS
 	size     int64
@@ -142,53 +147,54 @@ func (l *segmentList) SegmentStarted(s wal.Segment, _ uint64) error {
 	return nil
 }
 
-// BenchmarkMergeAgainstRestart compares RECOVER over the logs of three members
-// with a restart of package engine over one log with the same traffic.
+// BenchmarkMergeAgainstRestart compares two log replay speeds for the same traffic:
+// RECOVER CFSTRUCT, which merges the logs of three members, and a restart of the queue
+// manager of package engine, which reads one log. It reports the medians.
 func BenchmarkMergeAgainstRestart(b *testing.B) {
 	const total, segment = 128 << 20, 16 << 20
 	spec := smallSpec()
 	spec.LogSize = segment
-	r := newFixture(b, spec)
-	r.generateLog(total, "Q")
+	fx := newFixture(b, spec)
+	fx.generateLog(total, "Q")
 
 	platform := &segmentList{disk: fsys.NoSync(fsys.Dir(b.TempDir())), size: segment}
 	opts := engine.Options{Disk: platform.disk, Dir: "qm"}
-	e, err := engine.Create(b.Context(), platform, opts, wal.ID{1})
-	r.check(err)
-	r.check(e.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "Q"}, nil))
-	for e.Status().Log.Bytes < total {
-		u, err := e.Begin()
-		r.check(err)
-		exchange(b, u, "Q", func(msg engine.Message) error { _, err := u.Put(b.Context(), "Q", msg); return err })
+	queueManager, err := engine.Create(b.Context(), platform, opts, wal.ID{1})
+	fx.check(err)
+	fx.check(queueManager.Define(b.Context(), engine.Ref{Kind: engine.Queue, Name: "Q"}, nil))
+	for queueManager.Status().Log.Bytes < total {
+		u, err := queueManager.Begin()
+		fx.check(err)
+		replaceMessages(b, u, "Q", func(msg engine.Message) error { _, err := u.Put(b.Context(), "Q", msg); return err })
 	}
-	replayed := float64(e.Status().End)
-	r.check(e.Crash())
+	replayed := float64(queueManager.Status().End)
+	fx.check(queueManager.Crash())
 	names, err := platform.disk.List("qm")
-	r.check(err)
+	fx.check(err)
 	control, err := fsys.ReadAll(platform.disk, "qm/control")
-	r.check(err)
+	fx.check(err)
 
 	var merges, restarts, ratios []float64
 	for b.Loop() {
 		for range 11 {
 			began := time.Now()
-			merge := float64(r.failAndRecover(DefaultStructure)) / time.Since(began).Seconds()
+			mergeSpeed := float64(fx.failAndRecover(DefaultStructure)) / time.Since(began).Seconds()
 			began = time.Now()
-			e, startReport, err := engine.Start(b.Context(), platform, opts)
-			restart := replayed / time.Since(began).Seconds()
-			if r.check(err); startReport.From.LSN > 1000 {
-				b.Fatalf("the restart began at %v", startReport.From)
+			restarted, startReport, err := engine.Start(b.Context(), platform, opts)
+			restartSpeed := replayed / time.Since(began).Seconds()
+			if fx.check(err); startReport.From.LSN > 1000 {
+				b.Fatalf("the restart began at %v, want the start of the log", startReport.From)
 			}
-			merges, restarts, ratios = append(merges, merge/1e6), append(restarts, restart/1e6), append(ratios, merge/restart)
+			merges, restarts, ratios = append(merges, mergeSpeed/1e6), append(restarts, restartSpeed/1e6), append(ratios, mergeSpeed/restartSpeed)
 
 			// Undo the checkpoint that the restart took, so that the next restart replays
 			// the whole log again.
-			r.check(errors.Join(e.Crash(), fsys.Replace(platform.disk, "qm/control", control)))
+			fx.check(errors.Join(restarted.Crash(), fsys.Replace(platform.disk, "qm/control", control)))
 			namesAfter, err := platform.disk.List("qm")
-			r.check(err)
+			fx.check(err)
 			for _, name := range namesAfter {
 				if !slices.Contains(names, name) {
-					r.check(platform.disk.Remove("qm/" + name))
+					fx.check(platform.disk.Remove("qm/" + name))
 				}
 			}
 		}
@@ -211,22 +217,22 @@ func BenchmarkDedicatedBackupMember(b *testing.B) {
 				if member == "QMBK" {
 					spec.BackupMember = member
 				}
-				r := newFixture(b, spec)
-				r.putMessages("QSG1", 200, 100_000)
+				fx := newFixture(b, spec)
+				fx.putMessages("QSG1", 200, 100_000)
 				profile, err := workload.BundledProfile("office")
-				r.check(err)
-				office, before := workload.New(profile, 1, r.clock), r.logBytes("QM01", "QM02")
-				setClock := func(t time.Time) error { r.clock = t; return r.Tick() }
+				fx.check(err)
+				generator, before := workload.New(profile, 1, fx.clock), fx.logBytes("QM01", "QM02")
+				setClock := func(t time.Time) error { fx.clock = t; return fx.Tick() }
 				for range 8 {
-					r.advanceMinutes(1)
-					r.mustRun(member, "BACKUP CFSTRUCT(APP1)")
-					end := r.clock.Add(59 * time.Minute)
-					office.Pause(r.clock)
-					_, err := office.Run(b.Context(), r.Connect("QSG1"), end, setClock)
-					r.check(errors.Join(err, setClock(end)))
+					fx.advanceMinutes(1)
+					fx.mustRun(member, "BACKUP CFSTRUCT(APP1)")
+					end := fx.clock.Add(59 * time.Minute)
+					generator.Pause(fx.clock)
+					_, err := generator.Run(b.Context(), fx.Connect("QSG1"), end, setClock)
+					fx.check(errors.Join(err, setClock(end)))
 				}
-				b.ReportMetric(float64(r.logBytes("QM01", "QM02")-before)/1e6, "application-log-MB")
-				b.ReportMetric(float64(r.failAndRecover(DefaultStructure))/1e6, "recover-read-MB")
+				b.ReportMetric(float64(fx.logBytes("QM01", "QM02")-before)/1e6, "application-log-MB")
+				b.ReportMetric(float64(fx.failAndRecover(DefaultStructure))/1e6, "recover-read-MB")
 			}
 		})
 	}

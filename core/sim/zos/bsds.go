@@ -12,22 +12,27 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// This file holds the bootstrap data set (BSDS), which lists a member's checkpoints and
+// log data sets: the active logs, which are reused in rotation, and their archived
+// copies. The BSDS and every log exist in two copies. An RBA is a byte position in one
+// member's log. An LRSN is a time stamp that orders the log records of all members.
+
 const maxCheckpoints = 100
 
-// inventory is the content of a bootstrap data set (BSDS). One entry describes
-// both log copies.
-type inventory struct {
+// bsdsContent is the content of a BSDS. One entry describes both copies of a log data
+// set.
+type bsdsContent struct {
 	Active      []activeLog
-	Current     int // index in Active
+	Current     int // index in Active of the log that is being written
 	Archives    []archiveLog
-	Offloads    int    // number of the newest archive log
-	HighestRBA  uint64 // the log is durable at least up to here
+	Offloads    int    // sequence number of the newest archive log
+	HighestRBA  uint64 // the log is durable at least up to this RBA
 	Checkpoints []checkpoint
-	LRSN        uint64 // when the BSDS was written
+	LRSN        uint64 // the group's LRSN when the BSDS was written
 }
 
-// logRange is the content of a log data set: RBAs from Start up to, but not
-// including, End. The current active log has no End and no EndLRSN yet.
+// logRange is the part of the log that one data set holds: the RBAs from Start up to, but
+// not including, End. In the current active log, End and EndLRSN are still 0.
 type logRange struct {
 	Start, End         uint64
 	StartLRSN, EndLRSN uint64
@@ -35,7 +40,7 @@ type logRange struct {
 
 type activeLog struct {
 	logRange
-	Offloaded bool
+	Offloaded bool // the content has been copied to an archive log
 }
 
 func (a activeLog) used() bool     { return a.StartLRSN != 0 }
@@ -44,12 +49,14 @@ func (a activeLog) reusable() bool { return !a.used() || a.Offloaded }
 type archiveLog struct {
 	logRange
 	Number int
-	Stamp  string // date and time qualifiers of the name
+	Stamp  string // the date and time parts of the data set name; see archiveStamp
 }
 
+// checkpoint holds the RBA range and the LRSN of a checkpoint record.
 type checkpoint struct{ Start, End, LRSN uint64 }
 
-// Data set names. copyNumber is 1 or 2.
+// bsdsName returns the data set name of a BSDS. Here and in the following methods,
+// copyNumber is 1 or 2.
 
 func (m *member) bsdsName(copyNumber int) string {
 	return fmt.Sprintf("MQ.%s.BSDS%02d", m.Name, copyNumber)
@@ -63,17 +70,19 @@ func (m *member) archivePrefix(copyNumber int) string {
 	return fmt.Sprintf("MQ.%s.ARC%d", m.Name, copyNumber)
 }
 
-// archiveName returns the name of an archive log (letter A) or of the BSDS copy
-// written with it (letter B), in the format of TSTAMP(EXT).
+// archiveName returns the name of an archive log (letter A) or of the BSDS copy written
+// with it (letter B). The name includes a time stamp, as with the IBM MQ archive
+// parameter TSTAMP(EXT).
 func (m *member) archiveName(copyNumber int, a archiveLog, letter byte) string {
 	return fmt.Sprintf("%s.%s.%c%07d", m.archivePrefix(copyNumber), a.Stamp, letter, a.Number)
 }
 
-// loadBSDS reads the first readable copy, and sets l.bsdsErr if there is none.
+// loadBSDS reads the first readable copy of the BSDS. It sets l.bsdsErr if neither copy
+// is readable.
 func (l *memberLog) loadBSDS() {
 	for c := 1; c <= bsds.Copies; c++ {
-		var content inventory
-		err := readJSON(l.group.disk, onDASD(l.bsdsName(c)), &content)
+		var content bsdsContent
+		err := readJSON(l.group.disk, dataSetPath(l.bsdsName(c)), &content)
 		if err == nil && content.Current >= 0 && content.Current < len(content.Active) {
 			l.bsds, l.bsdsErr = content, nil
 			l.EndRBA = max(l.EndRBA, content.HighestRBA)
@@ -87,7 +96,7 @@ func (l *memberLog) saveBSDS() error {
 	l.bsds.LRSN = l.group.LRSN
 	content, err := json.Marshal(&l.bsds)
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
-		err = fsys.Replace(l.group.disk, onDASD(l.bsdsName(c)), content)
+		err = fsys.Replace(l.group.disk, dataSetPath(l.bsdsName(c)), content)
 	}
 	return err
 }
@@ -121,7 +130,7 @@ func (l *memberLog) ranges() []locatedRange {
 
 var errNotInBSDS = errors.New("is older than every log data set in the BSDS")
 
-// rangesFromRBA returns the ranges from the one that contains rba.
+// rangesFromRBA returns the range that contains rba and all later ranges.
 func (l *memberLog) rangesFromRBA(rba uint64) ([]locatedRange, error) {
 	if l.bsdsErr != nil {
 		return nil, l.bsdsErr
@@ -145,7 +154,7 @@ func (l *memberLog) rangesFromLRSN(lrsn uint64) ([]locatedRange, error) {
 	return all[slices.IndexFunc(all, func(r locatedRange) bool { return r.End == 0 || lrsn <= r.EndLRSN }):], nil
 }
 
-// logMap returns the BSDS as CSQJU004 prints it.
+// logMap returns the BSDS as the print log map utility (CSQJU004) reports it.
 func (l *memberLog) logMap() bsds.Report {
 	g := l.group
 	report := bsds.Report{
@@ -210,7 +219,8 @@ func lrsnOf(n uint64) bsds.LRSN {
 	return lrsn
 }
 
-// archiveStamp returns the qualifiers Dyyyyddd.Thhmmsst.
+// archiveStamp returns the date and time parts of an archive log name, in the form
+// Dyyyyddd.Thhmmsst: year, day of the year, and time to a tenth of a second.
 func archiveStamp(t time.Time) string {
 	return "D" + t.Format("2006002") + ".T" + t.Format("150405") + "0"
 }

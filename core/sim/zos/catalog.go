@@ -12,11 +12,16 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
+// This file simulates the z/OS catalog, which lists the data sets (files), and two
+// commands that change it: DELETE of the IDCAMS utility, and HMIGRATE, which moves a data
+// set to cheaper storage. Archive logs are non-VSAM (sequential) entries; shared message
+// data sets are VSAM clusters.
+
 const (
 	archiveVolume = "MQA001"
 	archiveUnit   = "SYSDA"
 	catalogName   = "UCAT.MQ"
-	device3390    = "3010200F"
+	device3390    = "3010200F" // the catalog's device type code for an IBM 3390 disk
 )
 
 var (
@@ -27,8 +32,8 @@ var (
 	migrateStatement = regexp.MustCompile(`^HMIGRATE +'([^' ]+)'(?: +WAIT)?$`)
 )
 
-// catalog lists the archive logs and shared message data sets that exist as
-// files, so a file that is removed by hand is also uncatalogued.
+// catalog lists the archive logs and shared message data sets. It is derived from the
+// files that exist, so a file that is removed by hand also disappears from the catalog.
 func (g *Group) catalog() (idcams.Listing, error) {
 	var listing idcams.Listing
 	onDisk, err := g.disk.List(dasdDir)
@@ -50,7 +55,7 @@ func (g *Group) catalog() (idcams.Listing, error) {
 	for _, s := range g.sortedStructures() {
 		for _, d := range s.DataSets {
 			if _, found := slices.BinarySearch(onDisk, d.name()); found {
-				listing.Clusters = append(listing.Clusters, d.cluster())
+				listing.Clusters = append(listing.Clusters, d.catalogEntry())
 			}
 		}
 	}
@@ -74,7 +79,9 @@ func (g *Group) archiveEntry(name string) (idcams.NonVSAM, bool) {
 	return entry, err == nil
 }
 
-func (s *smds) cluster() idcams.Cluster {
+// catalogEntry returns the catalog entry of a shared message data set. The catalog calls a
+// VSAM data set a cluster.
+func (s *smds) catalogEntry() idcams.Cluster {
 	size := catalogNumber(s.Tracks * trackSize)
 	c := idcams.Cluster{
 		Name: s.name(), Data: s.name() + ".DATA", Catalog: catalogName, Linear: idcams.Yes, Extended: idcams.Yes, Addressable: idcams.Yes,
@@ -98,8 +105,9 @@ func (s *smds) cluster() idcams.Cluster {
 
 func catalogNumber(n int64) idcams.Number { return idcams.Number{Value: n, Known: true} }
 
-// deleteDataSet runs an IDCAMS DELETE. Like the real one, it neither checks
-// whether a recovery needs the archive log nor updates the BSDS.
+// deleteDataSet runs an IDCAMS DELETE statement and returns the job output. As on z/OS,
+// the statement neither checks whether a recovery needs the archive log nor updates the
+// bootstrap data set (BSDS), which lists the logs.
 func (g *Group) deleteDataSet(statement string) ([]string, error) {
 	jobOutput := func(code int, lines ...string) []string {
 		return append(append([]string{"  " + statement}, lines...),
@@ -126,7 +134,7 @@ func (g *Group) deleteDataSet(statement string) ([]string, error) {
 	return jobOutput(0, "IDC0550I ENTRY (A) "+name+" DELETED"), nil
 }
 
-// migrateDataSet runs the TSO command HMIGRATE.
+// migrateDataSet runs the TSO command HMIGRATE and returns its output.
 func (g *Group) migrateDataSet(statement string) ([]string, error) {
 	match := migrateStatement.FindStringSubmatch(statement)
 	if match == nil {
@@ -137,7 +145,7 @@ func (g *Group) migrateDataSet(statement string) ([]string, error) {
 	case "":
 		return []string{"ARC1001I " + name + " MIGRATE FAILED, RC=0002, REAS=0000", "ARC1202I ERROR LOCATING CATALOG ENTRY FOR DATA SET"}, nil
 	case dasdDir:
-		if err := errors.Join(g.disk.Rename(onDASD(name), migratedDir+"/"+name), g.disk.SyncDir(migratedDir), g.disk.SyncDir(dasdDir)); err != nil {
+		if err := errors.Join(g.disk.Rename(dataSetPath(name), migratedDir+"/"+name), g.disk.SyncDir(migratedDir), g.disk.SyncDir(dasdDir)); err != nil {
 			return nil, err
 		}
 	}

@@ -13,10 +13,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
+// This file holds the handlers of the MQSC commands that change something; the table in
+// mqsc.go maps commands to handlers. A handler reads its parameters through a [call],
+// which records the first invalid one in c.err. It returns reject(...) to refuse the
+// command with an IBM MQ message. CFSTRUCT is a coupling facility structure, and SMDS is
+// a shared message data set, which holds a structure's large messages.
+
 var (
 	structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
 	queueName     = regexp.MustCompile(`^[A-Za-z0-9./_%]{1,48}$`)
-	// reservedName matches the simulator's own log, BSDS and page set names.
+	// reservedName matches the names that the simulator gives to logs, bootstrap data
+	// sets and page sets.
 	reservedName = regexp.MustCompile(`^MQ\.[^.]+\.(LOGCOPY|ARC[12]|BSDS|PSID)`)
 )
 
@@ -50,7 +57,8 @@ func startQueueManager(c *call) error {
 }
 
 func stopQueueManager(c *call) error {
-	c.choice("MODE", "", "QUIESCE", "FORCE") // no time passes, so both back out open work
+	// MODE is only validated: no simulated time passes, so both modes back out open work.
+	c.choice("MODE", "", "QUIESCE", "FORCE")
 	if c.requireNoName(); c.err != nil {
 		return c.err
 	}
@@ -82,7 +90,8 @@ func defineLocalQueue(c *call) error {
 	return nil
 }
 
-// structure returns the structure that CFSTRUCT names, or sets c.err.
+// structure returns the structure that the CFSTRUCT keyword names. It sets c.err if the
+// structure does not exist or Db2 is down.
 func (c *call) structure() *structure {
 	name := c.required("CFSTRUCT")
 	s := c.group.Structures[name]
@@ -124,9 +133,9 @@ func alterStructure(c *call) error {
 		return c.err
 	}
 	d := s.Definition
-	level := c.number("CFLEVEL", d.Level, d.Level, maxCFLevel) // it cannot be lowered
+	level := c.number("CFLEVEL", d.Level, d.Level, maxCFLevel) // the level cannot be lowered
 	if level == maxCFLevel && d.Level < maxCFLevel {
-		d.raiseToLevel5("DB2") // unlike DEFINE, so that existing behavior is kept
+		d.raiseToLevel5("DB2") // DEFINE defaults to SMDS, but ALTER keeps the Db2 offload of level 4
 	}
 	d.Level = level
 	d = c.applyAttributes(s.Name, d)
@@ -174,8 +183,8 @@ func (c *call) applyAttributes(name string, d Definition) Definition {
 	return d
 }
 
-// validDSGroup reports whether DSGROUP yields valid data set names that nothing
-// else uses.
+// validDSGroup reports whether the name pattern d.DSGroup of the named structure yields,
+// for every member, a valid data set name that is not used for anything else.
 func (g *Group) validDSGroup(name string, d Definition) bool {
 	taken := map[string]bool{}
 	for _, s := range g.Structures {
@@ -194,6 +203,8 @@ func (g *Group) validDSGroup(name string, d Definition) bool {
 	return strings.Contains(d.DSGroup, "*")
 }
 
+// structureInUse returns message CSQE101I. csect is the name of the IBM MQ module that
+// issues the message.
 func structureInUse(csect string, s *structure) *rejection {
 	return reject("CSQE101I", "%s Unable to backup or recover structure %s, structure in use", csect, s.Name)
 }
@@ -204,10 +215,11 @@ func notRecoverable(s *structure) *rejection {
 
 func backupStructures(c *call) error {
 	pattern := c.value("CFSTRUCT")
+	// EXCLINT is in seconds: 30 by default, and from 30 to 600.
 	exclude := time.Duration(c.number("EXCLINT", 30, 30, 600)) * time.Second
-	stem, generic := strings.CutSuffix(pattern, "*")
+	prefix, hasWildcard := strings.CutSuffix(pattern, "*")
 	selected := slices.DeleteFunc(c.group.sortedStructures(), func(s *structure) bool {
-		return s.Name != pattern && !(generic && s.Recover && strings.HasPrefix(s.Name, stem))
+		return s.Name != pattern && !(hasWildcard && s.Recover && strings.HasPrefix(s.Name, prefix))
 	})
 	switch {
 	case c.err != nil:
@@ -247,7 +259,7 @@ func recoverStructures(c *call) error {
 	purge := c.choice("TYPE", "NORMAL", "NORMAL", "PURGE") == "PURGE"
 	names := c.cmd.Params[0].Values
 	if len(names) == 0 {
-		c.value("CFSTRUCT") // reports the missing name
+		c.value("CFSTRUCT") // records the error for a missing name in c.err
 	}
 	var selected []*structure
 	for _, name := range names {
@@ -268,10 +280,11 @@ func recoverStructures(c *call) error {
 	if c.err != nil {
 		return c.err
 	}
-	// As in IBM MQ, the reply only says that the task started.
+	// As in IBM MQ, the reply only says that the recovery task started, so a failed
+	// recovery does not reject the command.
 	err := c.recoverStructures(selected, purge)
 	if errors.Is(err, errRecovery) {
-		c.group.taskFailed = true
+		c.group.recoveryFailed = true
 		return nil
 	}
 	return err
@@ -293,7 +306,8 @@ func resetStructure(c *call) error {
 	return s.fail()
 }
 
-// dataSets returns the data sets that SMDS or SMDSCONN selects, or sets c.err.
+// dataSets returns the shared message data sets that the command's SMDS or SMDSCONN
+// keyword selects by owner. It sets c.err if there are none.
 func (c *call) dataSets() []*smds {
 	s, owner := c.structure(), c.value(c.cmd.Object())
 	if c.err != nil {

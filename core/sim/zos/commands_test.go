@@ -11,18 +11,26 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
+// See helpers_test.go for the fixture: a group with the members QM01, QM02 and QMBK, and
+// the queue Q in structure APP1. putMessages takes a member, a count and a size in bytes.
+// In mustRun and expectFailure, the strings after the command must appear in its output.
+
+// The parsers that read real systems must read all of the simulator's responses, and the
+// values that they parse must match the simulator's status.
 func TestProductionParsersReadEveryResponse(t *testing.T) {
-	r := newFixture(t, smallSpec())
-	r.putMessages("QM01", 5, 100<<10)
-	r.backUp()
-	r.mustRun("QM02", "ARCHIVE LOG")
-	g := r.observe()
+	fx := newFixture(t, smallSpec())
+	fx.putMessages("QM01", 5, 100<<10)
+	fx.backUp()
+	fx.mustRun("QM02", "ARCHIVE LOG")
+	g := fx.observe()
 	if len(g.Findings) > 0 || len(g.Unanswered) > 0 || len(g.Failures()) > 0 {
-		t.Fatalf("findings %v, missing %v, failures %v", g.Findings, g.Unanswered, g.Failures())
+		t.Fatalf("got findings %v, missing data %v, failures %v; want none", g.Findings, g.Unanswered, g.Failures())
 	}
-	for i, want := range r.Status().Members {
+	for i, want := range fx.Status().Members {
 		m := g.Members[i]
 		archives := m.BSDS.Archive[1]
+		// Each archive log has four catalog entries: two copies, each with a copy of the
+		// bootstrap data set (BSDS).
 		if len(archives) != want.Archives || len(m.Archives.NonVSAM) != 4*want.Archives || m.Log.Latest.Value() != want.LogBytes || m.Usage.Restart.Value() != want.RestartRBA {
 			t.Errorf("%s: parsed %+v, want %+v", m.Name, m, want)
 		}
@@ -34,42 +42,48 @@ func TestProductionParsersReadEveryResponse(t *testing.T) {
 	}
 }
 
-func TestCFLevels(t *testing.T) {
-	r := newFixture(t, smallSpec())
+// Each CFLEVEL of a structure adds features. Level 2 rejects persistent messages, and its
+// failure ends all members. Level 3 accepts messages of up to 63 KiB. Level 4 offloads
+// larger ones to Db2, and level 5 can offload them to a shared message data set (SMDS).
+func TestEachCFLevelAddsFeatures(t *testing.T) {
+	fx := newFixture(t, smallSpec())
+	const persistent, nonpersistent = true, false
 	put := func(persistent bool, size int) error {
-		return r.Connect("QM01").Put(t.Context(), "X", engine.Message{Persistent: persistent, Body: make([]byte, size)})
+		return fx.Connect("QM01").Put(t.Context(), "X", engine.Message{Persistent: persistent, Body: make([]byte, size)})
 	}
-	r.mustRun("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(2)")
-	r.mustRun("QM01", "DEF QL(X) QSGDISP(SHARED) CFSTRUCT(APP2)")
-	if err := put(true, 1); !errors.Is(err, ErrNotPersistent) {
-		t.Error(err)
+	fx.mustRun("QM01", "DEFINE CFSTRUCT(APP2) CFLEVEL(2)")
+	fx.mustRun("QM01", "DEF QL(X) QSGDISP(SHARED) CFSTRUCT(APP2)")
+	if err := put(persistent, 1); !errors.Is(err, ErrNotPersistent) {
+		t.Errorf("persistent put at CFLEVEL(2): got %v, want ErrNotPersistent", err)
 	}
-	r.check(errors.Join(put(false, 63<<10), r.FailStructure("APP2")))
-	if r.Active("QSG1") {
+	fx.check(errors.Join(put(nonpersistent, 63<<10), fx.FailStructure("APP2")))
+	if fx.Active("QSG1") {
 		t.Error("members survived the failure of a CFLEVEL(2) structure")
 	}
-	r.mustRun("QM01", "START QMGR")
-	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(3) RECOVER(YES)")
-	if err := put(true, 63<<10+1); !errors.Is(err, ErrMessageTooBig) {
-		t.Error(err)
+	fx.mustRun("QM01", "START QMGR")
+	fx.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(3) RECOVER(YES)")
+	if err := put(persistent, 63<<10+1); !errors.Is(err, ErrMessageTooBig) {
+		t.Errorf("put of more than 63 KiB at CFLEVEL(3): got %v, want ErrMessageTooBig", err)
 	}
-	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(4)")
-	r.check(put(true, 63<<10+1))
+	fx.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(4)")
+	fx.check(put(persistent, 63<<10+1))
 
-	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(5)")
-	r.mustRun("QM01", "DISPLAY CFSTRUCT(APP2) ALL", "OFFLOAD(DB2)", "OFFLD1SZ(64K)")
-	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) DSGROUP('MQ.*.APP2') DSBLOCK(32K)")
-	r.mustRun("QM01", "ALTER CFSTRUCT(APP2) OFFLOAD(SMDS)")
-	r.check(put(true, 63<<10+1))
-	r.mustRun("QM01", "DISPLAY CFSTATUS(APP2)", "OFFLDUSE(BOTH)")
-	r.mustRun("QM01", "DISPLAY QUEUE(X) CURDEPTH", "CURDEPTH(2)")
+	fx.mustRun("QM01", "ALTER CFSTRUCT(APP2) CFLEVEL(5)")
+	fx.mustRun("QM01", "DISPLAY CFSTRUCT(APP2) ALL", "OFFLOAD(DB2)", "OFFLD1SZ(64K)")
+	fx.mustRun("QM01", "ALTER CFSTRUCT(APP2) DSGROUP('MQ.*.APP2') DSBLOCK(32K)")
+	fx.mustRun("QM01", "ALTER CFSTRUCT(APP2) OFFLOAD(SMDS)")
+	fx.check(put(persistent, 63<<10+1))
+	fx.mustRun("QM01", "DISPLAY CFSTATUS(APP2)", "OFFLDUSE(BOTH)")
+	fx.mustRun("QM01", "DISPLAY QUEUE(X) CURDEPTH", "CURDEPTH(2)")
 
-	r.mustRun("QM01", "DEFINE CFSTRUCT(APP3) CFLEVEL(5) DSGROUP('MQ.*.APP3')")
-	r.mustRun("QM01", "DISPLAY CFSTRUCT(APP3) ALL", "OFFLOAD(SMDS)", "OFFLD1SZ(32K)", "DSBLOCK(256K)", "DSBUFS(100)", "RECOVER(NO)")
+	fx.mustRun("QM01", "DEFINE CFSTRUCT(APP3) CFLEVEL(5) DSGROUP('MQ.*.APP3')")
+	fx.mustRun("QM01", "DISPLAY CFSTRUCT(APP3) ALL", "OFFLOAD(SMDS)", "OFFLD1SZ(32K)", "DSBLOCK(256K)", "DSBUFS(100)", "RECOVER(NO)")
 }
 
 // badCommands maps invalid commands to the message ID or text that their rejection must
-// contain. The commands also seed FuzzConsole.
+// contain. Some are invalid only in the state that TestBadCommandsChangeNothing sets up:
+// QM02 is stopped, APP1 holds a message, and NOREC is a structure that is not
+// recoverable. The commands also seed FuzzConsole.
 var badCommands = map[string]string{
 	"BACKUP CFSTRUCT(APP1":                                    "CSQ9004E",
 	"BACKUP":                                                  "CSQ9001E",
@@ -112,19 +126,19 @@ var badCommands = map[string]string{
 }
 
 func TestBadCommandsChangeNothing(t *testing.T) {
-	r := newFixture(t, smallSpec())
-	r.putMessages("QM01", 1, 10)
-	r.mustRun("QM01", "DEFINE CFSTRUCT(NOREC)")
-	r.mustRun("QM02", "STOP QMGR")
-	r.check(r.FailStructure("CSQSYSAPPL"))
+	fx := newFixture(t, smallSpec())
+	fx.putMessages("QM01", 1, 10)
+	fx.mustRun("QM01", "DEFINE CFSTRUCT(NOREC)")
+	fx.mustRun("QM02", "STOP QMGR")
+	fx.check(fx.FailStructure("CSQSYSAPPL"))
 	state := func() string {
-		content, err := json.Marshal([]any{r.state, r.snapshot(), r.Status()})
-		r.check(err)
+		content, err := json.Marshal([]any{fx.state, fx.snapshot(), fx.Status()})
+		fx.check(err)
 		return string(content)
 	}
 	before := state()
 	for command, message := range badCommands {
-		r.expectFailure("QM01", command, message, "CSQ9023E")
+		fx.expectFailure("QM01", command, message, "CSQ9023E")
 		if state() != before {
 			t.Fatalf("%s changed the group", command)
 		}
@@ -135,60 +149,64 @@ func FuzzConsole(f *testing.F) {
 	for command := range badCommands {
 		f.Add(command)
 	}
-	r := newFixture(f, smallSpec())
+	fx := newFixture(f, smallSpec())
 	f.Fuzz(func(t *testing.T, command string) {
-		result, err := r.Console("QM01", command)
+		result, err := fx.Console("QM01", command)
 		if errors.Is(err, engine.ErrStopped) {
-			result, err = r.Console("QM01", "START QMGR")
+			result, err = fx.Console("QM01", "START QMGR")
 		}
 		// Every response must have a completion message: CSQ9022I (normal) or CSQ9023E
 		// (abnormal).
 		if text := strings.Join(result.Lines, "\n"); err != nil || !strings.Contains(text, "CSQ902") {
-			t.Errorf("%v\n%s", err, text)
+			t.Errorf("got error %v, want a response with a completion message:\n%s", err, text)
 		}
 	})
 }
 
 func TestQueriesCannotChangeTheGroup(t *testing.T) {
-	r := newFixture(t, smallSpec())
-	r.mustRun("QM01", "ARCHIVE LOG")
-	archive := r.mustFindFile("MQ.QM01.ARC1.*.A0000001")
+	fx := newFixture(t, smallSpec())
+	fx.mustRun("QM01", "ARCHIVE LOG")
+	archive := fx.mustFindFile("MQ.QM01.ARC1.*.A0000001")
 	for language, text := range map[mq.Language]string{
 		mq.MQSC: "RESET CFSTRUCT(APP1) ACTION(FAIL)", mq.IDCAMS: "DELETE " + archive[strings.Index(archive, "MQ.QM01"):],
 	} {
-		if _, err := r.Query(t.Context(), mq.Query{Language: language, QueueManager: "QM01", Text: text}); err == nil {
+		if _, err := fx.Query(t.Context(), mq.Query{Language: language, QueueManager: "QM01", Text: text}); err == nil {
 			t.Errorf("%s was accepted as a query", text)
 		}
 	}
 	// Q can still be read, so the structure has not failed, and the archive log still
 	// exists.
-	r.wantDepth(0)
-	r.mustFindFile("MQ.QM01.ARC1.*.A0000001")
+	fx.wantDepth(0)
+	fx.mustFindFile("MQ.QM01.ARC1.*.A0000001")
 }
 
+// DELETE refuses an archive log that has not expired (here, after one day) and any file
+// that is not an archive log. HMIGRATE moves an archive log to the directory "migrated",
+// where a recovery can still read it.
 func TestDeleteAndMigrate(t *testing.T) {
 	spec := smallSpec()
 	spec.Retention = 1
-	r := newFixture(t, spec)
-	r.putMessages("QM01", 100, 4000)
+	fx := newFixture(t, spec)
+	fx.putMessages("QM01", 100, 4000)
 	submit := func(language mq.Language, text string, want string) {
 		t.Helper()
-		resp, err := r.Submit(mq.Query{Language: language, QueueManager: "QM01", Text: text})
-		r.check(err)
-		r.wantContains(string(resp.Body), want)
+		resp, err := fx.Submit(mq.Query{Language: language, QueueManager: "QM01", Text: text})
+		fx.check(err)
+		fx.wantContains(string(resp.Body), want)
 	}
+	// These are the two copies of the first archive log of QM01.
 	const copy1, copy2 = "'MQ.QM01.ARC1.D2026005.T0600000.A0000001'", "'MQ.QM01.ARC2.D2026005.T0600000.A0000001'"
-	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "RETURN CODE IS 84") // not expired
-	r.advanceMinutes(24 * 60)
-	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "IDC0550I")
-	submit(mq.IDCAMS, "DELETE "+copy1, "IDC3012I")
+	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "RETURN CODE IS 84") // refused: not expired yet
+	fx.advanceMinutes(24 * 60)
+	submit(mq.IDCAMS, "DELETE "+copy1+" NONVSAM NOPURGE", "IDC0550I") // deleted
+	submit(mq.IDCAMS, "DELETE "+copy1, "IDC3012I")                    // not found
 	submit(mq.IDCAMS, "DELETE '../config.json'", "NOT DELETED")
-	submit(mq.TSO, "HMIGRATE "+copy2+" WAIT", "ARC1000I")
-	submit(mq.TSO, "HMIGRATE "+copy1+" WAIT", "ARC1001I")
-	if _, err := os.Stat(r.dir + "/migrated/" + strings.Trim(copy2, "'")); err != nil {
+	submit(mq.TSO, "HMIGRATE "+copy2+" WAIT", "ARC1000I") // migrated
+	submit(mq.TSO, "HMIGRATE "+copy1+" WAIT", "ARC1001I") // failed, because copy 1 was deleted
+	if _, err := os.Stat(fx.dir + "/migrated/" + strings.Trim(copy2, "'")); err != nil {
 		t.Error(err)
 	}
-	r.check(r.FailStructure("APP1"))
-	r.mustRun("QM01", "RECOVER CFSTRUCT(APP1)") // recalls the migrated copy
-	r.wantDepth(100)
+	fx.check(fx.FailStructure("APP1"))
+	fx.mustRun("QM01", "RECOVER CFSTRUCT(APP1)") // reads the migrated copy
+	fx.wantDepth(100)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// Connection is an application's connection to a queue manager or to the group.
-// On a group connection, successive units of work run on the active application
-// members in turn.
+// Connection is an application's connection to one member (a queue manager) or to the
+// whole group. On a group connection, the active members other than the backup member
+// take turns to run the units of work.
 type Connection struct {
 	group *Group
 	name  string
@@ -82,7 +82,7 @@ func (c Connection) Browse(name string) (found []engine.Message, err error) {
 		for i := 0; err == nil && i < len(q.Messages); i++ {
 			if msg := q.Messages[i]; msg.available() {
 				var out engine.Message
-				out, err = msg.export(m)
+				out, err = msg.toEngineMessage(m)
 				found = append(found, out)
 			}
 		}
@@ -105,6 +105,8 @@ func (c Connection) Get(_ context.Context, queue string) (msg engine.Message, er
 	return msg, err
 }
 
+// autoCommit runs fn in a unit of work of its own, which it commits, or backs out after
+// an error.
 func (c Connection) autoCommit(fn func(*member, *unit) error) error {
 	return c.withMember(func(m *member) error {
 		u := m.begin()
@@ -139,12 +141,13 @@ func (c Connection) Unit(number uint64) (workload.Unit, error) {
 	case c.group.Units[number] != nil:
 		return unitHandle{c.group, number}, nil
 	case slices.ContainsFunc(c.group.Members, func(m *member) bool { return m.UnitsUnknown }):
-		return nil, ErrMemberInactive // it may be in doubt there
+		return nil, ErrMemberInactive // the unit may be in doubt on a member that has not restarted yet
 	}
 	return nil, engine.ErrEnded
 }
 
-// Force forces the logs of all members, which publishes their deferred commits.
+// Force writes the logs of all members to disk. This makes the commits that were deferred
+// with CommitLater visible to applications.
 func (c Connection) Force(context.Context) error {
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
@@ -160,16 +163,24 @@ type unitHandle struct {
 	id    uint64
 }
 
-// withUnit calls fn if the unit has not ended. allowInDoubt is true for commit and
-// backout, the only operations allowed on a unit that is in doubt.
-func (h unitHandle) withUnit(allowInDoubt bool, fn func(*member, *unit) error) error {
+// A unitAccess says whether an operation is allowed on a unit of work that is in doubt,
+// that is, prepared for a two-phase commit. Only commit and backout are allowed.
+type unitAccess bool
+
+const (
+	rejectInDoubt unitAccess = false
+	allowInDoubt  unitAccess = true
+)
+
+// withUnit calls fn with the unit of work and its member, unless the unit has ended.
+func (h unitHandle) withUnit(access unitAccess, fn func(*member, *unit) error) error {
 	g := h.group
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch u := g.Units[h.id]; {
 	case !g.resumed:
 		return ErrSuspended
-	case u == nil || u.commitEnd != 0 || u.InDoubt && !allowInDoubt:
+	case u == nil || u.commitEnd != 0 || u.InDoubt && access == rejectInDoubt:
 		return engine.ErrEnded
 	case !g.member(u.Member).active():
 		return ErrMemberInactive
@@ -181,11 +192,11 @@ func (h unitHandle) withUnit(allowInDoubt bool, fn func(*member, *unit) error) e
 func (h unitHandle) Number() uint64 { return h.id }
 
 func (h unitHandle) Put(_ context.Context, queue string, msg engine.Message) error {
-	return h.withUnit(false, func(m *member, u *unit) error { return m.put(u, queue, msg) })
+	return h.withUnit(rejectInDoubt, func(m *member, u *unit) error { return m.put(u, queue, msg) })
 }
 
 func (h unitHandle) Get(_ context.Context, queue string) (msg engine.Message, err error) {
-	err = h.withUnit(false, func(m *member, u *unit) (err error) {
+	err = h.withUnit(rejectInDoubt, func(m *member, u *unit) (err error) {
 		msg, err = m.get(u, queue)
 		return err
 	})
@@ -193,13 +204,19 @@ func (h unitHandle) Get(_ context.Context, queue string) (msg engine.Message, er
 }
 
 func (h unitHandle) Prepare(context.Context, []byte) error {
-	return h.withUnit(false, (*member).prepare)
+	return h.withUnit(rejectInDoubt, (*member).prepare)
 }
-func (h unitHandle) CommitLater(context.Context) error { return h.withUnit(true, (*member).commit) }
-func (h unitHandle) Backout(context.Context) error     { return h.withUnit(true, (*member).backOut) }
+
+func (h unitHandle) CommitLater(context.Context) error {
+	return h.withUnit(allowInDoubt, (*member).commit)
+}
+
+func (h unitHandle) Backout(context.Context) error {
+	return h.withUnit(allowInDoubt, (*member).backOut)
+}
 
 func (h unitHandle) Commit(context.Context) error {
-	return h.withUnit(true, func(m *member, u *unit) error {
+	return h.withUnit(allowInDoubt, func(m *member, u *unit) error {
 		if err := m.commit(u); err != nil {
 			return err
 		}

@@ -1,14 +1,32 @@
 // Package zos simulates an IBM MQ for z/OS queue-sharing group, or a stand-alone
 // queue manager, as far as housekeeping and recovery can observe it.
 //
+// # Terms
+//
+//	member            a queue manager of the group
+//	structure         storage in the coupling facility (CF) that holds shared queues
+//	SMDS              shared message data set: holds large message bodies for a structure
+//	page set          holds the messages of a member's private queues
+//	data set          a z/OS file
+//	active log        one of the ring of data sets to which a member writes its log
+//	archive log       a copy of a full active log
+//	offload           to copy an active log to an archive log; also, to store a
+//	                  message body in an SMDS or in Db2 instead of the structure
+//	BSDS              bootstrap data set: lists a member's logs and checkpoints
+//	RBA               relative byte address: a position in one member's log
+//	LRSN              log record sequence number: a time stamp that orders the
+//	                  records of all members
+//	force             to write the log to disk and sync it
+//	unit of work      a transaction; "in doubt" once prepared for a two-phase commit
+//
 // # Files
 //
 //	config.json   Db2 repository, SMDS allocations and injected faults
 //	memory        coupling facility and queue manager memory between two commands
-//	dasd/         one file per data set, named like it; this is also the catalog
-//	migrated/     archive logs that DFSMShsm has migrated
+//	dasd/         one file per data set, with the data set's name; serves as the catalog
+//	migrated/     archive logs that were migrated to cheaper storage (DFSMShsm)
 //
-// [Group.Resume] removes the memory file and [Group.Suspend] writes it. If it is
+// [Group.Resume] removes the memory file and [Group.Suspend] writes it. If the file is
 // missing, the process was killed, which counts as a power failure: every member
 // has failed and so has every recoverable structure.
 //

@@ -8,24 +8,30 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
+// This file simulates the disk space of a shared message data set (SMDS) and its
+// automatic expansion. z/OS allocates space in tracks. Each expansion adds one extent,
+// which here means a contiguous range of tracks on a disk volume, not a log file.
+
 const (
-	trackSize  = 12 * pageSize // of a linear data set on a 3390
+	trackSize  = 12 * pageSize // bytes per track of a linear data set on an IBM 3390 disk
 	maxVolumes = 59
 
+	// An expansion starts when the data set is expansionPercent full.
 	expansionPercent = 90
 	// An expansion takes expansionOverhead plus the time to format its pages.
 	expansionOverhead    = 20 * time.Second
 	formatPagesPerSecond = 500
 )
 
-// Allocation is the catalog entry of an SMDS. It is exported for encoding/gob only.
+// Allocation is the disk space of an SMDS, as the catalog records it. The type is
+// exported for encoding/gob only.
 type Allocation struct {
-	Primary, Secondary int64 // tracks
-	Tracks             int64 // allocated; never decreases
-	Extents            []int // by volume; 0 for a candidate volume
-	ConstraintRemoval  bool
-	VolumesFull        bool   // injected fault
-	ExpansionError     string // EXPANDST: FAILED or MAXIMUM; empty: NORMAL
+	Primary, Secondary int64  // in tracks: the size of the first extent and of each later extent
+	Tracks             int64  // total allocated; never decreases
+	Extents            []int  // number of extents on each volume; 0 for a candidate (still unused) volume
+	ConstraintRemoval  bool   // lifts the limit of 255 extents
+	VolumesFull        bool   // injected fault: no volume has space for another extent
+	ExpansionError     string // the EXPANDST attribute, FAILED or MAXIMUM; empty means NORMAL
 }
 
 var (
@@ -52,7 +58,8 @@ func (a *Allocation) extentCount() int {
 	return n
 }
 
-// increment returns the tracks that the next expansion adds.
+// increment returns the number of tracks that the next expansion adds: the secondary
+// allocation or, without one, 10% of the current size.
 func (a *Allocation) increment() int64 {
 	if a.Secondary > 0 {
 		return a.Secondary
@@ -78,9 +85,14 @@ func (a *Allocation) extend() error {
 	return nil
 }
 
-func (s *smds) expands() bool { return s.DSExpand == "YES" || s.DSExpand == "" && s.structure.DSExpand }
+// expansionEnabled reports whether DSEXPAND is YES, either on the data set or by default
+// from its structure.
+func (s *smds) expansionEnabled() bool {
+	return s.DSExpand == "YES" || s.DSExpand == "" && s.structure.DSExpand
+}
 
-// startExpansion starts an expansion if the data set is 90% full.
+// startExpansion does nothing unless the data set is at least 90% full. It then issues a
+// warning, once, and schedules an expansion if expansion is enabled.
 func (s *smds) startExpansion() {
 	if s.percentUsed() < expansionPercent || !s.owner().active() || !s.availableTo(s.owner()) {
 		return
@@ -89,7 +101,7 @@ func (s *smds) startExpansion() {
 		s.report("CSQE213I", "%s data set %s is now %d%% full", s.id(), s.name(), s.percentUsed())
 	}
 	s.WarnedAlmost = true
-	if s.expands() && s.ExpansionDue.IsZero() {
+	if s.expansionEnabled() && s.ExpansionDue.IsZero() {
 		pages := s.increment() * trackSize / pageSize
 		s.ExpansionDue = s.structure.group.now().Add(expansionOverhead + time.Duration(pages/formatPagesPerSecond)*time.Second)
 	}
@@ -112,9 +124,10 @@ func (s *smds) tick() error {
 	return nil
 }
 
+// expand adds an extent and enlarges the file. As in IBM MQ, a failure sets DSEXPAND(NO).
 func (s *smds) expand() error {
 	g, before := s.structure.group, s.Tracks
-	if !s.availableTo(s.owner()) || !s.expands() {
+	if !s.availableTo(s.owner()) || !s.expansionEnabled() {
 		return nil
 	}
 	if err := s.extend(); err != nil {
@@ -129,8 +142,9 @@ func (s *smds) expand() error {
 		s.report("CSQE244I", "%s now has DSEXPAND(NO)", s.id())
 		return g.save()
 	}
-	s.refs = append(s.refs, make([]int32, int(s.Tracks*trackSize/s.structure.DSBlock)-len(s.refs))...)
-	// Save the catalog first: recovery needs space for every committed message.
+	s.refCounts = append(s.refCounts, make([]int32, int(s.Tracks*trackSize/s.structure.DSBlock)-len(s.refCounts))...)
+	// Save the new allocation first, because a recovery after a power failure needs space
+	// for every committed message.
 	if err := errors.Join(g.save(), s.open()); err != nil {
 		return err
 	}

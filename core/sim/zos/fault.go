@@ -2,7 +2,11 @@ package zos
 
 import "fmt"
 
-// updateMembers calls fn for the named member, or for all members if name is the group.
+// This file holds the methods that inject faults into a group and remove them again.
+// Where a method takes the name of a member, the name of the group selects all members.
+
+// updateMembers calls fn for the named member, or for all members if name is the name of
+// the group.
 func (g *Group) updateMembers(name string, fn func(*member) error) error {
 	return g.update(func() error {
 		if g.member(name) == nil && name != g.Spec.Name {
@@ -45,8 +49,8 @@ func (g *Group) SetDB2(name string, available bool) error {
 	})
 }
 
-// SetOffload stops or resumes log offload on a member or on all members. Without
-// offload the active logs fill up.
+// SetOffload stops or resumes log offload (the archiving of full active logs) on a member
+// or on all members. Without offload the active logs fill up.
 func (g *Group) SetOffload(name string, running bool) error {
 	return g.updateMembers(name, func(m *member) error {
 		if m.OffloadStopped = !running; !m.active() {
@@ -96,13 +100,14 @@ func (g *Group) updateDataSets(structureName string, fn func(*smds)) error {
 	})
 }
 
-// FillVolumes makes the next expansion of each data set of a structure fail.
+// FillVolumes simulates full disk volumes, so that the next expansion of each shared
+// message data set of the structure fails.
 func (g *Group) FillVolumes(structureName string) error {
 	return g.updateDataSets(structureName, func(d *smds) { d.VolumesFull = true })
 }
 
-// AddVolume undoes [Group.FillVolumes] and adds a candidate volume to each data set of a
-// structure, up to 59.
+// AddVolume undoes [Group.FillVolumes] and adds an empty volume to each shared message
+// data set of the structure, up to the z/OS limit of 59 volumes.
 func (g *Group) AddVolume(structureName string) error {
 	return g.updateDataSets(structureName, func(d *smds) {
 		if d.VolumesFull = false; len(d.Extents) < maxVolumes {

@@ -18,6 +18,11 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// This file holds the life cycle of a group and its stored state. Each simulator command
+// opens the group, resumes it, changes it and suspends it. Suspend writes the "memory
+// file", which stands for the memory of the running system; if that file is missing, the
+// group has had a power failure. See doc.go for the z/OS terms.
+
 const (
 	configFile = "config.json"
 	memoryFile = "memory"
@@ -43,26 +48,27 @@ type Group struct {
 	disk fsys.FS
 	now  func() time.Time
 
-	resumed     bool
-	powerFailed bool
-	messages    map[uint64]*message // all messages in memory, by ID
-	console     []string            // messages issued during the current command; nil outside one
-	taskFailed  bool                // the current command started a recovery that failed
+	resumed        bool                // the group is open for changes; see Resume
+	powerFailed    bool                // Open found no valid memory file, and Resume has not run yet
+	messages       map[uint64]*message // all messages in memory, by ID
+	console        []string            // messages issued during the current command; nil between commands
+	recoveryFailed bool                // the current command started a recovery that failed
 
-	recoveryBytes int64 // log read by RECOVER since Open
+	recoveryBytes int64 // bytes of log that RECOVER CFSTRUCT has read since Open
 }
 
-// state is stored in two files. The memory file holds all exported fields;
-// config.json omits those tagged json:"-", which a power failure loses.
+// state is the part of a group that is stored, in two files. The memory file holds all
+// exported fields in gob encoding. config.json omits the fields tagged json:"-", so a
+// power failure loses them.
 type state struct {
 	Spec       Spec
 	Created    time.Time
-	LRSN       uint64 // the last one assigned
+	LRSN       uint64 // the last log record sequence number assigned; see nextLRSN
 	Members    []*member
 	Structures map[string]*structure
 
-	Units map[uint64]*unit `json:"-"` // the administration structure
-	Turn  int              `json:"-"` // the application member that gets the next connection
+	Units map[uint64]*unit `json:"-"` // open units of work by ID; IBM MQ keeps them in the administration structure
+	Turn  int              `json:"-"` // index of the member that served the last call on a group connection
 }
 
 // Create creates a group on an empty disk and starts its members. A group gets
@@ -149,7 +155,7 @@ func (g *Group) link() {
 	for _, s := range g.Structures {
 		s.group = g
 		for _, d := range s.DataSets {
-			d.structure, d.refs = s, make([]int32, d.Tracks*trackSize/s.DSBlock)
+			d.structure, d.refCounts = s, make([]int32, d.Tracks*trackSize/s.DSBlock)
 		}
 		s.Queues = g.linkQueues(s.Queues, s)
 	}
@@ -175,8 +181,8 @@ func (g *Group) Suspended() bool {
 	return !g.resumed
 }
 
-// Resume opens the group for changes. A member whose current active log is
-// unreadable fails, and so does a shared message data set that was replaced.
+// Resume opens the group for changes. A member fails if its current active log is
+// unreadable. A shared message data set fails if its file was replaced.
 func (g *Group) Resume() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -251,8 +257,8 @@ func (g *Group) abandon() {
 	}
 }
 
-// Tick runs the background work that is due: checkpoints, backups, SMDS
-// expansions and automatic recovery.
+// Tick runs the background work that is due: checkpoints, backups, expansions of shared
+// message data sets and automatic recovery.
 func (g *Group) Tick() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -324,7 +330,8 @@ func sortedValues[V any](m map[string]V) []V {
 	return values
 }
 
-// An LRSN is the six high-order bytes of the TOD clock: units of 16 µs since 1900.
+// A log record sequence number (LRSN) is a time stamp: the six high-order bytes of the
+// z/OS time-of-day clock, which count units of 16 µs since 1900.
 const (
 	maxLRSN           = 1<<48 - 1
 	secondsBefore1970 = 2208988800
@@ -336,7 +343,8 @@ func lrsnTime(lrsn uint64) time.Time {
 	return time.UnixMicro(int64(lrsn*16) - secondsBefore1970*1e6).UTC()
 }
 
-// nextLRSN increases even while the simulated clock stands still.
+// nextLRSN assigns a new LRSN. It is higher than the previous one even if the simulated
+// clock has not advanced.
 func (g *Group) nextLRSN() uint64 {
 	g.LRSN = max(g.LRSN+1, lrsnAt(g.now()))
 	return g.LRSN
@@ -344,7 +352,7 @@ func (g *Group) nextLRSN() uint64 {
 
 var errChecksum = errors.New("checksum mismatch")
 
-// writeGob replaces a file with the gob encoding of value and its CRC-32.
+// writeGob replaces a file with the gob encoding of value, followed by its CRC-32.
 func writeGob(d fsys.FS, name string, value any) error {
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(value); err != nil {

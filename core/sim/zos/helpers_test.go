@@ -15,8 +15,8 @@ import (
 )
 
 // fixture is a simulated group in a temporary directory, with a clock that the test
-// advances. It has one queue, Q, which in a queue-sharing group is a shared queue in
-// structure APP1.
+// advances. The group has one queue, named Q. In a queue-sharing group, Q is a shared
+// queue in structure APP1.
 type fixture struct {
 	*Group
 	t     testing.TB
@@ -84,16 +84,19 @@ func (f *fixture) runCommand(wantOK bool, member, text string, want ...string) {
 	f.check(err)
 	got := strings.Join(result.Lines, "\n")
 	if result.OK != wantOK {
-		f.t.Fatalf("%s: OK is %v:\n%s", text, result.OK, got)
+		f.t.Fatalf("%s: got OK=%v, want the opposite:\n%s", text, result.OK, got)
 	}
 	f.wantContains(got, want...)
 }
 
+// mustRun issues an MQSC command on the named member. The command must succeed, and its
+// output must contain every string in want.
 func (f *fixture) mustRun(name, text string, want ...string) {
 	f.t.Helper()
 	f.runCommand(true, name, text, want...)
 }
 
+// expectFailure is like mustRun, but the command must fail.
 func (f *fixture) expectFailure(name, text string, want ...string) {
 	f.t.Helper()
 	f.runCommand(false, name, text, want...)
@@ -108,6 +111,7 @@ func (f *fixture) wantContains(got string, want ...string) {
 	}
 }
 
+// wantSyslog checks that the member's system log contains every string in want.
 func (f *fixture) wantSyslog(member string, want ...string) {
 	f.t.Helper()
 	resp, err := f.Query(f.t.Context(), mq.Query{Language: mq.Syslog, QueueManager: member})
@@ -115,6 +119,7 @@ func (f *fixture) wantSyslog(member string, want ...string) {
 	f.wantContains(string(resp.Body), want...)
 }
 
+// tryPut puts one persistent message of size bytes through the named member or group.
 func (f *fixture) tryPut(member, queue string, size int) error {
 	return f.Connect(member).Put(f.t.Context(), queue, engine.Message{Persistent: true, Body: bytes.Repeat([]byte{'m'}, size)})
 }
@@ -128,7 +133,7 @@ func (f *fixture) putMessages(member string, count, size int) {
 	}
 }
 
-// wantDepth reads every message on Q and checks their number.
+// wantDepth checks that Q has want messages available and that all of them are readable.
 func (f *fixture) wantDepth(want int) {
 	f.t.Helper()
 	messages, err := f.Connect(f.Spec.Name).Browse("Q")
@@ -152,12 +157,13 @@ func (f *fixture) mustFindFile(pattern string) string {
 	f.t.Helper()
 	found, err := filepath.Glob(filepath.Join(f.dir, dasdDir, pattern))
 	if f.check(err); len(found) != 1 {
-		f.t.Fatalf("%s matches %v", pattern, found)
+		f.t.Fatalf("pattern %s matches %v, want exactly one file", pattern, found)
 	}
 	return found[0]
 }
 
-// saveCopy returns a function that restores the present content of a data set.
+// saveCopy reads the data set that matches a glob pattern, and returns a function that
+// writes this content back.
 func (f *fixture) saveCopy(pattern string) (restore func()) {
 	f.t.Helper()
 	name := f.mustFindFile(pattern)
@@ -166,7 +172,7 @@ func (f *fixture) saveCopy(pattern string) (restore func()) {
 	return func() { f.check(os.WriteFile(name, content, 0o600)) }
 }
 
-// observe reads the group through the production parsers.
+// observe reads the state of the group with the parsers that are used for real systems.
 func (f *fixture) observe() observezos.Group {
 	f.t.Helper()
 	g, err := observezos.Read(f.t.Context(), f.Group, f.Target(), observezos.Everything&^(observezos.Allocations|observezos.Notes|observezos.Holds|observezos.History))

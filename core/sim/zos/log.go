@@ -14,6 +14,12 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// This file writes a member's log. The log goes to a ring of data sets, the active logs,
+// each in two copies. A full active log must be offloaded (copied to an archive log)
+// before it is reused. The bootstrap data set (BSDS, see bsds.go) lists all of them. An
+// RBA is a byte position in one member's log. An LRSN is a time stamp that orders the log
+// records of all members.
+
 // ErrLogFull is returned while every active log waits for offload. IBM MQ would
 // suspend the application instead.
 var ErrLogFull = errors.New("CSQJ111A OUT OF SPACE IN ACTIVE LOG DATA SETS")
@@ -29,20 +35,23 @@ const (
 
 const (
 	fragmentSize = 8 << 10
-	// fragmentSlack covers the framing of a fragment and the padding after it.
+	// fragmentSlack is the space that must be free in addition to a fragment's data. It
+	// covers the wal framing of the fragment and the padding that ends a data set.
 	fragmentSlack = 192
-	minPadding    = 64
-	// lsnBase is the wal position of RBA 0; wal reserves position 0.
+	minPadding    = 64 // the fewest bytes of padding with which truncate ends a data set
+	// lsnBase is the wal position (LSN) of RBA 0. It is not 0, because package wal
+	// reserves position 0.
 	lsnBase = pageSize
 	// headerSize is the size of the wal header at the start of a data set.
 	headerSize = 2 * pageSize
 )
 
-// memberLog is the log of one member: its BSDS, active logs and archive logs.
+// memberLog is the log of one member: its bootstrap data set (BSDS), active logs and
+// archive logs.
 type memberLog struct {
 	*member
-	bsds    inventory
-	bsdsErr error
+	bsds    bsdsContent
+	bsdsErr error       // not nil if neither copy of the BSDS is readable
 	writer  *wal.Writer // nil unless the member is active and the group resumed
 
 	encoded, fragment []byte // reused buffers
@@ -56,26 +65,27 @@ func (l *memberLog) id() wal.ID {
 func (l *memberLog) current() *activeLog { return &l.bsds.Active[l.bsds.Current] }
 func (l *memberLog) nextIndex() int      { return (l.bsds.Current + 1) % len(l.bsds.Active) }
 
-// used returns the bytes written to the current active log.
-func (l *memberLog) used() int64 { return int64(l.EndRBA - l.current().Start) }
+// usedBytes returns the number of bytes written to the current active log.
+func (l *memberLog) usedBytes() int64 { return int64(l.EndRBA - l.current().Start) }
 
-// create allocates the ring and opens its first data set.
+// create allocates the ring of active logs and starts writing to the first one.
 func (l *memberLog) create() error {
 	l.bsds.Active = make([]activeLog, l.group.Spec.ActiveLogs)
 	for i := 1; i < len(l.bsds.Active); i++ {
 		for c := 1; c <= bsds.Copies; c++ {
-			if err := allocate(l.group.disk, l.activeName(c, i), nil, headerSize+l.group.Spec.LogSize); err != nil {
+			if err := allocateDataSet(l.group.disk, l.activeName(c, i), nil, headerSize+l.group.Spec.LogSize); err != nil {
 				return err
 			}
 		}
 	}
-	return l.begin(0)
+	return l.startActiveLog(0)
 }
 
-// begin makes an active log the current one. The data set is formatted before
-// the BSDS refers to it, so a crash in between leaves the previous one current.
-func (l *memberLog) begin(index int) error {
-	d, name := dualDisk{l.group.disk}, onDASD(l.activeName(1, index))
+// startActiveLog makes the active log with the given index the current one. The data set
+// is formatted before the BSDS refers to it, so a crash in between leaves the previous
+// data set current.
+func (l *memberLog) startActiveLog(index int) error {
+	d, name := dualDisk{l.group.disk}, dataSetPath(l.activeName(1, index))
 	if err := d.Remove(name); err != nil {
 		return err
 	}
@@ -115,8 +125,8 @@ func (l *memberLog) open() error {
 	return err
 }
 
-// findTail reads one copy of the current data set to its end, and raises the
-// group's LRSN to the highest one it sees.
+// findTail reads one copy of the current data set and returns where the log ends. It also
+// raises the group's LRSN to the highest LRSN in the data set.
 func (l *memberLog) findTail(dataSet string) (wal.Tail, error) {
 	r, err := l.readDataSet(dataSet, l.current().logRange)
 	if err != nil {
@@ -128,7 +138,7 @@ func (l *memberLog) findTail(dataSet string) (wal.Tail, error) {
 		fragment, err := r.Next()
 		if errors.Is(err, io.EOF) {
 			tail, _ := r.Tail()
-			tail.Segment = onDASD(l.activeName(1, l.bsds.Current))
+			tail.Segment = dataSetPath(l.activeName(1, l.bsds.Current))
 			return tail, nil
 		}
 		if err != nil {
@@ -141,16 +151,16 @@ func (l *memberLog) findTail(dataSet string) (wal.Tail, error) {
 	}
 }
 
-// syncCopy makes data set to identical to data set from.
-func syncCopy(d fsys.FS, from, to string) error {
-	content, err := fsys.ReadAll(d, onDASD(from))
+// syncCopy makes the data set target identical to the data set source.
+func syncCopy(d fsys.FS, source, target string) error {
+	content, err := fsys.ReadAll(d, dataSetPath(source))
 	if err != nil {
 		return err
 	}
-	if other, err := fsys.ReadAll(d, onDASD(to)); err == nil && bytes.Equal(content, other) {
+	if other, err := fsys.ReadAll(d, dataSetPath(target)); err == nil && bytes.Equal(content, other) {
 		return nil
 	}
-	return fsys.Replace(d, onDASD(to), content)
+	return fsys.Replace(d, dataSetPath(target), content)
 }
 
 func (l *memberLog) close() error {
@@ -162,7 +172,8 @@ func (l *memberLog) close() error {
 	return w.Close()
 }
 
-// abandon drops the records that are still in the log buffer.
+// abandon closes the log as a crash would: records that are still in the log buffer are
+// lost.
 func (l *memberLog) abandon() {
 	if l.writer != nil {
 		_ = l.writer.Abandon() // a crash reports no errors
@@ -170,9 +181,9 @@ func (l *memberLog) abandon() {
 	}
 }
 
-// recoverTail makes the log of a failed member durable as far as it was written, and
-// sets EndRBA. It returns false if the log is unreadable, which restart or RECOVER
-// reports later.
+// recoverTail makes the log of a failed member durable as far as it was written, and sets
+// EndRBA. It returns false if the log is unreadable; START QMGR or RECOVER CFSTRUCT
+// reports that error later.
 func (l *memberLog) recoverTail() bool {
 	l.abandon()
 	l.EndRBA = max(l.DurableRBA, l.bsds.HighestRBA)
@@ -182,8 +193,8 @@ func (l *memberLog) recoverTail() bool {
 	return err == nil
 }
 
-// append assigns the record's LRSN and RBA and adds it to the log buffer. After
-// an error, readers ignore the fragments that were written.
+// append assigns the record's LRSN and RBA and adds the record to the log buffer. If
+// append fails after some fragments, readers ignore those fragments.
 func (l *memberLog) append(r *record) error {
 	if l.writer == nil {
 		return wal.ErrClosed
@@ -214,8 +225,10 @@ func (l *memberLog) append(r *record) error {
 	return nil
 }
 
+// ensureSpace switches to the next active log unless a fragment of n bytes fits in the
+// current one.
 func (l *memberLog) ensureSpace(n int) error {
-	if l.used()+int64(n)+fragmentSlack <= l.group.Spec.LogSize {
+	if l.usedBytes()+int64(n)+fragmentSlack <= l.group.Spec.LogSize {
 		return nil
 	}
 	if l.onLastLog() {
@@ -228,17 +241,19 @@ func (l *memberLog) ensureSpace(n int) error {
 	return l.switchLog(l.group.Spec.LogSize)
 }
 
-// onLastLog reports whether the next active log still waits for offload.
+// onLastLog reports whether the current active log is the last one available, because the
+// next one still waits for offload.
 func (l *memberLog) onLastLog() bool { return !l.bsds.Active[l.nextIndex()].reusable() }
 
 func (l *memberLog) percentFull() int64 {
 	if l.LogFull {
 		return 100
 	}
-	return l.used() * 100 / l.group.Spec.LogSize
+	return l.usedBytes() * 100 / l.group.Spec.LogSize
 }
 
-// warnLastLog issues CSQJ110E at every 5% of the last available data set.
+// warnLastLog issues CSQJ110E each time another 5% of the last available active log is
+// filled.
 func (l *memberLog) warnLastLog() {
 	if percent := l.percentFull() / 5 * 5; l.onLastLog() && percent > l.WarnedPercent {
 		l.WarnedPercent = percent
@@ -265,14 +280,14 @@ func (l *memberLog) force() error {
 
 // truncate ends the current data set at the next 4 KiB boundary, as ARCHIVE LOG does.
 func (l *memberLog) truncate() error {
-	size := (l.used() + minPadding + pageSize - 1) / pageSize * pageSize
+	size := (l.usedBytes() + minPadding + pageSize - 1) / pageSize * pageSize
 	return l.switchLog(min(size, l.group.Spec.LogSize))
 }
 
-// switchLog pads the current data set to size bytes, moves on to the next one
-// and offloads.
+// switchLog pads the current active log to size bytes, starts the next one and offloads
+// the full ones.
 func (l *memberLog) switchLog(size int64) error {
-	if padding := size - l.used(); padding > 0 {
+	if padding := size - l.usedBytes(); padding > 0 {
 		if _, err := l.writer.AppendPadded([]byte{0}, int(padding)); err != nil {
 			return err
 		}
@@ -285,7 +300,7 @@ func (l *memberLog) switchLog(size int64) error {
 	full := l.current()
 	full.End, full.EndLRSN = l.EndRBA, l.group.nextLRSN()
 	l.issue("CSQJ002I", "END OF ACTIVE LOG DATA SET DSNAME=%s, STARTRBA=%016X ENDRBA=%016X", l.activeName(1, l.bsds.Current), full.Start, full.End-1)
-	if err := l.begin(l.nextIndex()); err != nil {
+	if err := l.startActiveLog(l.nextIndex()); err != nil {
 		return err
 	}
 	l.CheckpointDue = true
@@ -299,9 +314,9 @@ func (l *memberLog) offload() error {
 		if l.bsds.Active[index].reusable() {
 			continue
 		}
-		content, err := fsys.ReadAll(l.group.disk, onDASD(l.activeName(1, index)))
+		content, err := fsys.ReadAll(l.group.disk, dataSetPath(l.activeName(1, index)))
 		if err != nil {
-			content, err = fsys.ReadAll(l.group.disk, onDASD(l.activeName(2, index)))
+			content, err = fsys.ReadAll(l.group.disk, dataSetPath(l.activeName(2, index)))
 		}
 		if err != nil {
 			l.issue("CSQJ128E", "LOG OFFLOAD TASK FAILED FOR ACTIVE LOG %s", l.activeName(1, index))
@@ -314,8 +329,9 @@ func (l *memberLog) offload() error {
 	return nil
 }
 
-// archive writes both copies of an archive log, each with a copy of the BSDS. As
-// in IBM MQ, that copy lists the range only as an active log.
+// archive writes both copies of an archive log, each with a copy of the BSDS. As in IBM
+// MQ, the copied BSDS does not list the new archive log yet; it lists the same range as
+// an active log.
 func (l *memberLog) archive(from *activeLog, content []byte) error {
 	d := l.group.disk
 	a := archiveLog{logRange: from.logRange, Number: l.bsds.Offloads + 1, Stamp: archiveStamp(l.group.now())}
@@ -323,8 +339,8 @@ func (l *memberLog) archive(from *activeLog, content []byte) error {
 	written := content[:min(len(content), headerSize+int(a.End-a.Start))]
 	for c := 1; c <= bsds.Copies && err == nil; c++ {
 		err = errors.Join(
-			allocate(d, l.archiveName(c, a, 'B'), bsdsCopy, int64(len(bsdsCopy))),
-			allocate(d, l.archiveName(c, a, 'A'), written, int64(len(content))))
+			allocateDataSet(d, l.archiveName(c, a, 'B'), bsdsCopy, int64(len(bsdsCopy))),
+			allocateDataSet(d, l.archiveName(c, a, 'A'), written, int64(len(content))))
 	}
 	if err := errors.Join(err, d.SyncDir(dasdDir)); err != nil {
 		return fmt.Errorf("offloading the log of %s: %w", l.Name, err)

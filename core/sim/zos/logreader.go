@@ -10,7 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// readDataSet returns a reader for the fragments of one log data set.
+// This file reads the logs for restart and recovery. A record is stored as one or more
+// fragments (see log.go), and each range of the log exists in several data sets (see
+// bsds.go). An RBA is a byte position in one member's log. An LRSN is a time stamp that
+// orders the log records of all members.
+
+// readDataSet returns a reader for the fragments in one log data set, which holds the
+// range r.
 func (l *memberLog) readDataSet(dataSet string, r logRange) (*wal.Reader, error) {
 	opts := wal.ReadOptions{ID: l.id(), Durable: wal.LSN(max(l.DurableRBA, l.bsds.HighestRBA) + lsnBase)}
 	if r.End != 0 {
@@ -21,19 +27,19 @@ func (l *memberLog) readDataSet(dataSet string, r logRange) (*wal.Reader, error)
 	return wal.NewReader(open, []wal.Segment{{Name: dataSet, Start: wal.LSN(r.Start + lsnBase)}}, opts)
 }
 
-// logReader reads a member's records in order. Where a data set is missing or
-// damaged, it continues at the same RBA in the next copy.
+// logReader reads a member's records in order. If a data set is missing or damaged, the
+// reader continues at the same RBA in the next copy of that data set.
 type logReader struct {
 	log    *memberLog
-	ranges []locatedRange // the first one is being read
-	rba    uint64         // of the next fragment
+	ranges []locatedRange // the ranges still to read; ranges[0] is being read
+	rba    uint64         // position of the next fragment
 
 	reader   *wal.Reader
-	failures []string // one for each copy of the current range that failed
-	spanned  []byte
+	failures []string // one description for each copy of ranges[0] that could not be read
+	spanned  []byte   // collects the data of a record that has several fragments
 
 	record record // the current record
-	bytes  int64  // read so far
+	bytes  int64  // bytes of log read so far
 }
 
 // next advances to the next record. It returns io.EOF at the end of the log.
@@ -50,7 +56,7 @@ func (r *logReader) next() error {
 			r.record.rba = uint64(fragment.LSN) - lsnBase
 		}
 		switch {
-		case !started || flags&dataFragment == 0:
+		case !started || flags&dataFragment == 0: // skip padding, and the rest of a record that began before the start position
 		case flags&firstFragment != 0 && flags&lastFragment != 0:
 			return r.record.decode(data)
 		case flags&lastFragment != 0:
@@ -87,9 +93,11 @@ func (r *logReader) nextFragment() (wal.Record, error) {
 	return wal.Record{}, io.EOF
 }
 
-func (r *logReader) read(dataSet string, from logRange) (wal.Record, error) {
+// read returns the next fragment of a data set. The first call opens the data set and
+// seeks to r.rba.
+func (r *logReader) read(dataSet string, dataSetRange logRange) (wal.Record, error) {
 	if r.reader == nil {
-		reader, err := r.log.readDataSet(dataSet, from)
+		reader, err := r.log.readDataSet(dataSet, dataSetRange)
 		if err != nil {
 			return wal.Record{}, err
 		}
@@ -117,8 +125,8 @@ type logError struct {
 func (e *logError) Error() string { return "log of " + e.member.Name + ": " + e.err.Error() }
 func (e *logError) Unwrap() error { return e.err }
 
-// mergeLogs calls visit for the records of all readers in LRSN order, and closes
-// the readers. A record is valid only during the call. Errors are *logError.
+// mergeLogs calls visit for the records of all readers in LRSN order, and closes the
+// readers. A record is valid only during its call of visit. Errors are of type *logError.
 func mergeLogs(readers []*logReader, visit func(*member, *record)) error {
 	defer func() {
 		for _, r := range readers {

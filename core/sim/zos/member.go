@@ -9,6 +9,11 @@ import (
 	observezos "github.com/mqhk/mqhk/core/observe/zos"
 )
 
+// This file holds a member's life cycle: creation, checkpoint, restart, stop and crash.
+// An RBA is a byte position in one member's log. An LRSN is a time stamp that orders the
+// log records of all members. A unit of work is in doubt from its prepare (two-phase
+// commit) until its outcome is known.
+
 const (
 	logLoad = 10000 // LOGLOAD: log records between checkpoints
 
@@ -24,25 +29,26 @@ type member struct {
 	Name   string
 	Queues map[string]*queue // private queues
 
-	DB2Down        bool // injected faults
+	DB2Down        bool // injected fault, as are the next two fields
 	OffloadStopped bool
 	BackupsHang    bool `json:"-"`
 
 	Status     observezos.MemberStatus `json:"-"`
 	StartedAt  time.Time               `json:"-"`
-	StartedRBA uint64                  `json:"-"`
-	RestartRBA uint64                  `json:"-"` // as of the last checkpoint
+	StartedRBA uint64                  `json:"-"` // the restart RBA that the member used when it last started
+	RestartRBA uint64                  `json:"-"` // where a restart would start to read the log; set by each checkpoint
 	Syslog     []consoleMessage        `json:"-"`
-	// UnitsUnknown is set from a power failure until restart has read the log.
+	// UnitsUnknown means that the member's units of work are not known. It is set from a
+	// power failure until the restart has read the log.
 	UnitsUnknown bool `json:"-"`
 
-	EndRBA        uint64 `json:"-"` // of the next log record
-	DurableRBA    uint64 `json:"-"`
-	LastLRSN      uint64 `json:"-"`
+	EndRBA        uint64 `json:"-"` // position of the next log record
+	DurableRBA    uint64 `json:"-"` // the log has been forced to disk up to this position
+	LastLRSN      uint64 `json:"-"` // LRSN of the last log record
 	Records       int    `json:"-"` // log records written since the last checkpoint
 	CheckpointDue bool   `json:"-"`
 	LogFull       bool   `json:"-"`
-	WarnedPercent int64  `json:"-"` // in the last CSQJ110E
+	WarnedPercent int64  `json:"-"` // the percentage in the last "log is filling" warning (CSQJ110E)
 
 	group    *Group
 	log      *memberLog
@@ -57,12 +63,14 @@ type consoleMessage struct {
 // pageSet holds the persistent messages of a member's private queues as of a
 // checkpoint.
 type pageSet struct {
-	RestartRBA uint64 // the checkpoint, or the oldest unit of work at that time
-	LRSN       uint64
+	RestartRBA uint64 // position of the checkpoint or, if earlier, of the oldest unit of work open at that time
+	LRSN       uint64 // LRSN of the checkpoint; the page set holds the messages put before it
 	Queues     map[string]*queue
 }
 
-func (m *member) active() bool        { return m.Status == observezos.MemberActive }
+func (m *member) active() bool { return m.Status == observezos.MemberActive }
+
+// prefix returns the member's command prefix, which appears in all of its messages.
 func (m *member) prefix() string      { return "+" + m.Name }
 func (m *member) number() int         { return slices.Index(m.group.Members, m) + 1 }
 func (m *member) pageSetName() string { return "MQ." + m.Name + ".PSID00" }
@@ -95,7 +103,8 @@ func (m *member) create() error {
 	if err := m.log.create(); err != nil {
 		return err
 	}
-	// Displays use RBA 0 for "none", so the first checkpoint must not be there.
+	// DISPLAY commands show RBA 0 for "none". Write a dummy record first, so that the
+	// first real checkpoint is not at RBA 0.
 	if err := m.log.append(&record{kind: checkpointRecord}); err != nil {
 		return err
 	}
@@ -140,17 +149,18 @@ func (m *member) checkpoint() error {
 		persistent := slices.DeleteFunc(slices.Clone(q.Messages), func(msg *message) bool { return !msg.Persistent })
 		pages.Queues[name] = &queue{Name: name, Messages: persistent}
 	}
-	if err := writeGob(m.group.disk, onDASD(m.pageSetName()), &pages); err != nil {
+	if err := writeGob(m.group.disk, dataSetPath(m.pageSetName()), &pages); err != nil {
 		return fmt.Errorf("checkpoint of %s: %w", m.Name, err)
 	}
 	m.RestartRBA, m.Records, m.CheckpointDue = pages.RestartRBA, 0, false
-	bsdsContent := &m.log.bsds
-	bsdsContent.HighestRBA = m.EndRBA
-	bsdsContent.Checkpoints = lastN(append(bsdsContent.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
+	content := &m.log.bsds
+	content.HighestRBA = m.EndRBA
+	content.Checkpoints = lastN(append(content.Checkpoints, checkpoint{begin.rba, m.EndRBA - 1, begin.lrsn}), maxCheckpoints)
 	return m.log.saveBSDS()
 }
 
-// errRestart is returned after the reason has been issued to the console.
+// errRestart means that a restart failed and that the reason has been written to the
+// console.
 var errRestart = errors.New("restart failed")
 
 // restart rebuilds the private queues and the in-doubt units of work from the
@@ -158,7 +168,7 @@ var errRestart = errors.New("restart failed")
 func (m *member) restart() error {
 	m.issue("CSQR001I", "RESTART INITIATED")
 	var pages pageSet
-	if err := readGob(m.group.disk, onDASD(m.pageSetName()), &pages); err != nil {
+	if err := readGob(m.group.disk, dataSetPath(m.pageSetName()), &pages); err != nil {
 		m.issue("CSQP004E", "I/O ERROR ON PAGE SET 0, DSNAME=%s", m.pageSetName())
 		return errRestart
 	}
@@ -185,6 +195,7 @@ func (m *member) restart() error {
 	return errors.Join(m.log.offload(), m.activate())
 }
 
+// replayLog opens the log and applies its records to r, starting at the RBA from.
 func (m *member) replayLog(from uint64, r *replay) error {
 	if err := m.log.open(); err != nil {
 		return err
@@ -197,7 +208,8 @@ func (m *member) replayLog(from uint64, r *replay) error {
 	return mergeLogs([]*logReader{{log: m.log, ranges: ranges, rba: from}}, func(_ *member, rec *record) { r.apply(rec) })
 }
 
-// stop ends the member normally. In-flight units of work are backed out.
+// stop ends the member normally. Open units of work are backed out unless they are in
+// doubt.
 func (m *member) stop() error {
 	err := m.force()
 	for _, u := range m.units() {
@@ -214,16 +226,17 @@ func (m *member) stop() error {
 	return nil
 }
 
-// crash ends the member abnormally and performs peer recovery: a unit of work is
-// committed if its commit record reached the log, stays in doubt if it was
-// prepared, and is backed out otherwise.
+// crash ends the member abnormally and performs peer recovery, in which the surviving
+// members resolve its units of work. A unit is committed if its commit record reached the
+// log, stays in doubt if it was prepared, and is backed out otherwise.
 func (m *member) crash() {
 	g := m.group
 	readable, unforced := m.log.recoverTail(), m.unforced
 	m.unforced = nil
 	if !readable && len(unforced) > 0 {
-		// Only the log knows the outcome of these commits. Stop as in a power
-		// failure, so that memory never contradicts it.
+		// The outcome of the unforced commits is recorded only in the unreadable log.
+		// Stop the whole group as in a power failure, so that the state in memory cannot
+		// contradict the log.
 		g.abandon()
 		m.Status = observezos.MemberFailed
 		return
@@ -243,7 +256,8 @@ func (m *member) crash() {
 	}
 }
 
-// disconnect drops everything that lives in the member's address space.
+// disconnect sets the status of a member that has ended and drops what the member held in
+// memory: private messages, its running backups, and its data set buffers.
 func (m *member) disconnect(status observezos.MemberStatus) {
 	m.Status, m.BackupsHang = status, false
 	m.group.discard(m.Queues)

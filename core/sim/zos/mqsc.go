@@ -13,13 +13,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
 
+// This file parses MQSC commands, routes them to the members that their CMDSCOPE keyword
+// selects, and validates their parameters. The handlers are in commands.go; DISPLAY
+// commands are handled in display.go.
+
 // command describes an MQSC command that changes something.
 type command struct {
-	// the IBM MQ module name that appears in the command's messages
+	// csect is the name of the IBM MQ module that appears in the command's messages.
 	csect     string
-	keywords  []string
-	groupOnly bool
-	scopeAll  bool // CMDSCOPE(*) is allowed
+	keywords  []string // the keywords that are allowed, apart from CMDSCOPE
+	groupOnly bool     // the command is rejected on a stand-alone queue manager
+	scopeAll  bool     // CMDSCOPE(*), which runs the command on all members, is allowed
 	run       func(*call) error
 }
 
@@ -50,11 +54,20 @@ type Result struct {
 	OK    bool
 }
 
-// Console issues an MQSC command on a member, or on any active member if name is
-// the group. The result includes the console messages that the command caused;
-// it is not OK if the command was rejected or a recovery that it started failed.
-// The error wraps [engine.ErrStopped] if no such member is active.
-func (g *Group) Console(name, text string) (Result, error) { return g.mqsc(name, text, true) }
+// Console issues an MQSC command on the named member, or on any active member if name is
+// the name of the group. The result includes the console messages that the command
+// caused. Result.OK is false if the command was rejected, or if it started a recovery
+// that failed. The error wraps [engine.ErrStopped] if no such member is active.
+func (g *Group) Console(name, text string) (Result, error) {
+	const console = true
+	return g.mqsc(name, text, console)
+}
+
+// sendToCommandServer runs an MQSC command as a remote administration tool would.
+func (g *Group) sendToCommandServer(name, text string) (Result, error) {
+	const console = false
+	return g.mqsc(name, text, console)
+}
 
 // mqsc runs a command. If console is true, it behaves as if entered at the z/OS console,
 // otherwise as if sent to the command server.
@@ -66,7 +79,7 @@ func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 	if m == nil && name == g.Spec.Name {
 		m = g.anyMember()
 	}
-	// START QMGR is the only command for an inactive member, and needs the console.
+	// An inactive member accepts only START QMGR, and only from the console.
 	if isStart := console && cmd.Verb == "START" && cmd.Object() == "QMGR"; m == nil || !m.active() && !isStart {
 		return Result{}, fmt.Errorf("%s: %w", name, engine.ErrStopped)
 	}
@@ -80,11 +93,11 @@ func (g *Group) mqsc(name, text string, console bool) (Result, error) {
 	if !g.resumed {
 		return Result{}, ErrSuspended
 	}
-	g.console, g.taskFailed = []string{}, false
+	g.console, g.recoveryFailed = []string{}, false
 	defer func() { g.console = nil }()
 	result, err := m.route(cmd, console)
 	if console {
-		result.Lines, result.OK = append(result.Lines, g.console...), result.OK && !g.taskFailed
+		result.Lines, result.OK = append(result.Lines, g.console...), result.OK && !g.recoveryFailed
 	}
 	return result, errors.Join(err, g.save())
 }
@@ -123,7 +136,8 @@ func (m *member) route(cmd mqsc.Command, console bool) (Result, error) {
 	return result, nil
 }
 
-// commandScope removes CMDSCOPE from cmd and resolves it.
+// commandScope removes the CMDSCOPE keyword from cmd. It returns the keyword's value and
+// the members on which the command must run.
 func (m *member) commandScope(cmd *mqsc.Command) (scope string, targets []*member, _ *rejection) {
 	g := m.group
 	if i := slices.IndexFunc(cmd.Params, func(p mqsc.Param) bool { return p.Keyword == "CMDSCOPE" }); i > 0 {
@@ -146,7 +160,8 @@ func (m *member) commandScope(cmd *mqsc.Command) (scope string, targets []*membe
 	}
 }
 
-// parserCsect is the module that rejects a command before it runs.
+// parserCsect is the name of the IBM MQ module that parses commands and reports syntax
+// errors.
 const parserCsect = "CSQ9SCND"
 
 // execute runs a command that is not a DISPLAY.
@@ -198,8 +213,9 @@ func (m *member) rejectionReply(cmd mqsc.Command, csect string, r *rejection) ou
 	return m.reply([]string{r.id + " " + m.prefix() + " " + r.text, output.Completion(m.prefix(), csect, cmd, false)}, false)
 }
 
-// call is one command on one member. Its accessors record the first invalid
-// parameter in err, which a handler checks before it changes anything.
+// call is one execution of a command on one member. The methods that read its parameters
+// record the first invalid parameter in err. A handler checks err before it changes
+// anything.
 type call struct {
 	*member
 	cmd   mqsc.Command
@@ -250,7 +266,8 @@ func (c *call) requireNoName() {
 	}
 }
 
-// choice returns the value of a keyword, or fallback if it is absent.
+// choice returns the value of a keyword, which must be one of choices, or fallback if the
+// keyword is absent.
 func (c *call) choice(keyword, fallback string, choices ...string) string {
 	value := c.value(keyword)
 	if value == "" {
@@ -266,6 +283,8 @@ func (c *call) flag(keyword string, fallback bool) bool {
 	return c.choice(keyword, flagOf(fallback).String(), "YES", "NO") == "YES"
 }
 
+// number returns the value of a keyword, which must be from low to high, or fallback if
+// the keyword is absent.
 func (c *call) number(keyword string, fallback, low, high int) int {
 	value := c.value(keyword)
 	if value == "" {
@@ -278,7 +297,8 @@ func (c *call) number(keyword string, fallback, low, high int) int {
 	return n
 }
 
-// size returns a value such as 32K or 1M in bytes.
+// size returns the value of a keyword, such as 32K or 1M, in bytes, or fallback if the
+// keyword is absent.
 func (c *call) size(keyword string, fallback int64, valid func(int64) bool) int64 {
 	value := c.value(keyword)
 	if value == "" {

@@ -21,9 +21,15 @@ func (g *Group) Target() mq.Target {
 	return t
 }
 
-// Query implements [mq.Querier] for MQSC DISPLAY commands, LISTCAT, CSQJU004,
-// SYSLOG and CSQ.ADMIN_B_STRBACKUP. It changes nothing. An inactive member does
-// not answer MQSC, but its BSDS and SYSLOG can be read.
+// Query implements [mq.Querier]. It changes nothing. It supports:
+//
+//   - MQSC DISPLAY commands
+//   - LISTCAT, which lists the catalog of data sets
+//   - CSQJU004, the utility that prints a member's bootstrap data set (BSDS)
+//   - SYSLOG, a member's messages in the system log
+//   - CSQ.ADMIN_B_STRBACKUP, the Db2 table of structure backups
+//
+// An inactive member does not respond to MQSC, but its BSDS and SYSLOG can be read.
 func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, err
@@ -34,13 +40,14 @@ func (g *Group) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if cmd, err := classify.ParseMQSC(q.Text); err != nil || cmd.Verb != "DISPLAY" {
 		return mq.Response{}, &mq.RefusedError{Query: q, Reason: "it is not a DISPLAY command"}
 	}
-	result, err := g.mqsc(q.QueueManager, q.Text, false)
+	result, err := g.sendToCommandServer(q.QueueManager, q.Text)
 	if errors.Is(err, engine.ErrStopped) {
 		err = &mq.NoResponseError{Query: q}
 	}
 	return g.newResponse(result.Lines, err)
 }
 
+// queryUtility runs a query that is not an MQSC command.
 func (g *Group) queryUtility(q mq.Query) ([]string, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -83,12 +90,13 @@ func (g *Group) backupTable(q mq.Query) ([]string, error) {
 	return output.BackupTable(g.Spec.Name, rows), nil
 }
 
-// Submit sends an MQSC command to the command server, or runs IDCAMS DELETE or
-// TSO HMIGRATE. A rejected command is not an error: the response says so, as on
-// z/OS. The error wraps [engine.ErrStopped] if no member could receive the command.
+// Submit runs a command that changes something: an MQSC command, an IDCAMS DELETE of a
+// data set, or a TSO HMIGRATE, which moves a data set to cheaper storage. As on z/OS, a
+// rejected command is reported in the response, not as an error. The error wraps
+// [engine.ErrStopped] if no member could receive the command.
 func (g *Group) Submit(q mq.Query) (mq.Response, error) {
 	if q.Language == mq.MQSC {
-		result, err := g.mqsc(q.QueueManager, q.Text, false)
+		result, err := g.sendToCommandServer(q.QueueManager, q.Text)
 		return g.newResponse(result.Lines, err)
 	}
 	g.mu.Lock()

@@ -8,35 +8,36 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// offload says where the body of a shared message is stored.
+// offload says where the body of a message on a shared queue is stored.
 type offload byte
 
 const (
-	notOffloaded offload = iota
-	offloadSMDS
-	offloadDB2
+	notOffloaded offload = iota // in the coupling facility structure
+	offloadSMDS                 // in a shared message data set (SMDS)
+	offloadDB2                  // in Db2
 )
 
 // queue is a shared or private local queue. Messages have no priority.
 type queue struct {
 	Name     string
-	Messages []*message `json:"-"` // by ID, which is put order
+	Messages []*message `json:"-"` // sorted by ID, which is the order of their puts
 
-	structure *structure // nil for a private queue
+	structure *structure // the structure that holds a shared queue; nil for a private queue
 }
 
 type message struct {
-	ID         uint64
+	ID         uint64 // the log record sequence number (LRSN) of the put
 	Persistent bool
 	Length     int
-	Body       []byte // nil while it is in an SMDS
-	PutBy      uint64 // ID of the unit of work that put it; 0 once its commit is forced
-	// ID of the unit of work with an uncommitted get; otherwise 0
+	Body       []byte // nil if the body is in an SMDS
+	PutBy      uint64 // ID of the unit of work that put the message; 0 once its commit is on disk
+	// GotBy is the ID of the unit of work that got the message but has not committed yet,
+	// or 0.
 	GotBy uint64
 
 	Offload  offload
-	Owner    string // the member whose SMDS holds the body
-	Location location
+	Owner    string   // the member whose SMDS holds the body
+	Location location // where in that SMDS the body is
 
 	queue *queue
 }
@@ -61,8 +62,8 @@ func (q *queue) depth() int {
 	return n
 }
 
-// findQueue resolves a name as seen from m: its private queues, then the shared
-// queues. m may be nil.
+// findQueue looks for a queue first among the private queues of m, which may be nil, and
+// then among the shared queues.
 func (g *Group) findQueue(m *member, name string) (*queue, error) {
 	if m != nil && m.Queues[name] != nil {
 		return m.Queues[name], nil
@@ -93,7 +94,8 @@ func (g *Group) addToIndex(q *queue, msg *message) {
 	}
 }
 
-// dequeue removes a message, in time proportional to its distance from the head.
+// dequeue removes a message from its queue. The cost is proportional to the message's
+// distance from the head of the queue.
 func (g *Group) dequeue(msg *message) {
 	q := msg.queue
 	i, _ := slices.BinarySearchFunc(q.Messages, msg.ID, func(m *message, id uint64) int { return cmp.Compare(m.ID, id) })
@@ -114,7 +116,8 @@ func (g *Group) discard(queues map[string]*queue) {
 	}
 }
 
-// body returns the content of the message as read by reader, from an SMDS if necessary.
+// body returns the content of the message. If the content is in an SMDS, the member
+// reader must have access to that data set.
 func (m *message) body(reader *member) ([]byte, error) {
 	if m.Offload != offloadSMDS {
 		return m.Body, nil

@@ -15,31 +15,32 @@ const (
 	backoutRecord
 	checkpointRecord
 	backupRecord       // start or end of a structure backup
-	imageRecord        // one message of a backup
-	imagePrepareRecord // a unit of work that was in doubt during a backup
+	imageRecord        // one message that a structure backup copied to the log
+	imagePrepareRecord // a unit of work that was in doubt (prepared) during a backup
 )
 
-// record is a log record. Each kind uses only some of the fields.
+// record is a log record. Each kind uses only some of the fields; a comment such as "get,
+// image:" names the kinds that use the field.
 type record struct {
 	kind recordKind
-	lrsn uint64
-	rba  uint64 // set by the reader; not encoded
+	lrsn uint64 // log record sequence number, which orders the records of all members
+	rba  uint64 // byte position in the member's log; not encoded, but set on append and on read
 
-	unit      uint64 // in an image record: 0 if the put is committed
-	unitRBA   uint64 // prepare: the unit's first record
-	message   uint64 // get, image: the message ID
-	offload   offload
-	structure string // empty for a private queue
+	unit      uint64  // ID of the unit of work; in an image record, 0 if the put is committed
+	unitRBA   uint64  // prepare: the position of the unit's first record
+	message   uint64  // get, image: the message ID
+	offload   offload // put, image: where the message body is stored
+	structure string  // empty for a private queue
 	queue     string
-	member    string // put, image: the SMDS owner; prepare: the unit's member
-	changes   []change
+	member    string   // put, image: the owner of the data set with the body; prepare: the unit's member
+	changes   []change // prepare, commit, backout: the unit's puts and gets
 	body      []byte
 }
 
 // change is a put or get by a unit of work.
 type change struct {
-	Message uint64
-	Get     bool
+	Message uint64 // the message ID
+	Get     bool   // false for a put
 }
 
 var errRecord = errors.New("malformed log record")
@@ -62,7 +63,8 @@ func (r *record) encode(b []byte) []byte {
 	return append(b, r.body...)
 }
 
-// decode overwrites r. Its body aliases b, and its changes reuse their storage.
+// decode overwrites r with the record encoded in b. Afterwards r.body points into b, and
+// r.changes reuses its previous storage.
 func (r *record) decode(b []byte) error {
 	if len(b) < 2 {
 		return errRecord

@@ -9,6 +9,11 @@ import (
 	"time"
 )
 
+// This file simulates RECOVER CFSTRUCT, which rebuilds failed coupling facility
+// structures from their last backup and the logs of all members. A member's restart uses
+// the same [replay]. An RBA is a byte position in one member's log. An LRSN is a time
+// stamp that orders the log records of all members.
+
 // autoRecoveryDelay is the time from a failure to automatic recovery (RECAUTO).
 const autoRecoveryDelay = 30 * time.Second
 
@@ -16,9 +21,9 @@ const autoRecoveryDelay = 30 * time.Second
 // records. Its steps are idempotent, so the image may be read before or after the commits
 // and backouts that it already reflects.
 type replay struct {
-	from     map[string]uint64 // by structure name ("" for private queues): the first LRSN that is not in the image
-	messages map[uint64]recoveredMessage
-	inDoubt  map[uint64]*unit
+	from     map[string]uint64           // by structure name ("" for private queues): the LRSN from which puts are not in the image
+	messages map[uint64]recoveredMessage // by message ID
+	inDoubt  map[uint64]*unit            // units of work that were prepared and have not ended, by ID
 }
 
 type recoveredMessage struct {
@@ -95,11 +100,13 @@ func (r *replay) install(g *Group, queuesOf func(structure string) map[string]*q
 	return nil
 }
 
-// errRecovery is returned after the reason has been issued to the console.
+// errRecovery means that a recovery failed and that the reason has been written to the
+// console.
 var errRecovery = errors.New("recovery failed")
 
-// recoverStructures runs RECOVER CFSTRUCT on m, in one pass over the logs. If a
-// log is unreadable, no structure is recovered.
+// recoverStructures runs RECOVER CFSTRUCT on m, in one pass over the logs. If a log is
+// unreadable, no structure is recovered. If purge is set, no log is read and the
+// structures are left empty, as with TYPE(PURGE).
 func (m *member) recoverStructures(structures []*structure, purge bool) error {
 	g := m.group
 	failAll := func(reason string) error {
@@ -146,6 +153,8 @@ func (m *member) recoverStructures(structures []*structure, purge bool) error {
 	return g.save()
 }
 
+// installStructures empties the structures' data sets and puts the recovered messages on
+// their queues. After an error, the queues are empty.
 func (g *Group) installStructures(structures []*structure, r *replay) error {
 	var err error
 	for _, s := range structures {
@@ -165,7 +174,8 @@ func (g *Group) installStructures(structures []*structure, r *replay) error {
 	return err
 }
 
-// replayStructures reads the backups and the merged logs of all members.
+// replayStructures merges the logs of all members, which also contain the backup images,
+// and applies the records to r.
 func (m *member) replayStructures(structures []*structure, r *replay) error {
 	g := m.group
 	if err := g.forceAll(); err != nil {
@@ -215,7 +225,8 @@ func (m *member) replayStructures(structures []*structure, r *replay) error {
 	return nil
 }
 
-// contains reports whether a log record is part of the backup, which may be nil.
+// contains reports whether the record at rba in the log of m is part of the backup. b may
+// be nil.
 func (b *backup) contains(m *member, rba uint64) bool {
 	return b != nil && b.Member == m.Name && b.Start <= rba && rba <= b.End
 }
@@ -245,7 +256,8 @@ func (g *Group) autoRecover() error {
 	if len(due) == 0 {
 		return nil
 	}
-	err := m.recoverStructures(due, false)
+	const purge = false
+	err := m.recoverStructures(due, purge)
 	for _, s := range due {
 		s.AutoRecovered = err != nil
 	}

@@ -12,39 +12,45 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// controlBlocks are the header and the space map at the start of a data set.
+// This file simulates a shared message data set (SMDS): a file that holds the bodies of
+// messages that are too large for their coupling facility structure. Each member owns one
+// SMDS per structure. The file's growth is simulated in expansion.go.
+
+// controlBlocks is the number of blocks at the start of a data set that hold no messages:
+// the header and the space map.
 const controlBlocks = 2
 
 func validBlockSize(n int64) bool { return n >= 8<<10 && n <= 1<<20 && n&(n-1) == 0 }
 
-// smds is the shared message data set of one structure and member. A block
-// belongs to one queue; each message starts on a new page.
+// smds is the shared message data set of one structure and member. It is divided into
+// blocks. A block holds messages of only one queue, and each message starts on a new 4
+// KiB page.
 type smds struct {
-	Owner string
+	Owner string // the member that writes to the data set; all members read from it
 	Allocation
 
-	DSBufs   int    // 0: use the structure's value
-	DSExpand string // YES or NO; empty: use the structure's value
+	DSBufs   int    // number of buffers; 0 selects the structure's value
+	DSExpand string // whether to expand automatically, YES or NO; empty selects the structure's value
 	Disabled bool   // ACCESS(DISABLED)
 
 	FailedAt time.Time       `json:"-"`
-	Stopped  map[string]bool `json:"-"` // members that issued STOP SMDSCONN
-	// Stamp changes with the content. The header has the same value, unless the
-	// file was replaced by a copy.
+	Stopped  map[string]bool `json:"-"` // the members that closed their connection with STOP SMDSCONN
+	// Stamp is a version number that changes whenever the content changes. The file's
+	// header holds the same value, unless the file was replaced by an older copy.
 	Stamp        uint64            `json:"-"`
-	Cursors      map[string]cursor `json:"-"` // by queue
+	Cursors      map[string]cursor `json:"-"` // by queue name
 	Buffers      bufferPool        `json:"-"`
 	ExpansionDue time.Time         `json:"-"` // zero unless an expansion is in progress
-	WarnedFull   bool              `json:"-"`
-	WarnedAlmost bool              `json:"-"`
+	WarnedFull   bool              `json:"-"` // the "has become full" message (CSQE239I) has been issued
+	WarnedAlmost bool              `json:"-"` // the "almost full" message (CSQE213I, at 90%) has been issued
 
 	structure  *structure
-	refs       []int32 // messages per block
+	refCounts  []int32 // for each block, the number of messages that use it
 	usedBlocks int
-	lowestFree int // no lower block is free
-	messages   int
+	lowestFree int // all blocks before this one are in use
+	messages   int // number of messages in the data set
 	file       fsys.File
-	dirty      bool
+	dirty      bool // the content has changed since the file was opened
 }
 
 // cursor is the start of the free space in the block that a queue wrote last.
@@ -61,18 +67,18 @@ func newSMDS(s *structure, owner string) *smds {
 	spec := s.group.Spec.SMDS
 	d := &smds{Owner: owner, structure: s}
 	d.Allocation = newAllocation(max(spec.Primary, (controlBlocks+1)*s.DSBlock), spec)
-	d.refs = make([]int32, d.Tracks*trackSize/s.DSBlock)
+	d.refCounts = make([]int32, d.Tracks*trackSize/s.DSBlock)
 	return d
 }
 
 func (s *smds) name() string     { return s.structure.dataSetName(s.Owner) }
 func (s *smds) owner() *member   { return s.structure.group.member(s.Owner) }
 func (s *smds) blockSize() int   { return int(s.structure.DSBlock) }
-func (s *smds) dataBlocks() int  { return len(s.refs) - controlBlocks }
+func (s *smds) dataBlocks() int  { return len(s.refCounts) - controlBlocks }
 func (s *smds) failed() bool     { return !s.FailedAt.IsZero() }
 func (s *smds) percentUsed() int { return s.usedBlocks * 100 / s.dataBlocks() }
 
-// id names the data set in messages.
+// id returns the text that identifies the data set in console messages.
 func (s *smds) id() string { return fmt.Sprintf("SMDS(%s) CFSTRUCT(%s)", s.Owner, s.structure.Name) }
 
 func (s *smds) connectedTo(m *member) bool { return !s.Stopped[m.Name] }
@@ -89,12 +95,12 @@ func (s *smds) format() error {
 	}
 	g := s.structure.group
 	s.Stamp, s.FailedAt = g.nextLRSN(), time.Time{}
-	return errors.Join(allocate(g.disk, s.name(), s.header(), s.Tracks*trackSize), g.disk.SyncDir(dasdDir))
+	return errors.Join(allocateDataSet(g.disk, s.name(), s.header(), s.Tracks*trackSize), g.disk.SyncDir(dasdDir))
 }
 
 func (s *smds) open() (err error) {
 	if s.file == nil {
-		s.file, err = s.structure.group.disk.OpenWrite(onDASD(s.name()))
+		s.file, err = s.structure.group.disk.OpenWrite(dataSetPath(s.name()))
 	}
 	return err
 }
@@ -114,7 +120,8 @@ func (s *smds) close() error {
 	return err
 }
 
-// verify fails the data set if its header does not match the structure.
+// verify marks the data set as failed if the file's header is not the expected one, for
+// example because the file was restored from an older copy.
 func (s *smds) verify() {
 	if s.failed() || s.Disabled || s.structure.failed() {
 		return
@@ -135,7 +142,8 @@ func (s *smds) fail() {
 	s.report("CSQE241I", "%s now has STATUS(FAILED)", s.id())
 }
 
-// report issues a message on the owner, or on a peer while the owner is down.
+// report issues a console message on the owner, or on another member while the owner is
+// down.
 func (s *smds) report(id, format string, args ...any) {
 	m := s.owner()
 	if peer := s.structure.group.anyMember(); !m.active() && peer != nil {
@@ -144,7 +152,7 @@ func (s *smds) report(id, format string, args ...any) {
 	m.issue(id, format, args...)
 }
 
-// checkSpace returns an error if the owner cannot write length bytes for a queue.
+// checkSpace returns an error if the owner cannot write length bytes for queue q.
 func (s *smds) checkSpace(q *queue, length int) error {
 	if !s.availableTo(s.owner()) {
 		return ErrSMDSUnavailable
@@ -170,15 +178,15 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 		return err
 	}
 	s.dirty = true
-	c, partial := s.Cursors[q.Name]
+	c, continueBlock := s.Cursors[q.Name]
 	loc := location{Offset: c.Offset, CRC: crc32.ChecksumIEEE(body)}
 	free := max(s.lowestFree, controlBlocks)
-	for ; len(body) > 0; partial = false {
-		if !partial {
-			for free < len(s.refs) && s.refs[free] > 0 {
+	for ; len(body) > 0; continueBlock = false {
+		if !continueBlock {
+			for free < len(s.refCounts) && s.refCounts[free] > 0 {
 				free++
 			}
-			if free == len(s.refs) {
+			if free == len(s.refCounts) {
 				return ErrMediumFull
 			}
 			c = cursor{Block: free}
@@ -188,7 +196,7 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 		if _, err := s.file.WriteAt(body[:n], int64(c.Block)*s.structure.DSBlock+int64(c.Offset)); err != nil {
 			return err
 		}
-		s.Buffers.request(s, c.Block, false)
+		s.Buffers.countWrite(s, c.Block)
 		loc.Blocks, body = append(loc.Blocks, c.Block), body[n:]
 		c.Offset += (n + pageSize - 1) / pageSize * pageSize
 	}
@@ -214,7 +222,7 @@ func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 		_, err = s.file.ReadAt(rest[:n], int64(block)*s.structure.DSBlock+int64(offset))
 		rest, offset = rest[n:], 0
 		if reader.Name == s.Owner {
-			s.Buffers.request(s, block, true)
+			s.Buffers.countRead(s, block)
 		}
 	}
 	if err != nil || crc32.ChecksumIEEE(body) != msg.Location.CRC {
@@ -225,14 +233,15 @@ func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 	return body, nil
 }
 
-// account marks the blocks of a message as used (delta 1) or releases them (-1).
+// account marks the blocks of a message as used if delta is 1, or releases them if delta
+// is -1.
 func (s *smds) account(msg *message, delta int) {
 	s.messages += delta
 	for _, block := range msg.Location.Blocks {
-		if s.refs[block] == 0 {
+		if s.refCounts[block] == 0 {
 			s.usedBlocks++
 		}
-		if s.refs[block] += int32(delta); s.refs[block] == 0 {
+		if s.refCounts[block] += int32(delta); s.refCounts[block] == 0 {
 			s.usedBlocks--
 			s.lowestFree = min(s.lowestFree, block)
 			maps.DeleteFunc(s.Cursors, func(_ string, c cursor) bool { return c.Block == block })
@@ -248,38 +257,46 @@ func (s *smds) bufferCount() int {
 }
 
 const (
-	// ioTime is how long a block I/O holds its buffer. The simulated clock stands
-	// still during a unit of work, so all of its I/Os overlap.
+	// ioTime is how long the read or write of a block occupies its buffer. The simulated
+	// clock does not advance during a unit of work, so all I/O operations of a unit
+	// overlap.
 	ioTime = 10 * time.Millisecond
-	// statisticsInterval is STATIME. The buffer statistics restart after it.
+	// statisticsInterval is the system parameter STATIME. The buffer statistics are reset
+	// after each interval.
 	statisticsInterval = 24 * time.Hour
 )
 
-// bufferPool models the owner's DSBUFS buffers. A request that finds none free
-// is counted as a wait, but takes no time.
+// bufferPool models the owner's buffers for the data set, whose number DSBUFS sets. A
+// request that finds no free buffer is counted as a wait, but takes no time. The field
+// names follow IBM's report CSQE285I, in which "saved" means cached.
 type bufferPool struct {
-	Busy      int
+	Busy      int // buffers in use until BusyUntil, plus waiting requests
 	BusyUntil time.Time
-	Saved     []int // blocks that are still in a buffer, oldest first
+	Saved     []int // the blocks that are cached in a buffer, oldest first
 
-	IntervalEnd       time.Time
-	LowestFree        int // negative: the most requests that waited at once; valid if Requests > 0
+	IntervalEnd time.Time
+	// LowestFree is the lowest number of free buffers in this interval; -n means that n
+	// requests waited at once. It is valid if Requests > 0.
+	LowestFree        int
 	Requests, Waits   int
-	Reads, ReadsSaved int
+	Reads, ReadsSaved int // all reads, and the reads that found their block cached
 }
+
+func (p *bufferPool) countRead(d *smds, block int)  { p.request(d, block, true) }
+func (p *bufferPool) countWrite(d *smds, block int) { p.request(d, block, false) }
 
 // request counts a read or write of one block in the buffer statistics.
 func (p *bufferPool) request(d *smds, block int, read bool) {
 	now, total := d.structure.group.now(), d.bufferCount()
 	p.expire(now)
-	saved := slices.Contains(p.Saved, block)
-	if !saved {
+	cached := slices.Contains(p.Saved, block)
+	if !cached {
 		p.Saved = lastN(append(p.Saved, block), total)
 	}
 	if read {
 		p.Reads++
 	}
-	if read && saved {
+	if read && cached {
 		p.ReadsSaved++
 		return
 	}

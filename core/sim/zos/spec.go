@@ -13,30 +13,33 @@ var ErrInvalid = errors.New("invalid argument")
 
 // Spec describes a new group. Zero values select the defaults.
 type Spec struct {
-	// Name is the queue-sharing group, or the stand-alone queue manager.
+	// Name is the name of the queue-sharing group or of the stand-alone queue manager.
 	Name string
-	// Members run applications. Without members, Name is a stand-alone queue manager.
+	// Members names the queue managers that run applications. If it is empty, the spec
+	// describes a stand-alone queue manager.
 	Members []string
-	// BackupMember is an optional further member that runs no applications.
+	// BackupMember names an optional additional member that runs no applications and is
+	// meant for structure backups.
 	BackupMember string
 
 	LogSize     int64 // bytes per active log data set, a multiple of 4 KiB; default 2 MiB
-	ActiveLogs  int   // data sets in the ring of each log copy; default 6
-	MaxArchives int   // MAXARCH; default 500
-	Retention   int   // ARCRETN in days; 0 sets no expiration date
+	ActiveLogs  int   // number of active log data sets, which are reused in rotation; default 6
+	MaxArchives int   // MAXARCH: how many archive logs the bootstrap data set lists; default 500
+	Retention   int   // ARCRETN: days until an archive log expires; 0 sets no expiration date
 
-	StructureSize int64 // bytes per structure, as set in the CFRM policy; default 64 MiB
+	StructureSize int64 // bytes per coupling facility structure; default 64 MiB
 	SMDS          SMDSSpec
 }
 
-// SMDSSpec is the allocation of every shared message data set. Sizes are in
-// bytes and are rounded up to 3390 tracks.
+// SMDSSpec describes the disk space of every shared message data set (SMDS). Sizes are in
+// bytes and are rounded up to whole disk tracks of 48 KiB.
 type SMDSSpec struct {
 	BlockSize int64 // DSBLOCK of the default structure; default 256 KiB
-	Primary   int64 // default 20 MiB
-	Secondary int64 // 0: each expansion adds 10%
-	Volumes   int   // including candidate volumes; default 3
-	// ConstraintRemoval lifts the limit of 255 extents (data class DCECR).
+	Primary   int64 // initial size; default 20 MiB
+	Secondary int64 // size that each expansion adds; 0 adds 10% of the current size
+	Volumes   int   // number of disk volumes that the data set may use; default 3
+	// ConstraintRemoval lifts the z/OS limit of 255 extents (separately allocated areas)
+	// per data set.
 	ConstraintRemoval bool
 }
 
@@ -72,7 +75,7 @@ func (s Spec) withDefaults() Spec {
 	return s
 }
 
-// Validate returns an error that wraps [ErrInvalid] if s cannot be created.
+// Validate returns an error that wraps [ErrInvalid] if no group can be created from s.
 func (s Spec) Validate() error {
 	s = s.withDefaults()
 	names := s.QueueManagers()

@@ -10,7 +10,8 @@ import (
 type Status struct {
 	Members    []MemberStatus    `json:"members"`
 	Structures []StructureStatus `json:"structures,omitempty"`
-	// RecoveryBytes is the log that RECOVER has read since the group was opened.
+	// RecoveryBytes is the number of log bytes that RECOVER CFSTRUCT has read since the
+	// group was opened.
 	RecoveryBytes int64 `json:"-"`
 }
 
@@ -18,21 +19,21 @@ type Status struct {
 type MemberStatus struct {
 	Name       string                  `json:"name"`
 	State      observezos.MemberStatus `json:"state"`
-	LogBytes   uint64                  `json:"log_bytes"` // written since it was created
-	RestartRBA uint64                  `json:"restart_rba"`
-	Archives   int                     `json:"archives"` // entries per copy in the BSDS
+	LogBytes   uint64                  `json:"log_bytes"`   // bytes logged since the member was created
+	RestartRBA uint64                  `json:"restart_rba"` // log position from which a restart would read
+	Archives   int                     `json:"archives"`    // number of archive logs that the bootstrap data set lists
 	QueueStatus
 	UnitsOfWork int       `json:"units_of_work"`
 	OldestUnit  time.Time `json:"oldest_unit_of_work,omitzero"`
 }
 
-// StructureStatus describes a structure and its shared queues.
+// StructureStatus describes a coupling facility structure and its shared queues.
 type StructureStatus struct {
 	Name        string            `json:"name"`
 	State       observezos.Status `json:"state"`
 	PercentUsed int64             `json:"percent_used"`
 	QueueStatus
-	BackupMember string       `json:"backup_member,omitempty"` // of the last backup
+	BackupMember string       `json:"backup_member,omitempty"` // the member that ran the last backup
 	BackupTime   time.Time    `json:"backup_time,omitzero"`
 	DataSets     []SMDSStatus `json:"data_sets,omitempty"`
 }
@@ -99,8 +100,8 @@ func countMessages(queues map[string]*queue) QueueStatus {
 	return status
 }
 
-// Active reports whether the named member is active. For the group's name it
-// reports whether any member is.
+// Active reports whether the named member is active. If name is the name of the group, it
+// reports whether any member is active.
 func (g *Group) Active(name string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -6,15 +6,21 @@ import (
 	"time"
 )
 
-// Limits by CFLEVEL (IBM topic "DEFINE CFSTRUCT").
+// This file simulates a coupling facility structure, which holds shared queues. To
+// offload a message is to store its body outside the structure, in Db2 or in a shared
+// message data set (SMDS). Large messages are always offloaded; smaller ones are
+// offloaded as the structure fills up.
+
+// The CFLEVEL of a structure decides which features it supports (IBM topic "DEFINE
+// CFSTRUCT").
 const (
-	recoverableCFLevel  = 3
-	largeMessageCFLevel = 4
-	maxCFLevel          = 5
+	recoverableCFLevel  = 3 // the lowest level that supports backup and recovery
+	largeMessageCFLevel = 4 // the lowest level that supports messages above maxCFMessageSize
+	maxCFLevel          = 5 // adds offload to an SMDS and the offload rules
 
 	maxStructures         = 63
 	maxQueuesPerStructure = 512
-	maxCFMessageSize      = 63 << 10
+	maxCFMessageSize      = 63 << 10 // a larger message must be offloaded
 	defaultBlockSize      = 256 << 10
 )
 
@@ -24,8 +30,8 @@ const (
 	elementSize       = 256
 	elementsPerEntry  = 6
 	messageHeaderSize = 372
-	// inlineSize is the body size that fits in the two elements that even an
-	// offloaded message takes, so it is never offloaded.
+	// inlineSize is the largest body that is never offloaded. Such a body fits in two
+	// elements, and an offloaded message would take two elements too.
 	inlineSize = 2*elementSize - messageHeaderSize
 )
 
@@ -33,15 +39,15 @@ const (
 // encoding/gob only.
 type Definition struct {
 	Level    int
-	Recover  bool
-	RecAuto  bool
-	ConLoss  string // CFCONLOS; displayed only
-	Offload  string // SMDS or DB2 at CFLEVEL(5)
+	Recover  bool   // RECOVER: the structure can be backed up and holds persistent messages
+	RecAuto  bool   // RECAUTO: recover automatically after a failure
+	ConLoss  string // CFCONLOS: the reaction to a lost connection; displayed, but not simulated
+	Offload  string // where large bodies go at CFLEVEL(5): SMDS or DB2
 	Rules    [3]offloadRule
-	DSGroup  string
-	DSBlock  int64
-	DSBufs   int
-	DSExpand bool
+	DSGroup  string // name pattern of the data sets; * stands for the owning member
+	DSBlock  int64  // block size of the data sets, in bytes
+	DSBufs   int    // number of buffers per data set
+	DSExpand bool   // the data sets expand automatically
 }
 
 // offloadRule offloads messages larger than Size bytes once the structure is
@@ -64,6 +70,7 @@ func newDefinition(level int) Definition {
 	return d
 }
 
+// raiseToLevel5 sets CFLEVEL(5) and the defaults of the attributes that this level adds.
 func (d *Definition) raiseToLevel5(offload string) {
 	d.Level, d.ConLoss, d.Offload, d.Rules = maxCFLevel, "ASQMGR", offload, defaultRules(offload)
 	d.DSBlock, d.DSBufs, d.DSExpand = defaultBlockSize, 100, true
@@ -78,20 +85,21 @@ type structure struct {
 	Name string
 	Definition
 	Queues   map[string]*queue
-	DataSets []*smds // one per member, from the first OFFLOAD(SMDS) on
+	DataSets []*smds // one per member; allocated when OFFLOAD(SMDS) is first set
 
-	// Since is the last LRSN at which the structure was known to hold no persistent
-	// messages: its definition or a purge. Recovery ignores older records.
+	// Since is the log record sequence number (LRSN) at which the structure was last
+	// known to hold no persistent messages: when it became recoverable or was purged.
+	// Recovery ignores older log records.
 	Since    uint64
-	Backup   *backup   // the row in CSQ.ADMIN_B_STRBACKUP
+	Backup   *backup   // the last completed backup, or nil
 	FailedAt time.Time // zero unless failed
 
 	Task          *backup `json:"-"` // the backup in progress
-	AutoRecovered bool    `json:"-"` // automatic recovery was attempted
+	AutoRecovered bool    `json:"-"` // automatic recovery was tried and failed; see retryAutoRecovery
 
 	group             *Group
-	entries, elements int64
-	inDB2             int // messages offloaded to Db2
+	entries, elements int64 // number in use
+	inDB2             int   // messages offloaded to Db2
 }
 
 func (g *Group) defineStructure(name string, d Definition) error {
@@ -149,7 +157,8 @@ func elementsOf(msg *message) int64 {
 	return int64(messageHeaderSize+msg.Length+elementSize-1) / elementSize
 }
 
-// account adds (delta 1) or releases (delta -1) the space of a message.
+// account counts the space of a message as used if delta is 1, or releases it if delta is
+// -1.
 func (s *structure) account(msg *message, delta int) {
 	s.entries += int64(delta)
 	s.elements += int64(delta) * elementsOf(msg)
@@ -161,8 +170,9 @@ func (s *structure) account(msg *message, delta int) {
 	}
 }
 
-// place decides where a new message is stored and checks that there is enough space.
-func (s *structure) place(m *member, q *queue, msg *message) error {
+// chooseStorage decides whether the body of a new message is offloaded, records the
+// decision in msg, and checks that there is enough space.
+func (s *structure) chooseStorage(m *member, q *queue, msg *message) error {
 	large := msg.Length > maxCFMessageSize
 	switch {
 	case msg.Persistent && !s.Recover:
@@ -170,7 +180,7 @@ func (s *structure) place(m *member, q *queue, msg *message) error {
 	case large && s.Level < largeMessageCFLevel:
 		return ErrMessageTooBig
 	}
-	if large || s.ruleApplies(msg.Length) {
+	if large || s.offloadRuleApplies(msg.Length) {
 		// A small message stays in the structure if it cannot be offloaded.
 		if err := s.chooseOffload(m, q, msg); err != nil && large {
 			return err
@@ -182,7 +192,7 @@ func (s *structure) place(m *member, q *queue, msg *message) error {
 	return nil
 }
 
-func (s *structure) ruleApplies(length int) bool {
+func (s *structure) offloadRuleApplies(length int) bool {
 	if s.Level < maxCFLevel || length <= inlineSize {
 		return false
 	}
@@ -209,8 +219,9 @@ func (s *structure) chooseOffload(m *member, q *queue, msg *message) error {
 	return nil
 }
 
-// fail discards the content of the structure. In-flight units of work that used it are
-// backed out; in-doubt ones get their messages back during recovery.
+// fail simulates a failure of the structure, which discards its content. Open units of
+// work that used the structure are backed out, unless they are in doubt (prepared);
+// recovery restores the messages of those.
 func (s *structure) fail() error {
 	g := s.group
 	if err := g.forceAll(); err != nil {

@@ -10,7 +10,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 )
 
-// Errors of MQI calls, with their reason codes. Others come from package engine.
+// This file simulates units of work (transactions): put, get, prepare, commit and
+// backout. A commit takes effect in two steps. Its record is appended to the log buffer,
+// and its changes become visible when the log is forced, that is, synced to disk.
+
+// Errors of puts and gets, with IBM MQ's reason codes. Package engine defines further
+// errors.
 var (
 	ErrMessageTooBig   = errors.New("reason 2030 (MQRC_MSG_TOO_BIG_FOR_Q)")
 	ErrNotPersistent   = errors.New("reason 2048 (MQRC_PERSISTENT_NOT_ALLOWED)")
@@ -25,14 +30,14 @@ const maxMessageSize = 100 << 20
 
 // unit is a unit of work that has not ended.
 type unit struct {
-	ID       uint64 // the LRSN at which it began
+	ID       uint64 // the log record sequence number (LRSN) at which the unit began
 	Member   string
 	Changes  []change
-	Logged   bool   // it has written a log record
-	FirstRBA uint64 // valid if Logged
-	InDoubt  bool
+	Logged   bool   // the unit has written a log record
+	FirstRBA uint64 // log position of the unit's first record; valid if Logged is set
+	InDoubt  bool   // the unit is prepared for a two-phase commit and waits for the outcome
 
-	commitEnd uint64 // the RBA after its commit record, while that is not forced
+	commitEnd uint64 // log position after the unit's commit record until that record is forced; otherwise 0
 }
 
 func (m *member) begin() *unit {
@@ -67,8 +72,8 @@ func (g *Group) unitsUsing(s *structure) []*unit {
 	})
 }
 
-// logFor appends a record of unit u to the log, and remembers the RBA of the unit's first
-// record.
+// logFor appends a record of unit u to the log, and remembers the position of the unit's
+// first record.
 func (m *member) logFor(u *unit, r *record) error {
 	r.unit = u.ID
 	if err := m.log.append(r); err != nil {
@@ -91,7 +96,7 @@ func (m *member) put(u *unit, queueName string, in engine.Message) error {
 	}
 	msg := &message{Persistent: in.Persistent, Length: len(in.Body), PutBy: u.ID}
 	if q.structure != nil {
-		if err := q.structure.place(m, q, msg); err != nil {
+		if err := q.structure.chooseStorage(m, q, msg); err != nil {
 			return err
 		}
 	}
@@ -124,7 +129,7 @@ func (m *member) get(u *unit, queueName string) (engine.Message, error) {
 		return engine.Message{}, engine.ErrNoMessage
 	}
 	msg := q.Messages[i]
-	out, err := msg.export(m)
+	out, err := msg.toEngineMessage(m)
 	if err == nil && msg.Persistent {
 		err = m.logFor(u, &record{kind: getRecord, structure: q.structureName(), queue: q.Name, message: msg.ID})
 	}
@@ -136,8 +141,9 @@ func (m *member) get(u *unit, queueName string) (engine.Message, error) {
 	return out, nil
 }
 
-// export returns the message as an application connected to reader receives it.
-func (m *message) export(reader *member) (engine.Message, error) {
+// toEngineMessage returns the message in the form in which an application that is
+// connected to the member reader receives it.
+func (m *message) toEngineMessage(reader *member) (engine.Message, error) {
 	if m.Offload == offloadDB2 && reader.DB2Down {
 		return engine.Message{}, ErrDB2Unavailable
 	}
@@ -160,7 +166,7 @@ func (m *member) prepare(u *unit) error {
 	return m.force()
 }
 
-// commit logs the commit. Its changes become visible at the next force.
+// commit logs the commit of a unit. The unit's changes become visible at the next force.
 func (m *member) commit(u *unit) error {
 	if !u.Logged {
 		m.group.finish(u, true)
@@ -179,7 +185,8 @@ func (m *member) backOut(u *unit) error {
 	if u.Logged {
 		err = m.logFor(u, &record{kind: backoutRecord, changes: u.Changes})
 	}
-	// Only an in-doubt unit needs the record: recovery backs out the others anyway.
+	// The backout record must be durable only for an in-doubt unit. Recovery backs out
+	// any other unit that has no commit record.
 	if u.InDoubt {
 		if err := cmp.Or(err, m.force()); err != nil {
 			return err
@@ -189,7 +196,8 @@ func (m *member) backOut(u *unit) error {
 	return nil
 }
 
-// force makes the member's log durable and then publishes its commits.
+// force makes the member's log durable and then makes the changes of its committed units
+// visible. The member crashes if the log cannot be written.
 func (m *member) force() error {
 	if err := m.log.force(); err != nil {
 		m.crash()
@@ -214,8 +222,8 @@ func (g *Group) forceAll() error {
 func (g *Group) finish(u *unit, committed bool) {
 	for _, c := range u.Changes {
 		switch msg := g.messages[c.Message]; {
-		case msg == nil: // its structure has failed; recovery reads the outcome from the log
-		// a committed get, or a put that was backed out
+		case msg == nil: // the message's structure has failed; recovery will read the outcome from the log
+		// A committed get or a backed-out put removes the message.
 		case c.Get == committed:
 			g.dequeue(msg)
 		case c.Get:

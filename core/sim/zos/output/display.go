@@ -12,6 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
+// This file dispatches DISPLAY commands and formats those that list objects; reports.go
+// formats the others. An object is a list of alternating attribute names and values (see
+// objects.go). The methods of request are named after the MQSC keyword that they handle:
+// CFSTRUCT and CFSTATUS show coupling facility structures, SMDS and SMDSCONN show shared
+// message data sets, and CONN shows application connections.
+
 // request is a DISPLAY command on one member.
 type request struct {
 	group  *zos.Group
@@ -19,11 +25,11 @@ type request struct {
 	cmd    mqsc.Command
 }
 
-// displays lists the supported objects. Each format function returns the reply
-// without its completion message.
+// displays lists the objects that DISPLAY supports. Each format function returns the
+// reply without its final completion message.
 var displays = map[string]struct {
-	csect      string
-	needsGroup bool
+	csect      string // the IBM MQ module that is named in the completion message
+	needsGroup bool   // the command is rejected on a stand-alone queue manager
 	format     func(request) ([]string, *rejection)
 }{
 	"GROUP":    {"CSQ5DISP", false, request.groupReport},
@@ -38,9 +44,9 @@ var displays = map[string]struct {
 	"SYSTEM":   {"CSQJC001", false, func(r request) ([]string, *rejection) { return r.parameterReport(r.member.System) }},
 }
 
-// Display formats member m's reply to a DISPLAY command without synonyms and
-// without CMDSCOPE. The reply ends in CSQ9022I if ok, and otherwise in CSQ9023E.
-// A group without a name is a stand-alone queue manager.
+// Display formats member m's reply to a DISPLAY command. The command must not have
+// abbreviated keywords or CMDSCOPE. The reply ends in CSQ9022I (normal completion) if ok
+// is true, and otherwise in CSQ9023E. If g has no name, m is a stand-alone queue manager.
 func Display(g *zos.Group, m *zos.Member, cmd mqsc.Command) (lines []string, ok bool) {
 	d, supported := displays[cmd.Object()]
 	var err *rejection
@@ -62,13 +68,13 @@ func (r request) cfstruct() ([]string, *rejection) {
 	var objects [][]string
 	for _, s := range r.group.Structures {
 		if s.Defined.Known {
-			objects = append(objects, definition(s.Name, s.Defined))
+			objects = append(objects, definitionAttributes(s.Name, s.Defined))
 		}
 	}
-	return schema{attributes: attributeNames(definition("", zos.Definition{}))}.format(r.member.Prefix, r.cmd, objects)
+	return schema{attributes: attributeNames(definitionAttributes("", zos.Definition{}))}.format(r.member.Prefix, r.cmd, objects)
 }
 
-func definition(name string, d zos.Definition) []string {
+func definitionAttributes(name string, d zos.Definition) []string {
 	pairs := []string{
 		"CFSTRUCT", name, "DESCR", "", "CFLEVEL", number(d.Level), "RECOVER", d.Recover.String(),
 		"RECAUTO", d.Recauto.String(), "CFCONLOS", d.Conlos, "OFFLOAD", d.Offload,
@@ -178,9 +184,10 @@ func (r request) smdsconn() ([]string, *rejection) {
 	})
 }
 
-// dataSetObjects formats the data sets of the structure in the required CFSTRUCT
-// keyword. It skips those for which object returns nil.
-func (r request) dataSetObjects(attributes []string, object func(*zos.DataSet) []string) ([]string, *rejection) {
+// dataSetObjects formats the shared message data sets of the structure that the required
+// CFSTRUCT keyword names. describe returns the attributes of a data set, or nil to skip
+// it.
+func (r request) dataSetObjects(attributes []string, describe func(*zos.DataSet) []string) ([]string, *rejection) {
 	values, given := r.cmd.Get("CFSTRUCT")
 	if !given {
 		return nil, &rejection{"CSQ9009E", parserCsect, "'CFSTRUCT' not specified"}
@@ -195,7 +202,7 @@ func (r request) dataSetObjects(attributes []string, object func(*zos.DataSet) [
 	var objects [][]string
 	for i := range r.group.DataSets {
 		if d := &r.group.DataSets[i]; d.Structure == structure {
-			if o := object(d); o != nil {
+			if o := describe(d); o != nil {
 				objects = append(objects, o)
 			}
 		}
@@ -218,7 +225,7 @@ func (r request) conn() ([]string, *rejection) {
 	return s.format(r.member.Prefix, r.cmd, objects)
 }
 
-// withUnit formats a number, or returns "" if it is unknown.
+// withUnit formats n divided by divisor, followed by unit. It returns "" if n is unknown.
 func withUnit(n zos.Number, divisor int64, unit string) string {
 	if !n.Known {
 		return ""
@@ -230,12 +237,12 @@ func number(n zos.Number) string    { return withUnit(n, 1, "") }
 func percent(n zos.Number) string   { return withUnit(n, 1, "%") }
 func kilobytes(n zos.Number) string { return withUnit(n, 1<<10, "K") }
 
-func formatStamp(at mq.Timestamp, layout string) string {
+func formatTimestamp(at mq.Timestamp, layout string) string {
 	if at.IsZero() {
 		return ""
 	}
 	return at.Format(layout)
 }
 
-func date(at mq.Timestamp) string      { return formatStamp(at, time.DateOnly) }
-func timeOfDay(at mq.Timestamp) string { return formatStamp(at, "15.04.05") }
+func date(at mq.Timestamp) string      { return formatTimestamp(at, time.DateOnly) }
+func timeOfDay(at mq.Timestamp) string { return formatTimestamp(at, "15.04.05") }

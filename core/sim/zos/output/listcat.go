@@ -12,7 +12,11 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 )
 
-// IDCAMS condition codes.
+// This file imitates LISTCAT, the command of the z/OS utility IDCAMS that lists the
+// catalog of data sets. The catalog has two kinds of entry: clusters (VSAM data sets,
+// here the shared message data sets) and non-VSAM data sets (here the archive logs).
+
+// Condition codes (exit statuses) of IDCAMS.
 const (
 	codeNotFound = 4
 	codeRejected = 12
@@ -25,9 +29,9 @@ var (
 
 // listcatRequest is a parsed LISTCAT command.
 type listcatRequest struct {
-	patterns          []string // a level ends with a period; "" selects everything
-	details           bool
-	clusters, nonVSAM bool
+	patterns          []string // names to list; a LEVEL (name prefix) ends with a period, and "" selects everything
+	details           bool     // print the attributes of each entry, not only its name
+	clusters, nonVSAM bool     // the kinds of entry to list
 }
 
 // parseListcat returns the request, or the first keyword that is not valid.
@@ -59,8 +63,9 @@ func parseListcat(command string) (req listcatRequest, invalid string) {
 	return req, ""
 }
 
-// matchDataSet matches a name against a pattern of a listcatRequest, in which an
-// asterisk stands for one qualifier.
+// matchDataSet matches a data set name against a pattern of a listcatRequest. An asterisk
+// in the pattern stands for one qualifier, that is, one period-separated part of the
+// name.
 func matchDataSet(pattern, name string) bool {
 	for pattern != "" {
 		want, patternRest, patternMore := strings.Cut(pattern, ".")
@@ -73,9 +78,9 @@ func matchDataSet(pattern, name string) bool {
 	return true
 }
 
-// Listcat formats the output of a LISTCAT command with ENTRIES, LEVEL or neither.
-// It selects from catalog and keeps its order. HISTORY, VOLUME and ALLOCATION
-// print the same as ALL.
+// Listcat formats the output of a LISTCAT command. The command may select entries of
+// catalog with ENTRIES or LEVEL; they are listed in catalog order. The keywords HISTORY,
+// VOLUME and ALLOCATION are treated like ALL.
 func Listcat(catalog idcams.Listing, command string, now time.Time) []string {
 	lines := []string{"IDCAMS  SYSTEM SERVICES                                           " + now.Format("TIME: 15:04:05        01/02/06") + "     PAGE      1"}
 	for line := range strings.Lines(command) {
@@ -112,7 +117,7 @@ func Listcat(catalog idcams.Listing, command string, now time.Time) []string {
 	return append(lines, fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code))
 }
 
-// field joins a name and a value with dashes.
+// field joins a name and a value with dashes, as in "RELEASE----------------2".
 func field(name, value string) string {
 	const width = 24
 	value = cmp.Or(value, "(NULL)")
@@ -127,6 +132,7 @@ func fieldRow(fields ...string) string { return "        " + strings.Join(fields
 
 func inCatalog(name string) string { return "      IN-CAT --- " + cmp.Or(name, "(NULL)") }
 
+// julianDate formats a date as year and day of the year.
 func julianDate(day time.Time) string {
 	if day.IsZero() {
 		return "0000.000"

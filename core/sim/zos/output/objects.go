@@ -9,13 +9,16 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// objectCsect is the module that displays objects.
+// In this file an object is a list of alternating attribute names and values. The first
+// pair holds the object's kind and name, as in {"QUEUE", "APP.IN", "CURDEPTH", "10"}. A
+// prefix is a member's command prefix, which appears in each of its messages.
+
+// objectCsect is the name of the IBM MQ module that appears in the replies about objects.
 const objectCsect = "CSQMDRTC"
 
-// Objects formats the reply to a DISPLAY command for objects, each given as
-// name, value pairs with the name attribute first. It applies the name pattern,
-// WHERE, selectors such as QSGDISP(SHARED), and the requested attributes. The
-// valid attributes are those that the objects have.
+// Objects formats the reply to a DISPLAY command for the given objects. It applies the
+// command's name pattern, its WHERE filter and selectors such as QSGDISP(SHARED), and
+// shows the requested attributes. An attribute is valid if any of the objects has it.
 func Objects(prefix string, cmd mqsc.Command, objects [][]string) (lines []string, ok bool) {
 	s := schema{selectors: []string{"TYPE", "QSGDISP", "CFSTRUCT"}, always: []string{"TYPE", "QSGDISP"}}
 	for _, o := range objects {
@@ -25,7 +28,7 @@ func Objects(prefix string, cmd mqsc.Command, objects [][]string) (lines []strin
 			}
 		}
 	}
-	if len(objects) == 0 { // nothing to validate attributes against
+	if len(objects) == 0 { // without objects the valid attributes are unknown, so accept all
 		for _, p := range cmd.Params {
 			s.attributes = append(s.attributes, p.Keyword)
 			if p.Keyword == "WHERE" {
@@ -42,18 +45,18 @@ func Objects(prefix string, cmd mqsc.Command, objects [][]string) (lines []strin
 
 // schema describes the keywords of one DISPLAY command.
 type schema struct {
-	attributes []string // can be requested and used in WHERE
-	selectors  []string // take a value, which the attribute of that name must match
-	always     []string // shown without being requested
+	attributes []string // attributes that can be requested or used in WHERE
+	selectors  []string // keywords whose value the attribute of the same name must match
+	always     []string // attributes that are shown without being requested
 }
 
 // selection is a parsed DISPLAY command.
 type selection struct {
-	name      string
+	name      string // the pattern that the object's name must match
 	selectors map[string]string
 	where     *mqsc.Filter
-	all       bool
-	shown     []string
+	all       bool     // show all attributes
+	shown     []string // the attributes to show unless all is set
 }
 
 func (s schema) parse(cmd mqsc.Command) (selection, *rejection) {
@@ -86,7 +89,7 @@ func (s schema) parse(cmd mqsc.Command) (selection, *rejection) {
 		}
 		sel.shown = append(sel.shown, p.Keyword)
 	}
-	// ALL is the default for a specific name without requested attributes.
+	// A command that names one object and requests no attributes shows all of them.
 	sel.all = sel.all || !requested && !strings.HasSuffix(sel.name, "*")
 	return sel, nil
 }
@@ -116,7 +119,7 @@ func (s schema) format(prefix string, cmd mqsc.Command, objects [][]string) ([]s
 	}
 	kind := cmd.Object()
 	header := fmt.Sprintf("CSQM201I %s %s  %s DETAILS", prefix, objectCsect, commandName(cmd))
-	lines, found := []string{""}, 0 // the first line gives the count
+	lines, found := []string{""}, 0 // lines[0] is set below, when the count is known
 	for _, o := range objects {
 		if !sel.matches(kind, o) {
 			continue
@@ -137,7 +140,8 @@ func (s schema) format(prefix string, cmd mqsc.Command, objects [][]string) ([]s
 	return lines, nil
 }
 
-// attributeNames returns the attributes of an object other than its name.
+// attributeNames returns the names of an object's attributes, apart from the first, which
+// holds the object's name.
 func attributeNames(object []string) []string {
 	var names []string
 	for i := 2; i < len(object); i += 2 {

@@ -53,11 +53,12 @@ func parse(t *testing.T, text string) mqsc.Command {
 	return cmd
 }
 
-// printer responds to queries by formatting a group's observed state.
+// printer is an [mq.Querier] that responds by formatting a group's observed state with
+// the package under test.
 type printer struct {
 	t       *testing.T
 	group   *zos.Group
-	console bool
+	console bool // format MQSC replies as on the console, not as the command server does
 }
 
 func (p printer) Query(_ context.Context, q mq.Query) (mq.Response, error) {
@@ -79,7 +80,7 @@ func (p printer) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 		lines = output.BackupTable(g.Name, g.Repository)
 	case mq.Syslog:
 		lines = output.Syslog(slices.DeleteFunc(slices.Clone(g.Log), func(e zos.Event) bool { return e.Member != q.QueueManager }))
-	default:
+	default: // the job CSQJU004, which prints the bootstrap data set
 		m, _ := g.Member(q.QueueManager)
 		lines = []string{m.BSDS.String()}
 	}
@@ -124,7 +125,7 @@ func TestOutputRoundTrip(t *testing.T) {
 			cmpopts.SortSlices(func(a, b idcams.NonVSAM) bool { return a.Name < b.Name }),
 			cmp.FilterPath(func(p cmp.Path) bool { return p.Last().String() == ".Line" }, cmp.Ignore()))
 		if diff != "" {
-			t.Errorf("console=%t (-want +got):\n%s", console, diff)
+			t.Errorf("state after formatting and parsing, console=%t (-want +got):\n%s", console, diff)
 		}
 	}
 }
@@ -134,7 +135,7 @@ func TestDisplayRejectsBadCommands(t *testing.T) {
 	standalone := zos.Group{}
 	for _, tc := range []struct {
 		group       *zos.Group
-		command, id string
+		command, id string // the command, and the message ID with which it must be rejected
 	}{
 		{&g, "DISPLAY PLANET(*)", "CSQ9001E"},
 		{&g, "DISPLAY LOG VERBOSE", "CSQ9001E"},
@@ -162,6 +163,8 @@ func TestDisplayRejectsBadCommands(t *testing.T) {
 	}
 }
 
+// Objects lists only the queues that the command selects, with the requested attributes.
+// If no queue matches, the reply starts with CSQM297I.
 func TestObjectsSelection(t *testing.T) {
 	// Each queue is a list of alternating attribute names and values.
 	queues := [][]string{
@@ -185,6 +188,8 @@ func TestObjectsSelection(t *testing.T) {
 	}
 }
 
+// Of two members that receive a command, QM02 rejects it. The parser must attribute the
+// failure to QM02 only.
 func TestRoutedFailureIsAttributedToItsMember(t *testing.T) {
 	cmd := parse(t, "ARCHIVE LOG NOW")
 	lines := output.Routed("!QM01", cmd, "*", []output.Reply{
@@ -193,7 +198,7 @@ func TestRoutedFailureIsAttributedToItsMember(t *testing.T) {
 	}, false)
 	got, err := mqsc.ParseReplies([]byte(strings.Join(lines, "\n")))
 	if err != nil || !got.Failed || got.More || got.SentTo != 2 {
-		t.Fatalf("parsed %+v, %v", got, err)
+		t.Fatalf("got replies %+v, error %v; want a complete, failed response from 2 members", got, err)
 	}
 	failed := map[string]bool{}
 	for _, r := range got.Replies {
@@ -210,9 +215,11 @@ func TestListcatSelection(t *testing.T) {
 		NonVSAM:  []idcams.NonVSAM{{Name: "MQ.ARC1.A1"}, {Name: "MQ.ARC10.A1"}},
 	}
 	for _, tc := range []struct {
-		// the LISTCAT command, and the names it must list, separated by spaces
+		// command must list exactly the data sets in names, which are separated by
+		// spaces.
 		command, names string
-		// the expected IDCAMS condition code
+		// code is the expected condition code: 0 for success, 4 for not found, 12 for a
+		// syntax error.
 		code int
 	}{
 		{"LISTCAT", "MQ.QM01.SMDS MQ.ARC1.A1 MQ.ARC10.A1", 0},

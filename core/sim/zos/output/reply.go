@@ -16,12 +16,13 @@ import (
 
 // Reply is one member's reply to a command.
 type Reply struct {
-	Member, Prefix string
+	Member, Prefix string // the member's name and its command prefix, such as +QM01
 	Lines          []string
 	OK             bool
 }
 
-// Return and reason codes of CSQN205I ("Interpreting the reply messages from the
+// The command server starts each set of reply lines with message CSQN205I, which has
+// these return and reason codes (IBM topic "Interpreting the reply messages from the
 // command server").
 const (
 	codesOK          = "RETURN=00000000, REASON=00000000"
@@ -30,17 +31,20 @@ const (
 	codesFailed      = "RETURN=0000000C, REASON=00000008"
 )
 
-// parserCsect is the module that rejects a command before it runs.
+// parserCsect is the name of the IBM MQ module (CSECT) that parses commands and reports
+// syntax errors.
 const parserCsect = "CSQ9SCND"
 
-// Direct formats the reply to a command without CMDSCOPE. A console shows no
-// CSQN205I.
+// Direct formats the reply to a command that ran on the member that received it. If
+// console is true, the reply is formatted for the z/OS console, which shows no CSQN205I
+// line.
 func Direct(r Reply, console bool) []string {
 	return replySet(r.Lines, r.codes(codesOK), console)
 }
 
-// Routed formats the replies to a command with CMDSCOPE(scope): the sender's
-// acceptance, one set per member, and a summary.
+// Routed formats the replies to a command that CMDSCOPE(scope) sent to one or more
+// members: first the sender's acceptance message, then one set of lines per member, then
+// a summary. console is as for [Direct].
 func Routed(senderPrefix string, cmd mqsc.Command, scope string, replies []Reply, console bool) []string {
 	message := func(id, format string, args ...any) string {
 		return fmt.Sprintf("%s %s '%s' command %s", id, senderPrefix, commandName(cmd), fmt.Sprintf(format, args...))
@@ -58,11 +62,12 @@ func Routed(senderPrefix string, cmd mqsc.Command, scope string, replies []Reply
 	return append(lines, replySet([]string{summary}, codes, console)...)
 }
 
-// codes returns the CSQN205I codes of a failed reply, or else success.
-func (r Reply) codes(success string) string {
+// codes returns the CSQN205I codes for the reply. If the command succeeded, these are
+// successCodes.
+func (r Reply) codes(successCodes string) string {
 	switch {
 	case r.OK:
-		return success
+		return successCodes
 	case len(r.Lines) > 0 && strings.Contains(r.Lines[len(r.Lines)-1], parserCsect):
 		return codesSyntaxError
 	}
@@ -78,7 +83,8 @@ func replySet(lines []string, codes string, console bool) []string {
 
 func commandName(cmd mqsc.Command) string { return strings.TrimSpace(cmd.Verb + " " + cmd.Object()) }
 
-// Completion returns the last line of a reply: CSQ9022I, or CSQ9023E unless ok.
+// Completion returns the last line of a reply: CSQ9022I if ok is true, and otherwise
+// CSQ9023E. csect is the name of the IBM MQ module that handled the command.
 func Completion(prefix, csect string, cmd mqsc.Command, ok bool) string {
 	name := commandName(cmd)
 	if csect != parserCsect {
@@ -132,8 +138,8 @@ func invalidValue(keyword, value string) *rejection {
 	return &rejection{"CSQ9015E", parserCsect, fmt.Sprintf("Parameter '%s' is unacceptable for '%s'", value, keyword)}
 }
 
-// singleValue returns the value of a keyword that takes exactly one. An asterisk
-// may only end it.
+// singleValue returns the value of a keyword that takes exactly one value. The value may
+// contain an asterisk only as its last character.
 func singleValue(keyword string, values []string) (string, *rejection) {
 	switch {
 	case len(values) == 0 || values[0] == "":

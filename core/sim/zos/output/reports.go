@@ -12,7 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// checkReport validates a command whose object takes no name.
+// This file formats the replies that are tables or free text: DISPLAY GROUP, LOG,
+// ARCHIVE, SYSTEM and USAGE, the backup table and the system log. The text imitates
+// IBM's. See display.go for the type request.
+
+// checkReport validates a command whose object takes no name, such as DISPLAY LOG.
+// allowed lists the keywords that the command accepts.
 func (r request) checkReport(allowed ...string) *rejection {
 	if r.cmd.Params[0].Values != nil {
 		return unexpectedValue(r.cmd.Object())
@@ -45,7 +50,8 @@ func (r request) groupReport() ([]string, *rejection) {
 	return append(lines, "End of queue managers report"), nil
 }
 
-// parameterReport formats CSQJ322I. It shows current values as initial values.
+// parameterReport formats the parameter table (CSQJ322I) of DISPLAY LOG, ARCHIVE or
+// SYSTEM. It prints the current values in the column "Initial value".
 func (r request) parameterReport(parameters zos.Parameters) ([]string, *rejection) {
 	if err := r.checkReport(); err != nil {
 		return nil, err
@@ -105,6 +111,8 @@ func (r request) usageReport() ([]string, *rejection) {
 	return lines, nil
 }
 
+// checkPageSetID validates the PSID (page set ID) keyword of DISPLAY USAGE. kind is the
+// value of the TYPE keyword.
 func (r request) checkPageSetID(kind string) *rejection {
 	const maxID = 99
 	values, given := r.cmd.Get("PSID")
@@ -137,7 +145,8 @@ func (r request) dataSetUsage() []string {
 	return append(lines, "End of data set report")
 }
 
-// smdsUsage formats CSQE280I and CSQE285I for the data sets that the member owns.
+// smdsUsage formats the space report (CSQE280I) and the buffer report (CSQE285I) for the
+// shared message data sets that the member owns.
 func (r request) smdsUsage() []string {
 	space := []string{
 		fmt.Sprintf("CSQE280I %s SMDS usage ...", r.member.Prefix),
@@ -166,19 +175,20 @@ func (r request) smdsUsage() []string {
 	return slices.Concat(space, []string{"End of SMDS usage report"}, buffers, []string{"End of SMDS buffer usage report"})
 }
 
-// BackupTable formats the rows of CSQ.ADMIN_B_STRBACKUP as CSV with a header.
+// BackupTable formats the rows of CSQ.ADMIN_B_STRBACKUP, the Db2 table of structure
+// backups, as CSV with a header.
 func BackupTable(group string, rows []zos.BackupRow) []string {
 	lines := []string{"QSGNAME,STRUCTURE,QMGRNAME,BKUPSRBA,BKUPERBA,BKUPTIME"}
 	for _, b := range rows {
 		lines = append(lines, strings.Join([]string{
-			group, b.Structure, b.QueueManager, b.Start.String(), b.End.String(), formatStamp(b.At, "2006-01-02-15.04.05"),
+			group, b.Structure, b.QueueManager, b.Start.String(), b.End.String(), formatTimestamp(b.At, "2006-01-02-15.04.05"),
 		}, ","))
 	}
 	return lines
 }
 
-// Syslog formats events as records of the hardcopy log. Text must start with the
-// command prefix.
+// Syslog formats events as records of the z/OS system log. The text of each event must
+// start with the member's command prefix.
 func Syslog(events []zos.Event) []string {
 	lines := make([]string, len(events))
 	for i, e := range events {

@@ -24,12 +24,12 @@ import (
 
 // Size describes a group. Zero values select the defaults.
 type Size struct {
-	Members    int   // QMA1, QMA2, ... and last the backup member QMBK; default 3, at least 2
-	Structures int   // APP1, APP2, ... and last CSQSYSAPPL; default 3, at least 2
+	Members    int   // number of members: QMA1, QMA2, ... and last the backup member QMBK; default 3, at least 2
+	Structures int   // number of structures: APP1, APP2, ... and last CSQSYSAPPL; default 3, at least 2
 	Archives   int   // archive logs per member and log copy; default 24, at most 1000
 	LogSize    int64 // bytes in each of the four active logs; default 1 MiB
 	Traffic    int   // bytes that each application member puts and gets per hour; default 100
-	Days       int   // of SMDS usage history; default none
+	Days       int   // days of usage history for the shared message data sets; default none
 }
 
 // Now is the time at which every group is observed.
@@ -45,9 +45,10 @@ var cache = struct {
 }{groups: map[Size]zos.Group{}}
 
 // Group returns the observed state of the healthy group QSG1, which the caller may
-// modify. Every member has archived one log per hour, with ARCRETN(14). Every structure
-// offloads to SMDS and was backed up a few minutes ago, in name order, to the current
-// active log of QMBK.
+// modify. Every member has archived one log per hour, and archive logs expire after 14
+// days. Every structure stores large messages in shared message data sets (SMDS). The
+// structures were backed up a few minutes ago, in name order, and the backups are in the
+// current active log of QMBK.
 //
 // Each size is simulated once per process. Group panics if the simulator fails.
 func Group(size Size) zos.Group {
@@ -68,18 +69,20 @@ func Group(size Size) zos.Group {
 	g := clone(cache.groups[simulated], "", "")
 	scaleUp(&g, members, structures)
 	if size.Days > 0 {
-		addHistory(&g, size.Days)
+		addUsageHistory(&g, size.Days)
 	}
 	return g
 }
 
 const backupMember = "QMBK"
 
-// memberName returns QMA1 to QMA9, QMB1, and so on.
+// memberName returns the name of the i-th member, counted from 0: QMA1 to QMA9, then
+// QMB1, and so on.
 func memberName(i int) string    { return fmt.Sprintf("QM%c%d", 'A'+i/9, i%9+1) }
 func structureName(i int) string { return fmt.Sprintf("APP%d", i+1) }
 
-// scenario drives a simulated group. After the first error its steps do nothing.
+// scenario runs the steps that build a simulated group. After the first error, its
+// methods do nothing.
 type scenario struct {
 	group *simzos.Group
 	now   time.Time
@@ -121,7 +124,7 @@ func (s *scenario) run(spec simzos.Spec, size Size) {
 	s.runCommand(backupMember, "ALTER CFSTRUCT(%s) CFLEVEL(5) OFFLOAD(SMDS) DSGROUP('MQ.*.SYSAPPL.SMDS')", zos.SystemStructure)
 	s.runCommand(backupMember, "DEFINE QLOCAL(ORDERS) QSGDISP(SHARED) CFSTRUCT(%s)", simzos.DefaultStructure)
 	for hours := size.Archives; hours > 0; hours-- {
-		for i, member := range spec.QueueManagers() { // at different times, so that their logs overlap
+		for i, member := range spec.QueueManagers() { // members archive 11 minutes apart, so that their logs overlap in time
 			s.advanceToBeforeNow(time.Duration(hours)*time.Hour - time.Duration(i)*11*time.Minute)
 			if member != backupMember {
 				s.putAndGet(member, size.Traffic)
@@ -130,10 +133,10 @@ func (s *scenario) run(spec simzos.Spec, size Size) {
 		}
 	}
 	for i, name := range structures {
-		ends := time.Duration(1+len(structures)-i) * time.Minute
-		s.advanceToBeforeNow(ends + 30*time.Second)
+		endsBeforeNow := time.Duration(1+len(structures)-i) * time.Minute
+		s.advanceToBeforeNow(endsBeforeNow + 30*time.Second)
 		s.runCommand(backupMember, "BACKUP CFSTRUCT(%s)", name)
-		s.advanceToBeforeNow(ends)
+		s.advanceToBeforeNow(endsBeforeNow)
 	}
 	s.advanceToBeforeNow(0)
 }

@@ -18,14 +18,15 @@ import (
 var (
 	members    = []string{"QM01", "QM02", "QMBK"}
 	structures = []string{"APP1", "APP2"}
-	// sharedQueues are on APP1, except for the last.
+	// The shared queues A and B are in structure APP1, and C is in APP2.
 	sharedQueues = []string{"A", "B", "C"}
 )
 
-// PageSetBackup is a copy of all page sets, with the restart RBAs at that time.
+// PageSetBackup is a copy of the page sets of all members. A page set holds a member's
+// private queues.
 type PageSetBackup struct {
 	At         time.Time
-	RestartRBA map[string]uint64 // by member
+	RestartRBA map[string]uint64 // by member: the log position from which a restart with this copy reads
 
 	content map[string][]byte
 }
@@ -37,21 +38,22 @@ type History struct {
 	Group *zos.Group
 	Disk  *crashtest.Disk
 	Now   time.Time
-	// PageSetBackups are sorted oldest first. Verify restores from the newest two.
+	// PageSetBackups are sorted oldest first. Verify restores page sets from one of the
+	// newest two.
 	PageSetBackups []PageSetBackup
 
 	t     testing.TB
 	rand  *rand.Rand
 	model model
-	// false from an injected disk failure until the group is reopened
+	// powerOK is false from an injected disk failure until the group is reopened.
 	powerOK bool
 	// getPercent is the percentage of queue operations that are gets. Above 50, messages
 	// are removed soon after their commit.
 	getPercent int
-	trace      []string
+	trace      []string // the steps so far, printed if the test fails
 }
 
-// New creates group QSG1 with small logs, so that a few steps fill several.
+// New creates group QSG1. Its logs are small, so that a few steps fill several of them.
 func New(tb testing.TB, r *rand.Rand) *History {
 	tb.Helper()
 	h := &History{Disk: crashtest.New(), Now: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), t: tb, rand: r, model: newModel(), powerOK: true}
@@ -89,7 +91,8 @@ func (h *History) fatalf(format string, args ...any) {
 	h.t.Fatalf("%s\nhistory:\n%s", fmt.Sprintf(format, args...), strings.Join(h.trace, "\n"))
 }
 
-// check fails the test on an error, unless it is one of expected or the disk has lost power.
+// check fails the test if err is not nil, unless err is one of expected or the disk has
+// lost power.
 func (h *History) check(err error, expected ...error) {
 	h.t.Helper()
 	if err != nil && h.powerOK && !slices.ContainsFunc(expected, func(e error) bool { return errors.Is(err, e) }) {
@@ -128,7 +131,8 @@ func (h *History) Run(steps int) {
 	}
 }
 
-// step performs one random operation. The case limits are cumulative percentages.
+// step performs one random operation. The numbers in the switch are cumulative
+// percentages: 60% application work, 15% waiting, and so on.
 func (h *History) step() {
 	h.t.Helper()
 	member := pick(h.rand, members)
@@ -143,7 +147,7 @@ func (h *History) step() {
 	case n < 86:
 		h.tryCommand(member, "ARCHIVE LOG")
 	case n < 88:
-		for range 10 { // leaves commits that are not forced
+		for range 10 { // leaves some commits that are not yet on disk when the member crashes
 			h.runApplicationStep()
 		}
 		h.logf("%s crashes", member)
@@ -186,8 +190,9 @@ func (h *History) reopen() {
 	h.check(err)
 }
 
-// powerFailure runs steps until the disk fails in the middle of one. Then either
-// only the process dies, or the disk also loses any part of its unsynced data.
+// powerFailure runs steps until an injected disk error interrupts one. It then simulates
+// either a killed process, which keeps unsynced data, or a power failure, which loses a
+// random part of it. Finally it reopens the group.
 func (h *History) powerFailure() {
 	h.t.Helper()
 	fail := crashtest.FailAfter(h.rand.IntN(60), crashtest.ErrPower)
@@ -234,7 +239,7 @@ func (h *History) startMembers() {
 	}
 }
 
-// recoverStructures recovers all failed structures, together or one by one.
+// recoverStructures recovers all failed structures, naming one to three in each command.
 func (h *History) recoverStructures() {
 	h.t.Helper()
 	var failed []string
@@ -255,9 +260,9 @@ func (h *History) Repair() {
 	h.recoverStructures()
 }
 
-// Verify fails the structures and recovers them while some members may be down.
-// It then restarts every member, some from a page set backup, ends all units of
-// work, and compares the queues with the model. It returns the number of messages.
+// Verify fails the structures and recovers them while some members may be down. It then
+// restarts every member, some from a page set backup, ends all units of work, and
+// compares the queues with the model. It returns the number of messages on the queues.
 func (h *History) Verify() int {
 	h.t.Helper()
 	h.logf("verify")
@@ -277,9 +282,9 @@ func (h *History) Verify() int {
 		}
 	}
 	h.startMembers()
-	h.model.open, h.model.parked = append(h.model.open, h.model.parked...), nil
+	h.model.open, h.model.idle = append(h.model.open, h.model.idle...), nil
 	for len(h.model.open) > 0 {
-		h.end(h.model.open[0])
+		h.endUnit(h.model.open[0])
 	}
 	h.check(h.Group.Connect("QSG1").Force(h.t.Context()))
 	return h.compare()

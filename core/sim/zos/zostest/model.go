@@ -11,30 +11,38 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos"
 )
 
+// This file holds the application workload of a [History] and the model that predicts
+// which messages must survive. A unit of work ends in a commit, a backout or a deferred
+// commit, which does not wait for the log to reach the disk. A unit may first be
+// prepared, as in a two-phase commit.
+
 // model tracks the persistent messages that must be on the queues.
 type model struct {
-	bodies    map[string][]byte // of every message ever put, by name
-	committed map[string]bool   // put and not got
-	open      []*unit
-	parked    []*unit // open units that are left idle for a long time, so that they span backups and log switches
-	// uncertain holds the units whose commit was not acknowledged as durable, by
-	// message. Either outcome is correct, provided it applies to the whole unit.
+	bodies    map[string][]byte // the body of every message ever put, by message name
+	committed map[string]bool   // names of the messages whose put is committed and whose get is not
+	open      []*unit           // units of work that have not ended and are being worked on
+	idle      []*unit           // open units that are left alone for a long time, so that they span backups and log switches
+	// uncertain maps a message name to a unit of work whose commit may or may not have
+	// reached the disk. Either outcome is correct, provided that it applies to the whole
+	// unit.
 	uncertain map[string]*unit
 }
 
+// unit is the model's record of a unit of work.
 type unit struct {
 	member     string
 	number     uint64
-	puts, gets []string // persistent messages
+	puts, gets []string // names of the persistent messages that the unit put and got
 	prepared   bool
-	decision   string // "commit", "deferred commit" or "backout"; a prepared unit retries it until it is acknowledged
+	decision   string // "commit", "deferred commit" or "backout"; a prepared unit retries its decision until it succeeds
 }
 
 func newModel() model {
 	return model{bodies: map[string][]byte{}, committed: map[string]bool{}, uncertain: map[string]*unit{}}
 }
 
-// messageName returns "queue/number", with which every body starts.
+// messageName returns the name of a message. The name has the form "queue/number" and is
+// the first word of the body.
 func messageName(body []byte) string {
 	name, _, _ := bytes.Cut(body, []byte{' '})
 	return string(name)
@@ -64,28 +72,31 @@ func (m *model) markUncertain(u *unit) {
 	}
 }
 
-// observe resolves an uncertain unit from whether one of its messages exists.
+// observe records whether the named message was found on its queue. If the message
+// belongs to a unit with an uncertain outcome, this reveals the outcome: the unit
+// committed if a message that it put exists, or if a message that it got is gone.
 func (m *model) observe(name string, exists bool) {
 	if u := m.uncertain[name]; u != nil {
 		m.resolve(u, exists == slices.Contains(u.puts, name))
 	}
 }
 
-// workErrors are the errors that applications must expect in a random history.
-var workErrors = []error{
+// applicationErrors are the errors that applications must expect in a random history.
+var applicationErrors = []error{
 	engine.ErrStopped, engine.ErrEnded, engine.ErrNoMessage, zos.ErrMemberInactive, zos.ErrStructureFailed, zos.ErrMediumFull,
 }
 
-// runApplicationStep begins, continues or ends one unit of work.
+// runApplicationStep picks or begins a unit of work and does up to four puts and gets in
+// it. It then prepares the unit, sets it idle, ends it or leaves it open, at random.
 func (h *History) runApplicationStep() {
 	h.t.Helper()
-	if len(h.model.parked) > 0 && h.rand.IntN(60) == 0 {
-		h.model.open, h.model.parked = append(h.model.open, h.model.parked[0]), h.model.parked[1:]
+	if len(h.model.idle) > 0 && h.rand.IntN(60) == 0 {
+		h.model.open, h.model.idle = append(h.model.open, h.model.idle[0]), h.model.idle[1:]
 	}
 	if len(h.model.open) == 0 || len(h.model.open) < 4 && h.rand.IntN(3) == 0 {
 		member := pick(h.rand, members[:2])
 		handle, err := h.Group.Connect(member).Begin("TEST")
-		if h.check(err, workErrors...); err != nil {
+		if h.check(err, applicationErrors...); err != nil {
 			return
 		}
 		h.model.open = append(h.model.open, &unit{member: member, number: handle.Number()})
@@ -101,14 +112,14 @@ func (h *History) runApplicationStep() {
 			err = handle.Prepare(h.t.Context(), nil)
 			h.logf("unit %X prepare: %v", u.number, err)
 			if u.prepared = true; err != nil {
-				h.check(err, workErrors...)
+				h.check(err, applicationErrors...)
 				u.decision = "backout"
 			}
 		}
-	case n < 3 && len(h.model.parked) < 3:
-		h.model.open, h.model.parked = slices.Delete(h.model.open, index, index+1), append(h.model.parked, u)
+	case n < 3 && len(h.model.idle) < 3:
+		h.model.open, h.model.idle = slices.Delete(h.model.open, index, index+1), append(h.model.idle, u)
 	case n < 9:
-		h.end(u)
+		h.endUnit(u)
 	}
 }
 
@@ -121,7 +132,7 @@ func (h *History) putOrGet(u *unit) {
 	queue := pick(h.rand, append([]string{privateQueue(u.member)}, sharedQueues...))
 	if h.rand.IntN(100) < h.getPercent {
 		msg, err := handle.Get(h.t.Context(), queue)
-		if h.check(err, workErrors...); err == nil && msg.Persistent {
+		if h.check(err, applicationErrors...); err == nil && msg.Persistent {
 			name := messageName(msg.Body)
 			h.logf("unit %X on %s gets %s", u.number, u.member, name)
 			if h.model.observe(name, true); h.powerOK && !h.model.committed[name] || !bytes.Equal(msg.Body, h.model.bodies[name]) {
@@ -133,20 +144,21 @@ func (h *History) putOrGet(u *unit) {
 	}
 	name, size := fmt.Sprintf("%s/%05d", queue, len(h.model.bodies)), h.rand.IntN(6000)
 	if h.rand.IntN(15) == 0 {
-		size += 64 << 10
+		size += 64 << 10 // too large for the structure, so the body is offloaded
 	}
 	body := append([]byte(name+" "), bytes.Repeat([]byte(name), size/len(name))...)
 	h.model.bodies[name] = body
 	persistent := h.rand.IntN(5) > 0
 	err = handle.Put(h.t.Context(), queue, engine.Message{Persistent: persistent, Body: body})
-	if h.check(err, workErrors...); err == nil && persistent {
+	if h.check(err, applicationErrors...); err == nil && persistent {
 		h.logf("unit %X on %s puts %s (%d bytes)", u.number, u.member, name, len(body))
 		u.puts = append(u.puts, name)
 	}
 }
 
-// end commits or backs out a unit. A prepared unit stays open until that succeeds.
-func (h *History) end(u *unit) {
+// endUnit commits or backs out a unit of work and updates the model. A prepared unit
+// stays open until its commit or backout succeeds.
+func (h *History) endUnit(u *unit) {
 	h.t.Helper()
 	ctx, retry := h.t.Context(), u.decision != ""
 	if !retry {
@@ -165,31 +177,32 @@ func (h *History) end(u *unit) {
 		err = handle.CommitLater(ctx)
 	}
 	h.logf("unit %X %s: %v", u.number, u.decision, err)
-	h.check(err, workErrors...)
+	h.check(err, applicationErrors...)
 	ended := errors.Is(err, engine.ErrEnded)
 	switch {
 	case u.prepared && errors.Is(err, zos.ErrMemberInactive):
-		return
+		return // try again when the member has restarted
 	case u.decision == "backout" && u.prepared && err != nil && !ended:
-		return
-	case u.decision == "backout" || !u.prepared && (ended || handle == nil):
+		return // the backout failed; try again later
+	case u.decision == "backout" || !u.prepared && (ended || handle == nil): // the unit is backed out, so the model does not change
 	case u.prepared && err != nil && !ended:
-		h.model.markUncertain(u)
+		h.model.markUncertain(u) // the commit failed but may be on disk; try again later
 		return
 	case u.prepared || u.decision == "commit" && err == nil:
-		h.model.resolve(u, true)
+		h.model.resolve(u, true) // the commit is durable
 	default:
-		h.model.markUncertain(u)
+		h.model.markUncertain(u) // a deferred or failed commit may or may not be on disk
 		h.maybeForce(u, err == nil)
 	}
 	h.model.open = slices.DeleteFunc(h.model.open, func(other *unit) bool { return other == u })
 }
 
-// maybeForce forces the log after one in three deferred commits, which makes the outcome
-// certain. logged reports whether the commit was accepted.
-func (h *History) maybeForce(u *unit, logged bool) {
+// maybeForce forces the log to disk with a probability of one in three, which makes the
+// outcome of a deferred commit certain. It does nothing unless accepted is true, which
+// means that the commit returned no error.
+func (h *History) maybeForce(u *unit, accepted bool) {
 	h.t.Helper()
-	if logged && h.rand.IntN(3) == 0 {
+	if accepted && h.rand.IntN(3) == 0 {
 		err := h.Group.Connect(u.member).Force(h.t.Context())
 		if h.check(err); err == nil {
 			h.model.resolve(u, true)
@@ -197,7 +210,8 @@ func (h *History) maybeForce(u *unit, logged bool) {
 	}
 }
 
-// compare checks that the queues hold exactly the model's messages, in put order.
+// compare checks that the queues hold exactly the model's messages, in the order of their
+// puts. It returns the number of messages.
 func (h *History) compare() int {
 	h.t.Helper()
 	found := map[string]bool{}

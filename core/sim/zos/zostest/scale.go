@@ -9,7 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// scaleUp adds renamed copies of the first structure and of the first member.
+// scaleUp enlarges g to the given numbers of members and structures. It adds renamed
+// copies of the first structure and of the first member, which is much faster than
+// simulating a large group.
 func scaleUp(g *zos.Group, members, structures int) {
 	first := structureName(0)
 	for i := len(g.Structures) - 1; i < structures-1; i++ {
@@ -32,6 +34,8 @@ func scaleUp(g *zos.Group, members, structures int) {
 	})
 }
 
+// addMember adds a copy of the first member under a new name, with its messages,
+// connections and shared message data sets.
 func addMember(g *zos.Group, name string) {
 	first := memberName(0)
 	m := clone(g.Members[0], first, name)
@@ -48,62 +52,63 @@ func addMember(g *zos.Group, name string) {
 	g.DataSets = appendCopies(g.DataSets, first, name, func(d zos.DataSet) string { return d.Owner })
 	for i := range g.DataSets {
 		d := &g.DataSets[i]
-		viewer := name
-		if d.Owner == name { // the copy already has the owner's connection
-			viewer = first
+		reader := name
+		if d.Owner == name { // a copied data set already has its owner's connection, but lacks the first member's
+			reader = first
 		}
-		d.Connections = append(d.Connections, zos.DataSetConnection{Member: viewer, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
+		d.Connections = append(d.Connections, zos.DataSetConnection{Member: reader, OpenMode: "READONLY", Status: "OPEN", Available: "NORMAL", Expansion: "NORMAL"})
 	}
 }
 
-// appendCopies appends a renamed copy of every element whose key is from.
-func appendCopies[T any](list []T, from, to string, key func(T) string) []T {
+// appendCopies appends a copy of every element whose key equals oldName. In the copy,
+// oldName is replaced by newName.
+func appendCopies[T any](list []T, oldName, newName string, key func(T) string) []T {
 	for _, element := range list {
-		if key(element) == from {
-			list = append(list, clone(element, from, to))
+		if key(element) == oldName {
+			list = append(list, clone(element, oldName, newName))
 		}
 	}
 	return list
 }
 
-// clone returns a deep copy of value with from replaced by to in every string.
-// Unexported fields are copied as they are.
-func clone[T any](value T, from, to string) T {
-	copyInPlace(reflect.ValueOf(&value).Elem(), from, to)
+// clone returns a deep copy of value in which oldName is replaced by newName in every
+// string. Unexported fields get only a shallow copy.
+func clone[T any](value T, oldName, newName string) T {
+	copyInPlace(reflect.ValueOf(&value).Elem(), oldName, newName)
 	return value
 }
 
-// copyInPlace replaces everything that v refers to with a copy, and replaces from with to
-// in every string.
-func copyInPlace(v reflect.Value, from, to string) {
+// copyInPlace replaces everything that v refers to with a copy, and replaces oldName with
+// newName in every string.
+func copyInPlace(v reflect.Value, oldName, newName string) {
 	if !v.CanSet() || v.IsZero() {
 		return
 	}
 	switch v.Kind() {
 	case reflect.String:
-		v.SetString(strings.ReplaceAll(v.String(), from, to))
+		v.SetString(strings.ReplaceAll(v.String(), oldName, newName))
 	case reflect.Pointer:
 		p := reflect.New(v.Type().Elem())
 		p.Elem().Set(v.Elem())
-		copyInPlace(p.Elem(), from, to)
+		copyInPlace(p.Elem(), oldName, newName)
 		v.Set(p)
 	case reflect.Slice:
 		v.Set(reflect.AppendSlice(reflect.MakeSlice(v.Type(), 0, v.Len()), v))
 		fallthrough
 	case reflect.Array:
 		for i := range v.Len() {
-			copyInPlace(v.Index(i), from, to)
+			copyInPlace(v.Index(i), oldName, newName)
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			copyInPlace(v.Field(i), from, to)
+			copyInPlace(v.Field(i), oldName, newName)
 		}
 	case reflect.Map:
 		m := reflect.MakeMap(v.Type())
 		for key, value := range v.Seq2() {
 			element := reflect.New(value.Type()).Elem()
 			element.Set(value)
-			copyInPlace(element, from, to)
+			copyInPlace(element, oldName, newName)
 			m.SetMapIndex(key, element)
 		}
 		v.Set(m)

@@ -19,19 +19,19 @@ import (
 // Layout is the form in which MQSC replies were captured.
 type Layout string
 
-// The layouts.
+// These are the layouts that [Transcript] can write.
 const (
-	CommandServer Layout = "command server" // reply sets, as CSQUTIL and the REST API show them
-	Console       Layout = "console"        // with connect IDs
-	HardCopy      Layout = "hard copy"      // as SYSLOG records
-	ByMember      Layout = "by member"      // each member queried without CMDSCOPE
+	CommandServer Layout = "command server" // as the CSQUTIL utility and the REST API show replies
+	Console       Layout = "console"        // as on the z/OS console; see addConsoleFraming
+	HardCopy      Layout = "hard copy"      // as records of the system log (SYSLOG)
+	ByMember      Layout = "by member"      // each member is queried separately, without CMDSCOPE
 )
 
 // Layouts returns all layouts.
 func Layouts() []Layout { return []Layout{CommandServer, Console, HardCopy, ByMember} }
 
-// Transcript formats a group as a transcript that [zos.Read] can read back. It omits
-// DISPLAY CONN and D XCF.
+// Transcript formats a group as a transcript (recorded queries and their responses) that
+// [zos.Read] can read back. It omits the commands DISPLAY CONN and D XCF.
 func Transcript(g zos.Group, layout Layout) []byte {
 	w := writer{group: &g, layout: layout}
 	fmt.Fprintf(&w.out, ">>> CLOCK %s\n>>> QSG %s zos\n", g.Observed.Format(time.RFC3339), g.Name)
@@ -105,14 +105,14 @@ func (w *writer) displayOnce(command string) {
 	if w.layout == ByMember {
 		name = replies[0].Member
 	}
-	w.writeBlock("MQSC", name, command, w.decorate(output.Direct(replies[0], w.layout != CommandServer)))
+	w.writeBlock("MQSC", name, command, w.addConsoleFraming(output.Direct(replies[0], w.layout != CommandServer)))
 }
 
 // displayOnAll writes the replies of all active members.
 func (w *writer) displayOnAll(command string) {
 	cmd, replies := w.replies(command, w.active)
 	if w.layout != ByMember {
-		w.writeBlock("MQSC", w.group.Name, command+" CMDSCOPE(*)", w.decorate(output.Routed(replies[0].Prefix, cmd, "*", replies, w.layout != CommandServer)))
+		w.writeBlock("MQSC", w.group.Name, command+" CMDSCOPE(*)", w.addConsoleFraming(output.Routed(replies[0].Prefix, cmd, "*", replies, w.layout != CommandServer)))
 		return
 	}
 	for _, r := range replies {
@@ -120,19 +120,21 @@ func (w *writer) displayOnAll(command string) {
 	}
 }
 
-// decorate adds the connect IDs of multi-line messages and the record prefixes of
-// the hardcopy log, if the layout has them.
-func (w *writer) decorate(lines []string) []string {
+// addConsoleFraming changes lines for the Console and HardCopy layouts. In both, the
+// first line of a multi-line message ends in a three-digit connect ID, which links it to
+// the following lines. In HardCopy, each line also gets a SYSLOG record prefix: N starts
+// a message, D continues it and E ends it.
+func (w *writer) addConsoleFraming(lines []string) []string {
 	if w.layout != Console && w.layout != HardCopy {
 		return lines
 	}
-	const firstID, ids = 100, 900
+	const firstID, idCount = 100, 900
 	startsMessage := func(line string) bool { return strings.HasPrefix(line, "CSQ") }
 	id := firstID
 	for i, line := range lines {
 		continued := i+1 < len(lines) && !startsMessage(lines[i+1])
 		if startsMessage(line) && continued {
-			id = firstID + (id+1-firstID)%ids
+			id = firstID + (id+1-firstID)%idCount
 			line += fmt.Sprintf(" %03d", id)
 		}
 		switch {
@@ -177,7 +179,8 @@ func (w *writer) writeUtilities() {
 	}
 }
 
-// writeListcat writes one block that answers every form of LISTCAT.
+// writeListcat writes the catalog listing as one block, which serves as the response to
+// every form of the LISTCAT command.
 func (w *writer) writeListcat(name string, catalog idcams.Listing) {
 	lines := output.Listcat(catalog, "LISTCAT ALL", w.group.Now.Time)
 	for _, missing := range catalog.Missing {
@@ -186,8 +189,8 @@ func (w *writer) writeListcat(name string, catalog idcams.Listing) {
 	w.writeBlock("IDCAMS", name, "LISTCAT", lines)
 }
 
-// writeAgentState writes the usage history, notes and holds. These come from the agent's
-// ledger, not from z/OS.
+// writeAgentState writes the usage history, the operators' notes about backups, and their
+// holds on deletion. These come from the agent's ledger, not from z/OS.
 func (w *writer) writeAgentState() {
 	history, notes, holds := map[string][][]string{}, map[string][][]string{}, map[string][][]string{}
 	for _, s := range w.group.History {

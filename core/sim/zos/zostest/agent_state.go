@@ -12,21 +12,21 @@ import (
 
 // NotePageSets adds a note to every member, saying that its page sets were backed up. (A
 // note is an operator's record of an event that mqhk cannot observe.) The backup is dated
-// at the start of an archive log: the newest if back is 0, the one before it if back is
-// 1, and so on.
-func NotePageSets(g *zos.Group, back int) { addNotes(g, zos.NotePageSets, back) }
+// at the start of an archive log: the newest if logsBack is 0, the one before it if
+// logsBack is 1, and so on.
+func NotePageSets(g *zos.Group, logsBack int) { addNotes(g, zos.NotePageSets, logsBack) }
 
-// NoteShipped is like [NotePageSets], but the notes say that a recovery set was shipped
-// to another site.
-func NoteShipped(g *zos.Group, back int) { addNotes(g, zos.NoteShipped, back) }
+// NoteShipped is like [NotePageSets], but the notes say that the backups needed for
+// disaster recovery were sent to another site.
+func NoteShipped(g *zos.Group, logsBack int) { addNotes(g, zos.NoteShipped, logsBack) }
 
-func addNotes(g *zos.Group, kind string, back int) {
+func addNotes(g *zos.Group, kind string, logsBack int) {
 	for _, m := range g.Members {
 		logs := m.BSDS.Archive[0]
-		if back >= len(logs) {
+		if logsBack >= len(logs) {
 			continue
 		}
-		log := logs[len(logs)-1-back]
+		log := logs[len(logs)-1-logsBack]
 		g.Notes = append(g.Notes, zos.Note{
 			On: m.Name, ID: strconv.Itoa(len(g.Notes) + 1), Kind: kind, At: log.StartTime.Add(time.Minute).Truncate(time.Second),
 			Position: log.Start.String(), Text: fmt.Sprintf("restart=%s lrsn=%s", log.Start, log.StartLRSN),
@@ -34,14 +34,15 @@ func addNotes(g *zos.Group, kind string, back int) {
 	}
 }
 
-// addHistory adds samples of the used blocks of every data set, as earlier runs
-// would have recorded them: hourly for the last two days and daily before that.
-// They follow a daily cycle with noise, and the current usage continues it.
-func addHistory(g *zos.Group, days int) {
-	const hourly = 48
+// addUsageHistory adds samples of the number of used blocks in every shared message data
+// set, as earlier runs would have recorded them: hourly for the last two days and daily
+// before that. The samples follow a daily cycle with noise. The current usage is set to
+// the next value of that cycle.
+func addUsageHistory(g *zos.Group, days int) {
+	const hoursSampledHourly = 48
 	noise := rand.New(rand.NewPCG(1, 1))
 	for hours := days * 24; hours >= 0; hours-- {
-		if hours > hourly && hours%24 != 0 {
+		if hours > hoursSampledHourly && hours%24 != 0 {
 			continue
 		}
 		at := g.Observed.Add(-time.Duration(hours) * time.Hour)

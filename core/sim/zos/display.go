@@ -12,7 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/output"
 )
 
-// adminEntriesPerMember is the size of the administration structure per member.
+// This file responds to DISPLAY commands. It converts the simulator's state to a snapshot
+// in the types of core/observe/zos, which package output then formats. Upper-case strings
+// are IBM's attribute names and values. See doc.go for terms such as RBA, LRSN and SMDS.
+
+// adminEntriesPerMember is the number of entries per member in the administration
+// structure, which IBM MQ uses internally.
 const adminEntriesPerMember = 1000
 
 // display answers a DISPLAY command from a snapshot of the group.
@@ -26,6 +31,8 @@ func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Re
 	return m.reply(output.Display(snapshot, &snapshot.Members[m.number()-1], cmd))
 }
 
+// queueObjects describes the queues that m can see, each as a list of alternating
+// attribute names and values. object is QUEUE, QLOCAL or QSTATUS.
 func (m *member) queueObjects(object string) [][]string {
 	queues := sortedValues(m.Queues)
 	for _, s := range m.group.sortedStructures() {
@@ -123,7 +130,8 @@ func (l *memberLog) status() observezos.Log {
 	return status
 }
 
-// usage returns the report of DISPLAY USAGE TYPE(DATASET).
+// usage returns the report of DISPLAY USAGE TYPE(DATASET): the oldest log positions that
+// a restart or a recovery needs.
 func (l *memberLog) usage() observezos.LogUsage {
 	firstDataSet := func(ranges []locatedRange, err error) string {
 		if err != nil {
@@ -151,6 +159,8 @@ func (l *memberLog) usage() observezos.LogUsage {
 	return u
 }
 
+// connections returns each member's connection to the named structure. failed says
+// whether the structure has failed.
 func (g *Group) connections(structure string, failed bool) []observezos.StructureConnection {
 	var all []observezos.StructureConnection
 	for _, m := range g.Members {
@@ -201,6 +211,8 @@ func (s *structure) snapshot() observezos.Structure {
 	return observed
 }
 
+// offloadUse returns the OFFLDUSE attribute, which says where message bodies are
+// currently stored outside the structure.
 func (s *structure) offloadUse() string {
 	inSMDS := slices.ContainsFunc(s.DataSets, func(d *smds) bool { return d.messages > 0 })
 	switch {
@@ -224,7 +236,7 @@ func (s *smds) snapshot() observezos.DataSet {
 		Structure: s.structure.Name, Owner: s.Owner, Status: observezos.Active, Access: "ENABLED",
 		DSBufs: observezos.Number{Value: int64(s.DSBufs), Known: s.DSBufs > 0},
 		Usage: observezos.SpaceUsage{
-			Known: s.availableTo(s.owner()), Messages: numberOf(s.messages), Total: numberOf(len(s.refs)), Data: numberOf(s.dataBlocks()),
+			Known: s.availableTo(s.owner()), Messages: numberOf(s.messages), Total: numberOf(len(s.refCounts)), Data: numberOf(s.dataBlocks()),
 			Used: numberOf(s.usedBlocks), UsedPercent: numberOf(s.percentUsed()),
 		},
 		Buffers: observezos.BufferUsage{
@@ -257,7 +269,7 @@ func (s *smds) connection(m *member) observezos.DataSetConnection {
 		c.Status = "NOTENABLED"
 	case s.failed():
 		c.Status, c.Available = "DATAFAIL", "ERROR"
-	case s.structure.failed():
+	case s.structure.failed(): // the connection stays closed
 	case m.Name == s.Owner:
 		c.OpenMode, c.Status = "UPDATE", "OPEN"
 	default:

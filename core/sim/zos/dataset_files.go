@@ -9,30 +9,34 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
+// Each z/OS data set is simulated by one file. The file is in dasdDir (DASD is IBM's term
+// for disk storage), or in migratedDir once the data set has been migrated to cheaper
+// storage.
+
 const (
 	dasdDir     = "dasd"
 	migratedDir = "migrated"
 )
 
-// onDASD returns the file of a data set.
-func onDASD(dataSet string) string { return dasdDir + "/" + dataSet }
+// dataSetPath returns the path of the file that holds a data set that is not migrated.
+func dataSetPath(dataSet string) string { return dasdDir + "/" + dataSet }
 
 // openDataSet opens a data set for reading, even if it has been migrated.
 func openDataSet(d fsys.FS, dataSet string) (wal.Source, error) {
-	f, err := d.Open(onDASD(dataSet))
+	f, err := d.Open(dataSetPath(dataSet))
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.Open(migratedDir + "/" + dataSet)
 	}
 	return f, err
 }
 
-// allocate replaces a data set with a sparse file of size bytes that starts with
+// allocateDataSet replaces a data set with a sparse file of size bytes that starts with
 // content. The caller syncs the directory.
-func allocate(d fsys.FS, dataSet string, content []byte, size int64) error {
-	if err := removeIfExists(d, onDASD(dataSet)); err != nil {
+func allocateDataSet(d fsys.FS, dataSet string, content []byte, size int64) error {
+	if err := removeIfExists(d, dataSetPath(dataSet)); err != nil {
 		return err
 	}
-	f, err := d.Create(onDASD(dataSet))
+	f, err := d.Create(dataSetPath(dataSet))
 	if err != nil {
 		return err
 	}
@@ -40,8 +44,8 @@ func allocate(d fsys.FS, dataSet string, content []byte, size int64) error {
 	return errors.Join(err, f.Truncate(size), f.Sync(), f.Close())
 }
 
-// dualDisk implements dual logging: it repeats each write to an active log of
-// copy 1 on the matching data set of copy 2.
+// dualDisk implements dual logging, in which every active log exists in two copies. It
+// repeats each write to a data set of copy 1 on the matching data set of copy 2.
 type dualDisk struct{ fsys.FS }
 
 func secondCopy(name string) string { return strings.Replace(name, ".LOGCOPY1.", ".LOGCOPY2.", 1) }
