@@ -10,7 +10,7 @@ import (
 // The budget per receiver is one microsecond and 200 bytes.
 func BenchmarkDecide(b *testing.B) {
 	for _, n := range []int{1e4, 1e5, 1e6} {
-		inventory := longChain(n)
+		inventory := longInventory(n)
 		for _, strategy := range []Strategy{Conservative, FastStartup, Aggressive} {
 			b.Run(fmt.Sprintf("%s/%d", strategy, n), func(b *testing.B) {
 				var before, after runtime.MemStats
@@ -19,17 +19,17 @@ func BenchmarkDecide(b *testing.B) {
 					Decide([]Inventory{inventory}, RetentionRule{Strategy: strategy, Unsaved: SaveUnsaved})
 				}
 				runtime.ReadMemStats(&after)
-				perReceiver := float64(b.N) * float64(n)
-				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/perReceiver, "ns/receiver")
-				b.ReportMetric(float64(after.TotalAlloc-before.TotalAlloc)/perReceiver, "B/receiver")
+				receivers := float64(b.N) * float64(n)
+				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/receivers, "ns/receiver")
+				b.ReportMetric(float64(after.TotalAlloc-before.TotalAlloc)/receivers, "B/receiver")
 			})
 		}
 	}
 }
 
-// longChain returns n receivers whose older half is saved, with the media recovery point
-// in the middle and the restart point near the end.
-func longChain(n int) Inventory {
+// longInventory returns an inventory of n receivers whose older half is saved, with the
+// media recovery point in the middle and the restart point near the end.
+func longInventory(n int) Inventory {
 	inventory := Inventory{QueueManager: "QM", Ordered: true, Segments: make([]Segment, n)}
 	for i := range inventory.Segments {
 		state := Saved

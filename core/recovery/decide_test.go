@@ -50,21 +50,23 @@ func verdictLetters(verdicts []Verdict) string {
 	return b.String()
 }
 
+// Each case builds a log from state letters, places the restart and media recovery points
+// in it, and checks the verdict of every segment and the findings. "fast" in a name is
+// the fast-startup strategy. The published point is the older of the two recovery points;
+// see [Published].
 func TestDecide(t *testing.T) {
 	observed := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	conservative := RetentionRule{Strategy: Conservative}
 	fast := RetentionRule{Strategy: FastStartup}
 	aggressive := RetentionRule{Strategy: Aggressive}
 	tests := []struct {
-		name string
-		// one state letter per segment; see chain
-		chain          string
-		restart, media int // index of the recovery point's segment; -1 if unknown
+		name           string
+		chain          string // one state letter per segment; see chain
+		restart, media int    // index of the recovery point's segment; -1 if unknown
 		rule           RetentionRule
 		change         func(*Inventory)
-		// one verdict letter per segment; see verdictLetters
-		want     string
-		findings string // space-separated codes
+		want           string // one verdict letter per segment; see verdictLetters
+		findings       string // space-separated codes
 	}{
 		{name: "conservative keeps from the older point", chain: "sssssc", restart: 4, media: 2, rule: conservative, want: "ddkkkk"},
 		{name: "conservative keeps from the restart point if it is the older", chain: "sssssc", restart: 2, media: 4, rule: conservative, want: "ddkkkk"},
@@ -72,52 +74,52 @@ func TestDecide(t *testing.T) {
 		{name: "fast-startup deletes archived segments", chain: "sssssc", restart: 4, media: 2, rule: fast,
 			change: withCopies(2, 3), want: "ddddkk"},
 		{name: "aggressive keeps only the current segment", chain: "sssssc", restart: 4, media: 2, rule: aggressive, want: "ddaaak"},
-		{name: "unsaved is held", chain: "ooosc", restart: 4, media: 3, rule: conservative, want: "hhhkk", findings: "not-saved"},
-		{name: "unsaved is saved", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved}, want: "aaakk"},
-		{name: "unsaved is deleted", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "dddkk"},
+		{name: "unsaved segments are held back by default", chain: "ooosc", restart: 4, media: 3, rule: conservative, want: "hhhkk", findings: "not-saved"},
+		{name: "SaveUnsaved archives unsaved segments first", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved}, want: "aaakk"},
+		{name: "DeleteUnsaved deletes unsaved segments", chain: "ooosc", restart: 4, media: 3, rule: RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "dddkk"},
 		{name: "an unsaved segment blocks newer ones", chain: "sossc", restart: 4, media: 4, rule: conservative, want: "dhhhk", findings: "not-saved"},
-		{name: "partial counts as unsaved", chain: "spsc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "not-saved"},
-		{name: "freed is deleted", chain: "sfsc", restart: 3, media: 3, rule: conservative, want: "dddk"},
+		{name: "a partial segment counts as unsaved", chain: "spsc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "not-saved"},
+		{name: "a freed segment is deleted", chain: "sfsc", restart: 3, media: 3, rule: conservative, want: "dddk"},
 		{name: "an unknown status is never deleted", chain: "susc", restart: 3, media: 3, rule: conservative, want: "dhhk", findings: "state-unknown"},
-		{name: "an unknown status is never deleted, whatever unsaved says", chain: "usc", restart: 2, media: 2,
+		{name: "an unknown status is never deleted, even with DeleteUnsaved", chain: "usc", restart: 2, media: 2,
 			rule: RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}, want: "hhk", findings: "state-unknown"},
 		{name: "empty segments are kept and block nothing", chain: "sesce", restart: 3, media: 3, rule: conservative, want: "dkdkk"},
 		{name: "reuse segments are kept", chain: "rssc", restart: 3, media: 3, rule: conservative, want: "kddk"},
-		{name: "margin", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, Margin: 2}, want: "ddkkkk"},
-		{name: "margin does not count what is absent or empty", chain: "ssasesc", restart: 6, media: 6, rule: RetentionRule{Strategy: Conservative, Margin: 3}, want: "dkkkkkk"},
+		{name: "a margin keeps extra segments", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, Margin: 2}, want: "ddkkkk"},
+		{name: "margin does not count absent or empty segments", chain: "ssasesc", restart: 6, media: 6, rule: RetentionRule{Strategy: Conservative, Margin: 3}, want: "dkkkkkk"},
 		{name: "margin exceeds the number of segments", chain: "sssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, Margin: 9}, want: "kkkk"},
-		{name: "keep newest only ever keeps more", chain: "sssssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, KeepNewest: 1}, want: "ddkkkk"},
-		{name: "keep newest", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, KeepNewest: 4}, want: "ddkkkk"},
-		{name: "keep newest does not count what is absent or empty", chain: "ssasce", restart: 4, media: 4,
+		{name: "KeepNewest does not release needed segments", chain: "sssssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, KeepNewest: 1}, want: "ddkkkk"},
+		{name: "KeepNewest keeps unneeded segments", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, KeepNewest: 4}, want: "ddkkkk"},
+		{name: "KeepNewest does not count absent or empty segments", chain: "ssasce", restart: 4, media: 4,
 			rule: RetentionRule{Strategy: Conservative, KeepNewest: 3}, want: "dkkkkk"},
-		{name: "keep newest exceeds the number of segments", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
-		{name: "min age, not known", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour}, want: "hhk"},
-		{name: "min age, old enough and just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour},
+		{name: "KeepNewest exceeds the number of segments", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
+		{name: "MinAge keeps segments of unknown age", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour}, want: "hhk"},
+		{name: "MinAge keeps a segment that is just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour},
 			change: func(inv *Inventory) {
 				inv.Observed = observed
 				inv.Segments[0].UnneededSince = observed.Add(-time.Hour)
 				inv.Segments[1].UnneededSince = observed.Add(-time.Hour + 1)
 			}, want: "dhk"},
-		{name: "limit of deletes", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddhhk", findings: "limit-reached"},
-		{name: "limit of deletes reached exactly", chain: "sssc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddk"},
-		{name: "percent limit", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 79}, want: "hhhhk", findings: "too-much-at-once"},
-		{name: "percent limit reached exactly", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 80}, want: "ddddk"},
-		{name: "percent limit is checked before max deletes", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 50, MaxDeletes: 1}, want: "hhhhk", findings: "too-much-at-once"},
-		{name: "percent limit ignores absent segments", chain: "assc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxPercent: 60}, want: "khhk", findings: "too-much-at-once"},
-		{name: "pinned segment", chain: "sssc", restart: 3, media: 3, rule: conservative,
+		{name: "MaxDeletes is exceeded", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddhhk", findings: "limit-reached"},
+		{name: "MaxDeletes is reached exactly", chain: "sssc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddk"},
+		{name: "MaxPercent is exceeded", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 79}, want: "hhhhk", findings: "too-much-at-once"},
+		{name: "MaxPercent is reached exactly", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 80}, want: "ddddk"},
+		{name: "MaxPercent is checked before MaxDeletes", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 50, MaxDeletes: 1}, want: "hhhhk", findings: "too-much-at-once"},
+		{name: "MaxPercent ignores absent segments", chain: "assc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxPercent: 60}, want: "khhk", findings: "too-much-at-once"},
+		{name: "a segment that a remote journal needs is held back", chain: "sssc", restart: 3, media: 3, rule: conservative,
 			change: func(inv *Inventory) { inv.Segments[1].Pin = "remote journal behind" }, want: "dhhk", findings: "remote-journal-behind"},
-		{name: "needed and absent, no copy", chain: "sasc", restart: 3, media: 1, rule: conservative, want: "hLkk", findings: "receiver-lost"},
-		{name: "needed and absent, no copy, fast", chain: "sasc", restart: 2, media: 1, rule: fast, want: "hLkk", findings: "receiver-lost"},
-		{name: "needed and absent, no copy, aggressive", chain: "sasc", restart: 2, media: 1, rule: aggressive, want: "hLkk", findings: "receiver-lost"},
+		{name: "a needed segment is absent, no copy", chain: "sasc", restart: 3, media: 1, rule: conservative, want: "hLkk", findings: "receiver-lost"},
+		{name: "a needed segment is absent, no copy, fast", chain: "sasc", restart: 2, media: 1, rule: fast, want: "hLkk", findings: "receiver-lost"},
+		{name: "a needed segment is absent, no copy, aggressive", chain: "sasc", restart: 2, media: 1, rule: aggressive, want: "hLkk", findings: "receiver-lost"},
 		{name: "needed and only in the store, conservative", chain: "sasc", restart: 3, media: 1, rule: conservative, change: withCopies(1), want: "hAkk", findings: "restore-required"},
 		{name: "needed and only in the store, fast", chain: "sasc", restart: 2, media: 1, rule: fast, change: withCopies(1), want: "dAkk", findings: "receiver-archived"},
 		{name: "the restart range only in the store, fast", chain: "sasc", restart: 1, media: 1, rule: fast, change: withCopies(1), want: "hAkk", findings: "restore-required"},
 		{name: "the restart range only in the store, aggressive", chain: "sasc", restart: 1, media: 1, rule: aggressive, change: withCopies(1), want: "dAak", findings: "receiver-archived"},
 		{name: "unverified copy is ignored", chain: "sasc", restart: 2, media: 1, rule: fast,
 			change: func(inv *Inventory) { inv.Copies = []Copy{{Segment: inv.Segments[1].ID}} }, want: "hLkk", findings: "receiver-lost"},
-		{name: "needed and partial", chain: "spsc", restart: 3, media: 1, rule: conservative, want: "hkkk", findings: "receiver-unreadable"},
-		{name: "needed and freed, copy", chain: "sfsc", restart: 2, media: 1, rule: fast, change: withCopies(1), want: "ddkk", findings: "receiver-archived"},
-		{name: "needed and freed, no copy", chain: "sfsc", restart: 2, media: 1, rule: fast, want: "hkkk", findings: "receiver-unreadable"},
+		{name: "a needed segment is partial", chain: "spsc", restart: 3, media: 1, rule: conservative, want: "hkkk", findings: "receiver-unreadable"},
+		{name: "a needed segment is freed but has a copy", chain: "sfsc", restart: 2, media: 1, rule: fast, change: withCopies(1), want: "ddkk", findings: "receiver-archived"},
+		{name: "a needed segment is freed and has no copy", chain: "sfsc", restart: 2, media: 1, rule: fast, want: "hkkk", findings: "receiver-unreadable"},
 		{name: "gap before the needed range", chain: "sassc", restart: 3, media: 3, rule: conservative, want: "dkdkk"},
 		{name: "no restart point, fast", chain: "sssc", restart: -1, media: 1, rule: fast, want: "hkkk", findings: "recovery-point-missing"},
 		{name: "no media point, conservative", chain: "sssc", restart: 2, media: -1, rule: conservative, want: "hhkk", findings: "recovery-point-missing"},
@@ -141,7 +143,7 @@ func TestDecide(t *testing.T) {
 		{name: "an operator's hold of one segment, aggressive", chain: "ssssc", restart: 4, media: 4, rule: aggressive, change: withRanges(rangeAt(Hold, 2)), want: "ddhhk", findings: "on-hold"},
 		{name: "critical finding blocks", chain: "sssc", restart: 3, media: 3, rule: conservative,
 			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, want: "hhhk"},
-		{name: "secondary findings are suppressed", chain: "ssss", restart: -1, media: -1, rule: conservative,
+		{name: "findings that follow from a critical one are suppressed", chain: "ssss", restart: -1, media: -1, rule: conservative,
 			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, want: "hhhh"},
 		{name: "a warning does not block", chain: "sssc", restart: 3, media: 3, rule: conservative,
 			change: func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.ChainLong, "x")} }, want: "dddk"},
@@ -198,23 +200,26 @@ func withCopies(indices ...int) func(*Inventory) {
 	}
 }
 
+// withRanges returns a function that adds required ranges to an inventory.
 func withRanges(more ...RequiredRange) func(*Inventory) {
 	return func(inv *Inventory) { inv.Required = append(inv.Required, more...) }
 }
 
+// Each queue manager gets its own verdicts, and a finding names the queue manager that it
+// concerns.
 func TestDecideMultipleInventories(t *testing.T) {
 	first := Inventory{QueueManager: "QM1", Segments: chain("ssc"), Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1)}}
 	second := Inventory{QueueManager: "QM2", Segments: chain("soc"), Required: []RequiredRange{rangeAt(Restart, 2), rangeAt(Media, 2)}}
 	got := Decide([]Inventory{first, second}, RetentionRule{Strategy: Conservative})
 	if len(got.Managers) != 2 || verdictLetters(got.Managers[0].Verdicts) != "dkk" || verdictLetters(got.Managers[1].Verdicts) != "dhk" {
-		t.Errorf("decisions: %+v", got.Managers)
+		t.Errorf("decisions = %+v, want verdicts dkk and dhk", got.Managers)
 	}
 	if got.Managers[0].Cut != 1 || got.Managers[1].Cut != 2 {
-		t.Errorf("cuts %d and %d", got.Managers[0].Cut, got.Managers[1].Cut)
+		t.Errorf("oldest kept segments = %d and %d, want 1 and 2", got.Managers[0].Cut, got.Managers[1].Cut)
 	}
 	if !slices.ContainsFunc(got.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.NotSaved && strings.HasPrefix(f.Text, "QM2: LIB/1 is ")
 	}) || len(got.Findings) != 1 {
-		t.Errorf("findings: %+v", got.Findings)
+		t.Errorf("findings = %+v, want only not-saved for LIB/1 of QM2", got.Findings)
 	}
 }

@@ -5,15 +5,16 @@ import "github.com/mqhk/mqhk/core/finding"
 // VerdictKind is the action decided for a segment.
 type VerdictKind uint8
 
-// Verdicts. The zero value is Keep.
+// Verdicts. The zero value is Keep. A store is a location to which mqhk archives copies
+// of segments.
 const (
 	Keep          VerdictKind = iota // a recovery or the retention rule keeps it on the system
 	Archive                          // copy it to the store and keep it
 	Delete                           // eligible for deletion
 	ArchiveDelete                    // eligible for deletion once it is in the store
 	HoldBack                         // no recovery needs it on the system, but something else prevents deletion
-	Archived                         // needed and not on the system, but in a verified manifest
-	Lost                             // needed, and neither on the system nor in a manifest
+	Archived                         // needed and not on the system, but a store has a verified copy
+	Lost                             // needed, and neither on the system nor in a store
 )
 
 var verdictNames = [...]string{"keep", "archive", "delete", "archive+delete", "hold", "archived", "lost"}
@@ -57,12 +58,13 @@ type Decision struct {
 // ManagerDecision is the result of [Decide] for one queue manager.
 type ManagerDecision struct {
 	Inventory Inventory // the input; shared with the caller, not copied
-	Verdicts  []Verdict // one for each of Inventory.Segments
+	Verdicts  []Verdict // Verdicts[i] belongs to Inventory.Segments[i]
 	Cut       int       // index of the oldest segment that the strategy keeps; 0 if deletion is blocked
-	Outlook   Outlook
+	Outlook   Outlook   // which recoveries are possible after the deletions
 }
 
-// Outlook describes each kind of recovery as it would be after the plan is applied.
+// Outlook describes, for each kind of recovery, whether it could start after the verdicts
+// of a decision have been carried out.
 type Outlook struct {
 	Restart       Recovery // restart of the queue manager after a failure
 	Media         Recovery // media recovery of any damaged object

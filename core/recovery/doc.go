@@ -1,12 +1,17 @@
 // Package recovery decides which segments of a queue manager's log can be deleted. A
 // segment is a journal receiver (IBM i), a log extent (Multiplatforms) or a log data set
-// (z/OS).
+// (z/OS). It can be on the system, where the queue manager reads it, or in a store, to
+// which mqhk has archived a copy.
 //
-// A recovery reads the log without gaps from its recovery point to the newest entry: a
-// [RequiredRange]. [Decide] keeps everything from the oldest range that the
-// [RetentionRule] requires on the system, and deletes older segments oldest first. If the
-// observed data is insufficient, it deletes nothing. [Guard] repeats the decision before
-// each deletion, and [PlanSpace] shows what weaker rules would free.
+// A recovery reads the log without gaps from its recovery point to the newest entry. That
+// part of the log is a [RequiredRange]. The main recoveries are a restart after a
+// failure, and media recovery, which recreates a damaged queue or other object from an
+// image in the log.
+//
+// [Decide] keeps everything from the oldest range that the [RetentionRule] requires on
+// the system, and deletes older segments oldest first. If the observed data is
+// insufficient, it deletes nothing. [Guard] repeats the decision before each deletion,
+// and [PlanSpace] shows how much space weaker rules would free.
 //
 // The package does no I/O and reads no clock. The packages under core/observe put the
 // segments in order and locate the recovery points beforehand.

@@ -2,9 +2,10 @@ package recovery
 
 import "fmt"
 
-// Guard is the deletion guard. Plugins plan with [Decide]; before each deletion the agent
-// checks their plan against a Guard built from its own fresh observation and all rules
-// that apply to the target.
+// Guard checks a plugin's plan before each deletion. Plugins plan with [Decide]. The
+// agent does not trust the result, so it builds a Guard from its own fresh observation
+// and from all rules that apply to the target. A segment may be deleted only if every
+// rule allows it.
 type Guard struct {
 	ruleCount int
 	segments  map[SegmentID]*combinedVerdict
@@ -12,12 +13,12 @@ type Guard struct {
 
 // combinedVerdict merges the verdicts of all rules for one segment.
 type combinedVerdict struct {
-	fingerprint   string
-	deleteVotes   int      // rules that allow deletion, possibly after archiving
-	notifyVotes   int      // rules that allow reporting it as archived
-	notifyRefusal *Refusal // from the first rule that forbids reporting it as archived
-	refusal       *Refusal // from the first rule that forbids deletion
-	unsaved       *Refusal // from the first rule that requires archiving first
+	fingerprint         string
+	deleteAllowedBy     int      // number of rules that allow deletion, possibly after archiving
+	notifyAllowedBy     int      // number of rules that allow reporting the segment to the queue manager as archived
+	notifyRefusal       *Refusal // from the first rule that forbids that report
+	deleteRefusal       *Refusal // from the first rule that forbids deletion
+	archiveFirstRefusal *Refusal // from the first rule that requires archiving first
 }
 
 // NewGuard evaluates fresh inventories under every rule that applies to the target. With
@@ -30,29 +31,29 @@ func NewGuard(inventories []Inventory, rules []RetentionRule) Guard {
 	return GuardFor(decisions...)
 }
 
-// GuardFor returns a guard that allows only what all the decisions allow. They must be
-// based on the same observation.
+// GuardFor returns a guard that allows only what all the decisions allow. The decisions
+// must be based on the same observation.
 func GuardFor(decisions ...Decision) Guard {
 	g := Guard{ruleCount: len(decisions), segments: make(map[SegmentID]*combinedVerdict)}
 	for _, decision := range decisions {
 		for _, manager := range decision.Managers {
 			for i, verdict := range manager.Verdicts {
-				g.add(manager.Inventory.Segments[i], verdict, decision.Rule.Strategy)
-				g.addNotify(manager, i, decision.Rule.Strategy)
+				g.addDeleteVerdict(manager.Inventory.Segments[i], verdict, decision.Rule.Strategy)
+				g.addNotifyVerdict(manager, i, decision.Rule.Strategy)
 			}
 		}
 	}
 	return g
 }
 
-// addNotify records whether a rule allows reporting segment i to the queue manager as
-// archived (SET LOG ARCHIVED).
-func (g Guard) addNotify(m ManagerDecision, i int, strategy Strategy) {
+// addNotifyVerdict records whether a rule allows reporting segment i to the queue manager
+// as archived (SET LOG ARCHIVED).
+func (g Guard) addNotifyVerdict(m ManagerDecision, i int, strategy Strategy) {
 	s := m.Inventory.Segments[i]
 	combined := g.segments[s.ID]
 	switch {
 	case m.ShouldNotify(i):
-		combined.notifyVotes++
+		combined.notifyAllowedBy++
 	case combined.notifyRefusal == nil && m.Inventory.Remover == ByManagerOnceArchived && s.State == Online:
 		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Why}
 	}
@@ -60,7 +61,8 @@ func (g Guard) addNotify(m ManagerDecision, i int, strategy Strategy) {
 
 const listedTwice = "listed more than once"
 
-func (g Guard) add(s Segment, verdict Verdict, strategy Strategy) {
+// addDeleteVerdict records whether a rule allows deleting a segment.
+func (g Guard) addDeleteVerdict(s Segment, verdict Verdict, strategy Strategy) {
 	combined := g.segments[s.ID]
 	if combined == nil {
 		combined = &combinedVerdict{fingerprint: s.Fingerprint}
@@ -68,16 +70,16 @@ func (g Guard) add(s Segment, verdict Verdict, strategy Strategy) {
 	}
 	switch {
 	case combined.fingerprint != s.Fingerprint:
-		combined.refusal = &Refusal{Segment: s.ID, Why: listedTwice}
+		combined.deleteRefusal = &Refusal{Segment: s.ID, Why: listedTwice}
 	case verdict.Kind == Delete:
-		combined.deleteVotes++
+		combined.deleteAllowedBy++
 	case verdict.Kind == ArchiveDelete:
-		combined.deleteVotes++
-		if combined.unsaved == nil {
-			combined.unsaved = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Why}
+		combined.deleteAllowedBy++
+		if combined.archiveFirstRefusal == nil {
+			combined.archiveFirstRefusal = &Refusal{s.ID, strategy, "not in the store yet: " + verdict.Why}
 		}
-	case combined.refusal == nil:
-		combined.refusal = &Refusal{s.ID, strategy, verdict.Why}
+	case combined.deleteRefusal == nil:
+		combined.deleteRefusal = &Refusal{s.ID, strategy, verdict.Why}
 	}
 }
 
@@ -88,30 +90,30 @@ func (g Guard) Allow(id SegmentID, fingerprint string) error {
 	if err := g.AllowOnceSaved(id, fingerprint); err != nil {
 		return err
 	}
-	if refusal := g.segments[id].unsaved; refusal != nil {
+	if refusal := g.segments[id].archiveFirstRefusal; refusal != nil {
 		return refusal
 	}
 	return nil
 }
 
 // AllowOnceSaved is like [Guard.Allow] but assumes that a verified copy will be in a
-// store. It is called before the copy is made.
+// store. The agent calls it before it makes the copy.
 func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
 	combined, err := g.find(id)
 	switch {
 	case err != nil:
 		return err
-	case combined.refusal != nil:
-		return combined.refusal
-	case combined.deleteVotes != g.ruleCount:
-		return &Refusal{Segment: id, Why: listedTwice} // a rule voted more than once
+	case combined.deleteRefusal != nil:
+		return combined.deleteRefusal
+	case combined.deleteAllowedBy != g.ruleCount:
+		return &Refusal{Segment: id, Why: listedTwice} // a rule was counted twice for this ID
 	}
 	return combined.checkFingerprint(id, fingerprint)
 }
 
 // AllowNotify returns nil if the segment may be reported to the queue manager as archived
-// once a verified copy is in a store. After that the queue manager can remove or reuse it
-// at any time.
+// once a verified copy is in a store. After that report, the queue manager can remove or
+// reuse the segment at any time.
 func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
 	combined, err := g.find(id)
 	switch {
@@ -119,7 +121,7 @@ func (g Guard) AllowNotify(id SegmentID, fingerprint string) error {
 		return err
 	case combined.notifyRefusal != nil:
 		return combined.notifyRefusal
-	case combined.notifyVotes != g.ruleCount:
+	case combined.notifyAllowedBy != g.ruleCount:
 		return &Refusal{Segment: id, Why: "the queue manager is not waiting for it to be archived"}
 	}
 	return combined.checkFingerprint(id, fingerprint)
@@ -151,7 +153,7 @@ func Allow(inventories []Inventory, rules []RetentionRule, id SegmentID, fingerp
 // Refusal is the error for a segment that must not be deleted.
 type Refusal struct {
 	Segment  SegmentID
-	Strategy Strategy // of the rule that keeps it; NoStrategy if refused under any rule
+	Strategy Strategy // strategy of the rule that keeps the segment; NoStrategy if the refusal does not depend on a rule
 	Why      string
 }
 

@@ -24,18 +24,18 @@ func TestGuard(t *testing.T) {
 		change      func(*Inventory)
 		segment     string
 		fingerprint string
-		refused     string // substring of the refusal; empty if deletion is allowed
+		refused     string // part of the error message; empty if deletion is allowed
 	}{
-		{"not needed", []RetentionRule{conservative}, nil, "1", "f1", ""},
-		{"needed", []RetentionRule{conservative}, nil, "2", "f2", "conservative: needed by the media point"},
-		{"being written", []RetentionRule{aggressive}, nil, "5", "f5", "aggressive: currently being written"},
+		{"the segment is not needed", []RetentionRule{conservative}, nil, "1", "f1", ""},
+		{"the segment is needed", []RetentionRule{conservative}, nil, "2", "f2", "conservative: needed by the media point"},
+		{"the segment is being written", []RetentionRule{aggressive}, nil, "5", "f5", "aggressive: currently being written"},
 		{"no rule", nil, nil, "1", "f1", "no policy covers it"},
-		{"not listed", []RetentionRule{conservative}, nil, "9", "f9", "not in the list of segments"},
-		{"another fingerprint", []RetentionRule{conservative}, nil, "1", "f2", "its fingerprint differs"},
-		{"no fingerprint", []RetentionRule{conservative}, nil, "1", "", "its fingerprint differs"},
-		{"never seen with a fingerprint", []RetentionRule{conservative}, func(inv *Inventory) { inv.Segments[1].Fingerprint = "" }, "1", "", "its fingerprint differs"},
-		{"archive first", []RetentionRule{fast}, nil, "2", "f2", "fast-startup: not in the store yet"},
-		{"archived meanwhile", []RetentionRule{fast}, withCopies(2), "2", "f2", ""},
+		{"the segment is not in the inventory", []RetentionRule{conservative}, nil, "9", "f9", "not in the list of segments"},
+		{"the plan has another fingerprint", []RetentionRule{conservative}, nil, "1", "f2", "its fingerprint differs"},
+		{"the plan has no fingerprint", []RetentionRule{conservative}, nil, "1", "", "its fingerprint differs"},
+		{"neither plan nor inventory has a fingerprint", []RetentionRule{conservative}, func(inv *Inventory) { inv.Segments[1].Fingerprint = "" }, "1", "", "its fingerprint differs"},
+		{"the segment must be archived first", []RetentionRule{fast}, nil, "2", "f2", "fast-startup: not in the store yet"},
+		{"the segment has been archived", []RetentionRule{fast}, withCopies(2), "2", "f2", ""},
 		{"two rules allow it", []RetentionRule{fast, aggressive}, nil, "1", "f1", ""},
 		{"the first rule keeps it", []RetentionRule{conservative, fast}, withCopies(2), "2", "f2", "conservative: needed by"},
 		{"the second rule keeps it", []RetentionRule{fast, conservative}, withCopies(2), "2", "f2", "conservative: needed by"},
@@ -43,7 +43,7 @@ func TestGuard(t *testing.T) {
 		{"another rule's margin keeps it", []RetentionRule{conservative, {Strategy: Conservative, Margin: 1}}, nil, "1", "f1", "margin of 1 kept beyond"},
 		{"one rule requires archiving", []RetentionRule{{Strategy: Conservative, Unsaved: DeleteUnsaved}, {Strategy: Conservative, Unsaved: SaveUnsaved}},
 			func(inv *Inventory) { inv.Segments[1].State = Online }, "1", "f1", "not in the store yet"},
-		{"keeping is reported before archiving", []RetentionRule{fast, conservative}, nil, "2", "f2", "conservative: needed by"},
+		{"a rule that keeps it is reported before one that requires archiving", []RetentionRule{fast, conservative}, nil, "2", "f2", "conservative: needed by"},
 		{"the first refusal is reported", []RetentionRule{conservative, {Strategy: Conservative, Margin: 1}}, nil, "2", "f2", "conservative: needed by"},
 		{"critical finding", []RetentionRule{aggressive}, func(inv *Inventory) {
 			inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "no response")}
@@ -74,7 +74,7 @@ func TestGuard(t *testing.T) {
 				t.Fatalf("got %v, want a refusal", err)
 			}
 			if refusal.Segment.Name != test.segment || !strings.Contains(err.Error(), test.refused) || !strings.HasPrefix(err.Error(), "cannot delete LIB/"+test.segment+": ") {
-				t.Errorf("got %v, want %s", err, test.refused)
+				t.Errorf("Allow = %v, want a refusal that contains %q", err, test.refused)
 			}
 		})
 	}
@@ -92,7 +92,7 @@ func TestGuardSeparatesQueueManagers(t *testing.T) {
 		t.Error(err)
 	}
 	if err := guard.Allow(SegmentID{"QM2", "LIB", "0"}, "f0"); err == nil {
-		t.Error("allowed without a recovery point")
+		t.Error("a segment of QM2 was allowed although QM2 has no recovery point")
 	}
 }
 
@@ -102,16 +102,20 @@ func TestZeroGuardAllowsNothing(t *testing.T) {
 	}
 }
 
+// AllowOnceSaved allows a segment that only has to be archived first. It still refuses
+// all other segments that Allow refuses.
 func TestGuardAllowOnceSaved(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssssc"), Required: []RequiredRange{rangeAt(Restart, 4), rangeAt(Media, 2)}}
 	g := NewGuard([]Inventory{inv}, []RetentionRule{{Strategy: FastStartup}, {Strategy: Aggressive}})
 	id := func(name string) SegmentID { return SegmentID{"QM", "LIB", name} }
 	if err := g.Allow(id("2"), "f2"); err == nil || !strings.Contains(err.Error(), "not in the store yet") {
-		t.Errorf("Allow before archiving = %v", err)
+		t.Errorf("Allow before archiving = %v, want a refusal because the segment is not in the store", err)
 	}
 	if err := g.AllowOnceSaved(id("2"), "f2"); err != nil {
 		t.Error(err)
 	}
+	// Segment 4 is needed for restart, 5 is current, 9 does not exist, and 2 has the
+	// wrong fingerprint.
 	for name, fingerprint := range map[string]string{"4": "f4", "5": "f5", "9": "f9", "2": "f1"} {
 		if err := g.AllowOnceSaved(id(name), fingerprint); err == nil {
 			t.Errorf("%s with fingerprint %s was allowed", name, fingerprint)

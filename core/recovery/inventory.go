@@ -29,10 +29,10 @@ type State uint8
 // Segment states. A segment in the zero state, StateUnknown, is never deleted.
 const (
 	StateUnknown State = iota
-	Current            // being written: attached receiver, current extent
-	Online             // complete and not saved since
-	Saved              // complete and saved by the site since
-	Freed              // saved with its storage freed; the entries are not on the system
+	Current            // being written: the attached receiver or the current extent
+	Online             // complete, and not saved since it was completed
+	Saved              // complete, and saved since then outside mqhk or reported as archived
+	Freed              // saved with its storage freed (IBM i); the entries are not on the system
 	Partial            // incomplete, for example restored from a save taken while it was attached
 	Empty              // never written
 	Reuse              // kept by the queue manager for reuse, without log data
@@ -72,7 +72,7 @@ type Segment struct {
 	Bytes         int64    // size on the system; 0 when unknown or absent
 	State         State
 	Opened        string    // time of the first entry on the system's clock; for display only
-	Fingerprint   string    // must be unchanged at deletion: attach time, size, inode
+	Fingerprint   string    // attributes such as size and inode, which must be unchanged at deletion
 	Pin           string    // why the platform still needs it, such as a lagging remote journal; usually empty
 	UnneededSince time.Time // when it was first observed to be unneeded; if zero, any MinAge keeps it
 }
@@ -80,20 +80,19 @@ type Segment struct {
 // RangeKind is the purpose of a [RequiredRange].
 type RangeKind uint8
 
-// Range kinds. Published is the older of the restart and media recovery points, which is
-// all that AMQJRNINF reports.
+// Range kinds.
 const (
 	RangeUnknown RangeKind = iota
-	Restart
-	Media
-	Published
-	UnitOfWork
-	PageSet
-	Structure
-	DataBackup
-	RecoverySet
-	Replay
-	Hold
+	Restart                // restart of the queue manager after a failure
+	Media                  // media recovery of damaged objects
+	Published              // the older of Restart and Media, which is all that IBM i's AMQJRNINF file reports
+	UnitOfWork             // the oldest unfinished transaction
+	PageSet                // recovery of a z/OS page set
+	Structure              // recovery of a z/OS coupling facility structure
+	DataBackup             // rolling a backup of the queue manager's data forward
+	RecoverySet            // recovery from backups that were sent to a disaster recovery site
+	Replay                 // log that a backup queue manager has not replayed yet
+	Hold                   // an operator's request to keep the log
 )
 
 var rangeKindNames = [...]string{"unknown", "restart", "media", "published", "unit-of-work", "page-set", "structure", "data-backup", "recovery-set", "replay", "hold"}
@@ -122,13 +121,13 @@ func ParseRangeKind(name string) RangeKind {
 type RequiredRange struct {
 	Kind         RangeKind
 	From         Position // 0 if older than all known segments
-	Name         string   // the first segment, if MQ named it
+	Name         string   // name of the first segment, if MQ reported it
 	Entry        string   // time of the oldest entry, as MQ reported it
-	Source       string   // where to verify it: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
+	Source       string   // where an operator can verify the range: "AMQ7462 2026-05-27 14.05.35", "RECLOG", "note 17"
 	FromErrorLog bool     // known only from the error log; requires RetentionRule.TrustErrorLog
 }
 
-// Copy describes a copy of a segment in a store, according to its manifest.
+// Copy describes a copy of a segment in a store, as the store's manifest records it.
 type Copy struct {
 	Segment        SegmentID
 	Store          string
@@ -136,30 +135,30 @@ type Copy struct {
 	From, To       string // first and last entry in the platform's numbering; empty if unknown
 	Bytes          int64
 	SHA256         string
-	Incarnation    string // incarnation of the log when it was copied; empty if unknown
+	Incarnation    string // Inventory.Incarnation when the segment was copied; empty if unknown
 	Verified       bool   // read back and compared; unverified copies are ignored
 }
 
 // Remover says who removes the segments of a log.
 type Remover uint8
 
-// Removers. The zero value is ByHousekeeper: segments remain until mqhk or an operator
+// Removers. With the zero value, ByHousekeeper, segments remain until mqhk or an operator
 // deletes them.
 const (
 	ByHousekeeper         Remover = iota
 	ByManager                     // only the queue manager removes or reuses them (LogManagement=Automatic, REPLICATED)
-	ByManagerOnceArchived         // likewise, but only after they are reported as archived (LogManagement=Archive)
+	ByManagerOnceArchived         // like ByManager, but only after they are reported as archived (LogManagement=Archive)
 )
 
 // Inventory is a snapshot of one queue manager's log, built by the packages under
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
 	QueueManager    string
-	Incarnation     string    // identifies the log; recovery points never move back within one incarnation
+	Incarnation     string    // changes when the log is recreated; recovery points never move back while it stays the same
 	Observed        time.Time // time of the snapshot; ages are relative to it
 	Ordered         bool      // segments must be deleted oldest first (journal receivers)
 	Remover         Remover
-	WeakestStrategy Strategy // weaker strategies are report-only; NoStrategy allows all
+	WeakestStrategy Strategy // a weaker strategy only reports what it would delete; NoStrategy allows all
 	Segments        []Segment
 	Required        []RequiredRange
 	Copies          []Copy
@@ -179,7 +178,8 @@ type RetentionRule struct {
 	TrustErrorLog bool
 }
 
-// Strategy says which recoveries must work without a restore.
+// Strategy says which recoveries must work without first restoring segments from a store.
+// A strategy with a higher value is weaker: it keeps less on the system.
 type Strategy uint8
 
 // Strategies. The zero value keeps everything.
@@ -213,8 +213,8 @@ func ParseStrategy(name string) (Strategy, error) {
 // Unsaved says how to handle an unneeded segment that was never saved.
 type Unsaved uint8
 
-// HoldUnsaved keeps the segment until the site saves it, SaveUnsaved archives it before
-// deletion, and DeleteUnsaved deletes it without a copy.
+// HoldUnsaved keeps the segment until it is saved outside mqhk, SaveUnsaved archives it
+// before deletion, and DeleteUnsaved deletes it without a copy.
 const (
 	HoldUnsaved Unsaved = iota
 	SaveUnsaved

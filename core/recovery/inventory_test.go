@@ -7,32 +7,32 @@ import (
 func TestEnumNamesRoundTrip(t *testing.T) {
 	for s := StateUnknown; s <= Absent; s++ {
 		if s.String() == "" || ParseState(s.String()) != s {
-			t.Errorf("state %d: %q", s, s)
+			t.Errorf("state %d: name %q is empty or does not parse back", s, s)
 		}
 	}
 	for k := RangeUnknown; k <= Hold; k++ {
 		if k.String() == "" || ParseRangeKind(k.String()) != k {
-			t.Errorf("range kind %d: %q", k, k)
+			t.Errorf("range kind %d: name %q is empty or does not parse back", k, k)
 		}
 	}
 	for k := Keep; k <= Lost; k++ {
 		if k.String() == "" || ParseVerdictKind(k.String()) != k {
-			t.Errorf("verdict %d: %q", k, k)
+			t.Errorf("verdict %d: name %q is empty or does not parse back", k, k)
 		}
 	}
 	for r := ReadinessUnknown; r <= Impossible; r++ {
 		if r.String() == "" || ParseReadiness(r.String()) != r {
-			t.Errorf("readiness %d: %q", r, r)
+			t.Errorf("readiness %d: name %q is empty or does not parse back", r, r)
 		}
 	}
 	for s := Conservative; s <= Aggressive; s++ {
 		if parsed, err := ParseStrategy(s.String()); err != nil || parsed != s {
-			t.Errorf("strategy %d: %v, %v", s, parsed, err)
+			t.Errorf("strategy %d: its name parses as %v, error %v", s, parsed, err)
 		}
 	}
 	for u := HoldUnsaved; u <= DeleteUnsaved; u++ {
 		if parsed, err := ParseUnsaved(u.String()); err != nil || parsed != u {
-			t.Errorf("unsaved %d: %v, %v", u, parsed, err)
+			t.Errorf("unsaved %d: its name parses as %v, error %v", u, parsed, err)
 		}
 	}
 }
@@ -59,19 +59,19 @@ func TestUnknownEnumNames(t *testing.T) {
 	}
 	for _, word := range []string{"", "Conservative", "fast"} {
 		if parsed, err := ParseStrategy(word); err == nil || parsed != NoStrategy {
-			t.Errorf("%q: %v, %v", word, parsed, err)
+			t.Errorf("ParseStrategy(%q) = %v, %v; want NoStrategy and an error", word, parsed, err)
 		}
 	}
 	if parsed, err := ParseUnsaved(""); err == nil || parsed != HoldUnsaved {
-		t.Errorf("ParseUnsaved of an empty name = %v, %v", parsed, err)
+		t.Errorf("ParseUnsaved of an empty name = %v, %v; want HoldUnsaved and an error", parsed, err)
 	}
 }
 
 func TestSegmentIDString(t *testing.T) {
 	if s := (SegmentID{"QM", "LIB", "AMQA000001"}).String(); s != "LIB/AMQA000001" {
-		t.Error(s)
+		t.Errorf("String with a library = %q, want LIB/AMQA000001", s)
 	}
 	if s := (SegmentID{"QM", "", "S0000001.LOG"}).String(); s != "S0000001.LOG" {
-		t.Error(s)
+		t.Errorf("String without a library = %q, want S0000001.LOG", s)
 	}
 }

@@ -36,6 +36,8 @@ func TestVerdictReasons(t *testing.T) {
 	}
 }
 
+// If two ranges of one kind include a segment, its verdict names the older range,
+// whatever their order in the inventory.
 func TestReasonNamesOldestRange(t *testing.T) {
 	for _, order := range [][]RequiredRange{
 		{{Kind: Media, From: 25, Name: "1"}, {Kind: Media, From: 35, Name: "2"}},
@@ -44,7 +46,7 @@ func TestReasonNamesOldestRange(t *testing.T) {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ssssc"), Required: append(order, rangeAt(Restart, 3))}
 		got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts
 		if got[2].Why != "needed by the media point in 1" {
-			t.Error(got[2].Why)
+			t.Errorf("reason for segment 2 = %q, want it to name the media point in segment 1", got[2].Why)
 		}
 	}
 }
@@ -56,15 +58,15 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	published := RequiredRange{Kind: Published, From: 15, Source: "AMQJRNINF"}
 	mediaBeforeLog := RequiredRange{Kind: Media, From: 1, Entry: "2026-05-01 00:10:00", Source: "AMQ7462"}
 	restart, hold := RequiredRange{Kind: Restart, From: 35, Source: "AMQ7460"}, RequiredRange{Kind: Hold, From: 1, Source: "hold 7"}
-	lost := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
+	lostText := "LIB/1 is needed by the media recovery point 0 at 2026-05-02 00:10:00 (AMQ7462), but neither on the system nor in a store"
 	tests := []struct {
 		required []RequiredRange
 		want     string
 	}{
-		{[]RequiredRange{media, restart}, lost},
-		{[]RequiredRange{restart, media}, lost},
-		{[]RequiredRange{hold, restart, media}, lost},
-		{[]RequiredRange{media, published, restart}, lost},
+		{[]RequiredRange{media, restart}, lostText},
+		{[]RequiredRange{restart, media}, lostText},
+		{[]RequiredRange{hold, restart, media}, lostText},
+		{[]RequiredRange{media, published, restart}, lostText},
 		{[]RequiredRange{published, restart}, "needed by the older of restart and media recovery point (AMQJRNINF)"},
 		{[]RequiredRange{mediaBeforeLog, restart}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
 		{[]RequiredRange{restart, mediaBeforeLog}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
@@ -85,7 +87,7 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: []RequiredRange{restart}}
 	found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
 	if len(found) != 1 || !strings.Contains(found[0].Text, "LIB/1 is needed by an unknown recovery point, but neither on") {
-		t.Errorf("%+v", found)
+		t.Errorf("findings = %+v, want one that names an unknown recovery point", found)
 	}
 }
 
@@ -100,23 +102,22 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 		chain    string
 		required []RequiredRange
 		strategy Strategy
-		// indexes of the segments that have a copy in a store
-		copied []int
-		want   string
+		copied   []int // indexes of the segments that have a copy in a store
+		want     string
 	}{
 		{"the restart range is only in the store", "ssasc", []RequiredRange{media, restart}, FastStartup, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG), but only in a store, although fast-startup guarantees recovery without a restore: the next start of the queue manager would fail"},
 		{"conservative guarantees both", "ssasc", []RequiredRange{media, restart}, Conservative, []int{2},
 			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: the next start of the queue manager would fail, and media recovery would fail"},
-		{"only media recovery reads it", "sassc", []RequiredRange{media, restart}, Conservative, []int{1},
+		{"only media recovery reads the segment", "sassc", []RequiredRange{media, restart}, Conservative, []int{1},
 			"LIB/1 is needed by the media recovery point 0 (MEDIALOG), but only in a store, although conservative guarantees recovery without a restore: media recovery would fail"},
-		{"a backup reads it", "asssc", []RequiredRange{backup, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
+		{"a backup needs the segment", "asssc", []RequiredRange{backup, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
 			"LIB/0 is needed by the data-backup recovery point 0 (note 17), but neither on the system nor in a store: the backup could not be rolled forward"},
-		{"a backup and a replay read it", "sassc", []RequiredRange{backup, replay, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
+		{"a backup and a backup queue manager need the segment", "sassc", []RequiredRange{backup, replay, restart, {Kind: Media, From: 35, Source: "MEDIALOG"}}, Conservative, nil,
 			"LIB/1 is needed by the data-backup recovery point 0 (note 17) and the replay recovery point 1 (note 18), but neither on the system nor in a store: the backup could not be rolled forward, and the backup queue manager could not be brought up to date"},
-		{"incomplete", "sspsc", []RequiredRange{media, restart}, FastStartup, nil,
+		{"the segment is incomplete", "sspsc", []RequiredRange{media, restart}, FastStartup, nil,
 			"LIB/2 is needed by the restart point 2 (RECLOG) and the media recovery point 0 (MEDIALOG), but partial on the system and not in a store: the next start of the queue manager would fail, and media recovery would fail"},
-		{"in the store, as the strategy allows", "sassc", []RequiredRange{media, restart}, FastStartup, []int{1},
+		{"the segment is in the store, as the strategy allows", "sassc", []RequiredRange{media, restart}, FastStartup, []int{1},
 			"LIB/1 is in a store and must be restored before a recovery from the media recovery point 0 (MEDIALOG)"},
 	}
 	for _, test := range tests {
@@ -134,7 +135,7 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 func TestExtentFindingCodes(t *testing.T) {
 	for _, test := range []struct {
 		chain  string
-		copied []int
+		copied []int // indexes of the segments that have a copy in a store
 		want   finding.Code
 	}{
 		{"sassc", nil, finding.ExtentMissing},
@@ -160,7 +161,7 @@ func TestBlockedVerdictNamesOldestUnsavedSegment(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("ossosc"), Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 5)}}
 	for i, v := range Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Verdicts[1:5] {
 		if want := "blocked by LIB/0: segments are deleted oldest first"; i != 2 && v.Why != want {
-			t.Errorf("segment %d: %s", i+1, v.Why)
+			t.Errorf("reason for segment %d = %q, want %q", i+1, v.Why, want)
 		}
 	}
 }

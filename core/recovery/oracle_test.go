@@ -12,7 +12,10 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// oracle is an independent, brute-force implementation of Decide.
+// oracle is an independent, brute-force implementation of Decide. The property test in
+// this file compares the two on random inventories and rules. Functions named draw...
+// generate that random input with package rapid; their labels only identify the values in
+// its output.
 type oracle struct {
 	Inventory
 	RetentionRule
@@ -31,8 +34,9 @@ func (o oracle) isCovered(i int, wanted func(RangeKind) bool) bool {
 	return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return wanted(n.Kind) && n.From <= o.Segments[i].To })
 }
 
+// keepsKind reports whether the strategy keeps ranges of this kind on the system.
 func (o oracle) keepsKind(kind RangeKind) bool {
-	if kind == DataBackup || kind == RecoverySet { // a copy is enough
+	if kind == DataBackup || kind == RecoverySet { // a copy in a store is enough
 		return o.Strategy == NoStrategy
 	}
 	switch o.Strategy {
@@ -48,25 +52,25 @@ func (o oracle) hasKind(kind RangeKind) bool {
 	return slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == kind })
 }
 
-// isRead reports whether any recovery reads segment i.
-func (o oracle) isRead(i int) bool {
+// isNeeded reports whether any recovery reads segment i.
+func (o oracle) isNeeded(i int) bool {
 	mediaPointUnknown := o.Strategy == FastStartup && !o.hasKind(Media) && !o.hasKind(Published)
 	return mediaPointUnknown || o.isCovered(i, func(kind RangeKind) bool { return kind != Hold })
 }
 
 // isKept reports whether segment i is in a range that the strategy keeps, or is not older
 // than the current segment.
-func (o oracle) isKept(i int) bool { return o.keptBy(i, o.keepsKind) }
+func (o oracle) isKept(i int) bool { return o.isCoveredOrCurrent(i, o.keepsKind) }
 
-// mustBeOnSystem reports whether segment i must be readable on the system. A hold does
-// not require that.
+// mustBeOnSystem reports whether segment i must be readable on the system. An operator's
+// hold keeps existing segments but does not require missing ones.
 func (o oracle) mustBeOnSystem(i int) bool {
-	return o.keptBy(i, func(kind RangeKind) bool { return kind != Hold && o.keepsKind(kind) })
+	return o.isCoveredOrCurrent(i, func(kind RangeKind) bool { return kind != Hold && o.keepsKind(kind) })
 }
 
-// keptBy reports whether segment i is in a range of a wanted kind, or is not older than
-// the current segment.
-func (o oracle) keptBy(i int, wanted func(RangeKind) bool) bool {
+// isCoveredOrCurrent reports whether segment i is in a range of a wanted kind, or is not
+// older than the current segment.
+func (o oracle) isCoveredOrCurrent(i int, wanted func(RangeKind) bool) bool {
 	for j := range o.Segments[:i+1] {
 		if o.Segments[j].State == Current {
 			return true
@@ -78,15 +82,15 @@ func (o oracle) keptBy(i int, wanted func(RangeKind) bool) bool {
 // isValid reports whether the required recovery points are known and every recovery is
 // possible.
 func (o oracle) isValid() bool {
-	current := 0
+	currentCount := 0
 	for i, s := range o.Segments {
 		if s.State == Current {
-			current++
-		} else if current > 0 && s.State != Empty && s.State != Reuse {
+			currentCount++
+		} else if currentCount > 0 && s.State != Empty && s.State != Reuse {
 			return false
 		}
 		readable := s.State == Current || s.State == Online || s.State == Saved
-		if s.State == Empty || s.State == Reuse || readable || !o.isRead(i) {
+		if s.State == Empty || s.State == Reuse || readable || !o.isNeeded(i) {
 			continue
 		}
 		if !o.hasCopy(i) || o.mustBeOnSystem(i) {
@@ -99,30 +103,30 @@ func (o oracle) isValid() bool {
 		}
 	}
 	critical := slices.ContainsFunc(o.Findings, func(f finding.Finding) bool { return f.Severity == finding.Critical })
-	both := o.hasKind(Published) || o.hasKind(Restart) && o.hasKind(Media)
-	hasPoints := both && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
-	return current == 1 && !critical && hasPoints
+	hasBothPoints := o.hasKind(Published) || o.hasKind(Restart) && o.hasKind(Media)
+	hasPoints := hasBothPoints && (o.Strategy == Conservative || o.Strategy == Aggressive) || o.Strategy == FastStartup && o.hasKind(Restart)
+	return currentCount == 1 && !critical && hasPoints
 }
 
 // verdict returns Delete, ArchiveDelete or Keep for segment i, ignoring order and limits.
 func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
-	newerUnneeded, newer := 0, 0
+	newerUnkept, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
 		if o.isPresent(j) {
 			newer++
 			if !o.isKept(j) {
-				newerUnneeded++
+				newerUnkept++
 			}
 		}
 	}
 	oldEnough := o.MinAge == 0 || !s.UnneededSince.IsZero() && !s.UnneededSince.Add(o.MinAge).After(o.Observed)
 	switch {
-	case !o.isPresent(i) || o.isKept(i) || newerUnneeded < o.Margin || newer < o.KeepNewest:
+	case !o.isPresent(i) || o.isKept(i) || newerUnkept < o.Margin || newer < o.KeepNewest:
 	case s.State == StateUnknown || s.Pin != "" || !oldEnough:
 	case o.hasCopy(i):
 		return Delete
-	case o.isRead(i):
+	case o.isNeeded(i):
 		return ArchiveDelete
 	case s.State == Saved || s.State == Freed || o.Unsaved == DeleteUnsaved:
 		return Delete
@@ -132,14 +136,16 @@ func (o oracle) verdict(i int) VerdictKind {
 	return Keep
 }
 
-// awaitsNotify reports whether the queue manager waits for segment i to be archived.
+// awaitsNotify reports whether the queue manager keeps segment i until it is notified
+// that the segment is archived.
 func (o oracle) awaitsNotify(i int) bool {
 	beforeCurrent := slices.ContainsFunc(o.Segments[i:], func(s Segment) bool { return s.State == Current })
 	return o.Remover == ByManagerOnceArchived && o.Segments[i].State == Online && beforeCurrent && o.isValid()
 }
 
-// isReported reports whether this run tells the queue manager that segment i is archived.
-func (o oracle) isReported(i int) bool {
+// shouldNotify reports whether this run tells the queue manager that segment i is
+// archived.
+func (o oracle) shouldNotify(i int) bool {
 	older := 0
 	for j := range i {
 		if o.awaitsNotify(j) && o.mayBeRemoved(j) {
@@ -152,31 +158,31 @@ func (o oracle) isReported(i int) bool {
 // mayBeRemoved reports whether holds, replays and the rule's counts and ages allow the
 // queue manager to remove segment i.
 func (o oracle) mayBeRemoved(i int) bool {
-	newerUnneeded, newer := 0, 0
+	newerUnkept, newer := 0, 0
 	for j := i + 1; j < len(o.Segments); j++ {
 		if o.isPresent(j) {
 			newer++
 			if !o.isKept(j) {
-				newerUnneeded++
+				newerUnkept++
 			}
 		}
 	}
 	age := o.Observed.Sub(o.Segments[i].UnneededSince)
 	return !o.isCovered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
-		(o.Margin == 0 || !o.isKept(i) && newerUnneeded >= o.Margin) && newer >= o.KeepNewest &&
+		(o.Margin == 0 || !o.isKept(i) && newerUnkept >= o.Margin) && newer >= o.KeepNewest &&
 		(o.MinAge == 0 || !o.Segments[i].UnneededSince.IsZero() && age >= o.MinAge)
 }
 
-// copiedForSite reports whether segment i must be copied because the queue manager may
-// remove it although a backup, a replay or a hold needs it.
-func (o oracle) copiedForSite(i int) bool {
-	site := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
+// needsExternalCopy reports whether segment i must be copied because the queue manager
+// may remove it although a backup, a replay or a hold needs it.
+func (o oracle) needsExternalCopy(i int) bool {
+	isExternal := func(k RangeKind) bool { return slices.Contains([]RangeKind{DataBackup, RecoverySet, Replay, Hold}, k) }
 	beforeCurrent := slices.ContainsFunc(o.Segments[i+1:], func(s Segment) bool { return s.State == Current })
 	complete := o.Segments[i].State == Online || o.Segments[i].State == Saved
 	// With a restart point from the error log, only older segments are known to be
 	// complete.
 	maybeIncomplete := slices.ContainsFunc(o.Required, func(n RequiredRange) bool { return n.Kind == Restart && n.FromErrorLog && n.From <= o.Segments[i].To })
-	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, site) && o.isValid()
+	return o.Remover != ByHousekeeper && complete && beforeCurrent && !maybeIncomplete && !o.hasCopy(i) && o.isCovered(i, isExternal) && o.isValid()
 }
 
 // plan returns the verdicts of all segments.
@@ -215,10 +221,11 @@ func (o oracle) plan() []VerdictKind {
 	return plan
 }
 
-// Decide, its outlook and the guard agree with the oracle and do not modify their input.
+// Decide and the guard must agree with the oracle on the verdicts and on which recoveries
+// remain possible (the outlook). Decide must not modify its input.
 func TestDecideAgainstOracle(t *testing.T) {
 	counts := make(map[VerdictKind]int)
-	testrun.Checks(t, 3000, 30000)
+	testrun.Checks(t, 3000, 30000) // number of checks in a normal and in a nightly test run
 	rapid.Check(t, func(t *rapid.T) {
 		for _, kind := range checkPlan(t, drawInventory(t), drawRule(t)) {
 			counts[kind]++
@@ -249,10 +256,10 @@ func checkPlan(t *rapid.T, inv Inventory, rule RetentionRule) []VerdictKind {
 			t.Fatalf("segment %d: the guard allows it: %t, the oracle says %s", i, allowed, plan[i])
 		}
 		o := oracle{inv, rule}
-		reported, copyOnly := o.isReported(i), o.copiedForSite(i) || o.awaitsNotify(i) && !o.hasCopy(i)
+		notify, copyOnly := o.shouldNotify(i), o.needsExternalCopy(i) || o.awaitsNotify(i) && !o.hasCopy(i)
 		allowed := guard.AllowNotify(inv.Segments[i].ID, "f") == nil
-		if (verdict.Kind == Archive) != (reported || copyOnly) || got.ShouldNotify(i) != reported || allowed != reported {
-			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, reported, copyOnly, allowed)
+		if (verdict.Kind == Archive) != (notify || copyOnly) || got.ShouldNotify(i) != notify || allowed != notify {
+			t.Fatalf("segment %d: %s (%s); oracle: notify %t, copy %t; guard allows notification: %t", i, verdict.Kind, verdict.Why, notify, copyOnly, allowed)
 		}
 	}
 	checkOutlook(t, oracle{inv, rule}, plan, got.Outlook)
@@ -351,7 +358,7 @@ func drawInventory(t *rapid.T) Inventory {
 	n := upTo(t, 12, "segments")
 	inv := Inventory{QueueManager: "QM", Ordered: oneIn(t, 2, "ordered"), Observed: time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)}
 	states := []State{Saved, Saved, Saved, Saved, Online, Online, Empty, Reuse}
-	if oneIn(t, 3, "odd") {
+	if oneIn(t, 3, "has unusual states") {
 		states = append(states, Freed, Partial, Absent, StateUnknown)
 	}
 	for i := range n {
@@ -371,13 +378,13 @@ func drawInventory(t *rapid.T) Inventory {
 	if n > 0 {
 		drawRanges(t, &inv, n)
 	}
-	if oneIn(t, 8, "removed by the manager") {
+	if oneIn(t, 8, "removed by the queue manager") {
 		inv.Remover = Remover(1 + upTo(t, 1, "remover"))
 	}
-	if oneIn(t, 8, "weakest") {
-		inv.WeakestStrategy = Strategy(1 + upTo(t, 2, "of the strategies"))
+	if oneIn(t, 8, "has weakest strategy") {
+		inv.WeakestStrategy = Strategy(1 + upTo(t, 2, "weakest strategy"))
 	}
-	if oneIn(t, 20, "open") {
+	if oneIn(t, 20, "has finding") {
 		codes := []finding.Code{finding.NoResponse, finding.RecoveryPointTie}
 		inv.Findings = append(inv.Findings, finding.New(codes[upTo(t, 1, "code")], "x"))
 	}
@@ -391,21 +398,21 @@ func drawRanges(t *rapid.T, inv *Inventory, n int) {
 		inv.Segments[n-1].State = Current
 	}
 	if oneIn(t, 20, "one more current") {
-		inv.Segments[upTo(t, n-1, "which")].State = Current
+		inv.Segments[upTo(t, n-1, "second current segment")].State = Current
 	}
 	for _, kind := range []RangeKind{Restart, Media, Restart, Media, Published, UnitOfWork, Hold, Structure, DataBackup, RecoverySet, Replay} {
-		limit := 3 // restart and media points are present three times in four
+		chancesInFour := 3 // restart and media points are present three times in four, other kinds less often
 		if kind > Media {
-			limit = 1
+			chancesInFour = 1
 		}
-		if upTo(t, 3, "need "+kind.String()) >= limit || kind > DataBackup && kind < Hold && !oneIn(t, 3, "rare need") {
+		if upTo(t, 3, "has "+kind.String()) >= chancesInFour || kind > DataBackup && kind < Hold && !oneIn(t, 3, "has rare kind") {
 			continue
 		}
-		from := 10 + max(upTo(t, 10*n-1, "from"), upTo(t, 10*n-1, "or"))
+		from := 10 + max(upTo(t, 10*n-1, "from"), upTo(t, 10*n-1, "from, second draw")) // the larger of two draws favours recent points
 		if oneIn(t, 60, "before all") {
 			from = 1
 		}
-		inv.Required = append(inv.Required, RequiredRange{Kind: kind, From: Position(from), FromErrorLog: oneIn(t, 40, "logged")})
+		inv.Required = append(inv.Required, RequiredRange{Kind: kind, From: Position(from), FromErrorLog: oneIn(t, 40, "from error log")})
 	}
 }
 

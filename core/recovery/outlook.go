@@ -1,23 +1,24 @@
 package recovery
 
-// outlook describes each recovery after the plan is applied. If only the published point
-// is known, both recoveries are assumed to start there.
+// outlook describes whether each kind of recovery could start after the verdicts have
+// been carried out. If only the older of the restart and media recovery points is known
+// (see [Published]), both recoveries are assumed to start there.
 func (d *decider) outlook() Outlook {
 	restart, media := d.recoveryStart(Restart), d.recoveryStart(Media)
-	both := min(restart, media)
+	older := min(restart, media)
 	return Outlook{
 		Restart:       d.recoveryFrom(restart),
 		Media:         d.recoveryFrom(media),
-		StartupDamage: d.recoveryFrom(both),
+		StartupDamage: d.recoveryFrom(older),
 	}
 }
 
 // unknownIndex stands for a recovery point that was not reported.
 const unknownIndex = -2
 
-// recoveryStart returns the index of the first segment that a recovery of this kind
-// reads: -1 if it is older than all known segments, unknownIndex if there is no recovery
-// point.
+// recoveryStart returns the index of the first segment that a recovery of this kind,
+// Restart or Media, reads. It returns -1 if the recovery point is older than all known
+// segments, and unknownIndex if there is no recovery point.
 func (d *decider) recoveryStart(kind RangeKind) int {
 	start, published := unknownIndex, unknownIndex
 	for _, required := range d.Required {
@@ -36,8 +37,8 @@ func (d *decider) recoveryStart(kind RangeKind) int {
 	return start
 }
 
-// isZOSMedia reports whether the range recovers a z/OS page set or structure from its
-// backup.
+// isZOSMedia reports whether the kind is one of the z/OS equivalents of media recovery:
+// recovering a page set or a structure from its backup.
 func (k RangeKind) isZOSMedia() bool { return k == PageSet || k == Structure }
 
 // recoveryFrom describes a recovery that starts at the segment with index from.
@@ -50,7 +51,7 @@ func (d *decider) recoveryFrom(from int) Recovery {
 		r.Missing, r.Total = 1, 1 // at least one unknown older segment
 	}
 	for i := max(from, 0); i < len(d.Segments); i++ {
-		if s := &d.Segments[i]; s.holdsEntries() {
+		if s := &d.Segments[i]; s.hasEntries() {
 			if _, hasCopy := d.otherCopy(i); hasCopy && !s.State.Readable() {
 				continue
 			}
@@ -71,7 +72,8 @@ func (d *decider) recoveryFrom(from int) Recovery {
 	return r
 }
 
-// countSegment adds segment i to r according to where it will be after the plan.
+// countSegment adds segment i to r according to where the segment will be after the
+// verdicts have been carried out.
 func (d *decider) countSegment(i int, r *Recovery) {
 	s := &d.Segments[i]
 	_, copied := d.copies[s.ID]

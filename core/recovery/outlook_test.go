@@ -4,9 +4,12 @@ import (
 	"testing"
 )
 
-// Each case gives the expected restart, media and startup-damage recoveries. The helpers
-// ready, restore and impossible build them from the number of segments on the system, in
-// a store and missing, and the names of the first and last segment to restore.
+// The outlook says whether each recovery could start after the deletions. Each case gives
+// the expected Outlook: restart, media recovery, and restart with a damaged object. The
+// helpers ready, restore and impossible build these from the number of segments on the
+// system, in a store and missing, and from the names of the first and last segment to
+// restore. The published point is the older of the restart and media recovery points; see
+// [Published].
 func TestOutlook(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	fast := RetentionRule{Strategy: FastStartup}
@@ -20,7 +23,8 @@ func TestOutlook(t *testing.T) {
 	}
 	tests := []struct {
 		name string
-		// one state letter per segment; see chain in decide_test.go
+		// one state letter per segment, such as s for saved and c for current; see chain
+		// in decide_test.go
 		chain          string
 		restart, media int // index of the recovery point's segment; -1 if unknown
 		rule           RetentionRule
@@ -34,21 +38,21 @@ func TestOutlook(t *testing.T) {
 		{"fast-startup, both points in one segment", "sssssc", 4, 4, fast, nil, Outlook{ready(2), ready(2), ready(2)}},
 		{"aggressive", "sssssc", 4, 2, aggressive, nil, Outlook{restore(1, 1, "4", "4"), restore(1, 3, "2", "4"), restore(1, 3, "2", "4")}},
 		{"aggressive, points in the current segment", "ssc", 2, 2, aggressive, nil, Outlook{ready(1), ready(1), ready(1)}},
-		{"only the older of both is published", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
+		{"only the published point is known", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
 		{"two published points", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 2), rangeAt(Published, 1)), Outlook{ready(3), ready(3), ready(3)}},
 		{"two published points, reversed", "sssc", -1, -1, conservative, withRanges(rangeAt(Published, 1), rangeAt(Published, 2)), Outlook{ready(3), ready(3), ready(3)}},
 		{"two units of work", "sssc", 3, 3, conservative, withRanges(rangeAt(UnitOfWork, 1), rangeAt(UnitOfWork, 2)), Outlook{ready(3), ready(1), ready(3)}},
-		{"restart and the published one", "sssc", 2, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(2), ready(3), ready(3)}},
+		{"the restart point and the published point are known", "sssc", 2, -1, conservative, withRanges(rangeAt(Published, 1)), Outlook{ready(2), ready(3), ready(3)}},
 		{"a unit of work is read by a restart", "sssc", 3, 2, conservative, withRanges(rangeAt(UnitOfWork, 1)), Outlook{ready(3), ready(2), ready(3)}},
-		{"nothing known", "sssc", -1, -1, conservative, nil, Outlook{}},
-		{"restart alone known", "sssc", 2, -1, conservative, nil, Outlook{Restart: ready(2)}},
-		{"media alone known", "sssc", -1, 2, conservative, nil, Outlook{Media: ready(2)}},
-		{"lost", "sasc", 3, 1, conservative, nil, Outlook{ready(1), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
-		{"lost and in the store", "aasc", 3, 0, fast, withCopies(0), Outlook{ready(1), impossible(2, 1, 1, "0", "0"), impossible(2, 1, 1, "0", "0")}},
-		{"freed, with a copy", "sfsc", 2, 1, fast, withCopies(1), Outlook{ready(2), restore(2, 1, "1", "1"), restore(2, 1, "1", "1")}},
-		{"partial, no copy", "spsc", 2, 1, fast, nil, Outlook{ready(2), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
+		{"no recovery point is known", "sssc", -1, -1, conservative, nil, Outlook{}},
+		{"only the restart point is known", "sssc", 2, -1, conservative, nil, Outlook{Restart: ready(2)}},
+		{"only the media recovery point is known", "sssc", -1, 2, conservative, nil, Outlook{Media: ready(2)}},
+		{"a needed segment is lost", "sasc", 3, 1, conservative, nil, Outlook{ready(1), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
+		{"one needed segment is lost and one is in the store", "aasc", 3, 0, fast, withCopies(0), Outlook{ready(1), impossible(2, 1, 1, "0", "0"), impossible(2, 1, 1, "0", "0")}},
+		{"a needed segment is freed but has a copy", "sfsc", 2, 1, fast, withCopies(1), Outlook{ready(2), restore(2, 1, "1", "1"), restore(2, 1, "1", "1")}},
+		{"a needed segment is partial and has no copy", "spsc", 2, 1, fast, nil, Outlook{ready(2), impossible(2, 0, 1, "", ""), impossible(2, 0, 1, "", "")}},
 		{"point older than all segments", "ssc", 2, 2, conservative, withRanges(RequiredRange{Kind: Media, From: 1}), Outlook{ready(1), impossible(3, 0, 1, "", ""), impossible(3, 0, 1, "", "")}},
-		{"empty and reuse ones are not read", "sercsr", 0, 0, conservative, func(inv *Inventory) { inv.Segments[4].State = Empty }, Outlook{ready(2), ready(2), ready(2)}},
+		{"empty and reusable segments are not read", "sercsr", 0, 0, conservative, func(inv *Inventory) { inv.Segments[4].State = Empty }, Outlook{ready(2), ready(2), ready(2)}},
 		{"a hold is not a recovery", "sssc", 3, 3, conservative, withRanges(rangeAt(Hold, 0)), Outlook{ready(1), ready(1), ready(1)}},
 	}
 	for _, test := range tests {
@@ -92,6 +96,8 @@ func TestOutlookMatchesGuarantee(t *testing.T) {
 	}
 }
 
+// Each strategy guarantees a readiness for restart, media recovery, and restart with a
+// damaged object, in that order.
 func TestGuarantee(t *testing.T) {
 	immediate, restore := Immediate, RestoreFirst
 	for strategy, want := range map[Strategy][3]Readiness{

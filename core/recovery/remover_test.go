@@ -9,12 +9,15 @@ import (
 )
 
 // The tests in this file write a log as one state letter per segment (o online, s saved,
-// c current) and the result as one verdict letter per segment (k keep, d delete, x
-// archive). See chain and verdictLetters in decide_test.go for all letters.
+// a absent, c current) and the result as one verdict letter per segment (k keep, d
+// delete, x archive, a archive and delete, h hold back, L lost). See chain and
+// verdictLetters in decide_test.go for all letters.
 //
-// In TestRemover, "manual", "automatic" and "archive" are the queue manager's
-// LogManagement setting. The media recovery point is in segment 2 and the restart point
-// in segment 4. Backups and other extra ranges start in segment 1.
+// TestRemover checks the verdicts for each value of [Remover]. In its case names,
+// "manual", "automatic" and "archive" are the queue manager's LogManagement setting. With
+// "archive", a segment is saved once it has been reported to the queue manager as
+// archived. The media recovery point is in segment 2 and the restart point in segment 4.
+// Backups and other extra ranges start in segment 1.
 func TestRemover(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative, Unsaved: DeleteUnsaved}
 	fast := RetentionRule{Strategy: FastStartup, Unsaved: SaveUnsaved}
@@ -50,19 +53,19 @@ func TestRemover(t *testing.T) {
 		{"automatic, fast-startup", "oooooc", ByManager, fast, nil, "kkkkkk", ""},
 		{"automatic, aggressive", "oooooc", ByManager, aggressive, nil, "kkkkkk", ""},
 		{"archive: all unreported segments, needed or not", "ssoooc", ByManagerOnceArchived, conservative, nil, "kkxxxk", ""},
-		{"archive: any strategy", "ssoooc", ByManagerOnceArchived, aggressive, nil, "kkxxxk", ""},
+		{"archive: the strategy makes no difference", "ssoooc", ByManagerOnceArchived, aggressive, nil, "kkxxxk", ""},
 		{"archive: a critical finding blocks notifications", "ssoooc", ByManagerOnceArchived, conservative,
 			func(inv *Inventory) { inv.Findings = []finding.Finding{finding.New(finding.NoResponse, "x")} }, "hhkkkk", ""},
 		{"a data backup requires a copy", "oooooc", ByHousekeeper, conservative, withDataBackup, "dakkkk", ""},
-		{"a data backup, copied", "oooooc", ByHousekeeper, conservative, func(inv *Inventory) { withDataBackup(inv); withCopies(1)(inv) }, "ddkkkk", ""},
+		{"a segment that a data backup needs is deleted once copied", "oooooc", ByHousekeeper, conservative, func(inv *Inventory) { withDataBackup(inv); withCopies(1)(inv) }, "ddkkkk", ""},
 		{"archive: a data backup requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, withDataBackup, "kxxxxk", ""},
 		{"archive: a replay requires copies of reported segments", "sssooc", ByManagerOnceArchived, conservative, withRange(Replay), "kxxxxk", ""},
 		{"archive: existing copies are not repeated", "sssooc", ByManagerOnceArchived, conservative, withRange(DataBackup, withCopies(1, 2)), "kkkxxk", ""},
 		{"archive: a copy that became damaged is made again", "sssssc", ByManagerOnceArchived, conservative, withRange(DataBackup, withDamagedCopy), "kkxkkk", ""},
 		{"archive: incomplete segments are not copied", "spssoc", ByManagerOnceArchived, conservative, withRange(Hold), "khxxxk", "on-hold"},
-		{"automatic: a data backup", "oooooc", ByManager, conservative, withDataBackup, "kxxxxk", ""},
-		{"automatic: under any strategy", "oooooc", ByManager, aggressive, withDataBackup, "kxxxxk", ""},
-		{"automatic: a recovery set", "oooooc", ByManager, fast, withRange(RecoverySet), "kxxxxk", ""},
+		{"automatic: a data backup requires copies", "oooooc", ByManager, conservative, withDataBackup, "kxxxxk", ""},
+		{"automatic: a data backup requires copies under any strategy", "oooooc", ByManager, aggressive, withDataBackup, "kxxxxk", ""},
+		{"automatic: a recovery set requires copies", "oooooc", ByManager, fast, withRange(RecoverySet), "kxxxxk", ""},
 		{"automatic: a data backup whose segments are already copied", "oooooc", ByManager, conservative, withRange(DataBackup, withCopies(1, 2, 3, 4)), "kkkkkk", ""},
 		{"automatic: a hold on all segments", "oooooc", ByManager, conservative, withHoldOnAll, "xxxxxk", ""},
 		{"automatic: a unit of work requires no copy", "oooooc", ByManager, conservative, withRange(UnitOfWork), "kkkkkk", ""},
@@ -84,7 +87,7 @@ func TestRemover(t *testing.T) {
 			}
 			decision := Decide([]Inventory{inv}, test.rule)
 			if got := verdictLetters(decision.Managers[0].Verdicts); got != test.want {
-				t.Errorf("%s, want %s", got, test.want)
+				t.Errorf("verdicts = %s, want %s", got, test.want)
 			}
 			codes := ""
 			for _, f := range decision.Findings {
@@ -116,27 +119,28 @@ func TestNotifyOnlyAwaitedSegments(t *testing.T) {
 				allowed += s.ID.Name
 			}
 			if guard.AllowOnceSaved(s.ID, s.Fingerprint) == nil {
-				t.Errorf("remover %d: %s may be deleted", remover, s.ID)
+				t.Errorf("remover %d: the guard allows deleting %s, want a refusal", remover, s.ID)
 			}
 		}
 		if got != want || allowed != want {
-			t.Errorf("remover %d: to report %q, allowed %q, want %q", remover, got, allowed, want)
+			t.Errorf("remover %d: ShouldNotify selects %q and the guard allows %q, want %q", remover, got, allowed, want)
 		}
 		if why := manager.Verdicts[1].Why; why != "needed by a test and not in a store; the queue manager may remove or reuse it at any time" {
-			t.Error(why)
+			t.Errorf("remover %d: reason for segment 1 = %q, want it to name the data backup's source", remover, why)
 		}
 	}
 }
 
-// Reporting a segment as archived (SET LOG) lets the queue manager remove it immediately,
-// so holds, replays, counts and ages delay the report as they delay a delete. In want, x
-// means copied only, and r means copied and reported.
+// Reporting a segment as archived (SET LOG) lets the queue manager remove it immediately.
+// Holds, replays by a backup queue manager, and the rule's settings therefore delay the
+// report as they delay a delete. In want, x means copied only, and r means copied and
+// reported.
 func TestNotifyDelayed(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
 	conservativeWith := func(change func(*RetentionRule)) RetentionRule {
-		p := conservative
-		change(&p)
-		return p
+		rule := conservative
+		change(&rule)
+		return rule
 	}
 	withRange := func(kind RangeKind, index int) func(*Inventory) {
 		return func(inv *Inventory) { inv.Required = append(inv.Required, rangeAt(kind, index)) }
@@ -151,7 +155,7 @@ func TestNotifyDelayed(t *testing.T) {
 		rule     RetentionRule
 		change   func(*Inventory)
 		want     string
-		why      string // the guard's refusal for the newest complete segment
+		refusal  string // part of the guard's refusal for segment 4, the newest complete segment
 		findings string
 	}{
 		{"all unreported segments, needed or not", conservative, nil, "rrrrrk", "", ""},
@@ -162,15 +166,15 @@ func TestNotifyDelayed(t *testing.T) {
 		},
 			"xxxxxk", "conservative: held: hold 7", ""},
 		{"a hold on copied segments", conservative, func(inv *Inventory) { withRange(Hold, 0)(inv); withCopies(0, 1, 2, 3, 4)(inv) }, "hhhhhk", "held", "on-hold"},
-		{"another queue manager replays it", conservative, withRange(Replay, 2), "rrxxxk", "needed by a test", ""},
+		{"a backup queue manager has not replayed the segments", conservative, withRange(Replay, 2), "rrxxxk", "needed by a test", ""},
 		{"a data backup needs only a copy", conservative, withRange(DataBackup, 0), "rrrrrk", "", ""},
 		{"a margin", conservativeWith(func(p *RetentionRule) { p.Margin = 1 }), nil, "rxxxxk", "margin of 1 kept beyond", ""},
 		{"a margin under fast-startup", RetentionRule{Strategy: FastStartup, Margin: 1}, nil, "rrrxxk", "margin of 1 kept beyond", ""},
-		{"a margin, copied", conservativeWith(func(p *RetentionRule) { p.Margin = 1 }), withCopies(1, 2, 3, 4), "rkkkkk", "margin of 1 kept beyond", ""},
+		{"a margin, with the segments already copied", conservativeWith(func(p *RetentionRule) { p.Margin = 1 }), withCopies(1, 2, 3, 4), "rkkkkk", "margin of 1 kept beyond", ""},
 		{"keep_newest", conservativeWith(func(p *RetentionRule) { p.KeepNewest = 3 }), nil, "rrrxxk", "one of the 3 newest", ""},
 		{"min_age", conservativeWith(func(p *RetentionRule) { p.MinAge = time.Hour }), withAges, "rxxxxk", "unneeded for 1h", ""},
 		{"max_deletes", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), nil, "rrxxxk", "not among the oldest 2", "limit-reached"},
-		{"max_deletes, copied", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), withCopies(2, 3, 4), "rrhhhk", "not among the oldest 2", "limit-reached"},
+		{"max_deletes, with the segments already copied", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), withCopies(2, 3, 4), "rrhhhk", "not among the oldest 2", "limit-reached"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -192,10 +196,10 @@ func TestNotifyDelayed(t *testing.T) {
 				}
 			}
 			if string(got) != test.want {
-				t.Errorf("%s, want %s", got, test.want)
+				t.Errorf("verdicts = %s, want %s", got, test.want)
 			}
-			if err := guard.AllowNotify(inv.Segments[4].ID, "f4"); test.why != "" && (err == nil || !strings.Contains(err.Error(), test.why)) {
-				t.Errorf("%v, want %s", err, test.why)
+			if err := guard.AllowNotify(inv.Segments[4].ID, "f4"); test.refusal != "" && (err == nil || !strings.Contains(err.Error(), test.refusal)) {
+				t.Errorf("AllowNotify = %v, want a refusal that contains %q", err, test.refusal)
 			}
 			codes := ""
 			for _, f := range decision.Findings {
@@ -216,6 +220,6 @@ func TestNotifyDelayReason(t *testing.T) {
 	v := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative, KeepNewest: 50}).Managers[0].Verdicts[0]
 	want := Verdict{Archive, string(finding.OnHold), "held: hold 1; copied, but not yet reported to the queue manager as archived"}
 	if v != want {
-		t.Errorf("%+v, want %+v", v, want)
+		t.Errorf("verdict = %+v, want %+v", v, want)
 	}
 }

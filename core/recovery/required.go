@@ -10,15 +10,19 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// checkNeeded verifies the segments that any recovery reads. Each must be readable on the
-// system or in a store, and a store is not enough if the strategy guarantees that
-// recovery without a restore.
-func (d *decider) checkNeeded() {
-	var unreadable, restore, archived segmentSummary
+// This file checks the segments in the required ranges (see [RequiredRange]) and explains
+// why they are kept. See [decider] for the indexes firstNeeded, firstKept and
+// firstGuaranteed.
+
+// checkNeededReadable verifies the segments that any recovery reads. Each must be readable
+// on the system or have a copy in a store. A copy is not enough if the strategy guarantees
+// that the recovery works without a restore.
+func (d *decider) checkNeededReadable() {
+	var unreadable, mustRestore, archived segmentSummary
 	lost := segmentSummary{atLeast: true}
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
 		s := d.Segments[i]
-		if !s.holdsEntries() || s.State.Readable() {
+		if !s.hasEntries() || s.State.Readable() {
 			continue
 		}
 		if _, hasCopy := d.otherCopy(i); hasCopy {
@@ -28,43 +32,43 @@ func (d *decider) checkNeeded() {
 		group := &unreadable
 		switch {
 		case copied && i >= d.firstGuaranteed:
-			group = &restore
+			group = &mustRestore
 		case copied:
 			group = &archived
 		case s.State == Absent:
 			group = &lost
 		}
 		group.add(s)
-		group.end = i
+		group.lastIndex = i
 	}
 	anyRecovery := func(kind RangeKind) bool { return kind != Hold }
 	guaranteed := func(kind RangeKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
 	if lost.count > 0 && !d.copiesUnknown {
-		ranges, impact := d.describeImpact(lost.end, anyRecovery)
+		ranges, impact := d.describeImpact(lost.lastIndex, anyRecovery)
 		d.blockAndReport(d.codes.missing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
 	}
 	if unreadable.count > 0 {
-		ranges, impact := d.describeImpact(unreadable.end, anyRecovery)
+		ranges, impact := d.describeImpact(unreadable.lastIndex, anyRecovery)
 		d.blockAndReport(d.codes.unreadable, "%s: %s needed by %s, but %s on the system and not in a store: %s",
 			d.QueueManager, unreadable, ranges, unreadable.state, impact)
 	}
-	if restore.count > 0 {
-		ranges, impact := d.describeImpact(restore.end, guaranteed)
+	if mustRestore.count > 0 {
+		ranges, impact := d.describeImpact(mustRestore.lastIndex, guaranteed)
 		d.blockAndReport(finding.RestoreRequired, "%s: %s needed by %s, but only in a store, although %s guarantees recovery without a restore: %s",
-			d.QueueManager, restore, ranges, d.rule.Strategy, impact)
+			d.QueueManager, mustRestore, ranges, d.rule.Strategy, impact)
 	}
 	if archived.count > 0 {
-		ranges, _ := d.describeImpact(archived.end, anyRecovery)
+		ranges, _ := d.describeImpact(archived.lastIndex, anyRecovery)
 		d.findings = append(d.findings, finding.New(d.codes.archived,
 			"%s: %s in a store and must be restored before a recovery from %s", d.QueueManager, archived, ranges))
 	}
 }
 
-// describeImpact describes the ranges that include segment i, one per kind, and the
-// recoveries that fail without it. The published point is omitted if the restart or media
-// recovery point is listed.
+// describeImpact describes the ranges that include segment i, one per wanted kind, and
+// the recoveries that fail without the segment. The [Published] point is omitted if the
+// restart or media recovery point is listed.
 func (d *decider) describeImpact(i int, wanted func(RangeKind) bool) (ranges, impact string) {
-	covering := d.covering(i, wanted)
+	covering := d.rangesCovering(i, wanted)
 	_, restart := covering[Restart]
 	_, media := covering[Media]
 	if restart || media {
@@ -113,9 +117,9 @@ func (k RangeKind) impact() string {
 type segmentSummary struct {
 	count       int
 	first, last SegmentID
-	end         int // index of the last segment; set only by checkNeeded
-	state       State
-	atLeast     bool // count is a lower bound, because missing segments are not listed
+	lastIndex   int   // index of the last segment; set only by checkNeededReadable
+	state       State // state of the first segment
+	atLeast     bool  // count is a lower bound, because missing segments are not listed
 }
 
 func (s *segmentSummary) add(segment Segment) {
@@ -136,35 +140,36 @@ func (s segmentSummary) String() string {
 		count = "at least " + count
 	}
 	if s.first == s.last {
-		return fmt.Sprintf("%s segments %s are", count, s.first) // placeholders that share one name
+		return fmt.Sprintf("%s segments %s are", count, s.first) // the entries for missing segments can share one name
 	}
 	return fmt.Sprintf("%s segments from %s to %s are", count, s.first, s.last)
 }
 
-// keepNeeded sets the verdicts of absent segments and of all segments from d.cut, the
-// oldest one that the strategy keeps.
+// keepNeeded sets the verdicts of absent segments and of all segments from d.firstKept
+// on.
 func (d *decider) keepNeeded() {
-	reasons := d.keptVerdictRuns()
+	runs := d.keptVerdictRuns()
 	next := 0
 	verdict := Verdict{Keep, "newest", "not older than the current segment"}
 	for i := range d.Segments {
-		for next < len(reasons) && reasons[next].from <= i {
-			verdict = reasons[next].verdict
+		for next < len(runs) && runs[next].from <= i {
+			verdict = runs[next].verdict
 			next++
 		}
 		switch s := &d.Segments[i]; {
 		case s.State == Absent:
 			d.verdicts[i] = d.absentVerdict(i)
-		case !s.holdsEntries():
+		case !s.hasEntries():
 			d.verdicts[i] = Verdict{Keep, s.State.String(), "contains no log data"}
 		case i == d.current:
 			d.verdicts[i] = Verdict{Keep, "current", "currently being written"}
-		case i >= d.cut:
+		case i >= d.firstKept:
 			d.verdicts[i] = verdict
 		}
 	}
 }
 
+// absentVerdict returns the verdict of segment i, which is not on the system.
 func (d *decider) absentVerdict(i int) Verdict {
 	if i < d.firstNeeded {
 		return Verdict{Keep, "absent", "not on the system and not needed"}
@@ -181,14 +186,17 @@ func (d *decider) absentVerdict(i int) Verdict {
 	return Verdict{Lost, string(d.codes.missing), "needed, but neither on the system nor in a store"}
 }
 
-// verdictRun is a verdict that applies from an index until the next verdictRun.
+// verdictRun is a verdict that applies to consecutive segments, from the index from up to
+// the start of the next verdictRun.
 type verdictRun struct {
 	from    int
 	verdict Verdict
 }
 
 // keptVerdictRuns returns the verdicts of the kept segments, by increasing index.
-func (d *decider) keptVerdictRuns() []verdictRun { return d.verdictRuns(d.keepVerdict, max(d.cut, 0)) }
+func (d *decider) keptVerdictRuns() []verdictRun {
+	return d.verdictRuns(d.keepVerdict, max(d.firstKept, 0))
+}
 
 // verdictRuns evaluates verdictAt at the given indexes and at the start of each required
 // range, the only places where the verdict can change.
@@ -206,8 +214,8 @@ func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...i
 	return list
 }
 
-// covering returns, for each wanted kind, the oldest range that includes segment i.
-func (d *decider) covering(i int, wanted func(RangeKind) bool) map[RangeKind]RequiredRange {
+// rangesCovering returns, for each wanted kind, the oldest range that includes segment i.
+func (d *decider) rangesCovering(i int, wanted func(RangeKind) bool) map[RangeKind]RequiredRange {
 	covering := make(map[RangeKind]RequiredRange)
 	for _, required := range d.Required {
 		if !wanted(required.Kind) || d.segmentIndex(required.From) > i {
@@ -221,9 +229,9 @@ func (d *decider) covering(i int, wanted func(RangeKind) bool) map[RangeKind]Req
 }
 
 // keepVerdict explains why segment i is kept, naming one range of each kind, most urgent
-// first.
+// first. It returns false if no range that the strategy keeps includes the segment.
 func (d *decider) keepVerdict(i int) (Verdict, bool) {
-	covering := d.covering(i, d.rule.Strategy.keepsOnSystem)
+	covering := d.rangesCovering(i, d.rule.Strategy.keepsOnSystem)
 	var reason string
 	var points []string
 	for kind := Restart; kind <= Hold; kind++ {
@@ -243,8 +251,9 @@ func (d *decider) keepVerdict(i int) (Verdict, bool) {
 	return Verdict{Keep, reason, "needed by the " + strings.Join(points, " and the ")}, true
 }
 
-// pointLabel briefly describes where a range starts. After a tie or conflicting readings
-// it may start in an older segment than MQ reported; then both are named.
+// pointLabel briefly describes where a range starts. If the recovery point's time fits
+// two segments, or its sources disagree, the range may start in an older segment than MQ
+// reported. The label then names both segments.
 func (d *decider) pointLabel(required RequiredRange) string {
 	point := required.Kind.String() + " point"
 	start := d.segmentIndex(required.From)
@@ -270,14 +279,14 @@ func (d *decider) hasSegment(name string) bool {
 func (s *Segment) sameRange(other *Segment) bool { return s.From == other.From && s.To == other.To }
 
 // otherCopy returns another segment on the system that has the same entries as segment i.
-// Only a readable copy can replace an unreadable one. If segment i is absent, any copy on
-// the system is returned, because that copy is checked separately.
+// Normally that segment must be readable. If segment i is absent, an unreadable one is
+// accepted too, because it is checked and reported separately.
 func (d *decider) otherCopy(i int) (SegmentID, bool) {
 	s := &d.Segments[i]
 	for _, step := range [...]int{-1, 1} {
 		for j := i + step; j >= 0 && j < len(d.Segments) && d.Segments[j].sameRange(s); j += step {
 			other := &d.Segments[j]
-			if other.State.Readable() || s.State == Absent && other.State != Absent && other.holdsEntries() {
+			if other.State.Readable() || s.State == Absent && other.State != Absent && other.hasEntries() {
 				return other.ID, true
 			}
 		}
@@ -292,46 +301,4 @@ func (d *decider) firstCopyIndex(i int) int {
 		i--
 	}
 	return i
-}
-
-// MovedBack describes the first recovery point that is older in the later inventory than
-// in the earlier one, or returns "" if there is none. Recovery points only move forward,
-// so this indicates a new incarnation or a restored queue manager.
-//
-// Points are compared by the position of their segments in the later inventory; a segment
-// that is no longer listed counts as older than all others. A point that is missing or
-// names no segment is skipped, since unknown points block deletion by themselves. Times
-// are not compared, because local time goes back every autumn. Two readings of the same
-// entry are skipped too: if the receiver name has turned into asterisks, the time alone
-// may select an older segment.
-func MovedBack(earlier, later Inventory) string {
-	position := make(map[string]int, len(later.Segments))
-	for i, s := range later.Segments {
-		position[s.ID.Name] = i + 1
-	}
-	for _, before := range earlier.Required {
-		if before.Kind != Restart && before.Kind != Media && before.Kind != Published || before.Name == "" {
-			continue
-		}
-		for _, after := range later.Required {
-			if after.Kind != before.Kind || after.Name == "" {
-				continue
-			}
-			// A kind can have several sources. Compare each with itself.
-			if after.origin() != before.origin() || after.Entry != "" && after.Entry == before.Entry {
-				continue
-			}
-			oldPos, newPos := position[before.Name], position[after.Name]
-			if newPos < oldPos {
-				return fmt.Sprintf("the %s point moved back from %s %s to %s %s", before.Kind, before.Name, before.Entry, after.Name, after.Entry)
-			}
-		}
-	}
-	return ""
-}
-
-// origin returns the first word of the source: AMQ7460, RECLOG, AMQJRNINF.
-func (r RequiredRange) origin() string {
-	name, _, _ := strings.Cut(r.Source, " ")
-	return name
 }

@@ -6,17 +6,20 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// This file shows an operator how to free more space than the retention rule allows. The
+// plan is a series of steps, each of which relaxes one more setting of the rule.
+
 // Cost is what a step of [PlanSpace] gives up. Higher values give up more.
 type Cost uint8
 
 // Costs. Those up to CostMargin do not affect any recovery.
 const (
 	CostNothing       Cost = iota // the rule already allows the deletion
-	CostStrategy                  // the strategy is report-only on this platform; a stronger one is used
-	CostLimits                    // MaxDeletes and MaxPercent
-	CostMinAge                    // MinAge
-	CostKeepNewest                // KeepNewest
-	CostMargin                    // Margin
+	CostStrategy                  // the platform does not allow the rule's strategy, so Conservative is used
+	CostLimits                    // MaxDeletes and MaxPercent are lifted
+	CostMinAge                    // MinAge is lifted
+	CostKeepNewest                // KeepNewest is lifted
+	CostMargin                    // Margin is lifted
 	CostUnsaved                   // unneeded segments that were never saved are archived first
 	CostMediaRecovery             // media recovery needs a restore first
 	CostRestart                   // restart needs a restore first
@@ -38,16 +41,16 @@ type Step struct {
 	Cost     Cost
 	Rule     RetentionRule // the least relaxed rule that allows this step and all earlier ones
 	Segments []SegmentID   // oldest first within each inventory; each is in only one step
-	Save     int           // how many must be archived first
+	Save     int           // how many of Segments must be archived first
 	Bytes    int64         // bytes freed; unknown sizes count as 0
 	Total    int64         // bytes freed including earlier steps
-	Enough   int           // how many of Segments reach the goal; 0 if it is not reached in this step
+	Enough   int           // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
 	Outlook  []Outlook     // per inventory, after this step and the earlier ones
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
 type Retained struct {
-	Verdict     Verdict // of the first segment, under the weakest rule that the platform supports
+	Verdict     Verdict // verdict of the first segment, under the weakest rule that the platform supports
 	Needed      bool    // a recovery reads them; always false for holds
 	First, Last SegmentID
 	Segments    int
@@ -64,12 +67,13 @@ type SpacePlan struct {
 
 // PlanSpace reports how to free goal bytes while weakening the rule as little as
 // possible. Each step is the result of [Decide] with one more setting relaxed: first the
-// limits, then the extra counts and ages, then the hold on unsaved segments, and finally
-// the strategy, down to the weakest that the platform supports. No step includes a
-// segment that this strategy keeps.
+// limits per run, then MinAge, KeepNewest and Margin, then the handling of unsaved
+// segments, and finally the strategy, down to the weakest that the platform supports. No
+// step includes a segment that the weakest strategy keeps.
 //
 // A critical finding under the original rule blocks all steps, even if the disk is
-// filling up. Exceeding MaxPercent does not; it is one of the limits to relax.
+// filling up. Exceeding MaxPercent does not block them, because MaxPercent is one of the
+// limits to relax.
 //
 // PlanSpace is advisory. Runs always apply the configured rule.
 func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePlan {
@@ -78,16 +82,16 @@ func PlanSpace(inventories []Inventory, rule RetentionRule, goal int64) SpacePla
 		planner.freed[i] = make([]bool, len(inv.Segments))
 	}
 	for i, relaxed := range relaxations(rule, weakestStrategy(inventories, rule)) {
-		deciders, why := decideAll(inventories, relaxed.rule)
-		if why != "" && i == 0 {
-			return SpacePlan{Blocked: why}
+		deciders, blockedReason := decideAll(inventories, relaxed.rule)
+		if blockedReason != "" && i == 0 {
+			return SpacePlan{Blocked: blockedReason}
 		}
-		if why == "" {
+		if blockedReason == "" {
 			planner.addStep(relaxed, deciders)
 		}
 	}
 	for i := range planner.plan.Steps {
-		planner.plan.Steps[i].Rule = tighten(inventories, planner.plan.Steps[i].Rule, rule)
+		planner.plan.Steps[i].Rule = undoNeedlessRelaxations(inventories, planner.plan.Steps[i].Rule, rule)
 	}
 	planner.collectRetained()
 	planner.plan.Met = planner.total >= goal
@@ -110,7 +114,8 @@ type relaxedRule struct {
 }
 
 // relaxations returns successively weaker rules, from rule to the weakest that the
-// platform supports. If rule is report-only, the sequence restarts with Conservative.
+// platform supports. If the platform does not allow the rule's own strategy, the sequence
+// continues from Conservative.
 func relaxations(rule RetentionRule, weakest Strategy) []relaxedRule {
 	rules := []relaxedRule{{CostNothing, rule}}
 	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
@@ -147,23 +152,25 @@ func weakestStrategy(inventories []Inventory, rule RetentionRule) Strategy {
 	return weakest
 }
 
-// decideAll evaluates one rule and returns the reason if deletion is blocked.
+// decideAll evaluates one rule on all inventories. It also returns why deletion is
+// blocked, or "" if it is not.
 func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string) {
 	deciders := make([]*decider, len(inventories))
-	why := ""
+	blockedReason := ""
 	for i, inv := range inventories {
 		deciders[i] = newDecider(inv, rule)
 		deciders[i].decide()
-		if d := deciders[i]; d.blocked != nil && why == "" {
-			why = strings.TrimPrefix(d.blocked.Why, blockedPrefix)
+		if d := deciders[i]; d.blocked != nil && blockedReason == "" {
+			blockedReason = strings.TrimPrefix(d.blocked.Why, blockedPrefix)
 		}
 	}
-	return deciders, why
+	return deciders, blockedReason
 }
 
-// tighten restores each setting of the original rule whose relaxation does not affect the
-// deletions, so that the operator changes no more of the policy than necessary.
-func tighten(inventories []Inventory, relaxed, original RetentionRule) RetentionRule {
+// undoNeedlessRelaxations restores each setting of the original rule whose relaxation
+// does not affect the deletions, so that the operator changes no more of the policy than
+// necessary.
+func undoNeedlessRelaxations(inventories []Inventory, relaxed, original RetentionRule) RetentionRule {
 	deciders, _ := decideAll(inventories, relaxed)
 	for _, restore := range []func(*RetentionRule){
 		func(p *RetentionRule) { p.Unsaved = original.Unsaved },
@@ -207,14 +214,14 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 				continue
 			}
 			p.freed[manager][i] = true
-			met := step.Total >= p.goal
+			alreadyMet := step.Total >= p.goal
 			step.Segments = append(step.Segments, s.ID)
 			step.Bytes += s.Bytes
 			step.Total += s.Bytes
 			if d.verdicts[i].Kind == ArchiveDelete {
 				step.Save++
 			}
-			if !met && step.Total >= p.goal {
+			if !alreadyMet && step.Total >= p.goal {
 				step.Enough = len(step.Segments)
 			}
 		}
@@ -226,8 +233,8 @@ func (p *spacePlanner) addStep(relaxed relaxedRule, deciders []*decider) {
 	}
 }
 
-// collectRetained groups the remaining segments by reason. Each hold gets its own group
-// because it can be lifted separately.
+// collectRetained groups the segments that no step frees by reason. Each operator's hold
+// gets its own group, because it can be released separately.
 func (p *spacePlanner) collectRetained() {
 	type key struct {
 		manager, reason, hold string

@@ -13,10 +13,11 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// formatSteps formats each step as "cost:segments/save", and appends "!" if the goal is
-// met. For example, "limits:12/0" means that relaxing the limits frees segments 1 and 2,
-// none of which must be archived first. The cost "nothing" is the unchanged rule, and
-// "rebuild" gives up immediate media recovery.
+// formatSteps formats each step of a plan as "cost:segments/count", where count is the
+// number of segments to archive first. It appends "!" if the goal is met. For example,
+// "limits:12/0" means that relaxing the limits frees segments 1 and 2, none of which must
+// be archived first. The cost "nothing" is the unchanged rule, and "rebuild" gives up
+// immediate media recovery; see [Cost].
 func formatSteps(plan SpacePlan) string {
 	var list []string
 	for _, s := range plan.Steps {
@@ -33,8 +34,8 @@ func formatSteps(plan SpacePlan) string {
 	return text
 }
 
-// formatRetained formats each group as "reason:first-last", with "*" if a recovery needs
-// it.
+// formatRetained formats each group of segments that no step frees as
+// "reason:first-last", with "*" if a recovery needs the group.
 func formatRetained(plan SpacePlan) string {
 	var list []string
 	for _, r := range plan.Retained {
@@ -47,56 +48,55 @@ func formatRetained(plan SpacePlan) string {
 	return strings.Join(list, " ")
 }
 
+// PlanSpace must relax the rule one setting at a time, cheapest first, and list the
+// segments that each step frees.
 func TestPlanSpace(t *testing.T) {
 	conservative := RetentionRule{Strategy: Conservative}
-	multiplatforms := func(inv *Inventory) { inv.WeakestStrategy = FastStartup }
+	forbidAggressive := func(inv *Inventory) { inv.WeakestStrategy = FastStartup }
 	tests := []struct {
-		name  string
-		chain string // one state letter per 100-byte segment; see chain in decide_test.go
-		// index of the recovery point's segment
-		restart, media int
-		rule           RetentionRule
-		// bytes to free
-		goal   int64
-		change func(*Inventory)
-		// see formatSteps and formatRetained
-		steps, retained string
+		name            string
+		chain           string // one state letter per 100-byte segment; see chain in decide_test.go
+		restart, media  int    // index of the recovery point's segment
+		rule            RetentionRule
+		goal            int64 // bytes to free
+		change          func(*Inventory)
+		steps, retained string // see formatSteps and formatRetained
 	}{
 		{name: "the policy alone is enough", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 200,
 			steps: "nothing:01/0 rebuild:23/2 restart:4/1 !", retained: "current:5-5*"},
 		{name: "restart range is kept if the platform requires it", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 500,
-			change: multiplatforms, steps: "nothing:01/0 rebuild:23/2", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "nothing:01/0 rebuild:23/2", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
-			multiplatforms(inv)
+			forbidAggressive(inv)
 			for i := range 3 {
 				inv.Segments[i].UnneededSince = inv.Observed.Add(-2 * time.Hour)
 			}
 		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
 			steps: "nothing:0/0 limits:12/0 min-age:345/0 keep-newest:6/0 margin:7/0 !", retained: "needed-restart:8-8* current:9-9*"},
 		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,
-			change: multiplatforms, steps: "limits:0123/0 !", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "limits:0123/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "unsaved segments and those they block", chain: "sosooc", restart: 4, media: 4, rule: conservative, goal: 400,
-			change: multiplatforms, steps: "nothing:0/0 unsaved:123/2 !", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "nothing:0/0 unsaved:123/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "archived segments are not saved again", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 400,
-			change: func(inv *Inventory) { multiplatforms(inv); withCopies(2, 3)(inv) },
+			change: func(inv *Inventory) { forbidAggressive(inv); withCopies(2, 3)(inv) },
 			steps:  "nothing:01/0 rebuild:23/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "fast-startup deletes the media range at no cost", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: FastStartup}, goal: 400,
-			change: multiplatforms, steps: "nothing:0123/2 !", retained: "needed-restart:4-4* current:5-5*"},
-		{name: "report-only strategy restarts from conservative", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
-			change: multiplatforms, steps: "strategy:01/0 rebuild:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "nothing:0123/2 !", retained: "needed-restart:4-4* current:5-5*"},
+		{name: "a strategy that the platform forbids is replaced with conservative", chain: "sssssc", restart: 4, media: 2, rule: RetentionRule{Strategy: Aggressive}, goal: 400,
+			change: forbidAggressive, steps: "strategy:01/0 rebuild:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "holds apply under every rule", chain: "sssssc", restart: 4, media: 4, rule: conservative, goal: 1,
 			change: func(inv *Inventory) {
-				multiplatforms(inv)
+				forbidAggressive(inv)
 				inv.Required = append(inv.Required, RequiredRange{Kind: Hold, From: 25, Source: "hold 7 case 4711"})
 			}, steps: "nothing:0/0 !", retained: "on-hold:1-3 needed-restart:4-4* current:5-5*"},
-		{name: "pinned segment", chain: "ssssc", restart: 3, media: 3, rule: conservative, goal: 1,
-			change: func(inv *Inventory) { multiplatforms(inv); inv.Segments[0].Pin = "a remote journal lags" },
+		{name: "a segment that a remote journal needs is never freed", chain: "ssssc", restart: 3, media: 3, rule: conservative, goal: 1,
+			change: func(inv *Inventory) { forbidAggressive(inv); inv.Segments[0].Pin = "a remote journal lags" },
 			steps:  "", retained: "remote-journal-behind:0-0 behind:1-2 needed-restart:3-3* current:4-4*"},
-		{name: "the queue manager removes them itself", chain: "rooooc", restart: 4, media: 2, rule: conservative, goal: 1,
-			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = ByManager },
+		{name: "the queue manager removes segments itself", chain: "rooooc", restart: 4, media: 2, rule: conservative, goal: 1,
+			change: func(inv *Inventory) { forbidAggressive(inv); inv.Remover = ByManager },
 			steps:  "", retained: "reuse:0-0 queue-manager-removes:1-1 needed-media:2-3* needed-restart:4-4* current:5-5*"},
 		{name: "the queue manager waits for archiving", chain: "rsoooc", restart: 4, media: 3, rule: conservative, goal: 1,
-			change: func(inv *Inventory) { multiplatforms(inv); inv.Remover = ByManagerOnceArchived },
+			change: func(inv *Inventory) { forbidAggressive(inv); inv.Remover = ByManagerOnceArchived },
 			steps:  "", retained: "reuse:0-0 queue-manager-removes:1-1 not-archived:2-2 not-archived:3-4* current:5-5*"},
 		{name: "goal of zero", chain: "sc", restart: 1, media: 1, rule: conservative, goal: 0,
 			steps: "nothing:0/0 !", retained: "current:1-1*"},
@@ -122,6 +122,8 @@ func TestPlanSpace(t *testing.T) {
 	}
 }
 
+// Each step must count the bytes that it frees and how many of its segments are needed to
+// reach the goal. Segment i has 100*(i+1) bytes.
 func TestPlanSpaceStepTotals(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssssssc"),
 		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 1)}}
@@ -133,21 +135,23 @@ func TestPlanSpaceStepTotals(t *testing.T) {
 	for goal, enough := range map[int64][2]int{0: {0, 0}, 1: {1, 0}, 100: {1, 0}, 101: {0, 1}, 600: {0, 2}, 601: {0, 3}, 1500: {0, 4}, 1501: {0, 0}} {
 		plan := PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, goal)
 		if len(plan.Steps) != 2 {
-			t.Fatal(formatSteps(plan))
+			t.Fatalf("steps = %s, want two steps", formatSteps(plan))
 		}
 		first, second := plan.Steps[0], plan.Steps[1]
 		if got := [2]int{first.Enough, second.Enough}; got != enough || plan.Met != (goal <= 1500) {
-			t.Errorf("of %d bytes: enough %v, met %t, want %v", goal, got, plan.Met, enough)
+			t.Errorf("goal of %d bytes: Enough = %v, Met = %t; want Enough = %v, and Met up to 1500 bytes", goal, got, plan.Met, enough)
 		}
 		if first.Bytes != 100 || first.Total != 100 || second.Bytes != 1400 || second.Total != 1500 || second.Save != 4 {
-			t.Errorf("step sizes: %+v", plan.Steps)
+			t.Errorf("steps = %+v, want 100 and 1400 bytes, with 4 segments to archive in the second", plan.Steps)
 		}
 		if first.Outlook[0].Media.Readiness != Immediate || second.Outlook[0].Media.Readiness != RestoreFirst || second.Outlook[0].Restart.Readiness != Immediate {
-			t.Errorf("step outlooks: %+v", plan.Steps)
+			t.Errorf("steps = %+v, want only media recovery after the second step to need a restore", plan.Steps)
 		}
 	}
 }
 
+// The rule of each step must differ from the original rule only in the settings that
+// affect the step's deletions.
 func TestPlanSpaceRelaxesMinimally(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, WeakestStrategy: FastStartup, Segments: chain("ssosssc"),
 		Required: []RequiredRange{rangeAt(Restart, 5), rangeAt(Media, 4)}}
@@ -157,13 +161,13 @@ func TestPlanSpaceRelaxesMinimally(t *testing.T) {
 		rules = append(rules, step.Rule)
 	}
 	archiveUnsaved, unchanged, fastStartup := original, original, original
-	archiveUnsaved.Margin = 0 // frees nothing by itself: 3 is blocked by 2, which was never saved
+	archiveUnsaved.Margin = 0 // frees nothing by itself: segment 3 is blocked by segment 2, which was never saved
 	archiveUnsaved.Unsaved = SaveUnsaved
 	archiveUnsaved.MaxDeletes = 0
 	fastStartup.Unsaved, fastStartup.MaxDeletes, fastStartup.Margin, fastStartup.Strategy = SaveUnsaved, 0, 0, FastStartup
 	want := []RetentionRule{unchanged, archiveUnsaved, fastStartup}
 	if !reflect.DeepEqual(rules, want) {
-		t.Errorf("%+v\nwant %+v", rules, want)
+		t.Errorf("rules of the steps:\n got %+v\nwant %+v", rules, want)
 	}
 }
 
@@ -185,7 +189,7 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 		change(&inv, &rule)
 		plan := PlanSpace([]Inventory{healthy, inv}, rule, 1)
 		if plan.Blocked == "" || len(plan.Steps) > 0 || len(plan.Retained) > 0 || plan.Met {
-			t.Errorf("%s: %+v", name, plan)
+			t.Errorf("%s: plan = %+v, want it blocked and empty", name, plan)
 		}
 	}
 }
@@ -195,16 +199,17 @@ func TestPlanSpaceBlockedByCriticalFinding(t *testing.T) {
 func TestPlanSpaceSkipsBlockedRule(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
 	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 restart:12/2 !" {
-		t.Error(got)
+		t.Errorf("steps = %q, want the unchanged rule and then aggressive", got)
 	}
 	inv.WeakestStrategy = FastStartup
 	if got := formatSteps(PlanSpace([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1)); got != "nothing:0/0 !" {
-		t.Error(got)
+		t.Errorf("with aggressive forbidden: steps = %q, want only the unchanged rule", got)
 	}
 }
 
-// The steps are disjoint, ordered by cost, and agree with Decide under their rules. Their
-// totals are correct, and every segment is either freed or retained.
+// For random inventories and rules (see oracle_test.go), the steps must be disjoint, be
+// ordered by cost, and agree with Decide under their rules. Their totals must be correct,
+// and every segment must be either freed or retained.
 func TestPlanSpaceProperties(t *testing.T) {
 	multiStepPlans := 0
 	testrun.Checks(t, 3000, 30000)
@@ -215,7 +220,7 @@ func TestPlanSpaceProperties(t *testing.T) {
 		for i := range inv.Segments {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
 		}
-		rule, goal := drawRule(t), int64(upTo(t, 40, "need"))
+		rule, goal := drawRule(t), int64(upTo(t, 40, "goal"))
 		plan := PlanSpace([]Inventory{inv}, rule, goal)
 		if !reflect.DeepEqual(plan, PlanSpace([]Inventory{inv}, rule, goal)) {
 			t.Fatal("the result is not deterministic")
@@ -245,7 +250,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 	var total int64
 	for n, step := range plan.Steps {
 		if n > 0 && step.Cost <= plan.Steps[n-1].Cost {
-			t.Fatalf("step %s after %s", step.Cost, plan.Steps[n-1].Cost)
+			t.Fatalf("step %s follows step %s, want increasing cost", step.Cost, plan.Steps[n-1].Cost)
 		}
 		before := total
 		verdicts := Decide([]Inventory{inv}, step.Rule).Managers[0].Verdicts
@@ -253,7 +258,7 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 		for k, id := range step.Segments {
 			i := indexOf[id]
 			if freed[id] || !verdicts[i].Kind.Deletes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
-				t.Fatalf("step %s: %s", step.Cost, id)
+				t.Fatalf("step %s: segment %s is freed twice, is out of order, or is kept by the step's rule", step.Cost, id)
 			}
 			freed[id] = true
 			if total < goal && total+inv.Segments[i].Bytes >= goal {
@@ -265,16 +270,16 @@ func checkSpacePlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64, p
 			}
 		}
 		if step.Bytes != total-before || step.Total != total || step.Save != save || step.Enough != enough {
-			t.Fatalf("step %s: %+v, want %d of %d, %d saved, %d enough", step.Cost, step, total-before, total, save, enough)
+			t.Fatalf("step %s = %+v, want Bytes %d, Total %d, Save %d, Enough %d", step.Cost, step, total-before, total, save, enough)
 		}
 		for i, v := range verdicts { // the steps so far equal the deletions under this step's rule
 			if v.Kind.Deletes() != freed[inv.Segments[i].ID] {
-				t.Fatalf("step %s: %s deleted: %t", step.Cost, inv.Segments[i].ID, v.Kind.Deletes())
+				t.Fatalf("step %s: the steps disagree with Decide about %s; Decide deletes it: %t", step.Cost, inv.Segments[i].ID, v.Kind.Deletes())
 			}
 		}
 	}
 	if plan.Met != (total >= goal) {
-		t.Fatalf("met %t with %d of %d", plan.Met, total, goal)
+		t.Fatalf("Met = %t, but the steps free %d bytes and the goal is %d", plan.Met, total, goal)
 	}
 	checkRetained(t, inv, rule, plan, freed)
 }
@@ -311,11 +316,11 @@ func TestCostNames(t *testing.T) {
 	seen := map[string]bool{}
 	for c := CostNothing; c <= CostRestart; c++ {
 		if c.String() == "" || seen[c.String()] {
-			t.Errorf("cost %d: %q", c, c)
+			t.Errorf("cost %d: name %q is empty or not unique", c, c)
 		}
 		seen[c.String()] = true
 	}
 	if s := Cost(len(costNames)).String(); s != "" {
-		t.Error(s)
+		t.Errorf("name of an invalid cost = %q, want an empty string", s)
 	}
 }

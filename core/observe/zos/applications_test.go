@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// connections is a DISPLAY CONN response with the queue manager, its channel initiator
-// and some applications.
-const connections = `CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 417
+// connectionsResponse is a DISPLAY CONN response with connections of the queue manager,
+// its channel initiator and some applications.
+const connectionsResponse = `CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 417
 CONN(C3E2D8D4C2D24040)
 EXTCONN(E3C2D8D4C2D24040)
 TYPE(CONN)
@@ -38,7 +38,7 @@ END CONN DETAILS
 CSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION
 `
 
-const noConnections = "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
+const noConnectionsResponse = "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\nCSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
 
 // readWithBackupMember reads the applications connected to backup, the member that is
 // configured to take structure backups. It also returns the DISPLAY CONN queries that
@@ -72,45 +72,47 @@ func (r *connRecorder) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return r.Querier.Query(ctx, q)
 }
 
-// Only the member that takes structure backups is asked for its connections. Those of the
-// queue manager itself and its channel initiator do not count as applications. A missing
-// response means that the applications are unknown, not that there are none.
+// Only the member that takes structure backups is asked for its connections. The
+// connections of the queue manager itself and of its channel initiator do not count as
+// applications. A missing response means that the applications are unknown, not that
+// there are none.
 func TestApplications(t *testing.T) {
-	users := []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
+	applications := []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
 	const header = ">>> MQSC QSG1: DISPLAY CONN\n"
+	// routed wraps body in the messages that appear when QMA1 routes the command to QMBK.
 	routed := func(body string) string {
 		return "CSQN137I !QMA1 CSQNDISP 'DISPLAY CONN' accepted for CMDSCOPE(QMBK), sent to 1\nCSQN121I !QMA1 CSQNRQST 'DISPLAY CONN' command responses from QMBK\n" + body +
 			"CSQN122I !QMA1 CSQNRQST 'DISPLAY CONN' command for CMDSCOPE(QMBK) normal completion\n"
 	}
 	tests := map[string]struct {
-		text  string
-		known bool
+		text  string // transcript blocks
+		known bool   // expected value of Member.HasApplications
 		want  []zos.Application
 	}{
-		"users":                   {header + routed(connections), true, users},
-		"queried directly":        {">>> MQSC QMBK: DISPLAY CONN\n" + connections, true, users},
-		"no connections":          {header + routed(noConnections), true, nil},
-		"only the system":         {header + routed(connections[:strings.Index(connections, "CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 419")]), true, nil},
-		"no response":             {"", false, nil},
-		"member inactive":         {header + "CSQN132E !QMA1 CSQNDISP CMDSCOPE ERROR, QUEUE MANAGER QMBK INACTIVE\nCSQ9023E !QMA1 CSQNDISP ' DISPLAY CONN' ABNORMAL COMPLETION\n", false, nil},
-		"command failed":          {header + routed("CSQM090E !QMBK CSQMDRTC FAILURE REASON CODE X'00D44001'\nCSQ9023E !QMBK CSQMDRTC ' DIS CONN' ABNORMAL COMPLETION\n"), false, nil},
-		"wrong member":            {header + strings.ReplaceAll(connections, "!QMBK", "!QMA1"), false, nil},
-		"no type, an old release": {header + routed("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24042)\nAPPLTAG(CICSP01)\nEND CONN DETAILS\n"), true, []zos.Application{{Name: "CICSP01", Count: 1}}},
-		"truncated output":        {header + routed("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24040)\nAPPLTYPE(SYSTEM)\nEND CONN DETAILS\nCSQM298I !QMBK CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n"), false, nil},
+		"applications are connected":               {header + routed(connectionsResponse), true, applications},
+		"the member is queried directly":           {">>> MQSC QMBK: DISPLAY CONN\n" + connectionsResponse, true, applications},
+		"no connections":                           {header + routed(noConnectionsResponse), true, nil},
+		"only the queue manager's own connections": {header + routed(connectionsResponse[:strings.Index(connectionsResponse, "CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS 419")]), true, nil},
+		"no response":                              {"", false, nil},
+		"member inactive":                          {header + "CSQN132E !QMA1 CSQNDISP CMDSCOPE ERROR, QUEUE MANAGER QMBK INACTIVE\nCSQ9023E !QMA1 CSQNDISP ' DISPLAY CONN' ABNORMAL COMPLETION\n", false, nil},
+		"command failed":                           {header + routed("CSQM090E !QMBK CSQMDRTC FAILURE REASON CODE X'00D44001'\nCSQ9023E !QMBK CSQMDRTC ' DIS CONN' ABNORMAL COMPLETION\n"), false, nil},
+		"the reply is from another member":         {header + strings.ReplaceAll(connectionsResponse, "!QMBK", "!QMA1"), false, nil},
+		"an old release reports no APPLTYPE":       {header + routed("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24042)\nAPPLTAG(CICSP01)\nEND CONN DETAILS\n"), true, []zos.Application{{Name: "CICSP01", Count: 1}}},
+		"truncated output":                         {header + routed("CSQM201I !QMBK CSQMDRTC DIS CONN DETAILS\nCONN(C3E2D8D4C2D24040)\nAPPLTYPE(SYSTEM)\nEND CONN DETAILS\nCSQM298I !QMBK CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n"), false, nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			g, queries := readWithBackupMember(t, string(groupTranscript(test.text)), "QMBK")
 			m, _ := g.Member("QMBK")
 			if m.HasApplications != test.known {
-				t.Errorf("known %v, want %v", m.HasApplications, test.known)
+				t.Errorf("HasApplications = %v, want %v", m.HasApplications, test.known)
 			}
 			if diff := cmp.Diff(test.want, m.Applications); diff != "" {
 				t.Error(diff)
 			}
 			const query = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
 			if len(queries) == 0 || queries[0] != "QSG1: "+query+" CMDSCOPE(QMBK)" || slices.Contains(queries, "QMA1: "+query) {
-				t.Errorf("queries %q", queries)
+				t.Errorf("queries = %q, want the first routed to QMBK and none sent to QMA1", queries)
 			}
 			for _, f := range g.Findings {
 				if strings.Contains(f.Text, "DISPLAY CONN") {
@@ -119,8 +121,9 @@ func TestApplications(t *testing.T) {
 			}
 		})
 	}
+	// No query is sent if the backup member is not configured or is not in the group.
 	for _, backup := range []string{"", "QMX9"} {
-		if _, queries := readWithBackupMember(t, string(groupTranscript(header+connections)), backup); len(queries) > 0 {
+		if _, queries := readWithBackupMember(t, string(groupTranscript(header+connectionsResponse)), backup); len(queries) > 0 {
 			t.Errorf("backup member %q: unexpected queries %q", backup, queries)
 		}
 	}

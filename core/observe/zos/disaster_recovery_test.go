@@ -13,7 +13,9 @@ import (
 )
 
 // The tests in this file cover disaster recovery at another site, where no queue manager
-// runs yet and only utility output is available.
+// runs yet. The only data is the printed log inventory (BSDS) of each queue manager. The
+// end of the newest log, as a byte address (RBA) or as a timestamp (LRSN), determines
+// where a restart must truncate the log.
 
 func openTranscript(t *testing.T, file string) *transcript.Transcript {
 	t.Helper()
@@ -24,6 +26,7 @@ func openTranscript(t *testing.T, file string) *transcript.Transcript {
 	return parsed
 }
 
+// The newest log in this BSDS is listed only as an active log. Newest must still find it.
 func TestNewestLogInArchivedBSDS(t *testing.T) {
 	player := openTranscript(t, "truncation_rba.mqt").Player()
 	response, err := player.Query(t.Context(), mq.Query{Language: mq.Job, QueueManager: "QM01", Text: "CSQJU004"})
@@ -36,10 +39,12 @@ func TestNewestLogInArchivedBSDS(t *testing.T) {
 	}
 	newest, activeOnly, _ := inventory.Newest()
 	if newest.Log.End.String() != "000000062FFF" || !activeOnly {
-		t.Errorf("newest log ends at %s, active only: %v", newest.Log.End, activeOnly)
+		t.Errorf("newest log: end = %s, activeOnly = %v; want 000000062FFF, true", newest.Log.End, activeOnly)
 	}
 }
 
+// Read must return the BSDS of every stopped member, so that the point at which the first
+// member's log ends can be found.
 func TestLowestEndLRSNOfGroup(t *testing.T) {
 	parsed, got := openTranscript(t, "recovery_lrsn.mqt"), map[string]string{}
 	for _, target := range parsed.Targets() {

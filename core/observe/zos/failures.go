@@ -11,17 +11,18 @@ import (
 // FailureData selects the data that [Group.Failures] uses.
 const FailureData = Messages | Logs | Structures
 
-// recentFailure is the age at which an error message drops from warning to info.
-// A job log can cover months.
-const recentFailure = 24 * time.Hour
+// recentFailureAge is the age at which the finding for an error message drops from
+// warning to info. Old messages are common, because a job log can cover months.
+const recentFailureAge = 24 * time.Hour
 
-// Failures returns findings for logging, offload and structure failures on any
-// member. Every z/OS plugin reports them, so they do not depend on the policy.
-// A repeated message yields one finding, for its newest occurrence.
+// Failures returns findings for failures of logging, of offloading (the copying of full
+// active logs to archive logs) and of structures, on any member. Every z/OS plugin
+// reports these findings, so they do not depend on the policy. A repeated message yields
+// one finding, for its newest occurrence.
 func (g *Group) Failures() []finding.Finding {
 	type key struct{ member, id, structure, owner string }
 	var keys []key
-	newest := map[key]int{} // index in g.Log
+	newest := map[key]int{} // index in g.Events
 	for i, e := range g.Log {
 		if failureCode(e) == "" {
 			continue
@@ -42,7 +43,7 @@ func (g *Group) Failures() []finding.Finding {
 		switch {
 		case g.isUnresolved(newest[k]):
 			f.Severity = finding.Critical
-		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailure:
+		case !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailureAge:
 			f.Severity = finding.Info
 		}
 		findings = append(findings, f)
@@ -50,7 +51,7 @@ func (g *Group) Failures() []finding.Finding {
 	return findings
 }
 
-// Follows reports whether g.Log[i] is known to be later than g.Log[j]. Without
+// Follows reports whether g.Events[i] is known to be later than g.Events[j]. Without
 // distinct time stamps, only messages of the same member have an order.
 func (g *Group) Follows(i, j int) bool {
 	a, b := &g.Log[i], &g.Log[j]
@@ -60,30 +61,31 @@ func (g *Group) Follows(i, j int) bool {
 	return a.At.After(b.At.Time)
 }
 
-// failureCode returns the finding code for a message, or "" if it reports no
-// failure. The type letter decides by default, so unlisted errors are reported too.
+// failureCode returns the finding code for a message, or "" if the message reports no
+// failure. Unless the message is listed here, the last letter of its ID decides: I means
+// information, and any other letter means a failure.
 func failureCode(e Event) finding.Code {
 	switch {
-	case e.Is("CSQJ008", "CSQE041"): // ARCWTOR prompt; reminder of an old backup
+	case e.Is("CSQJ008", "CSQE041"): // routine: a prompt to allow an offload; a reminder that a backup is old
 		return ""
-	case e.Is("CSQJ004", "CSQJ114", "CSQJ151"): // one active copy; one archive copy; read error
+	case e.Is("CSQJ004", "CSQJ114", "CSQJ151"): // only one active log copy left; only one archive copy made; read error
 		return finding.LoggingError
-	case e.Is("CSQE142", "CSQE143", "CSQI034"), // connectivity lost; SMDS block mismatch
+	case e.Is("CSQE142", "CSQE143", "CSQI034"), // connection to the structure lost; inconsistent data block
 		e.Is("CSQE241") && e.Values["STATUS"] == string(Failed),
 		e.Is("CSQE007") && (strings.Contains(e.Text, "EEPLSTRFAILURE") || strings.Contains(e.Text, "EEPLLOSSCONN")):
 		return finding.StructureError
 	case strings.HasSuffix(e.ID, "I"):
 		return ""
-	case e.Is("CSQJ"):
+	case e.Is("CSQJ"): // log manager
 		return finding.LoggingError
-	case e.Is("CSQE"):
+	case e.Is("CSQE"): // coupling facility manager
 		return finding.StructureError
 	}
 	return ""
 }
 
-// isUnresolved reports whether g.Log[i] announces an outage that neither a later message
-// nor the current status shows to have ended.
+// isUnresolved reports whether g.Events[i] announces an outage that is still going on:
+// neither a later message nor the current status shows that the outage has ended.
 func (g *Group) isUnresolved(i int) bool {
 	e := g.Log[i]
 	// The console log is collected last, so a message can be newer than the status.
@@ -118,7 +120,8 @@ func (g *Group) fullLogFindings() []finding.Finding {
 	var findings []finding.Finding
 	for _, m := range g.Members {
 		waiting, total := m.Log.ToOffload.Value, m.Log.Total.Value
-		// Each copy has one current data set, which may not be counted as waiting.
+		// Each copy of the log has one data set that is being written. DISPLAY LOG may
+		// leave those data sets out of the waiting count even if all logs are full.
 		if waiting == 0 || waiting < total-int64(len(m.Log.Copies)) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
+// jobLogDate is the line that gives the date of the following messages in a job log.
 const jobLogDate = "00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n"
 
 // editedExample reads the group in examples/qsg1.mqt, which was observed at 02:00 on 28
@@ -43,36 +44,39 @@ func summarize(findings []finding.Finding) string {
 }
 
 // The severity of a logged error depends on whether the group's current status still
-// shows the problem. Each case adds lines to the example's SYSLOG and edits its
-// responses. In the edits, "N of 4" is the number of full active logs waiting for
-// offload, and "1 5" is a log copy number and how full its current log is, in percent.
+// shows the problem. Each case adds lines to the example's system log and edits its
+// responses; see editedExample.
+//
+// To offload is to copy a full active log to an archive log. In the edits, "N of 4" is
+// the number of full active logs waiting for offload, and "1 5" is a log copy number and
+// how full its current log is, in percent. CSQJ003I reports a successful offload.
 func TestFailures(t *testing.T) {
-	const offload = "01.50.00 CSQJ115E !QMA1 OFFLOAD FAILED\n"
-	const structure = "01.50.00 CSQE035E !QMA1 Structure APPSTR1 in failed state\n"
-	waiting := []string{"0 of 4", "1 of 4"}
-	failed := []string{"CFTYPE(APPL)\nSTATUS(ACTIVE)", "CFTYPE(APPL)\nSTATUS(FAILED)"}
+	const offloadFailed = "01.50.00 CSQJ115E !QMA1 OFFLOAD FAILED\n"
+	const structureFailed = "01.50.00 CSQE035E !QMA1 Structure APPSTR1 in failed state\n"
+	oneLogWaiting := []string{"0 of 4", "1 of 4"}
+	statusFailed := []string{"CFTYPE(APPL)\nSTATUS(ACTIVE)", "CFTYPE(APPL)\nSTATUS(FAILED)"}
 	for name, test := range map[string]struct {
 		log   string
 		edits []string
-		want  string
+		want  string // see summarize
 	}{
-		"normal offload":        {"01.50.00 *07 CSQJ008E !QMA1 1 OF 4 ACTIVE LOGS ARE FULL\n", waiting, ""},
-		"last log":              {"", []string{"0 of 4", "3 of 4"}, "warning active-logs-full"},
-		"last log full":         {"", []string{"0 of 4", "3 of 4", "1      5 ", "1    100 ", "2      5 ", "2    100 "}, "critical active-logs-full"},
-		"all logs full":         {"", []string{"0 of 4", "4 of 4"}, "critical active-logs-full"},
-		"offload failing":       {offload + offload, waiting, "critical logging-error"},
-		"backlog cleared":       {offload, nil, "warning logging-error"},
-		"offloaded since":       {offload + "01.51.00 CSQJ003I !QMA1 X\n", waiting, "warning logging-error"},
-		"other member offloads": {offload + "01.51.00 CSQJ003I !QMA2 X\n", waiting, "critical logging-error"},
-		"newer than status":     {"02.01.00 CSQJ111A !QMA1 OUT OF SPACE\n", nil, "critical logging-error"},
-		"old and resolved":      {"2026-05-01 " + offload, nil, "info logging-error"},
-		"old and unresolved":    {"2026-05-01 " + offload, waiting, "critical logging-error"},
-		"unlisted and undated":  {"CSQJ999E !QMA1 X\n", nil, "warning logging-error"},
-		"single logging":        {"CSQJ004I !QMA1 ACTIVE LOG COPY 2 INACTIVE\n", nil, "warning logging-error"},
-		"structure failed":      {structure, failed, "critical structure-error"},
-		"structure recovered":   {structure, nil, "warning structure-error"},
-		"SMDS failed":           {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPSTR1) now has STATUS(FAILED)\n", nil, "warning structure-error"},
-		"normal startup":        {"CSQE007I !QMA1 EEPLDISCFAILCONNECTION event received for structure APPSTR1\n", nil, ""},
+		"normal offload":                        {"01.50.00 *07 CSQJ008E !QMA1 1 OF 4 ACTIVE LOGS ARE FULL\n", oneLogWaiting, ""},
+		"the last active log is in use":         {"", []string{"0 of 4", "3 of 4"}, "warning active-logs-full"},
+		"the last active log is full":           {"", []string{"0 of 4", "3 of 4", "1      5 ", "1    100 ", "2      5 ", "2    100 "}, "critical active-logs-full"},
+		"all logs full":                         {"", []string{"0 of 4", "4 of 4"}, "critical active-logs-full"},
+		"offload keeps failing":                 {offloadFailed + offloadFailed, oneLogWaiting, "critical logging-error"},
+		"offload failed, but no log is waiting": {offloadFailed, nil, "warning logging-error"},
+		"a later offload succeeded":             {offloadFailed + "01.51.00 CSQJ003I !QMA1 X\n", oneLogWaiting, "warning logging-error"},
+		"only another member offloaded later":   {offloadFailed + "01.51.00 CSQJ003I !QMA2 X\n", oneLogWaiting, "critical logging-error"},
+		"the error is newer than the status":    {"02.01.00 CSQJ111A !QMA1 OUT OF SPACE\n", nil, "critical logging-error"},
+		"an old error is resolved":              {"2026-05-01 " + offloadFailed, nil, "info logging-error"},
+		"an old error is unresolved":            {"2026-05-01 " + offloadFailed, oneLogWaiting, "critical logging-error"},
+		"an unknown error without a time":       {"CSQJ999E !QMA1 X\n", nil, "warning logging-error"},
+		"one log copy is inactive":              {"CSQJ004I !QMA1 ACTIVE LOG COPY 2 INACTIVE\n", nil, "warning logging-error"},
+		"structure failed":                      {structureFailed, statusFailed, "critical structure-error"},
+		"structure recovered":                   {structureFailed, nil, "warning structure-error"},
+		"a shared message data set failed":      {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPSTR1) now has STATUS(FAILED)\n", nil, "warning structure-error"},
+		"normal startup":                        {"CSQE007I !QMA1 EEPLDISCFAILCONNECTION event received for structure APPSTR1\n", nil, ""},
 	} {
 		const header = ">>> SYSLOG QMA2\n"
 		g := editedExample(t, zos.FailureData, append([]string{header, header + jobLogDate + test.log}, test.edits...)...)
@@ -82,23 +86,25 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// A checkpoint in the BSDS that lies beyond the latest RBA of DISPLAY LOG must block
-// deletion, unless a running member could have written it after DISPLAY LOG ran.
+// A checkpoint in a member's log inventory (BSDS) that lies beyond the latest log
+// position (RBA) of DISPLAY LOG must block deletion, unless a running member could have
+// written the checkpoint after DISPLAY LOG ran.
 func TestCheckpointBeyondLog(t *testing.T) {
+	// Checkpoint times in GMT, just before and just after the group was observed.
 	const before, after = "23:59:30 MAY 27, 2026", "00:00:30 MAY 28, 2026"
 	for name, test := range map[string]struct {
 		at    string
 		edits []string
 		want  string
 	}{
-		"running":           {before, nil, "critical checkpoint-beyond-log"},
-		"stopped":           {after, []string{"!QMA1    ACTIVE  ", "!QMA1    INACTIVE"}, "critical checkpoint-beyond-log"},
-		"BSDS lags":         {before, []string{"Latest RBA=0000003000F5C28C", "Latest RBA=0000003000F60000"}, ""},
-		"after DISPLAY LOG": {after, nil, ""},
+		"running member, checkpoint before DISPLAY LOG": {before, nil, "critical checkpoint-beyond-log"},
+		"stopped member": {after, []string{"!QMA1    ACTIVE  ", "!QMA1    INACTIVE"}, "critical checkpoint-beyond-log"},
+		"DISPLAY LOG shows an RBA after the checkpoint": {before, []string{"Latest RBA=0000003000F5C28C", "Latest RBA=0000003000F60000"}, ""},
+		"running member, checkpoint after DISPLAY LOG":  {after, nil, ""},
 	} {
-		const queue = "CHECKPOINT QUEUE\n"
+		const queueHeading = "CHECKPOINT QUEUE\n"
 		entry := " TIME OF CHECKPOINT " + test.at + "\n BEGIN CHECKPOINT RBA 0000003000F5DE2E\n END CHECKPOINT RBA 0000003000F5E878\n"
-		g := editedExample(t, zos.BSDS|zos.Logs, append([]string{queue, queue + entry}, test.edits...)...)
+		g := editedExample(t, zos.BSDS|zos.Logs, append([]string{queueHeading, queueHeading + entry}, test.edits...)...)
 		if got := summarize(logmap.BlockingFindings(g)); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}

@@ -24,8 +24,8 @@ func (c *constantQuerier) Query(_ context.Context, q mq.Query) (mq.Response, err
 
 var fuzzTarget = mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMA2", "QMBK"}}
 
-// FuzzRead checks that no response causes a panic, a repeated query, a query other than a
-// display, or a data set without a structure and owner.
+// FuzzRead checks that no response causes a panic, a repeated query, a query that is not
+// read-only, a data set without a structure and owner, or a member without a name.
 func FuzzRead(f *testing.F) {
 	for _, layout := range zostest.Layouts() {
 		text := string(zostest.Transcript(zostest.Group(zostest.Size{Members: 3, Structures: 2, Days: 1, Archives: 2}), layout))
@@ -48,12 +48,12 @@ func FuzzRead(f *testing.F) {
 				t.Errorf("%s was sent %d times", q, n)
 			}
 			if class, _, err := classify.Classify(q.Language, q.Text); class != classify.Display {
-				t.Errorf("%s is %s: %v", q, class, err)
+				t.Errorf("class of %s = %s (error %v), want a display command", q, class, err)
 			}
 		}
 		for _, d := range g.DataSets {
 			if d.Structure == "" || d.Owner == "" {
-				t.Errorf("data set %+v", d)
+				t.Errorf("a data set lacks its structure or owner: %+v", d)
 			}
 		}
 		for _, m := range g.Members {

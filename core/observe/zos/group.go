@@ -9,7 +9,8 @@ import (
 )
 
 // Group is the observed state of a queue-sharing group. Data that was not queried, not
-// returned or invalid is marked as unknown; it never appears as 0 or NO.
+// returned or invalid is marked as unknown; it never appears as 0 or NO. See the package
+// documentation for IBM's terms, such as structure, XCF and BSDS.
 type Group struct {
 	Name string
 	// Standalone marks a queue manager outside any queue-sharing group. It is the only
@@ -21,15 +22,15 @@ type Group struct {
 	Members    []Member    // sorted by name
 	Admin      Structure   // CSQ_ADMIN, which cannot be backed up
 	Structures []Structure // all other structures, sorted by name
-	DataSets   []DataSet   // sorted by structure and owner
+	DataSets   []DataSet   // shared message data sets, sorted by structure and owner
 
-	Repository    []BackupRow  // rows of CSQ.ADMIN_B_STRBACKUP
-	HasRepository bool         // the table was read; it may be empty
-	Allocated     []Allocation // structures as reported by XCF
-	Log           []Event      // unsolicited messages, in the order of each member's log
-	Notes         []Note       // notes on the group and its members
-	Holds         []Hold       // active holds on the group and its members
-	History       []Sample     // samples from earlier runs, oldest first
+	Repository                       []BackupRow  // rows of the Db2 table of structure backups; see BackupRow
+	HasRepository                    bool         // the Db2 table was read; it may be empty
+	Allocated                        []Allocation // structures as reported by XCF
+	Log/*rename:Log:Events*/ []Event // unsolicited messages, in the order of each member's log
+	Notes                            []Note   // operators' notes ("mqhk note") on the group and its members
+	Holds                            []Hold   // active holds on the group and its members
+	History                          []Sample // samples from earlier runs, oldest first
 
 	// Findings holds the findings about missing or invalid data.
 	Findings []finding.Finding
@@ -71,12 +72,12 @@ func (g *Group) DataSet(structure, owner string) (*DataSet, bool) {
 // their states are always collected.
 type DataKinds uint32
 
-// Kinds of data. Each takes a few queries to the group; BSDS and Messages take one query
-// per member.
+// Kinds of data. BSDS and Messages take one query per member; each of the others takes a
+// few queries to the group.
 const (
-	Structures     DataKinds = 1 << iota // definitions and status (SUMMARY)
-	Backups                              // CFSTATUS TYPE(BACKUP)
-	Connections                          // CFSTATUS TYPE(CONNECT)
+	Structures     DataKinds = 1 << iota // DISPLAY CFSTRUCT and DISPLAY CFSTATUS TYPE(SUMMARY)
+	Backups                              // DISPLAY CFSTATUS TYPE(BACKUP)
+	Connections                          // DISPLAY CFSTATUS TYPE(CONNECT)
 	DataSets                             // definitions, status, connections and usage of shared message data sets
 	Catalog                              // LISTCAT of the shared message data sets
 	Logs                                 // DISPLAY LOG
@@ -85,12 +86,12 @@ const (
 	Usage                                // DISPLAY USAGE TYPE(DATASET)
 	BSDS                                 // CSQJU004 output of each member
 	ArchiveCatalog                       // LISTCAT of each member's archive data sets; requires Archives and BSDS
-	Repository                           // CSQ.ADMIN_B_STRBACKUP
+	Repository                           // the Db2 table CSQ.ADMIN_B_STRBACKUP
 	Allocations                          // D XCF,STR of each structure
 	Messages                             // the system log of each member
-	Notes                                // NOTE of the group and of each member
-	Holds                                // HOLD of the group and of each member
-	History                              // HISTORY of the group
+	Notes                                // the agent's notes on the group and on each member
+	Holds                                // the agent's holds on the group and on each member
+	History                              // the agent's samples of the group from earlier runs
 	Applications                         // DISPLAY CONN of the member that takes the backups
 
 	Everything DataKinds = 1<<iota - 1
@@ -162,8 +163,8 @@ const (
 	Recovered Status = "RECOVERED"
 )
 
-// parseStatus normalizes a status. IBM's documentation and PCF write some with a space or
-// an underscore.
+// parseStatus normalizes a status. IBM's documentation and programmable command format
+// (PCF) write some statuses with a space or an underscore.
 func parseStatus(text string) Status {
 	text = strings.ToUpper(strings.TrimSpace(text))
 	if strings.ContainsAny(text, " _") {
@@ -172,8 +173,8 @@ func parseStatus(text string) Status {
 	return Status(text)
 }
 
-// BackupRow is a row of CSQ.ADMIN_B_STRBACKUP, the table in which RECOVER CFSTRUCT looks
-// up backups. Its positions refer to the log of QueueManager.
+// BackupRow is a row of CSQ.ADMIN_B_STRBACKUP, the Db2 table in which RECOVER CFSTRUCT
+// looks up backups. Start and End refer to the log of QueueManager.
 type BackupRow struct {
 	Structure, QueueManager string
 	Start, End              Position
@@ -181,12 +182,13 @@ type BackupRow struct {
 	Line                    int // line in the response, starting at 1
 }
 
-// Allocation describes a structure as reported by D XCF,STR,STRNAME=.
+// Allocation describes a structure as reported by the z/OS console command D
+// XCF,STR,STRNAME=.
 type Allocation struct {
 	Name        string // prefixed with the group name
 	Status      string // ALLOCATED, NOT ALLOCATED, as printed
 	SizeKB      Number // actual size in the coupling facility
-	PolicyKB    Number // maximum size in the CFRM policy
+	PolicyKB    Number // maximum size in the coupling facility resource management (CFRM) policy
 	Duplexed    Flag
 	Facility    string   // name of the coupling facility
 	Connections []string // names of connectors
@@ -200,13 +202,13 @@ type Hold struct {
 	Segment string    // data set name; empty for all data sets
 	Until   time.Time // zero if the hold does not expire
 	Reason  string
-	Line    int
+	Line    int // line in the response, starting at 1
 }
 
 // String identifies the hold in reports.
 func (h Hold) String() string { return strings.TrimSpace("hold " + h.ID + " " + h.Reason) }
 
-// Sample is a measurement from an earlier run (a row of HISTORY).
+// Sample is a measurement that the agent recorded in an earlier run.
 type Sample struct {
 	At        time.Time
 	Kind      string // such as smds-used

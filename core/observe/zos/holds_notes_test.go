@@ -17,12 +17,12 @@ func TestHolds(t *testing.T) {
 		">>> MQSC QSG1: DISPLAY GROUP\nCSQ5100I !QMA1 DISPLAY GROUP REPORT ...\n"
 	tests := []struct {
 		name, blocks, want string
-		code               finding.Code
+		code               finding.Code // code of the expected finding; empty if none is expected
 	}{
-		{"on the group", ">>> HOLD QSG1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,,case 4711\n", "QSG1 hold 7 case 4711 []", ""},
-		{"on a member's data set", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-06-01T00:00:00Z,mqp.qma1.arc1.a0000007,audit\n",
+		{"hold on the group", ">>> HOLD QSG1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,,case 4711\n", "QSG1 hold 7 case 4711 []", ""},
+		{"hold on a member's data set", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-06-01T00:00:00Z,mqp.qma1.arc1.a0000007,audit\n",
 			"QMA1 hold 8 audit [MQP.QMA1.ARC1.A0000007]", ""},
-		{"expired", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-05-28T00:00:00Z,,audit\n", "", ""},
+		{"an expired hold is dropped", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-05-28T00:00:00Z,,audit\n", "", ""},
 		{"invalid end time", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,soon,,audit\n", "QMA1 hold 8 audit []", finding.ResponseInvalid},
 		{"missing columns", ">>> HOLD QMA1: holds\nID,REASON\n8,audit\n", "", finding.ResponseInvalid},
 	}
@@ -36,14 +36,14 @@ func TestHolds(t *testing.T) {
 			if strings.Join(got, ";") != test.want {
 				t.Errorf("holds %q, want %q", got, test.want)
 			}
-			found := finding.Code("")
+			gotCode := finding.Code("")
 			for _, f := range g.Findings {
 				if strings.Contains(f.Text, "HOLD") || strings.Contains(f.Text, "hold") {
-					found = f.Code
+					gotCode = f.Code
 				}
 			}
-			if found != test.code {
-				t.Errorf("findings %v, want %q", g.Findings, test.code)
+			if gotCode != test.code {
+				t.Errorf("findings = %v, want code %q about the hold", g.Findings, test.code)
 			}
 		})
 	}
@@ -53,12 +53,13 @@ func TestHolds(t *testing.T) {
 func TestHoldWithoutClock(t *testing.T) {
 	g := readGroup(t, []byte(">>> QSG QSG1 zos\n>>> HOLD QSG1: holds\nID,UNTIL,SEGMENT,REASON\n8,2020-01-01T00:00:00Z,,audit\n"), zos.Holds)
 	if len(g.Holds) != 1 || !g.Holds[0].Until.Equal(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)) {
-		t.Errorf("holds %v", g.Holds)
+		t.Errorf("holds = %v, want one hold that ends on 2020-01-01", g.Holds)
 	}
 }
 
-// A page set note records the RBA of a page set backup. Three notes with the same RBA
-// count as one backup if they are an hour apart, and as three if they are a day apart.
+// A page set note is an operator's record of the log position (RBA) at which page sets
+// were backed up. Three notes with the same RBA count as one backup if they are an hour
+// apart, and as three if they are a day apart.
 func TestPageSetNotesWithTheSameRBA(t *testing.T) {
 	for apart, want := range map[time.Duration]int{time.Hour: 1, 24 * time.Hour: 3} {
 		g := zos.Group{Observed: time.Date(2026, time.May, 28, 2, 0, 0, 0, time.UTC)}

@@ -11,8 +11,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// DISPLAY GROUP must parse with or without separator lines, in either case, and with the
-// extra report that OBSMSGS(YES) adds.
+// These tests check that MQ's output is parsed in each layout in which it can appear. A
+// connect ID is the three-digit number that z/OS adds to a multi-line console message. See
+// read_test.go for readGroup and groupTranscript.
+
+// DISPLAY GROUP must parse with or without separator lines, in upper or mixed case, and
+// with the extra report that OBSMSGS(YES) adds.
 func TestGroupLayouts(t *testing.T) {
 	const published = `CSQ5100I M60A DISPLAY GROUP REPORT ...
 CSQ5102I M60A QUEUE MANAGERS IN GROUP QSG1
@@ -27,17 +31,18 @@ M60E   4 M60E     ACTIVE      910 D7S1 PENDING
 ---------------------------------------------------------
 END OF QUEUE MANAGERS REPORT
 `
+	// Each entry has a member's name, number, prefix, status, version and Db2 connection.
 	want := []string{"M60A 1 M60A ACTIVE 600 ACTIVE", "M60B 2 +CSQ2 INACTIVE 600 ", "M60C 3 !M60C#1@ FAILED 600 ", "M60D 31 M60D CREATED  ", "M60E 4 M60E ACTIVE 910 PENDING"}
 	obsolete := "CSQ5103I M60A OBSOLETE MESSAGES IN DB2\nLEID\n------------------------\nC1C2C3C4C5C6C7C8C9CACBCC\nEND OF OBSOLETE MESSAGES REPORT\n"
 	for name, body := range map[string]string{
-		"published":         published,
-		"mixed case":        strings.NewReplacer("QUEUE MANAGERS IN GROUP", "Queue managers in group", "END OF QUEUE MANAGERS REPORT", "End of queue managers report").Replace(published),
-		"no outer rules":    strings.ReplaceAll(published, "---------------------------------------------------------\n", ""),
-		"obsolete messages": published + obsolete,
-		"connect ids":       strings.NewReplacer("REPORT ...", "REPORT ... 417", "GROUP QSG1", "GROUP QSG1 418").Replace(published),
-		"command server":    "CSQN205I   COUNT=      14, RETURN=00000000, REASON=00000000\n" + published + "CSQ9022I M60A CSQ5DISP ' DISPLAY GROUP' NORMAL COMPLETION\n",
-		"echoed command":    "M60A DIS GROUP OBSMSGS(YES)\n" + published,
-		"padded name":       strings.Replace(published, "GROUP QSG1", "GROUP QSG1 ", 1),
+		"as published by IBM":                 published,
+		"mixed case":                          strings.NewReplacer("QUEUE MANAGERS IN GROUP", "Queue managers in group", "END OF QUEUE MANAGERS REPORT", "End of queue managers report").Replace(published),
+		"no separator lines around the table": strings.ReplaceAll(published, "---------------------------------------------------------\n", ""),
+		"obsolete messages":                   published + obsolete,
+		"connect ids":                         strings.NewReplacer("REPORT ...", "REPORT ... 417", "GROUP QSG1", "GROUP QSG1 418").Replace(published),
+		"response of the command server":      "CSQN205I   COUNT=      14, RETURN=00000000, REASON=00000000\n" + published + "CSQ9022I M60A CSQ5DISP ' DISPLAY GROUP' NORMAL COMPLETION\n",
+		"echoed command":                      "M60A DIS GROUP OBSMSGS(YES)\n" + published,
+		"padded group name":                   strings.Replace(published, "GROUP QSG1", "GROUP QSG1 ", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := readGroup(t, []byte(">>> QSG QSG1 zos\n>>> MQSC QSG1: DISPLAY GROUP\n"+body), zos.Structures)
@@ -81,7 +86,7 @@ func TestStatusValues(t *testing.T) {
 					}
 				}
 				if string(got) != status {
-					t.Errorf("%s: STATUS(%s) is %q", kind, printed, got)
+					t.Errorf("TYPE(%s): STATUS(%s) parsed as %q, want %q", kind, printed, got, status)
 				}
 			}
 		}
@@ -91,15 +96,15 @@ func TestStatusValues(t *testing.T) {
 // A failed display (CSQM294I, CSQM295I) must cause a finding instead of looking like an
 // empty result.
 func TestFailedDisplay(t *testing.T) {
-	const done = "CSQ9023E !QMA1 CSQMDRTC ' DIS CFSTATUS' ABNORMAL COMPLETION\n"
+	const abnormalEnd = "CSQ9023E !QMA1 CSQMDRTC ' DIS CFSTATUS' ABNORMAL COMPLETION\n"
 	for name, body := range map[string]string{
-		"Db2":    "CSQM294I !QMA1 CSQMDRTC CANNOT GET INFORMATION FROM DB2\n" + done,
-		"CF":     "CSQM295I !QMA1 CSQMDRTC UNEXPECTED ERROR DURING DISPLAY\n" + done,
-		"server": "CSQN205I   COUNT=       2, RETURN=0000000C, REASON=00000008\n" + done,
+		"Db2 is unavailable":                  "CSQM294I !QMA1 CSQMDRTC CANNOT GET INFORMATION FROM DB2\n" + abnormalEnd,
+		"unexpected error":                    "CSQM295I !QMA1 CSQMDRTC UNEXPECTED ERROR DURING DISPLAY\n" + abnormalEnd,
+		"the command server returns an error": "CSQN205I   COUNT=       2, RETURN=0000000C, REASON=00000008\n" + abnormalEnd,
 	} {
 		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"+body), zos.Backups)
 		if len(g.Structures) > 0 || !hasFinding(g, finding.ResponseInvalid, "ended abnormally") {
-			t.Errorf("%s: %v %v", name, g.Structures, g.Findings)
+			t.Errorf("%s: structures = %v, findings = %v; want no structures and a finding about the failure", name, g.Structures, g.Findings)
 		}
 	}
 	// An empty result is a valid response.
@@ -111,6 +116,8 @@ func TestFailedDisplay(t *testing.T) {
 	}
 }
 
+// The console repeats a command before its response. That line looks like an object with
+// a wildcard name, and must not become a structure or data set.
 func TestEchoedCommandIsIgnored(t *testing.T) {
 	for command, body := range map[string]string{
 		"CFSTATUS(*) TYPE(BACKUP) WHERE(BKUPSIZE LT 4)": "CFSTATUS(APPSTR1)\nTYPE(BACKUP)\nSTATUS(ACTIVE)",
@@ -118,18 +125,19 @@ func TestEchoedCommandIsIgnored(t *testing.T) {
 	} {
 		g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n!QMA1 DIS "+command+"\nCSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS 284\n"+body+"\nEND CFSTATUS DETAILS\n"), zos.Backups)
 		if len(g.Structures) != 1 || g.Structures[0].Name != "APPSTR1" || g.Structures[0].Backup.Status != zos.Active {
-			t.Errorf("%s: %+v", command, g.Structures)
+			t.Errorf("%s: structures = %+v, want only APPSTR1 with an active backup", command, g.Structures)
 		}
 	}
 	g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n>>> MQSC QSG1: DISPLAY SMDS\n!QMA1 DIS SMDS(*) CFSTRUCT(APPSTR1) ALL\n"+
 		"CSQM201I !QMA1 CSQMDRTC DIS SMDS DETAILS\nSMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)\nEND SMDS DETAILS\n"), zos.DataSets)
 	if len(g.DataSets) != 1 || g.DataSets[0].Owner != "QMA1" {
-		t.Errorf("data sets: %+v", g.DataSets)
+		t.Errorf("data sets = %+v, want only that of QMA1", g.DataSets)
 	}
 }
 
-// The messages are those that the manual shows for RECOVER and BACKUP. They include a
-// wrapped message, a highlighted one, a prompt, and one with a connect ID.
+// System log messages must be parsed into their ID, structure and values. The messages
+// are those that IBM's manual shows for RECOVER and BACKUP. They include a wrapped
+// message, a highlighted one (*), a prompt (*07), and one with a connect ID (214).
 func TestMessageLayouts(t *testing.T) {
 	const log = `>>> SYSLOG QMA1
 N 4000000 SYSA     2026148 04:00:00.00 STC00123 00000090  CSQE104I !QMA1 CSQERCFS RECOVER task initiated for structure APP3
@@ -146,6 +154,7 @@ N 4000000 SYSA     2026148 04:05:00.10 STC00123 00000090  CSQE158E !QMA1 CSQERCF
 N 4000000 SYSA     2026148 04:06:00.00 STC00123 00000090  CSQJ110E !QMA1 LAST COPY1 ACTIVE LOG DATA SET IS 15 PERCENT FULL
 N 4000000 SYSA     2026148 04:07:00.00 STC00123 00000090  CSQE217I !QMA1 CSQEDSS2 EXPANSION OF SMDS(QMA1) CFSTRUCT(APP3) DATA SET MQP.QMA1.APP3.SMDS WAS SUCCESSFUL, 180 PAGES ADDED, TOTAL PAGES 1980
 `
+	// Name and Value are one expected entry of Event.Values.
 	type parsedEvent struct{ ID, Structure, Name, Value string }
 	want := []parsedEvent{
 		{"CSQE104I", "APP3", "", ""},
@@ -170,7 +179,7 @@ N 4000000 SYSA     2026148 04:07:00.00 STC00123 00000090  CSQE217I !QMA1 CSQEDSS
 			}
 			got = append(got, event)
 			if e.At.IsZero() || strings.Contains(e.Text, "214") {
-				t.Errorf("%s: %s %q", name, e.At, e.Text)
+				t.Errorf("%s: time = %s, text = %q; want a time, and a text without the connect ID", name, e.At, e.Text)
 			}
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
@@ -219,21 +228,21 @@ Full logs to offload - 0 of 8
 		m, _ := g.Member("QMA1")
 		u, log := m.Usage, m.Log
 		if !u.Known || u.Restart.Value() != 0x50000 || !u.HasOffline || u.RestartOffline.Value() != 0x4A000 || u.Unit.From.Value() != 0x56000 || u.PageSets.From.Value() != 0x52000 {
-			t.Errorf("%s: usage %+v", name, u)
+			t.Errorf("%s: log usage differs from the report: got %+v", name, u)
 		}
 		if !u.Structures.Printed || !strings.Contains(u.Structures.From.String(), "B7133C7222C5") || u.Structures.DataSet != "MQP.QMA1.LOGCOPY1.DS02" {
-			t.Errorf("%s: structure row %+v", name, u.Structures)
+			t.Errorf("%s: structure row differs from the report: got %+v", name, u.Structures)
 		}
 		if !log.Known || log.Parameters["MAXARCH"] != "1000" || m.ArchiveCapacity() != zos.KnownNumber(1000) || log.Latest.Value() != 0x12390 || log.Total != zos.KnownNumber(8) || log.ToOffload != zos.KnownNumber(0) || log.Suspended != zos.No ||
 			len(log.Copies) != 2 || log.Copies[1].Full != zos.KnownNumber(68) || log.StartedAt.String() != "2026-01-10 09:58:41" {
-			t.Errorf("%s: log status %+v", name, log)
+			t.Errorf("%s: log status differs from the report: got %+v", name, log)
 		}
 	}
 }
 
-// The manual's DISPLAY USAGE TYPE(SMDS) report must parse with and without the
-// underscores of its sample.
-func TestUsageLayouts(t *testing.T) {
+// The manual's report on shared message data sets (DISPLAY USAGE TYPE(SMDS)) must parse
+// with and without the underscore that its sample has before the structure name.
+func TestSMDSUsageLayouts(t *testing.T) {
 	const report = `CSQE280I +QMA1 SMDS usage ...
 Application  Offloaded  Total  Total data  Used data  Used
 structure     messages  blocks     blocks     blocks  part
@@ -260,7 +269,7 @@ End of SMDS buffer usage report
 			t.Errorf("%s: %s", name, diff)
 		}
 		if d.Buffers.LowestFree != zos.KnownNumber(45) || d.Buffers.Saved != zos.KnownNumber(98) || d.Buffers.BlockBytes != zos.KnownNumber(256<<10) {
-			t.Errorf("%s: %+v", name, d.Buffers)
+			t.Errorf("%s: buffers = %+v, want LowestFree 45, Saved 98 and blocks of 256K", name, d.Buffers)
 		}
 	}
 	// If the member has no data set, its usage is unknown, not 0 percent.

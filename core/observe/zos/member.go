@@ -18,18 +18,20 @@ const (
 	MemberUnknown  MemberStatus = "UNKNOWN"
 )
 
-// Member is a queue manager of the group.
+// Member is a queue manager of the group. See the package documentation for IBM's terms,
+// such as BSDS, RBA and LRSN.
 type Member struct {
 	Name          string
 	Number        Number // member number in the group
-	Prefix        string // command prefix
+	Prefix        string // command prefix, which identifies the member in console commands and messages
 	Status        MemberStatus
 	Version       string // as printed: 600, 940
-	DB2           string
+	DB2           string // name of the Db2 subsystem
 	DB2Connection string // ACTIVE, PENDING, ...
 
-	// CommandServer is Yes if the member responded to a command routed by CMDSCOPE, and
-	// No if it refused or stayed silent while other members responded.
+	// CommandServer says whether the member's command server works. It is Yes if the
+	// member responded to a command that another member routed to it (CMDSCOPE), and No
+	// if it refused or stayed silent while other members responded.
 	CommandServer Flag
 
 	Log     Log
@@ -41,13 +43,13 @@ type Member struct {
 	// Archives holds the catalog entries of the member's archive data sets: all entries
 	// under the prefixes in Searched, and any others that the BSDS names.
 	Archives    idcams.Listing
-	Searched    []string
-	HasArchives bool // every data set in the BSDS was looked up
+	Searched    []string // archive name prefixes under which the catalog was completely listed
+	HasArchives bool     // every data set in the BSDS was looked up
 
 	Connections []StructureConnection // to structures (CFSTATUS TYPE(CONNECT))
 
 	// Applications lists the connected applications if HasApplications is true. Only the
-	// backup member is queried.
+	// member that is configured to take the structure backups is queried.
 	Applications    []Application
 	HasApplications bool
 }
@@ -64,7 +66,8 @@ func (m Member) ArchivePrefixes() []string { return archivePrefixes(m.Archive) }
 // records.
 func (m Member) ArchiveCapacity() Number { return m.Log.Parameters.Number("MAXARCH") }
 
-// Position is an RBA in one member's log. RBAs of different members are not comparable.
+// Position is a relative byte address (RBA) in one member's log. RBAs of different
+// members are not comparable.
 type Position = bsds.RBA
 
 // Log is the report of DISPLAY LOG.
@@ -72,13 +75,13 @@ type Log struct {
 	Known      bool // the status report, CSQJ370I, was read
 	Parameters Parameters
 	Copies     []LogCopy
-	ToOffload  Number // full active logs that are not archived yet
-	Total      Number // active logs of the ring
-	Offload    string // AVAILABLE, BUSY, ALLOCATING ARCHIVE, ...
-	Suspended  Flag   // by SUSPEND QMGR LOG
-	Latest     Position
+	ToOffload  Number       // full active logs that are not archived yet
+	Total      Number       // number of active logs
+	Offload    string       // state of the archiving task: AVAILABLE, BUSY, ALLOCATING ARCHIVE, ...
+	Suspended  Flag         // logging was suspended with SUSPEND QMGR LOG
+	Latest     Position     // newest RBA written
 	StartedAt  mq.Timestamp // time of the last restart
-	StartedRBA Position
+	StartedRBA Position     // RBA from which the last restart read the log
 }
 
 // LogCopy is one copy of the current active log.
@@ -93,7 +96,7 @@ type LogCopy struct {
 type LogUsage struct {
 	Known          bool       // the report, CSQI070I, was read
 	Restart        Position   // for a restart as configured (CSQI024I)
-	RestartOffline Position   // the same, including offline page sets (CSQI025I)
+	RestartOffline Position   // like Restart, but including offline page sets (CSQI025I)
 	HasOffline     bool       // CSQI025I was printed
 	Unit           OldestRBA  // oldest active unit of work
 	PageSets       OldestRBA  // recovery of the current page sets; their backups may need older log

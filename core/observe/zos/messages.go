@@ -12,17 +12,18 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Event is an unsolicited message in a member's SYSLOG or job log.
+// Event is a message that a member wrote to the z/OS system log (SYSLOG) or to its job
+// log, other than a response to a command.
 type Event struct {
-	Member    string       // from the message's command prefix, or else the owner of the log
+	Member    string       // the member whose command prefix the message has, or else the owner of the log
 	At        mq.Timestamp // local time; zero if not printed
 	ID        string       // such as CSQE217I
 	Structure string       // empty if the message names none
-	Owner     string       // of a shared message data set
+	Owner     string       // the member that owns the shared message data set that the message names
 	DataSet   string
 	Values    map[string]string // keyed by upper-case name: RBA, SIZE, REASON, STATUS, PAGES, TOTAL, PERCENT, ...
 	Text      string            // the message after its ID, on one line
-	Line      int
+	Line      int               // line in the response, starting at 1
 }
 
 // Number returns the named value as a number.
@@ -42,26 +43,28 @@ func (e Event) When() string {
 }
 
 var (
-	// eventID matches the messages of interest: those of the coupling facility manager,
-	// log manager, data manager, Db2 manager and restart, and XCF messages about
-	// structures.
-	eventID = regexp.MustCompile(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
-	// otherID matches the start of any other message.
-	otherID = regexp.MustCompile(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
-	// connectID ends the first line of a multi-line message, and its continuation lines
-	// repeat it. A job log has two blanks before it, SYSLOG one.
-	connectID = regexp.MustCompile(`(  ?)([0-9]{3})$`)
+	// eventIDPattern matches the ID and text of the messages of interest: those of the
+	// coupling facility manager, log manager, data manager, Db2 manager and restart, and
+	// z/OS messages about structures (IXC5nn).
+	eventIDPattern = regexp.MustCompile(`^[^a-z()'"]{0,40}?\b(CSQ[EJI5RY][0-9]{3}[A-Z]|IXC5[0-9]{2}[A-Z])\b[ ]*(.*)$`)
+	// otherIDPattern matches the start of any other message.
+	otherIDPattern = regexp.MustCompile(`^[*@]?[A-Z]{3,5}[A-Z0-9]{0,2}[0-9]{3,5}[A-Z]\b|^\$HASP`)
+	// connectIDPattern matches a connect ID: the three-digit number that z/OS appends to
+	// the first line of a multi-line message and repeats on its continuation lines. A job
+	// log has two blanks before the number, SYSLOG one.
+	connectIDPattern = regexp.MustCompile(`(  ?)([0-9]{3})$`)
 
-	// jobLogDay matches the date line that precedes each day's messages in a job log. The
-	// messages themselves have only a time.
-	jobLogDay = regexp.MustCompile(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
+	// jobLogDatePattern matches the date line that precedes each day's messages in a job
+	// log. The messages themselves have only a time.
+	jobLogDatePattern = regexp.MustCompile(`^-{4} [A-Z]+, +([0-9]{1,2} [A-Z]{3} [0-9]{4}) -{4}`)
 
-	eventStructure = regexp.MustCompile(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
-	eventPair      = regexp.MustCompile(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
-	eventValue     = regexp.MustCompile(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
-	eventDataSet   = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
-	eventPercent   = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
-	eventSize      = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
+	// These patterns extract values from the text of a message.
+	eventStructure   = regexp.MustCompile(`(?i)\bSTRUCTURE ([A-Z][A-Z0-9_]{0,11})\b`)
+	eventEqualsValue = regexp.MustCompile(`\b([A-Za-z][A-Za-z0-9]*) ?= ?([^\s,;()]+)`)
+	eventParenValue  = regexp.MustCompile(`\b([A-Z][A-Z0-9]+)\(([^()]*)\)`)
+	eventDataSet     = regexp.MustCompile(`(?i)\bDATA SET(?: NAME)? ([A-Z@#$][A-Z0-9@#$-]{0,7}(?:\.[A-Z@#$][A-Z0-9@#$-]{0,7})+)`)
+	eventPercent     = regexp.MustCompile(`(?i)\b([0-9]{1,3})(?:%| PER ?CENT)`)
+	eventSize        = regexp.MustCompile(`(?i)\bSIZE ([0-9]+) ?MB\b`)
 	// CSQE217I and similar messages print the page count either before its label ("180
 	// PAGES ADDED") or after it ("PAGES ADDED 180").
 	countThenLabel = regexp.MustCompile(`(?i)(-?[0-9]+) PAGES ADDED`)
@@ -80,7 +83,7 @@ type eventKey struct {
 	at               time.Time
 }
 
-// readMessages reads the log of each member.
+// readMessages reads the SYSLOG or job log of each member.
 func (r *reader) readMessages() {
 	var missing []mq.Query
 	var lastErr error
@@ -114,18 +117,19 @@ type firstLine struct {
 	line  int
 }
 
-// maxInterleave is how many lines back a connect ID is matched. IDs are reused.
-const maxInterleave = 50
+// maxContinuationDistance is the largest number of lines between the first line of a
+// message and a continuation line. The limit is needed because connect IDs are reused.
+const maxContinuationDistance = 50
 
-// parseEvents parses a SYSLOG or job log. A continuation line belongs to the message with
-// the same connect ID, or else to the message above it.
-func (r *reader) parseEvents(body []byte, name string) []Event {
+// parseEvents parses the SYSLOG or job log of the member logOwner. A continuation line
+// belongs to the message with the same connect ID, or else to the message above it.
+func (r *reader) parseEvents(body []byte, logOwner string) []Event {
 	var events []Event
 	current := -1                        // index of the event being continued
 	firstLines := map[string]firstLine{} // by connect ID
 	day := ""                            // date of a job log, with a trailing blank
 	for _, line := range mqsc.ConsoleLines(body) {
-		if match := jobLogDay.FindStringSubmatch(line.Text); match != nil {
+		if match := jobLogDatePattern.FindStringSubmatch(line.Text); match != nil {
 			day, current = "", -1
 			if date, err := time.Parse("2 Jan 2006", match[1]); err == nil {
 				day = date.Format(time.DateOnly) + " "
@@ -134,20 +138,20 @@ func (r *reader) parseEvents(body []byte, name string) []Event {
 		if !strings.ContainsAny(line.Stamp, " T") {
 			line.Stamp = day + line.Stamp
 		}
-		if first, ok := firstLines[line.Connect]; ok && line.Line-first.line <= maxInterleave {
+		if first, ok := firstLines[line.Connect]; ok && line.Line-first.line <= maxContinuationDistance {
 			current = first.event
 		}
-		text, connect := line.Text, connectID.FindStringSubmatch(line.Text)
+		text, connect := line.Text, connectIDPattern.FindStringSubmatch(line.Text)
 		if len(connect) > 1 && connect[1] == "  " {
 			text = strings.TrimSuffix(text, connect[0])
 		}
-		switch match := eventID.FindStringSubmatch(text); {
+		switch match := eventIDPattern.FindStringSubmatch(text); {
 		case match != nil:
 			current = len(events)
-			events = append(events, Event{Member: name, At: parseLogTime(line.Stamp), ID: match[1], Text: match[2], Line: line.Line})
+			events = append(events, Event{Member: logOwner, At: parseLogTime(line.Stamp), ID: match[1], Text: match[2], Line: line.Line})
 		case current >= 0 && line.Connect != "":
 			events[current].Text = strings.TrimSuffix(events[current].Text, " "+line.Connect) + " " + line.Text
-		case current >= 0 && line.Continuation && !otherID.MatchString(line.Text):
+		case current >= 0 && line.Continuation && !otherIDPattern.MatchString(line.Text):
 			events[current].Text += " " + line.Text
 		default:
 			current = -1
@@ -170,10 +174,10 @@ func (r *reader) parseEventText(e *Event) {
 		e.Member = r.prefixes[first]
 	}
 	e.Values = map[string]string{}
-	for _, match := range eventPair.FindAllStringSubmatch(e.Text, -1) {
+	for _, match := range eventEqualsValue.FindAllStringSubmatch(e.Text, -1) {
 		e.Values[strings.ToUpper(match[1])] = strings.TrimRight(match[2], ".")
 	}
-	for _, match := range eventValue.FindAllStringSubmatch(e.Text, -1) {
+	for _, match := range eventParenValue.FindAllStringSubmatch(e.Text, -1) {
 		e.Values[match[1]] = strings.TrimSpace(match[2])
 	}
 	e.Structure, e.Owner = e.Values["CFSTRUCT"], e.Values["SMDS"]
@@ -200,8 +204,9 @@ func (r *reader) parseEventText(e *Event) {
 	}
 }
 
-// parseLogTime parses the timestamp of a log line: "26148 02:00:01.10", the same with a
-// four-digit year, or "2026-05-28 02:00:01". It returns zero if there is no date.
+// parseLogTime parses the timestamp of a log line: "26148 02:00:01.10" (year 26, day
+// 148), "2026148 02:00:01.10" or "2026-05-28 02:00:01". It returns zero if there is no
+// date.
 func parseLogTime(text string) mq.Timestamp {
 	day, clock, ok := strings.Cut(strings.Replace(text, "T", " ", 1), " ")
 	if !ok {
@@ -212,9 +217,9 @@ func parseLogTime(text string) mq.Timestamp {
 	}
 	if len(day) == 7 && strings.Trim(day, "0123456789") == "" {
 		year, _ := strconv.Atoi(day[:4])
-		number, _ := strconv.Atoi(day[4:])
-		date := time.Date(year, time.January, number, 0, 0, 0, 0, time.UTC)
-		if number < 1 || date.Year() != year {
+		dayOfYear, _ := strconv.Atoi(day[4:])
+		date := time.Date(year, time.January, dayOfYear, 0, 0, 0, 0, time.UTC)
+		if dayOfYear < 1 || date.Year() != year {
 			return mq.Timestamp{}
 		}
 		day = date.Format(time.DateOnly)
@@ -229,8 +234,8 @@ func parseLogTime(text string) mq.Timestamp {
 	return stamp
 }
 
-// EventsOf returns the events with one of the IDs, ignoring the severity letter, in log
-// order.
+// EventsOf returns, in log order, the events whose message ID starts with one of ids. The
+// IDs are usually given without their last letter, as in "CSQE217".
 func (g *Group) EventsOf(ids ...string) []Event {
 	var result []Event
 	for _, e := range g.Log {

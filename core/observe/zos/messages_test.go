@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// syslog has messages from several members on one image, wrapped lines, and output of
-// other programs.
+// syslog is a transcript block with the z/OS system log of a system that runs several
+// members. It includes wrapped lines and output of other programs.
 const syslog = `>>> SYSLOG QMA1
 N 4000000 SYSA     2026148 01:00:01.10 STC00123 00000090  CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=000000529193
 N 4000000 SYSA     26148 01:00:02.10 STC00123 00000090  CSQE121I !QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB
@@ -27,9 +27,13 @@ N 4000000 SYSA     26148 01:13:00.00 STC00120 00000090  CSQE241I !QMA1 CSQEDSA2 
 N 4000000 SYSA     26148 01:14:00.00 STC00120 00000090  CSQJ002I !QMA1 END OF ACTIVE LOG DATA SET DSNAME=MQP.QMA1.LOGCOPY1.DS01, STARTRBA=000000001000 ENDRBA=000000001FFF
 `
 
+// Members on the same system share a log, so QMA1 and QMBK both return it. Each MQ
+// message must be parsed once and attributed to the member whose command prefix (!QMA1)
+// it has.
 func TestMessages(t *testing.T) {
 	text := syslog + strings.Replace(syslog, "SYSLOG QMA1", "SYSLOG QMBK", 1)
 	g := readGroup(t, groupTranscript(text), zos.Messages)
+	// Value is one expected entry of Event.Values, as NAME=value.
 	type event struct{ Member, ID, At, Structure, Owner, DataSet, Value string }
 	want := []event{
 		{"QMBK", "CSQE120I", "01:00:01.100", "APPSTR1", "", "", "RBA=000000529193"},
@@ -55,30 +59,33 @@ func TestMessages(t *testing.T) {
 		t.Error(diff)
 	}
 	if n := len(g.EventsOf("CSQE217", "CSQE218")); n != 1 {
-		t.Errorf("%d expansions", n)
+		t.Errorf("got %d expansion messages, want 1", n)
 	}
 	if total := g.EventsOf("CSQE217")[0].Number("TOTAL"); total != zos.KnownNumber(1980) {
-		t.Errorf("total pages %v", total)
+		t.Errorf("total pages = %v, want 1980", total)
 	}
 }
 
+// A message that is wrapped onto a second line must be joined again, wherever it is
+// split. In each layout, the two %s stand for the two parts, and 521 is the number
+// (connect ID) with which z/OS links them.
 func TestWrappedMessages(t *testing.T) {
 	const want = "!QMA1 CSQERCF2 Recovery of structure APPSTR1 failed, reason=00C5005B"
 	words := strings.Fields(want)
 	for name, layout := range map[string]string{
-		"job log":        "01.59.00 STC00123  %s  521\n   521             %s\n01.59.01 STC00123  $HASP375 X",
-		"control column": " 01.59.00 S0000123 *%s  521\n    521             %s",
-		"number cut off": "01.59.00 STC00123  %s\n   521             %s",
-		"no margin":      "01.59.00 %s  521\n%s",
-		"single blanks":  "01.59.00 STC00123 %s 521\n521 %s",
-		"interleaved":    "01.59.00 STC00123  %s  521\n01.59.00 STC00123  IXL014I X  522\n   521             %s\n   522             Y",
-		"SYSLOG":         "MR0000000 SYSA     26148 01:59:00.00 STC00123 00000090  %s 521\nER      521 00000090  %s",
+		"job log":                          "01.59.00 STC00123  %s  521\n   521             %s\n01.59.01 STC00123  $HASP375 X",
+		"control column":                   " 01.59.00 S0000123 *%s  521\n    521             %s",
+		"first line lacks the connect ID":  "01.59.00 STC00123  %s\n   521             %s",
+		"no margin":                        "01.59.00 %s  521\n%s",
+		"single blanks":                    "01.59.00 STC00123 %s 521\n521 %s",
+		"interleaved with another message": "01.59.00 STC00123  %s  521\n01.59.00 STC00123  IXL014I X  522\n   521             %s\n   522             Y",
+		"SYSLOG":                           "MR0000000 SYSA     26148 01:59:00.00 STC00123 00000090  %s 521\nER      521 00000090  %s",
 	} {
 		for i := 1; i < len(words); i++ {
 			log := fmt.Sprintf(layout, "CSQE158E "+strings.Join(words[:i], " "), strings.Join(words[i:], " "))
 			g := readGroup(t, groupTranscript(">>> SYSLOG QMA1\n"+jobLogDate+log+"\n"), zos.Messages)
 			if len(g.Log) != 1 || g.Log[0].Text != want || g.Log[0].When() != "at 2026-05-28 01:59:00" {
-				t.Errorf("%s, wrapped after word %d: %+v", name, i, g.Log)
+				t.Errorf("%s, wrapped after word %d: got %+v, want one message with text %q", name, i, g.Log, want)
 			}
 		}
 	}

@@ -11,12 +11,14 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// Note kinds that apply to z/OS (mqhk note).
+// Kinds of [Note] that apply to z/OS. A note is an operator's record of a backup made
+// outside mqhk. An RBA is a position in one member's log; an LRSN is a timestamp that is
+// valid in the logs of all members.
 const (
-	NotePageSets      = "pageset-backup"        // a backup of a member's page sets, with an RBA
-	NoteEndedPageSets = NotePageSets + "-ended" // the backup before the oldest one that is kept
-	NoteShipped       = "shipped"               // a recovery set with an RBA per member, or one data set
-	NoteSaved         = "saved"                 // one data set
+	NotePageSets      = "pageset-backup"        // a member's page sets were backed up; the note has the RBA
+	NoteEndedPageSets = NotePageSets + "-ended" // the newest page set backup that is no longer kept
+	NoteShipped       = "shipped"               // a set of backups, or one data set, was sent to a disaster recovery site
+	NoteSaved         = "saved"                 // one data set was saved
 )
 
 // Note is a record, made with "mqhk note", of something that an operator or a job did
@@ -28,7 +30,7 @@ type Note struct {
 	Segment  string // data set name
 	Position string // not validated; usually an RBA
 	Text     string
-	Line     int
+	Line     int // line in the response, starting at 1
 }
 
 // String identifies the note in reports.
@@ -41,9 +43,10 @@ var ErrNoLRSN = errors.New("the note has no LRSN (lrsn=)")
 
 var noteLRSNPattern = regexp.MustCompile(`\blrsn=(\S*)`)
 
-// LRSN returns the LRSN in the text of a "shipped" note: that of the oldest structure
-// backup, as DISPLAY USAGE showed it then. It returns [ErrNoLRSN] if there is none, and
-// another error if it is ambiguous or invalid.
+// LRSN returns the LRSN in the text of a "shipped" note. It is the LRSN of the oldest
+// structure backup, as DISPLAY USAGE showed it when the note was made. LRSN returns
+// [ErrNoLRSN] if the text has none, and another error if the LRSN is ambiguous or
+// invalid.
 func (n Note) LRSN() (bsds.LRSN, error) {
 	matches := noteLRSNPattern.FindAllStringSubmatch(n.Text, 2)
 	switch len(matches) {
@@ -59,12 +62,13 @@ func (n Note) LRSN() (bsds.LRSN, error) {
 	return lrsn, err
 }
 
-// noteUsagePattern matches the values that mqhk note copies from DISPLAY USAGE into the
-// text.
+// noteUsagePattern matches the restart RBA that "mqhk note" copies from DISPLAY USAGE
+// into the text of a note.
 var noteUsagePattern = regexp.MustCompile(`(?:^| )restart=[0-9A-F]{12,16}\b`)
 
-// FromUsage reports whether the position is the oldest RBA that DISPLAY USAGE showed. A
-// position given with --position may ignore units of work and offline page sets.
+// FromUsage reports whether the note's position is the oldest RBA that DISPLAY USAGE
+// showed. Otherwise an operator gave the position with --position, and it may ignore
+// units of work and offline page sets.
 func (n Note) FromUsage() bool { return noteUsagePattern.MatchString(n.Text) }
 
 // noteGroupPattern matches the suffix that [TagWithGroup] appends.
@@ -76,8 +80,8 @@ func TagWithGroup(text, group string) string {
 	return strings.TrimSpace(text + " qsg=" + group)
 }
 
-// AppliesTo reports whether the note applies to a group, which it does unless it is
-// tagged with another.
+// AppliesTo reports whether the note applies to a group. A note applies unless
+// [TagWithGroup] has tagged it with another group.
 func (n Note) AppliesTo(group string) bool {
 	match := noteGroupPattern.FindStringSubmatch(n.Text)
 	return len(match) == 0 || strings.EqualFold(match[1], group)
@@ -91,8 +95,8 @@ func (g *Group) IsFutureNote(n Note) bool {
 	return !g.Observed.IsZero() && n.At.After(g.Observed.Add(noteClockSkew))
 }
 
-// rerunWindow distinguishes a rerun of a backup job from a new backup of an idle
-// member. Notes with the same RBA count as one backup if they are closer than this.
+// rerunWindow distinguishes a rerun of a backup job from a new backup of an idle member.
+// Notes with the same RBA count as one backup if they are less than rerunWindow apart.
 const rerunWindow = 12 * time.Hour
 
 // PageSetNotes returns a member's page set backup notes, newest first, and the number of

@@ -79,18 +79,20 @@ func (g *Group) Time(s mq.Timestamp) time.Time {
 // StampTime converts a local time stamp to a point in time, to the second. In the hour
 // that repeats when daylight saving time ends it returns the earlier time, so a backup
 // never appears newer than it is.
-func StampTime(s mq.Timestamp, zone *time.Location) time.Time {
-	if s.IsZero() {
+func StampTime(stamp mq.Timestamp, zone *time.Location) time.Time {
+	if stamp.IsZero() {
 		return time.Time{}
 	}
-	s = s.WholeSeconds()
-	y, m, d := s.Date()
-	at := time.Date(y, m, d, s.Hour(), s.Minute(), s.Time.Second(), 0, zone)
+	stamp = stamp.WholeSeconds()
+	y, m, d := stamp.Date()
+	at := time.Date(y, m, d, stamp.Hour(), stamp.Minute(), stamp.Time.Second(), 0, zone)
+	// Try the UTC offsets of the previous and the next day. If one of them gives the same
+	// local time at an earlier moment, the hour is repeated.
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := at.Add(shift).Zone()
-		other := s.Add(-time.Duration(offset) * time.Second).In(zone)
-		if mq.LocalTimestamp(other).Equal(s.Time) && other.Before(at) {
-			at = other
+		candidate := stamp.Add(-time.Duration(offset) * time.Second).In(zone)
+		if mq.LocalTimestamp(candidate).Equal(stamp.Time) && candidate.Before(at) {
+			at = candidate
 		}
 	}
 	return at

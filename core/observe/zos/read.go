@@ -33,7 +33,7 @@ func Read(ctx context.Context, querier mq.Querier, target mq.Target, wanted Data
 		wanted &= Logs | Archives | Usage | BSDS | ArchiveCatalog | Messages | Notes | Holds | History
 	}
 	steps := []struct {
-		kinds DataKinds
+		kinds DataKinds // the step runs if any of these kinds is wanted
 		read  func()
 	}{
 		{Structures | DataSets | Catalog | Allocations, r.readDefinitions},
@@ -75,8 +75,8 @@ type reader struct {
 	ctx      context.Context
 	querier  mq.Querier
 	target   mq.Target
-	zone     *time.Location // nil if unknown
-	observed time.Time
+	zone     *time.Location // time zone of the group; nil if unknown
+	observed time.Time      // time of the latest response from the group
 
 	group          Group
 	members        map[string]*Member
@@ -86,8 +86,8 @@ type reader struct {
 	hasDefinitions bool // DISPLAY CFSTRUCT got a response
 
 	failedQueries map[mq.Query]error        // queries that failed, to avoid repeating them
-	mqscCache     map[string]cachedResponse // last MQSC response by queue manager; one may serve many queries
-	listingCache  cachedListing             // last LISTCAT response; only one is kept because they are large
+	mqscCache     map[string]cachedResponse // latest MQSC response of each queue manager; see runMQSC
+	listingCache  cachedListing             // latest LISTCAT response; only one is kept because listings are large
 	interned      map[string]string         // see intern
 }
 
@@ -177,18 +177,18 @@ func (r *reader) intern(value string) string {
 	return known
 }
 
-// query runs a query. Responses are large and not cached, so each query must have a
-// single caller. A failed query is not repeated.
-func (r *reader) query(language mq.Language, name, text string) ([]byte, error) {
-	q := mq.Query{Language: language, QueueManager: name, Text: text}
-	if name != r.target.Name && !language.ServedByAgent() {
+// query sends a query to the group or to a member. Responses are large and not cached, so
+// no two callers may send the same query. A failed query is not repeated.
+func (r *reader) query(language mq.Language, queueManager, text string) ([]byte, error) {
+	q := mq.Query{Language: language, QueueManager: queueManager, Text: text}
+	if queueManager != r.target.Name && !language.ServedByAgent() {
 		q.Scope = r.target.Name
 	}
 	if err, ok := r.failedQueries[q]; ok {
 		return nil, err
 	}
 	response, err := r.querier.Query(r.ctx, q)
-	if err == nil && !response.At.IsZero() && response.At.After(r.observed) && name == r.target.Name {
+	if err == nil && !response.At.IsZero() && response.At.After(r.observed) && queueManager == r.target.Name {
 		r.observed = response.At
 	}
 	if err != nil {
@@ -197,8 +197,8 @@ func (r *reader) query(language mq.Language, name, text string) ([]byte, error) 
 	return response.Body, err
 }
 
-// reportUnanswered records queries that got no response and adds a finding that subject
-// is unknown.
+// reportUnanswered records queries that got no response. It adds a finding of the form
+// "<subject> unknown: <reason>", where subject describes the missing data.
 func (r *reader) reportUnanswered(code finding.Code, subject string, queries []mq.Query, err error) {
 	if r.ctx.Err() != nil || len(queries) == 0 {
 		return
@@ -211,11 +211,11 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 		}
 		names = append(names, truncateQuery(name))
 	}
-	reason := "no response to " + joinFirst(names)
+	reason := "no response to " + joinFirstFew(names)
 	if !errors.As(err, new(*mq.NoResponseError)) && err != nil {
 		reason = err.Error()
 		if len(names) > 1 {
-			reason = joinFirst(names) + ": " + reason
+			reason = joinFirstFew(names) + ": " + reason
 		}
 	}
 	r.addFinding(code, "%s unknown: %s", subject, reason)
@@ -230,8 +230,8 @@ func truncateQuery(query string) string {
 	return query[:maxLength] + "..."
 }
 
-// joinFirst lists the first few names and counts the rest.
-func joinFirst(names []string) string {
+// joinFirstFew lists the first few names and counts the rest.
+func joinFirstFew(names []string) string {
 	const maxNames = 3
 	if len(names) <= maxNames {
 		return strings.Join(names, "; ")

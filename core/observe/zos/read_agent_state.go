@@ -14,6 +14,10 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
+// This file reads the data that the agent itself stores about a group: notes (operators'
+// records of backups), holds (operators' requests to keep logs) and the history of
+// samples (measurements from earlier runs).
+
 // agentRows is like agentTable but returns the rows.
 func (r *reader) agentRows(language mq.Language, name, query string, columns ...string) []mq.Row {
 	if t := r.agentTable(language, name, query, columns...); t != nil {
@@ -22,8 +26,9 @@ func (r *reader) agentRows(language mq.Language, name, query string, columns ...
 	return nil
 }
 
-// agentTable queries the agent's own state (notes, holds or history). It returns nil if
-// the response is empty or invalid; the latter adds a finding.
+// agentTable queries the agent's notes, holds or history about the named group or member.
+// It returns nil if the response is empty, invalid or lacks one of the columns. The last
+// two cases add a finding.
 func (r *reader) agentTable(language mq.Language, name, query string, columns ...string) *mq.Table {
 	body, err := r.query(language, name, query)
 	if err == nil && len(bytes.TrimSpace(body)) == 0 {
@@ -87,20 +92,21 @@ func (r *reader) readHolds() {
 	}
 }
 
-// Sample kinds for z/OS (column KIND of HISTORY). Column LIBRARY holds the structure,
-// SEGMENT the owner of the data set, and POSITION the value.
+// Kinds of [Sample] for z/OS. The history table is shared with other platforms, so its
+// column names do not fit z/OS: KIND holds the kind, LIBRARY the structure, SEGMENT the
+// owner of the data set, and POSITION the value.
 const (
 	UsedBlocks    = "smds-used"      // data blocks that hold messages
 	TotalBlocks   = "smds-total"     // data blocks
 	AllocatedSize = "smds-allocated" // bytes, from the catalog
-	ExtentCount   = "smds-extents"
+	ExtentCount   = "smds-extents"   // number of extents of the data set
 	StructureUsed = "structure-used" // percent
 	BackupSize    = "backup-size"    // MB
 )
 
 // ReadSamples returns an unordered sequence of the selected history samples. Each
-// iteration runs the query again. A transcript ignores the selection and returns all
-// samples. Problems are added to g.Findings.
+// iteration runs the query again. If the querier replays a transcript, it ignores the
+// selections and returns all samples. Problems are added to g.Findings.
 func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections ...mq.Selection) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		if len(selections) == 0 {
@@ -108,25 +114,25 @@ func (g *Group) ReadSamples(ctx context.Context, querier mq.Querier, selections 
 		}
 		r := newReader(ctx, querier, mq.Target{Name: g.Name})
 		r.group.Findings = g.Findings
-		r.samples(mq.SamplesQuery(selections...))(yield)
+		r.querySamples(mq.SamplesQuery(selections...))(yield)
 		g.Findings = r.group.Findings
 	}
 }
 
 // readHistory reads the group's whole history, which can have millions of rows.
 func (r *reader) readHistory() {
-	r.group.History = slices.SortedStableFunc(r.samples(observe.SegmentsQuery), func(a, b Sample) int { return a.At.Compare(b.At) })
+	r.group.History = slices.SortedStableFunc(r.querySamples(observe.SegmentsQuery), func(a, b Sample) int { return a.At.Compare(b.At) })
 }
 
-// samples runs a HISTORY query and returns its rows.
-func (r *reader) samples(query string) iter.Seq[Sample] {
+// querySamples runs a history query and returns its rows as samples.
+func (r *reader) querySamples(query string) iter.Seq[Sample] {
 	t := r.agentTable(mq.History, r.target.Name, query, "AT", "KIND", "SEGMENT")
 	return func(yield func(Sample) bool) {
 		if t == nil {
 			return
 		}
 		var at time.Time
-		atText := "" // source of at; the rows of one run share their time
+		atText := "" // the text that at was parsed from; consecutive rows often have the same time
 		for line, cells := range t.Cells("AT", "KIND", "LIBRARY", "SEGMENT", "POSITION") {
 			if cells[0] != atText || atText == "" {
 				var err error

@@ -11,16 +11,21 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file looks up data sets in the z/OS catalog, the directory of data sets, with the
+// LISTCAT command of the IDCAMS utility. It covers shared message data sets and the
+// archive logs that a member's log inventory (BSDS) names.
+
 // listcatBatchSize is the number of entries per LISTCAT. It keeps the output readable and
 // the command below the limit of 32 KB.
 const listcatBatchSize = 100
 
-// maxArchivePrefix is the maximum length of ARCPFX1 and ARCPFX2 (CSQ6ARVP).
+// maxArchivePrefix is the maximum length of the name prefix of archive logs (parameters
+// ARCPFX1 and ARCPFX2).
 const maxArchivePrefix = 35
 
-// listcatEntries returns a LISTCAT command with one name per line, because IDCAMS reads
-// only 72 columns.
-func listcatEntries(names []string) string {
+// listcatEntriesCommand returns a LISTCAT command for the named data sets. It has one
+// name per line, because IDCAMS reads only 72 columns.
+func listcatEntriesCommand(names []string) string {
 	var b strings.Builder
 	b.WriteString("LISTCAT ENTRIES(")
 	for i, name := range names {
@@ -33,8 +38,8 @@ func listcatEntries(names []string) string {
 	return b.String()
 }
 
-// listcatLevel returns a LISTCAT command for all data sets under a prefix.
-func listcatLevel(prefix string) string { return "LISTCAT LEVEL(" + prefix + ") ALL" }
+// listcatLevelCommand returns a LISTCAT command for all data sets under a prefix.
+func listcatLevelCommand(prefix string) string { return "LISTCAT LEVEL(" + prefix + ") ALL" }
 
 // isDataSetName reports whether name is valid and therefore safe to use in a command.
 func isDataSetName(name string) bool {
@@ -51,31 +56,31 @@ func isDataSetName(name string) bool {
 
 // listCatalog runs a LISTCAT command on the system of a member or the group. It adds a
 // finding if the output is invalid.
-func (r *reader) listCatalog(name, text string) (idcams.Listing, error) {
-	body, err := r.query(mq.IDCAMS, name, text)
+func (r *reader) listCatalog(queueManager, command string) (idcams.Listing, error) {
+	body, err := r.query(mq.IDCAMS, queueManager, command)
 	if err != nil {
 		return idcams.Listing{}, err
 	}
-	if cached := r.listingCache; cached.listing != nil && cached.queueManager == name && bytes.Equal(cached.body, body) {
+	if cached := r.listingCache; cached.listing != nil && cached.queueManager == queueManager && bytes.Equal(cached.body, body) {
 		return *cached.listing, nil
 	}
 	listing, err := idcams.Parse(body)
 	if err == nil {
-		r.listingCache = cachedListing{name, body, &listing}
-		r.checkListingConsistent(name, listing)
+		r.listingCache = cachedListing{queueManager, body, &listing}
+		r.checkListingConsistent(queueManager, listing)
 	} else {
-		r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s: %v", name, strings.ReplaceAll(text, "\n", " "), err)
+		r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s: %v", queueManager, strings.ReplaceAll(command, "\n", " "), err)
 	}
 	return listing, err
 }
 
-// appendUnanswered appends a failed LISTCAT to missing, unless it failed with a parse
-// error, which listCatalog has reported.
-func appendUnanswered(missing []mq.Query, name, text string, err error) []mq.Query {
+// appendUnanswered appends a failed LISTCAT to missing. It skips a LISTCAT that failed
+// with a parse error, because listCatalog has reported that already.
+func appendUnanswered(missing []mq.Query, queueManager, command string, err error) []mq.Query {
 	if errors.As(err, new(*idcams.Error)) {
 		return missing
 	}
-	return append(missing, mq.Query{Language: mq.IDCAMS, QueueManager: name, Text: text})
+	return append(missing, mq.Query{Language: mq.IDCAMS, QueueManager: queueManager, Text: command})
 }
 
 // readCatalog reads the catalog entries of the shared message data sets, because DISPLAY
@@ -98,9 +103,9 @@ func (r *reader) readCatalog() {
 	if len(missing) == 0 {
 		return
 	}
-	for _, owner := range r.memberNames() { // all members share the catalog
+	for _, owner := range r.memberNames() { // The group did not respond, so try each member for the data sets that it owns. All members share the catalog.
 		owned := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return byName[name].Owner != owner || byName[name].isLookedUp() })
-		_, _ = r.listDataSets(owner, owned, byName) // only the group's query is reported
+		_, _ = r.listDataSets(owner, owned, byName) // a failure is reported only for the group's query
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return !byName[name].isLookedUp() }) {
 		r.reportUnanswered(finding.NotChecked, "extents of shared message data sets", missing, lastErr)
@@ -116,7 +121,7 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 	for len(names) > 0 {
 		batch := names[:min(listcatBatchSize, len(names))]
 		names = names[len(batch):]
-		text := listcatEntries(batch)
+		text := listcatEntriesCommand(batch)
 		listing, err := r.listCatalog(queueManager, text)
 		if err != nil {
 			lastErr, missing = err, appendUnanswered(missing, queueManager, text, err)
@@ -132,23 +137,24 @@ func (r *reader) listDataSets(queueManager string, names []string, byName map[st
 				d.NotCatalogued = true
 			}
 		}
-		// A transcript may have one listing for all of them.
+		// A transcript may return one listing that covers the later batches too.
 		names = slices.DeleteFunc(names, func(name string) bool { return byName[name].isLookedUp() })
 	}
 	return missing, lastErr
 }
 
-// readArchiveCatalog reads the catalog entries of every member's archive data sets:
-// everything under its current prefixes, and any other data set in its BSDS by name.
+// readArchiveCatalog reads the catalog entries of every member's archive data sets. It
+// lists everything under the member's current archive prefixes, and then looks up the
+// remaining data sets of its BSDS by name.
 func (r *reader) readArchiveCatalog() {
 	var missing []mq.Query
 	var lastErr error
 	for _, name := range r.memberNames() {
 		m := r.members[name]
 		m.HasArchives = m.BSDS != nil
-		known := map[string]bool{}
+		known := map[string]bool{} // names of the data sets that were found or reported as not found
 		for _, prefix := range archivePrefixes(m.Archive) {
-			text := listcatLevel(prefix)
+			text := listcatLevelCommand(prefix)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
 				lastErr, missing = err, appendUnanswered(missing, name, text, err)
@@ -160,7 +166,7 @@ func (r *reader) readArchiveCatalog() {
 			m.addArchives(listing, known)
 		}
 		for batch := range slices.Chunk(m.unlistedArchives(known), listcatBatchSize) {
-			text := listcatEntries(batch)
+			text := listcatEntriesCommand(batch)
 			listing, err := r.listCatalog(name, text)
 			if err != nil {
 				m.HasArchives = false
@@ -176,11 +182,11 @@ func (r *reader) readArchiveCatalog() {
 
 // checkListingComplete reports whether a listing is complete, and adds a finding if not.
 // After a condition code above 4, unlisted data sets may still exist.
-func (r *reader) checkListingComplete(name, text string, listing idcams.Listing) bool {
+func (r *reader) checkListingComplete(queueManager, command string, listing idcams.Listing) bool {
 	if !listing.HasCode || listing.Code <= 4 {
 		return true
 	}
-	r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", name, strings.ReplaceAll(text, "\n", " "), listing.Code)
+	r.addFinding(finding.ResponseInvalid, "IDCAMS %s: %.60s ended with code %d: the listing may be incomplete", queueManager, strings.ReplaceAll(command, "\n", " "), listing.Code)
 	return false
 }
 
@@ -195,7 +201,8 @@ func archivePrefixes(archive Parameters) []string {
 	return prefixes
 }
 
-// addArchives adds the entries of a listing that are not yet in known.
+// addArchives adds the entries of a listing that are not yet in known, and adds their
+// names to known.
 func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
 	m.Archives.NonVSAM = slices.Grow(m.Archives.NonVSAM, len(listing.NonVSAM))
 	for _, entry := range listing.NonVSAM {
@@ -205,7 +212,7 @@ func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
 		}
 	}
 	for _, name := range listing.Missing {
-		if !known[name] && !strings.HasSuffix(name, ".") { // an empty LEVEL is reported as "prefix."
+		if !known[name] && !strings.HasSuffix(name, ".") { // "prefix." means that nothing was found under a prefix
 			known[name] = true
 			m.Archives.Missing = append(m.Archives.Missing, name)
 		}
@@ -213,7 +220,8 @@ func (m *Member) addArchives(listing idcams.Listing, known map[string]bool) {
 }
 
 // unlistedArchives returns the archive data sets in the BSDS that still have to be looked
-// up. Those under a searched prefix are instead recorded as not catalogued.
+// up by name. A data set that a complete listing of its prefix did not show needs no
+// lookup; unlistedArchives records it as not catalogued.
 func (m *Member) unlistedArchives(known map[string]bool) []string {
 	var names []string
 	if m.BSDS == nil {

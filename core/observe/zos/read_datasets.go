@@ -8,9 +8,14 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// dataSet returns the data set for a structure and owner, creating it if necessary. It
-// returns nil if a name is empty or generic, as in a command echoed on the console.
-func (r *reader) dataSet(structure, owner string) *DataSet {
+// This file reads the shared message data sets (SMDS). A structure moves ("offloads")
+// messages to them to save space in the coupling facility. Each member owns one such data
+// set per structure and connects to those of the other members.
+
+// ensureDataSet returns the data set for a structure and owner, creating it if necessary.
+// It returns nil if a name is empty or has a wildcard, as in a command echoed on the
+// console.
+func (r *reader) ensureDataSet(structure, owner string) *DataSet {
 	key := dataSetKey{strings.ToUpper(strings.TrimSpace(structure)), strings.ToUpper(strings.TrimSpace(owner))}
 	if key.structure == "" || key.owner == "" || strings.Contains(key.structure+key.owner, "*") {
 		return nil
@@ -38,7 +43,7 @@ func (r *reader) offloadingStructures() []string {
 // readDataSets reads the status and definition of the shared message data sets.
 func (r *reader) readDataSets() {
 	for _, o := range r.queryCFStatus("SMDS", "states of shared message data sets", finding.NotChecked) {
-		if d := r.dataSet(attrText(o, "CFSTATUS"), attrText(o, "SMDS")); d != nil {
+		if d := r.ensureDataSet(attrText(o, "CFSTATUS"), attrText(o, "SMDS")); d != nil {
 			d.Status, d.Access = parseStatus(attrText(o, "STATUS")), strings.ToUpper(attrText(o, "ACCESS"))
 		}
 	}
@@ -51,7 +56,7 @@ func (r *reader) readDataSets() {
 			if !belongsTo(o, name) {
 				continue
 			}
-			if d := r.dataSet(name, attrText(o, "SMDS")); d != nil {
+			if d := r.ensureDataSet(name, attrText(o, "SMDS")); d != nil {
 				d.DSBufs, d.DSExpand = attrNumber(o, "DSBUFS"), parseFlag(attrText(o, "DSEXPAND"))
 			}
 		}
@@ -74,7 +79,7 @@ func (r *reader) readDataSetConnections() {
 				if !belongsTo(o, name) {
 					continue
 				}
-				d := r.dataSet(name, attrText(o, "SMDSCONN"))
+				d := r.ensureDataSet(name, attrText(o, "SMDSCONN"))
 				if d == nil {
 					continue
 				}
@@ -97,7 +102,7 @@ func (r *reader) readDataSetConnections() {
 }
 
 // readDataSetUsage reads DISPLAY USAGE TYPE(SMDS). Each member reports the data sets that
-// it owns. Other types are avoided because the page set report reads every page set.
+// it owns. TYPE(ALL) is avoided because its page set report reads every page set.
 func (r *reader) readDataSetUsage() {
 	if r.hasDefinitions && len(r.offloadingStructures()) == 0 {
 		return
@@ -114,13 +119,14 @@ func (r *reader) readDataSetUsage() {
 	}
 }
 
+// parseSpaceUsage parses the space report, CSQE280I, of a member's data sets.
 func (r *reader) parseSpaceUsage(owner string, message mqsc.Message) {
 	table, ok := r.usageTable(owner, message)
 	if !ok {
 		return
 	}
 	for _, row := range table.Rows {
-		d := r.dataSet(table.Get(row, "STRUCTURE"), owner)
+		d := r.ensureDataSet(table.Get(row, "STRUCTURE"), owner)
 		if d == nil {
 			continue
 		}
@@ -136,13 +142,14 @@ func (r *reader) parseSpaceUsage(owner string, message mqsc.Message) {
 	}
 }
 
+// parseBufferUsage parses the buffer report, CSQE285I, of a member's data sets.
 func (r *reader) parseBufferUsage(owner string, message mqsc.Message) {
 	table, ok := r.usageTable(owner, message)
 	if !ok {
 		return
 	}
 	for _, row := range table.Rows {
-		d := r.dataSet(table.Get(row, "STRUCTURE"), owner)
+		d := r.ensureDataSet(table.Get(row, "STRUCTURE"), owner)
 		if d == nil {
 			continue
 		}
@@ -161,8 +168,9 @@ func (r *reader) parseBufferUsage(owner string, message mqsc.Message) {
 	}
 }
 
-// usageTable parses the table of a report. It adds a finding if the rows are invalid. A
-// member that owns no data set reports no rows.
+// usageTable parses the table of a report. It returns false if there is no usable table,
+// and adds a finding unless the report has no rows, which is normal for a member that
+// owns no data set.
 func (r *reader) usageTable(owner string, message mqsc.Message) (mqsc.Table, bool) {
 	table, ok := message.ReadTable()
 	if !ok && message.HasRows() {

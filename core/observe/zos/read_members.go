@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// groupNamePattern matches the group name in the heading of the DISPLAY GROUP report.
 var groupNamePattern = regexp.MustCompile(`(?i)\bIN GROUP ([A-Z][A-Z0-9@#$]{0,3})`)
 
 // readMembers reads DISPLAY GROUP. Members configured in the target are always included,
@@ -29,8 +30,9 @@ func (r *reader) readMembers() {
 	r.indexPrefixes()
 }
 
-// readStandalone verifies that the target is not in a queue-sharing group. If it were,
-// the recovery of a structure could need logs that its own restart does not.
+// readStandalone reads a target that is configured as a stand-alone queue manager, and
+// verifies that it is not in a queue-sharing group. In a group, the recovery of a
+// structure could need logs that the queue manager's own restart does not need.
 func (r *reader) readStandalone() {
 	m := &Member{Name: r.target.Name, Status: MemberUnknown}
 	r.group.Standalone, r.members[m.Name] = true, m
@@ -48,14 +50,15 @@ func (r *reader) readStandalone() {
 	}
 }
 
-// indexPrefixes maps command prefixes to members.
+// indexPrefixes fills r.prefixes. A command prefix identifies a member in console
+// messages.
 func (r *reader) indexPrefixes() {
 	for _, name := range r.memberNames() {
 		if prefix := r.members[name].Prefix; prefix != "" {
 			r.prefixes[prefix] = name
 		}
 	}
-	for _, name := range r.memberNames() { // a prefix is usually the name preceded by a symbol
+	for _, name := range r.memberNames() { // Also accept the usual form of a prefix: the member name preceded by a symbol.
 		for _, symbol := range []string{"", "!", "+", "-", "/", "%", "&", "$", "@", "#", "?", "*", "=", ".", "_", "|"} {
 			if _, taken := r.prefixes[symbol+name]; !taken {
 				r.prefixes[symbol+name] = name
@@ -64,7 +67,8 @@ func (r *reader) indexPrefixes() {
 	}
 }
 
-// parseGroupReport reads the members from CSQ5102I.
+// parseGroupReport reads the members from CSQ5102I, the report of DISPLAY GROUP. IBM pads
+// short group names with @.
 func (r *reader) parseGroupReport(response mqsc.Response) {
 	report, ok := response.Message("CSQ5102")
 	if !ok {
@@ -149,7 +153,8 @@ func (r *reader) readSystems() {
 	}
 }
 
-// parseParameters parses the report CSQJ322I.
+// parseParameters parses the parameter report, CSQJ322I, of DISPLAY LOG, ARCHIVE or
+// SYSTEM.
 func parseParameters(response mqsc.Response) Parameters {
 	var parameters Parameters
 	for _, message := range response.Messages {
@@ -166,8 +171,9 @@ func parseParameters(response mqsc.Response) Parameters {
 	return parameters
 }
 
-// printLogMap is the print log map utility, which lists a BSDS.
-const printLogMap = "CSQJU004"
+// printLogMapUtility is the IBM utility that prints a bootstrap data set (BSDS), a
+// member's inventory of its logs.
+const printLogMapUtility = "CSQJU004"
 
 // readBSDS reads each member's bootstrap data set. Truncated output is rejected, because
 // a partial inventory could allow the deletion of required logs.
@@ -175,24 +181,25 @@ func (r *reader) readBSDS() {
 	var missing []mq.Query
 	var errs error
 	for _, name := range r.memberNames() {
-		body, err := r.query(mq.Job, name, printLogMap)
+		body, err := r.query(mq.Job, name, printLogMapUtility)
 		if err != nil {
 			errs = errors.Join(errs, err)
-			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMap})
+			missing = append(missing, mq.Query{Language: mq.Job, QueueManager: name, Text: printLogMapUtility})
 			continue
 		}
 		report, err := bsds.Parse(body)
 		switch {
 		case err != nil:
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMap, err)
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: %v", name, printLogMapUtility, err)
 		case report.Member != "" && report.Member != name:
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMap, report.Member)
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for queue manager %s", name, printLogMapUtility, report.Member)
 		case report.Group != "" && (report.Group != r.target.Name || r.group.Standalone):
-			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMap, report.Group)
+			r.addFinding(finding.ResponseInvalid, "JOB %s: %s: the output is for a member of group %s", name, printLogMapUtility, report.Group)
 		default:
 			r.members[name].BSDS = &report
 		}
 	}
+	// With several failures, the finding lists only the queries and omits their errors.
 	if len(missing) > 1 {
 		errs = nil
 	}
@@ -203,19 +210,20 @@ func (r *reader) readBSDS() {
 type Application struct {
 	Type    string // BATCH, RRSBATCH, CICS, IMS, CHINIT, USER; empty if not reported
 	Name    string // APPLTAG: the batch job or CICS region
-	Channel string // for CHINIT connections
+	Channel string // only for connections of the channel initiator (CHINIT)
 	Count   int
 }
 
-// UserConnections is the query for connections other than the queue manager's own.
-// DISPLAY CONN accepts CMDSCOPE only for a single member (IBM topic q086140_).
+// UserConnections is the command that lists connections other than the queue manager's
+// own. DISPLAY CONN can be routed (CMDSCOPE) only to a single member (IBM topic
+// q086140_).
 const UserConnections = "DISPLAY CONN(*) WHERE(APPLTYPE NE SYSTEM) TYPE(CONN) APPLTYPE APPLTAG CHANNEL"
 
 // systemTypes are the APPLTYPE values of the queue manager's own connections.
 var systemTypes = []string{"SYSTEM", "SYSTEMAL", "SYSTEMEXT"}
 
-// readApplications reads the connections to the backup member. The data is optional, so a
-// missing response causes no finding.
+// readApplications reads the connections to the member that is configured to take the
+// structure backups. The data is optional, so a missing response causes no finding.
 func (r *reader) readApplications() {
 	name := r.target.Backup
 	m := r.members[name]
@@ -223,11 +231,11 @@ func (r *reader) readApplications() {
 		return
 	}
 	byMember := map[string]mqsc.Reply{}
-	if replies, err := r.command(r.target.Name, UserConnections+" CMDSCOPE("+name+")"); err == nil && !replies.Failed {
+	if replies, err := r.runMQSC(r.target.Name, UserConnections+" CMDSCOPE("+name+")"); err == nil && !replies.Failed {
 		r.assignReplies(byMember, replies, "")
 	}
 	if _, ok := byMember[name]; !ok {
-		if direct, err := r.command(name, UserConnections); err == nil && !direct.Failed {
+		if direct, err := r.runMQSC(name, UserConnections); err == nil && !direct.Failed {
 			r.assignReplies(byMember, direct, name)
 		}
 	}

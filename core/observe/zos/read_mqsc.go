@@ -12,50 +12,56 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file sends MQSC commands to the group. A response contains one reply from each
+// member that ran the command. queryAny is for commands whose result is the same on every
+// member, and queryEach for those whose result differs.
+
 // allMembersScope routes a command to all active members.
 const allMembersScope = " CMDSCOPE(*)"
 
-// command runs an MQSC command and parses the response. A transcript may return the same
-// response to consecutive commands with the same verb and object, so the last one is
-// cached.
-func (r *reader) command(name, text string) (*mqsc.ZOSResponse, error) {
-	body, err := r.query(mq.MQSC, name, text)
+// runMQSC runs an MQSC command and parses the response. A transcript may return the same
+// response to consecutive commands with the same verb and object, so the latest parsed
+// response is cached.
+func (r *reader) runMQSC(queueManager, text string) (*mqsc.ZOSResponse, error) {
+	body, err := r.query(mq.MQSC, queueManager, text)
 	if err != nil {
 		return nil, err
 	}
-	if cached, ok := r.mqscCache[name]; ok && bytes.Equal(cached.body, body) {
+	if cached, ok := r.mqscCache[queueManager]; ok && bytes.Equal(cached.body, body) {
 		return cached.replies, nil
 	}
 	replies, err := mqsc.ParseReplies(body)
 	if fault := replies.Fault(); fault != "" {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %s", name, text, fault)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %s", queueManager, text, fault)
 	}
 	if err == nil && replies.Empty() { // a job step that did not run leaves empty output
-		return nil, &mq.NoResponseError{Query: mq.Query{Language: mq.MQSC, QueueManager: name, Text: text}}
+		return nil, &mq.NoResponseError{Query: mq.Query{Language: mq.MQSC, QueueManager: queueManager, Text: text}}
 	}
 	if err != nil {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v; the rest of the response is ignored", name, text, err)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: %v; the rest of the response is ignored", queueManager, text, err)
 	}
 	if replies.More {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: its last reply set announces another", name, text)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: its last reply set announces another", queueManager, text)
 	}
 	if reason := incompleteReason(&replies); reason != "" && mustBeComplete(text) {
-		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: %s", name, text, reason)
+		r.addFinding(finding.ResponseInvalid, "MQSC %s: %s: the response is incomplete: %s", queueManager, text, reason)
 	}
-	r.mqscCache[name] = cachedResponse{body, &replies}
+	r.mqscCache[queueManager] = cachedResponse{body, &replies}
 	return &replies, nil
 }
 
 // queryAny runs a command that has the same result on every member. It tries the group
-// and then each member, and returns false if none responds.
+// and then each member. If none responds, it adds a finding with the given code, in which
+// subject describes the missing data, and returns false. The code finding.NoResponse
+// marks the data as required.
 func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Response, bool) {
 	var queries []mq.Query
 	var firstErr error
 	for _, name := range r.groupAndMembers(r.reachableMembers()) {
-		replies, err := r.command(name, text)
+		replies, err := r.runMQSC(name, text)
 		if err == nil {
-			// Required data must be complete: objects before a failure are only part of
-			// it.
+			// Required data must be complete. A failed command may have returned only
+			// some of the objects.
 			response := mergeReplies(replies)
 			if replies.Failed && (code == finding.NoResponse || !hasObjects(replies)) {
 				r.addFinding(finding.ResponseInvalid, "MQSC %s: %s ended abnormally%s", name, text, failureReason(response))
@@ -74,7 +80,9 @@ func (r *reader) queryAny(subject, text string, code finding.Code) (mqsc.Respons
 	return mqsc.Response{}, false
 }
 
-// failureReason returns ": " and the message before CSQ9023E, or "" if there is none.
+// failureReason returns ": " followed by the message that explains why a command failed,
+// or "" if there is no such message. The explanation precedes CSQ9023E (abnormal
+// completion).
 func failureReason(response mqsc.Response) string {
 	i := slices.IndexFunc(response.Messages, func(m mqsc.Message) bool { return m.Is("CSQ9023") })
 	if i < 1 || response.Messages[i-1].Is("CSQN205") {
@@ -83,6 +91,7 @@ func failureReason(response mqsc.Response) string {
 	return ": " + response.Messages[i-1].ID + " " + response.Messages[i-1].Text
 }
 
+// mergeReplies combines the objects and messages of all replies.
 func mergeReplies(replies *mqsc.ZOSResponse) mqsc.Response {
 	if len(replies.Replies) == 1 {
 		return replies.Replies[0].Response
@@ -109,15 +118,16 @@ func (s MemberStatus) Down() bool {
 	return s == MemberInactive || s == MemberFailed || s == MemberCreated
 }
 
-// queryEach runs a command whose result differs by member. It uses CMDSCOPE(*) and then
-// queries any missing member directly. The replies are sorted by member name, so that
-// findings have a stable order.
+// queryEach runs a command whose result differs by member, and yields each member's name
+// and reply. It routes the command to all members and then directly queries any member
+// whose reply is missing. The replies are sorted by member name, so that findings have a
+// stable order. subject describes the data in a finding about missing replies.
 func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 	byMember := map[string]mqsc.Reply{}
 	var replies *mqsc.ZOSResponse
 	var err error
 	if !r.group.Standalone {
-		replies, err = r.command(r.target.Name, text+allMembersScope)
+		replies, err = r.runMQSC(r.target.Name, text+allMembersScope)
 	}
 	groupResponded := replies != nil
 	if groupResponded {
@@ -135,7 +145,7 @@ func (r *reader) queryEach(subject, text string) iter.Seq2[string, mqsc.Reply] {
 		if groupResponded && len(byMember) > 0 {
 			r.setCommandServer(name, No)
 		}
-		direct, directErr := r.command(name, text)
+		direct, directErr := r.runMQSC(name, text)
 		if directErr != nil {
 			if err == nil {
 				err = directErr
@@ -164,9 +174,11 @@ func (r *reader) setCommandServer(name string, flag Flag) {
 	}
 }
 
-// assignReplies adds each reply to the member named by CSQN121I, or else by the command
-// prefix, or else to queried, which may be empty. Other replies are dropped: data
-// attributed to the wrong member would be worse than missing data.
+// assignReplies adds each reply to byMember. A reply belongs to the member that its
+// routing message (CSQN121I) names, or else to the member whose command prefix it has, or
+// else to the member that was queried directly; queried is empty if the group was
+// queried. Other replies are dropped: data attributed to the wrong member would be worse
+// than missing data.
 func (r *reader) assignReplies(byMember map[string]mqsc.Reply, replies *mqsc.ZOSResponse, queried string) {
 	for _, reply := range replies.Replies {
 		name := reply.QueueManager

@@ -9,11 +9,12 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// BackupTable is the Db2 table that records the backups of structures.
+// BackupTable is the Db2 table that records the backups of structures. It is part of the
+// data that a group shares in Db2, which IBM calls the repository.
 const BackupTable = "CSQ.ADMIN_B_STRBACKUP"
 
 // Candidate column names, in order of preference. IBM does not document the table; these
-// names come from sites and programs that read it.
+// names come from installations and programs that read it.
 var (
 	structureColumns = []string{"STRUCTURE", "STRUCTURENAME", "STRUCTURE_NAME", "STRNAME", "STRUCNAME", "CFSTRUCT", "CFSTRUCTNAME"}
 	managerColumns   = []string{"QMGRNAME", "QMNAME", "QMGR_NAME", "QMGR", "QUEUE_MANAGER"}
@@ -23,6 +24,7 @@ var (
 	groupColumns     = []string{"QSGNAME", "QSG_NAME", "QSG"}
 )
 
+// readRepository reads the rows of BackupTable.
 func (r *reader) readRepository() {
 	body, err := r.query(mq.DB2, r.target.Name, BackupTable)
 	if err != nil {
@@ -41,7 +43,7 @@ func (r *reader) readRepository() {
 // show. Either a structure and its log requirements are missing from the observation, or
 // the table belongs to another group.
 func (r *reader) checkRepositoryStructures(rows []BackupRow) {
-	if !r.hasDefinitions { // not queried, or already reported
+	if !r.hasDefinitions { // the definitions were not queried, or a finding already says that they are missing
 		return
 	}
 	var names []string
@@ -54,11 +56,12 @@ func (r *reader) checkRepositoryStructures(rows []BackupRow) {
 	if len(names) > 0 {
 		r.addFinding(finding.ResponseInvalid, "DB2 %s: %s has rows for %s, which DISPLAY CFSTRUCT does not show: either "+
 			"that response is incomplete or the table belongs to another group",
-			r.target.Name, BackupTable, joinFirst(names))
+			r.target.Name, BackupTable, joinFirstFew(names))
 	}
 }
 
-// parseBackupRows parses the table, skipping rows of other groups.
+// parseBackupRows parses BackupTable, skipping rows of other groups. IBM pads short group
+// names with @.
 func parseBackupRows(body []byte, group string) ([]BackupRow, error) {
 	t, err := mq.ReadTable(body)
 	if err != nil {
@@ -105,7 +108,7 @@ func findColumn(t *mq.Table, names []string) string {
 	return ""
 }
 
-// trimHexLiteral removes the X'...' around a CHAR FOR BIT DATA value.
+// trimHexLiteral removes the X'...' that Db2 prints around a binary value.
 func trimHexLiteral(text string) string {
 	if inner, ok := strings.CutPrefix(strings.ToUpper(text), "X'"); ok {
 		return strings.TrimSuffix(inner, "'")

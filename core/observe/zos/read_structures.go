@@ -10,19 +10,20 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// structureName matches a valid application structure name (DEFINE CFSTRUCT).
-var structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
+// structureNamePattern matches a valid name of a coupling facility (CF) structure that
+// holds application queues. See DEFINE CFSTRUCT.
+var structureNamePattern = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
 
-// structure returns the named structure, creating it if necessary. It returns nil if the
-// name is invalid.
-func (r *reader) structure(name string) *Structure {
+// ensureStructure returns the named structure, creating it if necessary. It returns nil
+// if the name is invalid.
+func (r *reader) ensureStructure(name string) *Structure {
 	name = strings.ToUpper(strings.TrimSpace(name))
 	switch {
 	case name == "", strings.Contains(name, "*"): // a command echoed on the console
 		return nil
 	case name == AdminStructure:
 		return &r.group.Admin
-	case !structureName.MatchString(name): // the name is used in commands
+	case !structureNamePattern.MatchString(name): // the name will be inserted into commands, so it must be safe
 		r.addFinding(finding.ResponseInvalid, "%.40q is not a valid structure name", name)
 		return nil
 	case r.structures[name] == nil:
@@ -31,6 +32,7 @@ func (r *reader) structure(name string) *Structure {
 	return r.structures[name]
 }
 
+// attrText returns the value of an MQSC attribute, or "" if the object lacks it.
 func attrText(o mqsc.Object, name string) string {
 	value, _ := o.Get(name)
 	return value
@@ -47,7 +49,7 @@ func (r *reader) readDefinitions() {
 	r.hasDefinitions = true
 	seen := map[string]Definition{}
 	for _, o := range response.Objects {
-		s := r.structure(attrText(o, "CFSTRUCT"))
+		s := r.ensureStructure(attrText(o, "CFSTRUCT"))
 		if s == nil {
 			continue
 		}
@@ -76,8 +78,9 @@ func parseDefinition(o mqsc.Object) Definition {
 	return d
 }
 
-// queryCFStatus runs DISPLAY CFSTATUS and returns the objects of one TYPE. A transcript
-// may return objects of all types.
+// queryCFStatus runs DISPLAY CFSTATUS for one TYPE, given by kind. It filters the
+// objects, because a transcript may return objects of all types. subject and code are
+// passed to queryAny.
 func (r *reader) queryCFStatus(kind, subject string, code finding.Code) []mqsc.Object {
 	query := "DISPLAY CFSTATUS(*)"
 	response, ok := r.queryAny(subject, query+" TYPE("+kind+")", code)
@@ -97,7 +100,7 @@ func (r *reader) queryCFStatus(kind, subject string, code finding.Code) []mqsc.O
 func (r *reader) readSummary() {
 	seen := map[string][]string{}
 	for _, o := range r.queryCFStatus("SUMMARY", "states of structures", finding.NoResponse) {
-		s := r.structure(attrText(o, "CFSTATUS"))
+		s := r.ensureStructure(attrText(o, "CFSTATUS"))
 		if s == nil || !firstOccurrence(r, seen, "DISPLAY CFSTATUS TYPE(SUMMARY)", s.Name, stableAttributes(o)) {
 			continue
 		}
@@ -128,7 +131,7 @@ func failedAt(o mqsc.Object) mq.Timestamp {
 func (r *reader) readBackups() {
 	seen := map[string]Backup{}
 	for _, o := range r.queryCFStatus("BACKUP", "backups", finding.NoResponse) {
-		s := r.structure(attrText(o, "CFSTATUS"))
+		s := r.ensureStructure(attrText(o, "CFSTATUS"))
 		if s == nil {
 			continue
 		}
@@ -152,7 +155,7 @@ func (r *reader) readBackups() {
 // readConnections reads CFSTATUS TYPE(CONNECT), one row for each queue manager.
 func (r *reader) readConnections() {
 	for _, o := range r.queryCFStatus("CONNECT", "connections to structures", finding.NotChecked) {
-		s, name := r.structure(attrText(o, "CFSTATUS")), attrText(o, "QMNAME")
+		s, name := r.ensureStructure(attrText(o, "CFSTATUS")), attrText(o, "QMNAME")
 		if s == nil || name == "" {
 			continue
 		}
@@ -173,13 +176,14 @@ func ExternalName(group, structure string) string {
 	return group + strings.Repeat("@", max(0, groupNameLength-len(group))) + structure
 }
 
+// Patterns for the output of XCF, the z/OS component that manages structures.
 var (
 	xcfField      = regexp.MustCompile(`^[ ]*([A-Z][A-Z /]*?)[ ]*:[ ]*(.*?)[ ]*$`)
 	xcfSize       = regexp.MustCompile(`^([0-9]+)[ ]*([KMG])B?$`)
 	xcfConnection = regexp.MustCompile(`^[ ]*(CSQ[A-Z0-9@#$]{1,13})[ ]+[0-9A-F]{1,3}[ ]+[0-9A-F]{8}\b`)
 )
 
-// readAllocations queries XCF for every structure.
+// readAllocations asks XCF how every structure is allocated in the coupling facility.
 func (r *reader) readAllocations() {
 	names := []string{AdminStructure}
 	for name := range r.structures {
@@ -230,6 +234,7 @@ func parseXCF(body []byte) []Allocation {
 	return all
 }
 
+// setField stores the value of one "NAME: value" line of XCF's output.
 func (a *Allocation) setField(name, value string) {
 	switch name {
 	case "STATUS":

@@ -19,7 +19,8 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// readGroup reads the only target of a transcript.
+// readGroup reads the only target of a transcript, a text file of recorded responses in
+// which each block starts with a ">>>" line.
 func readGroup(tb testing.TB, text []byte, wanted zos.DataKinds) zos.Group {
 	tb.Helper()
 	parsed, err := transcript.Parse("group.mqt", bytes.NewReader(text), nil)
@@ -28,7 +29,7 @@ func readGroup(tb testing.TB, text []byte, wanted zos.DataKinds) zos.Group {
 	}
 	targets := parsed.Targets()
 	if len(targets) != 1 {
-		tb.Fatalf("targets %v", targets)
+		tb.Fatalf("targets = %v, want exactly one", targets)
 	}
 	g, err := zos.Read(tb.Context(), parsed.Player(), targets[0], wanted)
 	if err != nil {
@@ -72,7 +73,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// groupTranscript returns a transcript of group QSG1 with members QMA1, QMA2 and QMBK.
+// groupTranscript returns a transcript of group QSG1, with members QMA1, QMA2 and QMBK,
+// followed by the given blocks.
 func groupTranscript(blocks string) []byte {
 	return []byte(">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MEMBER QMA2 QSG1 active\n" +
 		">>> MEMBER QMBK QSG1 active\n" + blocks)
@@ -87,9 +89,9 @@ func rba(t *testing.T, text string) bsds.RBA {
 	return a
 }
 
-// A published DISPLAY CFSTATUS TYPE(BACKUP) response must parse in every layout: one or
-// many attributes per line, 12- or 16-digit RBAs, connect IDs, and console or SYSLOG
-// decoration.
+// A DISPLAY CFSTATUS TYPE(BACKUP) response published by IBM must parse in every layout:
+// with one or many attributes per line, with log positions (RBAs) of 12 or 16 digits, and
+// with the columns and message numbers (284) that the console or the system log adds.
 func TestBackupStatusLayouts(t *testing.T) {
 	attributes := []string{
 		"CFSTATUS(APLC4)", "TYPE(BACKUP)", "STATUS(ACTIVE)", "QMNAME(M60A)", "BKUPTIME(15.56.15)", "BKUPDATE(2005-06-01)", "BKUPSIZE(3)",
@@ -102,19 +104,19 @@ func TestBackupStatusLayouts(t *testing.T) {
 	for _, line := range strings.Split(strings.TrimSuffix(lines+"END CFSTATUS DETAILS", "\n"), "\n") {
 		continuation.WriteString("D                                         284 00000090  " + line + "\n")
 	}
-	log := "N 4000000 SYSA     2005152 16:00:01.10 STC00123 00000090  "
+	syslogPrefix := "N 4000000 SYSA     2005152 16:00:01.10 STC00123 00000090  "
 	tests := map[string]string{
-		"console":         "CSQM293I M60A CSQMDRTC 1 CFSTATUS FOUND MATCHING REQUEST CRITERIA\n" + head + " 284\n" + lines + tail,
-		"command server":  "CSQN205I   COUNT=      16, RETURN=00000000, REASON=00000000\n" + head + "\n" + lines + tail,
-		"one line":        strings.Join(attributes, " ") + "\n",
-		"with its head":   head + " " + strings.Join(attributes, " ") + "\n" + tail,
-		"two columns":     head + "\n" + strings.ReplaceAll(lines, ")\nB", ")   B") + tail,
-		"log":             log + head + " 284\n" + continuation.String() + log + "CSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n",
-		"highlighted":     "*" + head + "\n" + lines + tail,
-		"a value wrapped": head + "\n" + strings.Replace(lines, "BKUPSRBA(0000", "BKUPSRBA(\n  0000", 1) + tail,
-		"wide":            head + "\n" + strings.NewReplacer("(00000052", "(000000000052", "(00000089", "(000000000089").Replace(lines) + tail,
-		"all types":       head + "\nCFSTATUS(APLC4)\nTYPE(SUMMARY)\nSTATUS(FAILED)\nEND CFSTATUS DETAILS\n" + head + "\n" + lines + tail,
-		"carriage return": strings.ReplaceAll(head+"\n"+lines+tail, "\n", "\r\n"),
+		"console":                        "CSQM293I M60A CSQMDRTC 1 CFSTATUS FOUND MATCHING REQUEST CRITERIA\n" + head + " 284\n" + lines + tail,
+		"command server":                 "CSQN205I   COUNT=      16, RETURN=00000000, REASON=00000000\n" + head + "\n" + lines + tail,
+		"attributes on one line":         strings.Join(attributes, " ") + "\n",
+		"attributes on the heading line": head + " " + strings.Join(attributes, " ") + "\n" + tail,
+		"two columns":                    head + "\n" + strings.ReplaceAll(lines, ")\nB", ")   B") + tail,
+		"system log":                     syslogPrefix + head + " 284\n" + continuation.String() + syslogPrefix + "CSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n",
+		"highlighted":                    "*" + head + "\n" + lines + tail,
+		"a value wrapped":                head + "\n" + strings.Replace(lines, "BKUPSRBA(0000", "BKUPSRBA(\n  0000", 1) + tail,
+		"16-digit RBAs":                  head + "\n" + strings.NewReplacer("(00000052", "(000000000052", "(00000089", "(000000000089").Replace(lines) + tail,
+		"mixed with another TYPE":        head + "\nCFSTATUS(APLC4)\nTYPE(SUMMARY)\nSTATUS(FAILED)\nEND CFSTATUS DETAILS\n" + head + "\n" + lines + tail,
+		"carriage return":                strings.ReplaceAll(head+"\n"+lines+tail, "\n", "\r\n"),
 	}
 	for name, body := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -128,7 +130,7 @@ func TestBackupStatusLayouts(t *testing.T) {
 				t.Fatal(err)
 			}
 			start, endRBA := rba(t, "000000529193"), rba(t, "00000089C1E1")
-			if name == "wide" {
+			if name == "16-digit RBAs" {
 				start, endRBA = start.Wide(), endRBA.Wide()
 			}
 			want := zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", EndedAt: end, SizeMB: zos.KnownNumber(3), Start: start, End: endRBA, Logs: []string{"M60A"}}
@@ -139,12 +141,14 @@ func TestBackupStatusLayouts(t *testing.T) {
 				t.Errorf("status %s, but TYPE(SUMMARY) was not queried", s.Status)
 			}
 			if size := s.Backup.End.Value() - s.Backup.Start.Value(); size != 0x37304E || size>>20 != 3 {
-				t.Errorf("the image has %X bytes", size)
+				t.Errorf("backup size = %X bytes, want 37304E (3 MB)", size)
 			}
 		})
 	}
 }
 
+// A structure is recoverable if it has RECOVER(YES) and CFLEVEL 3 or higher. Without a
+// CFLEVEL the result is unknown.
 func TestRecoverable(t *testing.T) {
 	g := readGroup(t, groupTranscript(`>>> MQSC QSG1: DISPLAY CFSTRUCT
 CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS
@@ -174,18 +178,18 @@ END CFSTRUCT DETAILS
 		t.Error(diff)
 	}
 	if recoverable, known := g.Admin.Recoverable(); recoverable || !known {
-		t.Error("CSQ_ADMIN can be backed up")
+		t.Error("CSQ_ADMIN is not reported as unrecoverable")
 	}
 }
 
-// A negative "lowest free" must parse both in the manual's layout and with compressed
-// spacing.
+// A negative value in the "Lowest free" column of the buffer report must parse both in
+// the manual's layout and with compressed spacing.
 func TestNegativeLowestFree(t *testing.T) {
 	head := "CSQE285I !QMA1 SMDS buffer usage ...\nApplication  Block  --------- Buffers ---------  Reads  Lowest  Wait\n" +
 		"structure     size  Total In use  Saved   Empty  saved    free  rate\n"
 	for name, row := range map[string]string{
-		"squeezed": "_APPSTR1   256K   100   0   1   99   0%   -12   3%\n",
-		"aligned":  "_APPSTR1      256K    100      0      1      99     0%     -12    3%\n",
+		"compressed": "_APPSTR1   256K   100   0   1   99   0%   -12   3%\n",
+		"aligned":    "_APPSTR1      256K    100      0      1      99     0%     -12    3%\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := readGroup(t, groupTranscript(">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) RECOVER(YES) OFFLOAD(SMDS)\n>>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n"+
@@ -209,10 +213,10 @@ func TestNegativeLowestFree(t *testing.T) {
 // set must appear only once in the result.
 func TestDataSetsAreDeduplicated(t *testing.T) {
 	var body strings.Builder
-	for _, viewer := range []string{"QMA1", "QMA2", "QMBK"} {
-		body.WriteString("CSQN121I !QMA1 CSQNRQST 'DISPLAY SMDS' command responses from " + viewer + "\n")
+	for _, responder := range []string{"QMA1", "QMA2", "QMBK"} {
+		body.WriteString("CSQN121I !QMA1 CSQNRQST 'DISPLAY SMDS' command responses from " + responder + "\n")
 		for _, owner := range []string{"QMA1", "QMA2", "QMBK"} {
-			body.WriteString("CSQM201I !" + viewer + " CSQMDRTC DIS SMDS DETAILS\nSMDS(" + owner + ")\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)\nEND SMDS DETAILS\n")
+			body.WriteString("CSQM201I !" + responder + " CSQMDRTC DIS SMDS DETAILS\nSMDS(" + owner + ")\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)\nEND SMDS DETAILS\n")
 		}
 	}
 	body.WriteString(">>> MQSC QMA1: DISPLAY SMDS(QMA2) CFSTRUCT(APPSTR1)\nSMDS(QMA2) CFSTRUCT(APPSTR1) DSBUFS(DEFAULT)\n")
@@ -228,7 +232,7 @@ func TestDataSetsAreDeduplicated(t *testing.T) {
 	}
 	s, _ := g.Structure("APPSTR1")
 	if got := s.Buffers(g.DataSets[0]); got != zos.KnownNumber(100) || s.Expands(g.DataSets[0]) != zos.Yes {
-		t.Errorf("DEFAULT is %v, %v", got, s.Expands(g.DataSets[0]))
+		t.Errorf("DSBUFS and DSEXPAND = %v, %v; want the structure's values, 100 and YES", got, s.Expands(g.DataSets[0]))
 	}
 }
 
@@ -241,13 +245,15 @@ func TestReplyAttribution(t *testing.T) {
 			"structure     messages  blocks     blocks     blocks  part\n_APPSTR1          1523     200        198        150   75%\nEnd of SMDS usage report\n"
 	}
 	definition := ">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n"
+	// want is the member to which the reply is attributed, or empty if the reply is
+	// dropped.
 	for name, test := range map[string]struct{ blocks, want string }{
-		"named":              {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\nCSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from QMA2\n" + report(""), "QMA2"},
-		"named, in capitals": {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + strings.ToUpper("CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from QMA2\n"+report("")), "QMA2"},
-		"by prefix":          {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report("+QMBK "), "QMBK"},
-		"no name or prefix":  {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report(""), ""},
-		"unknown prefix":     {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report("!QMXX "), ""},
-		"queried directly":   {">>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n" + report(""), "QMA1"},
+		"named by CSQN121I":                        {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\nCSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from QMA2\n" + report(""), "QMA2"},
+		"named by CSQN121I, in capitals":           {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + strings.ToUpper("CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from QMA2\n"+report("")), "QMA2"},
+		"by prefix":                                {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report("+QMBK "), "QMBK"},
+		"no name or prefix":                        {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report(""), ""},
+		"unknown prefix":                           {">>> MQSC QSG1: DISPLAY USAGE TYPE(SMDS) CMDSCOPE(*)\n" + report("!QMXX "), ""},
+		"queried directly":                         {">>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n" + report(""), "QMA1"},
 		"queried directly, with an unknown prefix": {">>> MQSC QMA1: DISPLAY USAGE TYPE(SMDS)\n" + report("CSQ7 "), "QMA1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -265,8 +271,8 @@ func TestReplyAttribution(t *testing.T) {
 	}
 }
 
-// A member that does not respond to a CMDSCOPE(*) command is recorded as having no
-// command server.
+// A member that does not respond to a command routed to all members (CMDSCOPE(*)) is
+// recorded as having no command server.
 func TestCommandServer(t *testing.T) {
 	log := func(m string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY LOG' command responses from " + m + "\nCSQJ322I !" + m + " DISPLAY LOG report ...\nMAXARCH     500\nEnd of LOG report\n"
@@ -328,21 +334,21 @@ func TestExample(t *testing.T) {
 		}
 	}
 	if got := strings.Join(backedUp, " "); got != "APPSTR1 CSQSYSAPPL" || len(g.Structures) != 4 {
-		t.Errorf("backed up: %s of %d structures", got, len(g.Structures))
+		t.Errorf("backed up %q of %d structures, want APPSTR1 and CSQSYSAPPL of 4", got, len(g.Structures))
 	}
 	d, _ := g.DataSet("APPSTR1", "QMA1")
 	if d.Usage.UsedPercent != zos.KnownNumber(91) || d.Catalog == nil || d.Catalog.Extents.Value != 11 || d.Catalog.Secondary.Value != 0 {
-		t.Errorf("the data set of QMA1: %+v", d)
+		t.Errorf("data set of QMA1 = %+v, want 91%% used, 11 extents and no secondary allocation", d)
 	}
 	d, _ = g.DataSet("APPSTR1", "QMBK")
 	if d.Buffers.LowestFree != zos.KnownNumber(-12) {
-		t.Errorf("lowest free of QMBK: %v", d.Buffers.LowestFree)
+		t.Errorf("lowest free of QMBK = %v, want -12", d.Buffers.LowestFree)
 	}
 	if len(g.Notes) != len(g.Members) || len(g.Repository) != 2 || len(g.Allocated) != 5 || len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")) != 36 {
-		t.Errorf("%d notes, %d rows, %d structures in XCF, %d samples", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
+		t.Errorf("got %d notes, %d backup rows, %d allocations, %d samples; want one note per member, 2, 5, 36", len(g.Notes), len(g.Repository), len(g.Allocated), len(g.Series(zos.UsedBlocks, "APPSTR1", "QMA1")))
 	}
 	m, _ := g.Member("QMA1")
 	if m.ArchiveRetention() != zos.KnownNumber(1) || m.ArchiveCapacity() != zos.KnownNumber(1000) || m.BSDS == nil || len(m.Archives.NonVSAM) != 16 {
-		t.Errorf("QMA1: retention %v, capacity %v, %d archives", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
+		t.Errorf("QMA1: retention %v, capacity %v, %d archives; want 1, 1000, 16", m.ArchiveRetention(), m.ArchiveCapacity(), len(m.Archives.NonVSAM))
 	}
 }

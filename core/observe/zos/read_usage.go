@@ -8,9 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// readUsage reads DISPLAY USAGE TYPE(DATASET) of every member. A failed, truncated or
-// inconsistent report is rejected, because a missing row would mean that no log is
-// needed.
+// readUsage reads DISPLAY USAGE TYPE(DATASET) of every member, which shows the oldest log
+// positions that the member needs. A failed, truncated or inconsistent report is
+// rejected, because a row that was lost would look as if no log were needed.
 func (r *reader) readUsage() {
 	const query = "DISPLAY USAGE TYPE(DATASET)"
 	for name, reply := range r.queryEach("oldest required log positions", query) {
@@ -23,13 +23,13 @@ func (r *reader) readUsage() {
 	}
 }
 
-// parseUsage parses CSQI070I, CSQI024I and CSQI025I. A repeated message must have the
-// same values.
+// parseUsage parses one member's reply to DISPLAY USAGE TYPE(DATASET). If a message is
+// repeated, it must have the same values.
 func parseUsage(reply mqsc.Reply) (LogUsage, error) {
 	if reply.Failed {
 		return LogUsage{}, errors.New("the command failed")
 	}
-	var all LogUsage
+	var usage LogUsage
 	seen := map[string]LogUsage{}
 	for _, message := range reply.Messages {
 		part, id, err := parseUsageMessage(message)
@@ -42,25 +42,25 @@ func parseUsage(reply mqsc.Reply) (LogUsage, error) {
 		seen[id] = part
 		switch id {
 		case restartMessage:
-			all.Restart = part.Restart
+			usage.Restart = part.Restart
 		case offlineMessage:
-			all.RestartOffline, all.HasOffline = part.RestartOffline, true
+			usage.RestartOffline, usage.HasOffline = part.RestartOffline, true
 		case usageMessage:
-			all.Known, all.Unit, all.PageSets, all.Structures = true, part.Unit, part.PageSets, part.Structures
+			usage.Known, usage.Unit, usage.PageSets, usage.Structures = true, part.Unit, part.PageSets, part.Structures
 		}
 	}
-	return all, nil
+	return usage, nil
 }
 
 // IDs of the report's messages, without the severity letter.
 const (
-	restartMessage = "CSQI024"
-	offlineMessage = "CSQI025"
-	usageMessage   = "CSQI070"
+	restartMessage = "CSQI024" // restart position
+	offlineMessage = "CSQI025" // restart position including offline page sets
+	usageMessage   = "CSQI070" // table of the oldest log needed for each purpose
 )
 
-// parseUsageMessage parses one message. id is empty if the message is not part of the
-// report.
+// parseUsageMessage parses one message and returns a LogUsage in which only the fields
+// for that message are set. id is empty if the message is not part of the report.
 func parseUsageMessage(message mqsc.Message) (part LogUsage, id string, err error) {
 	switch {
 	case message.Is(restartMessage):
@@ -94,11 +94,11 @@ func parseUsageRows(report mqsc.Message) (LogUsage, error) {
 		seen[row.Kind] = use
 		switch row.Kind {
 		case mqsc.OldestUnit:
-			u.Unit = OldestRBA{parsePosition(use.From), use.DataSet, true}
+			u.Unit = OldestRBA{From: parsePosition(use.From), DataSet: use.DataSet, Printed: true}
 		case mqsc.OldestPageSet:
-			u.PageSets = OldestRBA{parsePosition(use.From), use.DataSet, true}
+			u.PageSets = OldestRBA{From: parsePosition(use.From), DataSet: use.DataSet, Printed: true}
 		case mqsc.OldestStructure:
-			u.Structures = OldestLRSN{parseLRSN(use.From), use.DataSet, true}
+			u.Structures = OldestLRSN{From: parseLRSN(use.From), DataSet: use.DataSet, Printed: true}
 		}
 	}
 	return u, nil

@@ -18,7 +18,9 @@ const (
 // minRecoverableLevel is the lowest CFLEVEL that supports RECOVER(YES).
 const minRecoverableLevel = 3
 
-// Structure is a coupling facility structure of the group.
+// Structure is a coupling facility structure, which holds shared queues of the group. To
+// save space, a structure can move ("offload") messages to Db2 or to shared message data
+// sets (SMDS); see [DataSet].
 type Structure struct {
 	Name string
 
@@ -30,7 +32,7 @@ type Structure struct {
 	SizeUsed    Number // percent
 	EntriesMax  Number
 	EntriesUsed Number
-	OffloadUse  string // NONE, SMDS, DB2, BOTH
+	OffloadUse  string // where offloaded messages may be: NONE, SMDS, DB2, BOTH
 	FailedAt    mq.Timestamp
 
 	Backup      Backup
@@ -59,17 +61,17 @@ func (s Structure) Offloads() bool {
 
 // Definition is a structure's definition, from DISPLAY CFSTRUCT.
 type Definition struct {
-	Known    bool // the definition was reported
-	Level    Number
-	Recover  Flag
-	Recauto  Flag
-	Conlos   string // ASQMGR, TERMINATE, TOLERATE
-	Offload  string // SMDS, DB2, NONE
+	Known    bool   // the definition was reported
+	Level    Number // CFLEVEL, the functional level
+	Recover  Flag   // RECOVER: the structure can be backed up and recovered
+	Recauto  Flag   // RECAUTO: a failed structure is recovered automatically
+	Conlos   string // CFCONLOS, the action when the connection is lost: ASQMGR, TERMINATE, TOLERATE
+	Offload  string // where messages are offloaded to: SMDS, DB2, NONE
 	Rules    [3]OffloadRule
-	DSGroup  string // generic name of the data sets, * for the owner
-	DSBlock  Number // bytes
-	DSBufs   Number
-	DSExpand Flag
+	DSGroup  string // name pattern of the data sets, in which * stands for the owner
+	DSBlock  Number // block size of the data sets in bytes
+	DSBufs   Number // number of buffers per data set
+	DSExpand Flag   // whether a data set expands when it is nearly full
 }
 
 // OffloadRule is one of OFFLD1SZ/TH to OFFLD3SZ/TH: once the structure is Threshold
@@ -78,8 +80,9 @@ type Definition struct {
 type OffloadRule struct{ Size, Threshold Number }
 
 // Backup describes the last successful backup, from DISPLAY CFSTATUS TYPE(BACKUP). A
-// failed backup leaves these values unchanged. A backup is identified by QueueManager,
-// Start and End, never by EndedAt.
+// backup is written to the log of the member that takes it. A failed backup leaves these
+// values unchanged. A backup is identified by QueueManager, Start and End, never by
+// EndedAt.
 type Backup struct {
 	Known        bool // the status was reported
 	Status       Status
@@ -96,11 +99,6 @@ func (b Backup) Taken() bool {
 	return b.Known && b.Status != None && b.QueueManager != "" && b.End.Known() && !b.End.Zero()
 }
 
-// Same reports whether two observations describe the same backup.
-func (b Backup) Same(other Backup) bool {
-	return b.QueueManager == other.QueueManager && b.Start == other.Start && b.End == other.End
-}
-
 // Needs reports whether a recovery from the backup reads a member's log.
 func (b Backup) Needs(member string) bool {
 	return member == b.QueueManager || slices.Contains(b.Logs, member)
@@ -113,8 +111,8 @@ type DataSet struct {
 	// Name is the structure's DSGROUP with the owner's name substituted. It is empty if
 	// unknown.
 	Name     string
-	DSBufs   Number // unknown means DEFAULT, the structure's value
-	DSExpand Flag   // unknown means DEFAULT, the structure's value
+	DSBufs   Number // if unknown (DEFAULT), the structure's value applies
+	DSExpand Flag   // if unknown (DEFAULT), the structure's value applies
 	Status   Status
 	Access   string // ENABLED, SUSPENDED, DISABLED
 
@@ -127,7 +125,8 @@ type DataSet struct {
 	NotCatalogued bool            // the catalog reported that it has no such entry
 }
 
-// Buffers returns the effective DSBUFS of a data set.
+// Buffers returns the number of buffers (DSBUFS) that applies to a data set of the
+// structure.
 func (s Structure) Buffers(d DataSet) Number {
 	if d.DSBufs.Known {
 		return d.DSBufs
@@ -135,7 +134,7 @@ func (s Structure) Buffers(d DataSet) Number {
 	return s.Defined.DSBufs
 }
 
-// Expands returns the effective DSEXPAND of a data set.
+// Expands returns the DSEXPAND setting that applies to a data set of the structure.
 func (s Structure) Expands(d DataSet) Flag {
 	if d.DSExpand != FlagUnknown {
 		return d.DSExpand
@@ -143,7 +142,8 @@ func (s Structure) Expands(d DataSet) Flag {
 	return s.Defined.DSExpand
 }
 
-// SpaceUsage is the owner's row of CSQE280I (DISPLAY USAGE TYPE(SMDS)).
+// SpaceUsage is the data set's row in CSQE280I, the space report of DISPLAY USAGE
+// TYPE(SMDS).
 type SpaceUsage struct {
 	Known       bool
 	Messages    Number // offloaded messages
@@ -153,7 +153,8 @@ type SpaceUsage struct {
 	UsedPercent Number
 }
 
-// BufferUsage is the owner's row of CSQE285I. It covers the current statistics interval.
+// BufferUsage is the data set's row in CSQE285I, the buffer report of DISPLAY USAGE
+// TYPE(SMDS). It covers the current statistics interval.
 type BufferUsage struct {
 	Known      bool
 	BlockBytes Number
@@ -178,11 +179,11 @@ type DataSetConnection struct {
 
 // dataSetName substitutes the owner for the single asterisk in a DSGROUP name (see DEFINE
 // CFSTRUCT). It returns "" if that is not possible.
-func dataSetName(group, owner string) string {
-	if strings.Count(group, "*") != 1 || owner == "" {
+func dataSetName(dsGroup, owner string) string {
+	if strings.Count(dsGroup, "*") != 1 || owner == "" {
 		return ""
 	}
-	return strings.Replace(group, "*", owner, 1)
+	return strings.Replace(dsGroup, "*", owner, 1)
 }
 
 // IsUnusable reports whether messages cannot be read or written through the connection. A

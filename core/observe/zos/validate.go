@@ -13,18 +13,22 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-// objectCountPattern matches the number and type of objects in CSQM293I.
+// This file detects responses that are truncated or contradict themselves.
+
+// objectCountPattern matches the number and type of objects in CSQM293I, the message that
+// announces how many objects a DISPLAY command found.
 var objectCountPattern = regexp.MustCompile(`(?i)(?:^|[ ])([0-9]+) +([A-Z]+)\b`)
 
 // mustBeComplete reports whether a truncated response to a query is an error. DISPLAY
-// CONN is exempt; readApplications checks it.
+// CONN is exempt, because its data is optional and readApplications discards a truncated
+// response.
 func mustBeComplete(query string) bool {
 	fields := strings.Fields(strings.ToUpper(query))
 	return len(fields) < 2 || !strings.HasPrefix(fields[1], "CONN")
 }
 
-// incompleteReason returns why a response is incomplete, or "" if there is no sign of
-// that. A response may cover several members or queries, so the announced counts are
+// incompleteReason returns why a response is incomplete, or "" if it appears to be
+// complete. A response may cover several members or queries, so the announced counts are
 // summed by object type.
 func incompleteReason(replies *mqsc.ZOSResponse) string {
 	announced, shown := map[string]int{}, map[string]int{}
@@ -51,8 +55,8 @@ func incompleteReason(replies *mqsc.ZOSResponse) string {
 	return countMismatch(announced, shown)
 }
 
-// parseObjectCount parses CSQM293I. It uses the last match, because a command prefix can
-// look like a count.
+// parseObjectCount parses CSQM293I. It uses the last match, because the member's command
+// prefix at the start of the message can look like a count.
 func parseObjectCount(message mqsc.Message) (n int, kind string, ok bool) {
 	all := objectCountPattern.FindAllStringSubmatch(message.Text, -1)
 	if len(all) == 0 {
@@ -63,7 +67,8 @@ func parseObjectCount(message mqsc.Message) (n int, kind string, ok bool) {
 	return n, strings.ToUpper(match[2]), err == nil
 }
 
-// isCommandEcho reports whether an object is really a command echoed on the console.
+// isCommandEcho reports whether an object is really a command echoed on the console, such
+// as "DIS CFSTRUCT(*)".
 func isCommandEcho(o mqsc.Object) bool {
 	return len(o.Attributes) == 0 || strings.Contains(o.Attributes[0].Value, "*")
 }
@@ -81,8 +86,9 @@ func countMismatch(announced, shown map[string]int) string {
 	return strings.Join(all, "; ")
 }
 
-// firstOccurrence reports whether name is new, and records its value. A response from
-// several members may repeat an object; a different value adds a finding.
+// firstOccurrence reports whether the object called name is not in seen yet, and if so
+// records its value. A response from several members may repeat an object. If the
+// repetition has a different value, firstOccurrence adds a finding.
 func firstOccurrence[T any](r *reader, seen map[string]T, query, name string, value T) bool {
 	previous, duplicate := seen[name]
 	if !duplicate {
@@ -123,7 +129,8 @@ func (r *reader) checkListingConsistent(queueManager string, listing idcams.List
 }
 
 // checkReportsComplete warns about reports that lack their last line. The rows that are
-// present are still used. CSQI070I is stricter: see parseUsageRows.
+// present are still used. The log usage report (CSQI070I) is checked more strictly; see
+// parseUsageRows.
 func (r *reader) checkReportsComplete(name, command string, response mqsc.Response) {
 	for _, m := range response.Messages {
 		hasEndLine := slices.ContainsFunc([]string{"CSQE280", "CSQE285", "CSQJ322", "CSQ5102"}, m.Is)

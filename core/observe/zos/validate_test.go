@@ -13,11 +13,12 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// Parts of MQSC responses. See read_test.go for readGroup and groupTranscript.
 const (
 	structureOne = "CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS\nCFSTRUCT(APPSTR1)\nCFLEVEL(5)\nRECOVER(YES)\nEND CFSTRUCT DETAILS\n"
 	structureTwo = "CSQM201I !QMA1 CSQMDRTC DIS CFSTRUCT DETAILS\nCFSTRUCT(APPSTR2)\nCFLEVEL(5)\nRECOVER(YES)\nEND CFSTRUCT DETAILS\n"
-	normal       = "CSQ9022I !QMA1 CSQMDRTC ' DIS' NORMAL COMPLETION\n"
-	abnormal     = "CSQ9023E !QMA1 CSQMDRTC ' DIS' ABNORMAL COMPLETION\n"
+	normalEnd    = "CSQ9022I !QMA1 CSQMDRTC ' DIS' NORMAL COMPLETION\n"
+	abnormalEnd  = "CSQ9023E !QMA1 CSQMDRTC ' DIS' ABNORMAL COMPLETION\n"
 )
 
 // countMessage returns the CSQM293I that announces n objects.
@@ -45,56 +46,56 @@ func invalidResponseText(g zos.Group) string {
 // is usable.
 func TestIncompleteResponses(t *testing.T) {
 	const (
-		structs         = ">>> MQSC QSG1: DISPLAY CFSTRUCT\n"
-		summary         = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(SUMMARY)\n"
-		backups         = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"
-		anyType         = ">>> MQSC QSG1: DISPLAY CFSTATUS\n"
-		rows            = ">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nQSGNAME,STRUCTURE,QMGRNAME,BKUPSRBA,BKUPERBA\nQSG1,APPSTR1,QMBK,000000001000,000000002000\n"
+		structsHeader   = ">>> MQSC QSG1: DISPLAY CFSTRUCT\n"
+		summaryHeader   = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(SUMMARY)\n"
+		backupsHeader   = ">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\n"
+		anyTypeHeader   = ">>> MQSC QSG1: DISPLAY CFSTATUS\n"
+		backupTable     = ">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nQSGNAME,STRUCTURE,QMGRNAME,BKUPSRBA,BKUPERBA\nQSG1,APPSTR1,QMBK,000000001000,000000002000\n"
 		completedBackup = "STATUS(ACTIVE)\nQMNAME(QMBK)\nBKUPSRBA(000000001000)\nBKUPERBA(000000002000)\nLOGS(QMBK)"
-		twice           = "is reported twice with different values"
+		reportedTwice   = "is reported twice with different values"
 	)
 	connections := func(reply string) string {
 		return ">>> MQSC QSG1: DISPLAY SMDSCONN\n" + reply
 	}
 	conn := "CSQM201I !QMA1 CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nSTATUS(OPEN)\nEND SMDSCONN DETAILS\n"
-	offloaded := structs + "CFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n"
-	from := func(m string) string {
+	offloadingStructure := structsHeader + "CFSTRUCT(APPSTR1) CFLEVEL(5) OFFLOAD(SMDS)\n"
+	replyFrom := func(m string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command responses from " + m + "\n"
 	}
 	for name, test := range map[string]struct {
 		blocks string
 		wanted zos.DataKinds
-		want   string // empty if no finding is expected
+		want   string // part of the finding's text; empty if no finding is expected
 	}{
-		"complete":                {structs + countMessage("2", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, ""},
-		"no count":                {structs + structureOne + structureTwo, zos.Structures, ""},
-		"an object is missing":    {structs + countMessage("2", "CFSTRUCT") + structureOne + normal, zos.Structures, "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL: the response is incomplete: expected 2 CFSTRUCT objects, got 1"},
-		"an object too many":      {structs + countMessage("1", "CFSTRUCT") + structureOne + structureTwo + normal, zos.Structures, "expected 1 CFSTRUCT objects, got 2"},
-		"all are missing":         {structs + countMessage("2", "CFSTRUCT"), zos.Structures, "got 0"},
-		"the count is cut":        {structs + "CSQM293I !QMA1 CSQMDRTC\n", zos.Structures, "has no object count"},
-		"the console's limit":     {structs + structureOne + "CSQM298I !QMA1 CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n", zos.Structures, "the console output was truncated (CSQM298I)"},
-		"command failed":          {structs + structureOne + abnormal, zos.Structures, "DISPLAY CFSTRUCT(*) ALL ended abnormally"},
-		"bad return code":         {structs + "CSQN205I   COUNT=       7, RETURN=00000008, REASON=FFFFFFFF\n" + structureOne, zos.Structures, "ended abnormally"},
-		"summary failed":          {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + abnormal, zos.Structures, "TYPE(SUMMARY) ended abnormally"},
-		"backups failed":          {backups + cfStatus("BACKUP", completedBackup) + abnormal, zos.Backups, "TYPE(BACKUP) ended abnormally"},
-		"a backup is missing":     {backups + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
-		"one block for all types": {anyType + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Structures | zos.Backups, ""},
+		"complete":                             {structsHeader + countMessage("2", "CFSTRUCT") + structureOne + structureTwo + normalEnd, zos.Structures, ""},
+		"no count":                             {structsHeader + structureOne + structureTwo, zos.Structures, ""},
+		"an object is missing":                 {structsHeader + countMessage("2", "CFSTRUCT") + structureOne + normalEnd, zos.Structures, "MQSC QSG1: DISPLAY CFSTRUCT(*) ALL: the response is incomplete: expected 2 CFSTRUCT objects, got 1"},
+		"an object too many":                   {structsHeader + countMessage("1", "CFSTRUCT") + structureOne + structureTwo + normalEnd, zos.Structures, "expected 1 CFSTRUCT objects, got 2"},
+		"all objects are missing":              {structsHeader + countMessage("2", "CFSTRUCT"), zos.Structures, "got 0"},
+		"the count message is truncated":       {structsHeader + "CSQM293I !QMA1 CSQMDRTC\n", zos.Structures, "has no object count"},
+		"the console output limit is exceeded": {structsHeader + structureOne + "CSQM298I !QMA1 CSQMDRTC TOTAL MESSAGE LENGTH ALLOWED FOR CONSOLE EXCEEDED\n", zos.Structures, "the console output was truncated (CSQM298I)"},
+		"command failed":                       {structsHeader + structureOne + abnormalEnd, zos.Structures, "DISPLAY CFSTRUCT(*) ALL ended abnormally"},
+		"bad return code":                      {structsHeader + "CSQN205I   COUNT=       7, RETURN=00000008, REASON=FFFFFFFF\n" + structureOne, zos.Structures, "ended abnormally"},
+		"summary failed":                       {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)") + abnormalEnd, zos.Structures, "TYPE(SUMMARY) ended abnormally"},
+		"backups failed":                       {backupsHeader + cfStatus("BACKUP", completedBackup) + abnormalEnd, zos.Backups, "TYPE(BACKUP) ended abnormally"},
+		"a backup is missing":                  {backupsHeader + countMessage("2", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Backups, "expected 2 CFSTATUS objects, got 1"},
+		"one block for all types":              {anyTypeHeader + countMessage("1", "CFSTATUS") + cfStatus("SUMMARY", "STATUS(ACTIVE)") + countMessage("1", "CFSTATUS") + cfStatus("BACKUP", completedBackup), zos.Structures | zos.Backups, ""},
 
-		"connections of two members":    {offloaded + connections(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
-		"a connection is missing":       {offloaded + connections(from("QMA1")+countMessage("1", "SMDSCONN")+conn+from("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
-		"a row of a known structure":    {structs + structureOne + rows, zos.Structures | zos.Repository, ""},
-		"a row of an unknown structure": {structs + structureTwo + rows, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
-		"a row without definitions":     {rows, zos.Repository, ""},
-		"the same definition twice":     {structs + structureOne + structureOne, zos.Structures, ""},
-		"two definitions":               {structs + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + twice},
-		"the same state twice":          {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
-		"two states":                    {summary + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + twice},
-		"two states in one object":      {backups + cfStatus("BACKUP", completedBackup+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + twice},
-		"reply from a non-member":       {offloaded + connections(from("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
-		"invalid structure name":        {structs + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
-		"the same backup twice":         {backups + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", completedBackup), zos.Backups, ""},
-		"two backups":                   {backups + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "00002000", "00003000")), zos.Backups, "APPSTR1 " + twice},
-		"two backups, one truncated":    {backups + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + twice},
+		"connections of two members":         {offloadingStructure + connections(replyFrom("QMA1")+countMessage("1", "SMDSCONN")+conn+replyFrom("QMA2")+countMessage("1", "SMDSCONN")+conn), zos.DataSets, ""},
+		"a connection is missing":            {offloadingStructure + connections(replyFrom("QMA1")+countMessage("1", "SMDSCONN")+conn+replyFrom("QMA2")+countMessage("2", "SMDSCONN")+conn), zos.DataSets, "expected 3 SMDSCONN objects, got 2"},
+		"a Db2 row of a known structure":     {structsHeader + structureOne + backupTable, zos.Structures | zos.Repository, ""},
+		"a Db2 row of an unknown structure":  {structsHeader + structureTwo + backupTable, zos.Structures | zos.Repository, "has rows for APPSTR1, which DISPLAY CFSTRUCT does not show"},
+		"a Db2 row, definitions not queried": {backupTable, zos.Repository, ""},
+		"the same definition twice":          {structsHeader + structureOne + structureOne, zos.Structures, ""},
+		"two different definitions":          {structsHeader + structureOne + strings.Replace(structureOne, "YES", "NO", 1), zos.Structures, "APPSTR1 " + reportedTwice},
+		"the same state twice":               {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(4)") + cfStatus("SUMMARY", "STATUS(ACTIVE)\nSIZEUSED(5)"), zos.Structures, ""},
+		"two different states":               {summaryHeader + cfStatus("SUMMARY", "STATUS(ACTIVE)") + cfStatus("SUMMARY", "STATUS(FAILED)"), zos.Structures, "APPSTR1 " + reportedTwice},
+		"two states in one object":           {backupsHeader + cfStatus("BACKUP", completedBackup+"\nSTATUS(FAILED)"), zos.Backups, "STATUS of APPSTR1 " + reportedTwice},
+		"reply from a non-member":            {offloadingStructure + connections(replyFrom("QMZ9")+conn), zos.DataSets, "QMZ9 responded for the group"},
+		"invalid structure name":             {structsHeader + "CFSTRUCT('A) PURGE') CFLEVEL(5)\n", zos.Structures, "is not a valid structure name"},
+		"the same backup twice":              {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", completedBackup), zos.Backups, ""},
+		"two different backups":              {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "00002000", "00003000")), zos.Backups, "APPSTR1 " + reportedTwice},
+		"two backups, one truncated":         {backupsHeader + cfStatus("BACKUP", completedBackup) + cfStatus("BACKUP", strings.ReplaceAll(completedBackup, "(000000002000)", "(0000)")), zos.Backups, "APPSTR1 " + reportedTwice},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := invalidResponseText(readGroup(t, groupTranscript(groupReport+test.blocks), test.wanted))
@@ -105,11 +106,14 @@ func TestIncompleteResponses(t *testing.T) {
 	}
 }
 
+// groupReport is a transcript block with a valid response to DISPLAY GROUP.
 const groupReport = ">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I !QMA1 Queue managers in group QSG1\nNAME NUM PREFIX   STATUS     VER  DB2  CONNECTION\n---- --- -------- ---------- ---- ---- ----------\n" +
 	"QMA1   1 !QMA1    ACTIVE      940 DB2P ACTIVE\nQMA2   2 !QMA2    ACTIVE      940 DB2P ACTIVE\nQMBK   3 !QMBK    ACTIVE      940 DB2P ACTIVE\nEnd of queue managers report\n"
 
-// A DISPLAY USAGE report is used only if it is complete and consistent. If a complete
-// report omits a row, such as the oldest unit of work, no log is needed for that purpose.
+// A DISPLAY USAGE report, which shows the oldest log positions that a member needs, is
+// used only if it is complete and consistent. If a complete report omits a row, such as
+// the oldest unit of work, no log is needed for that purpose. Each reply is tested alone
+// and together with a valid reply from another member.
 func TestIncompleteUsageReport(t *testing.T) {
 	const (
 		head       = "CSQI070I !QMA1 Data set usage ...\nData set                               RBA/LRSN          DSName\n"
@@ -121,50 +125,52 @@ func TestIncompleteUsageReport(t *testing.T) {
 		offline    = "CSQI025I !QMA1 CSQIDUSE Restart RBA including offline page sets=00000004A000\n"
 		complete   = head + unit + pages + structures + end + restart + offline
 	)
-	from := func(m, reply string) string {
+	replyFrom := func(m, reply string) string {
 		return "CSQN121I !QMA1 CSQNRQST 'DISPLAY USAGE' command responses from " + m + "\n" + strings.ReplaceAll(reply, "!QMA1", "!"+m)
 	}
-	// replySet returns a reply set from the command server with a return code.
+	// replySet returns a member's reply in the command server's format, which starts with
+	// a return code.
 	replySet := func(m, code, reply string) string {
-		return "CSQN205I   COUNT=       9, RETURN=" + code + ", REASON=00000000\n" + from(m, reply)
+		return "CSQN205I   COUNT=       9, RETURN=" + code + ", REASON=00000000\n" + replyFrom(m, reply)
 	}
 	for name, test := range map[string]struct {
-		reply string // of QMA1
-		known bool
-		want  string
+		reply string // QMA1's reply
+		known bool   // whether the reply is accepted
+		want  string // part of the finding's text; empty if no finding is expected
 	}{
-		"complete":                       {complete + normal, true, ""},
-		"nothing active":                 {strings.Replace(complete, unit, "", 1), true, ""},
+		"complete":                       {complete + normalEnd, true, ""},
+		"no active unit of work":         {strings.Replace(complete, unit, "", 1), true, ""},
 		"reworded row":                   {strings.Replace(complete, "unit of work", "UR", 1), false, "an unrecognized row"},
 		"wrapped row label":              {strings.Replace(complete, "unit of work", "unit\n of work", 1), false, "an unrecognized row"},
 		"unknown row":                    {strings.Replace(complete, end, "Log, shunted  000000041000\n"+end, 1), false, "an unrecognized row"},
 		"rows of page sets":              {strings.Replace(complete, unit, "Page set 0:\n   MQP.OLDEST.PSID00\n"+unit, 1), true, ""},
 		"truncated report":               {head + unit, false, "report CSQI070I is truncated"},
 		"no end line":                    {strings.Replace(complete, end, "", 1), false, "report CSQI070I is truncated"},
-		"failed":                         {complete + abnormal, false, "the command failed"},
-		"the same twice":                 {complete + complete, true, ""},
+		"the command failed":             {complete + abnormalEnd, false, "the command failed"},
+		"the same reply twice":           {complete + complete, true, ""},
 		"the same row twice":             {strings.Replace(complete, unit, unit+unit, 1), true, ""},
-		"two replies":                    {complete + strings.Replace(complete, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
+		"two different replies":          {complete + strings.Replace(complete, "000000052000", "000000053000", 1), false, "CSQI070I is reported twice with different values"},
 		"two replies, one without a row": {complete + strings.Replace(complete, unit, "", 1), false, "CSQI070I is reported twice with different values"},
-		"two restarts":                   {complete + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
+		"two restart RBAs":               {complete + strings.Replace(restart, "50000", "60000", 1), false, "CSQI024I is reported twice with different values"},
 		"two offline restart RBAs":       {complete + strings.Replace(offline, "4A000", "60000", 1), false, "CSQI025I is reported twice with different values"},
 		"two units of work":              {strings.Replace(complete, unit, unit+strings.Replace(unit, "56000", "57000", 1), 1), false, "unit of work is reported twice with different values"},
 		"repeated row without RBA":       {strings.Replace(complete, unit, unit+"Log, oldest with active unit of work\n", 1), false, "unit of work is reported twice with different values"},
 	} {
 		for route, response := range map[string]string{
-			"direct":        ">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n" + test.reply,
-			"with others":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA2", complete) + from("QMA1", test.reply),
-			"before others": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + from("QMA1", test.reply) + from("QMA2", complete),
-			"in sets":       ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replySet("QMA1", "00000000", test.reply) + replySet("QMA2", "00000000", complete),
+			"direct":                  ">>> MQSC QMA1: DISPLAY USAGE TYPE(DATASET)\n" + test.reply,
+			"after another member":    ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replyFrom("QMA2", complete) + replyFrom("QMA1", test.reply),
+			"before another member":   ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replyFrom("QMA1", test.reply) + replyFrom("QMA2", complete),
+			"from the command server": ">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n" + replySet("QMA1", "00000000", test.reply) + replySet("QMA2", "00000000", complete),
 		} {
 			t.Run(name+" "+route, func(t *testing.T) {
 				checkUsage(t, readGroup(t, groupTranscript(groupReport+response), zos.Usage), test.known, test.want, route != "direct")
 			})
 		}
 	}
-	t.Run("codes of a set", func(t *testing.T) {
+	t.Run("a return code applies only to its own reply", func(t *testing.T) {
 		g := readGroup(t, groupTranscript(groupReport+">>> MQSC QSG1: DISPLAY USAGE TYPE(DATASET) CMDSCOPE(*)\n"+replySet("QMA1", "0000000C", complete)+replySet("QMA2", "00000000", complete)), zos.Usage)
-		checkUsage(t, g, false, "MQSC QMA1: DISPLAY USAGE TYPE(DATASET): the command failed", true)
+		const known, hasQMA2 = false, true
+		checkUsage(t, g, known, "MQSC QMA1: DISPLAY USAGE TYPE(DATASET): the command failed", hasQMA2)
 	})
 }
 
@@ -176,21 +182,22 @@ func checkUsage(t *testing.T, g zos.Group, known bool, want string, hasQMA2 bool
 	t.Helper()
 	m, _ := g.Member("QMA1")
 	if m.Usage.Known != known || m.Usage.Restart.Known() != known {
-		t.Errorf("QMA1: usage %+v", m.Usage)
+		t.Errorf("usage of QMA1 = %+v, want Known = %t", m.Usage, known)
 	}
 	if got := invalidResponseText(g); want == "" && got != "" || !strings.Contains(got, want) {
 		t.Errorf("findings %q, want %q", got, want)
 	}
 	if m, _ := g.Member("QMA2"); m.Usage.Known != hasQMA2 {
-		t.Errorf("QMA2: usage %+v", m.Usage)
+		t.Errorf("usage of QMA2 = %+v, want Known = %t", m.Usage, hasQMA2)
 	}
 }
 
-// conditionCode matches the IDCAMS condition code (IDC0001I, IDC0002I).
+// conditionCode matches the exit status (condition code) of IDCAMS, the utility that
+// lists the catalog of data sets.
 var conditionCode = regexp.MustCompile(`(IDC000[12]I [A-Z ,]*CODE WAS )[0-9]+`)
 
-// A listing that ends with a code above 4 may be incomplete. It must cause a finding, and
-// unlisted data sets must not count as uncatalogued.
+// A catalog listing that ends with a condition code above 4 may be incomplete. It must
+// cause a finding, and unlisted data sets must not count as uncatalogued.
 func TestListingWithCode12(t *testing.T) {
 	text, err := os.ReadFile("../../../examples/qsg1.mqt")
 	if err != nil {
@@ -208,7 +215,7 @@ func TestListingWithCode12(t *testing.T) {
 	if !slices.ContainsFunc(g.Findings, func(f finding.Finding) bool {
 		return f.Code == finding.ResponseInvalid && strings.Contains(f.Text, "code 12")
 	}) {
-		t.Errorf("findings %v", g.Findings)
+		t.Errorf("findings = %v, want one about code 12", g.Findings)
 	}
 	for _, m := range g.Members {
 		if len(m.Searched) > 0 {
@@ -224,15 +231,15 @@ func TestInvalidResponses(t *testing.T) {
 		wanted zos.DataKinds
 		text   string
 	}{
-		"another group":            {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
-		"no report":                {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
-		"truncated response":       {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: unterminated value"},
-		"reply sets are missing":   {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
-		"truncated BSDS":           {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
-		"truncated listing":        {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
-		"no columns":               {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
-		"invalid time in a note":   {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with a UTC offset"},
-		"history without a column": {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
+		"another group":                     {">>> MQSC QSG1: DISPLAY GROUP\nCSQ5102I M60A QUEUE MANAGERS IN GROUP QSG6\nNAME NUM\n---- ---\nM60A   1\n", zos.Structures, "from group QSG6"},
+		"no report":                         {">>> MQSC QSG1: DISPLAY GROUP\nCSQ9022I M60A ' DISPLAY GROUP' NORMAL COMPLETION\n", zos.Structures, "CSQ5102I"},
+		"truncated response":                {">>> MQSC QSG1: DISPLAY CFSTATUS TYPE(BACKUP)\nCFSTATUS(A) LOGS( QMA1,\n", zos.Backups, "1:13: unterminated value"},
+		"reply sets are missing":            {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCSQN205I   COUNT=       1, RETURN=00000000, REASON=00000004\n", zos.Structures, "is incomplete"},
+		"truncated BSDS":                    {">>> JOB QMA1: CSQJU004\n LOG MAP OF THE BSDS\n", zos.BSDS, "JOB QMA1: CSQJU004"},
+		"truncated listing":                 {">>> MQSC QSG1: DISPLAY CFSTRUCT\nCFSTRUCT(A) OFFLOAD(SMDS) DSGROUP('M.*.S')\n>>> MQSC QSG1: DISPLAY SMDS\nSMDS(QMA1) CFSTRUCT(A)\n>>> IDCAMS QSG1: LISTCAT\nCLUSTER ------- M.QMA1.S\n", zos.Catalog, "LISTCAT"},
+		"the Db2 table has unknown columns": {">>> DB2 QSG1: CSQ.ADMIN_B_STRBACKUP\nA,B\n1,2\n", zos.Repository, "none of the columns"},
+		"invalid time in a note":            {">>> NOTE QMA1\nID,AT,KIND\n1,yesterday,pageset-backup\n", zos.Notes, "not a time with a UTC offset"},
+		"history without a column":          {">>> HISTORY QSG1\nAT,KIND\n2026-05-28T02:00:00Z,smds-used\n", zos.History, "SEGMENT are missing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -252,7 +259,7 @@ func TestTruncatedReports(t *testing.T) {
 	} {
 		g := editedExample(t, zos.DataSets|zos.Logs|zos.Archives, last+"\n", "")
 		if got := summarize(g.Findings); got != "warning report-incomplete" {
-			t.Errorf("without %q: %s", last, got)
+			t.Errorf("without %q: findings = %q, want one report-incomplete warning", last, got)
 		}
 	}
 }

@@ -113,7 +113,9 @@ func TestUnsuccessfulBackupKeepsThePreviousOne(t *testing.T) {
 			fx.mustRun("QMBK", "BACKUP CFSTRUCT(APP1)")
 			c.fault(fx)
 			fx.advanceMinutes(60)
-			if after := fx.observe().Structures[0].Backup; !after.Same(before) || string(after.Status) != c.status {
+			after := fx.observe().Structures[0].Backup
+			sameBackup := after.QueueManager == before.QueueManager && after.Start == before.Start && after.End == before.End
+			if !sameBackup || string(after.Status) != c.status {
 				t.Errorf("got backup %+v\nwant the previous backup %+v with status %s", after, before, c.status)
 			}
 			fx.wantSyslog("QMBK", c.message)

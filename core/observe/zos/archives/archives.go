@@ -15,14 +15,16 @@ import (
 // RequiredData selects the data that [Build] needs.
 const RequiredData = zos.Structures | zos.Backups | zos.Logs | zos.Archives | zos.Usage | zos.BSDS | zos.ArchiveCatalog | zos.Repository | zos.Notes | zos.Holds
 
-// Rules determine for which page set backups the log is retained.
+// Rules determine for which page set backups the log is retained. A page set holds a
+// member's private queues. After a page set is restored from a backup, its recovery reads
+// the log from the time of that backup.
 type Rules struct {
 	// Generations is the number of page set backups that the installation keeps per
 	// member. 0 means every backup that an operator has recorded with "mqhk note" and not
-	// yet marked as ended (no longer kept).
+	// yet marked as no longer kept.
 	Generations int
-	// Spare retains the log for one more backup. If Generations is 0, that is the ended
-	// backup just before the oldest one that is still kept.
+	// Spare retains the log for one more backup, as a safety margin. If Generations is 0,
+	// the spare is the newest backup that is marked as no longer kept.
 	Spare bool
 }
 
@@ -35,22 +37,23 @@ func (r Rules) MaxBackups() int {
 	return r.Generations
 }
 
-// Facts describes the archive logs of a group.
+// Facts describes the archive logs of a group. See package zos for IBM's terms, such as
+// BSDS and structure.
 type Facts struct {
 	Logs []Log // one per member, sorted by name
-	// Frozen holds the critical findings that block deletion on all members, such as a
+	// Blocking holds the critical findings that block deletion on all members, such as a
 	// structure without a usable backup or an unread BSDS.
-	Frozen []finding.Finding
+	Frozen/*rename:Frozen:Blocking*/ []finding.Finding
 }
 
 // Log describes the archive logs of one member.
 type Log struct {
 	Member string
-	// Inventory is the input to core/recovery. Inventory.Findings includes Facts.Frozen and
-	// the findings about this member. There are no segments if the BSDS was not read.
+	// Inventory is the input to core/recovery. Inventory.Findings includes Facts.Blocking
+	// and the findings about this member. There are no segments if the BSDS was not read.
 	Inventory recovery.Inventory
-	// DataSets parallels Inventory.Segments. It omits archive data sets that are not
-	// known to be readable if active logs still cover their range.
+	// DataSets[i] describes Inventory.Segments[i]. An archive data set that is not known
+	// to be readable is omitted from both if active logs still cover its range.
 	DataSets []DataSet
 	// Strays are data sets under the member's archive prefixes that are named like
 	// archive logs or BSDS copies but belong to no BSDS entry in the group. MQ does not
@@ -62,26 +65,25 @@ type Log struct {
 	Uncatalogued []bsds.Log
 }
 
-// DataSet is an archive data set, with all its volumes and its catalog entry. The entries
-// for the active logs and for gaps have only Log set, and a gap has no name.
+// DataSet is an archive data set, with all its volumes and its catalog entry. A DataSet
+// can also stand for the active logs or for a gap in the log. Then only Log is set, and a
+// gap has no data set name.
 type DataSet struct {
 	bsds.Log
-	Copy     int             // 1 or 2; 0 for the active logs or a gap
-	Other    int             // index of a readable other copy of the same range, or -1
-	Entry    *idcams.NonVSAM // nil if not catalogued or not looked up
-	Tape     idcams.YesNo
-	Migrated bool
-	Expires  idcams.Expiration
+	Copy                                int // 1 or 2; 0 for the active logs or a gap
+	Other/*rename:Other:OtherCopy*/ int // index of a readable other copy of the same range, or -1
+	Entry                               *idcams.NonVSAM // nil if not catalogued or not looked up
+	Tape                                idcams.YesNo
+	Migrated                            bool // moved to secondary storage by DFSMShsm
+	Expires                             idcams.Expiration
 	// Needed reports whether a recovery may read the data set. While Inventory.Findings has
 	// findings, other data sets may be needed too.
 	Needed bool
 }
 
-// Build returns the archive log inventories of a group. It performs no I/O. Missing data
-// becomes a finding that blocks the deletion of all logs it might affect.
-//
-// The inventories are evaluated under [recovery.Conservative], because no store holds
-// z/OS logs. A weaker strategy is only reported (Inventory.WeakestStrategy).
+// The inventories are evaluated under [recovery.Conservative], because mqhk has no store
+// to which it could copy z/OS logs. What a weaker strategy would delete is only reported
+// (see Inventory.WeakestStrategy).
 func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
 	b.addStructureRanges()
@@ -144,20 +146,20 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
 		Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
 	}
-	first := len(l.segments)
+	firstNeeded := len(l.segments)
 	for _, required := range l.required {
 		if required.Kind != recovery.Hold {
-			first = min(first, l.firstStartingAt(required.From))
+			firstNeeded = min(firstNeeded, l.firstStartingAtOrAfter(required.From))
 		}
 	}
-	for i := first; i < len(l.dataSets); i++ {
+	for i := firstNeeded; i < len(l.dataSets); i++ {
 		l.dataSets[i].Needed = l.dataSets[i].Copy > 0
 	}
 	return log
 }
 
-// incarnation identifies the log that the positions refer to. It changes if the BSDS is
-// replaced or converted (CSQJUCNV).
+// incarnation identifies the log that the positions refer to. The result changes if the
+// BSDS is replaced, or converted to 8-byte RBAs by the CSQJUCNV utility.
 func (l *memberLog) incarnation(g *zos.Group) string {
 	if l.logMap == nil {
 		return ""

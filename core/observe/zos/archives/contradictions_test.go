@@ -11,19 +11,19 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// archiveEntry returns the BSDS entry of a member's k-th archive log in one of the two
-// log copies. All numeric arguments are zero-based indexes.
-func archiveEntry(g *zos.Group, member, copyNum, k int) *bsds.Log {
-	return &g.Members[member].BSDS.Archive[copyNum][k]
+// archiveEntry returns the entry for a member's k-th archive log in its log inventory
+// (BSDS). member, copyIndex and k are zero-based; member 0 is QMA1 and member 1 is QMBK.
+func archiveEntry(g *zos.Group, member, copyIndex, k int) *bsds.Log {
+	return &g.Members[member].BSDS.Archive[copyIndex][k]
 }
 
 // When two sources contradict each other, the logs are kept that would be needed if
-// either were right. Each case modifies defaultGroup. See retentionCase for the notation
-// of the expected results.
+// either were right. Each case modifies defaultGroup; see fixture_test.go for the group,
+// its numbered log ranges and the notation of the expected results.
 func TestContradictoryData(t *testing.T) {
 	twoGenerations := archives.Rules{Generations: 2}
 	for _, test := range []retentionCase{
-		{name: "name reused by another member", change: func(g *zos.Group) {
+		{name: "an archive name is reused by another member", change: func(g *zos.Group) {
 			archiveEntry(g, 0, 1, 0).DataSet = archiveEntry(g, 1, 1, 9).DataSet
 			g.Members[0].Archives.NonVSAM = append(g.Members[0].Archives.NonVSAM, g.Members[1].Archives.NonVSAM...)
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
@@ -32,23 +32,23 @@ func TestContradictoryData(t *testing.T) {
 			report.Archive[0] = slices.Insert(slices.Clone(report.Archive[0]), 1, report.Archive[1][0])
 			report.Archive[1] = report.Archive[1][1:]
 		}, kept: "QMA1 -, QMBK 5", findings: string(finding.DuplicateArchiveName)},
-		{name: "fewer backups noted than kept", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		{name: "fewer page set backups are noted than are kept", rules: twoGenerations, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
 		{name: "a backup noted twice counts once", rules: twoGenerations, change: func(g *zos.Group) {
-			again := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
-			again[1].At = again[0].At.Add(time.Hour)
-			g.Notes = append(g.Notes, again...)
+			moreNotes := []zos.Note{pageSetNote("QMA1", 3, 11), pageSetNote("QMA1", 4, 11), pageSetNote("QMBK", 5, 9)}
+			moreNotes[1].At = moreNotes[0].At.Add(time.Hour)
+			g.Notes = append(g.Notes, moreNotes...)
 		}, kept: "QMA1 5, QMBK 5"},
-		{name: "RBA written after the note", change: func(g *zos.Group) {
+		{name: "the noted RBA was written after the note", change: func(g *zos.Group) {
 			g.Notes[0].At = logStart.Add(-24 * time.Hour)
 		}, kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "RBA not written yet", change: func(g *zos.Group) {
+		{name: "the noted RBA is not written yet", change: func(g *zos.Group) {
 			g.Members[0].Log.Latest, g.Members[0].BSDS.HighestWritten = rbaIn(7), rbaIn(7)
 		}, kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "spare backup not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
+		{name: "the spare page set backup is not noted", rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 -, QMBK -", findings: string(finding.PageSetBackupNotNoted)},
 		{name: "an archive has the name of an active log", change: func(g *zos.Group) {
 			g.Members[1].BSDS.Active[0][0].DataSet = archiveEntry(g, 0, 1, 0).DataSet
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.DuplicateArchiveName)},
-		{name: "LOGS names a non-member", change: func(g *zos.Group) {
+		{name: "a structure backup needs the log of a non-member", change: func(g *zos.Group) {
 			g.Structures[0].Backup.Logs = []string{"QMA1", "QMZ9"}
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
 		{name: "the administration structure has failed", change: func(g *zos.Group) { g.Admin.Status = zos.Failed }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
@@ -56,7 +56,7 @@ func TestContradictoryData(t *testing.T) {
 			b := &g.Structures[0].Backup
 			b.Start, b.End = rbaIn(10), rbaIn(9)
 		}, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
-		{name: "the repository has no backup", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
+		{name: "the Db2 table has no backup of the structure", change: func(g *zos.Group) { g.HasRepository = true }, kept: "QMA1 -, QMBK -", findings: string(finding.ArchivesFrozen)},
 		{name: "copies with different LRSNs: the lower counts", change: func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
 			archiveEntry(g, 1, 1, 10).StartLRSN = lrsnIn(4)
@@ -78,7 +78,7 @@ func TestRecreatedDataSetIsKept(t *testing.T) {
 	}
 	for _, set := range deletedDataSets(archives.Build(g, archives.Rules{}))["QMA1"] {
 		if set.DataSet == name {
-			t.Errorf("%s is deleted", name)
+			t.Errorf("%s is deleted, want it kept", name)
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 // GenerationsSetting is the task setting that supplies Rules.Generations.
 const GenerationsSetting = "page_set_generations"
 
-// RulesFor returns the rules of a task. Every strategy except aggressive keeps a
-// spare generation of page set backups.
+// RulesFor returns the rules of a task. Every strategy except aggressive also retains the
+// log for one spare page set backup (see [Rules]).
 func RulesFor(strategy recovery.Strategy, generations int) Rules {
 	return Rules{Generations: generations, Spare: strategy != recovery.Aggressive}
 }
@@ -25,8 +25,8 @@ type Operation uint8
 
 // Operations.
 const (
-	Delete  Operation = iota // IDCAMS DELETE
-	Migrate                  // DFSMShsm HMIGRATE
+	Delete  Operation = iota // delete the data set with the IDCAMS utility
+	Migrate                  // move it to secondary storage with HMIGRATE of DFSMShsm, the z/OS storage manager
 )
 
 // OperationFor returns the operation that a strategy applies to unneeded archive
@@ -51,24 +51,27 @@ const (
 // Decide assigns the verdict [recovery.Delete] to every data set that op may be applied
 // to. The archive plugin and the agent's deletion guard both use it.
 //
-// All strategies decide like conservative, because no store holds z/OS logs. A critical
-// finding about any member, including one in extra, blocks all members: RECOVER CFSTRUCT
-// reads all their logs.
+// All strategies decide like conservative, because mqhk has no store for z/OS logs. A
+// critical finding about any member blocks all members, because the recovery of a
+// structure reads all their logs. extra holds additional findings of the caller, which
+// block in the same way.
 //
-// The caller must restrict a run to one copy and then apply rule.MaxDeletes.
+// MQ can write each archive log in two copies. The caller must restrict a run to one of
+// the copies and then apply rule.MaxDeletes.
 func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, extra []finding.Finding) recovery.Decision {
 	effective := rule
 	if effective.Strategy != recovery.NoStrategy {
 		effective.Strategy = recovery.Conservative
 	}
-	// These settings count log ranges, and each range has a data set per copy.
+	// Margin and KeepNewest count log ranges, but core/recovery counts data sets, and
+	// each range has one data set per copy.
 	effective.Margin *= bsds.Copies
 	effective.KeepNewest *= bsds.Copies
 	effective.MaxDeletes, effective.MaxPercent = 0, 0
 
-	blocking := critical(extra, g.Findings, g.Failures())
+	blocking := criticalFindings(extra, g.Findings, g.Failures())
 	for i := range f.Logs {
-		blocking = append(blocking, critical(f.Logs[i].Inventory.Findings)...)
+		blocking = append(blocking, criticalFindings(f.Logs[i].Inventory.Findings)...)
 	}
 	decision := recovery.Decide(f.inventories(blocking), effective)
 	for logIndex, manager := range decision.Managers {
@@ -79,16 +82,17 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation, e
 		}
 		decision.Findings = append(checkMaxPercent(manager.Inventory, manager.Verdicts, rule.MaxPercent), decision.Findings...)
 	}
-	if more := critical(decision.Findings); len(more) > 0 {
+	// If the decision itself found a critical problem on one member, block all members.
+	if more := criticalFindings(decision.Findings); len(more) > 0 {
 		decision.Managers = recovery.Decide(f.inventories(slices.Concat(blocking, more)), effective).Managers
 	}
 	decision.Rule = rule
 	return decision
 }
 
-// checkMaxPercent returns a finding if more than maxPercent of the data sets are
-// eligible. It runs after the z/OS restrictions; otherwise migrated and unexpired data
-// sets would accumulate and exceed the limit permanently.
+// checkMaxPercent returns a finding if more than maxPercent of the data sets are eligible
+// for deletion. It must run after [DataSet.restrict]; otherwise migrated and unexpired
+// data sets would accumulate and exceed the limit permanently.
 func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent int) []finding.Finding {
 	eligible, present := 0, 0
 	for i, verdict := range verdicts {
@@ -106,8 +110,8 @@ func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPer
 		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, maxPercent)}
 }
 
-// critical returns the critical findings of the lists.
-func critical(lists ...[]finding.Finding) []finding.Finding {
+// criticalFindings returns the critical findings of the lists.
+func criticalFindings(lists ...[]finding.Finding) []finding.Finding {
 	return slices.DeleteFunc(slices.Concat(lists...), func(f finding.Finding) bool { return f.Severity != finding.Critical })
 }
 
@@ -150,7 +154,7 @@ func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
 		return ReasonNotCatalogued, "it has no catalog entry"
 	case d.Migrated && op == Migrate:
 		return ReasonMigrated, "DFSMShsm has already migrated it"
-	case d.Migrated:
+	case d.Migrated: // a migrated data set can be deleted, whatever its volumes are
 	case d.Tape == idcams.Yes:
 		return ReasonTape, "it is on tape, which the tape management system frees when it expires; a delete would only uncatalog it"
 	case d.Tape != idcams.No:
@@ -159,8 +163,9 @@ func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
 	return "", ""
 }
 
-// expirationRestriction explains why an expiration date rules out DELETE NOPURGE. The
-// results are empty if it does not. A data set can be deleted on the day it expires.
+// expirationRestriction explains why the expiration date of a data set rules out its
+// deletion; mqhk never overrides that date. The results are empty if deletion is allowed.
+// A data set can be deleted on the day it expires.
 func expirationRestriction(e idcams.Expiration, now time.Time) (reason, detail string) {
 	year, month, day := now.Date()
 	switch {
@@ -168,7 +173,7 @@ func expirationRestriction(e idcams.Expiration, now time.Time) (reason, detail s
 		return ReasonRetentionUnknown, "its expiration date is not known"
 	case e.Never:
 		return ReasonRetained, "it never expires (9999.999); delete it manually"
-	case e.Day.IsZero():
+	case e.Day.IsZero(): // the data set has no expiration date
 	case now.IsZero():
 		return ReasonRetentionUnknown, "the system date is unknown, and it expires on " + e.Day.Format(time.DateOnly)
 	case e.Day.After(time.Date(year, month, day, 0, 0, 0, 0, time.UTC)):

@@ -15,6 +15,10 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
+// This file generates the random groups for the property test in oracle_test.go. To "draw"
+// is rapid's term for generating a value; labels only identify the values in its output.
+// A range is the part of a log that one data set holds (see fixture_test.go).
+
 // upTo draws a uniformly distributed number in [0, n]. rapid favours small values, so its
 // draw is scrambled with the splitmix64 hash.
 func upTo(t *rapid.T, n int, label string) int {
@@ -34,19 +38,19 @@ type scenario struct {
 	hasAnomaly bool // data is missing or contradictory, so more is retained than recovery needs
 }
 
-// drawScenario generates a group, either from zostest or with logs of random size and
-// speed. Most groups are healthy, so that some data sets are deleted.
+// drawScenario generates a group, either with package zostest or with logs of random size
+// and speed. Most groups are healthy, so that some data sets are deleted.
 func drawScenario(t *rapid.T) scenario {
 	sc := scenario{rules: archives.Rules{Generations: upTo(t, 2, "generations")}}
-	if oneIn(t, 2, "spare") { // replaces a generation, so that as many scenarios have enough notes
+	if oneIn(t, 2, "spare") { // The spare backup replaces one generation, so that the scenario does not need more page set notes.
 		sc.rules = archives.Rules{Generations: max(sc.rules.Generations-1, 0), Spare: true}
 	}
 	if oneIn(t, 3, "simulated") {
 		g := zostest.Group(zostest.Size{Members: 3 + upTo(t, 1, "members"), Structures: 3 + upTo(t, 1, "structures"), Archives: 12})
 		sc.group = &g
-		zostest.NotePageSets(sc.group, 1+upTo(t, 4, "noted"))
+		zostest.NotePageSets(sc.group, 1+upTo(t, 4, "page set backups"))
 		if oneIn(t, 4, "shipped") {
-			zostest.NoteShipped(sc.group, 1+upTo(t, 4, "sent"))
+			zostest.NoteShipped(sc.group, 1+upTo(t, 4, "age of shipped backups"))
 		}
 		sc.group.Notes = withCommonLRSN(sc.group)
 	} else {
@@ -54,16 +58,17 @@ func drawScenario(t *rapid.T) scenario {
 	}
 	drawLosses(t, sc.group)
 	sc.hasAnomaly = slices.ContainsFunc(sc.group.Members, func(m zos.Member) bool {
-		return countDistinctRBAs(protectedBackupNotes(sc, m.Name)) < sc.rules.MaxBackups()
+		return countDistinctRBAs(guaranteedAndSpareBackupNotes(sc, m.Name)) < sc.rules.MaxBackups()
 	})
-	if oneIn(t, 3, "odd") {
+	if oneIn(t, 3, "has anomaly") {
 		sc.hasAnomaly = true
 		drawAnomaly(t, sc.group)
 	}
 	return sc
 }
 
-// timeWritten returns a time at which an RBA was being written.
+// timeWritten returns the start time of a log data set that contains rba, or now if there
+// is none.
 func timeWritten(report *bsds.Report, rba bsds.RBA, now time.Time) time.Time {
 	for _, place := range report.Containing(rba) {
 		now = place.Log.StartTime
@@ -94,32 +99,35 @@ func withCommonLRSN(g *zos.Group) []zos.Note {
 	return notes
 }
 
-// drawGroup generates members whose logs end at the same time, and their structures and
-// notes.
+// drawGroup generates members whose logs end at the same time, together with structures
+// and with the notes that record page set backups and shipped backups.
 func drawGroup(t *rapid.T) *zos.Group {
 	now := logStart.Add(48 * time.Hour)
 	g := &zos.Group{Name: "QSG1", Observed: now}
-	maxAge := [...]int{2, 2, 2, 2} // how many archive logs back each requirement may lie: restart, unit of work, structure backup, page set backup
-	maxAge[upTo(t, len(maxAge)-1, "oldest")] = 9
+	// maxAge limits how many ranges back each requirement may start. One requirement,
+	// chosen at random, may be much older than the others.
+	const restart, unitOfWork, structureBackup, pageSetBackup = 0, 1, 2, 3
+	maxAge := [...]int{restart: 2, unitOfWork: 2, structureBackup: 2, pageSetBackup: 2}
+	maxAge[upTo(t, len(maxAge)-1, "oldest requirement")] = 9
 	for i := range 2 + upTo(t, 2, "members") {
-		g.Members = append(g.Members, drawMember(t, fmt.Sprintf("QMA%d", i+1), now, maxAge[0], maxAge[1]))
+		g.Members = append(g.Members, drawMember(t, fmt.Sprintf("QMA%d", i+1), now, maxAge[restart], maxAge[unitOfWork]))
 	}
 	for i := range 1 + upTo(t, 2, "structures") {
-		owner := &g.Members[upTo(t, len(g.Members)-1, "by")]
-		start := drawRBA(t, owner.BSDS, maxAge[2], "image")
-		end := min(start+uint64(upTo(t, 3*rangeBytes, "image size")), owner.BSDS.HighestWritten.Value())
+		owner := &g.Members[upTo(t, len(g.Members)-1, "backup member")]
+		start := drawRBA(t, owner.BSDS, maxAge[structureBackup], "structure backup")
+		end := min(start+uint64(upTo(t, 3*rangeBytes, "structure backup size")), owner.BSDS.HighestWritten.Value())
 		s := newStructure(fmt.Sprintf("APPL%d", i+1), owner.Name, 0)
 		s.Backup.Start, s.Backup.End = rba(start), rba(max(start, end))
 		g.Structures = append(g.Structures, s)
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
-		for n := range 1 + upTo(t, 2, "page set copies") {
-			noted := rba(drawRBA(t, m.BSDS, maxAge[3]*(n+1), "noted"))
+		for n := range 1 + upTo(t, 2, "page set backups") {
+			noted := rba(drawRBA(t, m.BSDS, maxAge[pageSetBackup]*(n+1), "noted"))
 			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "pageset-backup", At: timeWritten(m.BSDS, noted, now), Position: noted.String()})
 		}
 		if oneIn(t, 6, "shipped") {
-			log := m.BSDS.Archive[0][max(0, len(m.BSDS.Archive[0])-1-upTo(t, 8, "sent"))]
+			log := m.BSDS.Archive[0][max(0, len(m.BSDS.Archive[0])-1-upTo(t, 8, "age of shipped backups"))]
 			g.Notes = append(g.Notes, zos.Note{On: m.Name, ID: fmt.Sprint(len(g.Notes) + 1), Kind: "shipped", At: log.StartTime, Position: log.Start.String(),
 				Text: "lrsn=" + m.BSDS.Archive[0][len(m.BSDS.Archive[0])-1].StartLRSN.String()})
 		}
@@ -127,11 +135,12 @@ func drawGroup(t *rapid.T) *zos.Group {
 	return g
 }
 
-// drawMember generates a member whose newest log range is being written at now. The ages
-// limit how many ranges back its restart point and units of work may lie.
+// drawMember generates a member whose newest log range is being written at now.
+// maxRestartAge and maxUnitAge limit how many ranges back its restart point and units of
+// work may lie.
 func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAge int) zos.Member {
 	count := 6 + upTo(t, 12, "ranges")
-	times := make([][2]time.Time, count) // newest first
+	times := make([][2]time.Time, count) // start and end time of each range, newest first
 	end := now
 	for i := range times {
 		from := end.Add(-time.Duration(1+upTo(t, 7000, "seconds")) * time.Second)
@@ -141,7 +150,7 @@ func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAg
 			end = from.Add(-time.Duration(upTo(t, 7000, "idle seconds")) * time.Second)
 		}
 	}
-	activeCount, unarchived := 2+upTo(t, 3, "ring"), upTo(t, 2, "not archived yet")
+	activeCount, unarchived := 2+upTo(t, 3, "active logs"), upTo(t, 2, "not archived yet")
 	m := zos.Member{Name: name, Status: zos.MemberActive, HasArchives: true, Searched: []string{"MQP." + name + ".ARC1"}}
 	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name}
 	next := uint64(firstByte + upTo(t, 1<<20, "first byte"))
@@ -154,15 +163,15 @@ func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAg
 			log.EndLRSN, _ = bsds.LRSNAt(times[age][1])
 		}
 		next += size
-		for copyNum := range bsds.Copies {
+		for copyIndex := range bsds.Copies {
 			if age < max(activeCount, unarchived+1) {
 				active := log
-				active.DataSet, active.Status = fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyNum+1, k), bsds.Reusable
-				report.Active[copyNum] = append(report.Active[copyNum], active)
+				active.DataSet, active.Status = fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyIndex+1, k), bsds.Reusable
+				report.Active[copyIndex] = append(report.Active[copyIndex], active)
 			}
 			if age > unarchived {
-				log.DataSet, log.Catalogued = archiveName(name, copyNum+1, k), bsds.Yes
-				report.Archive[copyNum] = append(report.Archive[copyNum], log)
+				log.DataSet, log.Catalogued = archiveName(name, copyIndex+1, k), bsds.Yes
+				report.Archive[copyIndex] = append(report.Archive[copyIndex], log)
 				m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{Name: log.DataSet, Creation: now})
 			}
 		}
@@ -176,21 +185,22 @@ func drawMember(t *rapid.T, name string, now time.Time, maxRestartAge, maxUnitAg
 	if oneIn(t, 3, "unit") {
 		m.Usage.Unit = zos.OldestRBA{Printed: true, From: rba(drawRBA(t, report, maxUnitAge, "unit"))}
 	}
-	if oneIn(t, 3, "row") {
+	if oneIn(t, 3, "has structure row") {
 		all := rangesOf(report)
-		m.Usage.Structures = zos.OldestLRSN{Printed: true, From: all[max(0, len(all)-1-upTo(t, maxUnitAge, "row's range"))].log.StartLRSN}
+		m.Usage.Structures = zos.OldestLRSN{Printed: true, From: all[max(0, len(all)-1-upTo(t, maxUnitAge, "range of structure row"))].log.StartLRSN}
 	}
 	return m
 }
 
-// drawRBA draws an RBA from the newest ranges of a log.
-func drawRBA(t *rapid.T, report *bsds.Report, newest int, label string) uint64 {
+// drawRBA draws a log position that is at most maxAge ranges before the newest range.
+func drawRBA(t *rapid.T, report *bsds.Report, maxAge int, label string) uint64 {
 	all := rangesOf(report)
-	r := all[max(0, len(all)-1-upTo(t, newest, label))]
-	return r.from + uint64(upTo(t, int(r.to-r.from), label+" in it"))
+	r := all[max(0, len(all)-1-upTo(t, maxAge, label))]
+	return r.from + uint64(upTo(t, int(r.to-r.from), label+" offset"))
 }
 
-// drawLosses uncatalogues some data sets, and occasionally both copies of a range.
+// drawLosses removes some data sets from the catalog, and occasionally both copies of a
+// range.
 func drawLosses(t *rapid.T, g *zos.Group) {
 	for i := range g.Members {
 		m := &g.Members[i]
@@ -199,8 +209,8 @@ func drawLosses(t *rapid.T, g *zos.Group) {
 				removeFromCatalog(m, m.Archives.NonVSAM[upTo(t, n-1, "lost")].Name)
 			}
 		}
-		if logs := m.BSDS.Archive; oneIn(t, 6, "both") {
-			k := upTo(t, len(logs[0])-1, "of both")
+		if logs := m.BSDS.Archive; oneIn(t, 6, "lose both copies") {
+			k := upTo(t, len(logs[0])-1, "lost range")
 			removeFromCatalog(m, logs[0][k].DataSet)
 			removeFromCatalog(m, logs[1][k].DataSet)
 		}
@@ -219,11 +229,11 @@ func removeFromCatalog(m *zos.Member, name string) {
 
 // drawAnomaly makes one piece of data missing or contradictory.
 func drawAnomaly(t *rapid.T, g *zos.Group) {
-	m := &g.Members[upTo(t, len(g.Members)-1, "odd member")]
-	copyNum := upTo(t, 1, "odd copy")
-	logs := m.BSDS.Archive[copyNum]
-	log := &logs[upTo(t, len(logs)-1, "odd log")]
-	s := &g.Structures[upTo(t, len(g.Structures)-1, "odd structure")]
+	m := &g.Members[upTo(t, len(g.Members)-1, "affected member")]
+	copyIndex := upTo(t, 1, "affected copy")
+	logs := m.BSDS.Archive[copyIndex]
+	log := &logs[upTo(t, len(logs)-1, "affected log")]
+	s := &g.Structures[upTo(t, len(g.Structures)-1, "affected structure")]
 	anomalies := []func(){
 		func() { s.Status = zos.Failed },
 		func() { s.Backup.Status = zos.InBackup },
@@ -236,11 +246,11 @@ func drawAnomaly(t *rapid.T, g *zos.Group) {
 		func() { g.Notes[0].Position = rba(1).String() },
 		func() { log.EndLRSN = bsds.LRSN{} },
 		func() { log.Catalogued = bsds.No; removeFromCatalog(m, log.DataSet) },
-		func() { *log = logs[0]; m.BSDS.Archive[copyNum] = logs[1:] },
+		func() { *log = logs[0]; m.BSDS.Archive[copyIndex] = logs[1:] },
 		func() { m.BSDS.Archive = [bsds.Copies][]bsds.Log{logs[1:], logs[1:]} },
 		func() { m.BSDS.Archive = [bsds.Copies][]bsds.Log{} },
 		func() { m.BSDS.Active = [bsds.Copies][]bsds.Log{} },
-		func() { m.BSDS.Active[copyNum][len(m.BSDS.Active[copyNum])-1].Status = bsds.Stopped },
+		func() { m.BSDS.Active[copyIndex][len(m.BSDS.Active[copyIndex])-1].Status = bsds.Stopped },
 		func() { m.Archives, m.HasArchives = idcams.Listing{}, false },
 		func() { g.Holds = append(g.Holds, zos.Hold{On: m.Name, ID: "1", Segment: log.DataSet}) },
 		func() {
@@ -248,5 +258,5 @@ func drawAnomaly(t *rapid.T, g *zos.Group) {
 			g.Repository = []zos.BackupRow{{Structure: s.Name, QueueManager: m.Name, Start: log.Start, End: log.End}}
 		},
 	}
-	anomalies[upTo(t, len(anomalies)-1, "what")]()
+	anomalies[upTo(t, len(anomalies)-1, "anomaly")]()
 }

@@ -9,38 +9,39 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// A note records that an operator backed up a member's page sets at some RBA. The log
-// must be kept from that RBA, together with the three log data sets before it.
-// Rules.Generations limits how many of the newest backups are protected (0 means all),
-// and Rules.Spare protects one more.
+// A note is an operator's record that a member's page sets were backed up at some log
+// position (RBA). The log must be kept from that RBA, together with the three log data
+// sets before it. Rules.Generations limits how many of the newest backups are protected
+// (0 means all), and Rules.Spare protects one more.
 //
-// The numeric arguments of pageSetNote are the note's ID and the range of the backup. See
-// retentionCase for the notation of the expected results.
+// The numeric arguments of pageSetNote are the note's ID and the log range of the backup.
+// See fixture_test.go for the ranges, and for retentionCase, which explains the notation
+// of the expected results.
 func TestPageSetNotes(t *testing.T) {
-	add := func(notes ...zos.Note) func(*zos.Group) {
+	addNotes := func(notes ...zos.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, notes...) }
 	}
-	position := func(text string) func(*zos.Group) { return func(g *zos.Group) { g.Notes[0].Position = text } }
+	setNotedRBA := func(text string) func(*zos.Group) { return func(g *zos.Group) { g.Notes[0].Position = text } }
 	tests := []retentionCase{
-		{name: "every note counts", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
-		{name: "one generation", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
-		{name: "the newest and a spare", change: add(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "spare with unlimited generations", change: add(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
-		{name: "a note from the future is not a generation", change: add(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
+		{name: "every note counts", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), kept: "QMA1 3, QMBK 4"},
+		{name: "with one generation only the newest backup counts", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMBK", 4, 7)), rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
+		{name: "the newest backup and a spare count", change: addNotes(pageSetNote("QMA1", 3, 6), pageSetNote("QMA1", 4, 4), pageSetNote("QMBK", 5, 9)), rules: archives.Rules{Generations: 1, Spare: true}, kept: "QMA1 3, QMBK 5"},
+		{name: "Spare changes nothing if all backups count", change: addNotes(pageSetNote("QMA1", 3, 6)), rules: archives.Rules{Spare: true}, kept: "QMA1 3, QMBK 5"},
+		{name: "a note from the future is not a generation", change: addNotes(func() zos.Note { n := pageSetNote("QMA1", 3, 9); n.At = logStart.Add(30 * 24 * time.Hour); return n }()),
 			rules: archives.Rules{Generations: 1}, kept: "QMA1 5, QMBK 5"},
-		{name: "fewer than three ranges before", change: add(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
+		{name: "fewer than three ranges precede the backup", change: addNotes(pageSetNote("QMA1", 3, 2)), kept: "QMA1 -, QMBK 5"},
 		{name: "no note", change: func(g *zos.Group) { g.Notes = g.Notes[1:] }, kept: "QMA1 -, QMBK 5", findings: "page-set-backup-not-noted"},
-		{name: "no RBA", change: position(""), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "invalid RBA", change: position("yesterday"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "an RBA of eight bytes where the BSDS has six", change: position(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
-		{name: "an RBA older than the BSDS", change: position("000000001000"), kept: "QMA1 -, QMBK 5", findings: "page-set-backup-too-old"},
-		{name: "an RBA newer than the BSDS", change: position("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
+		{name: "no RBA", change: setNotedRBA(""), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
+		{name: "invalid RBA", change: setNotedRBA("yesterday"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
+		{name: "an RBA of eight bytes where the BSDS has six", change: setNotedRBA(rbaIn(8).Wide().String()), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		{name: "an RBA older than the BSDS", change: setNotedRBA("000000001000"), kept: "QMA1 -, QMBK 5", findings: "page-set-backup-too-old"},
+		{name: "an RBA newer than the BSDS", change: setNotedRBA("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
 		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "note on a queue manager that left the group", change: add(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
-		{name: "a kind that does not apply to z/OS", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
-		{name: "saved needs nothing", change: add(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "note on the whole group", change: add(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
+		{name: "note on a queue manager that left the group", change: addNotes(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
+		{name: "a kind that does not apply to z/OS", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
+		{name: "a note of kind saved needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "note on the whole group", change: addNotes(zos.Note{On: "QSG1", ID: "9", Kind: "pageset-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -51,16 +52,16 @@ func TestPageSetNotes(t *testing.T) {
 func TestNoteBeforeConversion(t *testing.T) {
 	g := defaultGroup()
 	for i := range g.Members {
-		widen(&g.Members[i])
+		widenRBAs(&g.Members[i])
 	}
 	g.Structures[0].Backup.Start, g.Structures[0].Backup.End = g.Structures[0].Backup.Start.Wide(), g.Structures[0].Backup.End.Wide()
 	checkRetention(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
 }
 
-// widen converts a member's RBAs to 8 bytes.
-func widen(m *zos.Member) {
-	for copyNum := range bsds.Copies {
-		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyNum], m.BSDS.Archive[copyNum]} {
+// widenRBAs converts a member's RBAs to 8 bytes.
+func widenRBAs(m *zos.Member) {
+	for copyIndex := range bsds.Copies {
+		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyIndex], m.BSDS.Archive[copyIndex]} {
 			for i := range logs {
 				logs[i].Start, logs[i].End = logs[i].Start.Wide(), logs[i].End.Wide()
 			}
@@ -71,27 +72,29 @@ func widen(m *zos.Member) {
 
 // A "shipped" note records that a set of backups was sent to a disaster recovery site.
 // Recovering from that set needs the member's log from the noted RBA, as for a page set
-// backup, and every member's log from the noted LRSN of the structure backups.
+// backup, and every member's log from the noted timestamp (LRSN) of the structure
+// backups.
 func TestShipped(t *testing.T) {
+	// shipped returns a note on a member, with an RBA in range k.
 	shipped := func(on string, k int, text string) zos.Note {
 		return zos.Note{On: on, ID: "20", Kind: "shipped", At: logStart.Add(rangeTime), Position: rbaIn(k).String(), Text: text}
 	}
-	notes := func(all ...zos.Note) func(*zos.Group) {
+	addNotes := func(all ...zos.Note) func(*zos.Group) {
 		return func(g *zos.Group) { g.Notes = append(g.Notes, all...) }
 	}
-	lrsn := "restart=000000100000 lrsn=" + lrsnIn(4).String()
+	textWithLRSN := "restart=000000100000 lrsn=" + lrsnIn(4).String()
 	tests := []retentionCase{
-		{name: "RBAs and LRSN", change: notes(shipped("QMA1", 6, lrsn), shipped("QMBK", 11, lrsn)), kept: "QMA1 3, QMBK 4", findings: "on-hold"},
-		{name: "the oldest of several", change: notes(shipped("QMA1", 11, lrsn), shipped("QMBK", 11, "lrsn="+lrsnIn(2).String())), kept: "QMA1 2, QMBK 2", findings: "on-hold"},
-		{name: "no LRSN", change: notes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
+		{name: "the notes have RBAs and an LRSN", change: addNotes(shipped("QMA1", 6, textWithLRSN), shipped("QMBK", 11, textWithLRSN)), kept: "QMA1 3, QMBK 4", findings: "on-hold"},
+		{name: "the oldest of several LRSNs counts", change: addNotes(shipped("QMA1", 11, textWithLRSN), shipped("QMBK", 11, "lrsn="+lrsnIn(2).String())), kept: "QMA1 2, QMBK 2", findings: "on-hold"},
+		{name: "no LRSN", change: addNotes(shipped("QMA1", 6, "")), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold"},
 		{name: "no LRSN and no recoverable structure", change: func(g *zos.Group) {
 			g.Structures[0].Defined.Recover = zos.No
-			notes(shipped("QMA1", 6, ""))(g)
+			addNotes(shipped("QMA1", 6, ""))(g)
 		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
-		{name: "an LRSN of another width", change: notes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
-		{name: "an LRSN before the oldest log", change: notes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold receiver-lost"},
-		{name: "a single data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
-		{name: "neither RBA nor data set", change: notes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
+		{name: "an LRSN of another width", change: addNotes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
+		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold receiver-lost"},
+		{name: "a single shipped data set needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
+		{name: "neither RBA nor data set", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
 	}
 	for _, test := range tests {
 		test.run(t)
@@ -108,7 +111,7 @@ func TestSpareGeneration(t *testing.T) {
 		g.Notes = append(g.Notes, n)
 	}
 	spare := archives.Rules{Spare: true}
-	retentionCase{name: "kept", change: addSupersededBackup, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
+	retentionCase{name: "the log of the spare backup is kept", change: addSupersededBackup, rules: spare, kept: "QMA1 2, QMBK 5"}.run(t)
 	retentionCase{name: "Spare is off", change: addSupersededBackup, kept: "QMA1 5, QMBK 5"}.run(t)
-	retentionCase{name: "already incomplete", change: func(g *zos.Group) { addSupersededBackup(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
+	retentionCase{name: "the log of the spare backup is already incomplete", change: func(g *zos.Group) { addSupersededBackup(g); uncatalogueBoth(g, "QMA1", 4) }, rules: spare, kept: "QMA1 5, QMBK 5"}.run(t)
 }

@@ -15,7 +15,8 @@ import (
 
 // The oracle in this file simulates recoveries: it reads the log from the existing data
 // sets and checks that it reaches the end. It shares no code with the package and does
-// not use its inventories.
+// not use its inventories. The random groups come from generators_test.go. See package
+// zos for IBM's terms, such as RBA, LRSN and BSDS.
 
 // logRead is a range of a member's log that a recovery reads.
 type logRead struct {
@@ -73,13 +74,13 @@ func readableDataSets(m *zos.Member) []bsds.Log {
 		catalogued[entry.Name] = true
 	}
 	var logs []bsds.Log
-	for copyNum := range bsds.Copies {
-		for _, log := range m.BSDS.Active[copyNum] {
+	for copyIndex := range bsds.Copies {
+		for _, log := range m.BSDS.Active[copyIndex] {
 			if log.Status != bsds.Stopped {
 				logs = append(logs, log)
 			}
 		}
-		for _, log := range m.BSDS.Archive[copyNum] {
+		for _, log := range m.BSDS.Archive[copyIndex] {
 			if catalogued[log.DataSet] {
 				logs = append(logs, log)
 			}
@@ -97,8 +98,8 @@ type logRange struct {
 // rangesOf returns the distinct ranges in a BSDS, oldest first.
 func rangesOf(report *bsds.Report) []logRange {
 	var all []logRange
-	for copyNum := range bsds.Copies {
-		for _, log := range slices.Concat(report.Archive[copyNum], report.Active[copyNum]) {
+	for copyIndex := range bsds.Copies {
+		for _, log := range slices.Concat(report.Archive[copyIndex], report.Active[copyIndex]) {
 			all = append(all, logRange{log.Start.Value(), log.End.Value(), log})
 		}
 	}
@@ -107,9 +108,9 @@ func rangesOf(report *bsds.Report) []logRange {
 }
 
 // possibleRecoveries returns every recovery that the group must support: member restarts,
-// page set recovery, structure recovery and shipped recovery sets. The start time and
-// EXCLINT of each structure backup are drawn at random, because the observed data does
-// not show them.
+// page set recovery, structure recovery and recovery from backups shipped to another
+// site. The start time and EXCLINT (see structureReads) of each structure backup are
+// drawn at random, because the observed data does not show them.
 func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 	var all []simulatedRecovery
 	g := sc.group
@@ -144,7 +145,7 @@ func possibleRecoveries(t *rapid.T, sc scenario) []simulatedRecovery {
 	}
 	for _, row := range g.Repository {
 		if owner, _ := g.Member(row.QueueManager); owner != nil && owner.BSDS != nil {
-			all = append(all, simulatedRecovery{"RECOVER by the table " + row.Structure, structureReads(t, g, owner, row.Start, row.End)})
+			all = append(all, simulatedRecovery{"RECOVER from the backup in the Db2 table: " + row.Structure, structureReads(t, g, owner, row.Start, row.End)})
 		}
 	}
 	return all
@@ -175,9 +176,9 @@ func shippedReads(g *zos.Group, n zos.Note) []logRead {
 	return reads
 }
 
-// guaranteedBackupNotes returns the notes of a member's page set backups that must stay
-// recoverable: the newest Rules.Generations backups, or all if that is 0. Notes with the
-// same RBA count as one backup.
+// guaranteedBackupNotes returns the notes (operators' records) of a member's page set
+// backups that must stay recoverable: the newest Rules.Generations backups, or all if
+// that is 0. Notes with the same RBA count as one backup.
 func guaranteedBackupNotes(sc scenario, member string) []zos.Note {
 	var notes []zos.Note
 	for _, n := range sc.group.Notes {
@@ -194,8 +195,9 @@ func guaranteedBackupNotes(sc scenario, member string) []zos.Note {
 	return notes
 }
 
-// structureReads returns the log that RECOVER CFSTRUCT reads: the image, and every
-// member's log from EXCLINT seconds before the backup started.
+// structureReads returns the log that RECOVER CFSTRUCT reads: the backup data from start
+// to end in the owner's log, and every member's log from EXCLINT seconds before the
+// backup started. EXCLINT is a parameter of the backup command, between 30 and 600.
 func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds.RBA) []logRead {
 	reads := []logRead{{owner.Name, start.Value(), end.Value()}}
 	var low, high uint64
@@ -207,9 +209,9 @@ func structureReads(t *rapid.T, g *zos.Group, owner *zos.Member, start, end bsds
 	if low == 0 {
 		return reads
 	}
-	// a 6-byte LRSN counts units of 16 microseconds
+	// A 6-byte LRSN counts units of 16 microseconds.
 	const second = 1_000_000 / 16
-	fromLRSN := low + uint64(upTo(t, int(high-low), "image begun")) - uint64((30+upTo(t, 570, "exclint"))*second)
+	fromLRSN := low + uint64(upTo(t, int(high-low), "backup start")) - uint64((30+upTo(t, 570, "exclint"))*second)
 	for i := range g.Members {
 		if m := &g.Members[i]; m.BSDS != nil {
 			for _, r := range rangesOf(m.BSDS) {
@@ -236,7 +238,13 @@ func deletedDataSets(facts archives.Facts) map[string][]archives.DataSet {
 }
 
 // oracleStats counts outcomes, so that the test cannot pass by deleting nothing.
-type oracleStats struct{ scenarios, anomalous, lost, withDeletions, dataSets int }
+type oracleStats struct {
+	scenarios       int
+	anomalous       int // scenarios with missing or contradictory data
+	withLostLog     int // other scenarios in which a recovery was already impossible
+	withDeletions   int // other scenarios in which something was deleted
+	deletedDataSets int
+}
 
 // Every recovery that worked before the deletions must work afterwards. This is checked
 // after deleting both log copies at once, after deleting only copy 2, and after a second
@@ -270,14 +278,14 @@ func TestNoRecoveryIsLost(t *testing.T) {
 			checkExactRetention(t, sc, deleted)
 		}
 		stats.count(sc, broken, deleted)
-		second := deleteCopy(sc.group, deleted, 2)
-		checkRecoveries(t, second, working, "copy 2 is deleted")
-		deletedLater := deletedDataSets(archives.Build(second, sc.rules))
-		checkRecoveries(t, deleteCopy(second, deletedLater, 0), working, "a second run has deleted more")
-		checkRecoveries(t, deleteCopy(sc.group, deleted, 0), working, "both copies are deleted")
+		afterCopy2 := deleteCopy(sc.group, deleted, 2)
+		checkRecoveries(t, afterCopy2, working, "copy 2 is deleted")
+		deletedLater := deletedDataSets(archives.Build(afterCopy2, sc.rules))
+		checkRecoveries(t, deleteCopy(afterCopy2, deletedLater, bothCopies), working, "a second run has deleted more")
+		checkRecoveries(t, deleteCopy(sc.group, deleted, bothCopies), working, "both copies are deleted")
 	})
 	t.Logf("%+v", stats)
-	if !t.Failed() && (stats.withDeletions*2 < stats.scenarios-stats.anomalous-stats.lost || stats.dataSets < stats.scenarios) {
+	if !t.Failed() && (stats.withDeletions*2 < stats.scenarios-stats.anomalous-stats.withLostLog || stats.deletedDataSets < stats.scenarios) {
 		t.Errorf("too few deletions for a meaningful test: %+v", stats)
 	}
 }
@@ -286,15 +294,17 @@ func (s *oracleStats) count(sc scenario, broken map[string]bool, deleted map[str
 	if sc.hasAnomaly {
 		s.anomalous++
 	} else if len(broken) > 0 {
-		s.lost++
+		s.withLostLog++
 	} else if len(deleted) > 0 {
 		s.withDeletions++
 	}
 	for _, sets := range deleted {
-		s.dataSets += len(sets)
+		s.deletedDataSets += len(sets)
 	}
 }
 
+// checkRecoveries fails the test unless all the recoveries succeed in g. when describes
+// the state of g for the failure message.
 func checkRecoveries(t *rapid.T, g *zos.Group, all []simulatedRecovery, when string) {
 	t.Helper()
 	after := readableLogsOf(g)
@@ -305,8 +315,7 @@ func checkRecoveries(t *rapid.T, g *zos.Group, all []simulatedRecovery, when str
 	}
 }
 
-// deleteCopy returns the group after the deletions in one copy, or in both if copyNum is
-// 0.
+// deleteCopy returns the group after the deletions in log copy 1, copy 2 or bothCopies.
 func deleteCopy(g *zos.Group, deleted map[string][]archives.DataSet, copyNum int) *zos.Group {
 	after := *g
 	after.Members = slices.Clone(g.Members)
@@ -314,7 +323,7 @@ func deleteCopy(g *zos.Group, deleted map[string][]archives.DataSet, copyNum int
 		m := &after.Members[i]
 		m.Archives.NonVSAM, m.Archives.Missing = slices.Clone(m.Archives.NonVSAM), slices.Clone(m.Archives.Missing)
 		for _, dataSet := range deleted[m.Name] {
-			if copyNum == 0 || dataSet.Copy == copyNum {
+			if copyNum == bothCopies || dataSet.Copy == copyNum {
 				removeFromCatalog(m, dataSet.DataSet)
 			}
 		}
@@ -322,9 +331,9 @@ func deleteCopy(g *zos.Group, deleted map[string][]archives.DataSet, copyNum int
 	return &after
 }
 
-// checkExactRetention compares the deletions for a healthy group with the manual's rule.
-// A data set is kept if and only if it ends at or after a required RBA, or its ENDLRSN is
-// not before the LRSN that structures need.
+// checkExactRetention compares the deletions for a healthy group with the rule in IBM's
+// manual. A data set is kept if and only if it ends at or after a required RBA, or at or
+// after the LRSN that structure recovery needs.
 func checkExactRetention(t *rapid.T, sc scenario, deleted map[string][]archives.DataSet) {
 	t.Helper()
 	for i := range sc.group.Members {
@@ -333,8 +342,8 @@ func checkExactRetention(t *rapid.T, sc scenario, deleted map[string][]archives.
 		for _, log := range readableDataSets(m) {
 			readable[log.DataSet] = true
 		}
-		bounds := boundsOf(sc, m, readable)
-		if bounds.hasGap(m, readable) {
+		required := requiredLogOf(sc, m, readable)
+		if required.hasGap(m, readable) {
 			if len(deleted[m.Name]) > 0 {
 				t.Fatalf("%s has deletions although a required range is unreadable", m.Name)
 			}
@@ -344,9 +353,9 @@ func checkExactRetention(t *rapid.T, sc scenario, deleted map[string][]archives.
 		for _, d := range deleted[m.Name] {
 			deletedNames = append(deletedNames, d.DataSet)
 		}
-		for copyNum := range bsds.Copies {
-			for _, log := range m.BSDS.Archive[copyNum] {
-				neededFor := bounds.neededFor(log)
+		for copyIndex := range bsds.Copies {
+			for _, log := range m.BSDS.Archive[copyIndex] {
+				neededFor := required.neededFor(log)
 				switch isDeleted := slices.Contains(deletedNames, log.DataSet); {
 				case isDeleted && (neededFor != "" || !readable[log.DataSet]):
 					t.Fatalf("%s is deleted but needed for %s", log.DataSet, neededFor)
@@ -358,15 +367,15 @@ func checkExactRetention(t *rapid.T, sc scenario, deleted map[string][]archives.
 	}
 }
 
-// bounds holds the RBAs from which a member's log is needed, by reason, and the LRSN from
-// which every member's log is needed.
-type bounds struct {
+// requiredLog holds the RBAs from which a member's log is needed, by reason, and the LRSN
+// from which every member's log is needed.
+type requiredLog struct {
 	from map[string]uint64
 	lrsn uint64
 }
 
 // neededFor returns why a data set is needed, or "" if it is not.
-func (b bounds) neededFor(log bsds.Log) string {
+func (b requiredLog) neededFor(log bsds.Log) string {
 	for name, from := range b.from {
 		if log.End.Value() >= from {
 			return name
@@ -379,7 +388,7 @@ func (b bounds) neededFor(log bsds.Log) string {
 }
 
 // hasGap reports whether a required range is unreadable.
-func (b bounds) hasGap(m *zos.Member, readable map[string]bool) bool {
+func (b requiredLog) hasGap(m *zos.Member, readable map[string]bool) bool {
 	for _, r := range rangesOf(m.BSDS) {
 		last := r.to == m.BSDS.HighestWritten.Value()
 		if !last && b.neededFor(r.log) != "" && !slices.ContainsFunc(allLogs(m), func(log bsds.Log) bool { return log.Start.Value() == r.from && readable[log.DataSet] }) {
@@ -389,14 +398,16 @@ func (b bounds) hasGap(m *zos.Member, readable map[string]bool) bool {
 	return false
 }
 
-func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
-	b := bounds{from: map[string]uint64{}, lrsn: ^uint64(0)}
+// requiredLogOf calculates the log that all recoveries need from member m. readable holds
+// the names of its readable data sets.
+func requiredLogOf(sc scenario, m *zos.Member, readable map[string]bool) requiredLog {
+	b := requiredLog{from: map[string]uint64{}, lrsn: ^uint64(0)}
 	for name, from := range map[string]bsds.RBA{"restart": m.Usage.Restart, "offline": m.Usage.RestartOffline, "unit": m.Usage.Unit.From, "page sets": m.Usage.PageSets.From} {
 		if from.Known() && !from.Zero() {
 			b.from[name] = from.Value()
 		}
 	}
-	for _, n := range protectedBackupNotes(sc, m.Name) {
+	for _, n := range guaranteedAndSpareBackupNotes(sc, m.Name) {
 		noted, _ := bsds.ParseRBA(n.Position)
 		b.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 	}
@@ -412,7 +423,7 @@ func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
 		owner, _ := sc.group.Member(s.Backup.QueueManager)
 		for _, r := range rangesOf(owner.BSDS) {
 			if r.from <= s.Backup.Start.Value() && s.Backup.Start.Value() <= r.to {
-				b.lrsn = min(b.lrsn, r.log.StartLRSN.Value()-600*1_000_000/16)
+				b.lrsn = min(b.lrsn, r.log.StartLRSN.Value()-600*1_000_000/16) // 600 seconds, the largest EXCLINT, in LRSN units
 			}
 		}
 	}
@@ -430,17 +441,18 @@ func boundsOf(sc scenario, m *zos.Member, readable map[string]bool) bounds {
 	return b
 }
 
-// protectedBackupNotes returns the notes of the page set backups whose logs are kept:
-// those of guaranteedBackupNotes and, if Rules.Spare is set, one older backup.
-func protectedBackupNotes(sc scenario, member string) []zos.Note {
+// guaranteedAndSpareBackupNotes returns the notes of the page set backups whose logs are
+// kept: those of guaranteedBackupNotes and, if Rules.Spare is set, one older backup.
+func guaranteedAndSpareBackupNotes(sc scenario, member string) []zos.Note {
 	if sc.rules.Generations > 0 && sc.rules.Spare {
 		sc.rules.Generations++
 	}
 	return guaranteedBackupNotes(sc, member)
 }
 
-// threeLogsBefore returns the start of the oldest readable range among the three before
-// the one that contains rba. If there is none, it returns the start of that range.
+// threeLogsBefore looks at the three ranges before the range that contains rba, and
+// returns the start of the oldest readable one. If none is readable, it returns the start
+// of the range that contains rba.
 func threeLogsBefore(m *zos.Member, rba uint64, readable map[string]bool) uint64 {
 	all := rangesOf(m.BSDS)
 	i := slices.IndexFunc(all, func(r logRange) bool { return r.from <= rba && rba <= r.to })

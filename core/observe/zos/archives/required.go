@@ -11,6 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file adds the required ranges for restarts, units of work and operator holds. A
+// required range starts at a segment and extends to the end of the member's log. An RBA is
+// a byte position in that log, and the BSDS is the member's list of log data sets.
+
 // location describes where an RBA lies relative to a member's segments.
 type location uint8
 
@@ -24,13 +28,14 @@ const (
 // beforeAllSegments is the index of a position that is older than every segment.
 const beforeAllSegments = -1
 
-// locate returns the index of the oldest segment needed to read the log from rba.
+// locate returns the index of the oldest segment needed to read the log from rba. The
+// index is valid only if the location is withinLog.
 func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	if !rba.Known() || rba.Width() != l.width || len(l.segments) == 0 {
 		return 0, incomparable
 	}
 	p := position(rba)
-	index := l.firstEndingAt(p)
+	index := l.firstEndingAtOrAfter(p)
 	switch {
 	case p < l.oldest:
 		return 0, beforeLog
@@ -40,13 +45,14 @@ func (l *memberLog) locate(rba bsds.RBA) (int, location) {
 	return index, withinLog
 }
 
-// firstEndingAt returns the index of the first segment that ends at or after p.
-func (l *memberLog) firstEndingAt(p recovery.Position) int {
+// firstEndingAtOrAfter returns the index of the first segment that ends at or after p.
+func (l *memberLog) firstEndingAtOrAfter(p recovery.Position) int {
 	return sort.Search(len(l.maxEnds), func(i int) bool { return l.maxEnds[i] >= p })
 }
 
 // requireFromIndex adds a required range that starts at a segment. An index of
-// beforeAllSegments means that it starts before the oldest one.
+// beforeAllSegments means that the range starts before the oldest segment. source says
+// where the requirement comes from, for reports.
 func (l *memberLog) requireFromIndex(kind recovery.RangeKind, index int, source string) {
 	required := recovery.RequiredRange{Kind: kind, Source: source}
 	if index >= 0 && index < len(l.segments) {
@@ -68,7 +74,7 @@ func (l *memberLog) requireFromRBA(kind recovery.RangeKind, rba bsds.RBA, source
 	}
 }
 
-// reportUnlocated explains why an RBA was not found in the BSDS.
+// reportUnlocated adds a finding that explains why an RBA was not found in the BSDS.
 func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	switch {
 	case len(l.segments) == 0:
@@ -83,8 +89,8 @@ func (l *memberLog) reportUnlocated(rba bsds.RBA, loc location, source string) {
 	}
 }
 
-// holdLog prevents deletion of the member's whole log.
-func (l *memberLog) holdLog(source string) {
+// holdWholeLog prevents deletion of the member's whole log.
+func (l *memberLog) holdWholeLog(source string) {
 	l.requireFromIndex(recovery.Hold, beforeAllSegments, source)
 }
 
@@ -98,15 +104,16 @@ func (l *memberLog) addUsageRanges() {
 	if unit := usage.Unit; unit.Printed && !unit.From.Zero() {
 		l.requireFromRBA(recovery.UnitOfWork, unit.From, fmt.Sprintf("CSQI070I oldest active unit of work %s", unit.From))
 	}
-	// This row covers only the current page sets. A restored page set needs the log from
-	// the RBA noted with its backup; see addPageSetBackup.
+	// The page set row of DISPLAY USAGE covers only the current page sets. A restored
+	// page set needs the log from the RBA recorded with its backup; see addPageSetBackup.
 	if sets := usage.PageSets; sets.Printed && !sets.From.Zero() {
 		l.requireFromRBA(recovery.PageSet, sets.From, fmt.Sprintf("CSQI070I page set recovery %s", sets.From))
 	}
 }
 
-// requireRestart adds the restart point: the older of CSQI024I and, if page sets are
-// offline, CSQI025I (IBM, "How long do I need to keep archive logs", topic csq849a).
+// requireRestart adds the restart point. That is the normal restart RBA (CSQI024I) or, if
+// it is older, the restart RBA including offline page sets (CSQI025I). See IBM's "How
+// long do I need to keep archive logs", topic csq849a.
 func (l *memberLog) requireRestart() {
 	usage := l.member.Usage
 	if !usage.Known || !usage.Restart.Known() || usage.Restart.Zero() {
@@ -128,38 +135,39 @@ func (l *memberLog) requireRestart() {
 }
 
 // requireRestartWhileStopped adds the log that a stopped member needs to restart. Such a
-// member cannot answer DISPLAY USAGE.
+// member cannot respond to DISPLAY USAGE.
 //
 // A restart reads from the last checkpoint, which the BSDS shows. It reads further back
-// for units of work that were in flight or in doubt and for offline page sets, which the
-// BSDS does not show. The RBA in a page set backup note that was taken from DISPLAY USAGE
-// is a safe lower bound for both: each was either accounted for in that RBA or began
-// after it.
+// for unfinished units of work and for offline page sets, which the BSDS does not show. A
+// safe lower bound for both is the RBA that "mqhk note" copied from DISPLAY USAGE when an
+// operator recorded a page set backup: anything that existed then is covered by that RBA,
+// and anything newer began after it.
 func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 	m := l.member
-	var last bsds.RBA
+	var lastCheckpoint bsds.RBA
 	for _, c := range m.BSDS.Checkpoints {
-		if c.Start.Known() && !c.Start.Before(last) {
-			last = c.Start
+		if c.Start.Known() && !c.Start.Before(lastCheckpoint) {
+			lastCheckpoint = c.Start
 		}
 	}
 	notes, _ := g.PageSetNotes(m.Name, 0)
-	i := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
+	noteIndex := slices.IndexFunc(notes, func(n zos.Note) bool { return n.FromUsage() && !g.IsFutureNote(n) })
 	switch {
-	case !last.Known():
+	case !lastCheckpoint.Known():
 		l.addFinding(finding.RecoveryPointMissing, "it is %s and its BSDS lists no checkpoint, so its restart RBA is unknown; start it", m.Status)
-	case i < 0:
+	case noteIndex < 0:
 		l.addFinding(finding.RecoveryPointMissing, "it is %s and has no page set backup note taken from DISPLAY USAGE, so its oldest unit of work is unknown; start it", m.Status)
 	default:
-		l.requireFromRBA(recovery.Restart, last, fmt.Sprintf("last checkpoint %s of the stopped queue manager", last))
-		rba := l.noteRBA(notes[i])
-		l.requireFromRBA(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[i], rba))
+		l.requireFromRBA(recovery.Restart, lastCheckpoint, fmt.Sprintf("last checkpoint %s of the stopped queue manager", lastCheckpoint))
+		rba := l.noteRBA(notes[noteIndex])
+		l.requireFromRBA(recovery.UnitOfWork, rba, fmt.Sprintf("units of work in flight or in doubt are not older than %s RBA %s", notes[noteIndex], rba))
 	}
 }
 
 // addHolds adds the operator holds. A hold covers the group, a member, or both copies of
-// a member's log from one data set on. Held data sets are never deleted, so an unknown
-// name is a mistake, and everything in the hold's scope is held.
+// a member's log from one data set on. Held data sets are never deleted, so a hold that
+// names an unknown data set must be a mistake. In that case the whole log of the member
+// or group is held.
 func (b *builder) addHolds() {
 	for _, hold := range b.group.Holds {
 		members := b.members
@@ -181,13 +189,14 @@ func (b *builder) addHolds() {
 	}
 }
 
-// holdMembers holds the whole log of each of the members.
+// holdMembers holds the whole log of each of the members. If the hold names a data set,
+// holdMembers adds one finding that the data set was not found.
 func (b *builder) holdMembers(members []*memberLog, hold zos.Hold) {
 	for i, l := range members {
 		if hold.Segment != "" && i == 0 {
 			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold, "%s names %s, which is not in the inventory: all logs are held", hold, hold.Segment))
 		}
-		l.holdLog(hold.String())
+		l.holdWholeLog(hold.String())
 	}
 }
 

@@ -9,53 +9,28 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// retentionCase is a modification of defaultGroup and the expected result. In kept, "QMA1
-// 5, QMBK -" means that QMA1's archive logs before number 5 are deleted and none of
-// QMBK's are. The unmodified group gives "QMA1 5, QMBK 5".
-type retentionCase struct {
-	name     string
-	change   func(g *zos.Group)
-	rules    archives.Rules
-	kept     string // see oldestKept
-	findings string // see findingCodes
-}
-
-func (r retentionCase) run(t *testing.T) {
-	t.Run(r.name, func(t *testing.T) {
-		g := defaultGroup()
-		if r.change != nil {
-			r.change(g)
-		}
-		checkRetention(t, g, r.rules, r.kept, r.findings)
-	})
-}
-
-// usePageSetBackupsInCurrentRange moves the page set backups to the current range, so
-// that they no longer determine the oldest log to keep.
-func usePageSetBackupsInCurrentRange(g *zos.Group) {
-	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
-}
-
-// Each RBA that DISPLAY USAGE reports must keep the member's log from that RBA on.
+// Each log position (RBA) that DISPLAY USAGE reports must keep the member's log from that
+// RBA on. Each case changes the report of QMA1 in defaultGroup; see fixture_test.go for
+// the group, its numbered log ranges and the notation of the expected results.
 func TestUsageRanges(t *testing.T) {
 	usage := func(change func(u *zos.LogUsage)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Members[0].Usage) }
 	}
 	tests := []retentionCase{
 		{name: "default group", kept: "QMA1 5, QMBK 5"},
-		{name: "restart", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(2) }), kept: "QMA1 2, QMBK 5"},
+		{name: "the restart point is the oldest", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(2) }), kept: "QMA1 2, QMBK 5"},
 		{name: "offline page sets are older", change: usage(func(u *zos.LogUsage) { u.RestartOffline, u.HasOffline = rbaIn(1), true }), kept: "QMA1 1, QMBK 5"},
 		{name: "offline page sets are not older", change: usage(func(u *zos.LogUsage) { u.Restart, u.RestartOffline, u.HasOffline = rbaIn(2), rbaIn(7), true }), kept: "QMA1 2, QMBK 5"},
 		{name: "invalid offline restart RBA", change: usage(func(u *zos.LogUsage) { u.HasOffline = true }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
-		{name: "the oldest unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
+		{name: "a unit of work is the oldest", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rbaIn(3), Printed: true} }), kept: "QMA1 3, QMBK 5"},
 		{name: "no unit of work", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{From: rba(0), Printed: true} }), kept: "QMA1 5, QMBK 5"},
 		{name: "invalid unit of work RBA", change: usage(func(u *zos.LogUsage) { u.Unit = zos.OldestRBA{Printed: true} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "current page sets", change: usage(func(u *zos.LogUsage) { u.PageSets.From = rbaIn(4) }), kept: "QMA1 4, QMBK 5"},
+		{name: "the current page sets are the oldest", change: usage(func(u *zos.LogUsage) { u.PageSets.From = rbaIn(4) }), kept: "QMA1 4, QMBK 5"},
 		{name: "no DISPLAY USAGE response", change: usage(func(u *zos.LogUsage) { *u = zos.LogUsage{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
 		{name: "no restart RBA", change: usage(func(u *zos.LogUsage) { u.Restart = bsds.RBA{} }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-missing"},
 		{name: "restart before the oldest log", change: usage(func(u *zos.LogUsage) { u.Restart = rba(0x1000) }), kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
 		{name: "restart after the newest log", change: usage(func(u *zos.LogUsage) { u.Restart = rbaIn(20) }), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
-		{name: "restart of another width", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
+		{name: "an 8-byte restart RBA where the BSDS has 6-byte RBAs", change: usage(func(u *zos.LogUsage) { u.Restart = u.Restart.Wide() }), kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
 		{name: "restart at the first byte of a range", change: func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
 			g.Members[0].Usage.Restart = rba(firstByte + 7*rangeBytes)
@@ -92,32 +67,14 @@ func TestHolds(t *testing.T) {
 	}
 }
 
-// uncatalogueBoth removes both copies of range k from the catalog.
-func uncatalogueBoth(g *zos.Group, name string, k int) {
-	for copyNum := 1; copyNum <= bsds.Copies; copyNum++ {
-		uncatalogue(g, name, copyNum, k)
-	}
-}
-
-// uncatalogue removes one copy of range k from the catalog.
-func uncatalogue(g *zos.Group, name string, copyNum, k int) {
-	m, _ := g.Member(name)
-	for i, entry := range m.Archives.NonVSAM {
-		if entry.Name == archiveName(name, copyNum, k) {
-			m.Archives.NonVSAM = append(m.Archives.NonVSAM[:i:i], m.Archives.NonVSAM[i+1:]...)
-			m.Archives.Missing = append(m.Archives.Missing, entry.Name)
-			return
-		}
-	}
-}
-
-// A stopped member cannot answer DISPLAY USAGE. Its log is then kept from the older of
-// its last checkpoint and the restart RBA stored in a page set backup note. If either is
-// missing, nothing is deleted.
+// A stopped member cannot respond to DISPLAY USAGE. Its log is then kept from the older
+// of two positions: its last checkpoint, and the restart RBA that was stored when an
+// operator recorded ("noted") a page set backup. If either is missing, nothing is
+// deleted.
 func TestStoppedMember(t *testing.T) {
-	// QMA1 has two page set backup notes. The one in range 4 is too old to be protected
-	// as a backup, but stores the restart RBA from DISPLAY USAGE. The one in range 12 was
-	// entered by hand and has no restart RBA.
+	// stop stops QMA1 and gives it two page set backup notes. The note in range 4 is too
+	// old to be protected as a backup, but stores the restart RBA from DISPLAY USAGE. The
+	// note in range 12 was entered by hand and has no restart RBA.
 	stop := func(change func(g *zos.Group, m *zos.Member)) func(*zos.Group) {
 		return func(g *zos.Group) {
 			usePageSetBackupsInCurrentRange(g)
@@ -132,7 +89,7 @@ func TestStoppedMember(t *testing.T) {
 	}
 	missing := string(finding.RecoveryPointMissing)
 	for _, test := range []retentionCase{
-		{name: "the note bounds units of work", change: stop(func(*zos.Group, *zos.Member) {}), kept: "QMA1 4, QMBK 9"},
+		{name: "the RBA in the note is older", change: stop(func(*zos.Group, *zos.Member) {}), kept: "QMA1 4, QMBK 9"},
 		{name: "the last checkpoint is older", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = m.BSDS.Checkpoints[1:] }), kept: "QMA1 1, QMBK 9"},
 		{name: "no checkpoint", change: stop(func(_ *zos.Group, m *zos.Member) { m.BSDS.Checkpoints = nil }), kept: "QMA1 -, QMBK 9", findings: missing},
 		{name: "only notes given by hand", change: stop(func(g *zos.Group, _ *zos.Member) { g.Notes[2].Text = "" }), kept: "QMA1 -, QMBK 9", findings: missing},
@@ -143,12 +100,14 @@ func TestStoppedMember(t *testing.T) {
 	}
 }
 
+// A queue manager outside any group needs no log for structures. If it reports a
+// structure backup nevertheless, it is misconfigured and deletion is blocked.
 func TestStandalone(t *testing.T) {
 	makeStandalone := func(g *zos.Group) {
 		g.Name, g.Standalone, g.Members, g.Structures = "QMA1", true, g.Members[:1], nil
 	}
-	retentionCase{name: "needs no structure backup", change: makeStandalone, kept: "QMA1 5"}.run(t)
-	retentionCase{name: "is really a member of a group", change: func(g *zos.Group) {
+	retentionCase{name: "no structure backup is needed", change: makeStandalone, kept: "QMA1 5"}.run(t)
+	retentionCase{name: "the queue manager is really in a group", change: func(g *zos.Group) {
 		makeStandalone(g)
 		g.Members[0].Usage.Structures = zos.OldestLRSN{From: lrsnIn(10), Printed: true}
 	}, kept: "QMA1 -", findings: string(finding.ArchivesFrozen)}.run(t)

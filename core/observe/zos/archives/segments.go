@@ -16,12 +16,16 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file turns a member's list of log data sets (its BSDS) into segments. Each data set
+// holds a range of byte addresses (RBAs). MQ can write every log twice, as copy 1 and copy
+// 2. A gap is a range that no data set covers.
+
 // memberLog holds the segments and required ranges of one member's log, from the oldest
 // byte in its BSDS to the end.
 type memberLog struct {
 	member *zos.Member
 	logMap *logmap.Map // nil if the BSDS was not read
-	width  bsds.Width  // of its RBAs
+	width  bsds.Width  // size of the RBAs in the BSDS: 6 or 8 bytes
 
 	segments []recovery.Segment
 	dataSets []DataSet           // parallel to segments
@@ -44,8 +48,9 @@ func (l *memberLog) addFinding(code finding.Code, format string, args ...any) {
 // in between. The active logs form one final, current segment, because they are never
 // deleted.
 //
-// A missing or unverified archive is omitted if active logs cover its range: it can be
-// neither deleted nor reported as lost.
+// An archive that is not known to be readable is omitted if it has no readable other copy
+// and other logs, usually the active ones, cover its range. It can be neither deleted nor
+// reported as lost.
 func (l *memberLog) buildSegments() {
 	archives := l.archiveLogs()
 	actives := l.activeLogs()
@@ -117,9 +122,11 @@ func (l *memberLog) addGaps(active spans, from, to recovery.Position) {
 	}
 }
 
-// addActiveLogs adds the active logs after the newest archive as the last segment. An
-// active log that is STOPPED in every copy is unreadable and leaves a gap.
-func (l *memberLog) addActiveLogs(actives []*bsds.Log, active spans, next recovery.Position) {
+// addActiveLogs adds the active logs after the newest archive as the last segment.
+// readable holds the ranges of the readable active logs, and next is the first position
+// after the existing segments. An active log that is STOPPED in every copy is unreadable
+// and leaves a gap.
+func (l *memberLog) addActiveLogs(actives []*bsds.Log, readable spans, next recovery.Position) {
 	if len(actives) == 0 {
 		return
 	}
@@ -127,15 +134,15 @@ func (l *memberLog) addActiveLogs(actives []*bsds.Log, active spans, next recove
 	start, end := position(newest.Start), position(newest.End)
 	if next < start {
 		before := len(l.segments)
-		l.addGaps(active, next, start-1)
+		l.addGaps(readable, next, start-1)
 		if len(l.segments) > before {
 			next = nextPosition(l.segments[len(l.segments)-1].To)
 		}
 	}
 	switch {
 	case next > end: // the newest active log is already archived, so the current one is unknown
-	case !active.covers(start, end):
-		l.addGaps(active, max(next, start), end)
+	case !readable.covers(start, end):
+		l.addGaps(readable, max(next, start), end)
 	default:
 		l.segments = append(l.segments, recovery.Segment{
 			ID: l.segmentID(newest.DataSet), From: next, To: end, State: recovery.Current, Opened: formatStartTime(newest), Bytes: l.bytesWritten(next, end),
@@ -144,7 +151,8 @@ func (l *memberLog) addActiveLogs(actives []*bsds.Log, active spans, next recove
 	}
 }
 
-// bytesWritten returns the number of bytes written in the current range, or 0 if unknown.
+// bytesWritten returns the number of bytes written so far in [from, to], the range of the
+// current segment, or 0 if that is unknown.
 func (l *memberLog) bytesWritten(from, to recovery.Position) int64 {
 	end := l.logMap.BSDS.HighestWritten
 	if latest := l.member.Log.Latest; end.Before(latest) {
@@ -156,7 +164,8 @@ func (l *memberLog) bytesWritten(from, to recovery.Position) int64 {
 	return rangeSize(from, min(position(end), to))
 }
 
-// pairCopies sets DataSet.Other and reports duplicate ranges within a copy.
+// pairCopies sets DataSet.OtherCopy. It also reports two data sets that hold the same
+// range and belong to the same copy.
 func (l *memberLog) pairCopies() {
 	for i := range l.dataSets {
 		if i > 0 && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To {
@@ -174,8 +183,9 @@ func (l *memberLog) pairCopies() {
 	}
 }
 
-// firstStartingAt returns the index of the first segment that starts at or after from.
-func (l *memberLog) firstStartingAt(from recovery.Position) int {
+// firstStartingAtOrAfter returns the index of the first segment that starts at or after
+// from.
+func (l *memberLog) firstStartingAtOrAfter(from recovery.Position) int {
 	return sort.Search(len(l.segments), func(i int) bool { return l.segments[i].From >= from })
 }
 
@@ -190,7 +200,7 @@ func (l *memberLog) rba(p recovery.Position) bsds.RBA {
 
 func position(rba bsds.RBA) recovery.Position { return recovery.Position(rba.Value()) }
 
-func rangeSize(from, to recovery.Position) int64 { return int64(min(to-from, 1<<62)) + 1 } //nolint:gosec // bounded
+func rangeSize(from, to recovery.Position) int64 { return int64(min(to-from, 1<<62)) + 1 } //nolint:gosec // rangeSize returns the number of bytes in [from, to].
 
 // archiveLog is an archive data set in the BSDS, with all its volumes merged.
 type archiveLog struct {
@@ -222,9 +232,9 @@ func (l *memberLog) archiveLogs() []archiveLog {
 			}
 			indexByName[name] = len(archives)
 			archive := archiveLog{
-				log: *log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.Archive(log), entry: l.logMap.Entry(log.DataSet),
+				log: *log, copy: copyIndex + 1, from: position(log.Start), to: position(log.End), state: l.logMap.ArchiveLogState(log), entry: l.logMap.Entry(log.DataSet),
 			}
-			if logmap.Recreated(archive.entry, log) {
+			if logmap.IsRecreated(archive.entry, log) {
 				l.addFinding(finding.NotChecked, "the catalog shows that %s was created on %s, after the log that "+
 					"the BSDS records for it: it may hold a different log", log.DataSet, archive.entry.Creation.Format(time.DateOnly))
 			}
@@ -253,8 +263,8 @@ func (l *memberLog) validateRange(log *bsds.Log) bool {
 	return false
 }
 
-// addVolume merges another volume into an archive log. Its range must adjoin or overlap
-// the others.
+// addVolume merges the BSDS entry of another volume into an archive log. The volume's
+// range must adjoin or overlap the range of the volumes merged so far.
 func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 	from, to := position(log.Start), position(log.End)
 	if archive.copy != copyNum || from > nextPosition(archive.to) || nextPosition(to) < archive.from {
@@ -275,7 +285,7 @@ func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 // copy of an active log, so it needs no further copy before deletion.
 func (l *memberLog) addArchive(archive *archiveLog) {
 	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(&archive.log), Fingerprint: archive.fingerprint()}
-	set := DataSet{Log: archive.log, Copy: archive.copy, Other: -1, Entry: archive.entry}
+	dataSet := DataSet{Log: archive.log, Copy: archive.copy, Other: -1, Entry: archive.entry}
 	switch archive.state {
 	case logmap.Readable:
 		s.State, s.Bytes = recovery.Saved, rangeSize(archive.from, archive.to)
@@ -283,10 +293,10 @@ func (l *memberLog) addArchive(archive *archiveLog) {
 		s.State = recovery.Absent
 	}
 	if archive.entry != nil {
-		set.Tape, set.Migrated, set.Expires = archive.entry.OnTape(), archive.entry.Migrated(), archive.entry.Expiration
+		dataSet.Tape, dataSet.Migrated, dataSet.Expires = archive.entry.OnTape(), archive.entry.Migrated(), archive.entry.Expiration
 	}
 	l.segments = append(l.segments, s)
-	l.dataSets = append(l.dataSets, set)
+	l.dataSets = append(l.dataSets, dataSet)
 }
 
 // fingerprint returns the attributes that must be unchanged when the data set is deleted:

@@ -14,11 +14,12 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// editArchive changes QMA1's BSDS entries for range k in one copy, or in both if copyNum
-// is 0. An entry is removed if change returns false.
+// editArchive changes the entries for range k in QMA1's log inventory (BSDS). copyNum is
+// 1, 2 or bothCopies. An entry is removed if change returns false. See fixture_test.go
+// for the numbered log ranges and the default group.
 func editArchive(g *zos.Group, copyNum, k int, change func(log *bsds.Log) bool) {
 	for c := range bsds.Copies {
-		if copyNum != 0 && copyNum != c+1 {
+		if copyNum != bothCopies && copyNum != c+1 {
 			continue
 		}
 		logs := g.Members[0].BSDS.Archive[c]
@@ -33,15 +34,17 @@ func editArchive(g *zos.Group, copyNum, k int, change func(log *bsds.Log) bool) 
 	}
 }
 
+// removeEntry is a change function for editArchive that removes the entry.
 func removeEntry(*bsds.Log) bool { return false }
 
 // A recovery can read a range of the log from either archive copy or from an active log.
 // If none of them has a required range, deletion is blocked.
 //
-// The numeric arguments of uncatalogue and editArchive are the copy (1 or 2; for
-// editArchive, 0 means both) and the range. See retentionCase for the notation of the
-// expected results.
+// The last arguments of uncatalogue and editArchive give the copy and the range. See
+// retentionCase for the notation of the expected results.
 func TestMissingArchives(t *testing.T) {
+	// stopActiveLog marks QMA1's active log for range k as STOPPED (unreadable) in the
+	// given copies.
 	stopActiveLog := func(g *zos.Group, k int, copyNums ...int) {
 		for _, copyNum := range copyNums {
 			for i := range g.Members[0].BSDS.Active[copyNum-1] {
@@ -59,14 +62,14 @@ func TestMissingArchives(t *testing.T) {
 		{name: "both copies missing, active logs have the range", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11) }, kept: "QMA1 5, QMBK 5"},
 		{name: "both copies missing, one active log stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1) }, kept: "QMA1 5, QMBK 5"},
 		{name: "both copies missing, both active logs stopped", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 11); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "a range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, 0, 9, removeEntry) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
-		{name: "an unneeded range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, 0, 1, removeEntry) }, kept: "QMA1 5, QMBK 5"},
+		{name: "a range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "an unneeded range is missing in the BSDS", change: func(g *zos.Group) { editArchive(g, bothCopies, 1, removeEntry) }, kept: "QMA1 5, QMBK 5"},
 		{name: "a range is missing in one copy", change: func(g *zos.Group) { editArchive(g, 2, 9, removeEntry) }, kept: "QMA1 5, QMBK 5"},
-		{name: "a range is only in the active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry) }, kept: "QMA1 5, QMBK 5"},
-		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, 0, 11, removeEntry); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "a range is only in the active logs", change: func(g *zos.Group) { editArchive(g, bothCopies, 11, removeEntry) }, kept: "QMA1 5, QMBK 5"},
+		{name: "a range is only in stopped active logs", change: func(g *zos.Group) { editArchive(g, bothCopies, 11, removeEntry); stopActiveLog(g, 11, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
 		{name: "the current log is stopped", change: func(g *zos.Group) { stopActiveLog(g, 12, 1, 2) }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown receiver-lost"},
 		{name: "no active logs", change: func(g *zos.Group) { g.Members[0].BSDS.Active = [2][]bsds.Log{} }, kept: "QMA1 -, QMBK 5", findings: "current-segment-unknown"},
-		{name: "single archiving", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
+		{name: "only one archive copy is written", change: func(g *zos.Group) { g.Members[0].BSDS.Archive[1] = nil }, kept: "QMA1 5, QMBK 5"},
 		{name: "a copy written with CATALOG(NO) is kept", change: func(g *zos.Group) { setCatalogNo(g, 2) }, kept: "QMA1 deletes " + archiveNames("QMA1", 1, 0, 5) + ", QMBK 5", findings: "state-unknown"},
 		{name: "both copies CATALOG(NO)", change: func(g *zos.Group) { setCatalogNo(g, 1); setCatalogNo(g, 2) }, kept: "QMA1 -, QMBK 5", findings: "receiver-unreadable"},
 		{name: "both copies CATALOG(NO), active logs suffice", change: func(g *zos.Group) {
@@ -76,11 +79,11 @@ func TestMissingArchives(t *testing.T) {
 			g.Members[0].Usage.Restart = rbaIn(11)
 			g.Structures[0].Defined.Recover = zos.No
 			g.Notes[0].Position = rbaIn(12).String()
-			for copyNum := range bsds.Copies {
+			for copyIndex := range bsds.Copies {
 				for k := 3; k < 10; k++ { // includes the three ranges before the noted RBA
-					active := rangeLog(k, fmt.Sprintf("MQP.QMA1.LOGCOPY%d.DS%02d", copyNum+1, k+10), false)
+					active := rangeLog(k, fmt.Sprintf("MQP.QMA1.LOGCOPY%d.DS%02d", copyIndex+1, k+10), false)
 					active.Status = bsds.Reusable
-					g.Members[0].BSDS.Active[copyNum] = append(g.Members[0].BSDS.Active[copyNum], active)
+					g.Members[0].BSDS.Active[copyIndex] = append(g.Members[0].BSDS.Active[copyIndex], active)
 				}
 			}
 		}, kept: "QMA1 -, QMBK 9", findings: "state-unknown"},
@@ -90,10 +93,10 @@ func TestMissingArchives(t *testing.T) {
 		{name: "a name is in both copies", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.DataSet = archiveName("QMA1", 1, 3); return true })
 		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
-		{name: "two widths", change: func(g *zos.Group) {
+		{name: "the BSDS mixes 6-byte and 8-byte RBAs", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start, log.End = log.Start.Wide(), log.End.Wide(); return true })
 		}, kept: "QMA1 -, QMBK 5", findings: "positions-not-comparable"},
-		{name: "no range", change: func(g *zos.Group) {
+		{name: "an archive has no start RBA", change: func(g *zos.Group) {
 			editArchive(g, 2, 3, func(log *bsds.Log) bool { log.Start = bsds.RBA{}; return true })
 		}, kept: "QMA1 -, QMBK 5", findings: "response-invalid"},
 	}
@@ -111,7 +114,8 @@ func archiveNames(member string, copyNum, from, to int) string {
 	return strings.Join(all, " ")
 }
 
-// setCatalogNo marks one copy of QMA1's archives as written with CATALOG(NO).
+// setCatalogNo marks one copy of QMA1's archives as written with CATALOG(NO). Such data
+// sets have no catalog entry, so mqhk cannot tell whether they exist.
 func setCatalogNo(g *zos.Group, copyNum int) {
 	m := &g.Members[0]
 	for i := range m.BSDS.Archive[copyNum-1] {
@@ -150,7 +154,8 @@ func TestSegments(t *testing.T) {
 	g.Members[0].Usage = zos.LogUsage{Known: true, Restart: rbaIn(1), PageSets: zos.OldestRBA{From: rbaIn(4), Printed: true}}
 	uncatalogue(g, "QMA1", 2, 1)
 	uncatalogueBoth(g, "QMA1", 3)
-	editArchive(g, 0, 0, func(log *bsds.Log) bool { log.End = rba(firstByte + 0x7ff); return true })
+	// Shorten range 0 by half, which leaves a gap before range 1.
+	editArchive(g, bothCopies, 0, func(log *bsds.Log) bool { log.End = rba(firstByte + 0x7ff); return true })
 	log := archives.Build(g, archives.Rules{}).Logs[0]
 	if got, want := formatSegments(log), "0.1:saved 0.2:saved absent 1.1:saved* 1.2:absent* 2.1:saved* 2.2:saved* current"; got != want {
 		t.Errorf("segments\n%s\nwant\n%s", got, want)
@@ -167,31 +172,31 @@ func TestSegments(t *testing.T) {
 		uncatalogued = append(uncatalogued, u.DataSet)
 	}
 	if want := []string{archiveName("QMA1", 2, 1), archiveName("QMA1", 1, 3), archiveName("QMA1", 2, 3)}; !slices.Equal(uncatalogued, want) {
-		t.Errorf("not catalogued %v", uncatalogued)
+		t.Errorf("Uncatalogued = %v, want %v", uncatalogued, want)
 	}
 	gap, current := log.Inventory.Segments[2], log.Inventory.Segments[7]
 	if gap.From != firstByte+0x800 || gap.To != firstByte+0xfff || gap.ID.Name != "RBA 000000100800 to 000000100FFF" {
-		t.Errorf("gap %+v", gap)
+		t.Errorf("gap = %+v, want the second half of range 0", gap)
 	}
 	if current.From != firstByte+4*rangeBytes || current.ID.Name != "MQP.QMA1.LOGCOPY1.DS02" || current.Bytes != 0x124 {
-		t.Errorf("end %+v", current)
+		t.Errorf("current segment = %+v, want range 4 with 0x124 bytes written", current)
 	}
 	inv := log.Inventory
 	if inv.Segments[0].Bytes != 0x800 || inv.QueueManager != "QMA1" || !inv.Observed.Equal(g.Observed) || inv.WeakestStrategy != recovery.Conservative ||
 		inv.Incarnation != "QMA1 of QSG1, BSDS MQP.QMA1.BSDS01 version 1" {
-		t.Errorf("inventory %+v", inv)
+		t.Errorf("the inventory has a wrong size, name, time, strategy or incarnation: %+v", inv)
 	}
 }
 
 // Full active logs that are not archived yet belong to the current segment.
 func TestUnarchivedActiveLogs(t *testing.T) {
 	g := defaultGroup()
-	editArchive(g, 0, 11, removeEntry)
-	editArchive(g, 0, 10, removeEntry)
+	editArchive(g, bothCopies, 11, removeEntry)
+	editArchive(g, bothCopies, 10, removeEntry)
 	log := archives.Build(g, archives.Rules{}).Logs[0]
-	end := log.Inventory.Segments[len(log.Inventory.Segments)-1]
-	if end.State != recovery.Current || end.From != firstByte+10*rangeBytes || end.To != firstByte+13*rangeBytes-1 || end.Bytes != 2*rangeBytes+0x124 {
-		t.Errorf("end %+v", end)
+	current := log.Inventory.Segments[len(log.Inventory.Segments)-1]
+	if current.State != recovery.Current || current.From != firstByte+10*rangeBytes || current.To != firstByte+13*rangeBytes-1 || current.Bytes != 2*rangeBytes+0x124 {
+		t.Errorf("current segment = %+v, want ranges 10 to 12", current)
 	}
 }
 
@@ -199,22 +204,24 @@ func TestUnarchivedActiveLogs(t *testing.T) {
 func TestVolumes(t *testing.T) {
 	g := defaultGroup()
 	m := &g.Members[0]
-	half := m.BSDS.Archive[0][3]
-	m.BSDS.Archive[0][3].End = rba(half.Start.Value() + 0x7ff)
-	half.Start, half.Volume = rba(half.Start.Value()+0x800), "MQA002"
-	half.StartLRSN = lrsnAt(3*rangeTime + 500*time.Second)
-	m.BSDS.Archive[0] = slices.Insert(m.BSDS.Archive[0], 4, half)
+	// Split copy 1 of range 3 over two volumes.
+	secondHalf := m.BSDS.Archive[0][3]
+	m.BSDS.Archive[0][3].End = rba(secondHalf.Start.Value() + 0x7ff)
+	secondHalf.Start, secondHalf.Volume = rba(secondHalf.Start.Value()+0x800), "MQA002"
+	secondHalf.StartLRSN = lrsnAt(3*rangeTime + 500*time.Second)
+	m.BSDS.Archive[0] = slices.Insert(m.BSDS.Archive[0], 4, secondHalf)
 	facts := checkRetention(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
-	dataSet := facts.Logs[0].DataSets[6]
+	dataSet := facts.Logs[0].DataSets[6] // copy 1 of range 3; each range has two data sets
 	if dataSet.DataSet != archiveName("QMA1", 1, 3) || dataSet.Start != rba(firstByte+3*rangeBytes) || dataSet.End != rba(firstByte+4*rangeBytes-1) || dataSet.Volume != "MQA001,MQA002" ||
 		dataSet.StartLRSN != lrsnAt(3*rangeTime) || dataSet.Other != 7 {
-		t.Errorf("data set %+v", dataSet)
+		t.Errorf("data set = %+v, want all of range 3 on both volumes", dataSet)
 	}
-	m.BSDS.Archive[0][4].Start = rba(half.Start.Value() + 1) // a byte is missing between them
+	m.BSDS.Archive[0][4].Start = rba(secondHalf.Start.Value() + 1) // a byte is missing between the two volumes
 	checkRetention(t, g, archives.Rules{}, "QMA1 -, QMBK 5", "response-invalid")
 }
 
-// A data set carries its catalog entry, and any change to either changes the fingerprint.
+// A DataSet includes the attributes from its catalog entry. Any change to the catalog
+// entry or the BSDS entry must change the segment's fingerprint.
 func TestCatalogEntry(t *testing.T) {
 	g := defaultGroup()
 	day := time.Date(2026, 6, 11, 0, 0, 0, 0, time.UTC)
@@ -225,18 +232,18 @@ func TestCatalogEntry(t *testing.T) {
 	log := archives.Build(g, archives.Rules{}).Logs[0]
 	dataSet := log.DataSets[0]
 	if !dataSet.Migrated || !dataSet.Expires.Day.Equal(day) || dataSet.Entry == nil || dataSet.Copy != 1 || log.DataSets[2].Tape != idcams.Yes || log.DataSets[1].Tape != idcams.No {
-		t.Errorf("data set %+v, tape %s", dataSet, log.DataSets[2].Tape)
+		t.Errorf("got data set %+v, and Tape = %s for range 1; want range 0 migrated with an expiration date, and only range 1 on tape", dataSet, log.DataSets[2].Tape)
 	}
 	previous := log.Inventory.Segments[0].Fingerprint
 	changes := map[string]func(){
-		"volume":               func() { entry.Volumes[0].Serial = "MQA009" },
+		"another volume":       func() { entry.Volumes[0].Serial = "MQA009" },
 		"catalogued again":     func() { entry.Creation = logStart.AddDate(0, 0, 1) },
-		"made again":           func() { g.Members[0].BSDS.Archive[0][0].Created = logStart },
-		"it ends later":        func() { g.Members[0].BSDS.Archive[0][0].End = rba(firstByte + 0xffe) },
+		"created again":        func() { g.Members[0].BSDS.Archive[0][0].Created = logStart },
+		"another end RBA":      func() { g.Members[0].BSDS.Archive[0][0].End = rba(firstByte + 0xffe) },
 		"no longer migrated":   func() { entry.Volumes = []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}} },
-		"catalogued no longer": func() { uncatalogue(g, "QMA1", 1, 0) },
+		"no longer catalogued": func() { uncatalogue(g, "QMA1", 1, 0) },
 	}
-	for _, name := range []string{"volume", "catalogued again", "made again", "it ends later", "no longer migrated", "catalogued no longer"} {
+	for _, name := range []string{"another volume", "catalogued again", "created again", "another end RBA", "no longer migrated", "no longer catalogued"} {
 		changes[name]()
 		current := archives.Build(g, archives.Rules{}).Logs[0].Inventory.Segments[0].Fingerprint
 		if current == previous || current == "" {
@@ -247,12 +254,12 @@ func TestCatalogEntry(t *testing.T) {
 }
 
 // A stray is a catalogued data set that is named like an archive log but is in no
-// member's BSDS. A BSDS backup (Bnnnnnnn) is not a stray if the archive log with the same
-// number (Annnnnnn) is in a BSDS.
+// member's BSDS. A copy of the BSDS (Bnnnnnnn) is not a stray if the archive log with the
+// same number (Annnnnnn) is in a BSDS.
 func TestStrays(t *testing.T) {
 	g := defaultGroup()
 	m := &g.Members[0]
-	m.BSDS.Archive[0][2].DataSet = "MQP.QMA1.ARC1.D26147.T1234567.A0000002" // TSTAMP(YES)
+	m.BSDS.Archive[0][2].DataSet = "MQP.QMA1.ARC1.D26147.T1234567.A0000002" // a name with date and time qualifiers
 	m.Archives.NonVSAM[2].Name = m.BSDS.Archive[0][2].DataSet
 	m.Searched = append(m.Searched, "MQP.SHARED")
 	g.Members[1].Searched = append(g.Members[1].Searched, "MQP.SHARED")

@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file calculates which parts of a member's log its data sets cover.
+
 // span is an inclusive range of log positions.
 type span struct{ from, to recovery.Position }
 
@@ -30,18 +32,18 @@ func union(parts []span) spans {
 	return all
 }
 
-// activeSpans returns the ranges that readable active logs cover.
+// activeSpans returns the spans that readable active logs cover.
 func activeSpans(actives []*bsds.Log) spans {
 	var parts []span
 	for _, log := range actives {
-		if logmap.Active(log) == logmap.Readable {
+		if logmap.ActiveLogState(log) == logmap.Readable {
 			parts = append(parts, span{position(log.Start), position(log.End)})
 		}
 	}
 	return union(parts)
 }
 
-// readableSpans returns the ranges that readable active or archive logs cover.
+// readableSpans returns the spans that readable active or archive logs cover.
 func readableSpans(archives []*archiveLog, active spans) spans {
 	parts := make([]span, 0, len(archives)+len(active))
 	for _, archive := range archives {
@@ -82,14 +84,14 @@ type logRange struct {
 	isMissing bool // all its data sets are missing
 }
 
-// logRanges returns the distinct ranges of all log data sets, sorted.
-func logRanges(sorted []*archiveLog, actives []*bsds.Log) []logRange {
-	all := make([]logRange, 0, len(sorted)+len(actives))
-	for _, archive := range sorted {
+// logRanges returns the distinct ranges of all archive and active logs, in log order.
+func logRanges(archives []*archiveLog, actives []*bsds.Log) []logRange {
+	all := make([]logRange, 0, len(archives)+len(actives))
+	for _, archive := range archives {
 		all = append(all, logRange{span{archive.from, archive.to}, archive.state == logmap.Missing})
 	}
 	for _, log := range actives {
-		all = append(all, logRange{span{position(log.Start), position(log.End)}, logmap.Active(log) == logmap.Missing})
+		all = append(all, logRange{span{position(log.Start), position(log.End)}, logmap.ActiveLogState(log) == logmap.Missing})
 	}
 	slices.SortFunc(all, func(a, b logRange) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
 	merged := all[:0]
@@ -103,9 +105,10 @@ func logRanges(sorted []*archiveLog, actives []*bsds.Log) []logRange {
 	return merged
 }
 
-// startOfEarlierLog returns the start of the oldest existing range among the one that
-// contains p and the count ranges before it. Older ranges are kept even if one in between
-// is missing, because its data sets may only be uncatalogued and could still be found.
+// startOfEarlierLog looks at the range that contains p and at the count ranges before it,
+// and returns the start of the oldest of them that is not missing. A missing range in
+// between does not stop the search, because its data sets may only have been removed from
+// the catalog and could still be found.
 func (l *memberLog) startOfEarlierLog(p recovery.Position, count int) recovery.Position {
 	index := sort.Search(len(l.ranges), func(i int) bool { return l.ranges[i].from > p }) - 1
 	if index < 0 || l.ranges[index].to < p {

@@ -7,6 +7,11 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
+// A stray is a data set that is named like an archive log but appears in no member's log
+// inventory (BSDS). Each time MQ archives an active log (an "offload"), it writes two data
+// sets with the same sequence number: the archive log, PREFIX.Annnnnnn, and a copy of the
+// BSDS, PREFIX.Bnnnnnnn. The BSDS lists only the former.
+
 // findStrays sets Log.Strays. Members may share a prefix, so it does nothing unless every
 // BSDS was read.
 func (b *builder) findStrays(logs []Log) {
@@ -18,16 +23,16 @@ func (b *builder) findStrays(logs []Log) {
 		l.eachArchive(func(name string) { known[name] = true })
 	}
 	for i, l := range b.members {
-		var offloads map[string]bool
+		var offloadKeys map[string]bool
 		for _, entry := range l.member.Archives.NonVSAM {
 			name := strings.ToUpper(entry.Name)
 			if known[name] || !l.isUnderSearchedPrefix(name) || !isOffloadName(name) {
 				continue
 			}
-			if offloads == nil {
-				offloads = l.offloadKeys()
+			if offloadKeys == nil {
+				offloadKeys = l.offloadKeys()
 			}
-			if isBSDSCopy(name) && offloads[l.offloadKey(name)] {
+			if isBSDSCopy(name) && offloadKeys[l.offloadKey(name)] {
 				continue
 			}
 			known[name] = true // report it for only one of the members that share the prefix
@@ -56,8 +61,9 @@ func (l *memberLog) offloadKeys() map[string]bool {
 	return known
 }
 
-// offloadKey identifies the offload that created a data set by prefix and sequence
-// number. It ignores the timestamp qualifiers (TSTAMP), which may differ.
+// offloadKey identifies the offload that created a data set. The key consists of the
+// prefix and the sequence number. It omits the optional date and time in the name
+// (parameter TSTAMP), which may differ between the archive log and its BSDS copy.
 func (l *memberLog) offloadKey(name string) string {
 	number := name[len(name)-sequenceDigits:]
 	for _, prefix := range l.member.Searched {
@@ -82,8 +88,8 @@ func isUnderPrefix(prefix, name string) bool {
 // sequenceDigits is the length of an offload's sequence number.
 const sequenceDigits = 7
 
-// isOffloadName reports whether the last qualifier of name is Annnnnnn (an archive log)
-// or Bnnnnnnn (the BSDS copy written with it). See ARCPFX1 of CSQ6ARVP.
+// isOffloadName reports whether the last part of name is Annnnnnn (an archive log) or
+// Bnnnnnnn (the BSDS copy written with it). See IBM's description of ARCPFX1.
 func isOffloadName(name string) bool {
 	last := name[strings.LastIndexByte(name, '.')+1:]
 	return len(last) == sequenceDigits+1 && (last[0] == 'A' || last[0] == 'B') && strings.Trim(last[1:], "0123456789") == ""

@@ -12,17 +12,20 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// backupImage is the start of the oldest structure backup in a member's log. BACKUP
-// CFSTRUCT writes the contents of a structure to the log of the member that runs it.
+// This file adds the log that the recovery of coupling facility structures needs. BACKUP
+// CFSTRUCT writes the contents of a structure (its image) to the log of the member that
+// runs it. A recovery reads that image, which starts at a byte address (RBA), and then the
+// log of every member from a timestamp (LRSN).
+
+// backupImage is the start of the oldest structure backup in a member's log.
 type backupImage struct {
-	rba bsds.RBA
-	// where the RBA was reported, for messages
-	source string
+	rba    bsds.RBA
+	source string // where the RBA was reported, for messages
 }
 
-// collectBackups examines the backups of all recoverable structures, including
-// CSQSYSAPPL. It returns the oldest image in each member's log, by member name, and moves
-// oldest back to the LRSN that their recovery needs.
+// collectBackups examines the backups of all recoverable structures, including the system
+// structure CSQSYSAPPL. It returns the oldest image in each member's log, by member name.
+// It also lowers *oldest to the oldest LRSN that any of the backups needs.
 func (b *builder) collectBackups(oldest *oldestLRSN) map[string]backupImage {
 	images := map[string]backupImage{}
 	if !b.group.Standalone && !slices.ContainsFunc(b.group.Structures, func(s zos.Structure) bool { return s.Defined.Known }) {
@@ -38,8 +41,7 @@ func (b *builder) collectBackups(oldest *oldestLRSN) map[string]backupImage {
 		switch {
 		case !known:
 			b.blockAll(finding.ArchivesFrozen, "cannot determine whether %s is recoverable: CFLEVEL or RECOVER was not reported", s.Name)
-		// needs no log
-		case !recoverable:
+		case !recoverable: // the structure needs no log
 		case b.checkBackupUsable(s):
 			start, _ := b.logMaps.RecoveryStart(s)
 			b.addBackup(oldest, images, s.Backup.QueueManager, s.Backup.Start, start.Earliest, "CFSTATUS("+s.Name+") TYPE(BACKUP)")
@@ -54,9 +56,9 @@ func (b *builder) collectBackups(oldest *oldestLRSN) map[string]backupImage {
 // and blocks deletion if not.
 //
 // A structure that has failed or is being backed up or recovered may need any log. So may
-// one that was never backed up: it is recovered from all logs since its creation (IBM
-// topic q116620_). An unallocated structure (NOTFOUND) is unused and needs only what its
-// backup requires.
+// a structure that was never backed up: it is recovered from all logs since its creation
+// (IBM topic q116620_). An unallocated structure (NOTFOUND) is unused and needs only the
+// log that its backup requires.
 func (b *builder) checkBackupUsable(s *zos.Structure) bool {
 	describe := func(status zos.Status) string {
 		if status == "" {
@@ -91,9 +93,9 @@ func (b *builder) checkLogOwners(s *zos.Structure) {
 	}
 }
 
-// addRepositoryBackups adds the backups that the Db2 repository records for a structure.
-// RECOVER looks the backup up there, and a restored table may name an older one than
-// DISPLAY CFSTATUS.
+// addRepositoryBackups adds the backups that the group's Db2 table (the repository)
+// records for a structure. RECOVER CFSTRUCT looks the backup up there, and a restored
+// table may name an older backup than DISPLAY CFSTATUS does.
 func (b *builder) addRepositoryBackups(oldest *oldestLRSN, images map[string]backupImage, s *zos.Structure, rows []zos.BackupRow) {
 	if !b.group.HasRepository {
 		return
@@ -141,12 +143,12 @@ func (b *builder) addBackup(oldest *oldestLRSN, images map[string]backupImage, m
 	}
 }
 
-// requireFromLRSN adds a required range that starts at an LRSN, the timestamp that orders
-// log records across the group. It applies to every member, even one whose applications
-// only get messages from the structure.
+// requireFromLRSN adds a required range that starts at an LRSN. A structure recovery
+// needs this range on every member, even on a member whose applications only get messages
+// from the structure.
 func (l *memberLog) requireFromLRSN(kind recovery.RangeKind, lrsn bsds.LRSN, source string) {
 	if len(l.segments) == 0 {
-		return // already reported
+		return // a finding already says that the member has no usable log
 	}
 	switch rba, err := l.logMap.FirstRBA(lrsn); {
 	case errors.Is(err, logmap.ErrTooOld):
@@ -155,15 +157,14 @@ func (l *memberLog) requireFromLRSN(kind recovery.RangeKind, lrsn bsds.LRSN, sou
 		l.addFinding(finding.PositionsNotComparable, "%s: %v", source, err)
 		l.requireFromIndex(kind, 0, source)
 	default:
-		l.requireFromIndex(kind, min(l.firstEndingAt(position(rba)), len(l.segments)-1), source)
+		l.requireFromIndex(kind, min(l.firstEndingAtOrAfter(position(rba)), len(l.segments)-1), source)
 	}
 }
 
 // oldestLRSN is the LRSN from which structure recovery reads the log of every member.
 type oldestLRSN struct {
-	lrsn bsds.LRSN
-	// where the LRSN was reported, for messages
-	source string
+	lrsn   bsds.LRSN
+	source string // where the LRSN was reported, for messages
 }
 
 // keepOlderLRSN replaces oldest if lrsn is older. LRSNs of different widths are not
@@ -183,14 +184,14 @@ func (b *builder) keepOlderLRSN(oldest *oldestLRSN, lrsn bsds.LRSN, source strin
 
 // addStructureRanges adds the log that recovery of the coupling facility structures
 // requires: the backup images, and every member's log from the oldest LRSN. That LRSN is
-// the minimum of those that the members report (CSQI070I) and those derived from each
-// backup's RBA.
+// the minimum of the LRSNs that the members report in DISPLAY USAGE and the LRSNs derived
+// from each backup's RBA.
 func (b *builder) addStructureRanges() {
 	var oldest oldestLRSN
 	for _, member := range b.members {
 		usage := member.member.Usage.Structures
 		switch {
-		case !usage.Printed || usage.From.Zero():
+		case !usage.Printed || usage.From.Zero(): // the member reports no structure backup
 		case b.group.Standalone:
 			b.blockAll(finding.ArchivesFrozen, "DISPLAY USAGE shows a CF structure backup (CSQI070I), so %s is in a queue-sharing group; configure the group as the target", member.member.Name)
 		case !usage.From.Known():

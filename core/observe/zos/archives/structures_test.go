@@ -11,27 +11,27 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// Deletion is blocked ("frozen") on all members while a recoverable structure has no
-// usable backup. Each case modifies defaultGroup; see retentionCase for the notation of
-// the expected results.
-func TestFrozen(t *testing.T) {
+// Deletion is blocked on all members while a recoverable structure has no usable backup.
+// Each case modifies defaultGroup; see fixture_test.go for the group, its numbered log
+// ranges and the notation of the expected results.
+func TestUnusableBackupBlocksDeletion(t *testing.T) {
 	backup := func(change func(b *zos.Backup)) func(*zos.Group) {
 		return func(g *zos.Group) { change(&g.Structures[0].Backup) }
 	}
 	tests := []retentionCase{
-		{name: "no definitions", change: func(g *zos.Group) { g.Structures = nil }},
+		{name: "the structures are not known", change: func(g *zos.Group) { g.Structures = nil }},
 		{name: "recoverability is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Recover = zos.FlagUnknown }},
-		{name: "the level is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Level = zos.Number{} }},
+		{name: "CFLEVEL is not known", change: func(g *zos.Group) { g.Structures[0].Defined.Level = zos.Number{} }},
 		{name: "the backup is not known", change: backup(func(b *zos.Backup) { *b = zos.Backup{} })},
 		{name: "a backup without RBAs", change: backup(func(b *zos.Backup) { b.Start, b.End = bsds.RBA{}, bsds.RBA{} })},
-		{name: "taken by a non-member", change: backup(func(b *zos.Backup) { b.QueueManager = "QMX" })},
-		{name: "an RBA before the oldest log", change: backup(func(b *zos.Backup) { b.Start = rba(0x1000) })},
-		{name: "an RBA after the newest log", change: backup(func(b *zos.Backup) { b.Start, b.End = rbaIn(20), rbaIn(20) })},
-		{name: "an RBA of another width", change: backup(func(b *zos.Backup) { b.Start = b.Start.Wide() })},
+		{name: "the backup was taken by a non-member", change: backup(func(b *zos.Backup) { b.QueueManager = "QMX" })},
+		{name: "the backup is before the oldest log", change: backup(func(b *zos.Backup) { b.Start = rba(0x1000) })},
+		{name: "the backup is after the newest log", change: backup(func(b *zos.Backup) { b.Start, b.End = rbaIn(20), rbaIn(20) })},
+		{name: "the backup has an 8-byte RBA, the BSDS 6-byte RBAs", change: backup(func(b *zos.Backup) { b.Start = b.Start.Wide() })},
 		{name: "the log with the backup has no LRSN", change: func(g *zos.Group) {
-			for copyNum := range bsds.Copies {
+			for copyIndex := range bsds.Copies {
 				report := g.Members[1].BSDS
-				for _, logs := range [][]bsds.Log{report.Archive[copyNum], report.Active[copyNum]} {
+				for _, logs := range [][]bsds.Log{report.Archive[copyIndex], report.Active[copyIndex]} {
 					for i := range logs {
 						if logs[i].Start == rba(firstByte+10*rangeBytes) {
 							logs[i].StartLRSN = bsds.LRSN{}
@@ -45,7 +45,7 @@ func TestFrozen(t *testing.T) {
 			s.Status = zos.Failed
 			g.Structures = append(g.Structures, s)
 		}},
-		{name: "the repository has no backup of the structure", change: func(g *zos.Group) {
+		{name: "the Db2 table has no backup of the structure", change: func(g *zos.Group) {
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "OTHER", QueueManager: "QMBK", Start: rbaIn(9), End: rbaIn(9)}}
 		}},
@@ -62,17 +62,20 @@ func TestFrozen(t *testing.T) {
 	}
 }
 
-func TestFrozenByGroupData(t *testing.T) {
+// A problem that makes any recovery of the group uncertain blocks deletion on all
+// members. A completed conditional restart and an unallocated structure are not such
+// problems.
+func TestGroupProblemsBlockDeletion(t *testing.T) {
 	usageLRSN := func(lrsn bsds.LRSN) zos.OldestLRSN { return zos.OldestLRSN{From: lrsn, Printed: true} }
-	wide, _ := bsds.NewLRSN(1<<40, bsds.Width8)
+	wideLRSN, _ := bsds.NewLRSN(1<<40, bsds.Width8)
 	tests := []retentionCase{
 		{name: "a conditional restart is pending", change: func(g *zos.Group) {
-			g.Members[1].BSDS.Restarts = []bsds.Restart{{Active: bsds.No}, {Active: bsds.Yes, EndLRSN: wide}}
+			g.Members[1].BSDS.Restarts = []bsds.Restart{{Active: bsds.No}, {Active: bsds.Yes, EndLRSN: wideLRSN}}
 		}, findings: string(finding.ConditionalRestartPending)},
 		{name: "a BSDS was not read", change: func(g *zos.Group) { g.Members[0].BSDS = nil }, findings: string(finding.BSDSNotRead)},
 		{name: "an invalid response", change: func(g *zos.Group) { g.Findings = append(g.Findings, finding.New(finding.ResponseInvalid, "NOTE QMA1")) }, findings: string(finding.ResponseInvalid)},
 		{name: "an invalid LRSN", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(bsds.LRSN{}) }, findings: string(finding.RecoveryPointInvalid)},
-		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(wide) }, findings: string(finding.PositionsNotComparable)},
+		{name: "LRSNs of two widths", change: func(g *zos.Group) { g.Members[0].Usage.Structures = usageLRSN(wideLRSN) }, findings: string(finding.PositionsNotComparable)},
 	}
 	for _, test := range tests {
 		test.kept = "QMA1 -, QMBK -"
@@ -88,7 +91,7 @@ func TestFrozenByGroupData(t *testing.T) {
 	g := defaultGroup()
 	g.Members[0].BSDS = nil
 	if facts := archives.Build(g, archives.Rules{}); len(facts.Frozen) != 1 || len(facts.Logs) != 2 || facts.Logs[0].Member != "QMA1" {
-		t.Errorf("with an unread BSDS: blocking findings %v", facts.Frozen)
+		t.Errorf("with an unread BSDS: blocking findings = %v, want one finding and still a Log for each member", facts.Frozen)
 	}
 }
 
@@ -106,23 +109,25 @@ func TestNotRecoverable(t *testing.T) {
 	}
 }
 
-// Every member's log must be kept from the LRSN of the oldest structure backup. In
-// addition, the member that took a backup must keep the part of its log that contains the
-// backup data.
+// Every member's log must be kept from the timestamp (LRSN) of the oldest structure
+// backup. In addition, the member that took a backup must keep the part of its log that
+// contains the backup data.
 func TestStructures(t *testing.T) {
 	withRecentPageSets := func(change func(g *zos.Group)) func(*zos.Group) {
 		return func(g *zos.Group) { usePageSetBackupsInCurrentRange(g); change(g) }
 	}
+	// withUsageLRSN makes a member (0 is QMA1, 1 is QMBK) report lrsn as the oldest
+	// structure backup in DISPLAY USAGE.
 	withUsageLRSN := func(member int, lrsn bsds.LRSN) func(*zos.Group) {
 		return withRecentPageSets(func(g *zos.Group) {
 			g.Members[member].Usage.Structures = zos.OldestLRSN{From: lrsn, Printed: true}
 		})
 	}
 	tests := []retentionCase{
-		{name: "the range of the backup, and 600 seconds before", change: usePageSetBackupsInCurrentRange, kept: "QMA1 9, QMBK 9"},
-		{name: "the oldest backup of all", change: withRecentPageSets(func(g *zos.Group) { g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4)) }), kept: "QMA1 3, QMBK 3"},
-		{name: "members missing from LOGS count too", change: withRecentPageSets(func(g *zos.Group) {
-			g.Members = append(g.Members, newMember("QMC1", 12)) // only got messages
+		{name: "the log is kept from 600 seconds before the backup's range", change: usePageSetBackupsInCurrentRange, kept: "QMA1 9, QMBK 9"},
+		{name: "the oldest of several backups counts", change: withRecentPageSets(func(g *zos.Group) { g.Structures = append(g.Structures, newStructure("APPL2", "QMA1", 4)) }), kept: "QMA1 3, QMBK 3"},
+		{name: "a member that the backup's LOGS list omits is kept too", change: withRecentPageSets(func(g *zos.Group) {
+			g.Members = append(g.Members, newMember("QMC1", 12)) // its applications only got messages, so LOGS omits it
 			g.Notes = append(g.Notes, pageSetNote("QMC1", 3, 12))
 		}), kept: "QMA1 9, QMBK 9, QMC1 9"},
 		{name: "an LRSN of one member keeps the logs of all", change: withUsageLRSN(0, lrsnIn(3)), kept: "QMA1 3, QMBK 3"},
@@ -131,7 +136,7 @@ func TestStructures(t *testing.T) {
 		{name: "an LRSN at which a log ends keeps it", change: withUsageLRSN(1, lrsnAt(4*rangeTime)), kept: "QMA1 3, QMBK 3"},
 		{name: "an LRSN just after a log ends releases it", change: withUsageLRSN(1, lrsnAt(4*rangeTime+16*time.Microsecond)), kept: "QMA1 4, QMBK 4"},
 		{name: "RBAs of two members are independent", change: withRecentPageSets(func(g *zos.Group) {
-			shiftRBAs(&g.Members[0], 7*rangeBytes) // QMA1 has logged more: its log of the same time has higher RBAs
+			shiftRBAs(&g.Members[0], 7*rangeBytes) // QMA1 has logged more than QMBK, so it has higher RBAs for the same times
 			g.Notes[0] = pageSetNote("QMA1", 1, 12+7)
 		}), kept: "QMA1 9, QMBK 9"},
 		{name: "an archive without an LRSN is kept with all later ones", change: withRecentPageSets(func(g *zos.Group) {
@@ -142,25 +147,25 @@ func TestStructures(t *testing.T) {
 		}), kept: "QMA1 6, QMBK 9"},
 		{name: "a BSDS without any LRSN", change: withRecentPageSets(func(g *zos.Group) { clearLRSNs(&g.Members[0]) }), kept: "QMA1 -, QMBK 9", findings: "positions-not-comparable"},
 		{name: "the BSDS begins after the LRSN", change: withRecentPageSets(func(g *zos.Group) {
-			for copyNum := range bsds.Copies {
-				g.Members[0].BSDS.Archive[copyNum] = g.Members[0].BSDS.Archive[copyNum][10:]
+			for copyIndex := range bsds.Copies {
+				g.Members[0].BSDS.Archive[copyIndex] = g.Members[0].BSDS.Archive[copyIndex][10:]
 			}
 		}), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
-		{name: "a gap may contain the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, 0, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
-		{name: "a gap before the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, 0, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
+		{name: "a gap may contain the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
+		{name: "a gap before the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
 		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)
-			for copyNum := range bsds.Copies {
-				g.Members[0].BSDS.Archive[copyNum] = g.Members[0].BSDS.Archive[copyNum][10:]
+			for copyIndex := range bsds.Copies {
+				g.Members[0].BSDS.Archive[copyIndex] = g.Members[0].BSDS.Archive[copyIndex][10:]
 			}
 			shiftRBAs(&g.Members[0], -(firstByte + 10*rangeBytes))
 			g.Notes[0].Position = g.Members[0].Usage.Restart.String()
 		}), kept: "QMA1 -, QMBK 9"},
-		{name: "the repository names an older backup", change: withRecentPageSets(func(g *zos.Group) {
+		{name: "the Db2 table names an older backup", change: withRecentPageSets(func(g *zos.Group) {
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "APPL1", QueueManager: "QMBK", Start: rbaIn(6), End: rbaIn(6)}}
 		}), kept: "QMA1 5, QMBK 5"},
-		{name: "the repository agrees", change: withRecentPageSets(func(g *zos.Group) {
+		{name: "the Db2 table agrees with DISPLAY CFSTATUS", change: withRecentPageSets(func(g *zos.Group) {
 			b := g.Structures[0].Backup
 			g.HasRepository = true
 			g.Repository = []zos.BackupRow{{Structure: "APPL1", QueueManager: "QMBK", Start: b.Start, End: b.End}, {Structure: "DROPPED", QueueManager: "QMBK", Start: rbaIn(1), End: rbaIn(1)}}
@@ -183,13 +188,13 @@ func TestBackupImageRange(t *testing.T) {
 			if required.Source == "CFSTATUS(APPL1) TYPE(BACKUP) BKUPSRBA "+rbaIn(10).String()+" on QMBK" {
 				found[log.Member]++
 				if required.Name != archiveName("QMBK", 1, 10) {
-					t.Errorf("the image begins in %s", required.Name)
+					t.Errorf("the image begins in %s, want copy 1 of range 10", required.Name)
 				}
 			}
 		}
 	}
 	if len(found) != 1 || found["QMBK"] != 1 {
-		t.Errorf("the image is needed on %v", found)
+		t.Errorf("ranges for the image, by member = %v, want one on QMBK", found)
 	}
 }
 
@@ -199,8 +204,8 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 	g := defaultGroup()
 	g.Members = []zos.Member{newMember("QMA1", 12), newMember("QMA2", 700), newMember("QMBK", 12)}
 	fast := &g.Members[1]
-	for copyNum := range bsds.Copies {
-		for _, logs := range [][]bsds.Log{fast.BSDS.Archive[copyNum], fast.BSDS.Active[copyNum]} {
+	for copyIndex := range bsds.Copies {
+		for _, logs := range [][]bsds.Log{fast.BSDS.Archive[copyIndex], fast.BSDS.Active[copyIndex]} {
 			for i := range logs {
 				k := int(logs[i].Start.Value()-firstByte) / rangeBytes
 				logs[i].StartLRSN = lrsnAt(time.Duration(k) * rangeTime / 60)
@@ -218,6 +223,8 @@ func TestMembersWithDifferentLogRates(t *testing.T) {
 	checkRetention(t, g, archives.Rules{}, "QMA1 9, QMA2 564, QMBK 9", "")
 }
 
+// Each required range names the message or note that it comes from, so that an operator
+// can verify it.
 func TestRequiredRangeSources(t *testing.T) {
 	g := defaultGroup()
 	g.Members[0].Usage.Unit = zos.OldestRBA{From: rbaIn(11), Printed: true}
@@ -233,7 +240,7 @@ func TestRequiredRangeSources(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s: %s", required.Kind, required.Source))
 	}
 	if fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("needs\n%q\nwant\n%q", got, want)
+		t.Errorf("required ranges\n%q\nwant\n%q", got, want)
 	}
 }
 
@@ -244,8 +251,8 @@ func shiftRBAs(m *zos.Member, delta int) {
 			*a = rba(uint64(int(a.Value()) + delta))
 		}
 	}
-	for copyNum := range bsds.Copies {
-		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyNum], m.BSDS.Archive[copyNum]} {
+	for copyIndex := range bsds.Copies {
+		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyIndex], m.BSDS.Archive[copyIndex]} {
 			for i := range logs {
 				move(&logs[i].Start)
 				move(&logs[i].End)
@@ -258,8 +265,8 @@ func shiftRBAs(m *zos.Member, delta int) {
 }
 
 func clearLRSNs(m *zos.Member) {
-	for copyNum := range bsds.Copies {
-		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyNum], m.BSDS.Archive[copyNum]} {
+	for copyIndex := range bsds.Copies {
+		for _, logs := range [][]bsds.Log{m.BSDS.Active[copyIndex], m.BSDS.Archive[copyIndex]} {
 			for i := range logs {
 				logs[i].StartLRSN, logs[i].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 			}

@@ -10,8 +10,9 @@ import (
 )
 
 // BlockingFindings returns the critical findings that make it uncertain which logs a
-// recovery in this group would read or what they contain. While there are any, no archive
-// log is deleted and no recovery is reported as possible.
+// recovery in this group would read or what those logs contain. While there are such
+// findings, no archive log is deleted and no recovery is reported as possible. Most
+// checks examine each member's log inventory, the bootstrap data set (BSDS).
 func BlockingFindings(g *zos.Group) []finding.Finding {
 	c := checker{group: g}
 	for _, f := range g.Findings {
@@ -49,8 +50,9 @@ func (c *checker) checkAdminStructure() {
 	}
 }
 
-// checkActiveLogStatus reports an active log without a status. The CSQJU004 output then
-// lacks a line, possibly the heading of the archive logs.
+// checkActiveLogStatus reports an active log without a status. In that case the printed
+// BSDS has lost a line, possibly the heading of the archive logs, so archive logs may
+// have been parsed as active logs.
 func (c *checker) checkActiveLogStatus(members []zos.Member) {
 	for _, m := range members {
 		logs := slices.Concat(m.BSDS.Active[:]...)
@@ -61,8 +63,9 @@ func (c *checker) checkActiveLogStatus(members []zos.Member) {
 }
 
 // checkConditionalRestarts reports a conditional restart that is pending or has failed. A
-// recovery is then in progress, and the logs it will read are unknown. A record with an
-// unknown state counts as pending.
+// conditional restart truncates the log at a point that an operator chose, so a recovery
+// is in progress, and the logs it will read are unknown. A record with an unknown state
+// counts as pending.
 func (c *checker) checkConditionalRestarts(members []zos.Member) {
 	for _, m := range members {
 		for _, record := range m.BSDS.Restarts {
@@ -73,9 +76,10 @@ func (c *checker) checkConditionalRestarts(members []zos.Member) {
 	}
 }
 
-// checkCheckpoints reports a checkpoint beyond the end of a member's log: restart
-// would fail with CSQJ151I. HIGHEST RBA WRITTEN can lag on a running member (IBM
-// topic q022440_), so there the checkpoint must also contradict DISPLAY LOG.
+// checkCheckpoints reports a checkpoint beyond the end of a member's log, with which a
+// restart would fail (CSQJ151I). On a running member, the end of the log that the BSDS
+// shows can be out of date (IBM topic q022440_), so the checkpoint must also be beyond
+// the end that DISPLAY LOG shows.
 func (c *checker) checkCheckpoints(members []zos.Member) {
 	for _, m := range members {
 		end, running := m.BSDS.HighestWritten, m.Status == zos.MemberActive
@@ -87,7 +91,7 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 		}
 		for _, checkpoint := range m.BSDS.Checkpoints {
 			if running && !checkpoint.At.IsZero() && !checkpoint.At.Before(c.group.Observed) {
-				continue // possibly taken after DISPLAY LOG
+				continue // the checkpoint may have been taken after DISPLAY LOG ran
 			}
 			if end.Before(checkpoint.Start) || end.Before(checkpoint.End) {
 				c.addFinding(finding.CheckpointBeyondLog, "the BSDS of %s lists a checkpoint at RBA %s to %s, but the log ends at %s", m.Name, checkpoint.Start, checkpoint.End, end)
@@ -99,10 +103,11 @@ func (c *checker) checkCheckpoints(members []zos.Member) {
 
 // checkDuplicateNames reports archive log names that also belong to another data set. MQ
 // never removes a BSDS entry, so a stale entry can name a data set that another member
-// has since written and still needs (TSTAMP(NO) with a shared prefix). NEWLOG also
-// accepts any name, including that of an active log.
+// has since written and still needs. That happens if members share a name prefix and the
+// names have no timestamp (TSTAMP(NO)). An operator can also add an entry with any name
+// (NEWLOG), including the name of an active log.
 func (c *checker) checkDuplicateNames(members []zos.Member) {
-	roles := map[string]string{} // by data set name
+	roles := map[string]string{} // what each data set is, by name
 	for _, m := range members {
 		roles[strings.ToUpper(m.BSDS.DataSet)] = "the BSDS of " + m.Name
 		for _, log := range slices.Concat(m.BSDS.Active[:]...) {

@@ -8,11 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// ArchiveRate describes how fast the archive log inventory of a BSDS wraps. Recovery
-// cannot use an archive log whose entry was overwritten (IBM topic q006070_).
+// ArchiveRate describes how fast a member's log inventory (BSDS) fills up. The BSDS holds
+// a fixed number of archive log entries and then overwrites the oldest. Recovery cannot
+// use an archive log whose entry was overwritten (IBM topic q006070_).
 type ArchiveRate struct {
-	Capacity  zos.Number // entries per copy: MAXARCH, at most 1000
-	PerHour   float64    // archive logs per copy over the last day
+	Capacity  zos.Number // entries per log copy: the MAXARCH parameter, at most 1000
+	PerHour   float64    // archive logs written per hour and log copy, over the last day
 	RateKnown bool
 }
 
@@ -27,18 +28,19 @@ func ArchiveRateOf(m *zos.Member, now time.Time) ArchiveRate {
 	if m.BSDS == nil {
 		return rate
 	}
-	rate.PerHour, rate.RateKnown = m.BSDS.ArchivesPerHour(1, day)
+	const firstCopy = 1
+	rate.PerHour, rate.RateKnown = m.BSDS.ArchivesPerHour(firstCopy, day)
 	if now.IsZero() {
 		return rate
 	}
-	recent := 0
+	inLastDay := 0
 	for _, log := range m.BSDS.Archive[0] {
 		if log.EndTime.After(now.Add(-day)) {
-			recent++
+			inLastDay++
 		}
 	}
-	if !rate.RateKnown || recent < 2 { // a quiet member
-		rate.PerHour, rate.RateKnown = float64(recent)/day.Hours(), true
+	if !rate.RateKnown || inLastDay < 2 { // the member is nearly idle, so the rate from the BSDS would be too high
+		rate.PerHour, rate.RateKnown = float64(inLastDay)/day.Hours(), true
 	}
 	return rate
 }

@@ -1,10 +1,12 @@
-// Package logmap calculates which log data sets a recovery on z/OS reads and
-// whether they still exist. The archive and cfbackup plugins both use it, so the
-// logs that one retains are the logs that the other verifies.
+// Package logmap calculates which log data sets a recovery on z/OS reads and whether they
+// still exist. The archive and cfbackup plugins both use it, so the logs that archive
+// retains are the logs that cfbackup verifies. See package zos for IBM's terms, such as
+// RBA and LRSN.
 //
-// It compares the BSDS with the catalog, because neither is sufficient alone: MQ
-// does not remove the entry of a deleted archive log (IBM topic q022400_), and an
-// archive log written with CATALOG(NO) has no catalog entry.
+// The package compares a member's log inventory (BSDS) with the z/OS catalog of data
+// sets, because neither is sufficient alone: MQ does not remove the BSDS entry of a
+// deleted archive log (IBM topic q022400_), and an archive log written with CATALOG(NO)
+// has no catalog entry.
 package logmap
 
 import (
@@ -33,10 +35,10 @@ type Map struct {
 	Member *zos.Member
 	BSDS   *bsds.Report
 
-	entries  map[string]int // data set name to index in Member.Archives.NonVSAM
-	missing  map[string]bool
-	readable *bsds.Report // data sets known to be readable
-	possible *bsds.Report // data sets not known to be missing
+	entries    map[string]int  // data set name to index in Member.Archives.NonVSAM
+	missing    map[string]bool // names that the catalog reported as not found
+	readable   *bsds.Report    // the BSDS with only the data sets known to be readable; built on first use
+	notMissing *bsds.Report    // the BSDS without the data sets known to be missing; built on first use
 }
 
 // New returns the map of a member whose BSDS was read.
@@ -59,19 +61,19 @@ func (m *Map) Entry(dataSet string) *idcams.NonVSAM {
 	return nil
 }
 
-// Active returns the state of an active log. STOPPED means that it had an error
-// (IBM topic csqsaw0369).
-func Active(log *bsds.Log) State {
+// ActiveLogState returns the state of an active log. The status STOPPED means that the
+// log had an error (IBM topic csqsaw0369).
+func ActiveLogState(log *bsds.Log) State {
 	if log.Status == bsds.Stopped {
 		return Missing
 	}
 	return Readable
 }
 
-// Archive returns the state of an archive log according to the catalog.
-func (m *Map) Archive(log *bsds.Log) State {
+// ArchiveLogState returns the state of an archive log according to the catalog.
+func (m *Map) ArchiveLogState(log *bsds.Log) State {
 	switch entry := m.Entry(log.DataSet); {
-	case Recreated(entry, log):
+	case IsRecreated(entry, log):
 		return Unknown
 	case entry != nil:
 		return Readable
@@ -81,16 +83,17 @@ func (m *Map) Archive(log *bsds.Log) State {
 	return Unknown
 }
 
-// Recreated reports whether a catalog entry, which may be nil, is newer than the log
-// of that name in the BSDS: the name was reused or the data set is a copy.
-func Recreated(entry *idcams.NonVSAM, log *bsds.Log) bool {
+// IsRecreated reports whether a catalog entry, which may be nil, is newer than the log of
+// that name in the BSDS. In that case the name was reused or the data set is a copy.
+func IsRecreated(entry *idcams.NonVSAM, log *bsds.Log) bool {
 	const tolerance = 48 * time.Hour // the BSDS has GMT, the catalog local dates
 	return entry != nil && !entry.Creation.IsZero() && !log.EndTime.IsZero() && entry.Creation.After(log.EndTime.Add(tolerance))
 }
 
-// Unwritten reports whether an RBA is beyond the end of the log. The BSDS alone cannot
-// tell: its range of the current active log includes the unused space.
-func (m *Map) Unwritten(rba bsds.RBA) bool {
+// IsUnwritten reports whether an RBA is beyond the end of the log. The ranges in the BSDS
+// cannot show that, because the range of the current active log includes its unused
+// space.
+func (m *Map) IsUnwritten(rba bsds.RBA) bool {
 	return m.Member.Log.Latest.Before(rba) && (!m.BSDS.HighestWritten.Known() || m.BSDS.HighestWritten.Before(rba))
 }
 
@@ -100,12 +103,12 @@ func (m *Map) Filter(keep func(State, *bsds.Log) bool) *bsds.Report {
 	for copyIndex := range bsds.Copies {
 		filtered.Active[copyIndex], filtered.Archive[copyIndex] = nil, nil
 		for i := range m.BSDS.Active[copyIndex] {
-			if log := &m.BSDS.Active[copyIndex][i]; keep(Active(log), log) {
+			if log := &m.BSDS.Active[copyIndex][i]; keep(ActiveLogState(log), log) {
 				filtered.Active[copyIndex] = append(filtered.Active[copyIndex], *log)
 			}
 		}
 		for i := range m.BSDS.Archive[copyIndex] {
-			if log := &m.BSDS.Archive[copyIndex][i]; keep(m.Archive(log), log) {
+			if log := &m.BSDS.Archive[copyIndex][i]; keep(m.ArchiveLogState(log), log) {
 				filtered.Archive[copyIndex] = append(filtered.Archive[copyIndex], *log)
 			}
 		}
@@ -125,27 +128,28 @@ func unavailable(state State, format string, args ...any) Availability {
 	return Availability{State: state, Reason: fmt.Sprintf(format, args...)}
 }
 
-// Range checks the log between two RBAs. Either copy of a data set is sufficient.
-func (m *Map) Range(from, to bsds.RBA) Availability {
-	a := m.checkRange(from, to)
+// CheckRange returns the availability of the log between two RBAs. Either copy of a data
+// set is sufficient.
+func (m *Map) Range /*rename:Range:CheckRange*/ (from, to bsds.RBA) Availability {
+	a := m.checkCoverage(from, to)
 	switch {
-	case !a.Range.From.Known():
+	case !a.Range.From.Known(): // the range was not located, and a.Reason says why
 	case m.BSDS.Find(to) == bsds.Ahead:
 		a.State, a.Reason = Unknown, "it ends after the last log in the BSDS; run CSQJU004 again"
-	case m.Unwritten(to):
+	case m.IsUnwritten(to):
 		a.State, a.Reason = Unknown, fmt.Sprintf("it ends after the latest RBA of DISPLAY LOG, %s", m.Member.Log.Latest)
 	}
 	return a
 }
 
-// FromRBA checks the log from an RBA to its end.
-func (m *Map) FromRBA(from bsds.RBA) Availability {
+// CheckFromRBA returns the availability of the log from an RBA to its end.
+func (m *Map) FromRBA /*rename:FromRBA:CheckFromRBA*/ (from bsds.RBA) Availability {
 	end := m.BSDS.HighestWritten
 	if newest, _, ok := m.BSDS.Newest(); ok && (!end.Known() || end.Before(newest.Log.End)) {
 		end = newest.Log.End
 	}
 	if end.Width() == bsds.Width8 {
-		from = from.Wide() // converting a BSDS (CSQJUCNV) does not change RBAs
+		from = from.Wide() // converting a BSDS to 8-byte RBAs does not change their values
 	}
 	switch m.BSDS.Find(from) {
 	case bsds.Dropped:
@@ -156,14 +160,16 @@ func (m *Map) FromRBA(from bsds.RBA) Availability {
 	if end.Before(from) {
 		end = from
 	}
-	a := m.checkRange(from, end)
+	a := m.checkCoverage(from, end)
 	if latest := m.Member.Log.Latest; a.State == Readable && latest.Known() && (m.BSDS.Find(latest) == bsds.Ahead || latest.Width() != end.Width()) {
 		a.State, a.Reason = Unknown, fmt.Sprintf("the log extends to %s, but the BSDS listing ends earlier or has RBAs of another width", latest)
 	}
 	return a
 }
 
-func (m *Map) checkRange(from, to bsds.RBA) Availability {
+// checkCoverage checks that the BSDS lists data sets for the whole range and that the
+// catalog shows them as readable.
+func (m *Map) checkCoverage(from, to bsds.RBA) Availability {
 	cover, ok := m.BSDS.Cover(from, to)
 	if !ok {
 		return unavailable(Unknown, "the range cannot be compared with the BSDS")
@@ -173,9 +179,9 @@ func (m *Map) checkRange(from, to bsds.RBA) Availability {
 	}
 	if m.readable == nil {
 		m.readable = m.Filter(func(state State, _ *bsds.Log) bool { return state == Readable })
-		m.possible = m.Filter(func(state State, _ *bsds.Log) bool { return state != Missing })
+		m.notMissing = m.Filter(func(state State, _ *bsds.Log) bool { return state != Missing })
 	}
-	if rest, _ := m.possible.Cover(from, to); len(rest.Gaps) > 0 {
+	if rest, _ := m.notMissing.Cover(from, to); len(rest.Gaps) > 0 {
 		gap := rest.Gaps[0]
 		return Availability{cover, Missing, fmt.Sprintf("%s to %s is in %s, which is not catalogued", gap.From, gap.To, m.dataSetsAt(gap.From))}
 	}

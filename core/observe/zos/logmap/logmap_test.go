@@ -10,9 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// The catalog determines whether an archive log is readable, unless it was written with
-// CATALOG(NO).
-func TestArchive(t *testing.T) {
+// The z/OS catalog determines whether an archive log is readable. A log written with
+// CATALOG(NO) is not expected in the catalog, so its absence there leaves its state
+// unknown.
+func TestArchiveLogState(t *testing.T) {
 	tests := []struct {
 		name   string
 		change func(m *zos.Member, log *bsds.Log)
@@ -37,11 +38,11 @@ func TestArchive(t *testing.T) {
 			log := &g.Members[0].BSDS.Archive[0][0]
 			test.change(&g.Members[0], log)
 			logMap := logmap.New(&g.Members[0])
-			if got := logMap.Archive(log); got != test.want {
+			if got := logMap.ArchiveLogState(log); got != test.want {
 				t.Errorf("state %d, want %d", got, test.want)
 			}
 			if hasEntry := logMap.Entry(log.DataSet) != nil; hasEntry != (test.want == logmap.Readable) {
-				t.Errorf("entry %v", hasEntry)
+				t.Errorf("has catalog entry = %t, want %t", hasEntry, !hasEntry)
 			}
 		})
 	}

@@ -10,7 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// MaxExclint is the largest EXCLINT of BACKUP CFSTRUCT. No display shows the value
+// This file finds the point from which the recovery of a structure reads the logs. MQ
+// reports a structure backup by its byte address (RBA) in one member's log, but a recovery
+// reads the logs of all members from a timestamp (LRSN). The member's log inventory (BSDS)
+// relates the two: it has the first and last RBA and LRSN of each log data set.
+
+// MaxExclint is the largest value of EXCLINT, the BACKUP CFSTRUCT parameter that makes a
+// recovery read the log from some time before the backup. MQ does not display the value
 // that a backup used, so a recovery is assumed to start this long before the backup.
 const MaxExclint = 600 * time.Second
 
@@ -18,20 +24,19 @@ const MaxExclint = 600 * time.Second
 // may include leap seconds.
 const clockSkew = 2 * time.Minute
 
-// Start bounds the LRSN from which RECOVER CFSTRUCT reads the log of every member.
-// Log from Earliest on may be read; log from Latest on is read for certain. Latest
-// can be unknown.
+// Start bounds the LRSN from which RECOVER CFSTRUCT reads the log of every member. The
+// log from Earliest on may be read; the log from Latest on is certainly read. Latest can
+// be unknown.
 type Start struct{ Earliest, Latest bsds.LRSN }
 
 // Group holds the log maps of a queue-sharing group.
 type Group struct {
 	Members map[string]*Map // only members whose BSDS was read
 
-	group       *zos.Group
-	oldestLRSN  bsds.LRSN // of the oldest current backup (CSQI070I)
-	oldestEnded time.Time // earliest end of a current backup
-	// CSQE120I messages
-	backupStarts []zos.Event
+	group        *zos.Group
+	oldestLRSN   bsds.LRSN   // LRSN of the oldest current backup, from DISPLAY USAGE (CSQI070I)
+	oldestEnded  time.Time   // earliest time at which a current backup ended
+	backupStarts []zos.Event // the messages that report the start of a backup (CSQE120I)
 }
 
 // NewGroup returns the log maps of g.
@@ -54,13 +59,14 @@ func NewGroup(g *zos.Group) *Group {
 	return maps
 }
 
-// RecoveryStart returns where the recovery of a structure from its current backup
-// starts. It returns false if the BSDS has no LRSN for the backup.
+// RecoveryStart returns where the recovery of a structure from its current backup starts.
+// It returns false if the BSDS has no LRSN for the backup.
 //
-// The LRSN range of the data set that holds the backup can span days on a dedicated
-// backup member, whose log is mostly idle. Two facts narrow it, unless they contradict
-// it: no current backup is older than the LRSN in CSQI070I, and CSQE120I shows how much
-// later than the oldest backup this one started.
+// The backup started within the LRSN range of the data set that holds it. That range can
+// span days on a dedicated backup member, whose log is mostly idle. Two facts narrow the
+// range, unless they contradict it: no current backup is older than the LRSN that DISPLAY
+// USAGE reports, and the start message of this backup shows how much later than the
+// oldest backup it started.
 func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 	m := g.Members[s.Backup.QueueManager]
 	if m == nil {
@@ -74,7 +80,7 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 	if lrsn, ok := bsds.LRSNAt(ended.Add(clockSkew)); ok && lrsn.Width() == low.Width() && !high.Before(lrsn) {
 		high = lrsn
 	}
-	for _, lrsn := range []bsds.LRSN{g.oldestLRSN, Add(g.oldestLRSN, g.delayAfterOldest(s))} {
+	for _, lrsn := range []bsds.LRSN{g.oldestLRSN, AddDuration(g.oldestLRSN, g.delayAfterOldest(s))} {
 		if low.Before(lrsn) && !high.Before(lrsn) {
 			low = lrsn
 		}
@@ -82,16 +88,16 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 	if high.Before(low) {
 		high = low
 	}
-	start := Start{Add(low, -MaxExclint), high}
+	start := Start{AddDuration(low, -MaxExclint), high}
 	if g.oldestLRSN.Before(start.Earliest) && !ended.After(g.oldestEnded) {
 		start.Earliest = g.oldestLRSN
 	}
 	return start, true
 }
 
-// delayAfterOldest returns the time from the end of the oldest backup to the start of
-// the backup of s, or zero. The configured time zone matters only if the UTC offset
-// changed in between.
+// delayAfterOldest returns the time from the end of the oldest backup to the start of the
+// backup of s, or zero if that is unknown. A wrong time zone in the configuration affects
+// the result only if the UTC offset changed between the two times.
 func (g *Group) delayAfterOldest(s *zos.Structure) time.Duration {
 	for i := range g.backupStarts {
 		e := &g.backupStarts[i]
@@ -110,11 +116,11 @@ func (g *Group) delayAfterOldest(s *zos.Structure) time.Duration {
 // The result is unknown if the BSDS has no LRSN for the backup.
 func (m *Map) EarliestStart(backup bsds.RBA) bsds.LRSN {
 	low, _ := m.lrsnRange(backup)
-	return Add(low, -MaxExclint)
+	return AddDuration(low, -MaxExclint)
 }
 
-// lrsnRange returns the widest LRSN range of the data sets that contain an RBA. High is
-// unknown for the current active log.
+// lrsnRange returns the widest LRSN range of the data sets that contain an RBA. The
+// result high is unknown for the current active log.
 func (m *Map) lrsnRange(rba bsds.RBA) (low, high bsds.LRSN) {
 	for _, place := range m.BSDS.Containing(rba) {
 		log := place.Log
@@ -131,10 +137,11 @@ func (m *Map) lrsnRange(rba bsds.RBA) (low, high bsds.LRSN) {
 	return low, high
 }
 
-// Add returns l moved by d, or l itself on overflow. A 6-byte LRSN counts units of 16
-// microseconds. An 8-byte LRSN is either that value padded with zeros or a full store
-// clock value, whose first two bytes are not zero in this century.
-func Add(l bsds.LRSN, d time.Duration) bsds.LRSN {
+// AddDuration returns the LRSN l moved by d, or l itself on overflow. A 6-byte LRSN
+// counts units of 16 microseconds. An 8-byte LRSN is either a 6-byte LRSN with leading
+// zeros or a full z/OS clock value, which counts 4096 units per microsecond and whose
+// first two bytes are not zero in this century.
+func AddDuration(l bsds.LRSN, d time.Duration) bsds.LRSN {
 	micros := uint64(d.Abs().Microseconds()) //nolint:gosec // not negative
 	units := micros / 16
 	if l.Width() == bsds.Width8 && l.Value() > math.MaxUint64>>16 {
@@ -158,17 +165,18 @@ var (
 	ErrTooOld = errors.New("the BSDS does not reach back far enough")
 )
 
-// FirstRBA returns the RBA from which the log is needed to read all records from an
-// LRSN on: the start of the first data set that is not known to end before the LRSN
-// (IBM topic csq849a), or of a gap before that data set which may contain the LRSN.
+// FirstRBA returns the RBA from which the log is needed to read all records from an LRSN
+// on. That is the start of the first data set that is not known to end before the LRSN
+// (IBM topic csq849a). If a gap before that data set may contain the LRSN, the result is
+// the start of the gap.
 func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
-	var oldest, first, newest *bsds.Log
+	var oldest, firstNeeded, newest *bsds.Log
 	for log := range m.BSDS.Logs {
 		if isValidLRSN(log.StartLRSN) && log.StartLRSN.Width() == lrsn.Width() && (oldest == nil || log.Start.Before(oldest.Start)) {
 			oldest = log
 		}
-		if ended := isValidLRSN(log.EndLRSN) && log.EndLRSN.Before(lrsn); !ended && (first == nil || log.Start.Before(first.Start)) {
-			first = log
+		if ended := isValidLRSN(log.EndLRSN) && log.EndLRSN.Before(lrsn); !ended && (firstNeeded == nil || log.Start.Before(firstNeeded.Start)) {
+			firstNeeded = log
 		}
 		if newest == nil || newest.Start.Before(log.Start) {
 			newest = log
@@ -179,25 +187,26 @@ func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 		return bsds.RBA{}, ErrNoLRSN
 	case lrsn.Before(oldest.StartLRSN) && !oldest.Start.Zero(): // a log that starts at RBA 0 is complete
 		return bsds.RBA{}, fmt.Errorf("%w: it begins at LRSN %s with %s, but the log is needed from %s", ErrTooOld, oldest.StartLRSN, oldest.DataSet, lrsn)
-	case first == nil: // the member has written nothing since
+	case firstNeeded == nil: // the member has written nothing since
 		return newest.Start, nil
-	case isValidLRSN(first.StartLRSN) && first.StartLRSN.Width() == lrsn.Width() && !lrsn.Before(first.StartLRSN):
-		return first.Start, nil
+	case isValidLRSN(firstNeeded.StartLRSN) && firstNeeded.StartLRSN.Width() == lrsn.Width() && !lrsn.Before(firstNeeded.StartLRSN):
+		return firstNeeded.Start, nil
 	}
-	var previous bsds.RBA
+	// The LRSN may lie in a gap, so start right after the preceding data set.
+	var previousEnd bsds.RBA
 	for log := range m.BSDS.Logs {
-		if log.End.Before(first.Start) && !log.End.Before(previous) {
-			previous = log.End
+		if log.End.Before(firstNeeded.Start) && !log.End.Before(previousEnd) {
+			previousEnd = log.End
 		}
 	}
-	if next, err := previous.Add(1); err == nil {
+	if next, err := previousEnd.Add(1); err == nil {
 		return next, nil
 	}
-	return first.Start, nil
+	return firstNeeded.Start, nil
 }
 
-// FromLRSN checks the log from an LRSN to its end.
-func (m *Map) FromLRSN(lrsn bsds.LRSN) Availability {
+// CheckFromLRSN returns the availability of the log from an LRSN to its end.
+func (m *Map) FromLRSN /*rename:FromLRSN:CheckFromLRSN*/ (lrsn bsds.LRSN) Availability {
 	rba, err := m.FirstRBA(lrsn)
 	switch {
 	case errors.Is(err, ErrTooOld):
@@ -207,7 +216,7 @@ func (m *Map) FromLRSN(lrsn bsds.LRSN) Availability {
 	}
 	a := m.FromRBA(rba)
 	if low, _ := m.lrsnRange(rba); a.State == Missing && !low.Known() && len(m.BSDS.Containing(rba)) > 0 {
-		a.State = Unknown // the range starts at a data set without LRSNs, so it may be too long
+		a.State = Unknown // the first data set has no LRSNs, so the missing part may not be needed
 	}
 	return a
 }

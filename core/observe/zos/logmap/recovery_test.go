@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// Add must handle 6-byte LRSNs and both forms of 8-byte LRSNs.
-func TestAdd(t *testing.T) {
+// AddDuration must move a log timestamp (LRSN) back by 600 seconds in its 6-byte form and
+// in both 8-byte forms. An LRSN that would become negative stays unchanged.
+func TestAddDuration(t *testing.T) {
 	for text, want := range map[string]string{
 		"E2BE5A33AE40": "E2BE57F779E0", "0000E2BE5A33AE40": "0000E2BE57F779E0", "E2BE5A33AE400000": "E2BE57F779E00000", "000000000001": "000000000001",
 	} {
@@ -20,12 +21,13 @@ func TestAdd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := logmap.Add(l, -logmap.MaxExclint).String(); got != want {
-			t.Errorf("%s: %s, want %s", text, got, want)
+		if got := logmap.AddDuration(l, -logmap.MaxExclint).String(); got != want {
+			t.Errorf("%s minus 600 s = %s, want %s", text, got, want)
 		}
 	}
 }
 
+// midnight is hour 0. The tests give times in hours after it.
 var midnight = time.Date(2026, time.May, 25, 0, 0, 0, 0, time.UTC)
 
 func timeAt(hour float64) time.Time { return midnight.Add(time.Duration(hour * float64(time.Hour))) }
@@ -57,19 +59,19 @@ func idleGroup() *zos.Group {
 	return g
 }
 
-// The BSDS of an idle member says little about when a backup was taken. RecoveryStart
-// must narrow the time down with DISPLAY USAGE (CSQI070I) and the backup messages
-// (CSQE120I).
+// The log inventory (BSDS) of an idle member says little about when a backup was taken.
+// RecoveryStart must narrow the time down with the oldest backup that DISPLAY USAGE
+// reports and with the messages about the start of each backup (CSQE120I).
 func TestRecoveryStartOnIdleMember(t *testing.T) {
 	for name, test := range map[string]struct {
 		change   func(*zos.Group)
 		old, new float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
 	}{
-		"all facts":          {func(*zos.Group) {}, 50, 70},
-		"no messages":        {func(g *zos.Group) { g.Log = nil }, 50, 50},
-		"no CSQI070I":        {func(g *zos.Group) { g.Members[0].Usage = zos.LogUsage{} }, 0, 0},
-		"CSQI070I after OLD": {func(g *zos.Group) { g.Log, g.Members[0].Usage.Structures.From = nil, lrsnAt(60) }, 0, 60},
-		"wrong time zone":    {func(g *zos.Group) { g.Observed = g.Observed.In(time.FixedZone("", -5*3600)) }, 50, 70},
+		"all data is available":                       {func(*zos.Group) {}, 50, 70},
+		"no start messages":                           {func(g *zos.Group) { g.Log = nil }, 50, 50},
+		"no DISPLAY USAGE":                            {func(g *zos.Group) { g.Members[0].Usage = zos.LogUsage{} }, 0, 0},
+		"DISPLAY USAGE contradicts the backup of OLD": {func(g *zos.Group) { g.Log, g.Members[0].Usage.Structures.From = nil, lrsnAt(60) }, 0, 60},
+		"wrong time zone":                             {func(g *zos.Group) { g.Observed = g.Observed.In(time.FixedZone("", -5*3600)) }, 50, 70},
 	} {
 		g := idleGroup()
 		test.change(g)
@@ -84,12 +86,14 @@ func TestRecoveryStartOnIdleMember(t *testing.T) {
 	}
 }
 
+// FirstRBA must map a time to the byte address (RBA) of the first log data set, or gap,
+// that may hold records from that time on.
 func TestFirstRBA(t *testing.T) {
-	log := func(start uint64, from, to float64) bsds.Log {
-		return bsds.Log{DataSet: "A", Start: rba(start), End: rba(start + 0xFFF), StartLRSN: lrsnAt(from), EndLRSN: lrsnAt(to)}
+	newLog := func(start uint64, fromHour, toHour float64) bsds.Log {
+		return bsds.Log{DataSet: "A", Start: rba(start), End: rba(start + 0xFFF), StartLRSN: lrsnAt(fromHour), EndLRSN: lrsnAt(toHour)}
 	}
 	report := &bsds.Report{}
-	report.Archive[0] = []bsds.Log{log(0x1000, 1, 2), log(0x3000, 3, 4), log(0x4000, 5, 6)} // 0x2000 is not in the BSDS
+	report.Archive[0] = []bsds.Log{newLog(0x1000, 1, 2), newLog(0x3000, 3, 4), newLog(0x4000, 5, 6)} // the range from 0x2000 is a gap
 	m := logmap.New(&zos.Member{BSDS: report})
 	for hour, want := range map[float64]uint64{1.5: 0x1000, 2: 0x1000, 2.5: 0x2000, 3.5: 0x3000, 4.5: 0x4000, 7: 0x4000} {
 		if got, err := m.FirstRBA(lrsnAt(hour)); err != nil || got != rba(want) {
@@ -97,10 +101,10 @@ func TestFirstRBA(t *testing.T) {
 		}
 	}
 	if _, err := m.FirstRBA(lrsnAt(0.5)); !errors.Is(err, logmap.ErrTooOld) {
-		t.Errorf("before the first log: %v", err)
+		t.Errorf("time before the first log: error = %v, want ErrTooOld", err)
 	}
 	report.Archive[0][1].StartLRSN, report.Archive[0][1].EndLRSN = bsds.LRSN{}, bsds.LRSN{}
 	if got, _ := m.FirstRBA(lrsnAt(4.5)); got != rba(0x2000) {
-		t.Errorf("an archive log without LRSNs was skipped: %s", got)
+		t.Errorf("an archive log without LRSNs was skipped: got %s, want 2000", got)
 	}
 }

@@ -19,7 +19,8 @@ import (
 
 // In these tests a member's log is divided into numbered ranges. A range is the part of
 // the log that one log data set holds; each has 4096 bytes and lasts 1000 seconds. Range
-// 0 starts at firstByte.
+// 0 starts at firstByte. A position in the log is given as a byte address (RBA) or as a
+// timestamp (LRSN). The BSDS is a member's list of its log data sets.
 const (
 	firstByte  = 0x100000
 	rangeBytes = 0x1000
@@ -62,12 +63,13 @@ func rangeLog(k int, name string, isCurrent bool) bsds.Log {
 	return log
 }
 
+// archiveName returns the name of the archive log for range k in copy 1 or 2.
 func archiveName(member string, copyNum, k int) string {
 	return fmt.Sprintf("MQP.%s.ARC%d.A%07d", member, copyNum, k)
 }
 
 // newMember returns a member with ranges 0 to n-1 archived in two catalogued copies. The
-// active logs hold the last three ranges, of which n is current. The restart point is in
+// active logs hold ranges n-2 to n, and range n is being written. The restart point is in
 // range n-1.
 func newMember(name string, n int) zos.Member {
 	m := zos.Member{
@@ -75,22 +77,22 @@ func newMember(name string, n int) zos.Member {
 		Usage: zos.LogUsage{Known: true, Restart: rbaIn(n - 1), PageSets: zos.OldestRBA{From: rbaIn(n - 1), Printed: true}},
 	}
 	report := &bsds.Report{DataSet: "MQP." + name + ".BSDS01", Version: 1, Group: "QSG1", Member: name, HighestWritten: rbaIn(n)}
-	for copyNum := range bsds.Copies {
+	for copyIndex := range bsds.Copies {
 		for k := range n + 1 {
 			if k > n-3 {
-				active := rangeLog(k, fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyNum+1, k%3+1), k == n)
+				active := rangeLog(k, fmt.Sprintf("MQP.%s.LOGCOPY%d.DS%02d", name, copyIndex+1, k%3+1), k == n)
 				active.Status = bsds.Reusable
 				if k == n {
 					active.Status = bsds.NotReusable
 				}
-				report.Active[copyNum] = append(report.Active[copyNum], active)
+				report.Active[copyIndex] = append(report.Active[copyIndex], active)
 			}
 			if k == n {
 				continue
 			}
-			log := rangeLog(k, archiveName(name, copyNum+1, k), false)
+			log := rangeLog(k, archiveName(name, copyIndex+1, k), false)
 			log.Volume, log.Catalogued = "MQA001", bsds.Yes
-			report.Archive[copyNum] = append(report.Archive[copyNum], log)
+			report.Archive[copyIndex] = append(report.Archive[copyIndex], log)
 			m.Archives.NonVSAM = append(m.Archives.NonVSAM, idcams.NonVSAM{
 				Name: log.DataSet, Creation: logStart, Expiration: idcams.Expiration{Known: true},
 				Volumes: []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}},
@@ -118,10 +120,10 @@ func pageSetNote(member string, id, k int) zos.Note {
 // defaultGroup returns a healthy group. QMA1 and QMBK each have 12 archived ranges and a
 // page set backup in range 8. QMBK backed up structure APPL1 in range 10.
 //
-// A restart needs the log from range 11. Structure recovery needs it from range 9,
-// because it may start up to 600 seconds (the maximum EXCLINT) before the backup. Page
-// set recovery needs it from range 5, because three log data sets before a page set
-// backup are kept.
+// A restart needs the log from range 11. Structure recovery needs the log from range 9,
+// because it may start reading up to 600 seconds before the backup (see
+// logmap.MaxExclint). Page set recovery needs the log from range 5, because three log
+// data sets before a page set backup are kept.
 func defaultGroup() *zos.Group {
 	now := logStart.Add(12*rangeTime + rangeTime/2)
 	return &zos.Group{
@@ -132,6 +134,7 @@ func defaultGroup() *zos.Group {
 	}
 }
 
+// decide applies the conservative strategy to the inventories of all members.
 func decide(facts archives.Facts) recovery.Decision {
 	var inventories []recovery.Inventory
 	for _, log := range facts.Logs {
@@ -155,6 +158,7 @@ func oldestKept(facts archives.Facts) string {
 	return strings.Join(parts, ", ")
 }
 
+// oldestKeptOf returns one member's part of the summary that oldestKept describes.
 func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
 	var deleted []string
 	lastDeleted, oldest := -1, -1
@@ -179,6 +183,7 @@ func oldestKeptOf(log archives.Log, m recovery.ManagerDecision) string {
 	return "deletes " + strings.Join(deleted, " ")
 }
 
+// archiveNumber returns the range number in a name made by archiveName.
 func archiveNumber(name string) int {
 	n, err := strconv.Atoi(name[strings.LastIndexByte(name, '.')+2:])
 	if err != nil {
@@ -207,7 +212,7 @@ func checkRetention(t *testing.T, g *zos.Group, rules archives.Rules, wantKept, 
 	t.Helper()
 	facts := archives.Build(g, rules)
 	if got := oldestKept(facts); got != wantKept {
-		t.Errorf("kept from %q, want %q", got, wantKept)
+		t.Errorf("oldest kept archive logs = %q, want %q", got, wantKept)
 	}
 	if got := findingCodes(facts); got != wantFindings {
 		t.Errorf("findings %q, want %q", got, wantFindings)
@@ -217,4 +222,54 @@ func checkRetention(t *testing.T, g *zos.Group, rules archives.Rules, wantKept, 
 		t.Log(decide(facts).Findings)
 	}
 	return facts
+}
+
+// retentionCase is a modification of defaultGroup and the expected result. In kept, "QMA1
+// 5, QMBK -" means that QMA1's archive logs before number 5 are deleted and none of
+// QMBK's are. The unmodified group gives "QMA1 5, QMBK 5".
+type retentionCase struct {
+	name     string
+	change   func(g *zos.Group)
+	rules    archives.Rules
+	kept     string // see oldestKept
+	findings string // see findingCodes
+}
+
+func (r retentionCase) run(t *testing.T) {
+	t.Run(r.name, func(t *testing.T) {
+		g := defaultGroup()
+		if r.change != nil {
+			r.change(g)
+		}
+		checkRetention(t, g, r.rules, r.kept, r.findings)
+	})
+}
+
+// usePageSetBackupsInCurrentRange moves the page set backups to the current range, so
+// that they no longer determine the oldest log to keep.
+func usePageSetBackupsInCurrentRange(g *zos.Group) {
+	g.Notes = []zos.Note{pageSetNote("QMA1", 1, 12), pageSetNote("QMBK", 2, 12)}
+}
+
+// bothCopies can be passed instead of the copy number 1 or 2 to editArchive and
+// deleteCopy.
+const bothCopies = 0
+
+// uncatalogueBoth removes both copies of range k from the catalog.
+func uncatalogueBoth(g *zos.Group, name string, k int) {
+	for copyNum := 1; copyNum <= bsds.Copies; copyNum++ {
+		uncatalogue(g, name, copyNum, k)
+	}
+}
+
+// uncatalogue removes one copy of range k from the catalog.
+func uncatalogue(g *zos.Group, name string, copyNum, k int) {
+	m, _ := g.Member(name)
+	for i, entry := range m.Archives.NonVSAM {
+		if entry.Name == archiveName(name, copyNum, k) {
+			m.Archives.NonVSAM = append(m.Archives.NonVSAM[:i:i], m.Archives.NonVSAM[i+1:]...)
+			m.Archives.Missing = append(m.Archives.Missing, entry.Name)
+			return
+		}
+	}
 }

@@ -1,0 +1,82 @@
+package recovery
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// dualChain builds a z/OS log with dual archiving from a spec such as "ss sa c". Each
+// word is one log range, oldest first, and each letter is the state of one copy of it: s
+// saved, a absent, u unknown, c current (see chain in decide_test.go).
+func dualChain(spec string) []Segment {
+	var segments []Segment
+	for i, group := range strings.Fields(spec) {
+		for _, s := range chain(group) {
+			s.ID.Name = string(rune('A'+i)) + s.ID.Name
+			s.From, s.To = Position(10*(i+1)), Position(10*(i+1)+9)
+			segments = append(segments, s)
+		}
+	}
+	return segments
+}
+
+// Both copies of a needed range are kept, and one unreadable copy does not block
+// deletion.
+func TestDualCopies(t *testing.T) {
+	tests := []struct {
+		name          string
+		spec          string // see dualChain
+		firstRequired int    // index of the oldest needed range
+		want          string // one letter per copy: d delete, k keep, h hold back, L lost
+		code          finding.Code
+	}{
+		{"both needed copies are kept", "ss ss ss c", 1, "ddkkkkk", ""},
+		{"one copy is absent, one readable", "ss sa as c", 1, "ddkkkkk", ""},
+		{"both needed copies are absent", "ss aa ss c", 1, "hhLLkkk", finding.ReceiverLost},
+		{"both unneeded copies are absent", "aa ss c", 1, "kkkkk", ""},
+		{"one copy has an unknown state, one is readable", "ss su us c", 1, "ddkkkkk", ""},
+		{"both copies have an unknown state", "ss uu c", 1, "hhkkk", finding.ReceiverUnreadable},
+		{"one copy is absent, one has an unknown state", "ss au c", 1, "hhkkk", finding.ReceiverUnreadable},
+		{"unneeded copy absent", "sa as ss c", 2, "dkkdkkk", ""},
+		{"unknown state is never deleted", "su ss c", 1, "dhkkk", finding.StateUnknown},
+		{"a recovery point inside a range keeps both copies", "ss ss c", 0, "kkkkk", ""},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			inv := Inventory{QueueManager: "QMA1", Segments: dualChain(test.spec), WeakestStrategy: Conservative,
+				Required: []RequiredRange{rangeAt(Restart, len(strings.Fields(test.spec))-1), rangeAt(PageSet, test.firstRequired)}}
+			decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
+			manager := decision.Managers[0]
+			if got := verdictLetters(manager.Verdicts); got != test.want {
+				t.Errorf("verdicts %s, want %s", got, test.want)
+			}
+			var codes []string
+			for _, f := range decision.Findings {
+				codes = append(codes, string(f.Code))
+			}
+			if got := strings.Join(codes, " "); got != string(test.code) {
+				t.Errorf("findings %v, want %s", decision.Findings, test.code)
+			}
+		})
+	}
+}
+
+// On z/OS a missing page set point blocks deletion, as a missing media recovery point
+// does elsewhere.
+func TestMissingPageSetPoint(t *testing.T) {
+	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("ss c"), Required: []RequiredRange{rangeAt(Restart, 1)}}
+	decision := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative})
+	if got := verdictLetters(decision.Managers[0].Verdicts); got != "hhk" {
+		t.Errorf("verdicts = %s, want hhk", got)
+	}
+}
+
+// One readable copy is enough for immediate recovery.
+func TestDualCopiesOutlook(t *testing.T) {
+	inv := Inventory{QueueManager: "QMA1", Segments: dualChain("sa us c"), Required: []RequiredRange{rangeAt(Restart, 0), rangeAt(PageSet, 1)}}
+	if got := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative}).Managers[0].Outlook.Restart; got.Readiness != Immediate || got.Missing != 0 {
+		t.Errorf("restart outlook = %+v, want Immediate with nothing missing", got)
+	}
+}
