@@ -237,14 +237,14 @@ var generalCatalog = []Entry{
 			"save job.", ibmiSaving},
 	{QueueManagerNotRunning, Critical, "The queue manager is not running normally: it is starting, ending or recovering.",
 		"Plan again when it is running.", ibmiQueries},
-	{ReceiverLost, Critical, "A receiver (on z/OS: a log data set) that a recovery needs is neither on the system nor in a store.",
+	{ReceiverLost, Critical, "A receiver that a recovery needs is neither on the system nor in a store.",
 		missingSegmentRemedy + " On IBM i, it fails with AMQ7432.", ibmiRestoring},
 	{ReceiverArchived, Info, "Receivers that media recovery or restart needs are only in a store, as the strategy allows.",
 		"Restore them before such a recovery: mqhk archive restore QM --needed.", ibmiRestoring},
 	{RestoreRequired, Critical, "The strategy guarantees recovery without a restore, but a receiver or extent that the recovery needs is only in a store.",
 		"Restore it from the store. On IBM i: mqhk archive restore QM --needed. " +
 			"On Multiplatforms: mqhk archive restore QM --for restart (or --for media). Do so before you stop the queue manager, or it may not start (AMQ7017).", sharedRestoring},
-	{ReceiverUnreadable, Critical, "A receiver (on z/OS: a log data set) that a recovery needs is on the system but incomplete or unreadable, for example PARTIAL or FREED.",
+	{ReceiverUnreadable, Critical, "A receiver that a recovery needs is on the system but incomplete or unreadable, for example PARTIAL or FREED.",
 		"Restore a complete copy of it.", ibmiRestoring},
 	{NotSaved, Warning, "Receivers or extents that no recovery needs have not been saved since " +
 		"they were completed, and the policy keeps them (unsaved = \"hold\").",

@@ -9,6 +9,8 @@ const (
 	PositionsNotComparable    Code = "positions-not-comparable"
 	PageSetBackupNotNoted     Code = "page-set-backup-not-noted"
 	PageSetBackupTooOld       Code = "page-set-backup-too-old"
+	LogDataSetMissing         Code = "log-data-set-missing"
+	LogDataSetUnreadable      Code = "log-data-set-unreadable"
 	ArchiveNotCatalogued      Code = "archive-not-catalogued"
 	ArchiveNotInBSDS          Code = "archive-not-in-bsds"
 	ArchiveExpiresEarly       Code = "archive-expires-early"
@@ -62,6 +64,12 @@ var archiveLogCatalog = []Entry{
 		"member's BSDS, so it can no longer be rolled forward.",
 		"If you have newer backups, end its note (mqhk note end). Otherwise register " +
 			"the older archive logs again (CSQJU003 NEWLOG) and raise MAXARCH.", zosPageSets},
+	{LogDataSetMissing, Critical, "A part of a member's log that a recovery needs is in no active log and in no catalogued archive log.",
+		"Restore the archive log from your own backups and catalog it. If no copy exists, take new page set " +
+			"and structure backups, so that no recovery reads that part of the log.", zosNeeded},
+	{LogDataSetUnreadable, Critical, "A part of a member's log that a recovery needs is only in data sets that may not be readable, such as stopped active logs.",
+		"Check the data sets that the finding names. If no copy is readable, take new page set " +
+			"and structure backups, so that no recovery reads that part of the log.", zosNeeded},
 	{ArchiveNotCatalogued, Warning, "The BSDS lists archive data sets as catalogued, but they are not in the catalog.",
 		"Find out who deleted or renamed them. Recovery works as long as the " +
 			"other copy is readable; restore the missing one from it. If neither " +

@@ -154,9 +154,10 @@ const (
 // core/observe. Segments are in write order, oldest first, with gaps as Absent segments.
 type Inventory struct {
 	QueueManager    string
-	Incarnation     string    // changes when the log is recreated; recovery points never move back while it stays the same
-	Observed        time.Time // time of the snapshot; ages are relative to it
-	Ordered         bool      // segments must be deleted oldest first (journal receivers)
+	SegmentKind     SegmentKind // selects the finding codes; not sent over the plugin protocol
+	Incarnation     string      // changes when the log is recreated; recovery points never move back while it stays the same
+	Observed        time.Time   // time of the snapshot; ages are relative to it
+	Ordered         bool        // segments must be deleted oldest first (journal receivers)
 	Remover         Remover
 	WeakestStrategy Strategy // a weaker strategy only reports what it would delete; NoStrategy allows all
 	Segments        []Segment
@@ -164,6 +165,16 @@ type Inventory struct {
 	Copies          []Copy
 	Findings        []finding.Finding // problems found while observing; a critical one blocks deletion
 }
+
+// SegmentKind is the platform's term for its segments.
+type SegmentKind uint8
+
+// The kinds of segment.
+const (
+	Receivers   SegmentKind = iota // IBM i
+	Extents                        // Multiplatforms
+	LogDataSets                    // z/OS: active and archive logs
+)
 
 // RetentionRule holds the settings of a task that determine which segments are kept.
 type RetentionRule struct {

@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -70,7 +69,7 @@ func TestMissingSegmentNamesOldestPoint(t *testing.T) {
 		{[]RequiredRange{published, restart}, "needed by the older of restart and media recovery point (AMQJRNINF)"},
 		{[]RequiredRange{mediaBeforeLog, restart}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
 		{[]RequiredRange{restart, mediaBeforeLog}, "needed by the media recovery point at 2026-05-01 00:10:00 (AMQ7462)"},
-		{[]RequiredRange{restart}, ""},
+		{[]RequiredRange{restart}, "the restart point or the media recovery point is unknown"},
 	}
 	for _, test := range tests {
 		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sasc"), Required: test.required}
@@ -130,8 +129,7 @@ func TestMissingSegmentNamesImpact(t *testing.T) {
 	}
 }
 
-// On Multiplatforms, recognized by names such as S0000001.LOG, the finding codes refer to
-// extents instead of receivers.
+// On Multiplatforms, the finding codes refer to extents instead of receivers.
 func TestExtentFindingCodes(t *testing.T) {
 	for _, test := range []struct {
 		chain  string
@@ -142,10 +140,7 @@ func TestExtentFindingCodes(t *testing.T) {
 		{"spssc", nil, finding.ExtentUnreadable},
 		{"sassc", []int{1}, finding.ExtentArchived},
 	} {
-		inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Restart, 3), rangeAt(Media, 1)}}
-		for i := range inv.Segments {
-			inv.Segments[i].ID = SegmentID{QueueManager: "QM", Name: fmt.Sprintf("S%07d.LOG", i)}
-		}
+		inv := Inventory{QueueManager: "QM", SegmentKind: Extents, Ordered: true, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Restart, 3), rangeAt(Media, 1)}}
 		withCopies(test.copied...)(&inv)
 		found := Decide([]Inventory{inv}, RetentionRule{Strategy: FastStartup}).Findings
 		if len(found) != 1 || found[0].Code != test.want {

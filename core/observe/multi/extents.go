@@ -102,7 +102,7 @@ func (e Extent) Fingerprint() string {
 // recovery points come from earlier runs and deletion is blocked.
 func ReadExtents(ctx context.Context, querier mq.Querier, target mq.Target) (ExtentFacts, error) {
 	reader := &logReader{Observer: observe.NewObserver(ctx, querier, target)}
-	reader.facts.Inventory = recovery.Inventory{QueueManager: target.Name, Ordered: true, WeakestStrategy: recovery.FastStartup}
+	reader.facts.Inventory = recovery.Inventory{QueueManager: target.Name, SegmentKind: recovery.Extents, Ordered: true, WeakestStrategy: recovery.FastStartup}
 	reader.facts.Log.InUse, reader.facts.Log.Utilised = -1, -1
 	reader.Inventory = &reader.facts.Inventory
 	reader.SetZone()

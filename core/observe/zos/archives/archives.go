@@ -144,7 +144,7 @@ func (l *memberLog) result(g *zos.Group, blocking []finding.Finding) Log {
 	log := Log{Member: l.member.Name, DataSets: l.dataSets, Uncatalogued: l.uncatalogued}
 	log.Inventory = recovery.Inventory{
 		QueueManager: l.member.Name, Incarnation: l.incarnation(g), Observed: g.Observed, WeakestStrategy: recovery.Conservative,
-		Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
+		SegmentKind: recovery.LogDataSets, Segments: l.segments, Required: l.required, Findings: slices.Concat(blocking, l.findings),
 	}
 	firstNeeded := len(l.segments)
 	for _, required := range l.required {

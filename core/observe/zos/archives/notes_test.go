@@ -37,7 +37,7 @@ func TestPageSetNotes(t *testing.T) {
 		{name: "an RBA older than the BSDS", change: setNotedRBA("000000001000"), kept: "QMA1 -, QMBK 5", findings: "page-set-backup-too-old"},
 		{name: "an RBA newer than the BSDS", change: setNotedRBA("0000FF001000"), kept: "QMA1 -, QMBK 5", findings: "recovery-point-invalid"},
 		{name: "the oldest of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 5) }, kept: "QMA1 6, QMBK 5"},
-		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "receiver-lost"},
+		{name: "the middle of the three earlier logs is missing", change: func(g *zos.Group) { uncatalogueBoth(g, "QMA1", 6) }, kept: "QMA1 -, QMBK 5", findings: "log-data-set-missing"},
 		{name: "note on a queue manager that left the group", change: addNotes(pageSetNote("QMX", 9, 1)), kept: "QMA1 5, QMBK 5"},
 		{name: "a kind that does not apply to z/OS", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "data-backup", At: logStart, Position: rbaIn(11).String()}), kept: "QMA1 -, QMBK 5", findings: "note-position-unknown on-hold"},
 		{name: "a note of kind saved needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "9", Kind: "saved", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
@@ -92,7 +92,7 @@ func TestShipped(t *testing.T) {
 			addNotes(shipped("QMA1", 6, ""))(g)
 		}, kept: "QMA1 3, QMBK 5", findings: "on-hold"},
 		{name: "an LRSN of another width", change: addNotes(shipped("QMA1", 6, "lrsn=0000"+lrsnIn(2).String())), kept: "QMA1 -, QMBK -", findings: "on-hold positions-not-comparable"},
-		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "on-hold receiver-lost"},
+		{name: "an LRSN before the oldest log", change: addNotes(shipped("QMA1", 6, "lrsn=000000000001")), kept: "QMA1 -, QMBK -", findings: "log-data-set-missing on-hold"},
 		{name: "a single shipped data set needs no log", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart, Segment: archiveName("QMA1", 1, 0)}), kept: "QMA1 5, QMBK 5"},
 		{name: "neither RBA nor data set", change: addNotes(zos.Note{On: "QMA1", ID: "20", Kind: "shipped", At: logStart}), kept: "QMA1 -, QMBK -", findings: "note-position-unknown on-hold recovery-point-invalid"},
 	}

@@ -150,8 +150,8 @@ func TestStructures(t *testing.T) {
 			for copyIndex := range bsds.Copies {
 				g.Members[0].BSDS.Archive[copyIndex] = g.Members[0].BSDS.Archive[copyIndex][10:]
 			}
-		}), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
-		{name: "a gap may contain the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "receiver-lost"},
+		}), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
+		{name: "a gap may contain the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 9, removeEntry) }), kept: "QMA1 -, QMBK 9", findings: "log-data-set-missing"},
 		{name: "a gap before the LRSN", change: withRecentPageSets(func(g *zos.Group) { editArchive(g, bothCopies, 8, removeEntry) }), kept: "QMA1 9, QMBK 9"},
 		{name: "a log that begins at RBA 0 is complete", change: withRecentPageSets(func(g *zos.Group) {
 			g.Members[0] = newMember("QMA1", 12)
