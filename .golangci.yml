@@ -82,6 +82,15 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
             - {pkg: github.com/spf13/cobra, desc: flags belong in internal/cli}
+        platforms:
+          files: ["${config-path}/agent/**", "${config-path}/internal/cli/*.go", "!${config-path}/agent/platform/**", "!**/fixture/**", "!$test"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/platform/ibmi, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/agent/platform/multi, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/agent/platform/zos, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/core/observe/ibmi, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/core/observe/multi, desc: use platform.Driver}
+            - {pkg: github.com/mqhk/mqhk/core/observe/zos, desc: use platform.Driver}
         simulator:
           files: ["$all", "!$test", "!${config-path}/core/sim/**", "!${config-path}/agent/connect/sim/**", "!${config-path}/internal/**"]
           deny:

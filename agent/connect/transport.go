@@ -87,6 +87,7 @@ type HostTransport interface {
 type Host struct {
 	Exec     Executor
 	Files    FileSystem
+	Bin      string        // the directory of the MQ commands; empty to search for them
 	DataRoot string        // the directory of mqs.ini; empty for the default
 	Timeout  time.Duration // for one query; zero for [DefaultTimeout]
 	Now      func() time.Time
@@ -110,7 +111,8 @@ var ErrOutputTooLong = fmt.Errorf("the command printed more than %d MiB", MaxOut
 type Executor interface {
 	// Run runs a program, without a shell, and waits for it. stdin may be nil. A
 	// nonzero exit code is not an error; incomplete output is. The error wraps
-	// [ErrNotSent] if the program was not started.
+	// [ErrNotSent] if the program was not started, and also [exec.ErrNotFound] if it is
+	// not in this machine's PATH.
 	Run(ctx context.Context, argv []string, stdin io.Reader) (ExecResult, error)
 }
 

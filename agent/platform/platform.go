@@ -19,6 +19,7 @@ import (
 type Driver interface {
 	connect.Scope
 	InputParser
+	LogIdentity
 
 	// Info returns the fixed properties of the platform.
 	Info() Info

@@ -1,5 +1,7 @@
 package report
 
+import "strings"
+
 // labels maps enumerated values of a run record to the text that reports show for them.
 // The values themselves are part of the JSON format and cannot change.
 var labels = map[string]string{
@@ -29,4 +31,31 @@ func label(value string) string {
 		return text
 	}
 	return value
+}
+
+// attributeLabels maps those attribute keys of the built-in plugins that are not
+// self-explanatory to the text that reports show. The keys are part of the JSON format.
+var attributeLabels = map[string]string{
+	"active_log_room":      "active log space",
+	"archives_a_day":       "archive logs per day",
+	"hi_a_rba":             "HI-A-RBA",
+	"image_in":             "backup location",
+	"in_this_run":          "eligible in this run",
+	"largest":              "guaranteed size",
+	"lasts":                "time until the BSDS wraps",
+	"logs_of":              "logs needed from members",
+	"means":                "strategy description",
+	"not_needed_and_stays": "not needed but retained",
+	"offload_next":         "next offload rule",
+	"offload_next_when":    "next offload rule applies",
+	"room":                 "BSDS capacity",
+	"this_run_why":         "reason for this run",
+}
+
+// attributeLabel returns the text to show for an attribute key.
+func attributeLabel(key string) string {
+	if text, ok := attributeLabels[key]; ok {
+		return text
+	}
+	return strings.ReplaceAll(key, "_", " ")
 }

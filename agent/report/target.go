@@ -136,7 +136,7 @@ func addObjects(d *document, target record.Target) {
 	d.addTable(t)
 }
 
-// addAttributes lists the attributes of each object, under their JSON names.
+// addAttributes lists the attributes of each object.
 func addAttributes(d *document, target record.Target) {
 	if !slices.ContainsFunc(target.Objects, func(o record.Object) bool { return len(o.Attributes) > 0 }) {
 		return
@@ -148,7 +148,7 @@ func addAttributes(d *document, target record.Target) {
 			props.title += " of " + object.Owner
 		}
 		for _, name := range slices.Sorted(maps.Keys(object.Attributes)) {
-			props.properties = append(props.properties, property{name, label(object.Attributes[name])})
+			props.properties = append(props.properties, property{attributeLabel(name), label(object.Attributes[name])})
 		}
 		d.addProperties(props)
 	}

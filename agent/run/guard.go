@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/policies"
@@ -24,13 +23,12 @@ import (
 type Constraint struct {
 	Policy      string
 	Rule        recovery.RetentionRule
-	Generations int // z/OS: the number of page set backups to keep recoverable; 0 means all
+	Generations int // see platform.Retention
 }
 
 // ConstraintOf returns the retention that a task requires.
 func ConstraintOf(policy policies.Policy, task policies.Task) Constraint {
-	generations, _ := task.Config.Get(archives.GenerationsSetting).(int64)
-	return Constraint{Policy: policy.Name, Rule: task.RetentionRule(), Generations: int(max(generations, 0))}
+	return Constraint{Policy: policy.Name, Rule: task.RetentionRule(), Generations: drivers.Generations(task.Config)}
 }
 
 func (c Constraint) retention() platform.Retention {

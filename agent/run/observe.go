@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -164,7 +163,7 @@ func (a *applier) checkLogContent(ctx context.Context) error {
 		return nil
 	}
 	newest, _ := snap.VerifiedCopy(recovery.SegmentID{QueueManager: a.job.target.Name, Name: names[0]})
-	if multi.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) {
+	if snap.Identity.SameStart(newest.Incarnation, snap.Inventories[0].Incarnation) {
 		return stopErrorf(finding.RunStopped, "%s: %s differ from their archived copies, and the queue manager has not restarted since; if they are damaged, move them out of the log directory and run mqhk archive restore",
 			a.job.target.Name, strings.Join(names, " and "))
 	}

@@ -117,7 +117,7 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	if err != nil {
 		return jobPlan{}, err
 	}
-	current := planfile.State{PolicyDigest: policies.Digest(j.policy), Plugin: pluginRecord(j.task.Plugin, plugin), Inventories: snap.Inventories}
+	current := planfile.State{PolicyDigest: policies.Digest(j.policy), Plugin: pluginRecord(j.task.Plugin, plugin), Inventories: snap.Inventories, Identity: snap.Identity}
 	if err := r.SavedPlan.Check(r.Now(), *j.saved, current); err != nil {
 		return jobPlan{}, err
 	}

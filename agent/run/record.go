@@ -9,6 +9,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -97,7 +99,7 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	}
 	rec.Segments = slices.Grow(rec.Segments, segments)
 	for _, manager := range plan.Decision.Managers {
-		recordManager(&rec, manager)
+		recordManager(&rec, manager, drivers.For(j.target))
 	}
 	for _, o := range plan.Objects {
 		rec.Objects = append(rec.Objects, record.Object(o))
@@ -113,7 +115,7 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	return rec
 }
 
-func recordManager(rec *record.Target, manager recovery.ManagerDecision) {
+func recordManager(rec *record.Target, manager recovery.ManagerDecision, identity platform.LogIdentity) {
 	inv := manager.Inventory
 	if !inv.Observed.IsZero() {
 		rec.Observed = inv.Observed.Format(time.RFC3339)
@@ -134,7 +136,7 @@ func recordManager(rec *record.Target, manager recovery.ManagerDecision) {
 	rec.Recovery.Restart = cmp.Or(rec.Recovery.Restart, oldestPoint(inv, recovery.Restart))
 	rec.Recovery.Media = cmp.Or(rec.Recovery.Media, oldestPoint(inv, recovery.Media))
 	rec.Recovery.Outlook = outlookRecord(manager.Outlook)
-	if chart, ok := timelineChart(manager); ok {
+	if chart, ok := timelineChart(manager, identity.LogTitle(inv)); ok {
 		rec.Charts = append(rec.Charts, chart)
 	}
 }

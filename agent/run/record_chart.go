@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -15,13 +14,13 @@ const maxChartSegments = 60
 
 // timelineChart charts one queue manager's log: its segments in order, its recovery
 // points, and the cut, which is the boundary between deleted and retained segments.
-func timelineChart(manager recovery.ManagerDecision) (record.Chart, bool) {
+func timelineChart(manager recovery.ManagerDecision, title string) (record.Chart, bool) {
 	segments := manager.Inventory.Segments
 	if len(segments) == 0 {
 		return record.Chart{}, false
 	}
 	shown := visibleSegments(manager)
-	chart := record.Chart{Kind: "timeline", Title: chartTitle(manager.Inventory), Points: []record.TimelinePoint{}, Marks: []record.Mark{}}
+	chart := record.Chart{Kind: "timeline", Title: title, Points: []record.TimelinePoint{}, Marks: []record.Mark{}}
 	pointIndex := make(map[int]int, len(segments)) // index in chart.Points, by segment index
 	for i, s := range segments {
 		if !shown[i] {
@@ -40,20 +39,6 @@ func timelineChart(manager recovery.ManagerDecision) (record.Chart, bool) {
 		chart.Cut = pointIndex[manager.Cut]
 	}
 	return chart, true
-}
-
-// chartTitle names a log. The incarnation of a log of extents is too long to show, so
-// only its directory is used.
-func chartTitle(inv recovery.Inventory) string {
-	dir, hasExtents := multi.LogDirectory(inv.Incarnation)
-	switch {
-	case !hasExtents:
-		return inv.Incarnation
-	case dir == "":
-		return inv.QueueManager
-	default:
-		return inv.QueueManager + ", log in " + dir
-	}
 }
 
 // segmentAt returns the index of the segment that contains position p, or -1.

@@ -9,7 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform/drivers"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/plugins"
@@ -65,7 +67,7 @@ func TestTimelineOfLongChain(t *testing.T) {
 		}
 		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint(i)}, From: recovery.Position(i + 1), To: recovery.Position(i + 1), State: state})
 	}
-	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0])
+	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0], "QM")
 	if !ok || len(chart.Points)+chart.Hidden != n || len(chart.Points) > maxChartSegments {
 		t.Fatalf("%d points, %d hidden", len(chart.Points), chart.Hidden)
 	}
@@ -80,14 +82,18 @@ func TestTimelineOfLongChain(t *testing.T) {
 }
 
 func TestChartTitle(t *testing.T) {
-	for incarnation, want := range map[string]string{
-		"qmid=QM1_2026-01-01_00.00.00; log=/var/mqm/log/QM1; begun=2026-01-01 00.00.00 <0:0:0:4820>": "QM1, log in /var/mqm/log/QM1",
-		"qmid=QM1_2026-01-01_00.00.00": "QM1",
-		"QMORDERS/AMQAJRN":             "QMORDERS/AMQAJRN",
-		"":                             "",
+	for _, test := range []struct {
+		platform          mq.Platform
+		incarnation, want string
+	}{
+		{mq.Multiplatforms, "qmid=QM1_2026-01-01_00.00.00; log=/var/mqm/log/QM1; begun=2026-01-01 00.00.00 <0:0:0:4820>", "QM1, log in /var/mqm/log/QM1"},
+		{mq.Multiplatforms, "qmid=QM1_2026-01-01_00.00.00", "QM1"},
+		{mq.IBMi, "QMORDERS/AMQAJRN", "QMORDERS/AMQAJRN"},
+		{mq.IBMi, "", ""},
 	} {
-		if got := chartTitle(recovery.Inventory{QueueManager: "QM1", Incarnation: incarnation}); got != want {
-			t.Errorf("%q: got %q", incarnation, got)
+		driver := drivers.For(mq.Target{Platform: test.platform})
+		if got := driver.LogTitle(recovery.Inventory{QueueManager: "QM1", Incarnation: test.incarnation}); got != test.want {
+			t.Errorf("title of %q is %q, want %q", test.incarnation, got, test.want)
 		}
 	}
 	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})

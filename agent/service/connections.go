@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/connect/replay"
 	"github.com/mqhk/mqhk/agent/connect/sim"
 	"github.com/mqhk/mqhk/agent/platform/drivers"
-	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins/schema"
@@ -63,10 +62,11 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 	case simKind:
 		return estateConnection(estates, target, resolvePath(block.Settings.Dir(), settings.String("estate")), settings.String("user"))
 	case localKind:
-		return connection{dialer: multi.Dial(local.New(local.Settings{
+		dialer, err := drivers.Dial(target, local.New(local.Settings{
 			Prefix: settings.Strings("prefix"), Bin: settings.String("bin"),
 			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
-		}))}, nil
+		}))
+		return connection{dialer: dialer}, err
 	default:
 		recorded, err := s.openTranscript(resolvePath(block.Settings.Dir(), settings.String("path")))
 		if err != nil {

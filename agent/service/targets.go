@@ -64,7 +64,7 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 {
-			return targets, invalidErrorf("--target %q matches none of %s", pattern, JoinTargets(all))
+			return targets, invalidErrorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))
 		}
 		for _, t := range matched {
 			if !slices.ContainsFunc(targets.list, func(other mq.Target) bool { return other.String() == t.String() }) {
@@ -85,18 +85,6 @@ func matchTargets(targets []mq.Target, pattern string) []mq.Target {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(targets), func(t mq.Target) bool { return !t.Matches([]string{pattern}) })
-}
-
-// JoinTargets formats targets as a comma-separated list for messages.
-func JoinTargets(targets []mq.Target) string {
-	if len(targets) == 0 {
-		return "no targets"
-	}
-	var names []string
-	for _, t := range targets {
-		names = append(names, t.String())
-	}
-	return strings.Join(names, ", ")
 }
 
 // addTranscriptTargets adds the targets of a transcript. Properties that the
@@ -168,7 +156,7 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 // single returns the only target, which was selected by pattern.
 func (t targetSet) single(pattern string) (mq.Target, error) {
 	if len(t.list) != 1 {
-		return mq.Target{}, invalidErrorf("%q must match one target, but matches %s", pattern, JoinTargets(t.list))
+		return mq.Target{}, invalidErrorf("%q must match one target, but matches %s", pattern, mq.JoinTargets(t.list))
 	}
 	return t.list[0], nil
 }

@@ -44,7 +44,7 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 		sess.policies = policies.Bundled(s.Checks())
 	}
 	if len(sess.targets.list) != 1 {
-		return Recording{}, invalidErrorf("only one target can be recorded at a time: choose one of %s with --target", JoinTargets(sess.targets.list))
+		return Recording{}, invalidErrorf("only one target can be recorded at a time: choose one of %s with --target", mq.JoinTargets(sess.targets.list))
 	}
 	target := sess.targets.list[0]
 	if err := sess.attachReadOnly(ctx); err != nil {

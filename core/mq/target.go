@@ -85,3 +85,15 @@ func maskSlashes(text string) string {
 	afterSlash := strings.IndexByte(text, '/') + 1
 	return text[:afterSlash] + strings.ReplaceAll(text[afterSlash:], "/", "\x00")
 }
+
+// JoinTargets formats targets as a comma-separated list for messages.
+func JoinTargets(targets []Target) string {
+	if len(targets) == 0 {
+		return "no targets"
+	}
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.String())
+	}
+	return strings.Join(names, ", ")
+}

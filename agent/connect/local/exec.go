@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os/exec"
+	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -70,9 +72,12 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 
 func (t *Transport) command(ctx context.Context, argv []string) (*exec.Cmd, error) {
 	argv = t.commandLine(ctx, argv)
-	path, err := lookPath(argv[0])
+	path, err := exec.LookPath(argv[0])
+	if err == nil {
+		path, err = filepath.Abs(path)
+	}
 	if err != nil {
-		return nil, &startError{err}
+		return nil, &startError{fmt.Errorf("cannot run %s: %w", argv[0], err)}
 	}
 	cmd := exec.CommandContext(ctx, path, argv[1:]...) //nolint:gosec // allow-listed commands, run without a shell
 	cmd.Env = t.environment()

@@ -10,16 +10,9 @@ package local
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"os"
-	"os/exec"
-	"path"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -30,13 +23,10 @@ import (
 type Settings struct {
 	// Prefix is prepended to every command, to run it in a container.
 	Prefix []string
-	// Bin is the directory of the MQ commands. If it is empty they are searched
-	// in PATH and, outside a container, in the default installation directory.
-	Bin string
 	// Timeout limits one query. The default is [connect.DefaultTimeout].
 	Timeout time.Duration
-	// DataRoot is the directory of mqs.ini. The default is /var/mqm.
-	DataRoot string
+	// Bin and DataRoot are passed on to the platform driver; see [connect.Host].
+	Bin, DataRoot string
 }
 
 // Transport implements [connect.HostTransport].
@@ -54,7 +44,7 @@ func (t *Transport) IsLocal() bool { return len(t.settings.Prefix) == 0 }
 // OpenHost returns the host. It never fails and holds no resources.
 func (t *Transport) OpenHost(context.Context, connect.Mode) (connect.Host, error) {
 	return connect.Host{
-		Exec: t, Files: t.files(), DataRoot: t.settings.DataRoot, Timeout: t.settings.Timeout,
+		Exec: t, Files: t.files(), Bin: t.settings.Bin, DataRoot: t.settings.DataRoot, Timeout: t.settings.Timeout,
 		Now: time.Now, Close: func() error { return nil },
 	}, nil
 }
@@ -95,11 +85,10 @@ func (t *Transport) environment() []string {
 	return append(env, cLocaleEnv...)
 }
 
-// commandLine applies the Bin and Prefix settings to argv. A signal to docker exec
+// commandLine applies the Prefix setting to argv. A signal to docker exec
 // does not reach the command in the container, so that command gets its own
 // timeout, which expires shortly before the context's.
 func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
-	argv = slices.Concat([]string{t.programPath(argv[0])}, argv[1:])
 	if t.IsLocal() {
 		return argv
 	}
@@ -111,38 +100,4 @@ func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
 	seconds := strconv.FormatFloat(max(timeout.Seconds(), 0.001), 'f', 3, 64)
 	killAfter := strconv.FormatFloat(killDelay.Seconds(), 'f', -1, 64)
 	return slices.Concat(t.settings.Prefix, []string{"timeout", "-k", killAfter, seconds, "env"}, cLocaleEnv, argv)
-}
-
-func (t *Transport) programPath(name string) string {
-	switch {
-	case t.settings.Bin == "" || !isMQCommand(name):
-		return name
-	case t.IsLocal():
-		return filepath.Join(t.settings.Bin, name)
-	default:
-		return path.Join(t.settings.Bin, name)
-	}
-}
-
-func isMQCommand(name string) bool {
-	return strings.HasPrefix(name, "dspmq") || name == "runmqsc" || name == "rcdmqimg"
-}
-
-// defaultBin holds the installation directories that differ from /opt/mqm/bin.
-var defaultBin = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
-
-// lookPath is like [exec.LookPath], but also finds MQ commands in the default
-// installation directory.
-func lookPath(name string) (string, error) {
-	found, err := exec.LookPath(name)
-	if err == nil {
-		return filepath.Abs(found)
-	}
-	if isMQCommand(name) && errors.Is(err, exec.ErrNotFound) {
-		dir := cmp.Or(defaultBin[runtime.GOOS], "/opt/mqm/bin")
-		if found, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
-			return found, nil
-		}
-	}
-	return "", fmt.Errorf("cannot run %s: %w", name, err)
 }

@@ -29,9 +29,9 @@ func TestEnvironment(t *testing.T) {
 }
 
 func TestContainerCommandLine(t *testing.T) {
-	transport := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second, Bin: "/opt/mqm/bin"})
+	transport := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second})
 	want := "docker exec -i mq timeout -k 2 9.000 env LC_ALL=C LANG=C LANGUAGE=C /opt/mqm/bin/dspmq"
-	if got := strings.Join(transport.commandLine(context.Background(), []string{"dspmq"}), " "); got != want {
+	if got := strings.Join(transport.commandLine(context.Background(), []string{"/opt/mqm/bin/dspmq"}), " "); got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

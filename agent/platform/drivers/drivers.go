@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/agent/platform/zos"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/policies"
 )
 
 var all = map[mq.Platform]platform.Driver{
@@ -35,6 +37,13 @@ func Info(name string) platform.Info {
 		return driver.Info()
 	}
 	return platform.Info{}
+}
+
+// Generations returns the value of [platform.Retention.Generations] for a task's settings.
+// Only z/OS has such a setting.
+func Generations(settings policies.Settings) int {
+	generations, _ := settings.Get(archives.GenerationsSetting).(int64)
+	return int(max(generations, 0))
 }
 
 // Dial returns the dialer of the target's platform over transport. It fails if the

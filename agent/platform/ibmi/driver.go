@@ -19,7 +19,7 @@ import (
 )
 
 // Driver implements [platform.Driver].
-type Driver struct{}
+type Driver struct{ platform.OpaqueIdentity }
 
 // Info describes IBM i.
 func (Driver) Info() platform.Info {

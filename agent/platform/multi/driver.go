@@ -81,6 +81,24 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	}
 }
 
+// SameLog implements [platform.LogIdentity].
+func (Driver) SameLog(a, b string) (same, known bool) { return multi.SameLog(a, b) }
+
+// ContinuesLog implements [platform.LogIdentity].
+func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesLog(earlier, later) }
+
+// SameStart implements [platform.LogIdentity].
+func (Driver) SameStart(a, b string) bool { return multi.SameStart(a, b) }
+
+// LogTitle returns the queue manager and its log directory, because the whole incarnation
+// is too long to show.
+func (Driver) LogTitle(inv recovery.Inventory) string {
+	if dir, _ := multi.LogDirectory(inv.Incarnation); dir != "" {
+		return inv.QueueManager + ", log in " + dir
+	}
+	return inv.QueueManager
+}
+
 // Preflight tests the user, the queries of a plan and the file permissions.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
 	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs, cache: map[mq.Query]cachedResponse{}}

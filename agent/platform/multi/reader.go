@@ -120,7 +120,11 @@ func (s *session) runControl(ctx context.Context, queueManager, text string) ([]
 	if !slices.Contains(allowedQueryCommands, name) {
 		return nil, errUnsupportedQuery
 	}
-	result, err := s.host.Exec.Run(ctx, append([]string{name}, args[1:]...), nil)
+	run := s.runMQCommand
+	if name == "id" { // belongs to the operating system
+		run = s.host.Exec.Run
+	}
+	result, err := run(ctx, append([]string{name}, args[1:]...), nil)
 	switch {
 	case err != nil:
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -268,6 +269,25 @@ func TestMissingProgram(t *testing.T) {
 	_, err := reader{sess}.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"})
 	if !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "cannot run", "runmqsc") {
 		t.Errorf("error %v, want a query error that names runmqsc", err)
+	}
+}
+
+// A command that is not in PATH is run from the default installation directory.
+func TestDefaultInstallationDirectory(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "dspmqver"), []byte("#!/bin/sh\necho 9.4.0.0\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	original := defaultBin
+	t.Cleanup(func() { defaultBin = original })
+	defaultBin = map[string]string{runtime.GOOS: dir}
+	t.Setenv("PATH", t.TempDir())
+	sess := openSession(t, local.Settings{})
+	if result, err := sess.runMQCommand(t.Context(), []string{"dspmqver"}, nil); err != nil || string(result.Stdout) != "9.4.0.0\n" {
+		t.Errorf("dspmqver printed %q (error %v), want the version", result.Stdout, err)
+	}
+	if _, err := sess.runMQCommand(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "cannot run dspmq") {
+		t.Errorf("missing dspmq: error %v, want that it cannot be run", err)
 	}
 }
 

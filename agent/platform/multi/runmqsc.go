@@ -37,7 +37,7 @@ var (
 // command.
 func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.Response, mqsc.Response, error) {
 	input := strings.NewReader(text + "\nend\n")
-	result, err := s.host.Exec.Run(ctx, []string{"runmqsc", queueManager}, input)
+	result, err := s.runMQCommand(ctx, []string{"runmqsc", queueManager}, input)
 	response := mq.Response{Body: result.Stdout, At: s.host.Now()}
 	if err != nil {
 		return response, mqsc.Response{}, err

@@ -3,6 +3,12 @@ package multi
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 
@@ -66,6 +72,28 @@ type session struct {
 
 // Close closes the host.
 func (s *session) Close() error { return s.host.Close() }
+
+// defaultBin holds the directory of the MQ commands for each operating system on which it
+// is not /opt/mqm/bin.
+var defaultBin = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
+
+// runMQCommand runs a program of the MQ installation. If the host names no directory for
+// it, the program is searched in PATH and then, on this machine, in the default
+// installation directory.
+func (s *session) runMQCommand(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	runFrom := func(dir string) (connect.ExecResult, error) {
+		program := path.Join(filepath.ToSlash(dir), argv[0])
+		return s.host.Exec.Run(ctx, append([]string{program}, argv[1:]...), stdin)
+	}
+	result, err := runFrom(s.host.Bin)
+	if s.host.Bin == "" && s.isLocal && errors.Is(err, exec.ErrNotFound) {
+		dir := cmp.Or(defaultBin[runtime.GOOS], "/opt/mqm/bin")
+		if fallback, fallbackErr := runFrom(dir); !errors.Is(fallbackErr, connect.ErrNotSent) {
+			return fallback, fallbackErr
+		}
+	}
+	return result, err
+}
 
 // statusCache holds the latest log status of each queue manager.
 type statusCache struct {

@@ -102,7 +102,7 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 	start := time.Now()
 	ctx, cancel := withDefaultTimeout(ctx, imageTimeout)
 	defer cancel()
-	result, err := w.host.Exec.Run(ctx, argv, nil)
+	result, err := w.runMQCommand(ctx, argv, nil)
 	if err == nil && result.ExitCode != 0 {
 		err = connect.NewExitError(result)
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // Driver implements [platform.Driver] and [platform.Tracker].
-type Driver struct{}
+type Driver struct{ platform.OpaqueIdentity }
 
 var _ platform.Tracker = Driver{}
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -52,6 +52,7 @@ type State struct {
 	PolicyDigest string
 	Plugin       record.Plugin
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
+	Identity     platform.LogIdentity
 }
 
 // Check returns a [*RejectedError] with the first reason why a task of the plan must not
@@ -84,7 +85,7 @@ func (p Plan) Check(now time.Time, task Task, current State) error {
 	}
 	for _, m := range saved.Managers {
 		inv, _ := inventoryOf(current.Inventories, m.Name)
-		if m.Incarnation == "" || !multi.ContinuesLog(m.Incarnation, inv.Incarnation) {
+		if m.Incarnation == "" || !current.Identity.ContinuesLog(m.Incarnation, inv.Incarnation) {
 			return reject(IncarnationChanged, "%s was %q and is now %q", m.Name, m.Incarnation, inv.Incarnation)
 		}
 		if why := m.regression(inv); why != "" {

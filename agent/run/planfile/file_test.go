@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
@@ -215,7 +216,7 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q was read, which is written as %q: %v", text, again, err)
 		}
 		for _, task := range read.Tasks {
-			_ = read.Check(read.Created, task, State{}) // must not panic
+			_ = read.Check(read.Created, task, State{Identity: platform.OpaqueIdentity{}}) // must not panic
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/logtest"
 	"github.com/mqhk/mqhk/core/mq"
@@ -44,7 +45,7 @@ func planFor(tb interface {
 }
 
 func stateFor(saved Plan, inventories ...recovery.Inventory) State {
-	return State{PolicyDigest: saved.Tasks[0].PolicyDigest, Plugin: journalPluginRecord, Inventories: inventories}
+	return State{PolicyDigest: saved.Tasks[0].PolicyDigest, Plugin: journalPluginRecord, Inventories: inventories, Identity: platform.OpaqueIdentity{}}
 }
 
 func planText(t *testing.T, saved Plan) []byte {

@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
@@ -107,7 +106,7 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, 
 	if why := unreliablePointsReason(inv); why != "" {
 		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
 	}
-	return inv.Required, copyLocator(inv), nil
+	return inv.Required, copyLocator(inv, snap.Identity), nil
 }
 
 // unreliablePointsReason returns why the recovery points are not reliable enough to
@@ -226,7 +225,7 @@ func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecisio
 // copyLocator returns a function that finds where a copy ends in the log. Copies in the
 // inventory have their segment's position, and other extents of the same log are located
 // by number. An extent that may belong to another log has no position.
-func copyLocator(inv recovery.Inventory) store.EndFunc {
+func copyLocator(inv recovery.Inventory, identity platform.LogIdentity) store.EndFunc {
 	segments := make(map[recovery.SegmentID]recovery.Segment, len(inv.Segments))
 	var current *recovery.Segment
 	for i, s := range inv.Segments {
@@ -242,7 +241,7 @@ func copyLocator(inv recovery.Inventory) store.EndFunc {
 	return func(c recovery.Copy) (recovery.Position, bool) {
 		_, number, err := mq.ParseExtent(c.Segment.Name)
 		isExtent := err == nil
-		if same, known := multi.SameLog(c.Incarnation, inv.Incarnation); isExtent && (!same || !known) {
+		if same, known := identity.SameLog(c.Incarnation, inv.Incarnation); isExtent && (!same || !known) {
 			return 0, false // extent names repeat in every log
 		}
 		if s, ok := segments[c.Segment]; ok && inInventory[observe.KeyOf(c)] {

@@ -3,6 +3,8 @@ package prune
 import (
 	"testing"
 
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/platform/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -42,21 +44,21 @@ func TestCopyLocator(t *testing.T) {
 			if inInventory {
 				inv.Copies = []recovery.Copy{c}
 			}
-			if at, known := copyLocator(inv)(c); at != test.at || known != (test.at > 0) {
+			if at, known := copyLocator(inv, multi.Driver{})(c); at != test.at || known != (test.at > 0) {
 				t.Errorf("%s, in inventory %t: %d, %t; want %d", name, inInventory, at, known, test.at)
 			}
 		}
 	}
-	if at, known := copyLocator(inv)(copyOf("S9999990.LOG", earlier)); at != 991 || !known {
+	if at, known := copyLocator(inv, multi.Driver{})(copyOf("S9999990.LOG", earlier)); at != 991 || !known {
 		t.Errorf("before the oldest segment: %d, %t", at, known)
 	}
 	journal := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Segments: []recovery.Segment{segment("AMQA000003", 3, recovery.Online)}}
 	receiver := copyOf("AMQA000003", "")
-	if _, known := copyLocator(journal)(receiver); known {
+	if _, known := copyLocator(journal, platform.OpaqueIdentity{})(receiver); known {
 		t.Error("a receiver outside the chain has a position")
 	}
 	journal.Copies = []recovery.Copy{receiver}
-	if at, known := copyLocator(journal)(receiver); at != 3 || !known {
+	if at, known := copyLocator(journal, platform.OpaqueIdentity{})(receiver); at != 3 || !known {
 		t.Errorf("a receiver: %d, %t", at, known)
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -48,9 +48,9 @@ func (seg storedSegment) selectedBy(argument string) bool {
 // selectedByChecksum reports whether an argument names this copy by checksum, or is a
 // range that covers it and starts at a copy of the same log. anchors holds the first copy
 // of each such range, by argument.
-func (seg storedSegment) selectedByChecksum(arguments []string, anchors map[string]recovery.Copy) bool {
+func (seg storedSegment) selectedByChecksum(arguments []string, anchors map[string]recovery.Copy, identity platform.LogIdentity) bool {
 	for argument, anchor := range anchors {
-		if same, _ := multi.SameLog(anchor.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {
+		if same, _ := identity.SameLog(anchor.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {
 			return true
 		}
 	}
@@ -75,7 +75,7 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 	for _, seg := range all {
 		for _, c := range seg.copies { // two stores may hold different content
 			seg.copies = []recovery.Copy{c}
-			seg.explicit = seg.selectedByChecksum(arguments, anchors)
+			seg.explicit = seg.selectedByChecksum(arguments, anchors, snap.Identity)
 			byName[c.Segment.Name] = append(byName[c.Segment.Name], seg)
 		}
 	}
@@ -87,7 +87,7 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 			continue
 		}
 		delete(byName, name)
-		if merged, ok := mergeCopies(candidates, snap.Inventories[0].Incarnation); ok {
+		if merged, ok := mergeCopies(candidates, snap); ok {
 			list = append(list, merged)
 		} else if slices.ContainsFunc(arguments, func(a string) bool { return coversExtent(a, name) }) {
 			return nil, otherLogError(candidates, snap)
@@ -99,11 +99,11 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 // mergeCopies combines the usable copies of one extent. Their incarnations differ
 // if the extent was archived again after a restart. It returns false if there
 // are none or if their contents conflict.
-func mergeCopies(candidates []storedSegment, incarnation string) (storedSegment, bool) {
+func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegment, bool) {
 	explicit := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.explicit })
 	var merged storedSegment
 	for _, seg := range candidates {
-		same, _ := multi.SameLog(incarnation, seg.copies[0].Incarnation)
+		same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
 		switch {
 		case !seg.explicit && (explicit || !same):
 		case merged.copies == nil:

@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -89,7 +88,7 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 	})
 	var sorted, unplaced []storedSegment
 	for _, seg := range all {
-		sameLog, _ := multi.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		sameLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
 		switch {
 		case seg.position > 0:
 			for len(unplaced) > 0 && unplaced[0].precedes(seg) {

@@ -19,6 +19,7 @@ import (
 type Snapshot struct {
 	platform.Snapshot
 	Present         map[recovery.SegmentID]recovery.Segment // the segments on the system
+	Identity        platform.LogIdentity                    // compares the incarnations of this target
 	StablePositions bool                                    // see platform.Info.StablePositions
 	StartTime       string                                  // start time of the queue manager; empty if unknown or not queried
 }
@@ -31,7 +32,7 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 		return Snapshot{}, err
 	}
 	s := New(observed)
-	s.StablePositions = driver.Info().StablePositions
+	s.Identity, s.StablePositions = driver, driver.Info().StablePositions
 	return s, nil
 }
 

@@ -1,0 +1,35 @@
+package platform
+
+import "github.com/mqhk/mqhk/core/recovery"
+
+// LogIdentity compares incarnations. An incarnation is the text that identifies a queue
+// manager's log in inventories, manifests and saved plans.
+type LogIdentity interface {
+	// SameLog reports whether two incarnations describe the same log. If there is no
+	// evidence either way, same is true and known is false.
+	SameLog(a, b string) (same, known bool)
+	// ContinuesLog reports whether a later incarnation is known to describe the same log
+	// as an earlier one.
+	ContinuesLog(earlier, later string) bool
+	// SameStart reports whether the queue manager is known not to have restarted between
+	// two incarnations.
+	SameStart(a, b string) bool
+	// LogTitle returns a short name for an inventory's log, for use in reports.
+	LogTitle(recovery.Inventory) string
+}
+
+// OpaqueIdentity is the [LogIdentity] of a platform whose incarnations have no parts to
+// compare. Such a platform matches a copy to a segment by the segment's own metadata.
+type OpaqueIdentity struct{}
+
+// SameLog reports that there is no evidence either way.
+func (OpaqueIdentity) SameLog(_, _ string) (same, known bool) { return true, false }
+
+// ContinuesLog reports whether the incarnations are equal.
+func (OpaqueIdentity) ContinuesLog(earlier, later string) bool { return earlier == later }
+
+// SameStart returns false, because the incarnations do not record restarts.
+func (OpaqueIdentity) SameStart(_, _ string) bool { return false }
+
+// LogTitle returns the incarnation.
+func (OpaqueIdentity) LogTitle(inv recovery.Inventory) string { return inv.Incarnation }

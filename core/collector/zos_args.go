@@ -1,0 +1,142 @@
+package collector
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/transcript"
+)
+
+// GroupArgs describes a queue-sharing group in the form in which a user gives it to "mqhk
+// collector zos". Errors about these values name the command's flags.
+type GroupArgs struct {
+	// Transcript is the path of the output of an earlier job, from which further names
+	// are read. It is optional.
+	Transcript string
+	// Name, Backup, Repository, Libraries and Members are as in [Group].
+	Name, Backup, Repository, Libraries string
+	Members                             []string
+	// Structures have the form NAME or NAME=DSGROUP.
+	Structures []string
+	// BSDS, Archives and Syslog have the forms that [ByMember] accepts.
+	BSDS, Archives, Syslog []string
+}
+
+// SetGroup sets o.Group from args, and o.Zone from the transcript if it is empty. The
+// warnings say which optional names the transcript lacks.
+func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []string, err error) {
+	o.Group = Group{Name: args.Name, Libraries: args.Libraries, Repository: args.Repository, Members: args.Members, Backup: args.Backup}
+	if args.Transcript == "" {
+		return nil, o.Group.addDataSetArgs(args)
+	}
+	recorded, err := transcript.Open(args.Transcript)
+	if err != nil {
+		return nil, err
+	}
+	target, err := selectGroup(recorded, args)
+	if err != nil {
+		return nil, err
+	}
+	observed, err := observeGroup(ctx, recorded, target)
+	if err != nil {
+		return nil, err
+	}
+	for _, problem := range observed.Findings {
+		// With an incomplete list of members or structures, the job would query only
+		// part of the group.
+		if problem.Severity == finding.Critical {
+			return warnings, fmt.Errorf("transcript %s is incomplete: %s", args.Transcript, problem.Text)
+		}
+		warnings = append(warnings, problem.Text)
+	}
+	o.Group.Name, o.Zone = observed.Name, cmp.Or(o.Zone, target.Zone)
+	for _, member := range observed.Members {
+		o.Group.Members = append(o.Group.Members, member.Name)
+	}
+	if err := o.Group.addDataSetArgs(args); err != nil {
+		return warnings, err
+	}
+	if err := o.Group.AddObserved(&observed); err != nil {
+		return warnings, fmt.Errorf("%s: %w", args.Transcript, err)
+	}
+	return warnings, nil
+}
+
+// addDataSetArgs expands the data set names and structures of args for g's members.
+func (g *Group) addDataSetArgs(args GroupArgs) (err error) {
+	if g.Archives, err = ByMember(g.Members, args.Archives); err != nil {
+		return fmt.Errorf("--archives: %w", err)
+	}
+	if g.BSDS, err = singleByMember(g.Members, args.BSDS); err != nil {
+		return fmt.Errorf("--bsds: %w", err)
+	}
+	if g.Syslog, err = singleByMember(g.Members, args.Syslog); err != nil {
+		return fmt.Errorf("--syslog: %w", err)
+	}
+	for _, text := range args.Structures {
+		name, generic, hasDataSets := strings.Cut(text, "=")
+		g.Structures = append(g.Structures, name)
+		if !hasDataSets {
+			continue
+		}
+		if err := g.AddDataSets(name, generic); err != nil {
+			return fmt.Errorf("--structure: %w", err)
+		}
+	}
+	return nil
+}
+
+// singleByMember is like [ByMember] but allows only one name per member.
+func singleByMember(members, values []string) (map[string]string, error) {
+	all, err := ByMember(members, values)
+	single := map[string]string{}
+	for member, names := range all {
+		if len(names) > 1 {
+			return nil, fmt.Errorf("member %s has more than one data set: %s and %s", member, names[0], names[1])
+		}
+		single[member] = names[0]
+	}
+	return single, err
+}
+
+// observeGroup reads a group's members, structures, archive logs and bootstrap data sets
+// (BSDS) from a transcript. A missing BSDS is not among the group's findings, because the
+// short first job does not print one.
+func observeGroup(ctx context.Context, recorded *transcript.Transcript, target mq.Target) (zos.Group, error) {
+	group, err := zos.Read(ctx, recorded.Player(), target, zos.Structures|zos.Archives)
+	if err != nil {
+		return group, err
+	}
+	withBSDS, err := zos.Read(ctx, recorded.Player(), target, zos.BSDS)
+	if err != nil {
+		return group, err
+	}
+	for i := range group.Members {
+		if member, ok := withBSDS.Member(group.Members[i].Name); ok {
+			group.Members[i].BSDS = member.BSDS
+		}
+	}
+	return group, nil
+}
+
+// selectGroup returns the group that args names, or else the only group in the transcript.
+func selectGroup(recorded *transcript.Transcript, args GroupArgs) (mq.Target, error) {
+	var groups []mq.Target
+	for _, target := range recorded.Targets() {
+		if target.Group && (args.Name == "" || target.Name == args.Name) {
+			groups = append(groups, target)
+		}
+	}
+	switch len(groups) {
+	case 0:
+		return mq.Target{}, fmt.Errorf("transcript %s has no matching queue-sharing group; it contains %s", args.Transcript, mq.JoinTargets(recorded.Targets()))
+	case 1:
+		return groups[0], nil
+	}
+	return mq.Target{}, fmt.Errorf("transcript %s has several queue-sharing groups: %s; select one with --group", args.Transcript, mq.JoinTargets(groups))
+}
