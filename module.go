@@ -1,5 +1,6 @@
-// Package mqhk embeds this module's go.mod and go.sum. The command mqhk plugin new copies
-// their versions into a new plugin, so that it builds from the same module cache.
+// Package mqhk embeds this module's go.mod and go.sum. The command "mqhk plugin new"
+// copies their dependency versions into a new plugin, so that the plugin builds from the
+// same module cache as mqhk.
 package mqhk
 
 import _ "embed" // for go:embed

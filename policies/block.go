@@ -9,39 +9,40 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 )
 
-// block reads one HCL block. Each getter records its argument as known; finish reports
-// the rest as unknown.
+// block reads one HCL block. Each method that reads an argument or a nested block records
+// its name as known. [block.finish] then reports all other names in the block as unknown.
 type block struct {
-	kind   string // "task", "schedule", ... for messages
+	kind   string // block type for messages, such as "task" or "schedule"
 	labels []string
 	at     Position // position of the header
 	body   *hclsyntax.Body
 	source *source
-	// ds collects the diagnostics of the whole configuration.
-	ds          *Diagnostics
+	// diags collects the diagnostics of the whole configuration.
+	diags       *Diagnostics
 	knownArgs   []string // argument names requested so far
 	knownBlocks []string // block types requested so far
 }
 
 // openBlock starts reading b, which must have one label for each of labelNames. Otherwise
 // it reports an error and returns nil.
-func openBlock(s *source, b *hclsyntax.Block, ds *Diagnostics, labelNames ...string) *block {
+func openBlock(s *source, b *hclsyntax.Block, diags *Diagnostics, labelNames ...string) *block {
 	header := b.TypeRange
 	if len(b.LabelRanges) > 0 {
 		header.End = b.LabelRanges[len(b.LabelRanges)-1].End
 	}
-	opened := &block{kind: b.Type, labels: b.Labels, at: s.pos(header), body: b.Body, source: s, ds: ds}
+	opened := &block{kind: b.Type, labels: b.Labels, at: s.pos(header), body: b.Body, source: s, diags: diags}
 	if len(b.Labels) == len(labelNames) {
 		return opened
 	}
 	if len(labelNames) == 0 {
-		ds.add(opened.at, "unexpected label", "%s takes no label", b.Type)
+		diags.add(opened.at, "unexpected label", "%s takes no label", b.Type)
 	} else {
-		ds.add(opened.at, "wrong number of labels", "write %s \"%s\" { ... }", b.Type, strings.Join(labelNames, `" "`))
+		diags.add(opened.at, "wrong number of labels", "write %s \"%s\" { ... }", b.Type, strings.Join(labelNames, `" "`))
 	}
 	return nil
 }
 
+// labelPos returns the position of label i of raw.
 func (b *block) labelPos(raw *hclsyntax.Block, i int) Position {
 	return b.source.pos(raw.LabelRanges[i])
 }
@@ -54,9 +55,9 @@ func (b *block) argument(name string, want valueKind) (value, bool) {
 	if !ok {
 		return value{}, false
 	}
-	v := evaluator{source: b.source, hint: hintFor(name, want), ds: b.ds}.readValue(attribute.Expr)
+	v := evaluator{source: b.source, hint: hintFor(name, want), diags: b.diags}.readValue(attribute.Expr)
 	if v.kind != invalidValue && v.kind != want {
-		b.ds.add(v.at, "wrong type", "%s must be a %s, not a %s", name, want, v.kind)
+		b.diags.add(v.at, "wrong type", "%s must be a %s, not a %s", name, want, v.kind)
 	}
 	return v, v.kind == want
 }
@@ -75,6 +76,7 @@ func hintFor(name string, want valueKind) string {
 	}
 }
 
+// has reports whether the argument is present.
 func (b *block) has(name string) bool {
 	_, ok := b.body.Attributes[name]
 	return ok
@@ -87,7 +89,7 @@ func (b *block) hasKind(name string, kind valueKind) bool {
 		return false
 	}
 	var ignored Diagnostics
-	return evaluator{source: b.source, ds: &ignored}.readValue(attribute.Expr).kind == kind
+	return evaluator{source: b.source, diags: &ignored}.readValue(attribute.Expr).kind == kind
 }
 
 // require reports an error if the argument is absent.
@@ -97,11 +99,11 @@ func (b *block) require(name, detail string) {
 	}
 }
 
-// reportMissing reports a missing item, unless the file has syntax errors: the parser may
-// then have skipped the item.
+// reportMissing reports a missing argument or block, unless the file has syntax errors:
+// the parser may then have skipped it.
 func (b *block) reportMissing(at Position, summary, detail string) {
 	if !b.source.hasSyntaxError {
-		b.ds.add(at, summary, "%s", detail)
+		b.diags.add(at, summary, "%s", detail)
 	}
 }
 
@@ -145,7 +147,7 @@ func (b *block) enum(name string, choices ...string) string {
 	case !ok:
 		return ""
 	case !slices.Contains(choices, v.text):
-		b.ds.add(v.at, "unknown "+name, "%q is not valid; %s", v.text, suggest(v.text, choices))
+		b.diags.add(v.at, "unknown "+name, "%q is not valid; %s", v.text, suggest(v.text, choices))
 		return ""
 	}
 	return v.text
@@ -155,26 +157,27 @@ func (b *block) enum(name string, choices ...string) string {
 func (b *block) count(name string, low, high int64) int {
 	v, ok := b.argument(name, numberValue)
 	if ok && (v.number < low || v.number > high) {
-		b.ds.add(v.at, "out of range", "%s must be between %d and %d", name, low, high)
+		b.diags.add(v.at, "out of range", "%s must be between %d and %d", name, low, high)
 		return 0
 	}
 	return int(v.number)
 }
 
 // duration reads a string with a unit, between low and high. A bare number is an error.
+// It returns fallback if the argument is absent.
 func (b *block) duration(name string, fallback, low, high time.Duration) time.Duration {
 	b.knownArgs = append(b.knownArgs, name)
 	if !b.has(name) {
 		return fallback
 	}
-	v := evaluator{source: b.source, hint: durationHint, ds: b.ds}.readValue(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, hint: durationHint, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
 	d, problem, detail := v.asDuration()
 	if problem != "" {
-		b.ds.add(v.at, problem, "%s", detail)
+		b.diags.add(v.at, problem, "%s", detail)
 		return fallback
 	}
 	if v.kind == stringValue && (d < low || d > high) {
-		b.ds.add(v.at, "out of range", "%s must be between %s and %s", name, formatDuration(low), formatDuration(high))
+		b.diags.add(v.at, "out of range", "%s must be between %s and %s", name, formatDuration(low), formatDuration(high))
 		return fallback
 	}
 	return d
@@ -187,14 +190,14 @@ func (b *block) size(name string, low, high int64) int64 {
 	if !b.has(name) {
 		return 0
 	}
-	v := evaluator{source: b.source, hint: sizeHint, ds: b.ds}.readValue(b.body.Attributes[name].Expr)
+	v := evaluator{source: b.source, hint: sizeHint, diags: b.diags}.readValue(b.body.Attributes[name].Expr)
 	n, problem, detail := v.asSize()
 	switch {
 	case problem != "":
-		b.ds.add(v.at, problem, "%s", detail)
+		b.diags.add(v.at, problem, "%s", detail)
 		return 0
 	case v.kind == stringValue && (n < low || n > high):
-		b.ds.add(v.at, "out of range", "%s must be between %s and %s", name, formatSize(low), formatSize(high))
+		b.diags.add(v.at, "out of range", "%s must be between %s and %s", name, formatSize(low), formatSize(high))
 		return 0
 	}
 	return n
@@ -225,13 +228,13 @@ func (b *block) single(kind string) *hclsyntax.Block {
 		return nil
 	}
 	for _, duplicate := range found[1:] {
-		b.ds.add(b.source.pos(duplicate.TypeRange), "duplicate "+kind+" block", "the first is at %s", b.source.pos(found[0].TypeRange))
+		b.diags.add(b.source.pos(duplicate.TypeRange), "duplicate "+kind+" block", "the first is at %s", b.source.pos(found[0].TypeRange))
 	}
 	return found[0]
 }
 
-// finish reports every argument and block that was not requested. It does nothing after a
-// syntax error, because they may belong to another block.
+// finish reports every argument and nested block that was not read. It does nothing after
+// a syntax error, because the parser may then have put them in the wrong block.
 func (b *block) finish() {
 	if b.source.hasSyntaxError {
 		return
@@ -242,10 +245,10 @@ func (b *block) finish() {
 		}
 		at := b.source.pos(b.body.Attributes[name].NameRange)
 		if slices.Contains(b.knownBlocks, name) {
-			b.ds.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
+			b.diags.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
 			continue
 		}
-		b.ds.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, suggest(name, b.knownArgs))
+		b.diags.add(at, "unknown argument", "%s has no argument %q; %s", b.kind, name, suggest(name, b.knownArgs))
 	}
 	for _, inner := range b.body.Blocks {
 		if slices.Contains(b.knownBlocks, inner.Type) {
@@ -253,9 +256,9 @@ func (b *block) finish() {
 		}
 		at := b.source.pos(inner.TypeRange)
 		if slices.Contains(b.knownArgs, inner.Type) {
-			b.ds.add(at, "not a block", "%s is an argument: write %s = ...", inner.Type, inner.Type)
+			b.diags.add(at, "not a block", "%s is an argument: write %s = ...", inner.Type, inner.Type)
 			continue
 		}
-		b.ds.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, suggest(inner.Type, b.knownBlocks))
+		b.diags.add(at, "unknown block", "%s has no block %q; %s", b.kind, inner.Type, suggest(inner.Type, b.knownBlocks))
 	}
 }

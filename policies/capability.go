@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 )
 
-// Action kinds that a task may allow. The values match plugins.Kind.
+// These are the kinds of action that a task may allow in its allow argument. The values
+// match plugins.Kind.
 const (
 	AllowCommand      = "command"
 	AllowArchive      = "archive"
@@ -20,8 +21,8 @@ const (
 	AllowCustom       = "custom"
 
 	// On z/OS, "delete" and "archive" only let a plugin report the statements that would
-	// delete or migrate archive logs. These two also let mqhk run the statements. No
-	// plugin has them by default.
+	// delete or migrate archive logs. The following two kinds also let mqhk run those
+	// statements. No plugin has them by default.
 	AllowDeleteArchiveLogs  = "delete-archive-logs"
 	AllowMigrateArchiveLogs = "migrate-archive-logs"
 )
@@ -32,7 +33,7 @@ var actionKinds = []string{AllowCommand, AllowArchive, AllowMarkArchived, AllowD
 // Capability is one kind of action that a task allows its plugin to plan.
 type Capability struct {
 	Kind string        // one of the Allow constants
-	Verb classify.Verb // for AllowCommand, the verb from classify.Classify; empty allows any change command
+	Verb classify.Verb // only for AllowCommand: the command's name from classify.Classify; empty allows any modifying command
 }
 
 // String returns the capability in policy syntax: "delete" or "command:BACKUP CFSTRUCT".
@@ -131,8 +132,8 @@ func (cs Capabilities) equivalent(others Capabilities) bool {
 	return slices.Equal(cs.With(), others.With())
 }
 
-// defaultAllow returns a plugin's capabilities when its task has no allow argument.
-// Third-party plugins may only alert.
+// defaultAllow returns a plugin's capabilities when its task has no allow argument. A
+// third-party plugin may then only raise alerts.
 func (c Checks) defaultAllow(plugin string) Capabilities {
 	if known, ok := c.Allow[plugin]; ok {
 		return known.With()
@@ -157,10 +158,10 @@ func (r *reader) readAllow(b *block, t *Task) {
 		c, err := ParseCapability(v.text)
 		switch {
 		case err != nil:
-			r.ds.add(v.at, "invalid capability", "%v", err)
+			r.diags.add(v.at, "invalid capability", "%v", err)
 			continue
 		case slices.Contains(seen, c):
-			r.ds.add(v.at, "duplicate capability", "%q is already listed", c)
+			r.diags.add(v.at, "duplicate capability", "%q is already listed", c)
 		}
 		seen = append(seen, c)
 	}

@@ -44,10 +44,10 @@ func TestAllowAffectsDigest(t *testing.T) {
 		if problem != nil {
 			t.Fatal(problem)
 		}
-		var ds Diagnostics
-		r := &reader{checks: testChecks(), ds: &ds, config: &Configuration{}}
-		if r.readFile(s); len(ds) > 0 {
-			t.Fatal(ds)
+		var diags Diagnostics
+		r := &reader{checks: testChecks(), diags: &diags, config: &Configuration{}}
+		if r.readFile(s); len(diags) > 0 {
+			t.Fatal(diags)
 		}
 		return r.config.Policies[0]
 	}
@@ -62,6 +62,7 @@ func TestAllowAffectsDigest(t *testing.T) {
 	}
 }
 
+// capabilityGen generates random valid capabilities.
 func capabilityGen() *rapid.Generator[Capability] {
 	return rapid.Custom(func(t *rapid.T) Capability {
 		c := Capability{Kind: rapid.SampledFrom(actionKinds).Draw(t, "kind")}
@@ -72,7 +73,8 @@ func capabilityGen() *rapid.Generator[Capability] {
 	})
 }
 
-// A set round-trips through its text form and allows exactly its members.
+// A set of capabilities can be parsed back from its text form, and allows exactly the
+// capabilities that were added to it.
 func TestCapabilities(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		members := Capabilities(rapid.SliceOfN(capabilityGen(), 0, 9).Draw(t, "list"))
@@ -91,10 +93,10 @@ func TestCapabilities(t *testing.T) {
 		}
 		want := slices.Contains(members, other) || slices.Contains(members, Capability{Kind: other.Kind})
 		if all.Has(other) != want {
-			t.Fatalf("%s by %s: %v, want %v", other, all, all.Has(other), want)
+			t.Fatalf("Has(%s) of %s = %v, want %v", other, all, all.Has(other), want)
 		}
 		if !all.With(other).Has(other) || !all.equivalent(all.With().With()) || all.equivalent(all.With(other)) != want {
-			t.Fatalf("%s with %s is %s", all, other, all.With(other))
+			t.Fatalf("adding a capability or comparing sets is wrong: %s with %s is %s", all, other, all.With(other))
 		}
 	})
 }
@@ -110,12 +112,12 @@ func FuzzParseCapability(f *testing.F) {
 		c, err := ParseCapability(text)
 		if err != nil {
 			if c != (Capability{}) {
-				t.Fatalf("%q: %v and %v", text, c, err)
+				t.Fatalf("ParseCapability(%q) returned both %v and error %v", text, c, err)
 			}
 			return
 		}
 		if !slices.Contains(actionKinds, c.Kind) || c.Verb != "" && (c.Kind != AllowCommand || !slices.Contains(classify.ChangeVerbs(), c.Verb)) {
-			t.Fatalf("%q is %v", text, c)
+			t.Fatalf("ParseCapability(%q) returned the forbidden capability %v", text, c)
 		}
 	})
 }

@@ -11,18 +11,19 @@ import (
 // Configuration holds the contents of a set of files plus the bundled policies. It is not
 // modified after Load.
 type Configuration struct {
-	Policies []Policy // site policies by name, then the bundled ones that they do not replace
-	Targets  []Target // by platform and name
-	Stores   []Store  // by name
+	Policies []Policy // policies from the files, sorted by name, then the bundled ones that they do not replace
+	Targets  []Target // sorted by platform and name
+	Stores   []Store  // sorted by name
 	Plugins  PluginSettings
 	Warnings Diagnostics
 
 	checks Checks
 }
 
-// addBundled adds the bundled policies and records the warnings. A site policy replaces a
-// bundled one of the same name, so a site can customise a policy without changing the
-// commands that name it. Policy.Bundled and Policy.At show the origin.
+// addBundled adds the bundled policies and records the warnings. A policy from a file
+// replaces a bundled policy of the same name, so users can customise a policy without
+// changing the commands that name it. Policy.Bundled and Policy.At show where a policy
+// came from.
 func (c *Configuration) addBundled(warnings Diagnostics) {
 	for _, p := range Bundled(c.checks) {
 		if _, replaced := c.Policy(p.Name); !replaced {
@@ -32,7 +33,8 @@ func (c *Configuration) addBundled(warnings Diagnostics) {
 	c.Warnings = warnings
 }
 
-// sort orders by name; equal names keep their file order.
+// sort orders the policies, targets and stores by name. Equal names keep their file
+// order.
 func (c *Configuration) sort() {
 	slices.SortStableFunc(c.Policies, func(a, b Policy) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortStableFunc(c.Targets, func(a, b Target) int { return cmp.Compare(a.String(), b.String()) })
@@ -49,8 +51,8 @@ func (c *Configuration) Target(name string) (Target, bool) {
 	return findFirst(c.Targets, func(t Target) bool { return t.Name == name })
 }
 
-// Store finds a store by name. A bundled policy names the store "vault",
-// which a site may not have.
+// Store finds a store by name. The store that a task names may not exist: bundled
+// policies name the store "vault" whether or not it is defined.
 func (c *Configuration) Store(name string) (Store, bool) {
 	return findFirst(c.Stores, func(s Store) bool { return s.Name == name })
 }
@@ -138,33 +140,33 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 	if err != nil {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)
 	}
-	var ds Diagnostics
+	var diags Diagnostics
 	for _, t := range external.Targets {
-		ds.add(t.At, "a target in a policy file", "targets must be defined in the configuration directory")
+		diags.add(t.At, "a target in a policy file", "targets must be defined in the configuration directory")
 	}
 	for _, s := range external.Stores {
-		ds.add(s.At, "a store in a policy file", "stores must be defined in the configuration directory")
+		diags.add(s.At, "a store in a policy file", "stores must be defined in the configuration directory")
 	}
 	if at := external.Plugins.At; at.Line > 0 {
-		ds.add(at, "plugins in a policy file", "the plugins block must be in the configuration directory")
+		diags.add(at, "plugins in a policy file", "the plugins block must be in the configuration directory")
 	}
 	policies := slices.DeleteFunc(external.Policies, func(p Policy) bool { return p.Bundled })
-	if len(policies)+len(ds) == 0 {
-		ds.add(Position{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
+	if len(policies)+len(diags) == 0 {
+		diags.add(Position{File: path}, "no policy in this file", "%s", `write policy "name" { ... }`)
 	}
 	for _, p := range policies {
 		if len(c.Stores) > 0 {
-			ds = append(ds, c.checkStoreReferences(p)...)
+			diags = append(diags, c.checkStoreReferences(p)...)
 		}
 	}
-	if err := ds.err(); err != nil {
+	if err := diags.err(); err != nil {
 		return nil, fmt.Errorf("policy file %s: %w", path, err)
 	}
 	return policies, nil
 }
 
-// loadedFrom returns the policies already loaded from the file, whichever path refers to
-// it.
+// loadedFrom returns the policies that were already loaded from the file at path, even if
+// they were loaded under a different path to the same file.
 func (c *Configuration) loadedFrom(path string) []Policy {
 	info, err := os.Stat(path)
 	if err != nil {

@@ -21,14 +21,16 @@ const siteConservative = `policy "conservative" {
 }
 `
 
+// Find accepts policy names and file paths, and returns each policy once. A user-defined
+// policy replaces the bundled policy of the same name.
 func TestFind(t *testing.T) {
 	dir := t.TempDir()
-	site, other := filepath.Join(dir, "own.hcl"), filepath.Join(t.TempDir(), "other.hcl")
-	both := siteConservative + `store "vault" {
+	siteFile, externalFile := filepath.Join(dir, "own.hcl"), filepath.Join(t.TempDir(), "other.hcl")
+	policyAndStore := siteConservative + `store "vault" {
   kind = "external"
 }
 `
-	for path, text := range map[string]string{site: both, other: strings.Replace(siteConservative, `"conservative" {`, `"other" {`, 1)} {
+	for path, text := range map[string]string{siteFile: policyAndStore, externalFile: strings.Replace(siteConservative, `"conservative" {`, `"other" {`, 1)} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +39,7 @@ func TestFind(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found, err := c.Find("aggressive", "conservative", "conservative", other, site)
+	found, err := c.Find("aggressive", "conservative", "conservative", externalFile, siteFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,14 +48,16 @@ func TestFind(t *testing.T) {
 		names = append(names, p.Name)
 	}
 	if !slices.Equal(names, []string{"aggressive", "conservative", "other"}) {
-		t.Errorf("found %v", names)
+		t.Errorf("Find returned %v, want aggressive, conservative and other", names)
 	}
-	// The site's policy takes the place of the bundled one.
+	// The user-defined "conservative" takes the place of the bundled one.
 	if found[1].Bundled || found[1].Tasks[0].Margin != 7 || !found[0].Bundled {
-		t.Errorf("conservative comes from %s, aggressive from %s", found[1].At, found[0].At)
+		t.Errorf("conservative comes from %s and aggressive from %s; want the site's file and the bundled policy", found[1].At, found[0].At)
 	}
 }
 
+// Find rejects unknown names, missing files, and files outside the configuration that
+// define a store.
 func TestFindErrors(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.hcl")
 	if err := os.WriteFile(path, []byte("store \"s\" {\n  kind = \"external\"\n}\n"), 0o600); err != nil {
@@ -75,8 +79,8 @@ func TestFindErrors(t *testing.T) {
 	if _, err := c.Find("x"); !errors.As(err, &unknown) || unknown.Name != "x" {
 		t.Errorf("Find(x): %v, want UnknownPolicyError", err)
 	}
-	var ds Diagnostics
-	if _, err := c.Find(path); !errors.As(err, &ds) {
+	var diags Diagnostics
+	if _, err := c.Find(path); !errors.As(err, &diags) {
 		t.Errorf("Find(%s): %v, want Diagnostics", path, err)
 	}
 }
@@ -109,7 +113,7 @@ func TestBundled(t *testing.T) {
 	}
 	bundled := Bundled(Checks{})
 	if len(bundled) != len(want) {
-		t.Fatalf("%d bundled policies", len(bundled))
+		t.Fatalf("got %d bundled policies, want 3", len(bundled))
 	}
 	for i, w := range want {
 		p := bundled[i]
@@ -122,12 +126,14 @@ func TestBundled(t *testing.T) {
 				rule.Strategy.String() != w.name || rule.MaxPercent != 0 || rule.TrustErrorLog {
 				t.Errorf("%s: %+v, want %+v", w.name, got, w.tasks[j])
 			}
+			// Tasks that manage logs have a deletion limit and use the policy's schedule.
+			// The other tasks have no limit and their own schedule.
 			if managesLogs := got.Plugin == "journal" || got.Plugin == "archive"; managesLogs != (rule.MaxDeletes == 500) || managesLogs != (got.Schedule == nil) || p.ScheduleOf(got).Mode != Plan {
 				t.Errorf("%s: %s deletes %d at most, schedule %v", w.name, got.Name, rule.MaxDeletes, got.Schedule)
 			}
 		}
 		if text, ok := BundledSource(w.name); !ok || !strings.Contains(text, "policy \""+w.name+"\"") {
-			t.Errorf("the source of %s: %v", w.name, ok)
+			t.Errorf("BundledSource(%s) does not return that policy; found: %v", w.name, ok)
 		}
 	}
 }

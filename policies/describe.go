@@ -42,8 +42,8 @@ func Describe(p Policy) string {
 	return b.String()
 }
 
-// groupPluginDescriptions describes the plugins that maintain queue-sharing group
-// resources other than logs.
+// groupPluginDescriptions holds fixed descriptions, by plugin name, for the plugins that
+// maintain resources of a queue-sharing group other than logs.
 var groupPluginDescriptions = map[string]string{
 	"cfbackup": "It reports for each coupling facility structure whether RECOVER CFSTRUCT would " +
 		"work now, and backs up the eligible structures that are due, on the group's " +
@@ -62,19 +62,19 @@ const zosPatternPrefix = "zos/"
 
 // zosArchiveLogs describes what the task does with z/OS archive logs.
 func (d describer) zosArchiveLogs() string {
-	kept, verb, optIn := "the retained backups plus one spare", "delete", AllowDeleteArchiveLogs
+	kept, verb, capability := "the retained backups plus one spare", "delete", AllowDeleteArchiveLogs
 	switch d.Strategy {
 	case recovery.FastStartup:
-		verb, optIn = "migrate", AllowMigrateArchiveLogs
+		verb, capability = "migrate", AllowMigrateArchiveLogs
 	case recovery.Aggressive:
 		kept = "the retained backups, with no spare"
 	}
 	text := fmt.Sprintf("It reports the archive logs of queue-sharing groups that no member needs for "+
 		"restart, structure recovery or recovery from a noted page set backup (%s). ", kept)
-	if d.Allow.Has(Capability{Kind: optIn}) {
+	if d.Allow.Has(Capability{Kind: capability}) {
 		text += fmt.Sprintf("An apply run %sS them, one copy of each per run.", strings.ToUpper(verb))
 	} else {
-		text += fmt.Sprintf("It writes jobs that %s them, one copy of each per run. A run does NOT %s them unless the task has %s.", verb, verb, Actions(optIn))
+		text += fmt.Sprintf("It writes jobs that %s them, one copy of each per run. A run does NOT %s them unless the task has %s.", verb, verb, Actions(capability))
 	}
 	if n := d.Limits.MaxDeletes; n > 0 {
 		text += fmt.Sprintf(" The limit per run is %d data sets per member.", n)
@@ -86,7 +86,7 @@ func (d describer) zosArchiveLogs() string {
 // sentences on one topic, or "" if the topic does not apply.
 type describer struct {
 	Task
-	// the platform's term for a segment
+	// noun is the platform's term for a segment, such as "receiver".
 	noun string
 }
 
@@ -101,7 +101,7 @@ func (t Task) segmentNoun() string {
 	return "segment"
 }
 
-// archivePlugin is the plugin that manages log extents.
+// archivePlugin is the name of the plugin that manages log extents and z/OS archive logs.
 const archivePlugin = "archive"
 
 // isReportOnly reports whether the task only reports what it would delete.
@@ -147,22 +147,22 @@ func (d describer) retention() string {
 	}
 }
 
-// extraRetention describes what is kept in addition to the required range.
+// extraRetention describes the segments that are kept although no recovery needs them.
 func (d describer) extraRetention() string {
-	var more []string
+	var extras []string
 	if d.Margin > 0 {
-		more = append(more, fmt.Sprintf("the %d before the required range", d.Margin))
+		extras = append(extras, fmt.Sprintf("the %d before the required range", d.Margin))
 	}
 	if d.KeepNewest > 0 {
-		more = append(more, fmt.Sprintf("the newest %d", d.KeepNewest))
+		extras = append(extras, fmt.Sprintf("the newest %d", d.KeepNewest))
 	}
 	if d.MinAge > 0 {
-		more = append(more, "any that has been unneeded for less than "+formatDuration(d.MinAge))
+		extras = append(extras, "any that has been unneeded for less than "+formatDuration(d.MinAge))
 	}
-	if len(more) == 0 {
+	if len(extras) == 0 {
 		return ""
 	}
-	return "It also keeps " + strings.Join(more, ", and ") + "."
+	return "It also keeps " + strings.Join(extras, ", and ") + "."
 }
 
 // deletion describes what happens to segments that are no longer needed.
@@ -283,7 +283,7 @@ func (s *Schedule) describe() string {
 		describeCron(s.Cron), s.Timezone, mode, s.describeDelay(), s.describeOverlap(), formatDuration(s.Timeout))
 }
 
-// describeDelay explains jitter and catch-up.
+// describeDelay explains the random start delay (jitter) and the handling of missed runs.
 func (s *Schedule) describeDelay() string {
 	text := "Missed runs are skipped."
 	if s.CatchUp == Once {
@@ -304,7 +304,8 @@ func (s *Schedule) describeOverlap() string {
 
 var weekdays = [...]string{"Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"}
 
-// describeCron translates simple cron expressions into English and quotes any other.
+// describeCron translates simple cron expressions into English and quotes any other. The
+// five fields are minute, hour, day of month, month and day of week.
 func describeCron(expression string) string {
 	fields := strings.Fields(expression)
 	quoted := fmt.Sprintf("on the schedule %q", expression)

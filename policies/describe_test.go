@@ -1,34 +1,11 @@
 package policies
 
 import (
-	"flag"
-	"os"
-	"path/filepath"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "update the golden files")
-
-// checkGolden compares got with a file in testdata.
-func checkGolden(t *testing.T, name, got string) {
-	t.Helper()
-	path := filepath.Join("testdata", name)
-	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("%s (-want +got):\n%s", path, diff)
-	}
-}
-
+// The description of each policy in testdata/valid, and of each bundled policy, matches
+// its golden file in testdata/sentences.
 func TestDescribe(t *testing.T) {
 	for _, p := range loadValid(t).Policies {
 		checkGolden(t, "sentences/"+p.Name+".txt", Describe(p))

@@ -19,8 +19,8 @@ type Diagnostic struct {
 	Detail       string // explanation or fix; may be empty
 	Source       string // the source line, if available
 
-	before string // part of Source before the caret
-	marked string // part of Source marked by the caret
+	before string // part of Source before the problem
+	marked string // part of Source that has the problem; it is underlined with carets (^)
 }
 
 // String formats the diagnostic on one line.
@@ -41,8 +41,8 @@ func (d Diagnostic) String() string {
 type Diagnostics []Diagnostic
 
 // Error returns the first error and the number of further errors.
-func (ds Diagnostics) Error() string {
-	errors := slices.DeleteFunc(slices.Clone(ds), func(d Diagnostic) bool { return d.Warning })
+func (diags Diagnostics) Error() string {
+	errors := slices.DeleteFunc(slices.Clone(diags), func(d Diagnostic) bool { return d.Warning })
 	switch len(errors) {
 	case 0:
 		return "no errors"
@@ -54,16 +54,17 @@ func (ds Diagnostics) Error() string {
 }
 
 // err returns ds as an error, or nil if it holds only warnings.
-func (ds Diagnostics) err() error {
-	if slices.ContainsFunc(ds, func(d Diagnostic) bool { return !d.Warning }) {
-		return ds.sorted()
+func (diags Diagnostics) err() error {
+	if slices.ContainsFunc(diags, func(d Diagnostic) bool { return !d.Warning }) {
+		return diags.sorted()
 	}
 	return nil
 }
 
-// sorted orders by file, line and column and removes duplicates.
-func (ds Diagnostics) sorted() Diagnostics {
-	ordered := slices.Clone(ds)
+// sorted returns a copy of the diagnostics, ordered by file, line and column, without
+// duplicates.
+func (diags Diagnostics) sorted() Diagnostics {
+	ordered := slices.Clone(diags)
 	slices.SortStableFunc(ordered, func(a, b Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
@@ -71,17 +72,20 @@ func (ds Diagnostics) sorted() Diagnostics {
 }
 
 // add appends an error.
-func (ds *Diagnostics) add(at Position, summary, format string, args ...any) {
-	*ds = append(*ds, newDiagnostic(at, false, summary, fmt.Sprintf(format, args...)))
+func (diags *Diagnostics) add(at Position, summary, format string, args ...any) {
+	*diags = append(*diags, newDiagnostic(at, summary, fmt.Sprintf(format, args...)))
 }
 
 // warn appends a warning.
-func (ds *Diagnostics) warn(at Position, summary, format string, args ...any) {
-	*ds = append(*ds, newDiagnostic(at, true, summary, fmt.Sprintf(format, args...)))
+func (diags *Diagnostics) warn(at Position, summary, format string, args ...any) {
+	d := newDiagnostic(at, summary, fmt.Sprintf(format, args...))
+	d.Warning = true
+	*diags = append(*diags, d)
 }
 
-func newDiagnostic(at Position, isWarning bool, summary, detail string) Diagnostic {
-	d := Diagnostic{Warning: isWarning, File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
+// newDiagnostic returns an error with the source line at the given position.
+func newDiagnostic(at Position, summary, detail string) Diagnostic {
+	d := Diagnostic{File: at.File, Line: at.Line, Column: at.Column, Summary: summary, Detail: detail}
 	d.Source, d.before, d.marked = at.line()
 	return d
 }
@@ -95,8 +99,8 @@ const (
 const maxLineWidth = 160
 
 // Write prints every diagnostic with its source line and a caret, in colour if requested.
-func (ds Diagnostics) Write(w io.Writer, colour bool) error {
-	for i, d := range ds.sorted() {
+func (diags Diagnostics) Write(w io.Writer, colour bool) error {
+	for i, d := range diags.sorted() {
 		if i > 0 {
 			if _, err := fmt.Fprintln(w); err != nil {
 				return fmt.Errorf("write diagnostics: %w", err)
@@ -142,8 +146,9 @@ func (d Diagnostic) render(colour bool) string {
 	return b.String()
 }
 
-// caret returns the padding and at least one caret mark. The padding keeps tabs so that
-// it lines up with the source.
+// caret returns the padding and the carets (^) that underline the problem in the source
+// line. There is at least one caret. The padding keeps tabs so that it lines up with the
+// source.
 func (d Diagnostic) caret() (pad, marks string) {
 	pad = strings.Map(func(r rune) rune {
 		switch {
@@ -181,9 +186,9 @@ func truncateLine(line string) string {
 	return line
 }
 
-// PluginDiagnostic is a problem that a plugin found in a task, beyond schema errors. Path
-// names the setting, or is empty for the whole task. A plugins.Diagnostic can be
-// converted to it.
+// PluginDiagnostic is a problem that a plugin found in a task's settings, other than a
+// violation of the schema. Path names the setting, or is empty for the whole task. A
+// plugins.Diagnostic can be converted to this type.
 type PluginDiagnostic struct{ Path, Text string }
 
 // LocateDiagnostics maps each plugin diagnostic to a position in the policy file. Path
@@ -191,11 +196,11 @@ type PluginDiagnostic struct{ Path, Text string }
 // third element) or else a task argument ("strategy"). A setting that is absent from the
 // file is reported at the header of its block.
 func LocateDiagnostics(t Task, diagnostics []PluginDiagnostic) Diagnostics {
-	var ds Diagnostics
+	var diags Diagnostics
 	for _, d := range diagnostics {
-		ds.add(t.locate(d.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(d))
+		diags.add(t.locate(d.Path), "plugin "+t.Plugin+" rejected the configuration", "%s", textWithPath(d))
 	}
-	return ds.sorted()
+	return diags.sorted()
 }
 
 func textWithPath(d PluginDiagnostic) string {

@@ -13,12 +13,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// property is an effective setting of a policy: its path, and its value in policy syntax
-// with defaults applied. The properties define a policy's meaning and exclude formatting,
-// comments, order, name and description.
+// This file compares policies by their meaning. [Digest] hashes a policy and [Diff] lists
+// the differences between two. Both work on a policy's properties.
+
+// property is an effective setting of a policy: its path, such as "limits max_deletes", and
+// its value in policy syntax with defaults applied. Properties do not depend on
+// formatting, comments or order, or on the policy's name and description.
 type property struct{ path, value string }
 
-const none = "none" // marks an unset value; never quoted
+const none = "none" // stands for an unset value; it has no quotes, unlike the string "none"
 
 // properties returns the policy's properties, sorted by path. A schedule is attributed to
 // each task that uses it, wherever it is written.
@@ -82,7 +85,7 @@ func (s *Schedule) properties() []property {
 }
 
 // canonical returns v in policy syntax. A secret is shown as its env or file call,
-// because a digest of its value would allow guessing attacks.
+// because an attacker could test guesses of the secret against a digest of its value.
 func (v value) canonical() string {
 	switch v.kind {
 	case stringValue:

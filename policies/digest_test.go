@@ -10,6 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
+// The differences between the bundled conservative and fast-startup policies match the
+// golden file. A task that exists in only one policy is listed as well.
 func TestDiff(t *testing.T) {
 	bundled := Bundled(testChecks())
 	checkGolden(t, "diff.txt", strings.Join(Diff(bundled[0], bundled[1]), "\n")+"\n")
@@ -33,7 +35,8 @@ func drawArguments(t *rapid.T) map[string]string {
 	return all
 }
 
-// drawSource generates one of the many equivalent ways to write a policy.
+// drawSource generates one of the many equivalent ways to write a policy that has one
+// task with the given arguments.
 func drawSource(t *rapid.T, arguments map[string]string) string {
 	names := rapid.Permutation(slices.Sorted(maps.Keys(arguments))).Draw(t, "order")
 	space := func() string { return rapid.SampledFrom([]string{"", " ", "\t", "   "}).Draw(t, "space") }
@@ -59,10 +62,10 @@ func mustParsePolicy(t *rapid.T, text string) Policy {
 	if problem != nil {
 		t.Fatal(problem)
 	}
-	var ds Diagnostics
-	r := &reader{ds: &ds, config: &Configuration{}}
-	if r.readFile(s); len(ds) > 0 || len(r.config.Policies) != 1 {
-		t.Fatalf("%v\n%s", ds, text)
+	var diags Diagnostics
+	r := &reader{diags: &diags, config: &Configuration{}}
+	if r.readFile(s); len(diags) > 0 || len(r.config.Policies) != 1 {
+		t.Fatalf("%v\n%s", diags, text)
 	}
 	return r.config.Policies[0]
 }

@@ -36,15 +36,17 @@ type Checks struct {
 	Store func(Store) error
 }
 
-// reader reads the files of one configuration into config.
+// reader reads the files of one configuration into config, and collects their errors and
+// warnings in diags. Its methods for each type of block are in read_policy.go and
+// site.go.
 type reader struct {
 	source   *source // the file being read
 	checks   Checks
-	ds       *Diagnostics
+	diags    *Diagnostics
 	config   *Configuration
 	patterns []value // all target patterns, with their positions
 
-	// Blocks without errors, for LoadPartial.
+	// These are the targets and stores whose blocks have no errors, for LoadPartial.
 	validTargets []Target
 	validStores  []Store
 }
@@ -54,10 +56,10 @@ type reader struct {
 // error is a [Diagnostics] listing every problem in every file.
 func Load(checks Checks, paths ...string) (*Configuration, error) {
 	r := readAll(checks, paths)
-	if err := r.ds.err(); err != nil {
+	if err := r.diags.err(); err != nil {
 		return nil, err
 	}
-	r.config.addBundled(r.ds.sorted())
+	r.config.addBundled(r.diags.sorted())
 	return r.config, nil
 }
 
@@ -73,7 +75,7 @@ func LoadPartial(checks Checks, paths ...string) *Configuration {
 	}
 }
 
-// uniquelyNamed omits every item whose name is ambiguous.
+// uniquelyNamed returns the items whose names occur only once.
 func uniquelyNamed[T any](items []T, name func(T) string) []T {
 	count := make(map[string]int)
 	for _, item := range items {
@@ -87,7 +89,7 @@ func uniquelyNamed[T any](items []T, name func(T) string) []T {
 // unreadable.
 func Fingerprint(paths ...string) string {
 	hash := sha256.New()
-	r := &reader{ds: new(Diagnostics)}
+	r := &reader{diags: new(Diagnostics)}
 	for _, name := range r.listFiles(paths) {
 		fmt.Fprintf(hash, "%q\n", name)
 		if s, problem := readSource(name); problem == nil {
@@ -99,13 +101,13 @@ func Fingerprint(paths ...string) string {
 
 // readAll reads all files and collects their diagnostics.
 func readAll(checks Checks, paths []string) *reader {
-	var ds Diagnostics
-	r := &reader{checks: checks, ds: &ds, config: &Configuration{checks: checks}}
+	var diags Diagnostics
+	r := &reader{checks: checks, diags: &diags, config: &Configuration{checks: checks}}
 	allFilesRead := true
 	for _, name := range r.listFiles(paths) {
 		s, problem := readSource(name)
 		if problem != nil {
-			ds = append(ds, *problem)
+			diags = append(diags, *problem)
 			allFilesRead = false
 			continue
 		}
@@ -127,7 +129,7 @@ func (r *reader) listFiles(paths []string) []string {
 	for _, path := range paths {
 		info, err := os.Stat(path)
 		if err != nil {
-			r.ds.add(Position{File: path}, "cannot read file", "%v", err)
+			r.diags.add(Position{File: path}, "cannot read file", "%v", err)
 			continue
 		}
 		if !info.IsDir() {
@@ -136,7 +138,7 @@ func (r *reader) listFiles(paths []string) []string {
 		}
 		entries, err := os.ReadDir(path)
 		if err != nil {
-			r.ds.add(Position{File: path}, "cannot read directory", "%v", err)
+			r.diags.add(Position{File: path}, "cannot read directory", "%v", err)
 		}
 		for _, entry := range entries {
 			// Editors leave .#name.hcl and .name.hcl.swp behind.
@@ -150,24 +152,24 @@ func (r *reader) listFiles(paths []string) []string {
 }
 
 // readFile reads the blocks of one file. It returns false if syntax errors may have
-// hidden some.
+// hidden some blocks.
 func (r *reader) readFile(s *source) bool {
-	body, ds := parse(s)
-	*r.ds = append(*r.ds, ds...)
+	body, diags := parse(s)
+	*r.diags = append(*r.diags, diags...)
 	if body == nil {
 		return false
 	}
 	r.source = s
-	top := &block{kind: "a file", body: body, source: s, ds: r.ds}
+	top := &block{kind: "a file", body: body, source: s, diags: r.diags}
 	readers := []struct {
 		kind string
 		read func(*hclsyntax.Block)
 	}{{"policy", r.readPolicy}, {"queue_manager", r.readManager}, {"sharing_group", r.readGroup}, {"store", r.readStore}, {"plugins", r.readPlugins}}
 	for _, blockType := range readers {
 		for _, raw := range top.blocks(blockType.kind) {
-			firstDiagnostic, firstTarget, firstStore := len(*r.ds), len(r.config.Targets), len(r.config.Stores)
+			firstDiagnostic, firstTarget, firstStore := len(*r.diags), len(r.config.Targets), len(r.config.Stores)
 			blockType.read(raw)
-			if !s.hasSyntaxError && (*r.ds)[firstDiagnostic:].err() == nil {
+			if !s.hasSyntaxError && (*r.diags)[firstDiagnostic:].err() == nil {
 				r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
 				r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
 			}
@@ -184,7 +186,7 @@ func (r *reader) checkDuplicates() {
 	check := func(kind, name string, at Position) {
 		key := kind + " " + name
 		if first, duplicate := seen[key]; duplicate {
-			r.ds.add(at, kind+" defined twice", "the first %s %q is at %s", kind, name, first)
+			r.diags.add(at, kind+" defined twice", "the first %s %q is at %s", kind, name, first)
 			return
 		}
 		seen[key] = at
@@ -200,30 +202,30 @@ func (r *reader) checkDuplicates() {
 	}
 }
 
-// checkStores reports references to undefined stores. If no store is defined at all, that
-// is left to the caller, so that a policy can be tried on a transcript before a store
-// exists.
+// checkStores reports references to undefined stores. It reports nothing if no store is
+// defined at all, so that a policy can be tried on a transcript before a store exists.
+// The caller of Load must handle that case.
 func (r *reader) checkStores() {
 	if len(r.config.Stores) == 0 {
 		return
 	}
 	for _, p := range r.config.Policies {
-		*r.ds = append(*r.ds, r.config.checkStoreReferences(p)...)
+		*r.diags = append(*r.diags, r.config.checkStoreReferences(p)...)
 	}
 }
 
 // checkStoreReferences reports the tasks of p that name an undefined store.
-func (c *Configuration) checkStoreReferences(p Policy) (ds Diagnostics) {
+func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 	names := make([]string, len(c.Stores))
 	for i, s := range c.Stores {
 		names[i] = s.Name
 	}
 	for _, t := range p.Tasks {
 		if t.Store != "" && !slices.Contains(names, t.Store) {
-			ds.add(t.argPositions["store"], fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
+			diags.add(t.argPositions["store"], fmt.Sprintf("unknown store %q", t.Store), "%s", suggest(t.Store, names))
 		}
 	}
-	return ds
+	return diags
 }
 
 // warnUnknownTargets warns of a pattern without a wildcard that matches no target, which
@@ -235,7 +237,7 @@ func (r *reader) warnUnknownTargets() {
 	}
 	for _, v := range r.patterns {
 		if len(names) > 0 && !strings.Contains(v.text, "*") && !slices.Contains(names, v.text) {
-			r.ds.warn(v.at, "no such target", "%q; %s", v.text, suggest(v.text, names))
+			r.diags.warn(v.at, "no such target", "%q; %s", v.text, suggest(v.text, names))
 		}
 	}
 }

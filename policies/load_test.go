@@ -3,7 +3,6 @@ package policies
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,20 +14,9 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// loadValid loads the configuration in testdata/valid.
-func loadValid(t *testing.T) *Configuration {
-	t.Helper()
-	t.Setenv("MQHK_TEST_PASSWORD", testSecret)
-	c, err := Load(testChecks(), "testdata/valid")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
+// Load reads the schedule and the first task of the policy in testdata/valid/orders.hcl.
 func TestLoadPolicy(t *testing.T) {
 	p, ok := loadValid(t).Policy("orders")
 	if !ok || p.Bundled || p.Description != "Keep what a restart needs, and ${nothing} else." {
@@ -70,6 +58,8 @@ func TestLoadDefaults(t *testing.T) {
 	}
 }
 
+// Load reads the queue managers, the queue-sharing group and the stores in
+// testdata/valid.
 func TestLoadTargetsAndStores(t *testing.T) {
 	c := loadValid(t)
 	orders, _ := c.Target("ORDERS")
@@ -113,6 +103,8 @@ func TestLoadEmpty(t *testing.T) {
 	}
 }
 
+// Load reports a diagnostic for a file that is missing, a directory, not UTF-8, too large
+// or nested too deeply.
 func TestLoadUnreadable(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
@@ -138,13 +130,14 @@ func TestLoadUnreadable(t *testing.T) {
 	}
 	for _, test := range tests {
 		_, err := Load(Checks{}, test.path)
-		var ds Diagnostics
-		if !errors.As(err, &ds) || !strings.Contains(err.Error(), test.want) {
+		var diags Diagnostics
+		if !errors.As(err, &diags) || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("Load(%s) = %v, want %q", test.path, err, test.want)
 		}
 	}
 }
 
+// A byte order mark (BOM) and CRLF line endings do not change a policy's digest.
 func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 	text, err := os.ReadFile("testdata/valid/orders.hcl")
 	if err != nil {
@@ -174,6 +167,8 @@ func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 	}
 }
 
+// A missing time zone, a suspicious cron expression and a misspelled target name are
+// warnings, not errors.
 func TestWarnings(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "w.hcl")
 	text := `policy "w" {
@@ -241,71 +236,15 @@ func FuzzLoad(f *testing.F) {
 			}
 			return
 		}
-		var ds Diagnostics
-		if !errors.As(err, &ds) || len(ds) == 0 {
+		var diags Diagnostics
+		if !errors.As(err, &diags) || len(diags) == 0 {
 			t.Fatalf("Load: %v, want diagnostics", err)
 		}
 		var b strings.Builder
-		if err := ds.Write(&b, true); err != nil || b.Len() == 0 {
+		if err := diags.Write(&b, true); err != nil || b.Len() == 0 {
 			t.Errorf("cannot print diagnostics: %v", err)
 		}
 	})
-}
-
-// testSecret must never appear in output.
-const testSecret = "hunter2-from-env"
-
-// testChecks returns fake validators and schemas for cron, plugins and connections.
-func testChecks() Checks {
-	return Checks{
-		Cron: func(expression, _ string) (string, error) {
-			switch {
-			case strings.Contains(expression, "TZ="):
-				return "", errors.New("no zone in the expression")
-			case expression == "0 3 13 * 5":
-				return "the 13th OR a Friday", nil
-			}
-			return "", nil
-		},
-		Plugins: map[string]schema.Schema{
-			"journal": {Fields: []schema.Field{
-				{Name: "record_images", Kind: schema.Bool},
-				{Name: "image_within", Kind: schema.Duration, Default: time.Hour, Min: int64(30 * time.Second), Max: int64(2 * time.Hour)},
-				{Name: "space", Kind: schema.Size},
-				{Name: "level", Kind: schema.Int, Min: 1, Max: 9},
-				{Name: "when", Kind: schema.String, OneOf: []string{"never", "always"}},
-				{Name: "objects", Kind: schema.Strings},
-				{Name: "password", Kind: schema.String, Secret: true},
-			}},
-			"archive":    {},
-			"cfbackup":   {Fields: []schema.Field{{Name: "interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(24 * time.Hour)}}},
-			"smdsexpand": {},
-			"strict":     {Fields: []schema.Field{{Name: "library", Kind: schema.String, Required: true, Doc: "the library"}}},
-		},
-		Allow: map[string]Capabilities{
-			"journal": append(Commands("CHGJRN", "RCDMQMIMG"), Actions(AllowArchive, AllowDelete)...),
-			"archive": append(Commands("RCDMQIMG"), Actions(AllowArchive, AllowMarkArchived, AllowDelete)...),
-
-			"cfbackup":   Commands("BACKUP CFSTRUCT", "ARCHIVE LOG"),
-			"smdsexpand": Commands("ALTER SMDS"),
-		},
-		Connections: map[string]schema.Schema{
-			"sim":   {Fields: []schema.Field{{Name: "path", Kind: schema.String}}},
-			"local": {},
-			"ssh": {Fields: []schema.Field{
-				{Name: "host", Kind: schema.String, Required: true},
-				{Name: "port", Kind: schema.Int},
-				{Name: "strict", Kind: schema.Bool},
-				{Name: "ciphers", Kind: schema.Strings},
-				{Name: "password", Kind: schema.String, Secret: true},
-				{Name: "key", Kind: schema.String, Secret: true},
-			}},
-			"mqweb": {Fields: []schema.Field{
-				{Name: "key", Kind: schema.String, Secret: true},
-				{Name: "token", Kind: schema.String, Secret: true},
-			}},
-		},
-	}
 }
 
 // Each file or directory in testdata/invalid marks its expected errors with "# ERROR:
@@ -320,71 +259,14 @@ func TestInvalidFixtures(t *testing.T) {
 		t.Run(entry.Name(), func(t *testing.T) {
 			path := filepath.Join("testdata/invalid", entry.Name())
 			_, err := Load(testChecks(), path)
-			var ds Diagnostics
-			if !errors.As(err, &ds) {
+			var diags Diagnostics
+			if !errors.As(err, &diags) {
 				t.Fatalf("Load returned %v, want diagnostics", err)
 			}
-			if strings.Contains(fmt.Sprint(ds, err), testSecret) {
+			if strings.Contains(fmt.Sprint(diags, err), testSecret) {
 				t.Error("a secret is in the diagnostics")
 			}
-			checkErrors(t, expectedErrors(t, path), ds)
+			checkErrors(t, expectedErrors(t, path), diags)
 		})
-	}
-}
-
-// errorMarker introduces an expected error in a fixture. A line may have several.
-const errorMarker = "# ERROR: "
-
-// expectedErrors returns the expected errors of the fixtures at path, keyed by file:line.
-func expectedErrors(t *testing.T, path string) map[string][]string {
-	t.Helper()
-	files := []string{path}
-	if info, err := os.Stat(path); err != nil {
-		t.Fatal(err)
-	} else if info.IsDir() {
-		files, _ = filepath.Glob(filepath.Join(path, "*.hcl"))
-	}
-	want := map[string][]string{}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		maps.Copy(want, parseErrorMarkers(file, string(text)))
-	}
-	return want
-}
-
-func parseErrorMarkers(file, text string) map[string][]string {
-	want := map[string][]string{}
-	for i, line := range strings.Split(text, "\n") {
-		for _, message := range strings.Split(line, errorMarker)[1:] {
-			key := fmt.Sprintf("%s:%d", file, i+1)
-			want[key] = append(want[key], strings.TrimSpace(message))
-		}
-	}
-	return want
-}
-
-// checkErrors checks that ds contains exactly the expected errors.
-func checkErrors(t *testing.T, want map[string][]string, ds Diagnostics) {
-	t.Helper()
-	for _, d := range ds {
-		if d.Warning {
-			continue
-		}
-		key := fmt.Sprintf("%s:%d", d.File, d.Line)
-		text := d.Summary + ": " + d.Detail
-		i := slices.IndexFunc(want[key], func(w string) bool { return strings.Contains(text, w) })
-		if i < 0 {
-			t.Errorf("unexpected error: %s", d)
-			continue
-		}
-		want[key] = slices.Delete(want[key], i, i+1)
-	}
-	for key, messages := range want {
-		for _, message := range messages {
-			t.Errorf("%s: missing error: %s", key, message)
-		}
 	}
 }

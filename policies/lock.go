@@ -67,25 +67,25 @@ func ParseLock(name string, text []byte) (Lock, error) {
 }
 
 func parseLock(s *source) (Lock, error) {
-	body, ds := parse(s)
+	body, diags := parse(s)
 	if body == nil {
-		return Lock{File: s.name}, ds.err()
+		return Lock{File: s.name}, diags.err()
 	}
 	l := Lock{File: s.name, text: s.text}
-	top := &block{kind: "a lock file", body: body, source: s, ds: &ds}
+	top := &block{kind: "a lock file", body: body, source: s, diags: &diags}
 	for _, raw := range top.blocks("plugin") {
-		p, ok := readLockedPlugin(s, raw, &ds)
+		p, ok := readLockedPlugin(s, raw, &diags)
 		if !ok {
 			continue
 		}
 		if first, duplicate := l.Find(p.Name); duplicate {
-			ds.add(p.At, "plugin locked twice", "the first %q is at %s", p.Name, first.At)
+			diags.add(p.At, "plugin locked twice", "the first %q is at %s", p.Name, first.At)
 			continue
 		}
 		l.Plugins = append(l.Plugins, p)
 	}
 	top.finish()
-	if err := ds.err(); err != nil {
+	if err := diags.err(); err != nil {
 		return Lock{File: s.name}, err
 	}
 	return l, nil
@@ -109,30 +109,30 @@ func (l Lock) Names() []string {
 func (p LockedPlugin) Platforms() []string { return slices.Sorted(maps.Keys(p.SHA256)) }
 
 // readLockedPlugin reads a plugin block. It returns false if the name cannot be read.
-func readLockedPlugin(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedPlugin, bool) {
-	b := openBlock(s, raw, ds, "name")
+func readLockedPlugin(s *source, raw *hclsyntax.Block, diags *Diagnostics) (LockedPlugin, bool) {
+	b := openBlock(s, raw, diags, "name")
 	if b == nil {
 		return LockedPlugin{}, false
 	}
 	p := LockedPlugin{Name: b.labels[0], At: b.labelPos(raw, 0), SHA256: make(map[string]string)}
 	if problem := plugins.CheckName(p.Name); problem != "" {
-		ds.add(p.At, "invalid name", "%s", problem)
+		diags.add(p.At, "invalid name", "%s", problem)
 	}
 	b.require("version", `write version = "1.0.0", the version that the plugin reports`)
 	p.Version = b.text("version")
 	if problem := plugins.CheckVersion(p.Version); b.hasKind("version", stringValue) && problem != "" {
-		ds.add(b.pos("version"), "invalid version", "%s", problem)
+		diags.add(b.pos("version"), "invalid version", "%s", problem)
 	}
 	b.require("protocol", "write protocol = 1, the plugin's protocol version")
 	p.Protocol = b.count("protocol", 1, maxProtocol)
 	seen := make(map[string]Position)
 	for _, raw := range b.blocks("file") {
-		platform, hash, at := readLockedFile(s, raw, ds)
+		platform, hash, at := readLockedFile(s, raw, diags)
 		if platform == "" {
 			continue
 		}
 		if first, duplicate := seen[platform]; duplicate {
-			ds.add(at, "duplicate platform", "the first file %q of this plugin is at %s", platform, first)
+			diags.add(at, "duplicate platform", "the first file %q of this plugin is at %s", platform, first)
 			continue
 		}
 		seen[platform], p.SHA256[platform] = at, hash
@@ -144,20 +144,21 @@ func readLockedPlugin(s *source, raw *hclsyntax.Block, ds *Diagnostics) (LockedP
 	return p, true
 }
 
-// readLockedFile reads a file block: the hash for one platform.
-func readLockedFile(s *source, raw *hclsyntax.Block, ds *Diagnostics) (platform, hash string, at Position) {
-	b := openBlock(s, raw, ds, "GOOS/GOARCH")
+// readLockedFile reads a file block, which holds the hash of the plugin's executable for
+// one platform.
+func readLockedFile(s *source, raw *hclsyntax.Block, diags *Diagnostics) (platform, hash string, at Position) {
+	b := openBlock(s, raw, diags, "GOOS/GOARCH")
 	if b == nil {
 		return "", "", Position{}
 	}
 	platform, at = b.labels[0], b.labelPos(raw, 0)
 	if problem := CheckPlatform(platform); problem != "" {
-		ds.add(at, "invalid platform", "%s", problem)
+		diags.add(at, "invalid platform", "%s", problem)
 	}
 	b.require("sha256", "the hash of the plugin's executable is required")
 	hash = b.text("sha256")
 	if problem := checkSHA256(hash); b.hasKind("sha256", stringValue) && problem != "" {
-		ds.add(b.pos("sha256"), "invalid SHA-256", "%s", problem)
+		diags.add(b.pos("sha256"), "invalid SHA-256", "%s", problem)
 	}
 	b.finish()
 	return platform, hash, at
@@ -190,14 +191,14 @@ func checkSHA256(hash string) string {
 	}
 }
 
-// lockHeader starts a new lock file.
+// lockHeader is the comment at the top of a new lock file.
 const lockHeader = `# Third-party plugins that mqhk may start, with the hashes of their executables.
 # Written by "mqhk plugin lock". Keep this file under version control.
 `
 
 // With returns the contents of the lock file with the entry for p added or replaced.
-// Everything else, including comments, is preserved. The result is parsed again to verify
-// it.
+// Everything else, including comments, is preserved. With parses the result again to
+// verify that no other entry changed.
 func (l Lock) With(p LockedPlugin) ([]byte, error) {
 	text := l.text
 	if len(text) == 0 {
@@ -244,10 +245,11 @@ func setPluginBlock(body *hclwrite.Body, p LockedPlugin) {
 	}
 }
 
-// equalsUpdated reports whether l equals other with the entry updated added or replaced.
-func (l Lock) equalsUpdated(other Lock, updated LockedPlugin) bool {
+// equalsUpdated reports whether l has exactly the entries of original, except that the
+// entry updated was added or replaced.
+func (l Lock) equalsUpdated(original Lock, updated LockedPlugin) bool {
 	want := make(map[string]LockedPlugin)
-	for _, p := range other.Plugins {
+	for _, p := range original.Plugins {
 		want[p.Name] = p
 	}
 	want[updated.Name] = updated

@@ -16,19 +16,22 @@ import (
 )
 
 const (
-	testHash  = "615d58b0995dde7791cef922a0b29f7bc0b56322a9df5e315afb657467d806b3"
+	testHash = "615d58b0995dde7791cef922a0b29f7bc0b56322a9df5e315afb657467d806b3"
+	// a valid lock file with comments; the lock file lists the allowed third-party
+	// plugins
 	validLock = "testdata/lock/valid/plugins.lock.hcl"
 )
 
-// Every error in a lock file is reported on its line, and any error makes the lock empty.
+// Every error in a lock file is reported on its line, and a file with any error allows no
+// plugins. See fixture_test.go for expectedErrors.
 func TestReadLockErrors(t *testing.T) {
 	path := "testdata/lock/invalid/plugins.lock.hcl"
 	lock, err := ReadLock(path)
-	var ds Diagnostics
-	if !errors.As(err, &ds) {
+	var diags Diagnostics
+	if !errors.As(err, &diags) {
 		t.Fatalf("ReadLock returned %v, want diagnostics", err)
 	}
-	checkErrors(t, expectedErrors(t, path), ds)
+	checkErrors(t, expectedErrors(t, path), diags)
 	if len(lock.Plugins) > 0 {
 		t.Errorf("invalid lock file allows %v", lock.Names())
 	}
@@ -55,16 +58,16 @@ func TestReadLockWithoutFile(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, LockName)
 	if lock, err := ReadLock(file); err != nil || len(lock.Plugins) > 0 {
-		t.Errorf("no file: %v, %v", lock, err)
+		t.Errorf("missing file: got %v, %v; want an empty lock", lock, err)
 	}
 	if err := os.Symlink("nowhere", file); err != nil {
 		t.Skip(err)
 	}
 	if _, err := ReadLock(file); !errors.As(err, new(Diagnostics)) {
-		t.Errorf("dangling symlink: %v", err)
+		t.Errorf("dangling symlink: got %v, want diagnostics", err)
 	}
 	if _, err := ReadLock(dir); !errors.As(err, new(Diagnostics)) {
-		t.Errorf("a directory: %v", err)
+		t.Errorf("directory: got %v, want diagnostics", err)
 	}
 }
 
@@ -99,21 +102,21 @@ func TestLockWith(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := strings.Repeat("0f", 32)
+	otherHash := strings.Repeat("0f", 32)
 	for _, test := range []struct {
 		name             string
 		plugin           LockedPlugin
 		want, wantAbsent []string
 	}{
-		{"new", LockedPlugin{Name: "new", Version: "0.1", Protocol: 1, SHA256: map[string]string{"linux/arm64": other}},
+		{"a new plugin is added", LockedPlugin{Name: "new", Version: "0.1", Protocol: 1, SHA256: map[string]string{"linux/arm64": otherHash}},
 			[]string{"# Ours.", "# reviewed: case 4711", "# the one with", "# built by CI", "# .exe", "# By hand.", "\n\nplugin \"new\" {\n"}, nil},
-		{"one hash", LockedPlugin{Name: "dlq", Version: "2.1.0", Protocol: 1, SHA256: map[string]string{
-			"linux/amd64": other, "windows/amd64": testHash[32:] + testHash[:32]}},
-			[]string{"# reviewed: case 4711", "# the one with", "# built by CI", "# .exe", "# By hand.", `sha256 = "` + other + `"`}, nil},
-		{"additional platform", LockedPlugin{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{
-			"aix/ppc64": testHash, "linux/amd64": other}},
+		{"one hash is replaced", LockedPlugin{Name: "dlq", Version: "2.1.0", Protocol: 1, SHA256: map[string]string{
+			"linux/amd64": otherHash, "windows/amd64": testHash[32:] + testHash[:32]}},
+			[]string{"# reviewed: case 4711", "# the one with", "# built by CI", "# .exe", "# By hand.", `sha256 = "` + otherHash + `"`}, nil},
+		{"a platform is added", LockedPlugin{Name: "fdc", Version: "1.0.0", Protocol: 1, SHA256: map[string]string{
+			"aix/ppc64": testHash, "linux/amd64": otherHash}},
 			[]string{"# By hand.", `file "aix/ppc64"`, `file "linux/amd64"`}, nil},
-		{"another version", LockedPlugin{Name: "dlq", Version: "3.0.0", Protocol: 1, SHA256: map[string]string{"linux/amd64": other}},
+		{"a new version drops the old platforms", LockedPlugin{Name: "dlq", Version: "3.0.0", Protocol: 1, SHA256: map[string]string{"linux/amd64": otherHash}},
 			[]string{"# reviewed: case 4711", "# By hand.", `version  = "3.0.0"`}, []string{"windows/amd64", "2.1.0"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -208,7 +211,7 @@ func FuzzLock(f *testing.F) {
 			t.Fatal(err)
 		}
 		if got, ok := again.Find("fdc"); !ok || !got.Equal(p) {
-			t.Errorf("got %v", got)
+			t.Errorf("the added plugin was read back as %v", got)
 		}
 	})
 }

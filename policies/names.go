@@ -3,7 +3,6 @@ package policies
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
@@ -13,14 +12,16 @@ import (
 const maxNameLength = 64
 
 var (
-	// Names appear in reports, command lines and file names.
+	// plainName matches the names of policies, tasks and stores. They appear in reports,
+	// command lines and file names, so few characters are allowed.
 	plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
-	// MQ's object naming rules, except for the slash, which would make platform/name
-	// ambiguous.
+	// managerName matches a queue manager name. It follows MQ's naming rules, except that
+	// it excludes the slash, which would make "platform/name" ambiguous.
 	managerName = regexp.MustCompile(`^[A-Za-z0-9_%][A-Za-z0-9._%]*$`)
-	// A z/OS subsystem or queue-sharing group name.
+	// zosName matches the name of a z/OS subsystem or queue-sharing group.
 	zosName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
-	// An IBM i library. MQ itself creates names such as QMSATURN.Q.
+	// libraryName matches the name of an IBM i library. Dots are allowed, because MQ
+	// itself creates names such as QMSATURN.Q.
 	libraryName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
 )
 
@@ -78,61 +79,4 @@ func checkPattern(pattern string) string {
 		}
 	}
 	return fmt.Sprintf("%q is not a platform; %s", platform, suggest(platform, platformNames))
-}
-
-// suggest returns "did you mean ...?" if word is close to a known word, and otherwise
-// lists the known words if there are few.
-func suggest(word string, known []string) string {
-	if best, ok := nearest(word, known); ok {
-		return fmt.Sprintf("did you mean %q?", best)
-	}
-	switch {
-	case len(known) == 0:
-		return "none is defined"
-	case len(known) <= 12:
-		ordered := slices.Sorted(slices.Values(known))
-		return "expected one of " + strings.Join(ordered, ", ")
-	default:
-		return ""
-	}
-}
-
-// nearest returns the known word with the smallest edit distance, which may be at most a
-// third of the length of word.
-func nearest(word string, known []string) (string, bool) {
-	if len(word) > 100 {
-		return "", false
-	}
-	best, fewest := "", max(1, len(word)/3)+1
-	for _, candidate := range known {
-		if n := editDistance(strings.ToLower(word), strings.ToLower(candidate)); n < fewest {
-			best, fewest = candidate, n
-		}
-	}
-	return best, best != ""
-}
-
-// editDistance returns the Levenshtein distance, except that swapping adjacent
-// characters, a common typo, counts as one edit.
-func editDistance(a, b string) int {
-	x, y := []rune(a), []rune(b)
-	secondLastRow, lastRow, row := make([]int, len(y)+1), make([]int, len(y)+1), make([]int, len(y)+1)
-	for j := range lastRow {
-		lastRow[j] = j
-	}
-	for i := 1; i <= len(x); i++ {
-		row[0] = i
-		for j := 1; j <= len(y); j++ {
-			cost := 1
-			if x[i-1] == y[j-1] {
-				cost = 0
-			}
-			row[j] = min(lastRow[j]+1, row[j-1]+1, lastRow[j-1]+cost)
-			if i > 1 && j > 1 && x[i-1] == y[j-2] && x[i-2] == y[j-1] {
-				row[j] = min(row[j], secondLastRow[j-2]+1)
-			}
-		}
-		secondLastRow, lastRow, row = lastRow, row, secondLastRow
-	}
-	return lastRow[len(y)]
 }

@@ -11,7 +11,7 @@ type Policy struct {
 	Name        string
 	Description string    // optional
 	Schedule    *Schedule // nil for manual runs only
-	Tasks       []Task    // in file order; at least one
+	Tasks       []Task    // in file order; there is at least one
 	Bundled     bool      // built into mqhk
 	At          Position
 }
@@ -20,14 +20,15 @@ type Policy struct {
 type Task struct {
 	Plugin     string
 	Name       string            // unique within its policy
-	Targets    []string          // patterns platform/name
+	Targets    []string          // patterns of the form platform/name
 	Strategy   recovery.Strategy // never NoStrategy
 	Store      string            // store name; empty for none
 	Margin     int               // extra segments to keep before the required range
 	KeepNewest int               // newest segments that are always kept
 	MinAge     time.Duration     // how long a segment must have been unneeded before deletion
-	Unsaved    recovery.Unsaved
-	// TrustErrorLog accepts recovery points known only from an error log.
+	Unsaved    recovery.Unsaved  // what to do with an unneeded segment that has no saved copy
+	// TrustErrorLog allows deletion when the recovery points are known only from the
+	// queue manager's error log.
 	TrustErrorLog bool
 	Limits        Limits
 	Schedule      *Schedule // if not nil, replaces the policy's schedule entirely
@@ -37,14 +38,14 @@ type Task struct {
 	Allow Capabilities
 	At    Position
 
-	defaultAllow Capabilities        // Allow when there is no allow argument
-	argPositions map[string]Position // for LocateDiagnostics
+	defaultAllow Capabilities        // value of Allow when there is no allow argument
+	argPositions map[string]Position // position of each argument, by name, for diagnostics
 }
 
 // Limits restricts how much one run may delete.
 type Limits struct {
-	MaxDeletes int // segments; 0: no limit
-	MaxPercent int // percentage of the segments on the system; 0: no limit
+	MaxDeletes int // number of segments; 0 means no limit
+	MaxPercent int // percentage of the segments on the system; 0 means no limit
 }
 
 // RetentionRule returns the task's retention settings for package recovery.
@@ -115,7 +116,7 @@ type Schedule struct {
 	CatchUpWithin time.Duration // how late a missed run may still start; 0 with Skip
 	Overlap       Overlap
 	Jitter        time.Duration // maximum start delay
-	Timeout       time.Duration // of one run
+	Timeout       time.Duration // maximum duration of one run
 	At            Position
 }
 

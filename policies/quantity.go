@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// errMissingUnit rejects a bare number, which one program would read as nanoseconds and
-// another as seconds.
+// errMissingUnit is the error for a number without a unit. Such a number is ambiguous:
+// one program would read it as nanoseconds and another as seconds.
 var errMissingUnit = errors.New("missing unit")
 
 // unit is a suffix and its value in nanoseconds or bytes.
@@ -74,7 +74,8 @@ func ParseSize(text string) (int64, error) {
 	return n * sizeUnits[i].factor, nil
 }
 
-// cutQuantity splits a leading integer and its unit suffix from text.
+// cutQuantity splits a leading integer and its unit suffix from text. example shows the
+// correct syntax in errors.
 func cutQuantity(text, example string) (n int64, suffix, rest string, err error) {
 	switch {
 	case text == "":
@@ -159,8 +160,8 @@ func formatDuration(d time.Duration) string {
 	return b.String()
 }
 
-// formatSize is the inverse of [ParseSize]. It uses the largest binary unit that divides
-// n.
+// formatSize is the inverse of [ParseSize]. It uses the largest binary unit of which n is
+// a multiple.
 func formatSize(n int64) string {
 	for _, u := range sizeUnits {
 		if n >= u.factor && n%u.factor == 0 && strings.HasSuffix(u.suffix, "iB") {

@@ -16,7 +16,8 @@ const redacted = "(secret)"
 // Secret is a value from env("NAME") or file("path"). It prints as "(secret)" with every
 // fmt verb and in JSON, text and slog output.
 type Secret struct {
-	// A function, so that printers that use reflection see only an address.
+	// reveal returns the value. It is a function, so that printers that use reflection
+	// see only an address.
 	reveal func() string
 	from   string // the env or file call, which is not secret
 }
@@ -48,10 +49,11 @@ func newSecret(function, argument, value string) Secret {
 	return Secret{func() string { return value }, fmt.Sprintf("%s(%q)", function, argument)}
 }
 
-// secretFunctions are the functions of the language.
+// secretFunctions are the only functions of the policy language.
 var secretFunctions = []string{"env", "file"}
 
-// maxSecretSize is the size limit of a secret file in bytes, ample for a key.
+// maxSecretSize is the size limit of a secret file in bytes. It is large enough for a
+// private key.
 const maxSecretSize = 64 << 10
 
 // readEnv reads a secret from an environment variable. An empty value is an error, since

@@ -12,7 +12,8 @@ import (
 	"testing"
 )
 
-// holder hides a secret in an unexported field, where fmt calls no methods.
+// holder keeps a secret in an unexported field. Package fmt prints such a field by
+// reflection, without calling its Format method.
 type holder struct{ inner Secret }
 
 func TestSecretNeverPrints(t *testing.T) {
@@ -38,6 +39,8 @@ func TestSecretNeverPrints(t *testing.T) {
 	}
 }
 
+// No way of printing a loaded configuration shows the secrets in testdata/valid, although
+// they were read correctly.
 func TestConfigurationHidesSecrets(t *testing.T) {
 	c := loadValid(t)
 	var output strings.Builder
@@ -61,7 +64,7 @@ func TestConfigurationHidesSecrets(t *testing.T) {
 	}
 	manager, _ := c.Target("QMA1")
 	if secret := manager.Connection.Settings.Get("key").(Secret); secret.Reveal() != "hunter2-from-file" {
-		t.Error("the file was not read, or its newline kept")
+		t.Error("the key file was not read, or its trailing newline was not removed")
 	}
 }
 
@@ -73,15 +76,15 @@ func TestDiagnosticHidesPassword(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Load(testChecks(), path)
-	var ds Diagnostics
-	if !errors.As(err, &ds) || len(ds) != 3 {
-		t.Fatalf("Load: %v", err)
+	var diags Diagnostics
+	if !errors.As(err, &diags) || len(diags) != 3 {
+		t.Fatalf("Load returned %v, want three diagnostics", err)
 	}
 	var b strings.Builder
-	if err := ds.Write(&b, false); err != nil {
+	if err := diags.Write(&b, false); err != nil {
 		t.Fatal(err)
 	}
-	if strings.Contains(b.String()+err.Error()+fmt.Sprintf("%+v", ds), "hunter2") {
+	if strings.Contains(b.String()+err.Error()+fmt.Sprintf("%+v", diags), "hunter2") {
 		t.Errorf("password leaked:\n%s", b.String())
 	}
 	if !strings.Contains(b.String(), "password = (hidden)") {

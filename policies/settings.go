@@ -19,7 +19,7 @@ type Settings struct {
 	arguments []setting // sorted by name
 }
 
-// setting is one argument.
+// setting is one argument of a [Settings].
 type setting struct {
 	name    string
 	namePos Position
@@ -30,9 +30,9 @@ type setting struct {
 // marks them as known. They may contain secrets.
 func (b *block) remainingSettings(blockType string) Settings {
 	s := Settings{blockType: blockType, at: b.at, dir: b.source.dir()}
-	// Only the schema knows the expected type.
+	// The hint is general, because the expected type is known only from the schema.
 	const hint = "write a string in quotes, or a number in digits"
-	eval := evaluator{source: b.source, allowSecrets: true, hint: hint, ds: b.ds}
+	eval := evaluator{source: b.source, allowSecrets: true, hint: hint, diags: b.diags}
 	for _, name := range slices.Sorted(maps.Keys(b.body.Attributes)) {
 		if slices.Contains(b.knownArgs, name) {
 			continue
@@ -113,37 +113,38 @@ func ReadSettings(name string) (Settings, error) {
 	if problem != nil {
 		return Settings{}, Diagnostics{*problem}
 	}
-	body, ds := parse(s)
+	body, diags := parse(s)
 	if body == nil {
-		return Settings{}, ds.err()
+		return Settings{}, diags.err()
 	}
-	b := &block{kind: "a settings file", body: body, source: s, ds: &ds}
+	b := &block{kind: "a settings file", body: body, source: s, diags: &diags}
 	b.at = Position{File: s.name, Line: 1, Column: 1, source: s}
 	settings := b.remainingSettings("config")
 	b.finish()
-	return settings, ds.err()
+	return settings, diags.err()
 }
 
-// DecodeConfig decodes settings against their schema: the plugin's for a config block,
-// the kind's for a connection. The error is a [Diagnostics] listing every problem; the
-// value is valid only if the error is nil.
+// DecodeConfig decodes settings against their schema. A config block uses the plugin's
+// schema; a connection or store block uses the schema of its kind. The error is a
+// [Diagnostics] listing every problem; the value is valid only if the error is nil.
 //
 // A Secret field accepts only env("...") or file("..."), and no other field accepts them.
 // The result holds secrets as plain strings and must not be printed.
 func DecodeConfig(s Settings, fields schema.Schema) (schema.Value, error) {
-	v, problems := decode(s, fields)
+	v, problems := decodeSettings(s, fields)
 	return v, problems.err()
 }
 
-func decode(s Settings, fields schema.Schema) (schema.Value, Diagnostics) {
-	var ds Diagnostics
+// decodeSettings is like [DecodeConfig], but returns the problems as a list.
+func decodeSettings(s Settings, fields schema.Schema) (schema.Value, Diagnostics) {
+	var diags Diagnostics
 	names := make([]string, len(fields.Fields))
 	for i, f := range fields.Fields {
 		names[i] = f.Name
 	}
 	for _, argument := range s.arguments {
 		if !slices.Contains(names, argument.name) {
-			ds.add(argument.namePos, "unknown setting", "%s has no setting %q; %s", s.blockType, argument.name, suggest(argument.name, names))
+			diags.add(argument.namePos, "unknown setting", "%s has no setting %q; %s", s.blockType, argument.name, suggest(argument.name, names))
 		}
 	}
 	values := map[string]any{}
@@ -151,47 +152,49 @@ func decode(s Settings, fields schema.Schema) (schema.Value, Diagnostics) {
 		argument, present := s.find(f.Name)
 		if !present {
 			if f.Required {
-				ds.add(s.at, "missing "+f.Name, "required in %s: %s", s.blockType, describeField(f))
+				diags.add(s.at, "missing "+f.Name, "required in %s: %s", s.blockType, describeField(f))
 			}
 			continue
 		}
-		if converted, ok := convert(argument, f, &ds); ok {
+		if converted, ok := convertSetting(argument, f, &diags); ok {
 			values[f.Name] = converted
 		}
 	}
-	if len(ds) > 0 {
-		return schema.Value{}, ds
+	if len(diags) > 0 {
+		return schema.Value{}, diags
 	}
 	v, err := schema.New(fields, values)
 	if err != nil { // each field passed, but the schema may have further rules
-		ds.add(s.at, "invalid settings", "%v", err)
+		diags.add(s.at, "invalid settings", "%v", err)
 	}
-	return v.Lenient(), ds
+	return v.Lenient(), diags
 }
 
-// convert converts a setting to the Go type of its field and validates it.
-func convert(argument setting, f schema.Field, ds *Diagnostics) (any, bool) {
+// convertSetting converts a setting to the Go type of its field and validates it. It
+// reports any problem in diags and then returns false.
+func convertSetting(argument setting, f schema.Field, diags *Diagnostics) (any, bool) {
 	v := argument.value
 	if v.kind == invalidValue {
 		return nil, false
 	}
 	if problem := checkSecret(v, f); problem != "" {
-		ds.add(v.at, "wrong type", "%s", problem)
+		diags.add(v.at, "wrong type", "%s", problem)
 		return nil, false
 	}
 	converted, wrongKind := toFieldType(v, f)
 	if wrongKind.summary != "" {
-		ds.add(v.at, wrongKind.summary, "%s", wrongKind.detail)
+		diags.add(v.at, wrongKind.summary, "%s", wrongKind.detail)
 		return nil, false
 	}
 	if text := checkField(f, converted); text != "" {
-		ds.add(v.at, "out of range", "%s: %s", f.Name, text)
+		diags.add(v.at, "out of range", "%s: %s", f.Name, text)
 		return nil, false
 	}
 	return converted, true
 }
 
-// checkSecret ensures that secrets are used for secret fields, and only for those.
+// checkSecret returns a problem if a secret field has a plain value or another field has
+// a secret value. Otherwise it returns "".
 func checkSecret(v value, f schema.Field) string {
 	switch {
 	case f.Secret && v.kind != secretValue:
@@ -233,8 +236,8 @@ func toFieldType(v value, f schema.Field) (any, valueError) {
 	return nil, mismatch
 }
 
-// checkField applies the field's rules. Duration bounds are reported in policy syntax,
-// such as "between 30s and 10m".
+// checkField returns why a value breaks the field's rules, or "". Duration bounds are
+// reported in policy syntax, such as "between 30s and 10m".
 func checkField(f schema.Field, converted any) string {
 	if d, ok := converted.(time.Duration); ok && (f.Min != 0 || f.Max != 0) {
 		if int64(d) < f.Min || int64(d) > f.Max {

@@ -11,6 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// DecodeConfig converts the config block in testdata/valid/orders.hcl to typed values,
+// and supplies defaults.
 func TestDecodeConfig(t *testing.T) {
 	p, _ := loadValid(t).Policy("orders")
 	v, err := DecodeConfig(p.Tasks[0].Config, testChecks().Plugins["journal"])
@@ -34,17 +36,17 @@ func TestDecodeConfig(t *testing.T) {
 // DecodeConfig enforces a field's Min and Max. The example is a setting that must be 30
 // to 600 seconds; an expected value of 0 means that the text is rejected.
 func TestDecodeConfigBounds(t *testing.T) {
-	exclint := schema.Schema{Fields: []schema.Field{
+	fields := schema.Schema{Fields: []schema.Field{
 		{Name: "exclint", Kind: schema.Duration, Min: int64(30 * time.Second), Max: int64(10 * time.Minute)},
 	}}
 	for text, want := range map[string]time.Duration{"10s": 0, "15m": 0, "30s": 30 * time.Second, "10m": 600 * time.Second} {
 		settings := Settings{blockType: "config", arguments: []setting{{name: "exclint", value: value{kind: stringValue, text: text}}}}
-		v, err := DecodeConfig(settings, exclint)
+		v, err := DecodeConfig(settings, fields)
 		if (err == nil) != (want > 0) || v.Duration("exclint") != want {
 			t.Errorf("exclint = %q: %v, %v; want %v", text, v.Duration("exclint"), err, want)
 		}
-		var ds Diagnostics
-		if err != nil && !errors.As(err, &ds) {
+		var diags Diagnostics
+		if err != nil && !errors.As(err, &diags) {
 			t.Errorf("exclint = %q: %T, want Diagnostics", text, err)
 		}
 	}

@@ -12,10 +12,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// This file defines and reads the blocks that describe a site, that is, the user's own
+// installation, as opposed to its policies: targets (queue_manager and sharing_group
+// blocks), stores, and the settings for running plugins. See [reader] and [block] for how
+// blocks are read.
+
 // Target is a queue manager or queue-sharing group and its connection.
 type Target struct {
 	mq.Target
-	Connection *Connection // nil only for a group whose members have their own
+	Connection *Connection // nil only for a group whose members each have their own connection
 	At         Position
 }
 
@@ -28,7 +33,7 @@ type Connection struct {
 
 // readManager reads a queue_manager block.
 func (r *reader) readManager(raw *hclsyntax.Block) {
-	b := openBlock(r.source, raw, r.ds, "NAME")
+	b := openBlock(r.source, raw, r.diags, "NAME")
 	if b == nil {
 		return
 	}
@@ -37,15 +42,15 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 	b.require("platform", `write platform = "ibmi", "multiplatforms" or "zos"`)
 	t.Platform = mq.Platform(b.enum("platform", platformNames...))
 	if problem := checkManagerName(t.Name, t.Platform); problem != "" && (b.hasKind("platform", stringValue) || t.Name == "") {
-		r.ds.add(t.At, "invalid queue manager name", "%s", problem)
+		r.diags.add(t.At, "invalid queue manager name", "%s", problem)
 	}
 	t.Library = b.text("library")
 	switch {
 	case !b.hasKind("library", stringValue):
 	case t.Platform != mq.IBMi:
-		r.ds.add(b.pos("library"), "argument has no effect", "only a queue manager on IBM i has a library")
+		r.diags.add(b.pos("library"), "argument has no effect", "only a queue manager on IBM i has a library")
 	case !libraryName.MatchString(t.Library):
-		r.ds.add(b.pos("library"), "invalid library name", "%q: a library name must have 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", t.Library)
+		r.diags.add(b.pos("library"), "invalid library name", "%q: a library name must have 1 to 10 characters A-Z, 0-9, $, #, @, _ and dot", t.Library)
 	}
 	t.Zone = r.readZone(b)
 	t.Connection = r.readConnection(b)
@@ -58,21 +63,21 @@ func (r *reader) readManager(raw *hclsyntax.Block) {
 
 // readGroup reads a sharing_group block.
 func (r *reader) readGroup(raw *hclsyntax.Block) {
-	b := openBlock(r.source, raw, r.ds, "NAME")
+	b := openBlock(r.source, raw, r.diags, "NAME")
 	if b == nil {
 		return
 	}
 	t := Target{At: b.labelPos(raw, 0)}
 	t.Name, t.Platform, t.Group = b.labels[0], mq.ZOS, true
 	if !zosName.MatchString(t.Name) {
-		r.ds.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)
+		r.diags.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)
 	}
 	b.require("members", `name the group's queue managers: members = ["QMA1", "QMA2"]`)
 	t.Members = r.readMembers(b)
 	t.Backup = b.text("backup_queue_manager")
 	if b.hasKind("backup_queue_manager", stringValue) && b.hasKind("members", listValue) && !slices.Contains(t.Members, t.Backup) {
 		// BACKUP CFSTRUCT must run on a member.
-		r.ds.add(b.pos("backup_queue_manager"), "not a member", "%q; %s", t.Backup, suggest(t.Backup, t.Members))
+		r.diags.add(b.pos("backup_queue_manager"), "not a member", "%q; %s", t.Backup, suggest(t.Backup, t.Members))
 	}
 	t.Zone = r.readZone(b)
 	t.Connection = r.readConnection(b)
@@ -88,14 +93,14 @@ func (r *reader) readMembers(b *block) []string {
 		case v.kind != stringValue:
 			continue
 		case problem != "":
-			r.ds.add(v.at, "invalid queue manager name", "%s", problem)
+			r.diags.add(v.at, "invalid queue manager name", "%s", problem)
 		case slices.Contains(members, v.text):
-			r.ds.add(v.at, "duplicate member", "%q is already listed", v.text)
+			r.diags.add(v.at, "duplicate member", "%q is already listed", v.text)
 		}
 		members = append(members, v.text)
 	}
 	if b.hasKind("members", listValue) && len(members) == 0 {
-		r.ds.add(b.pos("members"), "no members", "a group must have at least one queue manager")
+		r.diags.add(b.pos("members"), "no members", "a group must have at least one queue manager")
 	}
 	return members
 }
@@ -104,7 +109,7 @@ func (r *reader) readZone(b *block) string {
 	zone := b.text("zone")
 	if b.hasKind("zone", stringValue) {
 		if err := checkZone(zone); err != nil {
-			r.ds.add(b.pos("zone"), "unknown time zone", "%v", err)
+			r.diags.add(b.pos("zone"), "unknown time zone", "%v", err)
 		}
 	}
 	return zone
@@ -116,22 +121,22 @@ func (r *reader) readConnection(b *block) *Connection {
 	if raw == nil {
 		return nil
 	}
-	c := openBlock(r.source, raw, r.ds, "kind")
+	c := openBlock(r.source, raw, r.diags, "kind")
 	if c == nil {
 		return nil
 	}
 	connection := &Connection{Kind: c.labels[0], Settings: c.remainingSettings("connection"), At: c.labelPos(raw, 0)}
 	c.finish()
 	if problem := checkName(connection.Kind); problem != "" {
-		r.ds.add(connection.At, "invalid name", "%s", problem)
+		r.diags.add(connection.At, "invalid name", "%s", problem)
 	} else {
 		r.checkSettings(connection.Settings, connection.Kind, connection.At, "connection", r.checks.Connections)
 	}
 	return connection
 }
 
-// checkMembers reports unreachable members: those without a queue_manager block in a
-// group without a connection.
+// checkMembers reports group members that mqhk cannot connect to, because the group has
+// no connection and the member has no queue_manager block.
 func (r *reader) checkMembers() {
 	for _, t := range r.config.Targets {
 		if !t.Group || t.Connection != nil {
@@ -139,7 +144,7 @@ func (r *reader) checkMembers() {
 		}
 		for _, member := range t.Members {
 			if other, ok := r.config.Target(member); !ok || other.Group {
-				r.ds.add(t.At, "missing connection", "the group has no connection, and its member %s has no queue_manager block", member)
+				r.diags.add(t.At, "missing connection", "the group has no connection, and its member %s has no queue_manager block", member)
 			}
 		}
 	}
@@ -150,22 +155,23 @@ var storeKinds = []string{"directory", "savf", "external", "command"}
 // Store defines where segments are saved before they are deleted.
 type Store struct {
 	Name           string
-	Kind           string // directory, savf, external or command
+	Kind           string // directory, savf (IBM i save files), external or command
 	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for external
 	SameFilesystem bool   // the store may share the log's file system
 	Settings       Settings
 	At             Position
 }
 
-// readStore reads a store block. Arguments specific to the kind are kept in Settings.
+// readStore reads a store block. Arguments that are specific to the store's kind are kept
+// in Settings.
 func (r *reader) readStore(raw *hclsyntax.Block) {
-	b := openBlock(r.source, raw, r.ds, "name")
+	b := openBlock(r.source, raw, r.diags, "name")
 	if b == nil {
 		return
 	}
 	s := Store{Name: b.labels[0], At: b.labelPos(raw, 0)}
 	if problem := checkName(s.Name); problem != "" {
-		r.ds.add(s.At, "invalid name", "%s", problem)
+		r.diags.add(s.At, "invalid name", "%s", problem)
 	}
 	b.require("kind", `write kind = "directory", "savf", "external" or "command"`)
 	s.Kind = b.enum("kind", storeKinds...)
@@ -179,7 +185,7 @@ func (r *reader) readStore(raw *hclsyntax.Block) {
 	valid := r.checkSettings(s.Settings, s.Kind, b.pos("kind"), "store", r.checks.Stores)
 	if valid && s.Path != "" && r.checks.Store != nil {
 		if err := r.checks.Store(s); err != nil {
-			r.ds.add(s.At, "invalid store", "%v", err)
+			r.diags.add(s.At, "invalid store", "%v", err)
 		}
 	}
 	r.config.Stores = append(r.config.Stores, s)
@@ -205,9 +211,9 @@ func (r *reader) readStorePath(b *block, kind string) string {
 	switch {
 	case !b.hasKind("path", stringValue):
 	case path == "":
-		r.ds.add(b.pos("path"), "invalid path", "a path must not be empty")
+		r.diags.add(b.pos("path"), "invalid path", "a path must not be empty")
 	case kind == "external":
-		r.ds.add(b.pos("path"), "unexpected argument", "an external store has no path: the site's own backups hold the copies")
+		r.diags.add(b.pos("path"), "unexpected argument", "an external store has no path: the site's own backups hold the copies")
 	case !filepath.IsAbs(path):
 		return filepath.Join(r.source.dir(), path)
 	}
@@ -222,9 +228,9 @@ func (r *reader) checkTypos(b *block) {
 		if slices.Contains(known, name) {
 			continue
 		}
-		if best, ok := nearest(name, known); ok && len(name) > 3 {
+		if best, ok := closestWord(name, known); ok && len(name) > 3 {
 			b.knownArgs = append(b.knownArgs, name)
-			r.ds.add(b.source.pos(b.body.Attributes[name].NameRange), "unknown argument", "store has no argument %q; did you mean %q?", name, best)
+			r.diags.add(b.source.pos(b.body.Attributes[name].NameRange), "unknown argument", "store has no argument %q; did you mean %q?", name, best)
 		}
 	}
 }
@@ -237,16 +243,16 @@ func (r *reader) checkSettings(s Settings, kind string, at Position, blockType s
 	}
 	fields, ok := kinds[kind]
 	if !ok {
-		r.ds.add(at, "unknown "+blockType+" kind", "%q is not valid; %s", kind, suggest(kind, slices.Collect(maps.Keys(kinds))))
+		r.diags.add(at, "unknown "+blockType+" kind", "%q is not valid; %s", kind, suggest(kind, slices.Collect(maps.Keys(kinds))))
 		return false
 	}
-	_, problems := decode(s, fields)
-	*r.ds = append(*r.ds, problems...)
+	_, problems := decodeSettings(s, fields)
+	*r.diags = append(*r.diags, problems...)
 	return len(problems) == 0
 }
 
-// Bounds for the plugin limits. They catch typos: a limit below the minimum would stop a
-// well-behaved plugin.
+// These are the bounds for the limits in a plugins block. They catch typos: a limit below
+// the minimum would stop a well-behaved plugin.
 const (
 	maxStartLimit  = 10 * time.Minute
 	maxCallLimit   = day
@@ -278,12 +284,12 @@ type PluginSettings struct {
 // readPlugins reads the plugins block. There is at most one in a
 // configuration.
 func (r *reader) readPlugins(raw *hclsyntax.Block) {
-	b := openBlock(r.source, raw, r.ds)
+	b := openBlock(r.source, raw, r.diags)
 	if b == nil {
 		return
 	}
 	if first := r.config.Plugins.At; first.Line > 0 {
-		r.ds.add(b.at, "duplicate plugins block", "the first is at %s", first)
+		r.diags.add(b.at, "duplicate plugins block", "the first is at %s", first)
 		return
 	}
 	r.config.Plugins = PluginSettings{
@@ -292,7 +298,7 @@ func (r *reader) readPlugins(raw *hclsyntax.Block) {
 		CallLimit:  b.duration("call_limit", 0, time.Second, maxCallLimit),
 		StopLimit:  b.duration("stop_limit", 0, 100*time.Millisecond, maxStopLimit),
 		Memory:     b.size("memory", minMemory, maxMemory),
-		Queries:    b.count("questions", 1, maxQueries), // the setting keeps its original name
+		Queries:    b.count("questions", 1, maxQueries), // in HCL, queries are called "questions"
 		Message:    b.size("message", minMessageSize, maxMessageSize),
 		Plan:       b.size("plan", minMessageSize, maxPlanSize),
 		LogRate:    b.count("log_rate", 1, maxLogRate),
@@ -309,7 +315,7 @@ func (r *reader) readPluginDirectory(b *block) string {
 	switch {
 	case !b.hasKind("directory", stringValue):
 	case path == "":
-		r.ds.add(b.pos("directory"), "invalid path", "omit directory if only built-in plugins are used")
+		r.diags.add(b.pos("directory"), "invalid path", "omit directory if only built-in plugins are used")
 	case !filepath.IsAbs(path):
 		return filepath.Join(r.source.dir(), path)
 	}

@@ -26,6 +26,7 @@ func writeFiles(t *testing.T, files map[string]string) string {
 	return dir
 }
 
+// Load reads every setting of a plugins block.
 func TestPluginSettings(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"site.hcl": `plugins {
   directory   = "plugins"
@@ -57,10 +58,10 @@ func TestPluginSettings(t *testing.T) {
 func TestNoPluginSettings(t *testing.T) {
 	c, err := Load(testChecks(), writeFiles(t, map[string]string{"a.hcl": "plugins {\n}\n"}))
 	if err != nil || c.Plugins.Directory != "" {
-		t.Errorf("an empty block: %q, %v", c.Plugins.Directory, err)
+		t.Errorf("empty plugins block: got directory %q, %v; want none", c.Plugins.Directory, err)
 	}
 	if c, err = Load(testChecks(), t.TempDir()); err != nil || c.Plugins != (PluginSettings{}) {
-		t.Errorf("no block: %v, %v", c.Plugins, err)
+		t.Errorf("no plugins block: got %v, %v; want zero settings", c.Plugins, err)
 	}
 }
 
@@ -68,8 +69,8 @@ func TestNoPluginSettings(t *testing.T) {
 func TestPluginSettingsTwice(t *testing.T) {
 	dir := writeFiles(t, map[string]string{"a.hcl": "plugins {\n}\n", "b.hcl": "\nplugins {\n}\n"})
 	_, err := Load(testChecks(), dir)
-	var ds Diagnostics
-	if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 2 || !strings.Contains(ds[0].Detail, "a.hcl:1:1") {
+	var diags Diagnostics
+	if !errors.As(err, &diags) || len(diags) != 1 || diags[0].Line != 2 || !strings.Contains(diags[0].Detail, "a.hcl:1:1") {
 		t.Errorf("Load returned %v, want one error at the second block", err)
 	}
 }
@@ -92,8 +93,8 @@ policy "p" {
 }
 `})
 	_, err = c.Find(filepath.Join(dir, "p.hcl"))
-	var ds Diagnostics
-	if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 1 || ds[0].Summary != "plugins in a policy file" {
+	var diags Diagnostics
+	if !errors.As(err, &diags) || len(diags) != 1 || diags[0].Line != 1 || diags[0].Summary != "plugins in a policy file" {
 		t.Errorf("Find returned %v, want one error at the plugins block", err)
 	}
 }
@@ -132,8 +133,8 @@ func TestLockedPluginIsKnown(t *testing.T) {
 		"whatever": "mqhk plugin lock whatever",
 	} {
 		_, err := Load(checks, writePolicyFor(plugin))
-		var ds Diagnostics
-		if !errors.As(err, &ds) || len(ds) != 1 || ds[0].Line != 2 || !strings.Contains(ds[0].Detail, want) {
+		var diags Diagnostics
+		if !errors.As(err, &diags) || len(diags) != 1 || diags[0].Line != 2 || !strings.Contains(diags[0].Detail, want) {
 			t.Errorf("%s: %v, want %q", plugin, err, want)
 		}
 	}
@@ -174,13 +175,13 @@ store "brms" {
 		}
 	}
 	if got := strings.Join(checked, " "); got != "vault tape" { // an external store has nothing to check
-		t.Errorf("checked stores %q", got)
+		t.Errorf("Checks.Store was called for %q, want vault and tape", got)
 	}
 
 	checks.Store = func(s Store) error { return errors.New("no such program") }
 	_, err = Load(checks, dir)
-	var ds Diagnostics
-	if !errors.As(err, &ds) || len(ds) != 2 || ds[0].Line != 1 || !strings.Contains(ds[1].String(), "stores.hcl:6:") || !strings.Contains(ds[1].Detail, "no such program") {
-		t.Errorf("diagnostics %v", ds)
+	var diags Diagnostics
+	if !errors.As(err, &diags) || len(diags) != 2 || diags[0].Line != 1 || !strings.Contains(diags[1].String(), "stores.hcl:6:") || !strings.Contains(diags[1].Detail, "no such program") {
+		t.Errorf("got diagnostics %v, want one at each of the first two stores", diags)
 	}
 }

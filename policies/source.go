@@ -25,7 +25,7 @@ type source struct {
 }
 
 // readSource reads a policy file. It rejects devices and pipes before opening them, since
-// reading one might block forever.
+// reading from them might block forever.
 func readSource(name string) (*source, *Diagnostic) {
 	fail := func(format string, args ...any) (*source, *Diagnostic) {
 		return nil, &Diagnostic{File: name, Summary: "cannot read file", Detail: fmt.Sprintf(format, args...)}
@@ -92,7 +92,7 @@ type Position struct {
 	Line, Column int
 
 	source   *source
-	from, to int
+	from, to int // byte offsets of the range in source.text
 }
 
 // String returns file:line:column.
@@ -107,7 +107,8 @@ func (p Position) String() string {
 // password was written into the file.
 var secretLike = regexp.MustCompile(`(?i)^(\s*[\w-]*(?:pass|pwd|secret|token|credential|key)[\w-]*\s*=\s*)\S.*$`)
 
-// line returns the source line at p, the text before p, and the part of p on that line.
+// line returns the source line at p, the text of that line before p, and the text that p
+// covers on that line. The value of an argument that looks like a secret is hidden.
 func (p Position) line() (line, before, marked string) {
 	if p.source == nil {
 		return "", "", ""
@@ -129,8 +130,8 @@ func (p Position) line() (line, before, marked string) {
 	return line, before, marked
 }
 
-// maxNesting limits the depth of brackets, on which the parser recurses. A policy needs
-// four levels.
+// maxNesting limits the depth of brackets, because the parser recurses on them. A policy
+// needs four levels.
 const maxNesting = 32
 
 // maxOperators is the number of operators above which a file is rejected without parsing.
@@ -138,32 +139,34 @@ const maxNesting = 32
 const maxOperators = 1000
 
 // parse parses s. After a syntax error it still returns the partial tree, so that one
-// error does not hide the others. A duplicate argument leaves the tree complete.
-func parse(s *source) (body *hclsyntax.Body, ds Diagnostics) {
+// error does not hide the others. A duplicate argument is reported but does not set
+// s.hasSyntaxError, because the parser skips nothing.
+func parse(s *source) (body *hclsyntax.Body, diags Diagnostics) {
 	defer func() {
 		// A panic in the third-party parser on untrusted input must not crash the agent.
 		if r := recover(); r != nil {
 			body = nil
-			ds.add(Position{File: s.name}, "cannot read file", "the parser failed: %v", r)
+			diags.add(Position{File: s.name}, "cannot read file", "the parser failed: %v", r)
 		}
 	}()
-	if ds = checkNesting(s); len(ds) > 0 {
-		return nil, ds
+	if diags = checkNesting(s); len(diags) > 0 {
+		return nil, diags
 	}
 	file, problems := hclsyntax.ParseConfig(s.text, s.name, hcl.InitialPos)
 	for _, problem := range problems {
-		ds = append(ds, s.syntaxError(problem))
+		diags = append(diags, s.syntaxError(problem))
 		s.hasSyntaxError = s.hasSyntaxError || problem.Summary != "Attribute redefined"
 	}
 	if file == nil {
-		return nil, ds
+		return nil, diags
 	}
-	return file.Body.(*hclsyntax.Body), ds
+	return file.Body.(*hclsyntax.Body), diags
 }
 
-// checkNesting rejects input that would make the parser overflow the stack, which cannot
-// be recovered from. The parser recurses on brackets, operators and template directives.
-func checkNesting(s *source) (ds Diagnostics) {
+// checkNesting rejects input that would make the parser overflow the stack; a Go program
+// cannot recover from that. The parser recurses on brackets, operators and template
+// directives.
+func checkNesting(s *source) (diags Diagnostics) {
 	tokens, _ := hclsyntax.LexConfig(s.text, s.name, hcl.InitialPos)
 	depth, operators := 0, 0
 	for _, token := range tokens {
@@ -176,14 +179,14 @@ func checkNesting(s *source) (ds Diagnostics) {
 			operators++
 		}
 		if depth > maxNesting || operators > maxOperators {
-			ds.add(s.pos(token.Range), "nested too deeply", "too many nested brackets or operators for a policy file")
-			return ds
+			diags.add(s.pos(token.Range), "nested too deeply", "too many nested brackets or operators for a policy file")
+			return diags
 		}
 	}
-	return ds
+	return diags
 }
 
-// syntaxError converts a parser diagnostic.
+// syntaxError converts a diagnostic of the HCL parser to a [Diagnostic].
 func (s *source) syntaxError(problem *hcl.Diagnostic) Diagnostic {
 	at := Position{File: s.name, Line: 1, Column: 1, source: s}
 	if problem.Subject != nil {
@@ -196,5 +199,5 @@ func (s *source) syntaxError(problem *hcl.Diagnostic) Diagnostic {
 	if problem.Summary == "Attribute redefined" {
 		summary = "argument set twice"
 	}
-	return newDiagnostic(at, false, summary, problem.Detail)
+	return newDiagnostic(at, summary, problem.Detail)
 }

@@ -12,7 +12,7 @@ import (
 type valueKind uint8
 
 const (
-	invalidValue valueKind = iota // already reported
+	invalidValue valueKind = iota // a value whose error has already been reported
 	stringValue                   // "..."
 	numberValue                   // 7
 	boolValue                     // true
@@ -24,7 +24,7 @@ var valueKinds = [...]string{"nothing", "string", "number", "bool", "list", "sec
 
 func (k valueKind) String() string { return valueKinds[k] }
 
-// value is a literal and its position.
+// value is a literal and its position. Only the field that corresponds to kind is set.
 type value struct {
 	at     Position
 	kind   valueKind
@@ -35,13 +35,13 @@ type value struct {
 	secret Secret
 }
 
-// evaluator reads literals from the syntax tree. It never runs the HCL evaluator, so a
-// file cannot trigger unbounded computation.
+// evaluator reads literals from the syntax tree. It never evaluates an HCL expression, so
+// a file cannot trigger unbounded computation.
 type evaluator struct {
 	source       *source
 	allowSecrets bool   // env and file are allowed
 	hint         string // expected syntax, shown for an unquoted word
-	ds           *Diagnostics
+	diags        *Diagnostics
 }
 
 // readValue reads one expression. On failure it reports an error and returns an
@@ -85,13 +85,13 @@ func (e evaluator) reportBareWord(at Position) value {
 
 // reportInvalid reports an error and returns an invalidValue.
 func (e evaluator) reportInvalid(at Position, summary, format string, args ...any) value {
-	e.ds.add(at, summary, format, args...)
+	e.diags.add(at, summary, format, args...)
 	return value{at: at}
 }
 
 func (e evaluator) readLiteral(at Position, v cty.Value) value {
 	switch {
-	case !v.IsKnown(): // cty panics when asked for such a value
+	case !v.IsKnown(): // the methods used below panic on an unknown value
 		return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
 	case v.IsNull():
 		return e.reportInvalid(at, "null is not a value", "omit the argument to use its default")
@@ -109,8 +109,8 @@ func (e evaluator) readLiteral(at Position, v cty.Value) value {
 	return e.reportInvalid(at, "not a plain value", "write a string, a number, true, false or a list")
 }
 
-// readString joins the parts of a quoted string or a heredoc; the parser splits it at
-// every escape.
+// readString reads a quoted string or a heredoc. It joins the parts into which the parser
+// splits a string at every escape sequence.
 func (e evaluator) readString(at Position, expr *hclsyntax.TemplateExpr) value {
 	joined := ""
 	for _, part := range expr.Parts {
@@ -177,7 +177,8 @@ func (e evaluator) readSecretCall(at Position, expr *hclsyntax.FunctionCallExpr)
 	return e.readSecret(at, expr.Name, argument)
 }
 
-// readSecret reads the secret. Errors name the variable or file, never the value.
+// readSecret reads a secret with the function "env" or "file". Errors name the variable
+// or file, never the value.
 func (e evaluator) readSecret(at Position, function string, argument value) value {
 	var (
 		secret        Secret
@@ -193,7 +194,7 @@ func (e evaluator) readSecret(at Position, function string, argument value) valu
 		return e.reportInvalid(argument.at, "cannot read secret", "%v", err)
 	}
 	if worldReadable {
-		e.ds.warn(argument.at, "secret file is world-readable", "restrict it with chmod o-r")
+		e.diags.warn(argument.at, "secret file is world-readable", "restrict it with chmod o-r")
 	}
 	return value{at: at, kind: secretValue, secret: secret}
 }

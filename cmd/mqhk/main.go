@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// release is set by release builds: -ldflags "-X main.release=1.2.3".
+// release is the version number. Release builds set it with -ldflags "-X
+// main.release=1.2.3".
 var release = ""
 
 func main() {

@@ -7,11 +7,16 @@ import (
 	"time"
 )
 
+// This file chooses a prediction method by backtesting. In one trial, a method predicts
+// from a past measurement, and the prediction is compared with the value that was
+// measured later. The horizon is how far ahead the method predicts. The errors of all
+// trials at one horizon form an error band, which becomes the prediction interval.
+
 const (
-	maxTrials = 90   // points in the history at which a method is backtested
+	maxTrials = 90   // most trials per method and horizon
 	minTrials = 6    // fewer trials give no usable error estimate
-	widening  = 2.5  // an interval is widened by this factor divided by the number of independent periods
-	missRate  = 0.06 // share of backtest errors outside the interval; future errors exceed it slightly
+	widening  = 2.5  // an error band grows by this factor divided by the number of independent periods
+	missRate  = 0.06 // share of the trials' errors that is left outside the error band
 )
 
 // errorBand is the range of a method's backtest errors at one horizon.
@@ -28,18 +33,19 @@ func (b errorBand) interval(predicted float64) (low, middle, high float64) {
 	return predicted + b.low, predicted + b.median, predicted + b.high
 }
 
-// width includes zero in the band, so that a constant bias counts against a method.
+// width returns the width of the band after extending it to include zero, so that a
+// method that is always wrong by the same amount does not get a width of zero.
 func (b errorBand) width() float64 { return max(b.high, 0) - min(b.low, 0) }
 
 // candidate is a method with its error band for each horizon.
 type candidate struct {
 	method method
 	bands  []errorBand
-	score  float64
+	score  float64 // mean width of the bands; lower is better
 }
 
 // chooseMethod returns the method with the narrowest intervals. A more complex method
-// must be at least 3% better.
+// must be at least 3% better than a simpler one.
 func (s *series) chooseMethod(horizons []time.Duration) candidate {
 	var best, simplest candidate
 	for i, m := range methods {
@@ -58,8 +64,9 @@ func (s *series) chooseMethod(horizons []time.Duration) candidate {
 }
 
 // hasEnoughHistory reports whether c was backtested over at least half as much history as
-// the simplest method. In a downsampled history, a method that needs whole days is tested
-// only on the last two, and would look good if they were quiet.
+// the simplest method. A downsampled history has hourly values only for the last two
+// days. A method that needs hourly values is tested only on those days, and would look
+// better than it is if the value changed little then.
 func (c candidate) hasEnoughHistory(simplest candidate, horizons []time.Duration) bool {
 	for i, b := range simplest.bands {
 		if horizons[i].Hours() >= day && b.trials >= minTrials && c.bands[i].span < b.span/2 {
@@ -69,26 +76,27 @@ func (c candidate) hasEnoughHistory(simplest candidate, horizons []time.Duration
 	return true
 }
 
-// evaluate backtests m at each horizon and scores it by its mean interval width. Beyond
-// the longest testable horizon, the last band is scaled linearly.
+// evaluate backtests m at each horizon and scores m by its mean interval width. If the
+// history is too short to test a horizon, the band of the longest tested horizon is
+// scaled linearly.
 func (s *series) evaluate(m method, horizons []time.Duration) candidate {
 	c := candidate{method: m, bands: make([]errorBand, len(horizons))}
-	order := make([]int, len(horizons))
-	for i := range order {
-		order[i] = i
+	shortestFirst := make([]int, len(horizons))
+	for i := range shortestFirst {
+		shortestFirst[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(horizons[a], horizons[b]) })
-	var known errorBand
-	knownHours := 0.0
-	for _, i := range order {
+	slices.SortStableFunc(shortestFirst, func(a, b int) int { return cmp.Compare(horizons[a], horizons[b]) })
+	var lastTested errorBand
+	lastTestedHours := 0.0
+	for _, i := range shortestFirst {
 		hours := horizons[i].Hours()
 		b := s.backtest(m, hours)
 		switch {
 		case b.trials >= minTrials:
-			known, knownHours = b, hours
-		case knownHours > 0:
-			factor := hours / knownHours
-			b = errorBand{low: known.low * factor, high: known.high * factor, median: known.median * factor}
+			lastTested, lastTestedHours = b, hours
+		case lastTestedHours > 0:
+			factor := hours / lastTestedHours
+			b = errorBand{low: lastTested.low * factor, high: lastTested.high * factor, median: lastTested.median * factor}
 		default:
 			b = s.fallbackBand()
 		}
@@ -98,15 +106,17 @@ func (s *series) evaluate(m method, horizons []time.Duration) candidate {
 	return c
 }
 
-// fallbackBand, used when no backtest is possible, is the series' full range.
+// fallbackBand returns the band to use when no backtest is possible: the full range of
+// the series' values, in both directions.
 func (s *series) fallbackBand() errorBand {
 	spread := slices.Max(s.value) - slices.Min(s.value)
 	return errorBand{low: -spread, high: spread}
 }
 
-// backtest returns the error band of m at a horizon of the given hours. The band is
-// widened when the history has few independent periods of that length, because the trials
-// are then correlated.
+// backtest returns the error band of m at a horizon of the given hours, or an empty band
+// if there are too few trials. Trials that overlap in time have similar errors, so the
+// band is widened when the history holds few independent (non-overlapping) periods of
+// that length.
 func (s *series) backtest(m method, hours float64) errorBand {
 	var errors []float64
 	first, last := math.Inf(1), 0.0
@@ -131,13 +141,13 @@ func (s *series) backtest(m method, hours float64) errorBand {
 	periods := max(1, (last-first)/max(hours, 6, 4*s.tolerance))
 	factor := 1 + widening/periods
 	middle := median(errors)
-	return errorBand{middle - (middle-low)*factor, middle + (high-middle)*factor, middle, len(errors), last - first}
+	return errorBand{low: middle - (middle-low)*factor, high: middle + (high-middle)*factor, median: middle, trials: len(errors), span: last - first}
 }
 
-// trialPoints returns up to maxTrials evenly spaced indexes whose value the given hours
-// later is known.
+// trialPoints returns the indexes of up to maxTrials evenly spaced measurements to start
+// trials from. The history continues for at least the given hours after each of them.
 func (s *series) trialPoints(hours float64) []int {
-	end, _ := slices.BinarySearch(s.at, s.last()-hours+s.tolerance/2)
+	end, _ := slices.BinarySearch(s.at, s.span()-hours+s.tolerance/2)
 	count := min(end, maxTrials)
 	trials := make([]int, 0, count)
 	for i := range count {

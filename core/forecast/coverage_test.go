@@ -10,18 +10,21 @@ import (
 	"github.com/mqhk/mqhk/core/forecast"
 )
 
+// These tests measure coverage in the statistical sense: how often the true value lies
+// inside the prediction interval. The random series come from generate_test.go.
+
 const (
 	samples    = 120 // forecasts per generator
 	seed       = 2026
-	days       = 40
-	maxHorizon = 48
+	days       = 40 // length of a generated series
+	maxHorizon = 48 // in hours
 )
 
 var horizons = []time.Duration{6 * time.Hour, 24 * time.Hour, maxHorizon * time.Hour}
 
-// maxWidth is the allowed median interval width at each horizon, as a fraction of the
-// series' range. Unpredictable series, such as refilled backlogs, may need the whole
-// range.
+// maxWidth is the allowed median interval width for each generator, at each of the three
+// horizons, as a fraction of the series' range. Unpredictable series, such as refilled
+// backlogs, may need the whole range.
 var maxWidth = map[string][3]float64{
 	"growth":          {0.3, 0.3, 0.3},
 	"wave":            {0.4, 0.3, 0.3},
@@ -39,16 +42,16 @@ func TestCoverage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow and sequential")
 	}
-	for _, thin := range []bool{false, true} {
-		for i, p := range generators {
-			t.Run(fmt.Sprintf("%s, thinned %v", p.name, thin), func(t *testing.T) {
-				inside, widths := measureCoverage(t, p, rand.New(rand.NewPCG(seed, uint64(i))), thin)
-				for k, bound := range maxWidth[p.name] {
+	for _, downsampled := range []bool{false, true} {
+		for i, gen := range generators {
+			t.Run(fmt.Sprintf("%s, downsampled %v", gen.name, downsampled), func(t *testing.T) {
+				inside, widths := measureCoverage(t, gen, rand.New(rand.NewPCG(seed, uint64(i))), downsampled)
+				for k, bound := range maxWidth[gen.name] {
 					slices.Sort(widths[k])
 					median := widths[k][samples/2]
 					t.Logf("%s ahead: %d of %d inside, median width %.2f of the spread", horizons[k], inside[k], samples, median)
 					if inside[k]*100 < 80*samples {
-						t.Errorf("%s ahead: %d of %d inside", horizons[k], inside[k], samples)
+						t.Errorf("%s ahead: %d of %d true values are in the interval, want at least 80%%", horizons[k], inside[k], samples)
 					}
 					if median > bound {
 						t.Errorf("%s ahead: the median width is %.2f of the spread, more than %.2f", horizons[k], median, bound)
@@ -61,21 +64,21 @@ func TestCoverage(t *testing.T) {
 
 // measureCoverage forecasts many generated series and returns, per horizon, how often the
 // true value was in the interval and the relative interval widths.
-func measureCoverage(t *testing.T, p generator, r *rand.Rand, thin bool) (inside [3]int, widths [3][]float64) {
+func measureCoverage(t *testing.T, gen generator, r *rand.Rand, downsampled bool) (inside [3]int, widths [3][]float64) {
 	for range samples {
-		values := p.generate(r, days*24)
-		cut := 3*24 + r.IntN((days-3)*24-maxHorizon)
-		history := points(values[:cut])
-		if thin {
+		values := gen.generate(r, days*24)
+		historyHours := 3*24 + r.IntN((days-3)*24-maxHorizon)
+		history := points(values[:historyHours])
+		if downsampled {
 			history = downsample(history)
 		}
 		f, err := forecast.Predict(history, horizons, forecast.Options{Ceiling: 100})
 		if err != nil {
 			t.Fatal(err)
 		}
-		spread := slices.Max(values[:cut]) - slices.Min(values[:cut])
+		spread := slices.Max(values[:historyHours]) - slices.Min(values[:historyHours])
 		for k, step := range f.Steps {
-			truth := values[cut-1+int(horizons[k].Hours())]
+			truth := values[historyHours-1+int(horizons[k].Hours())]
 			if step.Low <= truth && truth <= step.High {
 				inside[k]++
 			}
@@ -85,18 +88,19 @@ func measureCoverage(t *testing.T, p generator, r *rand.Rand, thin bool) (inside
 	return inside, widths
 }
 
-// Coverage also holds for infrequent measurements and up to a week ahead.
+// At least 80% of the true values also lie in the interval if the measurements are 6, 12
+// or 24 hours apart, and up to a week ahead.
 func TestCoverageOfSparseSeries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow and sequential")
 	}
 	for _, every := range []int{6, 12, 24} {
-		for i, p := range generators {
-			inside := measureSparseCoverage(t, p, rand.New(rand.NewPCG(seed+uint64(every), uint64(i))), every)
-			t.Logf("%s, every %d hours: of %d inside, by hours ahead: %v", p.name, every, samples, inside)
+		for i, gen := range generators {
+			inside := measureSparseCoverage(t, gen, rand.New(rand.NewPCG(seed+uint64(every), uint64(i))), every)
+			t.Logf("%s, every %d hours: of %d inside, by hours ahead: %v", gen.name, every, samples, inside)
 			for hours, n := range inside {
 				if n*100 < 80*samples {
-					t.Errorf("%s, every %d hours, %d hours ahead: %d of %d inside", p.name, every, hours, n, samples)
+					t.Errorf("%s, every %d hours, %d hours ahead: %d of %d true values are in the interval, want at least 80%%", gen.name, every, hours, n, samples)
 				}
 			}
 		}
@@ -105,11 +109,11 @@ func TestCoverageOfSparseSeries(t *testing.T) {
 
 // measureSparseCoverage counts, by horizon in hours, how often the true value was in the
 // interval, with a measurement every given number of hours.
-func measureSparseCoverage(t *testing.T, p generator, r *rand.Rand, every int) map[int]int {
+func measureSparseCoverage(t *testing.T, gen generator, r *rand.Rand, every int) map[int]int {
 	const week = 7 * 24
 	inside := map[int]int{}
 	for range samples {
-		all := points(p.generate(r, days*24))
+		all := points(gen.generate(r, days*24))
 		last := 8*24 + r.IntN((days-8)*24-week)
 		var history []forecast.Point
 		for i := last; i >= 0; i -= every {

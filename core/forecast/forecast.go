@@ -20,7 +20,7 @@ type Point struct {
 	Value float64
 }
 
-// Options limits the predicted values. The zero value only excludes negative values.
+// Options limits the predicted values. The zero Options excludes only negative values.
 type Options struct {
 	Floor   float64 // minimum value
 	Ceiling float64 // maximum value; 0 means no maximum
@@ -38,8 +38,9 @@ type Step struct {
 
 // Forecast is the prediction of a series from its last measurement.
 type Forecast struct {
+	// the last measurement
 	From   Point
-	Method string // human-readable name
+	Method string // human-readable name of the chosen prediction method
 	Steps  []Step
 }
 
@@ -53,7 +54,8 @@ func (e *ShortHistoryError) Error() string {
 	return fmt.Sprintf("too little history: %d values over %s, fewer than %d or less than %s", e.Points, e.Span.Round(time.Minute), minPoints, MinSpan)
 }
 
-// Predict forecasts a series at the given horizons after its last measurement.
+// Predict forecasts a series. It returns one step for each horizon, which is a duration
+// after the last measurement.
 //
 // The history may be unordered and irregular. NaN and infinite values are ignored, and
 // the last of several values with the same time is used. If measurements are more than
@@ -99,20 +101,21 @@ func (f Forecast) Reaches(limit float64) (earliest, expected time.Time) {
 	return earliest, expected
 }
 
-// series is a history with times in hours since its first measurement.
+// series is a history in time order. Measurement i has the value value[i] and was taken
+// at[i] hours after the first measurement.
 type series struct {
 	first     time.Time
 	at, value []float64
-	tolerance float64 // maximum distance in hours to a usable measurement
+	tolerance float64 // how many hours a measurement may be from a wanted time and still stand in for it
 
-	levels, growths map[int]float64 // caches, by measurement index
+	levels, growths map[int]float64 // cached results of predictMedian and dailyGrowth, by measurement index
 }
 
 // Durations in hours.
 const (
-	day          = 24  // length of the cycle
-	minTolerance = 1.5 // minimum tolerance
-	maxTolerance = 6   // maximum tolerance; a series with larger gaps is sparse
+	day          = 24  // length of the daily cycle
+	minTolerance = 1.5 // lower limit of series.tolerance
+	maxTolerance = 6   // upper limit of series.tolerance; a series with larger gaps is called sparse
 )
 
 func newSeries(history []Point) *series {
@@ -152,27 +155,26 @@ func (s *series) roundHorizons(horizons []time.Duration) []time.Duration {
 // medianGap returns the median interval between the measurements of the last two days.
 func (s *series) medianGap() float64 {
 	var gaps []float64
-	for i := len(s.at) - 1; i > 0 && s.at[i] > s.last()-2*day; i-- {
+	for i := len(s.at) - 1; i > 0 && s.at[i] > s.span()-2*day; i-- {
 		gaps = append(gaps, s.at[i]-s.at[i-1])
 	}
 	return median(gaps)
 }
 
-func (s *series) last() float64 {
+// span returns the hours from the first to the last measurement.
+func (s *series) span() float64 {
 	if len(s.at) == 0 {
 		return 0
 	}
 	return s.at[len(s.at)-1]
 }
 
-func (s *series) span() float64 { return s.last() }
-
 func (s *series) time(i int) time.Time {
 	return s.first.Add(time.Duration(s.at[i] * float64(time.Hour)))
 }
 
 // valueAt returns the value at a time, interpolated from the measurements up to index
-// last. It reports false if none is within the tolerance.
+// last. It reports false if no measurement is within the tolerance of that time.
 func (s *series) valueAt(at float64, last int) (float64, bool) {
 	i, exact := slices.BinarySearch(s.at[:last+1], at)
 	switch {

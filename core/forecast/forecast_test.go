@@ -13,19 +13,21 @@ import (
 	"github.com/mqhk/mqhk/core/forecast"
 )
 
+// Predict needs at least eight values that span at least two days. The helpers points and
+// hourlyValues are in generate_test.go.
 func TestShortHistory(t *testing.T) {
-	day := func(h int) float64 { return float64(h) }
+	rising := func(h int) float64 { return float64(h) }
 	cases := []struct {
 		name    string
 		history []forecast.Point
 		enough  bool
 	}{
-		{"nothing", nil, false},
+		{"no values", nil, false},
 		{"one value", points([]float64{1}), false},
-		{"an hour less than two days", points(series(48, day)), false},
-		{"two days", points(series(49, day)), true},
-		{"seven values in a week", daily(7), false},
-		{"eight values in eight days", daily(8), true},
+		{"an hour less than two days", points(hourlyValues(48, rising)), false},
+		{"two days", points(hourlyValues(49, rising)), true},
+		{"seven values in a week", dailyPoints(7), false},
+		{"eight values in eight days", dailyPoints(8), true},
 		{"NaN is ignored", append(points([]float64{1, 2}), forecast.Point{At: start.AddDate(0, 0, 9), Value: math.NaN()}), false},
 	}
 	for _, c := range cases {
@@ -33,13 +35,14 @@ func TestShortHistory(t *testing.T) {
 			_, err := forecast.Predict(c.history, horizons, forecast.Options{})
 			var short *forecast.ShortHistoryError
 			if c.enough != (err == nil) || err != nil && !errors.As(err, &short) {
-				t.Errorf("got %v", err)
+				t.Errorf("got error %v; the history is long enough: %v", err, c.enough)
 			}
 		})
 	}
 }
 
-func daily(days int) []forecast.Point {
+// dailyPoints returns one measurement per day for the given number of days.
+func dailyPoints(days int) []forecast.Point {
 	var all []forecast.Point
 	for d := range days {
 		all = append(all, forecast.Point{At: start.AddDate(0, 0, d), Value: float64(d)})
@@ -59,7 +62,7 @@ func TestNoiseFreeSeriesIsPredictedExactly(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			f, err := forecast.Predict(points(series(14*24, c.value)), horizons, forecast.Options{Ceiling: 100})
+			f, err := forecast.Predict(points(hourlyValues(14*24, c.value)), horizons, forecast.Options{Ceiling: 100})
 			if err != nil || f.Method != c.method {
 				t.Fatalf("method %q, %v, want %q", f.Method, err, c.method)
 			}
@@ -73,6 +76,8 @@ func TestNoiseFreeSeriesIsPredictedExactly(t *testing.T) {
 	}
 }
 
+// Reaches returns the first step whose High reaches the limit and the first step whose
+// Middle does, or zero times if no step reaches the limit.
 func TestReaches(t *testing.T) {
 	f := forecast.Forecast{Steps: []forecast.Step{
 		{At: start, Low: 10, Middle: 20, High: 30},
@@ -81,10 +86,10 @@ func TestReaches(t *testing.T) {
 	}}
 	earliest, expected := f.Reaches(90)
 	if !earliest.Equal(start.Add(time.Hour)) || !expected.Equal(start.Add(2*time.Hour)) {
-		t.Errorf("reaches 90 at %s and %s", earliest, expected)
+		t.Errorf("Reaches(90) = %s, %s; want the times of the second and third steps", earliest, expected)
 	}
 	if earliest, expected = f.Reaches(101); !earliest.IsZero() || !expected.IsZero() {
-		t.Errorf("reaches 101 at %s and %s", earliest, expected)
+		t.Errorf("Reaches(101) = %s, %s; want zero times", earliest, expected)
 	}
 }
 
@@ -105,18 +110,19 @@ func TestAnyHistory(t *testing.T) {
 		}
 		for _, step := range f.Steps {
 			if !(0 <= step.Low && step.Low <= step.Middle && step.Middle <= step.High && step.High <= 100) {
-				t.Fatalf("%+v", step)
+				t.Fatalf("step %+v violates 0 <= Low <= Middle <= High <= 100", step)
 			}
 		}
 		rand.New(rand.NewPCG(1, 2)).Shuffle(len(history), func(i, j int) { history[i], history[j] = history[j], history[i] })
 		again, err := forecast.Predict(history, steps, forecast.Options{Floor: 0, Ceiling: 100})
 		if err != nil || again.Method != f.Method || !slices.Equal(again.Steps, f.Steps) {
-			t.Fatalf("%+v became %+v, %v", f, again, err)
+			t.Fatalf("shuffling the history changed the forecast from %+v to %+v, %v", f, again, err)
 		}
 	})
 }
 
-// A queue-sharing group may have 2,000 such downsampled 90-day series.
+// BenchmarkPredict forecasts one downsampled series of 90 days. A queue-sharing group may
+// have 2,000 such series.
 func BenchmarkPredict(b *testing.B) {
 	history := downsample(points(generators[4].generate(rand.New(rand.NewPCG(1, 2)), 90*24)))
 	for b.Loop() {

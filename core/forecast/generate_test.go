@@ -17,25 +17,25 @@ type generator struct {
 var generators = []generator{
 	{"growth", func(r *rand.Rand, hours int) []float64 {
 		rate, noise := between(r, 0.01, 0.06), between(r, 0.1, 0.8)
-		return series(hours, func(h int) float64 { return 10 + rate*float64(h) + noise*r.NormFloat64() })
+		return hourlyValues(hours, func(h int) float64 { return 10 + rate*float64(h) + noise*r.NormFloat64() })
 	}},
 	{"wave", func(r *rand.Rand, hours int) []float64 {
 		wave := dailyCycle(r, 10, 30)
-		return series(hours, func(h int) float64 { return 40 + wave(h) })
+		return hourlyValues(hours, func(h int) float64 { return 40 + wave(h) })
 	}},
 	{"burst", func(r *rand.Rand, hours int) []float64 { return bursts(r, hours, 8) }},
 	{"drain", drains},
 	{"growth and wave", func(r *rand.Rand, hours int) []float64 {
 		rate, wave := between(r, 0.01, 0.05), dailyCycle(r, 5, 15)
-		return series(hours, func(h int) float64 { return 25 + rate*float64(h) + wave(h) })
+		return hourlyValues(hours, func(h int) float64 { return 25 + rate*float64(h) + wave(h) })
 	}},
 	{"wave and bursts", func(r *rand.Rand, hours int) []float64 {
 		wave, burst := dailyCycle(r, 5, 15), bursts(r, hours, 0)
-		return series(hours, func(h int) float64 { return 30 + wave(h) + burst[h] })
+		return hourlyValues(hours, func(h int) float64 { return 30 + wave(h) + burst[h] })
 	}},
 	{"level shifts", func(r *rand.Rand, hours int) []float64 {
 		level, noise := between(r, 20, 40), between(r, 0.3, 1)
-		return series(hours, func(int) float64 {
+		return hourlyValues(hours, func(int) float64 {
 			if r.Float64() < 1.0/72 {
 				level = min(max(level+between(r, -15, 15), 5), 90)
 			}
@@ -44,16 +44,18 @@ var generators = []generator{
 	}},
 	{"random walk", func(r *rand.Rand, hours int) []float64 {
 		level, step := between(r, 30, 60), between(r, 0.3, 1)
-		return series(hours, func(int) float64 {
+		return hourlyValues(hours, func(int) float64 {
 			level += step * r.NormFloat64()
 			return level
 		})
 	}},
 }
 
+// between returns a random number from low to high.
 func between(r *rand.Rand, low, high float64) float64 { return low + (high-low)*r.Float64() }
 
-func series(hours int, value func(h int) float64) []float64 {
+// hourlyValues returns value(h) for each hour h, limited to the range 0 to 100.
+func hourlyValues(hours int, value func(h int) float64) []float64 {
 	values := make([]float64, hours)
 	for h := range values {
 		values[h] = math.Min(math.Max(value(h), 0), 100)
@@ -61,7 +63,8 @@ func series(hours int, value func(h int) float64) []float64 {
 	return values
 }
 
-// dailyCycle returns a daily cycle whose amplitude varies from day to day.
+// dailyCycle returns a noisy sine wave with a period of one day. Its amplitude is chosen
+// between low and high, and varies a little from day to day.
 func dailyCycle(r *rand.Rand, low, high float64) func(h int) float64 {
 	height, phase, noise := between(r, low, high), between(r, 0, 24), between(r, 0.3, 1.5)
 	today := 1.0
@@ -73,11 +76,12 @@ func dailyCycle(r *rand.Rand, low, high float64) func(h int) float64 {
 	}
 }
 
-// bursts adds about two random bursts per three days, which decay exponentially.
+// bursts generates a constant base level with about two random bursts per three days.
+// Each burst decays exponentially.
 func bursts(r *rand.Rand, hours int, base float64) []float64 {
 	noise, decay := between(r, 0.2, 0.8), between(r, 0.6, 0.9)
 	above := 0.0
-	return series(hours, func(int) float64 {
+	return hourlyValues(hours, func(int) float64 {
 		above *= decay
 		if r.Float64() < 1.0/36 {
 			above += between(r, 10, 50)
@@ -90,7 +94,7 @@ func bursts(r *rand.Rand, hours int, base float64) []float64 {
 func drains(r *rand.Rand, hours int) []float64 {
 	rate, noise := between(r, 0.4, 1.2), between(r, 0.1, 0.5)
 	level := between(r, 40, 80)
-	return series(hours, func(int) float64 {
+	return hourlyValues(hours, func(int) float64 {
 		level = max(0, level-rate)
 		if level == 0 && r.Float64() < 0.1 {
 			level = between(r, 40, 90)
@@ -99,8 +103,10 @@ func drains(r *rand.Rand, hours int) []float64 {
 	})
 }
 
+// start is the time of the first measurement of every test series.
 var start = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
+// points turns values into hourly measurements that begin at start.
 func points(values []float64) []forecast.Point {
 	all := make([]forecast.Point, len(values))
 	for h, value := range values {
@@ -109,7 +115,8 @@ func points(values []float64) []forecast.Point {
 	return all
 }
 
-// downsample keeps the last two days and one value per earlier day, as the ledger does.
+// downsample keeps all values of the last two days and one value per earlier day, as the
+// ledger does with old measurements.
 func downsample(all []forecast.Point) []forecast.Point {
 	var kept []forecast.Point
 	recent := all[len(all)-1].At.Add(-forecast.MinSpan)

@@ -19,8 +19,8 @@ var methods = []method{
 	{"recent trend", predictTrend},
 }
 
-// predictMedian predicts the median of the last two days, the level to which a burst
-// returns.
+// predictMedian predicts the median of the last two days. That is the level to which the
+// value returns after a burst.
 func predictMedian(s *series, last int, _ float64) (float64, bool) {
 	level, ok := s.levels[last]
 	if !ok {
@@ -32,16 +32,17 @@ func predictMedian(s *series, last int, _ float64) (float64, bool) {
 }
 
 // dailyGrowth returns the median difference between recent values and those a day
-// earlier. A daily cycle cancels out, and the median ignores bursts.
+// earlier. A daily cycle cancels out, and the median ignores bursts. It reports false if
+// there are too few values.
 func (s *series) dailyGrowth(last int) (float64, bool) {
 	if growth, ok := s.growths[last]; ok {
 		return growth, !math.IsNaN(growth)
 	}
 	differences := s.dailyDifferences(2*day, last)
-	if len(differences) < 6 { // downsampled to one value per day
+	if len(differences) < 6 { // the history may have only one value per day, so look at a week
 		differences = s.dailyDifferences(7*day, last)
 	}
-	growth := math.NaN() // too few
+	growth := math.NaN() // NaN means that there are too few values
 	if len(differences) >= 3 {
 		growth = median(differences)
 	}
@@ -49,7 +50,8 @@ func (s *series) dailyGrowth(last int) (float64, bool) {
 	return growth, !math.IsNaN(growth)
 }
 
-// dailyDifferences returns the change over one day for the values in the given hours.
+// dailyDifferences returns how much each value changed from one day earlier. It samples
+// the measurements in the given hours that end at index last.
 func (s *series) dailyDifferences(hours float64, last int) []float64 {
 	at, values := s.window(hours, last)
 	var differences []float64
@@ -62,6 +64,7 @@ func (s *series) dailyDifferences(hours float64, last int) []float64 {
 	return differences
 }
 
+// predictGrowth predicts the latest value plus the daily growth over the horizon.
 func predictGrowth(s *series, last int, horizon float64) (float64, bool) {
 	growth, ok := s.dailyGrowth(last)
 	return s.value[last] + growth*horizon/day, ok

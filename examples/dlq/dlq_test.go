@@ -1,4 +1,5 @@
-// Package dlq tests the Python plugin in this directory, both alone and with mqhk.
+// Package dlq tests the Python dead-letter queue (DLQ) plugin in this directory, both
+// alone and with mqhk.
 package dlq
 
 import (
@@ -12,12 +13,15 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// envNoSkip, which CI sets, makes a missing Python library a failure instead of a skip.
+// envNoSkip names an environment variable that CI sets. It makes a missing Python library
+// fail the tests instead of skipping them.
 const envNoSkip = "MQHK_EXAMPLES_NO_SKIP"
 
 // python is the interpreter named in the plugin's #! line.
 const python = "/usr/bin/python3"
 
+// needPython skips the test unless the Python libraries that the plugin uses are
+// installed.
 func needPython(t *testing.T) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), python, "-I", "-c", "import grpc, cryptography").CombinedOutput()
@@ -39,7 +43,8 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// The scripts build mqhk and use it to check, lock and plan with the plugin.
+// TestScripts builds mqhk and runs the scripts in testdata/script, which use mqhk to
+// check the plugin, record it in the lock file and plan with it.
 func TestScripts(t *testing.T) {
 	needPython(t)
 	if testing.Short() {

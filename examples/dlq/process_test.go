@@ -18,22 +18,24 @@ import (
 	"time"
 )
 
-// cookie must match plugins/serve/serve.go.
+// cookie is the environment entry that tells a plugin that mqhk started it. It must match
+// plugins/serve/serve.go.
 const cookie = "MQHK_PLUGIN=b1e6d1a0-mqhk-housekeeping-plugin"
 
 func TestRefusesToRunDirectly(t *testing.T) {
 	needPython(t)
 	out, err := exec.CommandContext(t.Context(), "./mqhk-plugin-dlq").CombinedOutput()
 	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "cannot be run directly") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v with output %s; want exit status 1 and \"cannot be run directly\"", err, out)
 	}
 }
 
-// The plugin prints one handshake line with its address and certificate, and exits when
-// the lifeline closes, as it does if the host is killed.
+// The plugin prints one handshake line, "1|1|unix|ADDRESS|grpc|CERTIFICATE", and exits
+// when the lifeline closes. The lifeline is a pipe whose write end is held by the host
+// (mqhk), so it closes if the host is killed.
 func TestHandshakeAndLifeline(t *testing.T) {
 	needPython(t)
-	lifeline, host, err := os.Pipe()
+	lifeline, hostEnd, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,21 +57,22 @@ func TestHandshakeAndLifeline(t *testing.T) {
 		t.Errorf("handshake %q, %v", handshake, err)
 	} else if raw, err := base64.RawStdEncoding.DecodeString(fields[5]); err != nil {
 		t.Error(err)
-	} else if outcome, err := x509.ParseCertificate(raw); err != nil || outcome.VerifyHostname("localhost") != nil {
-		t.Errorf("invalid certificate %v, %v", outcome, err)
+	} else if cert, err := x509.ParseCertificate(raw); err != nil || cert.VerifyHostname("localhost") != nil {
+		t.Errorf("invalid certificate %v, %v", cert, err)
 	}
 
 	// The timeout is generous for busy machines.
 	timer := time.AfterFunc(time.Minute, func() { _ = command.Process.Kill() })
 	defer timer.Stop()
-	_ = host.Close()
+	_ = hostEnd.Close()
 	rest, _ := io.ReadAll(stdout)
 	if err := command.Wait(); err == nil || err.Error() != "exit status 1" || len(rest) > 0 {
 		t.Errorf("after the lifeline closed: exit %v, output %q", err, rest)
 	}
 }
 
-// certificate returns a PEM certificate like the host's.
+// certificate returns a self-signed PEM certificate like the one that mqhk passes to a
+// plugin.
 func certificate(t *testing.T) string {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
@@ -77,9 +80,9 @@ func certificate(t *testing.T) string {
 		t.Fatal(err)
 	}
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true}
-	outcome, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: outcome}))
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// item is a file as it was when the plan was made. Actions carry items as strings, which
-// are Perform's only input.
+// item describes a file as it was when the plan was made. An action carries its items as
+// strings, because the action is the only input that Perform receives.
 type item struct {
 	dir, name string
 	bytes     int64

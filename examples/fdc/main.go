@@ -1,7 +1,8 @@
 // Mqhk-plugin-fdc is an example of a plugin that performs its own actions. It removes old
-// failure reports, traces and copies of error logs on Multiplatforms.
+// failure reports (FDC files, for "first failure data capture"), traces and copies of
+// error logs on Multiplatforms.
 //
-// The host cannot delete such files, so the plan contains custom actions that the
+// The host (mqhk) cannot delete such files, so the plan contains custom actions that the
 // plugin's Perform executes. The deletion guard does not check custom actions, so the
 // plugin must be safe by itself: [rule] selects the files, [reportDirs] limits the
 // directories, and [remove] rechecks each file before unlinking it.

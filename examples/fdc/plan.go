@@ -19,8 +19,8 @@ import (
 const codeDirIsLink finding.Code = "fdc-directory-is-a-link"
 
 const (
-	// filesPerAction keeps an action's evidence readable without flooding the ledger with
-	// actions.
+	// filesPerAction is the most files that one action removes. It keeps the list of
+	// files in an action's result readable without flooding the ledger with actions.
 	filesPerAction = 200
 	actionTimeout  = 5 * time.Minute
 )
@@ -38,6 +38,8 @@ func newPlanner(queueManager string, r rule, host plugins.Host) *planner {
 	return &planner{queueManager: queueManager, rule: r, host: host, parents: make(map[string][]observe.ListedFile)}
 }
 
+// plan returns the plan for all report directories of the queue manager; see
+// [reportDirs].
 func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
 	dirs, err := reportDirs(ctx, p.host, p.queueManager)
 	if noResponse := new(mq.NoResponseError); errors.As(err, &noResponse) {
@@ -58,8 +60,8 @@ func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
 
 func (p *planner) addFinding(f finding.Finding) { p.result.Findings = append(p.result.Findings, f) }
 
-// planDir plans one directory. If it cannot be listed, it is skipped with a finding. The
-// only error is the context's.
+// planDir adds the files of one directory to the plan. A directory that is a symbolic
+// link or cannot be listed is skipped with a finding. planDir fails only if ctx ends.
 func (p *planner) planDir(ctx context.Context, dir string) error {
 	if p.isLink(ctx, dir) {
 		p.addFinding(finding.Finding{Severity: finding.Warning, Code: codeDirIsLink,
@@ -93,8 +95,9 @@ func (p *planner) list(ctx context.Context, dir string) ([]observe.ListedFile, t
 	return files, response.At, nil
 }
 
-// isLink reports whether dir is a symbolic link, or false if its parent cannot be listed.
-// [openDir] checks again before anything is removed.
+// isLink reports whether dir is a symbolic link. It returns false if the parent directory
+// cannot be listed. That is safe, because [openDir] checks again before anything is
+// removed.
 func (p *planner) isLink(ctx context.Context, dir string) bool {
 	parent := path.Dir(dir)
 	files, listed := p.parents[parent]
@@ -110,7 +113,7 @@ func (p *planner) isLink(ctx context.Context, dir string) bool {
 	})
 }
 
-// addFiles adds an object with a verdict for each file, and actions that remove the
+// addFiles adds each file and its verdict to the plan, and adds actions that remove the
 // eligible files, oldest first.
 func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []decision) {
 	var eligible []decision

@@ -35,7 +35,8 @@ func newMQDir(t *testing.T) string {
 	return root
 }
 
-// transcriptOf returns a transcript of the responses for the data directory root.
+// transcriptOf returns a transcript with the responses that the plugin needs: the mqs.ini
+// and the directory listings of the data directory root.
 func transcriptOf(t *testing.T, root string) *transcript.Transcript {
 	t.Helper()
 	var b strings.Builder
@@ -77,10 +78,10 @@ func TestPlanAndPerform(t *testing.T) {
 		settings map[string]any
 		removed  []string
 	}{
-		{"newest of each kind kept", nil, nil}, // the default keeps ten, and there are fewer
-		{"one kept", map[string]any{settingKeepNewest: int64(1)},
+		{"default settings remove nothing", nil, nil}, // the default keeps ten, and there are fewer
+		{"the newest file of each kind is kept", map[string]any{settingKeepNewest: int64(1)},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "trace/AMQ100.0.TRC", "trace/AMQ100.1.TRC"}},
-		{"none kept", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindReport}},
+		{"all old failure reports are removed", map[string]any{settingKeepNewest: int64(0), settingKinds: []string{kindReport}},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQ101.0.FDC", "qmgrs/QM1/errors/AMQ7.0.FDC"}},
 		{"error log copies and a higher min_age", map[string]any{settingKeepNewest: int64(0), settingMinAge: 80 * day, settingKinds: []string{kindCopy, kindReport}},
 			[]string{"errors/AMQ100.0.FDC", "errors/AMQERR01.LOG.20260201"}},
@@ -91,7 +92,7 @@ func TestPlanAndPerform(t *testing.T) {
 			started := plugintest.Start(t, plugin{})
 			outcome := started.Plan(t.Context(), plugintest.Request(t, plugin{}, responses, test.settings), responses.Player())
 			if outcome.Err != nil || len(outcome.Plan.Findings) > 0 {
-				t.Fatalf("%v, %v", outcome.Err, outcome.Plan.Findings)
+				t.Fatalf("Plan returned error %v and findings %v, want neither", outcome.Err, outcome.Plan.Findings)
 			}
 			if diff := before.Diff(readTree(t, root)); len(diff) > 0 {
 				t.Fatalf("the plan changed %q", diff)
@@ -148,7 +149,8 @@ func TestFileModifiedAfterPlan(t *testing.T) {
 	}
 }
 
-// An uncertain directory produces a finding or an error, and no action.
+// If a report directory is a symbolic link, or mqs.ini is ambiguous, Plan reports a
+// finding or fails. It plans no action in that directory.
 func TestUncertainDirectories(t *testing.T) {
 	skipOnWindows(t)
 	for _, test := range []struct {
@@ -156,7 +158,7 @@ func TestUncertainDirectories(t *testing.T) {
 		change func(t *testing.T, root string)
 		code   string // the expected finding; empty if Plan must fail
 	}{
-		{"errors is a link", func(t *testing.T, root string) {
+		{"the errors directory is a symbolic link", func(t *testing.T, root string) {
 			must(t, os.Rename(filepath.Join(root, "errors"), filepath.Join(root, "moved")))
 			must(t, os.Symlink("moved", filepath.Join(root, "errors")))
 		}, string(codeDirIsLink)},
@@ -172,12 +174,12 @@ func TestUncertainDirectories(t *testing.T) {
 		outcome := plugintest.Plan(t, plugin{}, transcriptOf(t, root), map[string]any{settingKeepNewest: int64(0)})
 		if test.code == "" {
 			if outcome.Err == nil {
-				t.Errorf("%s: planned %+v", test.name, outcome.Plan.Actions)
+				t.Errorf("%s: Plan returned actions %+v, want an error", test.name, outcome.Plan.Actions)
 			}
 			continue
 		}
 		if len(outcome.Plan.Findings) != 1 || string(outcome.Plan.Findings[0].Code) != test.code {
-			t.Errorf("%s: %v, %v", test.name, outcome.Err, outcome.Plan.Findings)
+			t.Errorf("%s: got error %v and findings %v, want one finding %s", test.name, outcome.Err, outcome.Plan.Findings, test.code)
 		}
 		for _, action := range outcome.Plan.Actions {
 			if action.Object == filepath.Join(root, "errors") {
@@ -209,10 +211,11 @@ func TestCheckRejectsEmptyKinds(t *testing.T) {
 	request := plugintest.Request(t, plugin{}, transcriptOf(t, newMQDir(t)), map[string]any{settingKinds: []string{}})
 	diagnostics, err := plugintest.Start(t, plugin{}).Check(t.Context(), request)
 	if err != nil || len(diagnostics) != 1 || diagnostics[0].Path != settingKinds {
-		t.Errorf("%v, %v", diagnostics, err)
+		t.Errorf("Check returned %v, %v; want one diagnostic for the kinds setting", diagnostics, err)
 	}
 }
 
+// The plugin passes the conformance checks of the plugin SDK.
 func TestConforms(t *testing.T) {
 	root := newMQDir(t)
 	plugintest.Conform(t, plugin{}, plugintest.Options{

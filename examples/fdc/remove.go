@@ -13,8 +13,9 @@ import (
 
 var errChanged = errors.New("changed since the plan")
 
-// remove removes items from dir and reports the outcome for each. The action fails if any
-// item is skipped. An item that no longer exists counts as done.
+// remove removes the planned files (see [item]) from dir and reports the outcome for
+// each. A file that has changed since the plan is skipped, and then the action fails. A
+// file that no longer exists counts as done.
 func remove(ctx context.Context, dir string, items []item) plugins.Result {
 	root, err := openDir(dir)
 	if err != nil {
@@ -53,9 +54,10 @@ func openDir(dir string) (*os.Root, error) {
 	return root, nil
 }
 
-// removeItem rechecks a file and unlinks it. Matching size and nanosecond modification
-// time identify the planned file, even if the plan was made through a container with
-// different paths.
+// removeItem unlinks a file if it is still the planned file: a regular file with one hard
+// link, and with the planned size and modification time. The size and the time, to the
+// nanosecond, identify the file even if the plan was made through a container in which
+// the paths are different.
 func removeItem(root *os.Root, i item) error {
 	info, err := root.Lstat(i.name)
 	if err != nil {

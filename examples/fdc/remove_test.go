@@ -14,7 +14,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// createFile creates a file of the given age and returns it as an item.
+// createFile creates a file that has the given age at planTime, and returns it as an
+// item.
 func createFile(t *testing.T, dir, name string, age time.Duration) item {
 	t.Helper()
 	path := filepath.Join(dir, name)
@@ -68,25 +69,27 @@ func TestRemoveOnlyNamedFiles(t *testing.T) {
 
 	result := remove(t.Context(), dir, append(planned, absent))
 	if want := "2 removed: AMQ1.0.FDC, AMQ2.0.FDC; 1 already absent: AMQ4.0.FDC"; result.State != plugins.Done || result.Evidence != want {
-		t.Errorf("%+v, want %s", result, want)
+		t.Errorf("got %+v, want state done and evidence %s", result, want)
 	}
 	if remaining := namesIn(t, dir); !slices.Equal(remaining, []string{"AMQ3.0.FDC", "AMQERR01.LOG"}) {
 		t.Errorf("remaining: %q", remaining)
 	}
 }
 
+// remove skips a file that changed after the plan, reports why, and still removes the
+// other file of the action.
 func TestRemoveSkipsChangedFiles(t *testing.T) {
 	skipOnWindows(t)
 	for _, test := range []struct {
 		name   string
 		change func(t *testing.T, path string)
-		want   string
+		want   string // part of the reported reason
 	}{
 		{"size changed", func(t *testing.T, path string) {
 			must(t, os.WriteFile(path, []byte("+---+\n+---+\n"), 0o660))
 			must(t, os.Chtimes(path, planTime.Add(-40*day), planTime.Add(-40*day)))
 		}, "bytes=12"},
-		{"modified", func(t *testing.T, path string) {
+		{"modification time changed", func(t *testing.T, path string) {
 			must(t, os.Chtimes(path, planTime, planTime))
 		}, "modified=2026-05-28T02:00:00Z"},
 		{"modified by a nanosecond", func(t *testing.T, path string) {
@@ -95,11 +98,11 @@ func TestRemoveSkipsChangedFiles(t *testing.T) {
 		{"hard link added", func(t *testing.T, path string) {
 			must(t, os.Link(path, filepath.Join(filepath.Dir(path), "kept-for-ibm")))
 		}, "2 hard links"},
-		{"a link", func(t *testing.T, path string) {
+		{"replaced by a symbolic link", func(t *testing.T, path string) {
 			must(t, os.Rename(path, path+".moved"))
 			must(t, os.Symlink(path+".moved", path))
 		}, "not a regular file"},
-		{"a directory", func(t *testing.T, path string) {
+		{"replaced by a directory", func(t *testing.T, path string) {
 			must(t, os.Remove(path))
 			must(t, os.Mkdir(path, 0o770))
 		}, "not a regular file"},
@@ -113,7 +116,7 @@ func TestRemoveSkipsChangedFiles(t *testing.T) {
 			result := remove(t.Context(), dir, []item{changed, other})
 			if result.State != plugins.Failed || !strings.HasPrefix(result.Evidence, "1 skipped: AMQ1.0.FDC (") ||
 				!strings.Contains(result.Evidence, test.want) || !strings.HasSuffix(result.Evidence, "1 removed: AMQ2.0.FDC") {
-				t.Errorf("result: %+v", result)
+				t.Errorf("got %+v, want a failure that skips the first file because of %q and removes the second", result, test.want)
 			}
 			want := slices.DeleteFunc(before, func(name string) bool { return name == other.name })
 			if remaining := namesIn(t, dir); !slices.Equal(remaining, want) {
@@ -133,7 +136,7 @@ func TestRemoveRefusesLinkedDirectory(t *testing.T) {
 	planned := createFile(t, link, "AMQ1.0.FDC", 40*day)
 
 	if result := remove(t.Context(), link, []item{planned}); result.State != plugins.Failed || !strings.Contains(result.Evidence, "is a link") {
-		t.Errorf("result: %+v", result)
+		t.Errorf("got %+v, want a failure because the directory is a link", result)
 	}
 	if remaining := namesIn(t, target); len(remaining) != 1 {
 		t.Errorf("remaining: %q", remaining)
@@ -146,11 +149,12 @@ func TestRemoveStopsWhenCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if result := remove(ctx, dir, []item{planned}); result.State != plugins.Failed || len(namesIn(t, dir)) != 1 {
-		t.Errorf("%+v, remaining: %q", result, namesIn(t, dir))
+		t.Errorf("got %+v and remaining files %q, want a failure that removes nothing", result, namesIn(t, dir))
 	}
 }
 
-// A saved plan could have been edited. One invalid item rejects the whole action.
+// parseItems rejects the whole action if one item is invalid, because a saved plan could
+// have been edited.
 func TestParseItemsRejectsInvalidItems(t *testing.T) {
 	const dir, validItem = "/var/mqm/errors", "/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00Z"
 	for _, test := range []struct{ name, object, text, wantErr string }{
@@ -162,7 +166,7 @@ func TestParseItemsRejectsInvalidItems(t *testing.T) {
 		{"the queue manager's own log", dir, "/var/mqm/errors/AMQERR01.LOG bytes=6 modified=2026-04-18T02:00:00Z", "not a removable kind"},
 		{"an extent", dir, "/var/mqm/errors/S0000000.LOG bytes=6 modified=2026-04-18T02:00:00Z", "not a removable kind"},
 		{"no size", dir, "/var/mqm/errors/AMQ1.0.FDC", "size and time"},
-		{"a size in another form", dir, "/var/mqm/errors/AMQ1.0.FDC bytes=06 modified=2026-04-18T02:00:00Z", "canonical form"},
+		{"size with a leading zero", dir, "/var/mqm/errors/AMQ1.0.FDC bytes=06 modified=2026-04-18T02:00:00Z", "canonical form"},
 		{"too large a size", dir, "/var/mqm/errors/AMQ1.0.FDC bytes=99999999999999999999 modified=2026-04-18T02:00:00Z", "size and time"},
 		{"no time", dir, "/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=yesterday", "size and time"},
 		{"empty", dir, "", "size and time"},
@@ -171,13 +175,15 @@ func TestParseItemsRejectsInvalidItems(t *testing.T) {
 		items, err := parseItems(action, []string{dir, "/var/mqm/trace"})
 		switch {
 		case test.wantErr == "" && (err != nil || len(items) != 2 || items[1].String() != validItem):
-			t.Errorf("%s: %v, %v", test.name, items, err)
+			t.Errorf("%s: got %v, %v; want two items", test.name, items, err)
 		case test.wantErr != "" && (err == nil || items != nil || !strings.Contains(err.Error(), test.wantErr)):
 			t.Errorf("%s: %v, %v, want %q", test.name, items, err, test.wantErr)
 		}
 	}
 }
 
+// Any text that parseItem accepts has an absolute directory and a plain file name, and
+// formats back to the same text.
 func FuzzItem(f *testing.F) {
 	for _, text := range []string{"/var/mqm/errors/AMQ1.0.FDC bytes=6 modified=2026-04-18T02:00:00.000000001Z", "/ bytes=0 modified=2026-04-18T02:00:00Z", "/a b/c bytes=1 bytes=2 modified=x", ""} {
 		f.Add(text)

@@ -11,11 +11,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// rule selects the files to remove. It is a pure function of its inputs.
+// rule selects the files to remove. Its decisions depend only on a directory listing and
+// the current time.
 type rule struct {
-	kinds      []string
-	minAge     time.Duration
-	keepNewest int // per kind
+	kinds      []string      // kinds of file that may be removed; see kindPatterns
+	minAge     time.Duration // minimum time since the last modification
+	keepNewest int           // number of newest files of each kind that are always kept
 }
 
 // decision is the rule's verdict on one file.
@@ -80,7 +81,7 @@ func formatAge(age time.Duration) string {
 	return formatCount(age/day, "day")
 }
 
-// formatCount formats n with a noun in the matching number.
+// formatCount formats n with the singular or plural of noun: "1 file", "2 files".
 func formatCount[N int | int64 | time.Duration](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -95,14 +96,15 @@ const (
 	kindCopy   = "error-log-copies"
 )
 
-// kindPatterns maps file names to kinds. FDC is first failure data capture; the numbers
-// are the process ID and a sequence number (IBM topics "Contents of the FFST files" and
-// "Using trace").
+// kindPatterns maps file names to kinds. FDC stands for first failure data capture. The
+// numbers in FDC and trace file names are the process ID and a sequence number (IBM
+// topics "Contents of the FFST files" and "Using trace").
 //
 // The live error logs AMQERR01 to AMQERR03 (.LOG and .json) never match. The queue
-// manager rotates them itself ("Error log directories"), and their AMQ7467 and AMQ7468
-// messages are the only source of recovery points where DISPLAY QMSTATUS does not report
-// them. A copy has a date or number after such a name.
+// manager rotates them itself ("Error log directories"). Also, their AMQ7467 and AMQ7468
+// messages name the oldest log extents that recovery needs, and there is no other source
+// if DISPLAY QMSTATUS does not report those extents. A copy of an error log has a date or
+// number after the log's name.
 var kindPatterns = []struct {
 	kind    string
 	pattern *regexp.Regexp

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
+// planTime is the current time in all tests.
 var planTime = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
 // listedFile returns a regular file of the given age at planTime.
@@ -22,6 +23,7 @@ func listedFile(name string, age time.Duration) observe.ListedFile {
 	return observe.ListedFile{Name: name, Bytes: 100, Modified: planTime.Add(-age), Owner: "mqm:mqm", Mode: "-rw-rw----"}
 }
 
+// kindOf recognizes the names of removable files, and returns "" for all other names.
 func TestKinds(t *testing.T) {
 	for name, want := range map[string]string{
 		"AMQ12345.0.FDC":             kindReport,
@@ -55,6 +57,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
+// The rule gives the expected verdict and reason for a single file.
 func TestVerdicts(t *testing.T) {
 	with := func(f observe.ListedFile, change func(*observe.ListedFile)) observe.ListedFile {
 		change(&f)
@@ -69,11 +72,11 @@ func TestVerdicts(t *testing.T) {
 		eligible bool
 		reason   string
 	}{
-		{"old", reports, old, true, "40 days"},
+		{"older than min_age", reports, old, true, "40 days"},
 		{"exactly min_age", reports, listedFile("AMQ1.0.FDC", 30*day), true, "30 days"},
 		{"just under min_age", reports, listedFile("AMQ1.0.FDC", 30*day-1), false, "29 days ago; min_age is 30 days"},
 		{"among the newest", rule{[]string{kindReport}, 30 * day, 1}, old, false, "number 1 of the newest 1"},
-		{"another kind", reports, listedFile("AMQ1.0.TRC", 40*day), false, "kind trace"},
+		{"traces not selected", reports, listedFile("AMQ1.0.TRC", 40*day), false, "kind trace"},
 		{"copies not selected", reports, listedFile("AMQERR01.LOG.1", 40*day), false, "kind error-log-copies"},
 		{"written after it was listed", reports, listedFile("AMQ1.0.FDC", -time.Second), false, "in the future"},
 		{"a link", reports, with(old, func(f *observe.ListedFile) { f.Mode = "lrwxrwxrwx" }), false, "regular"},
@@ -83,7 +86,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		decisions := test.rule.decide([]observe.ListedFile{test.file}, planTime)
 		if len(decisions) != 1 || decisions[0].eligible != test.eligible || !strings.Contains(decisions[0].reason, test.reason) {
-			t.Errorf("%s: %+v, want %v because of %q", test.name, decisions, test.eligible, test.reason)
+			t.Errorf("%s: %+v, want eligible = %v because of %q", test.name, decisions, test.eligible, test.reason)
 		}
 	}
 	if list := reports.decide([]observe.ListedFile{old}, time.Time{}); list[0].eligible {

@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/conformance"
 )
 
-// The scripts build mqhk and use it to lock, plan and apply the plugin on a simulated
-// queue manager.
+// TestScripts builds mqhk and the plugin, and runs the scripts in testdata/script. They
+// record the plugin in the lock file, then plan and apply on a simulated queue manager.
 func TestScripts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds mqhk and runs it many times")
@@ -85,7 +85,8 @@ func cmdAged(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// snapshotsKey is the key of a script's directory snapshots.
+// snapshotsKey is the key in testscript.Env.Values under which cmdSnapshot stores its
+// snapshots, by directory.
 type snapshotsKey struct{}
 
 // cmdSnapshot implements "snapshot DIR", which records the contents of DIR.

@@ -10,10 +10,11 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Plugins returns the built-in plugins, which report the given version. By default
-// each may perform the actions that it plans, and no others.
+// Plugins returns the built-in plugins, which report the given version. The default allow
+// list of each plugin holds exactly the actions that the plugin can plan.
 //
-// They run as child processes like any other plugin: mqhk starts its own executable.
+// Built-in plugins run as child processes like any other plugin: mqhk starts its own
+// executable.
 func Plugins(version string) service.Builtins {
 	return service.Builtins{
 		journal.Name: {
@@ -28,12 +29,15 @@ func Plugins(version string) service.Builtins {
 		},
 		cfbackup.Name: {
 			Plugin: cfbackup.Plugin{Version: version},
-			// ARCHIVE LOG is used only by tasks that make a recovery set.
+			// ARCHIVE LOG is used only by tasks that make a recovery set for disaster
+			// recovery.
 			Allow: policies.Commands("BACKUP CFSTRUCT", "ARCHIVE LOG"),
 		},
 		smdsexpand.Name: {
 			Plugin: smdsexpand.Plugin{Version: version},
-			// To change DSBUFS and DSEXPAND, if the task's settings ask for it.
+			// ALTER SMDS changes the buffer count (DSBUFS) and the expansion setting
+			// (DSEXPAND) of a shared message data set, if the task's settings ask for
+			// that.
 			Allow: policies.Commands("ALTER SMDS"),
 		},
 	}

@@ -16,24 +16,26 @@ const (
 	dirMode  = 0o700
 )
 
-// Modes are the permissions of new files and directories, regardless of the umask.
+// Modes are the permissions of new files and directories. The umask does not affect them.
 type Modes struct {
 	File, Dir fs.FileMode
 }
 
-// Dir returns the operating system's files under root. It rejects names outside root, and
-// creates files that only the current user can read.
+// Dir returns an [FS] for the operating system's files under root. The FS rejects names
+// outside root, and creates files that only the current user can read.
 func Dir(root string) FS { return dirFS{root: root} }
 
 // DirWithModes is like [Dir] but creates files and directories below root with the given
 // modes.
 func DirWithModes(root string, modes Modes) FS { return dirFS{root, modes} }
 
+// dirFS implements [FS] on a directory of the operating system.
 type dirFS struct {
 	root  string
-	modes Modes // zero: fileMode and dirMode
+	modes Modes // if zero, fileMode and dirMode apply
 }
 
+// path converts a name to an operating system path. It rejects names outside the root.
 func (d dirFS) path(name string) (string, error) {
 	local, err := filepath.Localize(name)
 	if err != nil {
@@ -105,11 +107,11 @@ func (d dirFS) List(dir string) ([]string, error) {
 }
 
 func (d dirFS) MkdirAll(dir string) error {
-	missing, err := d.mkdirAll(dir)
+	newDirs, err := d.mkdirAllNoSync(dir)
 	if err != nil {
 		return err
 	}
-	for _, created := range missing {
+	for _, created := range newDirs {
 		if err := syncDir(filepath.Dir(created)); err != nil {
 			return fmt.Errorf("syncing new directory %s: %w", created, err)
 		}
@@ -117,8 +119,9 @@ func (d dirFS) MkdirAll(dir string) error {
 	return nil
 }
 
-// mkdirAll returns the directories that it created, innermost first.
-func (d dirFS) mkdirAll(dir string) (created []string, err error) {
+// mkdirAllNoSync creates dir and its parents without syncing them. It returns the
+// directories that it created, innermost first.
+func (d dirFS) mkdirAllNoSync(dir string) (created []string, err error) {
 	path, err := d.path(dir)
 	if err != nil {
 		return nil, err
@@ -153,6 +156,7 @@ func (d dirFS) SyncDir(dir string) error {
 	return syncDir(path)
 }
 
+// file implements [File] on an operating system file.
 type file struct{ *os.File }
 
 func (f file) Size() (int64, error) {
@@ -178,7 +182,7 @@ func openRegular(path string, flag int) (*os.File, error) {
 	info, err := f.Stat()
 	switch {
 	case err != nil:
-	case info.IsDir(): // the error that a read would return
+	case info.IsDir(): // EISDIR is the error that reading the directory would return
 		err = notRegular(path, syscall.EISDIR)
 	case !info.Mode().IsRegular():
 		err = notRegular(path, nil)

@@ -13,6 +13,6 @@ func syncDir(path string) error {
 	return err
 }
 
-// Not needed on Windows: pipes are outside the file system, and creating a symbolic link
-// requires a privilege.
+// The open flags O_NOFOLLOW and O_NONBLOCK are not needed on Windows: pipes are outside
+// the file system, and creating a symbolic link requires a privilege.
 const noFollow, nonBlock = 0, 0

@@ -18,7 +18,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func TestFiles(t *testing.T) {
+// A file can be created, written, truncated, renamed, listed, read and removed through
+// Dir. New directories are private.
+func TestFileOperations(t *testing.T) {
 	root := t.TempDir()
 	d := Dir(root)
 	must(t, d.MkdirAll("qm/active"))
@@ -30,20 +32,20 @@ func TestFiles(t *testing.T) {
 	must(t, f.Truncate(6))
 	must(t, f.Sync())
 	if size, err := f.Size(); err != nil || size != 6 {
-		t.Errorf("size %d, %v", size, err)
+		t.Errorf("Size = %d, %v; want 6", size, err)
 	}
 	must(t, f.Close())
 	must(t, d.SyncDir("qm/active"))
 	must(t, d.Rename("qm/active/a", "qm/active/b"))
 	names, err := d.List("qm/active")
 	if err != nil || !slices.Equal(names, []string{"b"}) {
-		t.Errorf("%q, %v", names, err)
+		t.Errorf("List after the rename = %q, %v; want only b", names, err)
 	}
 	f, err = d.Open("qm/active/b")
 	must(t, err)
 	b := make([]byte, 8)
 	if n, err := f.ReadAt(b, 0); n != 6 || !errors.Is(err, io.EOF) || string(b[:n]) != "\x00\x00\x00\x00te" {
-		t.Errorf("%q, %v", b[:n], err)
+		t.Errorf("ReadAt = %q, %v; want four zero bytes, \"te\" and io.EOF", b[:n], err)
 	}
 	if _, err := f.WriteAt(b, 0); err == nil {
 		t.Error("wrote to a file opened for reading")
@@ -59,7 +61,7 @@ func TestFiles(t *testing.T) {
 		info, err := os.Stat(filepath.Join(root, "qm"))
 		must(t, err)
 		if info.Mode().Perm() != dirMode {
-			t.Errorf("directory mode is %o", info.Mode().Perm())
+			t.Errorf("directory mode is %o, want %o", info.Mode().Perm(), dirMode)
 		}
 	}
 }
@@ -70,18 +72,18 @@ func TestErrorsWrapStandardErrors(t *testing.T) {
 	must(t, err)
 	must(t, f.Close())
 	if _, err := d.Create("a"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("second Create: %v", err)
+		t.Errorf("second Create: got %v, want fs.ErrExist", err)
 	}
 	_, open := d.Open("none")
 	_, openWrite := d.OpenWrite("none")
 	_, list := d.List("none")
 	for _, err := range []error{open, openWrite, list, d.Remove("none"), d.Rename("none", "b"), d.SyncDir("none")} {
 		if !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("got %v", err)
+			t.Errorf("operation on a missing file: got %v, want fs.ErrNotExist", err)
 		}
 	}
 	if err := f.Sync(); !errors.Is(err, fs.ErrClosed) {
-		t.Errorf("a closed file: %v", err)
+		t.Errorf("Sync of a closed file: got %v, want fs.ErrClosed", err)
 	}
 }
 
@@ -98,7 +100,8 @@ func TestNamesOutsideRootRejected(t *testing.T) {
 	}
 }
 
-// The modes apply below the root, regardless of the umask.
+// DirWithModes applies its modes below the root, regardless of the umask. The root and
+// its parents get the default mode.
 func TestModes(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Unix permissions")

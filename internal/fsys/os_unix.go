@@ -9,6 +9,7 @@ import (
 	"syscall"
 )
 
+// syncDir makes a directory's entries durable.
 func syncDir(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
@@ -25,6 +26,7 @@ func syncDir(path string) error {
 	return err
 }
 
+// These are the flags that openRegular adds when it opens a file.
 const (
 	noFollow = syscall.O_NOFOLLOW
 	nonBlock = syscall.O_NONBLOCK // no effect on regular files

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// Other file types are rejected without blocking. Symbolic links are followed only for
-// reading.
+// Open and OpenWrite reject pipes, directories and sockets without blocking. They follow
+// symbolic links only for reading.
 func TestOnlyRegularFilesAreOpened(t *testing.T) {
 	root := t.TempDir()
 	d := Dir(root)
@@ -55,6 +55,6 @@ func TestOnlyRegularFilesAreOpened(t *testing.T) {
 		}
 	}
 	if _, err := d.Create("dangling"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("Create through a link: %v", err)
+		t.Errorf("Create through a dangling link: got %v, want fs.ErrExist", err)
 	}
 }

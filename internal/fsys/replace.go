@@ -8,14 +8,14 @@ import (
 	"path"
 )
 
-// TempSuffix marks a file that is still being written. A crash may leave such a file; the
-// directory's owner should remove it.
+// TempSuffix ends the name of a file that is still being written. A crash may leave such
+// a file behind; the code that manages the directory should remove it.
 const TempSuffix = ".new"
 
 // Replace atomically and durably replaces a file's content. After a crash the file has
 // either the old or the new content.
 func Replace(d FS, name string, content []byte) error {
-	err := replace(d, name, content, true)
+	err := replace(d, name, content, File.Sync)
 	if err == nil {
 		err = d.SyncDir(path.Dir(name))
 	}
@@ -26,13 +26,13 @@ func Replace(d FS, name string, content []byte) error {
 // can replace several files and call [FS.SyncDir] once. Until then, a crash may restore
 // the old content of any of them.
 func ReplaceNoSyncDir(d FS, name string, content []byte) error {
-	return wrapReplaceError(name, replace(d, name, content, true))
+	return wrapReplaceError(name, replace(d, name, content, File.Sync))
 }
 
 // ReplaceNoSync is like [Replace] but never syncs. It is atomic if the process dies, but
 // not if the system crashes.
 func ReplaceNoSync(d FS, name string, content []byte) error {
-	return wrapReplaceError(name, replace(d, name, content, false))
+	return wrapReplaceError(name, replace(d, name, content, func(File) error { return nil }))
 }
 
 func wrapReplaceError(name string, err error) error {
@@ -42,7 +42,9 @@ func wrapReplaceError(name string, err error) error {
 	return nil
 }
 
-func replace(d FS, name string, content []byte, sync bool) error {
+// replace writes content to a temporary file, calls sync on that file, and renames it to
+// name.
+func replace(d FS, name string, content []byte, sync func(File) error) error {
 	if err := d.Remove(name + TempSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -51,8 +53,8 @@ func replace(d FS, name string, content []byte, sync bool) error {
 		return err
 	}
 	_, err = f.WriteAt(content, 0)
-	if err == nil && sync {
-		err = f.Sync()
+	if err == nil {
+		err = sync(f)
 	}
 	if err := errors.Join(err, f.Close()); err != nil {
 		return err

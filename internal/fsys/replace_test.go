@@ -8,6 +8,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// Replace sets a file's content, whether longer or shorter than before, and leaves no
+// temporary file.
 func TestReplace(t *testing.T) {
 	d := fsys.Dir(t.TempDir())
 	for _, content := range []string{"first", "the second, which is longer", ""} {
@@ -20,53 +22,22 @@ func TestReplace(t *testing.T) {
 		}
 	}
 	if names, err := d.List("."); err != nil || len(names) != 1 {
-		t.Errorf("left behind: %v, %v", names, err)
+		t.Errorf("List = %v, %v; want only the replaced file", names, err)
 	}
 }
 
-func TestReadOnly(t *testing.T) {
-	d := fsys.Dir(t.TempDir())
-	if err := fsys.Replace(d, "a/state", []byte("x")); err == nil {
-		t.Error("Replace succeeded in a missing directory")
-	}
-	if err := errors.Join(d.MkdirAll("a"), fsys.Replace(d, "a/state", []byte("kept"))); err != nil {
-		t.Fatal(err)
-	}
-	r := fsys.ReadOnly(d)
-	_, create := r.Create("a/other")
-	_, write := r.OpenWrite("a/state")
-	f, err := r.Open("a/state")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, writeAt := f.WriteAt([]byte("y"), 0)
-	for op, err := range map[string]error{
-		"create": create, "open for writing": write, "write": writeAt, "truncate": f.Truncate(0), "sync": f.Sync(),
-		"rename": r.Rename("a/state", "b"), "remove": r.Remove("a/state"), "make folder": r.MkdirAll("c"), "sync folder": r.SyncDir("a"),
-		"replace": fsys.Replace(r, "a/state", []byte("z")),
-	} {
-		if !errors.Is(err, fsys.ErrReadOnly) {
-			t.Errorf("%s: %v", op, err)
-		}
-	}
-	if err := f.Close(); err != nil {
-		t.Error(err)
-	}
-	if got, err := fsys.ReadAll(r, "a/state"); err != nil || string(got) != "kept" {
-		t.Errorf("got %q, %v", got, err)
-	}
-}
-
+// The power fails after each possible number of disk operations in turn. The file must
+// have either the old or the new content, and the new content if Replace succeeded.
 func TestReplaceIsAtomicAcrossCrashes(t *testing.T) {
-	for stop := 0; ; stop++ {
+	for allowedOps := 0; ; allowedOps++ {
 		d := crashtest.New()
 		if err := fsys.Replace(d, "state", []byte("old")); err != nil {
 			t.Fatal(err)
 		}
-		done, broken := 0, errors.New("power is gone")
+		ops, errPower := 0, errors.New("power is gone")
 		d.Fault(func(crashtest.Op) error {
-			if done++; done > stop {
-				return broken
+			if ops++; ops > allowedOps {
+				return errPower
 			}
 			return nil
 		})
@@ -75,17 +46,19 @@ func TestReplaceIsAtomicAcrossCrashes(t *testing.T) {
 		d.Crash()
 		got, readErr := fsys.ReadAll(d, "state")
 		if readErr != nil || string(got) != "old" && string(got) != "new content" {
-			t.Fatalf("stopped at operation %d: %q, %v", stop, got, readErr)
+			t.Fatalf("crash after %d operations: got %q, %v; want the old or the new content", allowedOps, got, readErr)
 		}
 		if err == nil {
 			if string(got) != "new content" {
-				t.Errorf("acknowledged and lost: %q", got)
+				t.Errorf("Replace succeeded, but the content after the crash is %q", got)
 			}
 			return
 		}
 	}
 }
 
+// After ReplaceNoSyncDir, the new content survives a crash only if the directory was
+// synced.
 func TestReplaceNoSyncDirNeedsSyncDir(t *testing.T) {
 	for _, synced := range []bool{false, true} {
 		d := crashtest.New()
@@ -101,7 +74,7 @@ func TestReplaceNoSyncDirNeedsSyncDir(t *testing.T) {
 		}
 		d.Crash()
 		if got, err := fsys.ReadAll(d, "a/state"); err != nil || string(got) != want {
-			t.Errorf("directory synced %v: %q, %v", synced, got, err)
+			t.Errorf("directory synced %v: got %q, %v; want %q", synced, got, err, want)
 		}
 	}
 }

@@ -1,7 +1,8 @@
 package fsys
 
-// UsableSpace converts the block counts of statfs to a size and free space in
-// bytes. As in df, blocks reserved for root count towards neither.
+// UsableSpace converts the block counts of statfs (f_blocks, f_bfree and f_bavail, in
+// that order) to a size and free space in bytes. As in df, neither result includes the
+// blocks that are reserved for root.
 func UsableSpace(blockSize, total, unused, available uint64) (size, free uint64) {
 	return (total - unused + available) * blockSize, available * blockSize
 }

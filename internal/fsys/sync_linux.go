@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// syncData uses fdatasync. On a preallocated file, fsync would cost a second disk write
-// per commit, only to update the modification time.
+// syncData makes a file's data durable with fdatasync. On a preallocated file, fsync
+// would cost a second disk write each time, only to update the modification time.
 func syncData(f *os.File) error {
 	conn, err := f.SyscallConn()
 	if err != nil {

@@ -15,8 +15,8 @@ type noSync struct{ FS }
 func (noSync) SyncDir(string) error { return nil }
 
 func (n noSync) MkdirAll(dir string) error {
-	if t, ok := n.FS.(dirFS); ok {
-		_, err := t.mkdirAll(dir)
+	if osDir, ok := n.FS.(dirFS); ok {
+		_, err := osDir.mkdirAllNoSync(dir)
 		return err
 	}
 	return n.FS.MkdirAll(dir)
@@ -81,7 +81,8 @@ type subFS struct {
 	dir string
 }
 
-// resolve joins name to the subtree's root. ".." cannot escape it.
+// resolve joins name to the subtree's root. A name that contains ".." cannot escape the
+// subtree.
 func (f subFS) resolve(name string) string { return path.Join(f.dir, path.Join("/", name)) }
 
 func (f subFS) Create(name string) (File, error)    { return f.fs.Create(f.resolve(name)) }

@@ -28,7 +28,7 @@ func Bytes(n int64) string {
 // Comma formats n with thousands separators: "12,345".
 func Comma[N ~int | ~int64](n N) string { return humanize.Comma(int64(n)) }
 
-// Count formats n followed by a noun in the matching number: "1 extent", "3 copies".
+// Count formats n followed by the singular or plural of noun: "1 extent", "3 copies".
 func Count[N ~int | ~int64](n N, noun string) string {
 	if n != 1 {
 		noun = Plural(noun)

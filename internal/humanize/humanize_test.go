@@ -31,3 +31,11 @@ func TestFormatting(t *testing.T) {
 		}
 	}
 }
+
+func TestThousandsSeparators(t *testing.T) {
+	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 41207: "41,207", 1234567: "1,234,567"} {
+		if got := Comma(n); got != want {
+			t.Errorf("Comma(%d) = %s, want %s", n, got, want)
+		}
+	}
+}

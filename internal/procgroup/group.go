@@ -15,14 +15,15 @@ func KillOnCancel(cmd *exec.Cmd) {
 }
 
 // TerminateOnCancel is like [KillOnCancel], but sends SIGTERM. Use [Kill] for processes
-// that ignore it.
+// that ignore SIGTERM.
 func TerminateOnCancel(cmd *exec.Cmd) {
 	used.Store(true)
 	configure(cmd, termSignal)
 }
 
-// Kill kills the remaining processes of a command's group. The group's ID cannot be
-// reused while any of them exists.
+// Kill kills the remaining processes of a command's group. It can be called after the
+// command has exited, because the system does not reuse a group's ID while any process of
+// the group exists.
 func Kill(cmd *exec.Cmd) {
 	if cmd.Process != nil {
 		kill(cmd)
@@ -31,6 +32,7 @@ func Kill(cmd *exec.Cmd) {
 
 var used atomic.Bool
 
-// Used reports whether this process has configured any command. Until then, no orphaned
-// process can belong to a command.
+// Used reports whether this process has called [KillOnCancel] or [TerminateOnCancel]. If
+// it has not, an orphaned process cannot be a descendant of a command that was started
+// with this package.
 func Used() bool { return used.Load() }

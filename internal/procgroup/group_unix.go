@@ -14,6 +14,8 @@ const (
 	termSignal = syscall.SIGTERM
 )
 
+// configure makes cmd start in a new process group, which receives signal when the
+// context of cmd ends.
 func configure(cmd *exec.Cmd, signal syscall.Signal) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error {

@@ -14,6 +14,8 @@ import (
 	"time"
 )
 
+// Each script starts a background child and prints the child's process ID. The child must
+// exit when the context is cancelled or, if it ignores SIGTERM, when Kill is called.
 func TestCancelStopsDescendants(t *testing.T) {
 	tests := map[string]struct {
 		configure     func(*exec.Cmd)
@@ -48,11 +50,11 @@ func TestCancelStopsDescendants(t *testing.T) {
 			if err := cmd.Wait(); err == nil {
 				t.Error("the command exited successfully")
 			}
-			Kill(cmd) // harmless after exit
+			Kill(cmd) // Kill is harmless after the command has exited
 			waitForExit(t, child)
 		})
 	}
-	Kill(exec.Command("/bin/true")) // never started
+	Kill(exec.Command("/bin/true")) // Kill is harmless for a command that never started
 }
 
 // waitForExit waits until a process no longer exists or is a zombie.

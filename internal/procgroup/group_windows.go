@@ -5,14 +5,15 @@ import (
 	"syscall"
 )
 
-// Windows has no signals for process groups, so the context kills only the command
-// itself.
+// Windows has no signals for process groups, so these values are placeholders. When the
+// context ends, only the command itself is killed, not its descendants.
 const (
 	killSignal = iota
 	termSignal
 )
 
-// configure shields the command from Ctrl-C in the agent's console.
+// configure makes cmd start in a new process group, so that Ctrl-C in the agent's console
+// does not reach it.
 func configure(cmd *exec.Cmd, _ int) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP}
 }

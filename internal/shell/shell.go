@@ -15,8 +15,8 @@ import (
 // safeWord matches words that need no quoting.
 var safeWord = regexp.MustCompile(`^[A-Za-z0-9_./:=,@%+-]+$`)
 
-// specialInDoubleQuotes are interpreted inside double quotes, by the shell or by its
-// history expansion.
+// specialInDoubleQuotes holds the characters that the shell or its history expansion
+// interprets inside double quotes.
 const specialInDoubleQuotes = "\"$`\\!"
 
 // Printable reports whether text is valid UTF-8 without control, invisible or

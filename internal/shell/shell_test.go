@@ -11,6 +11,7 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
+// Word quotes a word only if necessary, and rejects words with unprintable characters.
 func TestWord(t *testing.T) {
 	for _, test := range []struct {
 		word, want string
@@ -43,20 +44,21 @@ func TestWord(t *testing.T) {
 		{"a\xffb", "", false},   // invalid UTF-8
 	} {
 		if got, ok := Word(test.word); got != test.want || ok != test.ok {
-			t.Errorf("%q: %s, %t", test.word, got, ok)
+			t.Errorf("Word(%q) = %s, %t; want %s, %t", test.word, got, ok, test.want, test.ok)
 		}
 	}
 }
 
 func TestLine(t *testing.T) {
 	if line, ok := Line("usermod", "-aG", "mqm", "r t"); !ok || line != "usermod -aG mqm 'r t'" {
-		t.Errorf("%q, %t", line, ok)
+		t.Errorf("Line = %q, %t; want only the last word quoted", line, ok)
 	}
 	if line, ok := Line("usermod", "-aG", "mqm", "r\x00\x7ft"); ok || line != "" {
-		t.Errorf("%q, %t", line, ok)
+		t.Errorf("Line with control characters = %q, %t; want it rejected", line, ok)
 	}
 }
 
+// A real shell splits the result of Line back into the original words.
 func TestLineRoundTrip(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("sh is not installed")
@@ -74,7 +76,7 @@ func TestLineRoundTrip(t *testing.T) {
 	})
 }
 
-// The result is either rejected or a single printable line.
+// Line either rejects its words or returns a single printable line.
 func FuzzLine(f *testing.F) {
 	for _, seed := range []string{"", "a b", "it's", "r\x00\x7ft", "a\nb", "\u202e", "\xff", "-", "$(x)", "a=b"} {
 		f.Add(seed, "mqm")
@@ -82,10 +84,10 @@ func FuzzLine(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second string) {
 		line, ok := Line(first, second)
 		if ok != (Printable(first) && Printable(second)) || ok == (line == "") {
-			t.Fatalf("%q %q: %q, %t", first, second, line, ok)
+			t.Fatalf("Line(%q, %q) = %q, %t; want a line if and only if both words are printable", first, second, line, ok)
 		}
 		if strings.ContainsFunc(line, unicode.IsControl) || !Printable(line) {
-			t.Fatalf("%q", line)
+			t.Fatalf("line %q is not printable", line)
 		}
 	})
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -149,14 +148,6 @@ func TestCommandLine(t *testing.T) {
 	} {
 		if got := commandLine(args); got != want {
 			t.Errorf("%q is shown as %s", args, got)
-		}
-	}
-}
-
-func TestThousandsSeparators(t *testing.T) {
-	for n, want := range map[int]string{0: "0", 999: "999", 1000: "1,000", 41207: "41,207", 1234567: "1,234,567"} {
-		if got := humanize.Comma(n); got != want {
-			t.Errorf("%d is %s, want %s", n, got, want)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// sectorSize is the unit of a disk write. A torn sector starts with new data and ends
-// with old data.
+// sectorSize is the unit of a disk write. A power failure can tear a sector: the sector
+// then starts with new data and ends with old data.
 const sectorSize = 512
 
 // Kill simulates the death of the process: open files become invalid and no data is lost.
@@ -37,9 +37,9 @@ func (d *Disk) Unsynced() int64 {
 	return sum
 }
 
-// CrashAfter simulates a power failure that preserves the first keep unsynced bytes, in
-// write order across all files, tearing the last write. Earlier directory changes are
-// preserved too.
+// CrashAfter simulates a power failure that preserves the first keep unsynced bytes,
+// counted in write order across all files. The last preserved write may be incomplete.
+// Directory changes that were made before that write are preserved too.
 func (d *Disk) CrashAfter(keep int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -81,13 +81,14 @@ func (d *Disk) CrashScattered(r *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for n := range d.nodes() {
-		n.scatter(r)
+		n.persistRandomChanges(r)
 	}
 	d.restart(func(dirOp) bool { return r.IntN(2) == 0 })
 }
 
-// scatter makes a random prefix of each sector's changes durable.
-func (n *node) scatter(r *rand.Rand) {
+// persistRandomChanges makes a random prefix of each sector's unsynced writes durable,
+// and each unsynced truncation with a probability of one half.
+func (n *node) persistRandomChanges(r *rand.Rand) {
 	left := map[int64]int{} // bytes still to preserve, by sector
 	for _, c := range n.changes {
 		if c.data == nil {
@@ -100,6 +101,7 @@ func (n *node) scatter(r *rand.Rand) {
 			end := min((off/sectorSize+1)*sectorSize, c.off+int64(len(c.data)))
 			keep, seen := left[off/sectorSize]
 			if !seen {
+				// keep none, some or all of the bytes written to this sector
 				keep = [...]int{0, r.IntN(sectorSize), 1 << 30}[r.IntN(3)]
 			}
 			part := c.data[off-c.off : end-c.off]
@@ -131,7 +133,8 @@ func (d *Disk) nodes() func(yield func(*node) bool) {
 	}
 }
 
-// restart resets the disk to its durable state plus the kept directory changes.
+// restart resets the disk to its durable state, plus the unsynced directory changes for
+// which kept returns true.
 func (d *Disk) restart(kept func(dirOp) bool) {
 	for _, op := range d.ops {
 		if kept(op) {

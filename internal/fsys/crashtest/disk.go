@@ -46,7 +46,8 @@ type dirOp struct {
 	node     *node
 }
 
-func (op dirOp) in(dir string) bool {
+// affects reports whether op changes an entry of dir.
+func (op dirOp) affects(dir string) bool {
 	return op.from != "" && path.Dir(op.from) == dir || op.to != "" && path.Dir(op.to) == dir
 }
 
@@ -84,7 +85,7 @@ func (d *Disk) Create(name string) (fsys.File, error) {
 	}
 	n := &node{}
 	d.applyDirOp(dirOp{to: name, node: n})
-	return &file{disk: d, generation: d.generation, name: name, node: n, write: true}, nil
+	return &file{disk: d, generation: d.generation, name: name, node: n, writable: true}, nil
 }
 
 // Open opens a file for reading.
@@ -103,7 +104,7 @@ func (d *Disk) open(name string, write bool) (fsys.File, error) {
 	if n == nil {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 	}
-	return &file{disk: d, generation: d.generation, name: name, node: n, write: write}, nil
+	return &file{disk: d, generation: d.generation, name: name, node: n, writable: write}, nil
 }
 
 // Rename renames a file.
@@ -163,7 +164,7 @@ func (d *Disk) SyncDir(dir string) error {
 		return &fs.PathError{Op: "sync", Path: dir, Err: err}
 	}
 	d.ops = slices.DeleteFunc(d.ops, func(op dirOp) bool {
-		if op.in(path.Clean(dir)) {
+		if op.affects(path.Clean(dir)) {
 			op.apply(d.durable)
 			return true
 		}
@@ -193,6 +194,7 @@ func (d *Disk) used() int64 {
 	return sum
 }
 
+// injectFault returns the error that the function set by [Disk.Fault] gives for op.
 func (d *Disk) injectFault(op Op) error {
 	if d.fault == nil {
 		return nil

@@ -60,7 +60,7 @@ func TestCrashLosesUnsyncedData(t *testing.T) {
 	checkContent(t, d, "log/b", "-")
 	checkContent(t, d, "log/c", "-")
 	if _, err := f.WriteAt(nil, 0); !errors.Is(err, ErrCrashed) {
-		t.Errorf("write to a file opened before the crash: %v", err)
+		t.Errorf("write to a file opened before the crash: got %v, want ErrCrashed", err)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestCrashLosesUnsyncedDirChanges(t *testing.T) {
 	checkContent(t, d, "log/b", "a")
 	names, err := d.List("log")
 	if err != nil || !slices.Equal(names, []string{"b"}) {
-		t.Errorf("%q, %v", names, err)
+		t.Errorf("List = %q, %v; want only b", names, err)
 	}
 }
 
@@ -90,12 +90,14 @@ func TestKillLosesNothing(t *testing.T) {
 	d.Kill()
 	checkContent(t, d, "a", "text")
 	if _, err := f.ReadAt(make([]byte, 1), 0); !errors.Is(err, ErrCrashed) {
-		t.Errorf("a file of the killed process: %v", err)
+		t.Errorf("read of a file opened before the kill: got %v, want ErrCrashed", err)
 	}
 	d.Crash()
 	checkContent(t, d, "a", "-")
 }
 
+// Two unsynced writes, "12" and "ab", overwrite "....". CrashAfter(keep) preserves
+// exactly the first keep bytes of them.
 func TestCrashAfterTearsAtAnyByte(t *testing.T) {
 	for keep, want := range []string{"....", "1...", "12..", "12a.", "12ab"} {
 		d := New()
@@ -107,16 +109,17 @@ func TestCrashAfterTearsAtAnyByte(t *testing.T) {
 		_, err = f.WriteAt([]byte("ab"), 2)
 		must(t, err)
 		if d.Unsynced() != 4 {
-			t.Fatalf("%d bytes are not synced", d.Unsynced())
+			t.Fatalf("Unsynced = %d, want 4", d.Unsynced())
 		}
 		d.CrashAfter(int64(keep))
 		checkContent(t, d, "x", want)
 	}
 }
 
-// Each sector keeps a prefix of its writes, independently of earlier sectors.
+// After CrashScattered, each sector holds a prefix of the bytes written to it. A later
+// sector can survive although an earlier sector is lost.
 func TestCrashScatteredKeepsSectorPrefixes(t *testing.T) {
-	holes := 0
+	reorderedCrashes := 0
 	for seed := range uint64(200) {
 		d := New()
 		d.Put("x", make([]byte, 4*sectorSize))
@@ -136,21 +139,23 @@ func TestCrashScatteredKeepsSectorPrefixes(t *testing.T) {
 			}
 		}
 		if got[0] == 0 && bytes.Contains(got, []byte{1}) {
-			holes++
+			reorderedCrashes++
 		}
 	}
-	if holes == 0 {
+	if reorderedCrashes == 0 {
 		t.Error("no crash lost the first sector and kept a later one")
 	}
 }
 
+// A write beyond the disk's capacity is cut short with ENOSPC. Overwriting existing bytes
+// needs no space.
 func TestLimit(t *testing.T) {
 	d := New()
 	d.Limit(10)
 	f := create(t, d, "a", "123456")
 	n, err := f.WriteAt([]byte("7890ab"), 6)
 	if n != 4 || !errors.Is(err, syscall.ENOSPC) {
-		t.Errorf("%d bytes, %v", n, err)
+		t.Errorf("WriteAt beyond the limit = %d, %v; want 4, ENOSPC", n, err)
 	}
 	_, err = f.WriteAt([]byte("within"), 0)
 	must(t, err)
@@ -160,9 +165,11 @@ func TestLimit(t *testing.T) {
 	checkContent(t, d, "a", "within7890more")
 }
 
+// A fault function can shorten a write, fail any operation, or make a sync report success
+// without doing anything. Data whose sync failed or was skipped is lost in a crash.
 func TestFaults(t *testing.T) {
-	broken := errors.New("broken")
-	fault := func(d *Disk, kind Kind, err error) {
+	errInjected := errors.New("broken")
+	injectError := func(d *Disk, kind Kind, err error) {
 		d.Fault(func(op Op) error {
 			if op.Kind == kind {
 				return err
@@ -175,15 +182,16 @@ func TestFaults(t *testing.T) {
 	must(t, f.Sync())
 	must(t, d.SyncDir("."))
 
-	fault(d, Write, &ShortWrite{2, broken})
-	if n, err := f.WriteAt([]byte("new"), 0); n != 2 || !errors.Is(err, broken) {
-		t.Errorf("a short write: %d, %v", n, err)
+	injectError(d, Write, &ShortWrite{2, errInjected})
+	if n, err := f.WriteAt([]byte("new"), 0); n != 2 || !errors.Is(err, errInjected) {
+		t.Errorf("short write: got %d, %v; want 2 and the injected error", n, err)
 	}
-	fault(d, Sync, broken)
-	if err := f.Sync(); !errors.Is(err, broken) {
-		t.Errorf("a failed sync: %v", err)
+	injectError(d, Sync, errInjected)
+	if err := f.Sync(); !errors.Is(err, errInjected) {
+		t.Errorf("Sync: got %v, want the injected error", err)
 	}
 	d.Fault(nil)
+	// the short write replaced two bytes of "old"
 	checkContent(t, d, "a", "ned")
 	must(t, f.Sync()) // succeeds, but the data was discarded
 	d.Crash()
@@ -193,7 +201,7 @@ func TestFaults(t *testing.T) {
 	must(t, err)
 	_, err = f.WriteAt([]byte("new"), 0)
 	must(t, err)
-	fault(d, Sync, ErrSkipSync)
+	injectError(d, Sync, ErrSkipSync)
 	must(t, f.Sync())
 	d.Crash()
 	checkContent(t, d, "a", "old")
@@ -205,54 +213,55 @@ func TestFaults(t *testing.T) {
 		Remove:  func() error { return d.Remove("a") },
 		SyncDir: func() error { return d.SyncDir(".") },
 	} {
-		fault(d, kind, broken)
-		if err := do(); !errors.Is(err, broken) {
-			t.Errorf("%s: %v", kind, err)
+		injectError(d, kind, errInjected)
+		if err := do(); !errors.Is(err, errInjected) {
+			t.Errorf("%s: got %v, want the injected error", kind, err)
 		}
 	}
 	checkContent(t, d, "a", "old")
-	fault(d, SyncDir, ErrSkipSync)
+	injectError(d, SyncDir, ErrSkipSync)
 	create(t, d, "lied", "")
 	must(t, d.SyncDir("."))
 	d.Crash()
 	checkContent(t, d, "lied", "-")
 }
 
+// Files of the in-memory disk behave like real files, and return the standard errors.
 func TestFileOperations(t *testing.T) {
 	d := New()
 	f := create(t, d, "a", "0123456789")
 	if _, err := d.Create("a"); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("second Create: %v", err)
+		t.Errorf("second Create: got %v, want fs.ErrExist", err)
 	}
 	must(t, f.Truncate(4))
 	must(t, f.Truncate(6))
 	checkContent(t, d, "a", "0123\x00\x00")
 	b := make([]byte, 8)
 	if n, err := f.ReadAt(b, 2); n != 4 || !errors.Is(err, io.EOF) {
-		t.Errorf("reading over the end: %d, %v", n, err)
+		t.Errorf("read across the end: got %d, %v; want 4, io.EOF", n, err)
 	}
 	if n, err := f.ReadAt(b, 20); n != 0 || !errors.Is(err, io.EOF) {
-		t.Errorf("reading past the end: %d, %v", n, err)
+		t.Errorf("read beyond the end: got %d, %v; want 0, io.EOF", n, err)
 	}
 	if size, err := f.Size(); size != 6 || err != nil {
-		t.Errorf("size %d, %v", size, err)
+		t.Errorf("Size = %d, %v; want 6", size, err)
 	}
 	r, err := d.Open("a")
 	must(t, err)
 	if _, err := r.WriteAt(b, 0); !errors.Is(err, fs.ErrPermission) {
-		t.Errorf("writing a file that is open for reading: %v", err)
+		t.Errorf("write to a file that is open for reading: got %v, want fs.ErrPermission", err)
 	}
 	must(t, f.Close())
 	if err := f.Sync(); !errors.Is(err, fs.ErrClosed) {
-		t.Errorf("a closed file: %v", err)
+		t.Errorf("Sync of a closed file: got %v, want fs.ErrClosed", err)
 	}
 	for _, err := range []error{d.Remove("none"), d.Rename("none", "b")} {
 		if !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("got %v", err)
+			t.Errorf("Remove or Rename of a missing file: got %v, want fs.ErrNotExist", err)
 		}
 	}
 	if _, err := d.OpenWrite("none"); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("got %v", err)
+		t.Errorf("OpenWrite of a missing file: got %v, want fs.ErrNotExist", err)
 	}
 }
 
@@ -287,6 +296,6 @@ func TestCrashScatteredKeepsAnySubsetOfNames(t *testing.T) {
 		seen[fmt.Sprint(names)] = true
 	}
 	if len(seen) != 4 {
-		t.Errorf("kept: %v", seen)
+		t.Errorf("the crashes kept these sets of files: %v; want all four subsets of a and b", seen)
 	}
 }

@@ -5,7 +5,7 @@ import "errors"
 // Kind is the type of a disk operation.
 type Kind string
 
-// The operations passed to a fault function.
+// These kinds of operation are passed to the fault function; see [Disk.Fault].
 const (
 	Create   Kind = "create"
 	Open     Kind = "open"
@@ -22,8 +22,8 @@ const (
 type Op struct {
 	Kind   Kind
 	Name   string
-	Offset int64 // of a read or write; the new length of a truncate
-	Bytes  int   // of a read or write
+	Offset int64 // offset of a read or write, or the new length for a truncation
+	Bytes  int   // length of a read or write
 }
 
 // ErrSkipSync is returned by a fault function to make a file or directory sync report

@@ -10,14 +10,14 @@ import (
 
 // node is the content of a file.
 type node struct {
-	current []byte // visible content
-	durable []byte // content that survives a crash
-	changes []change
+	current []byte   // visible content
+	durable []byte   // content that survives a crash
+	changes []change // unsynced changes, oldest first
 }
 
-// change is a write or, if data is nil, a truncation to off.
+// change is a write of data at offset off or, if data is nil, a truncation to length off.
 type change struct {
-	seq  int
+	seq  int // position among all changes on the disk
 	off  int64
 	data []byte
 }
@@ -33,6 +33,7 @@ func (c change) apply(b []byte) []byte {
 	return b
 }
 
+// resize returns b with length n. Added bytes are zero.
 func resize(b []byte, n int64) []byte {
 	if n <= int64(cap(b)) {
 		oldLen := int64(len(b))
@@ -47,6 +48,7 @@ func resize(b []byte, n int64) []byte {
 	return larger
 }
 
+// record applies c to the visible content and remembers c as unsynced.
 func (n *node) record(c change) {
 	n.current = c.apply(n.current)
 	n.changes = append(n.changes, c)
@@ -60,12 +62,13 @@ func (n *node) sync() {
 	n.changes = nil
 }
 
+// file is an open file of a [Disk].
 type file struct {
 	disk       *Disk
-	generation int
+	generation int // Disk.generation at the time of opening; the file is invalid if they differ
 	name       string
 	node       *node
-	write      bool
+	writable   bool
 	closed     bool
 }
 
@@ -79,7 +82,7 @@ func (f *file) lockAndCheck(op Op) error {
 		return f.pathError(op, ErrCrashed)
 	case f.closed:
 		return f.pathError(op, fs.ErrClosed)
-	case !f.write && (op.Kind == Write || op.Kind == Truncate):
+	case !f.writable && (op.Kind == Write || op.Kind == Truncate):
 		return f.pathError(op, fs.ErrPermission)
 	}
 	if err := f.disk.injectFault(op); err != nil {
@@ -158,6 +161,7 @@ func (f *file) Sync() error {
 	case errors.Is(err, ErrCrashed), errors.Is(err, fs.ErrClosed), errors.Is(err, ErrPower):
 		return err
 	case err != nil:
+		// as on Linux, a failed sync means that the data never becomes durable
 		f.node.changes = nil
 		return err
 	}

@@ -1,35 +1,32 @@
 package fakemq
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
-	"time"
 
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 )
 
+// commands maps the name of each fake MQ command to a function that runs it and returns
+// its exit code.
 var commands = map[string]func(*call) int{"runmqsc": runmqsc, "dspmq": dspmq, "dspmqinf": dspmqinf, "rcdmqimg": rcdmqimg}
 
 // call is one invocation of a command.
 type call struct {
 	name   string
-	bin    string
+	bin    string // directory of the commands and the state file; see Host.Bin
 	args   []string
 	stdin  io.Reader
 	stdout io.Writer
 	stderr io.Writer
 }
 
-// Main runs a fake command and exits if the process was started under the name of one.
-// Otherwise it returns.
+// Main runs a fake command and exits, if the process was started under that command's
+// name. Otherwise Main returns.
 func Main() {
 	path, err := exec.LookPath(os.Args[0]) // os.Args[0] may be a bare name
 	if err != nil {
@@ -40,9 +37,10 @@ func Main() {
 	}
 }
 
-// Run runs a command of the host with the directory bin and returns its exit
-// code; ok is false if the command does not exist. A [Behaviour] that hangs or
-// kills the command does so to the calling process.
+// Run runs the command argv on the [Host] whose Bin directory is bin, and returns the
+// exit code; ok is false if the command does not exist. The command runs in the calling
+// process, so a [Behaviour] that hangs or kills the command also hangs or kills the
+// caller.
 func Run(bin string, argv []string, stdin io.Reader, stdout, stderr io.Writer) (code int, ok bool) {
 	name := filepath.Base(argv[0])
 	command, ok := commands[name]
@@ -97,6 +95,7 @@ func (c *call) withManager(do func(*state, *Manager) int) int {
 	return code
 }
 
+// dspmq prints the queue manager's status.
 func dspmq(c *call) int {
 	return c.withManager(func(_ *state, m *Manager) int {
 		status := m.Status
@@ -111,6 +110,7 @@ func dspmq(c *call) int {
 	})
 }
 
+// dspmqinf prints the queue manager's stanza of mqs.ini.
 func dspmqinf(c *call) int {
 	return c.withManager(func(s *state, m *Manager) int {
 		fmt.Fprint(c.stdout, s.stanza(m))
@@ -118,8 +118,8 @@ func dspmqinf(c *call) int {
 	})
 }
 
-// rcdmqimg moves both recovery points to the current extent, as media images and a
-// checkpoint would.
+// rcdmqimg moves the restart point and the media recovery point to the current extent, as
+// recording media images and taking a checkpoint would.
 func rcdmqimg(c *call) int {
 	return c.withManager(func(_ *state, m *Manager) int {
 		switch {
@@ -142,92 +142,3 @@ func rcdmqimg(c *call) int {
 		return 0
 	})
 }
-
-func extentOrBlank(number int, isShown bool) string {
-	if !isShown {
-		return " "
-	}
-	return mq.ExtentName(number)
-}
-
-// run runs command with the given behaviour.
-func (c *call) run(behaviour Behaviour, command func(*call) int) int {
-	captured := new(bytes.Buffer)
-	out := c.stdout
-	switch behaviour {
-	case "":
-		return command(c)
-	case Garbage:
-		_, _ = out.Write([]byte("\x00\xff\xfe QMNAME(\x1b[31m AMQ S0000000.LOG ((("))
-		return 0
-	case Failing:
-		fmt.Fprintln(out, "AMQ8146E: IBM MQ queue manager not available.")
-		return exitNotRun
-	case Refusing:
-		fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n     1 : X\nAMQ8135E: Not authorized.\nOne MQSC command read.\n", c.managerName())
-		return exitCommandFailed
-	case Hanging, IgnoringSignals, Trickling, Flooding:
-		hang(out, behaviour)
-	}
-	c.stdout = captured
-	code := command(c)
-	text := captured.String()
-	switch behaviour {
-	case German:
-		text = germanReplacer.Replace(text)
-	case WrongManager:
-		text = strings.ReplaceAll(text, c.managerName(), "OTHER")
-	case Truncated, Killed:
-		text = text[:len(text)/2]
-	}
-	_, _ = io.WriteString(out, text)
-	switch behaviour {
-	case Forking:
-		child := exec.CommandContext(context.Background(), "sleep", "30")
-		child.Stdout = os.Stdout
-		if err := child.Start(); err != nil {
-			return 98 // the fake itself failed
-		}
-	case Killed:
-		_ = currentProcess().Kill()
-		time.Sleep(time.Minute)
-	}
-	return code
-}
-
-// hang never returns.
-func hang(out io.Writer, behaviour Behaviour) {
-	if behaviour == IgnoringSignals {
-		signal.Ignore()
-	}
-	block := bytes.Repeat([]byte("QMNAME(QM1)\n"), 1<<16)
-	for {
-		switch behaviour {
-		case Trickling:
-			_, _ = out.Write([]byte("A"))
-			time.Sleep(10 * time.Millisecond)
-		case Flooding:
-			_, _ = out.Write(block)
-		default:
-			time.Sleep(time.Hour)
-		}
-	}
-}
-
-func currentProcess() *os.Process {
-	p, err := os.FindProcess(os.Getpid())
-	if err != nil {
-		panic(err)
-	}
-	return p
-}
-
-// germanReplacer translates runmqsc's prose. Attributes and message IDs are the same in
-// every language.
-var germanReplacer = strings.NewReplacer(
-	"Starting MQSC for queue manager ", "MQSC für Warteschlangenmanager starten: ",
-	"Display Queue Manager Status Details.", "Details zum Warteschlangenmanagerstatus anzeigen.",
-	"One MQSC command read.", "Ein MQSC-Befehl gelesen.",
-	"No commands have a syntax error.", "Keine Befehle mit Syntaxfehlern.",
-	"All valid MQSC commands were processed.", "Alle gültigen MQSC-Befehle wurden verarbeitet.",
-)

@@ -54,10 +54,12 @@ func (h *Host) Create(m Manager) (Manager, error) {
 // ActiveDir returns the directory of the extents.
 func (m Manager) ActiveDir() string { return filepath.Join(m.Log, "active") }
 
+// reuseName returns the name of an extent that is kept for reuse: Rnnnnnnn.LOG instead of
+// Snnnnnnn.LOG.
 func reuseName(number int) string { return "R" + mq.ExtentName(number)[1:] }
 
-// writeExtent creates a sparse file. It begins with its own name, so that no two extents
-// are equal.
+// writeExtent creates an extent as a sparse file. The file begins with its own name, so
+// that no two extents have the same content.
 func (m Manager) writeExtent(name string) error {
 	file := filepath.Join(m.ActiveDir(), name)
 	if err := os.WriteFile(file, []byte(m.Name+" "+name+"\n"), 0o660); err != nil {
@@ -94,9 +96,9 @@ func (h *Host) Advance(name string, extents int) error {
 	})
 }
 
-// reuseExtents renames the extents that neither restart nor media recovery needs to R
-// files, if the queue manager manages its log. With LogManagement=Archive they must first
-// be marked as archived.
+// reuseExtents renames the extents that neither restart nor media recovery needs to
+// Rnnnnnnn.LOG, if the queue manager manages its own log. With LogManagement=Archive, an
+// extent must first be marked as archived.
 func (m *Manager) reuseExtents() error {
 	if m.Management == "Manual" && m.LogType == "LINEAR" || m.LogType == "CIRCULAR" {
 		return nil
@@ -127,8 +129,9 @@ func (m Manager) awaitsArchive(name string) bool {
 		mq.ExtentDistance(number, m.Current) > 0 && !slices.Contains(m.Reported, number)
 }
 
-// archLog returns the oldest extent that awaits archiving, or "".
-func (m Manager) archLog() (string, error) {
+// oldestAwaitingArchive returns the oldest extent that is not yet marked as archived, or
+// "". DISPLAY QMSTATUS reports it as ARCHLOG.
+func (m Manager) oldestAwaitingArchive() (string, error) {
 	names, err := m.Extents()
 	names = slices.DeleteFunc(names, func(name string) bool { return !m.awaitsArchive(name) })
 	if err != nil || len(names) == 0 {
@@ -150,6 +153,7 @@ func (s *state) writeMQSIni() error {
 	return os.WriteFile(filepath.Join(s.Root, "mqs.ini"), []byte(b.String()), 0o660)
 }
 
+// stanza returns the queue manager's section of mqs.ini.
 func (s *state) stanza(m *Manager) string {
 	return fmt.Sprintf("QueueManager:\n   Name=%s\n   Prefix=%s\n   Directory=%s\n   InstallationName=Installation1\n", m.Name, s.Root, mqini.MangledName(m.Name))
 }

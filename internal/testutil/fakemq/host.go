@@ -3,9 +3,9 @@
 // program or to the test binary. A package that uses them calls [Main] first in its
 // TestMain, then [Prepare].
 //
-// It is not a simulator: it stores no messages, and tests set its recovery points. It
-// answers mqhk's queries, follows MQ's rules for SET LOG ARCHIVED and LogManagement, and
-// can inject faults.
+// The fake is not a simulator: it stores no messages, and tests set its recovery points.
+// It responds to mqhk's queries, follows MQ's rules for SET LOG ARCHIVED and
+// LogManagement, and can inject faults.
 package fakemq
 
 import (
@@ -27,15 +27,17 @@ type Manager struct {
 	Name         string
 	ID           string // QMID; derived from Name by default
 	Ended        bool
-	Status       string // for dspmq; Running or Ended normally by default
+	Status       string // status that dspmq prints; "Running" or "Ended normally" by default
 	LogType      string // LINEAR by default
-	Management   string // Manual by default
+	Management   string // LogManagement in qm.ini; Manual by default
 	IsOldVersion bool   // before 9.0.2: no ARCHLOG, LOGTYPE or message severities
-	OmitsExtents bool   // omit CURRLOG, RECLOG and MEDIALOG
+	OmitsExtents bool   // DISPLAY QMSTATUS omits CURRLOG, RECLOG and MEDIALOG
 	LogStart     string // optional LOGSTRDA(...) LOGSTRTI(...), reported since 9.3.2
 	Bytes        int64  // size of an extent; 65536 by default
 
-	// Extent numbers. First is the oldest that Create writes.
+	// These are extent numbers. First is the oldest extent that Create writes, and
+	// Current is the extent being written. Restart and Media are the oldest extents that
+	// restart and media recovery need.
 	First, Current, Restart, Media int
 	Reuse                          []int // extents kept for reuse (Rnnnnnnn.LOG)
 	Reported                       []int // extents marked as archived by SET LOG ARCHIVED
@@ -56,7 +58,7 @@ type Manager struct {
 // Behaviour is a fault that a command exhibits. The zero value is no fault.
 type Behaviour string
 
-// The faults.
+// These are the faults that [Host.SetBehaviour] can give a command.
 const (
 	German          Behaviour = "german"   // responds in German
 	Truncated       Behaviour = "half"     // prints half the response and exits normally
@@ -72,7 +74,7 @@ const (
 	Killed          Behaviour = "killed"   // is killed after half the response
 )
 
-// Host is a directory tree that imitates an MQ installation.
+// Host is a directory tree that imitates a machine with an MQ installation.
 type Host struct {
 	Root string // replaces /var/mqm
 	Bin  string // contains the commands
@@ -185,7 +187,8 @@ func updateState(bin string, do func(*state) error) (err error) {
 	return os.Rename(file+".new", file)
 }
 
-// helper is the separately built program; see [Prepare].
+// helper holds the state of the small program (package prog) that runs the commands; see
+// [Prepare].
 var helper struct {
 	once      sync.Once
 	isEnabled bool
@@ -194,9 +197,9 @@ var helper struct {
 }
 
 // Prepare makes the commands use a small separate program, and returns a function that
-// deletes it. The test binary is the fallback, but it is slow to start under the race
-// detector. The program is built by the first call of [New], so fuzz workers that need no
-// host do not build it.
+// deletes that program. Otherwise they use the test binary, which is slow to start under
+// the race detector. The program is built by the first call of [New], so fuzz workers
+// that need no host do not build it.
 func Prepare() (remove func()) {
 	helper.isEnabled = true
 	return func() {
@@ -206,6 +209,8 @@ func Prepare() (remove func()) {
 	}
 }
 
+// buildHelper builds the program. If the build fails, helper.file stays empty and the
+// commands use the test binary.
 func buildHelper() {
 	dir, err := os.MkdirTemp("", "mqhk-fakemq-")
 	if err != nil {

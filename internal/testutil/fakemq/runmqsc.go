@@ -20,6 +20,8 @@ const (
 	exitNotRun        = 20
 )
 
+// runmqsc runs the MQSC commands on standard input and prints responses in runmqsc's
+// format.
 func runmqsc(c *call) int {
 	code := exitNotRun
 	c.withManager(func(_ *state, m *Manager) int {
@@ -34,7 +36,8 @@ func runmqsc(c *call) int {
 	return code
 }
 
-// message formats a message. Old versions omit the severity.
+// message formats an MQ message. Old versions of MQ omit the severity letter at the end
+// of the message ID.
 func (m *Manager) message(id, text string) string {
 	if m.IsOldVersion {
 		id = id[:len("AMQ0000")]
@@ -101,8 +104,8 @@ func (m *Manager) runCommand(text string, out io.Writer) bool {
 	}
 }
 
-// displayObjects prints the test's output for an object type, or else the default
-// attributes.
+// displayObjects prints the lines that a test set in [Manager.Objects] for the object
+// type, or else the given attributes.
 func (m *Manager) displayObjects(out io.Writer, object, id, title string, attributes ...string) bool {
 	if custom, ok := m.Objects[object]; ok {
 		fmt.Fprintf(out, "%s\n%s\n", m.message(id, title), strings.TrimRight(custom, "\n"))
@@ -126,6 +129,7 @@ func (m *Manager) printObject(out io.Writer, id, title string, attributes ...str
 	}
 }
 
+// displayStatus responds to DISPLAY QMSTATUS and reports whether it succeeded.
 func (m *Manager) displayStatus(out io.Writer) bool {
 	isLinear := m.LogType != "CIRCULAR"
 	attributes := []string{
@@ -138,7 +142,7 @@ func (m *Manager) displayStatus(out io.Writer) bool {
 	}
 	attributes = append(attributes, strings.Fields(m.LogStart)...)
 	if !m.IsOldVersion {
-		waiting, err := m.archLog()
+		waiting, err := m.oldestAwaitingArchive()
 		if err != nil {
 			fmt.Fprintln(out, err)
 			return false
@@ -149,7 +153,9 @@ func (m *Manager) displayStatus(out io.Writer) bool {
 	return true
 }
 
-// setLogArchived accepts any complete S file, in any order and more than once.
+// setLogArchived responds to SET LOG ARCHIVED and reports whether it succeeded. It
+// accepts any existing extent older than the current one, in any order and more than
+// once.
 func (m *Manager) setLogArchived(command mqsc.Command, out io.Writer) bool {
 	values, _ := command.Get("ARCHIVED")
 	name := strings.Join(values, ",")
@@ -178,4 +184,13 @@ func (m *Manager) setLogArchived(command mqsc.Command, out io.Writer) bool {
 	}
 	fmt.Fprintln(out, cmp.Or(m.Accepted, m.message("AMQ0000I", "(fake) accepted.")))
 	return true
+}
+
+// extentOrBlank returns the name of an extent or, if isShown is false, the single space
+// that runmqsc prints for an empty attribute.
+func extentOrBlank(number int, isShown bool) string {
+	if !isShown {
+		return " "
+	}
+	return mq.ExtentName(number)
 }

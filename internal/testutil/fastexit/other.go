@@ -2,4 +2,5 @@
 
 package fastexit
 
+// rawExit does nothing in this build, so [Exit] uses os.Exit. See race_linux.go.
 func rawExit(int) {}

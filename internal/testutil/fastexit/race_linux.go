@@ -4,7 +4,8 @@ package fastexit
 
 import "syscall"
 
-// rawExit bypasses the race detector's exit hook.
+// rawExit ends the process with a direct system call, which skips the race detector's
+// delay at exit.
 func rawExit(status int) {
 	_, _, _ = syscall.RawSyscall(syscall.SYS_EXIT_GROUP, uintptr(status), 0, 0)
 }

@@ -11,11 +11,13 @@ import (
 // fixtures maps the keys given to [Fixture] to *fixture.
 var fixtures sync.Map
 
+// fixture is an in-memory copy of a directory tree that a test has built.
 type fixture struct {
 	mu    sync.Mutex
 	files []file // parents first; nil until a build has succeeded
 }
 
+// file is a file or directory of a fixture.
 type file struct {
 	name string
 	mode fs.FileMode

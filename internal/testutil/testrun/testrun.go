@@ -7,9 +7,9 @@
 //	MQHK_NIGHTLY=1  run all repetitions
 //	MQHK_SEED=N     use the seed N, a positive integer
 //
-// Importing the package also seeds rapid, so every package with property tests must
-// import it. On Linux, importing it sets defaults for TMPDIR and GOGC that make tests
-// faster.
+// Importing the package also seeds rapid, the property testing library, so every package
+// with property tests must import testrun. On Linux, importing it sets defaults for
+// TMPDIR and GOGC that make tests faster.
 package testrun
 
 import (
@@ -22,8 +22,9 @@ import (
 	"testing"
 )
 
-// This package does not import rapid, whose initialization would slow down every
-// helper process of a test, so either package may be initialized first.
+// This package does not import rapid, whose initialization would slow down every helper
+// process of a test. Either package may therefore be initialized first. The environment
+// variable seeds rapid if rapid comes later, and the flag seeds it if it came earlier.
 func init() {
 	value := strconv.FormatUint(seed(), 10)
 	_ = os.Setenv("RAPID_SEED", value)
@@ -41,8 +42,8 @@ func seed() uint64 {
 	return n
 }
 
-// Rand returns a generator with the seed of this run. Each stream is a
-// different sequence.
+// Rand returns a random number generator with the seed of this run. Each value of stream
+// gives a different sequence.
 func Rand(stream int) *rand.Rand { return rand.New(rand.NewPCG(seed(), uint64(stream))) }
 
 // Nightly reports whether this is the nightly run.
@@ -64,13 +65,13 @@ func Checks(t *testing.T, normal, nightly int) {
 	t.Helper()
 	n := Pick(normal, nightly)
 	if testing.Short() {
-		n = max(n, 5) // with -short, rapid generates a fifth
+		n = max(n, 5) // with -short, rapid generates only a fifth of the inputs
 	}
 	old := setDefault("rapid.checks", strconv.Itoa(n))
 	t.Cleanup(func() { setDefault("rapid.checks", old) })
 }
 
-// setDefault sets a flag that is not on the command line. It returns the
+// setDefault sets a flag unless the flag was given on the command line. It returns the
 // previous value.
 func setDefault(name, value string) string {
 	f, given := flag.Lookup(name), false

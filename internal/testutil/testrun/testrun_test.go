@@ -19,6 +19,7 @@ func TestRapidRepeatsItsInputs(t *testing.T) {
 	}
 }
 
+// MQHK_NIGHTLY changes the result of Pick, and MQHK_SEED changes the sequence of Rand.
 func TestEnvironment(t *testing.T) {
 	t.Setenv("MQHK_NIGHTLY", "")
 	t.Setenv("MQHK_SEED", "")

@@ -1,7 +1,7 @@
-// Package xarm is a fake XA resource manager for testing units of work that a simulated
-// queue manager coordinates. It keeps account balances in one crash-safe file. The
-// changes of a transaction are held in memory until it is prepared, and applied when it
-// is committed.
+// Package xarm is a fake XA resource manager, such as a database, for testing the
+// two-phase commits that a simulated queue manager coordinates. It keeps account balances
+// in one crash-safe file. The changes of a transaction are held in memory until it is
+// prepared, and applied when it is committed. An XID identifies a transaction.
 package xarm
 
 import (
@@ -21,7 +21,8 @@ import (
 // ErrPrepared reports an attempt to change a prepared transaction.
 var ErrPrepared = errors.New("the transaction is prepared")
 
-// Ledger is the resource manager. It is safe for concurrent use.
+// Ledger is the resource manager: a set of accounts with balances. It is unrelated to
+// mqhk's own ledger, and is safe for concurrent use.
 type Ledger struct {
 	disk fsys.FS
 	file string
@@ -134,7 +135,7 @@ func (l *Ledger) Rollback(_ context.Context, xid []byte) error {
 	return l.update("rolling back", key, func(s *state) { delete(s.Prepared, key) })
 }
 
-// Recover returns the prepared transactions.
+// Recover returns the XIDs of the prepared transactions.
 func (l *Ledger) Recover(context.Context) ([][]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -149,8 +150,9 @@ func (l *Ledger) Recover(context.Context) ([][]byte, error) {
 	return xids, nil
 }
 
-// update applies fn to a copy of the state, saves it atomically and removes the
-// transaction from the active set. If saving fails, nothing changes.
+// update applies fn to a copy of the state, saves the copy atomically, and removes the
+// transaction key from the active set. If saving fails, nothing changes. op names the
+// operation in errors.
 func (l *Ledger) update(op, key string, fn func(*state)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

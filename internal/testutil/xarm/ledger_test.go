@@ -14,6 +14,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
+// Only a commit changes a balance. Prepared transactions survive a crash, and others do
+// not. Repeating a commit or a rollback has no effect.
 func TestTransactions(t *testing.T) {
 	d := crashtest.New()
 	ledger, err := Open(d, "bank", "BANK")
@@ -26,21 +28,21 @@ func TestTransactions(t *testing.T) {
 		t.Errorf("got error %v, want ErrPrepared", err)
 	}
 	if ledger.Balance("A") != 0 {
-		t.Errorf("unexpected balance: %+v", ledger.Balance("A"))
+		t.Errorf("balance before the commit is %v, want 0", ledger.Balance("A"))
 	}
 
 	d.Crash() // only prepared transactions survive
 	ledger, err = Open(d, "bank", "BANK")
 	must(t, err)
 	if prepared, err := ledger.Recover(t.Context()); err != nil || len(prepared) != 1 || string(prepared[0]) != "one" {
-		t.Errorf("unexpected prepared %v, error %v", prepared, err)
+		t.Errorf("Recover after the crash = %v, %v; want only the prepared transaction", prepared, err)
 	}
 	must(t, ledger.Prepare(t.Context(), xid2)) // its changes were lost in the crash
 	must(t, ledger.Commit(t.Context(), xid2))
 	must(t, ledger.Commit(t.Context(), xid1))
 	must(t, ledger.Commit(t.Context(), xid1)) // repeated commit
 	if ledger.Balance("A") != 5 {
-		t.Errorf("unexpected balance: %+v", ledger.Balance("A"))
+		t.Errorf("balance after the commits is %v, want 5", ledger.Balance("A"))
 	}
 
 	must(t, ledger.Add(xid1, "A", 7))
@@ -52,11 +54,11 @@ func TestTransactions(t *testing.T) {
 	ledger, err = Open(d, "bank", "BANK")
 	must(t, err)
 	if prepared, _ := ledger.Recover(t.Context()); ledger.Balance("A") != 5 || prepared != nil {
-		t.Errorf("unexpected balance %v, prepared %v", ledger.Balance("A"), prepared)
+		t.Errorf("after the rollback: balance %v, prepared %v; want 5 and none", ledger.Balance("A"), prepared)
 	}
 }
 
-func TestDamagedFile(t *testing.T) {
+func TestOpenRejectsDamagedFile(t *testing.T) {
 	for _, content := range []string{"", "{", `{"Format":2}`, `{"Format":1,"Prepared":{"x":{}}}`} {
 		d := crashtest.New()
 		d.Put("bank", []byte(content))
@@ -66,6 +68,7 @@ func TestDamagedFile(t *testing.T) {
 	}
 }
 
+// If Open accepts a file, all of its prepared transactions can be committed.
 func FuzzParse(f *testing.F) {
 	f.Add([]byte(`{"Format":1,"Balances":{"A":5},"Prepared":{"6f6e65":{"A":-3}}}`))
 	f.Fuzz(func(t *testing.T, content []byte) {
@@ -81,7 +84,7 @@ func FuzzParse(f *testing.F) {
 			must(t, ledger.Commit(t.Context(), xid))
 		}
 		if prepared, _ := ledger.Recover(t.Context()); prepared != nil {
-			t.Errorf("unexpected prepared: %+v", prepared)
+			t.Errorf("still prepared after committing all transactions: %+v", prepared)
 		}
 	})
 }

@@ -26,7 +26,8 @@ func main() {
 	}
 }
 
-// message is the relevant part of a govulncheck message (protocol v1.0.0).
+// message is the relevant part of a govulncheck message (protocol v1.0.0). An OSV entry,
+// in the Open Source Vulnerability format, describes one vulnerability.
 type message struct {
 	Config *struct {
 		GoVersion string `json:"go_version"`
@@ -39,12 +40,14 @@ type message struct {
 	Finding *finding `json:"finding"`
 }
 
+// finding reports that the scanned program depends on the vulnerability whose ID is OSV.
 type finding struct {
 	OSV          string  `json:"osv"`
 	FixedVersion string  `json:"fixed_version"`
 	Trace        []frame `json:"trace"` // from the vulnerable symbol up to our own code
 }
 
+// frame is one function in the call stack of a finding.
 type frame struct {
 	Module   string `json:"module"`
 	Version  string `json:"version"`
@@ -63,7 +66,7 @@ var errNoScan = errors.New("the input is not a govulncheck scan")
 // evaluate prints each reachable vulnerability once and reports whether any must be fixed
 // in this repository.
 func evaluate(in io.Reader, out io.Writer) (failed bool, err error) {
-	reached, summaries, goVersion, err := read(in)
+	reached, summaries, goVersion, err := readScan(in)
 	if err != nil {
 		return false, err
 	}
@@ -83,7 +86,9 @@ func evaluate(in io.Reader, out io.Writer) (failed bool, err error) {
 	return toFix > 0, nil
 }
 
-func read(in io.Reader) (reached map[string]finding, summaries map[string]string, goVersion string, err error) {
+// readScan parses govulncheck's output. It returns the first finding for each
+// vulnerability whose code is called, and the summary of each vulnerability, both by ID.
+func readScan(in io.Reader) (reached map[string]finding, summaries map[string]string, goVersion string, err error) {
 	reached, summaries = map[string]finding{}, map[string]string{}
 	decoder := json.NewDecoder(in)
 	for {
@@ -118,6 +123,7 @@ func (f finding) fixedByGoRelease() bool {
 	return f.Trace[0].Module == "stdlib" && f.FixedVersion != ""
 }
 
+// remedy names the vulnerable module and the version that fixes it.
 func (f finding) remedy() string {
 	vuln := f.Trace[0]
 	if f.FixedVersion == "" {
@@ -126,6 +132,7 @@ func (f finding) remedy() string {
 	return fmt.Sprintf("%s %s: fixed in %s", vuln.Module, vuln.Version, f.FixedVersion)
 }
 
+// reachedFrom names the function in this repository that leads to the vulnerable code.
 func (f finding) reachedFrom() string {
 	from := f.Trace[len(f.Trace)-1]
 	name := from.Package + "." + from.Function

@@ -6,6 +6,10 @@ import (
 	"testing"
 )
 
+// These are messages of govulncheck -format json. config starts a scan, and the osv
+// messages describe two vulnerabilities. The others are findings: the vulnerable gRPC code
+// is only required, only imported, or called (grpc), and vulnerable code in the standard
+// library is called, with a fix available (library) or without (unfixed).
 const (
 	config   = `{"config":{"protocol_version":"v1.0.0","go_version":"go1.26.8","db":"file:///db"}}`
 	osvGo    = `{"osv":{"id":"GO-2026-6809","summary":"Distrust compromised intermediates"}}`
@@ -30,17 +34,17 @@ func TestEvaluate(t *testing.T) {
 		failed bool
 		want   string // substring of the output
 	}{
-		{"clean", []string{config}, false, "vulnerabilities reached: 0 "},
+		{"no findings", []string{config}, false, "vulnerabilities reached: 0 "},
 		{"required and imported are not reached", []string{config, osvGRPC, required, imported}, false, "vulnerabilities reached: 0 "},
-		{"a module", []string{config, osvGRPC, required, grpc, grpc}, true,
+		{"a called vulnerability in a module fails", []string{config, osvGRPC, required, grpc, grpc}, true,
 			"FAIL GO-2026-4762: Authorization bypass in grpc\n     google.golang.org/grpc v1.61.0: fixed in v1.79.3\n" +
 				"     reached from github.com/mqhk/mqhk/plugins/serve.Serve (plugins/serve/serve.go:40)\n" +
 				"vulnerabilities reached: 1 (1 to fix here, 0"},
-		{"the standard library", []string{config, osvGo, library}, false,
+		{"a standard library vulnerability with a fix is only listed", []string{config, osvGo, library}, false,
 			"note GO-2026-6809: Distrust compromised intermediates\n     stdlib v1.26.8: fixed in v1.26.10\n" +
 				"     reached from github.com/mqhk/mqhk/agent/pluginhost.process.dial\n"},
-		{"both", []string{config, osvGo, osvGRPC, library, grpc}, true, "vulnerabilities reached: 2 (1 to fix here, 1"},
-		{"the standard library, not fixed", []string{config, osvGo, unfixed}, true, "no fixed version"},
+		{"module and standard library are counted separately", []string{config, osvGo, osvGRPC, library, grpc}, true, "vulnerabilities reached: 2 (1 to fix here, 1"},
+		{"a standard library vulnerability without a fix fails", []string{config, osvGo, unfixed}, true, "no fixed version"},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {

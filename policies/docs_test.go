@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// hclBlock matches an HCL example in docs/policies.md, which these tests call the manual.
 var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
 
 // Each HCL example in docs/policies.md either loads without warnings or has exactly the
@@ -24,7 +25,7 @@ func TestManual(t *testing.T) {
 	checks := manualChecks()
 	examples := hclBlock.FindAllStringSubmatch(string(manual), -1)
 	if len(examples) < 4 {
-		t.Fatalf("the manual has %d examples", len(examples))
+		t.Fatalf("the manual has %d examples, want at least 4", len(examples))
 	}
 	for _, example := range examples {
 		dir := t.TempDir()
@@ -33,19 +34,19 @@ func TestManual(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := Load(checks, dir)
-		var ds Diagnostics
-		if err != nil && !errors.As(err, &ds) {
+		var diags Diagnostics
+		if err != nil && !errors.As(err, &diags) {
 			t.Fatal(err)
 		}
-		checkErrors(t, parseErrorMarkers(path, example[1]), ds)
+		checkErrors(t, parseErrorMarkers(path, example[1]), diags)
 		if err == nil && len(c.Warnings) > 0 {
 			t.Errorf("%v in\n%s", c.Warnings, example[1])
 		}
 	}
 }
 
-// manualChecks mirrors the real program's schemas, so that the examples also work outside
-// this test.
+// manualChecks returns schemas that mirror those of the real program, so that an example
+// that passes here also works in mqhk.
 func manualChecks() Checks {
 	path := schema.Field{Name: "path", Kind: schema.String, Required: true}
 	library := schema.Field{Name: "library", Kind: schema.String}
@@ -90,6 +91,7 @@ func TestManualIsComplete(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// This matches calls such as b.text("store"); see the methods of block.
 	getterCall := regexp.MustCompile(`\.(?:text|flag|enum|count|duration|size|list|require)\("([a-z_]+)"`)
 	files, _ := filepath.Glob("*.go")
 	for _, name := range files {
@@ -108,6 +110,7 @@ func TestManualIsComplete(t *testing.T) {
 // lockBlock matches the manual's example lock file.
 var lockBlock = regexp.MustCompile("(?ms)^```\n(plugin .*?)^```$")
 
+// The manual's example lock file is valid.
 func TestManualLock(t *testing.T) {
 	manual, err := os.ReadFile("../docs/policies.md")
 	if err != nil {
@@ -118,6 +121,6 @@ func TestManualLock(t *testing.T) {
 		t.Fatal("the manual shows no lock file")
 	}
 	if lock, err := ParseLock(LockName, example[1]); err != nil || len(lock.Plugins) != 1 {
-		t.Errorf("got %v, %v", lock.Names(), err)
+		t.Errorf("ParseLock returned plugins %v, %v; want one plugin", lock.Names(), err)
 	}
 }

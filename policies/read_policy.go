@@ -12,7 +12,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Bounds for task arguments. They catch typos and are not a safety mechanism.
+// This file reads a policy block and the blocks nested in it (task, limits, config and
+// schedule) into the types of policy.go. Errors are collected as diagnostics, and reading
+// continues. See [reader] and [block].
+
+// These are the bounds for task arguments. They catch typos and are not a safety mechanism.
 const (
 	maxSegments = 100000
 	maxMinAge   = 3650 * day
@@ -27,13 +31,13 @@ var (
 
 // readPolicy reads a policy block.
 func (r *reader) readPolicy(raw *hclsyntax.Block) {
-	b := openBlock(r.source, raw, r.ds, "name")
+	b := openBlock(r.source, raw, r.diags, "name")
 	if b == nil {
 		return
 	}
 	p := Policy{Name: b.labels[0], Description: oneLine(b.text("description")), At: b.labelPos(raw, 0)}
 	if problem := checkName(p.Name); problem != "" {
-		r.ds.add(p.At, "invalid name", "%s", problem)
+		r.diags.add(p.At, "invalid name", "%s", problem)
 	}
 	if schedule := b.single("schedule"); schedule != nil {
 		p.Schedule = r.readSchedule(schedule)
@@ -45,7 +49,7 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 			continue
 		}
 		if first, duplicate := seen[task.Name]; duplicate {
-			r.ds.add(task.At, "task defined twice", "the first task %q of this policy is at %s", task.Name, first)
+			r.diags.add(task.At, "task defined twice", "the first task %q of this policy is at %s", task.Name, first)
 			continue
 		}
 		seen[task.Name] = task.At
@@ -60,13 +64,13 @@ func (r *reader) readPolicy(raw *hclsyntax.Block) {
 
 // readTask reads a task block. It returns false if the labels cannot be read.
 func (r *reader) readTask(raw *hclsyntax.Block) (Task, bool) {
-	b := openBlock(r.source, raw, r.ds, "plugin", "name")
+	b := openBlock(r.source, raw, r.diags, "plugin", "name")
 	if b == nil {
 		return Task{}, false
 	}
 	t := Task{Plugin: b.labels[0], Name: b.labels[1], At: b.labelPos(raw, 1)}
 	if problem := checkName(t.Name); problem != "" {
-		r.ds.add(t.At, "invalid name", "%s", problem)
+		r.diags.add(t.At, "invalid name", "%s", problem)
 	}
 	r.checkPlugin(t.Plugin, b.labelPos(raw, 0))
 	t.Targets = r.readPatterns(b)
@@ -74,7 +78,7 @@ func (r *reader) readTask(raw *hclsyntax.Block) (Task, bool) {
 	r.readAllow(b, &t)
 	t.Store = b.text("store")
 	if b.hasKind("store", stringValue) && t.Store == "" {
-		r.ds.add(b.pos("store"), "invalid name", "omit store if the task has none")
+		r.diags.add(b.pos("store"), "invalid name", "omit store if the task has none")
 	}
 	t.Margin = b.count("margin", 0, maxSegments)
 	t.KeepNewest = b.count("keep_newest", 0, maxSegments)
@@ -100,21 +104,21 @@ func (r *reader) readTaskBlocks(b *block, t *Task) {
 	}
 	t.Config = Settings{at: b.at, blockType: "config"}
 	if raw := b.single("config"); raw != nil {
-		if c := openBlock(r.source, raw, r.ds); c != nil {
+		if c := openBlock(r.source, raw, r.diags); c != nil {
 			t.Config = c.remainingSettings("config")
 			c.finish()
 		}
 	}
 	if schema, ok := r.checks.Plugins[t.Plugin]; ok {
-		_, problems := decode(t.Config, schema)
-		*r.ds = append(*r.ds, problems...)
+		_, problems := decodeSettings(t.Config, schema)
+		*r.diags = append(*r.diags, problems...)
 	}
 }
 
 // readLimits reads a limits block. Zero is rejected: the author might mean "delete
 // nothing", but it would mean "no limit".
 func (r *reader) readLimits(raw *hclsyntax.Block) Limits {
-	b := openBlock(r.source, raw, r.ds)
+	b := openBlock(r.source, raw, r.diags)
 	if b == nil {
 		return Limits{}
 	}
@@ -142,15 +146,15 @@ func (r *reader) readPatterns(b *block) []string {
 			continue // already reported
 		}
 		if problem := checkPattern(v.text); problem != "" {
-			r.ds.add(v.at, "invalid target pattern", "%s", problem)
+			r.diags.add(v.at, "invalid target pattern", "%s", problem)
 		} else if slices.Contains(patterns, v.text) {
-			r.ds.add(v.at, "duplicate target pattern", "%q is already listed", v.text)
+			r.diags.add(v.at, "duplicate target pattern", "%q is already listed", v.text)
 		}
 		patterns = append(patterns, v.text)
 		r.patterns = append(r.patterns, v)
 	}
 	if b.hasKind("targets", listValue) && len(patterns) == 0 {
-		r.ds.add(b.pos("targets"), "no targets", `name at least one pattern: "ibmi/*" or "multiplatforms/*"`)
+		r.diags.add(b.pos("targets"), "no targets", `name at least one pattern: "ibmi/*" or "multiplatforms/*"`)
 	}
 	return patterns
 }
@@ -158,7 +162,7 @@ func (r *reader) readPatterns(b *block) []string {
 // checkPlugin reports an invalid or unknown plugin name.
 func (r *reader) checkPlugin(name string, at Position) {
 	if problem := checkName(name); problem != "" {
-		r.ds.add(at, "invalid name", "%s", problem)
+		r.diags.add(at, "invalid name", "%s", problem)
 		return
 	}
 	if r.checks.Plugins == nil {
@@ -169,17 +173,17 @@ func (r *reader) checkPlugin(name string, at Position) {
 	}
 	names := slices.AppendSeq(slices.Clone(r.checks.Locked), maps.Keys(r.checks.Plugins))
 	hint := suggest(name, names)
-	if _, isTypo := nearest(name, names); !isTypo {
+	if _, isTypo := closestWord(name, names); !isTypo {
 		hint += "; a third-party plugin must be listed in " + LockName + ": mqhk plugin lock " + name
 	}
-	r.ds.add(at, fmt.Sprintf("unknown plugin %q", name), "%s", hint)
+	r.diags.add(at, fmt.Sprintf("unknown plugin %q", name), "%s", hint)
 }
 
 const day = 24 * time.Hour
 
 // readSchedule reads a schedule block.
 func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
-	b := openBlock(r.source, raw, r.ds)
+	b := openBlock(r.source, raw, r.diags)
 	if b == nil {
 		return nil
 	}
@@ -197,7 +201,7 @@ func (r *reader) readSchedule(raw *hclsyntax.Block) *Schedule {
 	s.CatchUpWithin = b.duration("catch_up_within", defaultCatchUpWithin, time.Minute, 7*day)
 	if s.CatchUp == Skip {
 		if b.has("catch_up_within") {
-			r.ds.add(b.pos("catch_up_within"), "argument has no effect", `with catch_up = "skip" missed runs are never started`)
+			r.diags.add(b.pos("catch_up_within"), "argument has no effect", `with catch_up = "skip" missed runs are never started`)
 		}
 		s.CatchUpWithin = 0
 	}
@@ -213,12 +217,12 @@ func (r *reader) checkCronAndZone(b *block, s *Schedule) {
 	switch {
 	case !b.has("timezone"):
 		s.Timezone, zone = "UTC", "UTC"
-		r.ds.warn(b.at, "no timezone", `using UTC; set timezone = "Area/City" or "UTC"`)
+		r.diags.warn(b.at, "no timezone", `using UTC; set timezone = "Area/City" or "UTC"`)
 	case !b.hasKind("timezone", stringValue):
 		zone = "UTC" // wrong type, already reported
 	default:
 		if err := checkZone(zone); err != nil {
-			r.ds.add(b.pos("timezone"), "unknown time zone", "%v", err)
+			r.diags.add(b.pos("timezone"), "unknown time zone", "%v", err)
 			zone = "UTC"
 		}
 	}
@@ -227,9 +231,9 @@ func (r *reader) checkCronAndZone(b *block, s *Schedule) {
 	}
 	warning, err := r.checks.Cron(s.Cron, zone)
 	if err != nil {
-		r.ds.add(b.pos("cron"), "invalid schedule", "%v", err)
+		r.diags.add(b.pos("cron"), "invalid schedule", "%v", err)
 	} else if warning != "" {
-		r.ds.warn(b.pos("cron"), "suspicious schedule", "%s", warning)
+		r.diags.warn(b.pos("cron"), "suspicious schedule", "%s", warning)
 	}
 }
 
