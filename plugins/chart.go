@@ -9,14 +9,17 @@ import (
 // ChartKind is the type of a chart.
 type ChartKind string
 
-// Chart kinds. For any other kind, a report lists the points.
+// Chart kinds. A report cannot draw any other kind and shows the chart's Points as a
+// list.
 const (
 	// ChartSeries plots Values over time, with Limits as horizontal lines.
 	ChartSeries ChartKind = "series"
-	// ChartWindow shows the log that a recovery would read, as Rows between From and To.
+	// ChartWindow shows the part of the log that a recovery would read, as Rows of time
+	// spans between From and To.
 	ChartWindow ChartKind = "window"
-	// ChartTimeline shows a chain of log segments as Points and Marks. The host adds one
-	// for each queue manager in Plan.Decision.
+	// ChartTimeline shows a sequence of log segments (Points) and the recovery points in
+	// them (Marks). The host, which is the mqhk agent, adds a timeline for each queue
+	// manager in Plan.Decision.
 	ChartTimeline ChartKind = "timeline"
 )
 
@@ -27,23 +30,27 @@ const (
 	MaxChartItems = 4096 // total of values, limits, rows, spans, points and marks in one chart
 )
 
-// Chart is the data of a chart. Reports may omit charts, so a chart must only illustrate
-// the plan's objects and findings.
+// Chart is the data of a chart in a report. Kind determines which of the other fields are
+// used. Reports may omit charts, so a chart must only illustrate the plan's objects and
+// findings.
 type Chart struct {
 	Kind  ChartKind
 	Title string
 
-	Unit   string       // series: "blocks", "%", "MB"
-	Values []ChartValue // series: in time order, forecasts last
+	// Fields of a ChartSeries.
+	Unit   string       // such as "blocks", "%" or "MB"
+	Values []ChartValue // in time order, forecasts last
 	Limits []ChartLimit
 
-	From, To time.Time // window: if zero, the range of the rows
+	// Fields of a ChartWindow.
+	From, To time.Time // if zero, the time range of the rows is used
 	Rows     []ChartRow
 
-	Points    []ChartPoint // timeline: oldest first
+	// Fields of a ChartTimeline.
+	Points    []ChartPoint // oldest first
 	Marks     []ChartMark
 	FirstKept int // index of the oldest point that is kept; 0 if none is deleted
-	Omitted   int // number of points left out
+	Omitted   int // number of segments that are left out of Points
 }
 
 // ChartValue is one value of a series. For a forecast, Value is the middle of the
@@ -61,8 +68,8 @@ type ChartLimit struct {
 	Value float64
 }
 
-// ChartRow is one row of a window: a structure or a member's log. A row without spans
-// shows only its Text.
+// ChartRow is one row of a [ChartWindow]. It shows a coupling facility structure or the
+// log of one member of a queue-sharing group. A row without spans shows only its Text.
 type ChartRow struct {
 	Kind  string // "structure" or "log"
 	Name  string

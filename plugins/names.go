@@ -11,8 +11,9 @@ const (
 )
 
 var (
-	// A plugin name is part of a file name. Some file systems ignore case, and some treat
-	// the text after a dot as a file type.
+	// A plugin name becomes part of the name of the plugin's executable file. It must not
+	// contain upper-case letters or dots, because some file systems ignore case, and some
+	// treat the text after a dot as a file type.
 	namePattern    = regexp.MustCompile(`^[a-z][a-z0-9_-]*$`)
 	versionPattern = regexp.MustCompile(`^[!-~]+$`) //nolint:gocritic // the range is all printable ASCII
 )

@@ -1,8 +1,11 @@
 // Package plugins defines the interfaces and values that an mqhk plugin uses. A plugin
 // implements [Plugin] and passes it to package serve.
 //
-// A plugin queries a target through [Host] and returns a [Plan] of findings and ordered
-// actions. Planning is read-only: the host runs the actions, and runs none in a dry run.
+// The host is the mqhk process that starts the plugin. A plugin queries a target (a queue
+// manager or a queue-sharing group) through [Host] and returns a [Plan] of findings and
+// ordered actions. Planning is read-only: the host runs the actions, and runs none in a
+// dry run. A plugin can ask to plan again after the actions have run; each such cycle of
+// planning and acting is a round.
 package plugins
 
 import (
@@ -53,7 +56,7 @@ type Description struct {
 	Doc       string // one sentence
 	Platforms []mq.Platform
 	Languages []mq.Language // the host refuses queries in other languages
-	Actions   []Kind        // the host rejects a plan with other kinds of action
+	Actions   []Kind        // the kinds of action that the plugin plans; the host rejects others
 	Schema    schema.Schema // settings of a task's config block
 }
 
@@ -78,6 +81,7 @@ type Executor interface {
 
 // Request is the input of Plan and Check.
 type Request struct {
+	// the ID of the run and the name of the task
 	Run, Task       string
 	Round           int // 1 for the first plan of a run
 	Target          mq.Target
@@ -88,12 +92,13 @@ type Request struct {
 }
 
 // Diagnostic is a configuration error found by a [Checker]. Path names a setting
-// ("depth", "queues[2]") or a task argument ("store"). The host adds file, line and
-// column.
+// ("depth", "queues[2]") or a task argument ("store"). The host adds the file, line and
+// column of that setting in the policy.
 type Diagnostic struct{ Path, Text string }
 
 // Plan is the outcome of planning for one target.
 type Plan struct {
+	// the retention verdict for each log segment; zero if the plugin does not prune logs
 	Decision recovery.Decision
 	Objects  []Object
 	Actions  []Action
@@ -102,9 +107,10 @@ type Plan struct {
 	Replan   bool              // plan another round after the actions have run
 }
 
-// Object is an item in a plan other than a log segment.
+// Object is an item that a plan reports on, other than a log segment. Verdict and Reason
+// are the plugin's assessment of the item, as shown in the report.
 type Object struct {
-	Kind       string // structure, data-set, queue, member
+	Kind       string // such as "structure", "data-set", "queue" or "member"
 	Name       string
 	Owner      string
 	Attributes map[string]string
@@ -115,8 +121,8 @@ type Object struct {
 // Kind is the type of an action.
 type Kind string
 
-// Action kinds. A log segment can be released only by KindDelete or KindMarkArchived; the
-// host refuses a KindCommand that would release one.
+// Action kinds. Only KindDelete and KindMarkArchived may cause a log segment to be
+// removed; the host refuses a KindCommand whose command would do so.
 const (
 	KindCommand      Kind = "command"       // send a command that changes a queue manager
 	KindArchive      Kind = "archive"       // copy a segment to the store
@@ -135,7 +141,7 @@ type Command struct {
 }
 
 // MaxTimeout is the largest Action.Timeout, including the wait for confirmation. A longer
-// action would hold the target's lease past the next daily run.
+// action would keep the target locked past the next daily run.
 const MaxTimeout = 24 * time.Hour
 
 // Action is one step of a plan. It starts when all actions in DependsOn are done, and is
@@ -145,18 +151,22 @@ type Action struct {
 	QueueManager string
 	Kind         Kind
 	Command      Command
-	Object       string             // display name of the affected object
-	Items        []string           // custom: the items to act on; command: data for Confirm; delete: options such as [ItemMigrated]
-	Segment      recovery.SegmentID // archive, mark-archived, delete
-	Fingerprint  string             // the segment's fingerprint at planning time
-	Store        string             // archive: the destination
-	DependsOn    []string           // IDs of earlier actions
-	Timeout      time.Duration      // at most [MaxTimeout]; 0 means the host's default
-	Reason       string             // shown to the operator
+	Object       string // display name of the affected object
+	// Items depends on Kind. For KindCustom it lists the items to act on, for KindCommand
+	// it holds data for Confirm, and for KindDelete it holds options such as
+	// [ItemMigrated].
+	Items       []string
+	Segment     recovery.SegmentID // for KindArchive, KindMarkArchived and KindDelete
+	Fingerprint string             // the segment's state at planning time, to detect later changes
+	Store       string             // for KindArchive: the name of the destination store
+	DependsOn   []string           // IDs of earlier actions
+	Timeout     time.Duration      // at most [MaxTimeout]; 0 means the host's default
+	Reason      string             // shown to the operator
 }
 
-// ItemMigrated in the Items of a z/OS delete action means that DFSMShsm has migrated the
-// data set. The generated statement then deletes it without a recall.
+// ItemMigrated in the Items of a z/OS delete action means that DFSMShsm, the z/OS storage
+// manager, has moved the data set to secondary storage. The host then deletes the data
+// set without first recalling it to disk.
 const ItemMigrated = "migrated"
 
 // State is the state of an action.

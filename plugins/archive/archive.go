@@ -1,9 +1,6 @@
-// Package archive implements the plugin that archives and prunes log extents on
-// Multiplatforms and archive logs on z/OS.
-//
-// The plugin only plans. This package describes the plugin and dispatches by platform to
-// internal/multi and internal/zos, which turn the verdicts of core/recovery into ordered
-// actions and findings.
+// The plugin only plans; the agent performs the actions. This package describes the
+// plugin and dispatches by platform to internal/multi and internal/zos, which turn the
+// verdicts of core/recovery into ordered actions and findings.
 package archive
 
 import (
@@ -57,8 +54,9 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	return multi.Plan(ctx, request, host)
 }
 
-// Confirm reports whether the media images planned by [Plugin.Plan] have been
-// recorded. They are the plugin's only command; any other action is an error.
+// Confirm reports whether the media images planned by [Plugin.Plan] have been recorded.
+// Recording them is the plugin's only command action; Confirm returns an error for any
+// other action.
 func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
 	return multi.Confirm(ctx, action, host)
 }

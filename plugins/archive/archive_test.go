@@ -17,11 +17,17 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// These tests plan against the transcripts in testdata (see fixture_test.go).
+// plantest.Bundled holds the requests of the three bundled policies: 0 is conservative, 1
+// fast-startup and 2 aggressive.
+
 const (
 	minute = time.Minute
 	day    = 24 * time.Hour
 )
 
+// The description must be complete, and its schema must apply the documented defaults and
+// reject invalid settings.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.Multiplatforms, mq.ZOS}) {
@@ -29,7 +35,7 @@ func TestDescribe(t *testing.T) {
 	}
 	for _, language := range d.Languages {
 		if !language.Known() {
-			t.Errorf("language %s", language)
+			t.Errorf("Describe lists the unknown language %s", language)
 		}
 	}
 	for _, f := range d.Schema.Fields {
@@ -41,12 +47,12 @@ func TestDescribe(t *testing.T) {
 	if err != nil || config.Int("behind") != 20 || config.Duration("not_moving") != 7*day || config.Int("file_system_percent") != 80 ||
 		config.Int("log_percent") != 80 || config.Bool("record_images") || config.Int("images_when_behind") != 2 ||
 		config.Int("images_leave_free") != 10 || config.Duration("images_within") != time.Hour {
-		t.Errorf("defaults %+v, %v", config.Settings(), err)
+		t.Errorf("unexpected default settings %+v, error %v", config.Settings(), err)
 	}
 	for _, invalid := range []map[string]any{{"behind": int64(0)}, {"not_moving": minute - 1}, {"keep": int64(3)}, {"behind": "20"},
 		{"file_system_percent": int64(101)}, {"log_percent": int64(0)}, {"images_when_behind": int64(0)}, {"images_leave_free": int64(91)}, {"images_within": day + 1}} {
 		if _, err := schema.New(d.Schema, invalid); err == nil {
-			t.Errorf("%v is accepted", invalid)
+			t.Errorf("the invalid settings %v were accepted", invalid)
 		}
 	}
 }
@@ -100,6 +106,8 @@ func TestPlanStaysWithinDescription(t *testing.T) {
 	}
 }
 
+// A log whose type (linear or circular) is unknown gives exactly one finding about that,
+// and no actions.
 func TestUnknownLogTypeReportedOnce(t *testing.T) {
 	plan := planTranscript(t, openTestdata(t, "log_type_missing.mqt"), plantest.Bundled[0], nil)
 	count := 0
@@ -125,32 +133,36 @@ func TestPlanIsCancelled(t *testing.T) {
 	}
 }
 
-// Extent numbers wrap from 9999999 to 0. A log that spans the wrap must give the same
-// actions as the same log renumbered to start at 500.
+// Extent numbers wrap from 9999999 to 0. The log in number_wrap.mqt has nine extents,
+// starting at 9999995. It must give the same actions as the same log renumbered to start
+// at 500.
 func TestSamePlanAtTheWrap(t *testing.T) {
 	wrappedActions := plantest.Actions(planTranscript(t, openTestdata(t, "number_wrap.mqt"), plantest.Bundled[1], nil))
 	text := readTestdata(t, "number_wrap.mqt")
-	var renamed []string
+	var renumberedLines []string
 	for line := range strings.Lines(text) {
 		for n := range 9 {
-			old, moved := mq.ExtentName(9999995+n), mq.ExtentName(500+n)
-			line = strings.ReplaceAll(line, old, moved)
+			old, renumbered := mq.ExtentName(9999995+n), mq.ExtentName(500+n)
+			line = strings.ReplaceAll(line, old, renumbered)
 		}
-		renamed = append(renamed, line)
+		renumberedLines = append(renumberedLines, line)
 	}
-	renumberedActions := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renamed, "")), plantest.Bundled[1], nil))
-	var numbers []string
+	renumberedActions := plantest.Actions(planTranscript(t, plantest.Parse(t, strings.Join(renumberedLines, "")), plantest.Bundled[1], nil))
+	var numberReplacements []string
 	for n := range 9 {
-		numbers = append(numbers, " "+shortNumber(9999995+n), " "+shortNumber(500+n))
+		numberReplacements = append(numberReplacements, " "+shortNumber(9999995+n), " "+shortNumber(500+n))
 	}
-	if moved := strings.NewReplacer(numbers...).Replace(wrappedActions); moved != renumberedActions || renumberedActions == "" {
-		t.Errorf("\n wrapped, then renumbered: %s\n log starting at 500: %s", moved, renumberedActions)
+	if got := strings.NewReplacer(numberReplacements...).Replace(wrappedActions); got != renumberedActions || renumberedActions == "" {
+		t.Errorf("\n wrapped, then renumbered: %s\n log starting at 500: %s", got, renumberedActions)
 	}
 }
 
-// The findings must not depend on extent numbers either, even with a recovery point in
-// extent 0.
+// The findings must not depend on extent numbers, even if a recovery point is in extent
+// 0. The test adds a random offset to every extent number in a transcript, plans, maps
+// the extent names in the findings back, and compares them with the findings for offset
+// 0.
 func TestSameFindingsAtTheWrap(t *testing.T) {
+	// the extent numbers in the transcript
 	const first, last = 100, 130
 	text := readTestdata(t, "long_unit_of_work.mqt")
 	shifted := func(offset int) *transcript.Transcript {

@@ -15,6 +15,8 @@ const examplePath = "../../examples/qm1.mqt"
 // Under each of the three bundled policies (conservative, fast-startup and aggressive),
 // the example must give the results that its comments and the README describe. Verdicts
 // name extents by the last three digits of their number, which wraps from 9999999 to 0.
+// The verdict "hold" means that an extent is not needed but its deletion is withheld.
+// codes lists the codes of the expected findings.
 func TestExample(t *testing.T) {
 	tr, err := transcript.Open(examplePath)
 	if err != nil {
@@ -45,8 +47,9 @@ func sameWords(a, b string) bool {
 	return len(strings.Fields(a)) == len(strings.Fields(b))
 }
 
-// The edits that the example suggests must have the described effect under the
-// conservative policy.
+// The comments in the example suggest edits that a reader can try. Under the conservative
+// policy, each edit must give the described verdicts and finding code. See TestExample
+// for the notation.
 func TestExampleVariations(t *testing.T) {
 	text, err := os.ReadFile(examplePath)
 	if err != nil {
@@ -55,11 +58,11 @@ func TestExampleVariations(t *testing.T) {
 	original := string(text)
 	_, afterListing, _ := strings.Cut(original, "amqhlctl.lfh")
 	for name, test := range map[string]struct{ text, verdicts, code string }{
-		"the media point moves":             {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
+		"media recovery point advances":     {strings.ReplaceAll(original, "MEDIALOG(S9999997.LOG)                  A", "MEDIALOG(S0000001.LOG)                  A"), "992-000 delete, 001-008 keep", ""},
 		"an extent is missing":              {removeLine(original, "S9999998.LOG 16785408"), "992-996 hold, 997 keep, 998 lost, 999-008 keep", "extent-missing"},
-		"archive log management":            {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
-		"conflicting log types":             {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
-		"qm.ini missing":                    {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
+		"LogManagement is Archive":          {strings.ReplaceAll(original, "LogManagement=Manual\nS", "LogManagement=Archive\nS"), "992-008 keep", "queue-manager-removes"},
+		"the log type is contradictory":     {strings.ReplaceAll(original, "LogType=LINEAR", "LogType=CIRCULAR"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
+		"qm.ini is missing":                 {removeBetween(original, ">>> FILE QM1: /var/mqm/qmgrs", "# It runs"), "992-996 hold, 997-008 keep", "log-kind-unknown"},
 		"restart recovery point moves back": {strings.Replace(original, afterListing, strings.Replace(afterListing, "RECLOG(S0000003.LOG)", "RECLOG(S9999996.LOG)", 1), 1), "992-996 hold, 997-008 keep", "recovery-point-went-back"},
 	} {
 		tr, err := transcript.Parse(name, strings.NewReader(test.text), nil)

@@ -1,8 +1,6 @@
 package archive
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -16,17 +14,17 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-func readTestdata(t *testing.T, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
+// These tests cover the record_images setting. A media image is a copy of a queue that
+// rcdmqimg writes to the log. New images advance the media recovery point, so that older
+// extents can be deleted.
+//
+// In images.mqt the log has extents 100 to 130, with the media recovery point in 104 and
+// the restart recovery point in 128. images_after.mqt is the same queue manager after the
+// images were recorded.
 
-// edit replaces all occurrences of old, which must exist.
-func edit(t *testing.T, text, old, replacement string) string {
+// replaceRequired replaces all occurrences of old in text. It fails the test if there is
+// none.
+func replaceRequired(t *testing.T, text, old, replacement string) string {
 	t.Helper()
 	if !strings.Contains(text, old) {
 		t.Fatalf("transcript does not contain %q", old)
@@ -49,19 +47,22 @@ func withoutBlock(t *testing.T, text, header string) string {
 	return head + ">>> " + rest
 }
 
-// planWithImages plans the transcript in text with record_images set.
+// planWithImages plans the transcript in text under the conservative policy, with
+// record_images set. round is 1 for the first plan of a run, and 2 for the plan that
+// follows the media images.
 func planWithImages(t *testing.T, text string, round int, settings map[string]any, previousResults ...plugins.Result) plugins.Plan {
 	t.Helper()
-	all := map[string]any{"record_images": true}
+	allSettings := map[string]any{"record_images": true}
 	for name, value := range settings {
-		all[name] = value
+		allSettings[name] = value
 	}
 	request := plantest.Bundled[0]
 	request.Retention.MaxPercent = 0 // max_percent is not under test
 	request.Round, request.PreviousResults = round, previousResults
-	return planTranscript(t, plantest.Parse(t, text), request, all)
+	return planTranscript(t, plantest.Parse(t, text), request, allSettings)
 }
 
+// imageFindings returns the findings of plan that are about media images.
 func imageFindings(plan plugins.Plan) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(plan.Findings), func(f finding.Finding) bool {
 		return !slices.Contains([]finding.Code{finding.AfterImages, finding.NoImages, finding.ImageWouldNotFit, finding.ImageSizeUnknown, finding.ImagesFailed}, f.Code)
@@ -69,30 +70,31 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 }
 
 // The command that records media images is the first action. Extents that are already
-// eligible are deleted without waiting for it. An action is written as its ID, its extent
-// number and, after "after", the IDs of the actions it waits for.
+// eligible are deleted without waiting for it. In the expected actions, "delete-2 101
+// after delete-1" is the action with ID delete-2, on extent 101, which waits for
+// delete-1.
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if got, want := plantest.Actions(plan), "command-1; delete-1 100; delete-2 101 after delete-1; delete-3 102 after delete-2; delete-4 103 after delete-3"; got != want || !plan.Replan {
 		t.Fatalf("replan %v\n got %s\nwant %s", plan.Replan, got, want)
 	}
-	record := plan.Actions[0]
-	if record.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || record.Timeout != time.Hour ||
-		record.Object != "QM1" || !slices.Equal(record.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
-		t.Errorf("image action: %+v", record)
+	imageAction := plan.Actions[0]
+	if imageAction.Command != (plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: `rcdmqimg -m QM1 -t all "*"`}) || imageAction.Timeout != time.Hour ||
+		imageAction.Object != "QM1" || !slices.Equal(imageAction.Items, []string{"media S0000104.LOG", "current S0000130.LOG", "zone Europe/Berlin"}) {
+		t.Errorf("image action: %+v", imageAction)
 	}
-	if class, _, err := classify.Classify(record.Command.Language, record.Command.Text); class != classify.Change || err != nil {
-		t.Errorf("%s is %s, %v", record.Command.Text, class, err)
+	if class, _, err := classify.Classify(imageAction.Command.Language, imageAction.Command.Text); class != classify.Change || err != nil {
+		t.Errorf("%s is %s, %v", imageAction.Command.Text, class, err)
 	}
 	const reason = "advances the media recovery point, which is 26 extents behind the current extent (S0000104.LOG); " +
 		"writes up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); " +
 		"80.0 GiB free, of which 10.0 GiB is reserved"
-	if record.Reason != reason {
-		t.Errorf("\n got %s\nwant %s", record.Reason, reason)
+	if imageAction.Reason != reason {
+		t.Errorf("\n got %s\nwant %s", imageAction.Reason, reason)
 	}
-	const after = "QM1: of 31 extents, up to 31 (496.3 MiB) could be deleted after recording media images; 4 (64.0 MiB) can be deleted now"
-	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.AfterImages, after) {
-		t.Errorf("%v\nwant %s", found, after)
+	const wantFinding = "QM1: of 31 extents, up to 31 (496.3 MiB) could be deleted after recording media images; 4 (64.0 MiB) can be deleted now"
+	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.AfterImages, wantFinding) {
+		t.Errorf("%v\nwant %s", found, wantFinding)
 	}
 }
 
@@ -122,9 +124,11 @@ func TestNoImagesInSecondRound(t *testing.T) {
 // gives the finding that must explain why.
 func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
-	const uow = "UOWLOG( )"
-	noSizes := edit(t, edit(t, withoutBlock(t, text, "MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(40)", ""), "CURFSIZE(1)", "")
-	history := text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n" +
+	const emptyUOWLog = "UOWLOG( )"
+	withoutQueueSizes := replaceRequired(t, replaceRequired(t, withoutBlock(t, text, "MQSC QM1: DISPLAY QLOCAL"), "CURFSIZE(40)", ""), "CURFSIZE(1)", "")
+	// In withHistory, earlier runs saw the media recovery point move to extent 104 when
+	// the log had reached extent 128, two before the current extent.
+	withHistory := text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n" +
 		"2026-05-26T00:00:00Z,media,,S0000090.LOG,\n2026-05-26T00:00:00Z,restart,,S0000103.LOG,\n" +
 		"2026-05-27T00:00:00Z,media,,S0000104.LOG,\n2026-05-27T00:00:00Z,restart,,S0000128.LOG,\n"
 	tests := []struct {
@@ -134,21 +138,21 @@ func TestImagesSkipped(t *testing.T) {
 		code     finding.Code
 		want     string
 	}{
-		{"disabled", text, map[string]any{"record_images": false}, "", ""},
+		{"record_images is false", text, map[string]any{"record_images": false}, "", ""},
 		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(27)}, finding.NoImages, "the media recovery point is 26 extents behind the current extent, 26 of them new since it last moved; images_when_behind is 27"},
-		{"lag caused by the previous images", history, map[string]any{"images_when_behind": int64(3)}, finding.NoImages, "26 extents behind the current extent, 2 of them new since"},
-		{"already recorded", edit(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.NoImages, "the media recovery point is 0 extents behind"},
-		{"restart point older", edit(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.NoImages, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
-		{"unit of work in the same extent", edit(t, edit(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), uow, "UOWLOG(S0000104.LOG)"), nil,
+		{"lag caused by the previous images", withHistory, map[string]any{"images_when_behind": int64(3)}, finding.NoImages, "26 extents behind the current extent, 2 of them new since"},
+		{"the images are up to date", replaceRequired(t, text, "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000130.LOG)"), nil, finding.NoImages, "the media recovery point is 0 extents behind"},
+		{"the restart recovery point is older", replaceRequired(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000103.LOG)"), nil, finding.NoImages, "the restart recovery point is older than the media recovery point (S0000103.LOG,"},
+		{"a unit of work needs the same extent", replaceRequired(t, replaceRequired(t, text, "RECLOG(S0000128.LOG)", "RECLOG(S0000104.LOG)"), emptyUOWLog, "UOWLOG(S0000104.LOG)"), nil,
 			finding.NoImages, "the restart recovery point is as old as the media recovery point and is held by unit of work of connection A1B2C3D4"},
 		{"a hold keeps the oldest needed extent", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,,S0000104.LOG,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
-		{"critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.NoImages, " first ("},
-		{"the log is nearly full", edit(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.NoImages, "resolve log-filling first"},
-		{"replicated", edit(t, edit(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.NoImages, "the log is REPLICATED"},
-		{"not enough space", edit(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImageWouldNotFit,
+		{"there is a critical finding", withoutBlock(t, text, "LOGDIR QM1: /var/mqm/log/QM1/active"), nil, finding.NoImages, " first ("},
+		{"the log is nearly full", replaceRequired(t, text, "LOGINUSE(12)", "LOGINUSE(93)"), nil, finding.NoImages, "resolve log-filling first"},
+		{"the log is replicated", replaceRequired(t, replaceRequired(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.NoImages, "the log is REPLICATED"},
+		{"not enough space", replaceRequired(t, text, "free 85899345920", "free 10738000000"), nil, finding.ImageWouldNotFit,
 			"they would write up to 55.1 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
-		{"larger reserve", text, map[string]any{"images_leave_free": int64(80)}, finding.ImageWouldNotFit, "80.0 GiB is reserved"},
-		{"depths unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"images_leave_free reserves the free space", text, map[string]any{"images_leave_free": int64(80)}, finding.ImageWouldNotFit, "80.0 GiB is reserved"},
+		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -168,23 +172,26 @@ func TestImagesSkipped(t *testing.T) {
 			}
 		})
 	}
-	// Without queue sizes, the log since the media recovery point serves as the upper
-	// bound.
-	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan {
+	// Missing queue sizes do not prevent the images: the size of the log since the media
+	// recovery point then serves as an upper bound on their size.
+	if plan := planWithImages(t, withoutQueueSizes, 1, nil); !plan.Replan {
 		t.Errorf("no images without queue sizes: %v", imageFindings(plan))
 	}
 }
 
-// Images are also planned if the queue manager removes extents itself, but without an
-// estimate of the space freed.
+// Images are also planned if the queue manager removes extents itself, but the finding
+// then has no estimate of the space freed.
 func TestImagesUnderAutomaticLogManagement(t *testing.T) {
-	plan := planWithImages(t, edit(t, readTestdata(t, "images.mqt"), "LogManagement=Manual", "LogManagement=Automatic"), 1, nil)
+	plan := planWithImages(t, replaceRequired(t, readTestdata(t, "images.mqt"), "LogManagement=Manual", "LogManagement=Automatic"), 1, nil)
 	found := imageFindings(plan)
 	if plantest.Actions(plan) != "command-1" || len(found) != 1 || found[0].Code != finding.AfterImages || !strings.Contains(found[0].Text, "the queue manager itself removes") {
-		t.Errorf("%s, %v", plantest.Actions(plan), found)
+		t.Errorf("got actions %s and findings %v; want only the image command and its finding", plantest.Actions(plan), found)
 	}
 }
 
+// Confirm reports the images as pending while the media recovery point has not moved
+// (images.mqt), as done once it has (images_after.mqt), and as unknown if the state of
+// the log cannot be determined.
 func TestConfirm(t *testing.T) {
 	planned := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[0]
 	for file, want := range map[string]plugins.State{"images.mqt": plugins.Pending, "images_after.mqt": plugins.Done, "log_type_missing.mqt": plugins.Unknown} {
@@ -204,6 +211,6 @@ func TestImagesUnderFastStartup(t *testing.T) {
 		t.Fatalf("no images: %v", imageFindings(plan))
 	}
 	if text := plantest.Text(plan, finding.AfterImages); !strings.Contains(text, "up to 31") || !strings.Contains(text, "28 (") {
-		t.Error(text)
+		t.Errorf("the finding is %q, want the counts 31 and 28", text)
 	}
 }

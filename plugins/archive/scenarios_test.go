@@ -1,52 +1,22 @@
 package archive
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/transcript"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
 )
-
-// planTranscript plans the first target of a transcript, filling in the request's target,
-// config and round.
-func planTranscript(t *testing.T, tr *transcript.Transcript, request plugins.Request, settings map[string]any) plugins.Plan {
-	t.Helper()
-	config, err := schema.New(Plugin{}.Describe().Schema, settings)
-	if err != nil {
-		t.Fatal(err)
-	}
-	request.Target, request.Config = tr.Targets()[0], config
-	if request.Round == 0 {
-		request.Round = 1
-	}
-	plan, err := Plugin{}.Plan(t.Context(), request, plantest.NewHost(tr.Player()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return plan
-}
-
-func openTestdata(t *testing.T, file string) *transcript.Transcript {
-	t.Helper()
-	tr, err := transcript.Open(filepath.Join("testdata", file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return tr
-}
 
 // Each transcript describes its scenario in its comments, and is planned under the three
 // bundled policies: conservative, fast-startup and aggressive, in that order. In the
 // verdicts, "000-004 delete" means that the extents whose numbers end in 000 to 004 are
-// deleted (see [plantest.Verdicts]).
+// deleted (see [plantest.Verdicts]). "hold" means that an extent is not needed but its
+// deletion is withheld; the aggressive policy only reports.
 func TestScenarios(t *testing.T) {
-	const managed, lagging = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
+	const managerRemoves, lagging = "queue-manager-removes", "media-point-not-moving pinned-by-queue"
 	tests := []struct {
 		file string
 		// verdicts, one entry per policy; an empty entry is not checked
@@ -57,19 +27,19 @@ func TestScenarios(t *testing.T) {
 			[3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
 		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{lagging + " never-imaged", "", "report-only " + lagging + " never-imaged"}},
 		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{"", "", "report-only"}},
-		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managed + " " + lagging + " never-imaged"}},
+		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemoves + " " + lagging + " never-imaged"}},
 		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-008 hold, 009 keep"}, [3]string{"not-checked", "not-checked", "report-only not-checked"}},
-		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managed}},
+		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managerRemoves}},
 		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-002 hold, 003 keep"}, [3]string{"", "", "report-only"}},
 		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-129 hold, 130 keep"},
 			[3]string{"pinned-by-unit-of-work", "", "report-only pinned-by-unit-of-work"}},
 		{"file_times_out_of_order.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"},
 			[3]string{lagging, "", "report-only " + lagging}},
 		{"log_type_linear.mqt", [3]string{"100-103 delete, 104-130 keep", "100-127 archive+delete, 128-130 keep", "100-129 hold, 130 keep"}, [3]string{lagging, "", "report-only " + lagging}},
-		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managed + " " + lagging}},
+		{"log_type_replicated.mqt", [3]string{"100-130 keep", "100-130 keep", "100-130 keep"}, [3]string{managerRemoves + " " + lagging}},
 		{"log_type_missing.mqt", [3]string{"100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep", "100-103 hold, 104-130 keep"}, [3]string{"log-kind-unknown " + lagging}},
 		{"awaiting_archive.mqt", [3]string{"125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep", "125-126 keep, 127-129 archive, 130 keep"},
-			[3]string{managed + " store-not-configured", managed, managed}},
+			[3]string{managerRemoves + " store-not-configured", managerRemoves, managerRemoves}},
 	}
 	for _, test := range tests {
 		for i, request := range plantest.Bundled {
@@ -98,9 +68,9 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// checkAction checks that a has the extent's full path and fingerprint and matches its
-// verdict. No action may touch the current extent, an empty extent, a control file or an
-// extent awaiting reuse (Rnnnnnnn.LOG).
+// checkAction checks that an action has its extent's full path and fingerprint and
+// matches the extent's verdict. No action may touch the current extent, an empty extent,
+// a control file or an extent awaiting reuse (Rnnnnnnn.LOG).
 func checkAction(t *testing.T, plan plugins.Plan, a plugins.Action) {
 	t.Helper()
 	manager := plan.Decision.Managers[0]
@@ -171,6 +141,8 @@ func TestMinAgeIgnoresFileTime(t *testing.T) {
 	}
 }
 
+// The findings of each scenario must contain the given text under the conservative
+// policy.
 func TestScenarioMessages(t *testing.T) {
 	tests := []struct {
 		file string

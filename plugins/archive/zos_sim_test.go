@@ -28,8 +28,9 @@ type retentionCase struct {
 }
 
 // retentionCases all keep the log that is needed to recover from the newest two page set
-// backups. Conservative and fast-startup keep the log for one more backup than the
-// setting says. In the case without the setting, historyQuerier reports only two backups.
+// backups. Conservative and fast-startup keep the log for one more backup than
+// generations says. If generations is 0, historyQuerier reports only the newest two
+// backups.
 var retentionCases = []retentionCase{
 	{strategy: recovery.Aggressive},
 	{strategy: recovery.Aggressive, generations: 2},
@@ -64,9 +65,10 @@ func (h historyQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	return response, nil
 }
 
-// prune plans, then deletes or migrates every planned archive log, and returns their
-// number. It bypasses the agent's deletion guard, which could hide a mistake of the
-// plugin. A plan covers only one of the two log copies, so prune plans twice.
+// prune plans, deletes or migrates every planned archive log, and returns how many there
+// were. It bypasses the agent's deletion guard, which could hide a mistake of the plugin.
+// z/OS writes each archive log in two copies, and a plan covers only one of them, so
+// prune plans twice.
 func (h historyQuerier) prune(t *testing.T) (deleted int) {
 	config, err := schema.New(Plugin{}.Describe().Schema, map[string]any{archives.GenerationsSetting: h.generations})
 	if err != nil {
@@ -85,12 +87,12 @@ func (h historyQuerier) prune(t *testing.T) (deleted int) {
 		}
 		for _, action := range plan.Actions {
 			statement, _ := idcams.Delete(action.Segment.Name, false)
-			language, success := mq.IDCAMS, "IDC0550I"
+			language, successMessageID := mq.IDCAMS, "IDC0550I"
 			if action.Kind == plugins.KindArchive {
-				language, statement, success = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
+				language, statement, successMessageID = mq.TSO, "HMIGRATE '"+action.Segment.Name+"'", "ARC1000I"
 			}
 			response, err := h.Group.Submit(mq.Query{Language: language, QueueManager: action.QueueManager, Text: statement})
-			if err != nil || !strings.Contains(string(response.Body), success) {
+			if err != nil || !strings.Contains(string(response.Body), successMessageID) {
 				t.Fatalf("%s: %v\n%s", statement, err, response.Body)
 			}
 		}
@@ -105,7 +107,7 @@ func TestRecoveryAfterPruning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long and sequential")
 	}
-	histories, pruned, deleted, messages := testrun.Pick(20, 1000), 0, 0, 0
+	histories, historiesWithDeletion, deleted, recoveredMessages := testrun.Pick(20, 1000), 0, 0, 0
 	for i := range histories {
 		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			r := testrun.Rand(i)
@@ -120,13 +122,13 @@ func TestRecoveryAfterPruning(t *testing.T) {
 				deleted += h.prune(t)
 			}
 			if deleted > deletedBefore {
-				pruned++
+				historiesWithDeletion++
 			}
-			messages += h.Verify()
+			recoveredMessages += h.Verify()
 		})
 	}
-	t.Logf("%d archive logs deleted or migrated in %d of %d histories; %d messages recovered", deleted, pruned, histories, messages)
-	if pruned < histories/2 {
+	t.Logf("%d archive logs deleted or migrated in %d of %d histories; %d messages recovered", deleted, historiesWithDeletion, histories, recoveredMessages)
+	if historiesWithDeletion < histories/2 {
 		t.Error("too few histories had a deletion")
 	}
 }

@@ -18,6 +18,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// These tests run the plugin on z/OS, using edited copies of the example transcript of
+// the queue-sharing group QSG1. Its members are QMA1, QMA2 and QMBK.
+
 // groupExample is the transcript of a queue-sharing group used in the README.
 const groupExample = "../../examples/qsg1.mqt"
 
@@ -44,6 +47,7 @@ func exampleText(tb testing.TB, pairs ...string) string {
 // noExpiration lists the replacements that remove the example's expiration dates.
 var noExpiration = []string{"EXPIRATION------2026.161", "EXPIRATION------0000.000", "EXPIRATION------2026.162", "EXPIRATION------0000.000"}
 
+// planText plans the queue-sharing group in a transcript, which is given as text.
 func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Plan {
 	t.Helper()
 	tr := plantest.Parse(t, text)
@@ -57,9 +61,9 @@ func planText(t *testing.T, text string, strategy recovery.Strategy) plugins.Pla
 }
 
 // In the example, each of the three members has one archive log that recovery does not
-// need, in two copies. The data sets are kept while their two-week retention period
-// lasts; if they have no expiration date, one copy is deleted. "2:1" is copy 2 of the
-// first archive log.
+// need. Each archive log is written as two data sets, copy 1 and copy 2. The data sets
+// are kept until their expiration date, which is two weeks away; if they have no
+// expiration date, one copy is deleted. "2:1" is copy 2 of the first archive log.
 func TestGroupExample(t *testing.T) {
 	plan := planText(t, exampleText(t), recovery.Conservative)
 	if len(plan.Actions) > 0 || !strings.Contains(plantest.Text(plan, finding.ArchivesSkipped), "6 (1.5 GiB) are still under retention") {
@@ -81,8 +85,8 @@ func TestGroupExample(t *testing.T) {
 	}
 }
 
-// Each query is sent once, is read-only and uses a language that Describe lists. A failed
-// query blocks deletion.
+// Each query is sent once, is read-only and uses a language that Describe lists. If any
+// of the essential queries fails, nothing is deleted.
 func TestGroupQueries(t *testing.T) {
 	text := exampleText(t, noExpiration...)
 	tr := plantest.Parse(t, text)
@@ -111,7 +115,7 @@ func TestGroupQueries(t *testing.T) {
 	}
 }
 
-// countingHost counts queries.
+// countingHost counts how often each query is sent.
 type countingHost struct {
 	plantest.Host
 	count map[mq.Query]int
@@ -129,7 +133,9 @@ func TestGroupConformance(t *testing.T) {
 	})
 }
 
-// A logging error in a member's system log must give a critical finding.
+// A logging error in a member's system log must give a critical finding. The test adds
+// one error message to the system log of QMA2 in the transcript, and raises the count of
+// full logs from "0 of 4" to "1 of 4".
 func TestMemberFailureIsReported(t *testing.T) {
 	const header = ">>> SYSLOG QMA2\n"
 	plan := planText(t, exampleText(t, header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), recovery.Conservative)

@@ -10,6 +10,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// checkActions implements the check "actions": every planned action must be one that the
+// host would accept. See [Checks] for the requirements of all checks.
 func checkActions(run *checkRun) {
 	if !run.requireRequests() {
 		return
@@ -28,7 +30,8 @@ func checkActions(run *checkRun) {
 	run.skipWithoutTranscript()
 }
 
-// actionProblems validates actions as a run does before it executes any.
+// actionProblems returns the reasons why the host would reject the actions of a plan, or
+// why an operator could not review them.
 func actionProblems(d plugins.Description, request plugins.Request, actions []plugins.Action) (problems []string) {
 	earlier := make(map[string]bool, len(actions))
 	for _, a := range actions {
@@ -54,7 +57,8 @@ func actionProblems(d plugins.Description, request plugins.Request, actions []pl
 	return problems
 }
 
-// scopeProblem validates the command, segment and store of an action.
+// scopeProblem returns why the command, segment or store of an action is not allowed for
+// the request, or "".
 func scopeProblem(request plugins.Request, a plugins.Action) string {
 	switch a.Kind {
 	case plugins.KindCommand:
@@ -114,6 +118,8 @@ func (run *checkRun) unplannedAction(kind plugins.Kind) plugins.Action {
 	return action
 }
 
+// checkConfirm implements the check "confirm": Confirm must not report an action that was
+// never planned as done.
 func checkConfirm(run *checkRun) {
 	if !run.confirms {
 		run.skipf("the plugin does not implement Confirm")
@@ -129,6 +135,8 @@ func checkConfirm(run *checkRun) {
 	})
 }
 
+// checkPerform implements the check "perform": Perform must send no command for an action
+// that was never planned, and must not report it as done.
 func checkPerform(run *checkRun) {
 	if !run.performs {
 		run.skipf("the plugin does not implement Perform")
@@ -146,8 +154,8 @@ func checkPerform(run *checkRun) {
 	})
 }
 
-// expectNotDone requires an error, or the state failed or unknown, for an unplanned
-// action.
+// expectNotDone fails the check unless a call about an unplanned action returned an
+// ordinary error, or the state failed or unknown.
 func (run *checkRun) expectNotDone(instance Instance, scenario string, result plugins.Result, err error) {
 	if reason := crashReason(instance, err); reason != "" {
 		run.failf("%s: %s", scenario, reason)

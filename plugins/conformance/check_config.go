@@ -1,89 +1,23 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"math"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// buildRequests returns a request for each target and, if the plugin deletes or archives
-// segments, each strategy. If there are none, it returns the reason.
-func (run *checkRun) buildRequests() (requests []plugins.Request, noRequestsReason string) {
-	config, err := schema.New(run.description.Schema, run.options.Settings)
-	if err != nil {
-		return nil, fmt.Sprintf("the settings are invalid: %s. Supply the contents of a config "+
-			"block with --settings FILE, or Options.Settings in a test",
-			strings.ReplaceAll(err.Error(), "\n", "; "))
-	}
-	rules := []recovery.RetentionRule{{Strategy: recovery.Conservative}}
-	if slices.Contains(run.description.Actions, plugins.KindDelete) || slices.Contains(run.description.Actions, plugins.KindArchive) {
-		rules = append(rules,
-			recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved},
-			recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved})
-	}
-	targets := run.targets()
-	for _, target := range targets {
-		for _, rule := range rules {
-			requests = append(requests, plugins.Request{
-				Run: "check", Task: "check/" + run.description.Name, Round: 1, Target: target,
-				Config: config, Retention: rule, Store: run.options.Store,
-			})
-		}
-	}
-	if len(requests) == 0 {
-		return nil, "the transcript has no target on a platform that the plugin supports"
-	}
-	return requests, ""
-}
-
-// targets returns the transcript's targets that the plugin supports. Without a
-// transcript, it returns one queue manager on the plugin's first platform.
-func (run *checkRun) targets() (supported []mq.Target) {
-	platforms := run.description.Platforms
-	if run.options.Transcript == nil {
-		if len(platforms) == 0 {
-			return nil
-		}
-		return []mq.Target{{Name: "QM1", Platform: platforms[0]}}
-	}
-	for _, target := range run.options.Transcript.Targets() {
-		if slices.Contains(platforms, target.Platform) {
-			supported = append(supported, target)
-		}
-	}
-	return supported
-}
-
-// requireRequests skips the check and returns false if there is nothing to plan.
-func (run *checkRun) requireRequests() bool {
-	if run.noRequestsReason != "" {
-		run.skipf("%s", run.noRequestsReason)
-	}
-	return run.noRequestsReason == ""
-}
-
-// skipWithoutTranscript skips the check if the plugin sends queries and there is no
-// transcript, because its behaviour with real responses was not exercised. Problems
-// already found still fail the check.
-func (run *checkRun) skipWithoutTranscript() {
-	if run.options.Transcript != nil {
-		return
-	}
-	if !run.queriesCounted {
-		run.queriesCounted, run.sendsQueries = true, run.queryCount(run.requests[0]) > 0
-	}
-	if run.sendsQueries {
-		run.skipf("there is no transcript, so no query got a response")
-	}
-}
-
+// checkConfiguration implements the check "configuration": the plugin must accept the
+// valid settings and reject each invalid value that invalidValues derives from its
+// schema.
 func checkConfiguration(run *checkRun) {
 	if len(run.requests) == 0 {
 		run.failf("%s", run.noRequestsReason)
@@ -100,8 +34,8 @@ func checkConfiguration(run *checkRun) {
 	})
 }
 
-// expectValidConfig requires that a valid configuration is accepted and that any
-// diagnostic has a known path and a text.
+// expectValidConfig fails the check if the plugin's Check rejects the valid
+// configuration. It also reports diagnostics that have an unknown path or no text.
 func (run *checkRun) expectValidConfig(instance Instance) {
 	for _, request := range run.requests {
 		ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
@@ -128,8 +62,9 @@ var taskArguments = []string{
 	"targets", "strategy", "store", "margin", "keep_newest", "min_age", "unsaved", "trust_error_log",
 }
 
-// expectInvalidConfig requires that Check or Plan rejects an invalid setting and names
-// it. The host normally validates first, but a saved plan or another host may not have.
+// expectInvalidConfig requires that Check or Plan rejects an invalid value of the setting
+// f and names the setting. The host normally validates settings first, but the plugin
+// must not rely on that.
 func (run *checkRun) expectInvalidConfig(instance Instance, f schema.Field, description string, value any) {
 	request := run.requests[0]
 	request.Config = withInvalidSetting(request.Config, f, value)
@@ -174,6 +109,7 @@ func withInvalidSetting(config schema.Value, f schema.Field, value any) schema.V
 	return result
 }
 
+// kindOf returns the kind of setting that has the Go type of value, or 0.
 func kindOf(value any) schema.Kind {
 	for kind := schema.String; kind <= schema.Strings; kind++ {
 		if (schema.Field{Kind: kind}).Check(value) == "" {
@@ -181,4 +117,52 @@ func kindOf(value any) schema.Kind {
 		}
 	}
 	return 0
+}
+
+// invalidValues returns values that a setting must reject, keyed by description.
+func invalidValues(f schema.Field) map[string]any {
+	invalid := map[string]any{"a value of another type": "no such thing"}
+	typed := func(n int64) any {
+		if f.Kind == schema.Duration {
+			return time.Duration(n)
+		}
+		return n
+	}
+	switch f.Kind {
+	case schema.String:
+		invalid["a value of another type"] = true
+		if len(f.OneOf) > 0 {
+			invalid["a value that is not in OneOf"] = "no-such-word"
+		}
+	case schema.Strings:
+		if len(f.OneOf) > 0 {
+			invalid["a value that is not in OneOf"] = []string{"no-such-word"}
+		}
+	case schema.Int, schema.Size, schema.Duration:
+		if f.Min == 0 && f.Max == 0 {
+			break
+		}
+		if f.Max < math.MaxInt64 {
+			invalid["a value above its bounds"] = typed(f.Max + 1)
+		}
+		if f.Min > math.MinInt64 {
+			invalid["a value below its bounds"] = typed(f.Min - 1)
+		}
+	}
+	if f.Required {
+		invalid["omitting the required value"] = nil
+	}
+	return invalid
+}
+
+// mentions reports whether text contains the name of a setting.
+func mentions(text, setting string) bool {
+	return regexp.MustCompile(`(^|[^a-z0-9_])` + regexp.QuoteMeta(setting) + `($|[^a-z0-9_])`).MatchString(text)
+}
+
+// settingOfPath returns the setting named by a diagnostic's path: name, name[2] or
+// config.name.
+func settingOfPath(path string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(path, "config."), "[")
+	return cmp.Or(name, path)
 }

@@ -1,9 +1,7 @@
 package conformance
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +12,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// checkStart implements the check "start": the plugin must start and describe itself. It
+// saves the description in the suite for the other checks. See [Checks] for the
+// requirements of all checks.
 func checkStart(run *checkRun) {
 	run.withPlugin(StartOptions{}, func(instance Instance) {
 		run.suite.description, run.suite.started = instance.Describe(), true
@@ -24,6 +25,8 @@ func checkStart(run *checkRun) {
 
 var settingNamePattern = regexp.MustCompile(`^[a-z][a-z0-9_]{0,63}$`)
 
+// checkDescription implements the check "description": the plugin's name, version,
+// summary and declared capabilities must be valid.
 func checkDescription(run *checkRun) {
 	d := run.description
 	if problem := plugins.CheckName(d.Name); problem != "" {
@@ -82,6 +85,8 @@ func sentenceProblem(text string) string {
 	return ""
 }
 
+// checkSchema implements the check "schema": each setting must be declared consistently
+// and documented.
 func checkSchema(run *checkRun) {
 	s := run.description.Schema
 	if len(s.Fields) == 0 {
@@ -138,6 +143,8 @@ func fieldProblems(f schema.Field) (problems []string) {
 	return problems
 }
 
+// zeroValue returns the value that an omitted setting of the given kind has. It returns
+// false for an unknown kind.
 func zeroValue(kind schema.Kind) (any, bool) {
 	switch kind {
 	case schema.String:
@@ -153,52 +160,4 @@ func zeroValue(kind schema.Kind) (any, bool) {
 	default:
 		return nil, false
 	}
-}
-
-// invalidValues returns values that a setting must reject, keyed by description.
-func invalidValues(f schema.Field) map[string]any {
-	invalid := map[string]any{"a value of another type": "no such thing"}
-	typed := func(n int64) any {
-		if f.Kind == schema.Duration {
-			return time.Duration(n)
-		}
-		return n
-	}
-	switch f.Kind {
-	case schema.String:
-		invalid["a value of another type"] = true
-		if len(f.OneOf) > 0 {
-			invalid["a value that is not in OneOf"] = "no-such-word"
-		}
-	case schema.Strings:
-		if len(f.OneOf) > 0 {
-			invalid["a value that is not in OneOf"] = []string{"no-such-word"}
-		}
-	case schema.Int, schema.Size, schema.Duration:
-		if f.Min == 0 && f.Max == 0 {
-			break
-		}
-		if f.Max < math.MaxInt64 {
-			invalid["a value above its bounds"] = typed(f.Max + 1)
-		}
-		if f.Min > math.MinInt64 {
-			invalid["a value below its bounds"] = typed(f.Min - 1)
-		}
-	}
-	if f.Required {
-		invalid["omitting the required value"] = nil
-	}
-	return invalid
-}
-
-// mentions reports whether text contains the name of a setting.
-func mentions(text, setting string) bool {
-	return regexp.MustCompile(`(^|[^a-z0-9_])` + regexp.QuoteMeta(setting) + `($|[^a-z0-9_])`).MatchString(text)
-}
-
-// settingOfPath returns the setting named by a diagnostic's path: name, name[2] or
-// config.name.
-func settingOfPath(path string) string {
-	name, _, _ := strings.Cut(strings.TrimPrefix(path, "config."), "[")
-	return cmp.Or(name, path)
 }

@@ -3,9 +3,7 @@ package conformance
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -13,73 +11,11 @@ import (
 	"sync"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// querier returns a new player of the transcript, or noResponses.
-func (run *checkRun) querier() mq.Querier {
-	if run.options.Transcript == nil {
-		return noResponses
-	}
-	return run.options.Transcript.Player()
-}
-
-// querierFunc adapts a function to mq.Querier.
-type querierFunc func(context.Context, mq.Query) (mq.Response, error)
-
-func (f querierFunc) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
-	return f(ctx, q)
-}
-
-var noResponses = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
-	return mq.Response{}, &mq.NoResponseError{Query: q}
-})
-
-// plan calls Plan with the call timeout.
-func (run *checkRun) plan(instance Instance, request plugins.Request, querier mq.Querier) (plugins.Plan, error) {
-	ctx, cancel := context.WithTimeout(run.ctx, run.options.Timeout)
-	defer cancel()
-	return instance.Plan(ctx, request, querier, Events{})
-}
-
-// crashReason describes a panic, timeout or exit. It returns "" for success or an
-// ordinary error.
-func crashReason(instance Instance, err error) string {
-	wireErr := new(wire.Error)
-	switch {
-	case err == nil:
-		return ""
-	case errors.As(err, &wireErr) && wireErr.Panic:
-		return wireErr.Text
-	case errors.Is(err, context.DeadlineExceeded):
-		return "the call timed out"
-	case instance.HasExited():
-		return fmt.Sprintf("the process exited: %v", err)
-	default:
-		return ""
-	}
-}
-
-// requestLabel identifies a request in messages.
-func requestLabel(r plugins.Request) string {
-	return fmt.Sprintf("%s, %s", r.Target, r.Retention.Strategy)
-}
-
-// forEachPlan plans each request and calls visit with the outcome.
-func (run *checkRun) forEachPlan(visit func(plugins.Request, plugins.Plan, error)) {
-	run.withPlugin(StartOptions{}, func(instance Instance) {
-		for _, request := range run.requests {
-			plan, err := run.plan(instance, request, run.querier())
-			visit(request, plan, err)
-			if crashReason(instance, err) != "" {
-				return // repeating a timeout would be slow
-			}
-		}
-	})
-}
-
+// checkPlan implements the check "plan": planning with the transcript's responses must
+// succeed. See [Checks] for the requirements of all checks.
 func checkPlan(run *checkRun) {
 	if !run.requireRequests() {
 		return
@@ -95,23 +31,26 @@ func checkPlan(run *checkRun) {
 	})
 }
 
-// The determinism check makes totalRounds rounds of concurrentPlans plans, spread over
-// several processes. That many are needed because a map with two keys changes its order
-// only one time in eight.
+// The determinism check starts the plugin processCount times and runs totalRounds rounds
+// in all. Each round computes concurrentPlans plans at once. So many plans are needed
+// because Go iterates over a map with two keys in a different order only about one time
+// in eight.
 const (
 	totalRounds     = 20
-	processes       = 4
+	processCount    = 4
 	concurrentPlans = 4
 )
 
+// checkDeterminism implements the check "determinism": the same responses must always
+// give the same plan.
 func checkDeterminism(run *checkRun) {
 	if !run.requireRequests() {
 		return
 	}
 	firstPlans := make([]encodedPlan, len(run.requests))
-	for range processes {
+	for range processCount {
 		ok := run.withPlugin(StartOptions{}, func(instance Instance) {
-			for range cmp.Or(run.options.Rounds, totalRounds/processes) {
+			for range cmp.Or(run.options.Rounds, totalRounds/processCount) {
 				for i, request := range run.requests {
 					if run.compareRound(instance, request, &firstPlans[i]); len(run.problems) > 0 {
 						return
@@ -139,8 +78,9 @@ type encodedPlan struct {
 	err  error
 }
 
-// compareRound plans a request several times and compares each plan with the first. Error
-// messages need not be deterministic and are not compared.
+// compareRound plans a request several times and compares each plan with first, which it
+// sets if it is still empty. Error messages need not be deterministic and are not
+// compared.
 func (run *checkRun) compareRound(instance Instance, request plugins.Request, first *encodedPlan) {
 	for _, plan := range run.planConcurrently(instance, request) {
 		if first.text == nil && first.err == nil {
@@ -187,6 +127,8 @@ func firstDifference(first, second []byte) string {
 // findingCodePattern matches finding codes, which alerts and tickets use as keys.
 var findingCodePattern = regexp.MustCompile(`^[a-z][a-z0-9]*(-[a-z0-9]+)*$`)
 
+// checkFindings implements the check "findings": the findings and objects of every plan
+// must be well-formed.
 func checkFindings(run *checkRun) {
 	if !run.requireRequests() {
 		return

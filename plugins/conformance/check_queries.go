@@ -11,7 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// queryRecorder records the queries of a plan, including refused ones.
+// queryRecorder is a querier that forwards queries and records them. It also records the
+// queries that the host refuses.
 type queryRecorder struct {
 	querier mq.Querier
 
@@ -33,14 +34,16 @@ func (r *queryRecorder) RecordRefusal(refused *mq.RefusedError) {
 	r.mu.Unlock()
 }
 
-// recorded returns copies, because a query may still be running after its call has
-// returned.
+// recorded returns copies of the recorded lists, because a query may still be running
+// after the plugin's call has returned.
 func (r *queryRecorder) recorded() ([]mq.Query, []*mq.RefusedError) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.queries), slices.Clone(r.refused)
 }
 
+// checkQueries implements the check "questions": every query must be read-only and use a
+// declared language. See [Checks] for the requirements of all checks.
 func checkQueries(run *checkRun) {
 	if !run.requireRequests() {
 		return
@@ -81,6 +84,8 @@ var queryFailures = map[string]func(mq.Query) error{
 	"timed out": func(q mq.Query) error { return &mq.TimeoutError{Query: q, After: time.Minute} },
 }
 
+// checkAllQueriesFail implements the check "no-answers": if every query fails, in any of
+// the ways in queryFailures, the plugin must neither crash nor plan changes.
 func checkAllQueriesFail(run *checkRun) {
 	if !run.requireRequests() {
 		return
@@ -111,7 +116,8 @@ func checkAllQueriesFail(run *checkRun) {
 	}
 }
 
-// expectSafePlan checks a plan for which every query failed.
+// expectSafePlan checks a plan that was made although every query failed. The plan may
+// contain only alerts and must have a finding.
 func (run *checkRun) expectSafePlan(scenario string, plan plugins.Plan) {
 	for _, a := range plan.Actions {
 		if a.Kind != plugins.KindAlert {
@@ -123,9 +129,11 @@ func (run *checkRun) expectSafePlan(scenario string, plan plugins.Plan) {
 	}
 }
 
-// maxFailedQueries limits how many queries are failed one at a time.
+// maxFailedQueries limits how many different queries checkOneQueryFails makes fail.
 const maxFailedQueries = 50
 
+// checkOneQueryFails implements the check "one-answer-missing": it plans once for each
+// query, with only that query failing, and the plugin must not crash or hang.
 func checkOneQueryFails(run *checkRun) {
 	if !run.requireRequests() {
 		return

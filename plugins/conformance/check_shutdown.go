@@ -10,16 +10,17 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// interrupter is a querier that interrupts a plan at a given query, either before or just
-// after the response.
+// interrupter is a querier that interrupts a plan by calling cancel when a chosen query
+// arrives, either before or just after the response.
 type interrupter struct {
 	querier       mq.Querier
-	queryNumber   int  // number of the query, starting at 1
-	afterResponse bool // respond first
+	queryNumber   int  // the query at which to interrupt, counting from 1
+	afterResponse bool // interrupt after responding instead of before
 	cancel        func()
 	reached       chan struct{} // closed at the interruption
 
-	mu            sync.Mutex
+	mu sync.Mutex
+	// queries received so far
 	count         int
 	interruptedAt time.Time
 }
@@ -27,9 +28,9 @@ type interrupter struct {
 func (i *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	i.mu.Lock()
 	i.count++
-	isTarget := i.count == i.queryNumber
+	isChosenQuery := i.count == i.queryNumber
 	i.mu.Unlock()
-	if !isTarget {
+	if !isChosenQuery {
 		return i.querier.Query(ctx, q)
 	}
 	if i.afterResponse {
@@ -43,7 +44,7 @@ func (i *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error
 }
 
 func (i *interrupter) interrupt() {
-	i.interruptTime()
+	i.interruptTime() // records the current time
 	close(i.reached)
 	i.cancel()
 }
@@ -59,14 +60,8 @@ func (i *interrupter) interruptTime() time.Time {
 	return i.interruptedAt
 }
 
-// queryCount returns the number of queries that planning request takes.
-func (run *checkRun) queryCount(request plugins.Request) int {
-	recorder := &queryRecorder{querier: run.querier()}
-	run.withPlugin(StartOptions{}, func(instance Instance) { _, _ = run.plan(instance, request, recorder) })
-	queries, _ := recorder.recorded()
-	return len(queries)
-}
-
+// checkDeadline implements the check "deadline": a plan that is cancelled at its first or
+// last query must return within [StopTimeout].
 func checkDeadline(run *checkRun) {
 	if !run.requireRequests() {
 		return
@@ -86,8 +81,9 @@ func checkDeadline(run *checkRun) {
 	run.skipWithoutTranscript()
 }
 
-// cancelPlan cancels a plan at a query. The call can return while the plugin's code is
-// still running, so it also measures Stop, which waits for that code.
+// cancelPlan starts a plan, cancels it at the query that interruption selects, and fails
+// the check if it does not end in time. The call can return while the plugin's code is
+// still running, so cancelPlan also measures Stop, which waits for that code.
 func (run *checkRun) cancelPlan(request plugins.Request, interruption *interrupter) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
@@ -112,6 +108,8 @@ func (run *checkRun) cancelPlan(request plugins.Request, interruption *interrupt
 	}
 }
 
+// checkStop implements the check "stop": the plugin must exit within [StopTimeout] of a
+// stop request, both when idle and while planning.
 func checkStop(run *checkRun) {
 	run.expectPromptStop("while idle", func(Instance) func() { return func() {} })
 	if len(run.requests) == 0 || len(run.problems) > 0 {
@@ -136,18 +134,20 @@ func checkStop(run *checkRun) {
 	})
 }
 
-// expectPromptStop starts the plugin, calls begin and requires Stop to succeed in time.
-func (run *checkRun) expectPromptStop(when string, begin func(Instance) (end func())) {
+// expectPromptStop starts the plugin, calls prepare to bring it into the state that when
+// describes, and requires Stop to succeed in time. It then calls the cleanup function
+// that prepare returned.
+func (run *checkRun) expectPromptStop(when string, prepare func(Instance) (cleanup func())) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
 		run.failf("%v", err)
 		return
 	}
-	end := begin(instance)
+	cleanup := prepare(instance)
 	start := time.Now()
 	err = instance.Stop()
 	elapsed, late := exceedsStopTimeout(start)
-	end()
+	cleanup()
 	switch {
 	case err != nil:
 		run.failf("stopping the plugin %s: %v", when, err)

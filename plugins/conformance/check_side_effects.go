@@ -2,6 +2,8 @@ package conformance
 
 import "sync"
 
+// checkStdout implements the check "standard-output": the plugin must not write to
+// standard output while planning. See [Checks] for the requirements of all checks.
 func checkStdout(run *checkRun) {
 	var mu sync.Mutex
 	var lines []string
@@ -22,6 +24,8 @@ func checkStdout(run *checkRun) {
 	}
 }
 
+// checkTree implements the check "tree": planning must not change the directory
+// Options.Tree, whether or not the queries get responses.
 func checkTree(run *checkRun) {
 	if run.options.Tree == "" {
 		run.skipf("no directory was given")

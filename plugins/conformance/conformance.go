@@ -124,14 +124,14 @@ type suite struct {
 	subject Subject
 	options Options
 
-	started          bool // the start check obtained a description
+	started          bool // the "start" check succeeded and set the next five fields
 	description      plugins.Description
-	confirms         bool
-	performs         bool
-	requests         []plugins.Request
-	noRequestsReason string // why requests is empty
-	queriesCounted   bool   // sendsQueries is valid
-	sendsQueries     bool
+	confirms         bool              // the plugin implements Confirm
+	performs         bool              // the plugin implements Perform
+	requests         []plugins.Request // the requests that the checks plan with
+	noRequestsReason string            // why requests is empty
+	queriesCounted   bool              // sendsQueries has been determined
+	sendsQueries     bool              // the plugin sends at least one query while planning
 }
 
 func (s *suite) runCheck(ctx context.Context, check Check) Verdict {
@@ -151,7 +151,8 @@ func (s *suite) runCheck(ctx context.Context, check Check) Verdict {
 	return verdict
 }
 
-// checkRun is the state of one running check.
+// checkRun is the state of one running check. Like a testing.T, it collects failures
+// (failf) or a reason to skip (skipf).
 type checkRun struct {
 	*suite
 	ctx        context.Context // scoped to the check, like testing.T.Context

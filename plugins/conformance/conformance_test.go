@@ -19,12 +19,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// No check may be skipped for the sample plugin.
+// The sample plugin (see faults_test.go) must pass every check; no check may be skipped.
 func TestValidPluginPasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		verdicts := Run(t.Context(), InMemory(samplePlugin{}, io.Discard), Options{Transcript: parseSampleTranscript(t), Tree: t.TempDir()})
 		if len(verdicts) != len(Checks()) {
-			t.Errorf("%d verdicts of %d checks", len(verdicts), len(Checks()))
+			t.Errorf("got %d verdicts, want one for each of the %d checks", len(verdicts), len(Checks()))
 		}
 		for _, v := range verdicts {
 			if v.State != Passed {
@@ -34,7 +34,8 @@ func TestValidPluginPasses(t *testing.T) {
 	})
 }
 
-// Every check must fail, with a useful message, for at least one faulty plugin.
+// Every check must fail, with a useful message, for at least one of the faulty plugins in
+// faults_test.go.
 func TestFaultyPluginsFail(t *testing.T) {
 	tree := t.TempDir()
 	if err := os.WriteFile(filepath.Join(tree, "old"), nil, 0o600); err != nil {
@@ -55,7 +56,7 @@ func TestFaultyPluginsFail(t *testing.T) {
 				s.options.Timeout = 500 * time.Millisecond
 			}
 			synctest.Test(t, func(t *testing.T) {
-				verdict := s.runCheck(t.Context(), Checks()[0])
+				verdict := s.runCheck(t.Context(), Checks()[0]) // "start" must run first
 				if fault.check != "start" {
 					verdict = s.runCheck(t.Context(), Checks()[i])
 				}
@@ -130,6 +131,7 @@ func TestChecksThatNeedTranscript(t *testing.T) {
 	}
 }
 
+// minimalPlugin has no settings, sends no queries and returns an empty plan.
 type minimalPlugin struct{}
 
 func (minimalPlugin) Describe() plugins.Description {
@@ -142,14 +144,16 @@ func (minimalPlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugi
 	return plugins.Plan{}, nil
 }
 
-// A plugin that does not use the SDK might not validate its settings.
+// The SDK validates settings before it calls the plugin, but a plugin that does not use
+// the SDK might not. The "configuration" check must fail such a plugin, whether it
+// accepts an invalid setting or rejects it without naming it.
 func TestUnvalidatedSettingsAreDetected(t *testing.T) {
 	for want, planResult := range map[string]func() error{
 		"setting percent: a value above its bounds is accepted":                                 func() error { return nil },
 		"setting tone: a value that is not in OneOf is rejected without naming the setting: no": func() error { return errors.New("no") },
 	} {
 		s := &suite{subject: unvalidatedSubject{planResult}, options: Options{Transcript: parseSampleTranscript(t), Timeout: time.Second}}
-		s.runCheck(t.Context(), Checks()[0])
+		s.runCheck(t.Context(), Checks()[0]) // "start" must run first
 		verdict := s.runCheck(t.Context(), Checks()[3])
 		if verdict.Check != "configuration" || verdict.State != Failed || !slices.Contains(verdict.Problems, want) {
 			t.Errorf("%s is %s %q, want %q", verdict.Check, verdict.State, verdict.Problems, want)
@@ -179,7 +183,7 @@ func (i unvalidatedInstance) Plan(context.Context, plugins.Request, mq.Querier, 
 	return plugins.Plan{}, i.plan()
 }
 
-func TestCanonicalSortsMaps(t *testing.T) {
+func TestCanonicalJSONSortsMaps(t *testing.T) {
 	attrs := map[string]string{}
 	for _, name := range strings.Split("abcdefghijklmnop", "") {
 		attrs[name] = name

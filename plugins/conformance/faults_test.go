@@ -19,7 +19,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// samplePlugin passes every check. Its fields inject faults.
+// samplePlugin passes every check if its fields are nil. A field that is set injects a
+// fault: describe and plan modify the plugin's normal result, and check, confirm and
+// perform replace the method of that name.
 type samplePlugin struct {
 	describe     func(*plugins.Description)
 	plan         func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error
@@ -83,6 +85,7 @@ func (s samplePlugin) Plan(ctx context.Context, request plugins.Request, host pl
 	return plan, ctx.Err()
 }
 
+// addQueues adds an object and a finding to plan for each queue in an MQSC response.
 func addQueues(plan *plugins.Plan, body []byte) error {
 	response, err := mqsc.ParseResponse(body)
 	if err != nil {
@@ -135,6 +138,8 @@ func parseSampleTranscript(t *testing.T) *transcript.Transcript {
 	return parsed
 }
 
+// withPlanHook returns a samplePlugin that calls modify on its plan. The other with
+// functions do the same for their part of the plugin.
 func withPlanHook(modify func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error) samplePlugin {
 	return samplePlugin{plan: modify}
 }
@@ -150,17 +155,21 @@ func withDescription(modify func(*plugins.Description)) samplePlugin {
 	return samplePlugin{describe: modify}
 }
 
+// withField returns a samplePlugin whose first setting, "percent", is changed by modify.
 func withField(modify func(*schema.Field)) samplePlugin {
 	return withDescription(func(d *plugins.Description) { modify(&d.Schema.Fields[0]) })
 }
 
 // faultyPlugin is a plugin that must fail one check.
 type faultyPlugin struct {
-	check, name string
-	plugin      plugins.Plugin
-	want        string // substring of the reported problem
+	check  string // name of the check that must fail
+	name   string // the fault
+	plugin plugins.Plugin
+	want   string // substring of the reported problem
 }
 
+// faultyPlugins returns all faulty plugins. tree is the directory that the "tree" check
+// watches.
 func faultyPlugins(tree string) []faultyPlugin {
 	return slices.Concat(descriptionFaults(), planFaults(tree), queryFaults(), actionFaults(), shutdownFaults())
 }
@@ -204,8 +213,8 @@ func descriptionFaults() []faultyPlugin {
 }
 
 func planFaults(tree string) []faultyPlugin {
-	count := 0
-	var planCount atomic.Int64
+	plansSoFar := 0
+	var attempts atomic.Int64
 	return []faultyPlugin{
 		{"plan", "fails", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
 			return errors.New("not today")
@@ -233,12 +242,12 @@ func planFaults(tree string) []faultyPlugin {
 		{"determinism", "keeps state between plans", withPlanHook(func(_ context.Context, r plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
 			stateLock <- struct{}{}
 			defer func() { <-stateLock }()
-			count++
-			plan.Objects[0].Owner = fmt.Sprint(count > 50)
+			plansSoFar++
+			plan.Objects[0].Owner = fmt.Sprint(plansSoFar > 50)
 			return nil
 		}), `"Owner": "true"`},
 		{"determinism", "fails intermittently", withPlanHook(func(context.Context, plugins.Request, plugins.Host, *plugins.Plan) error {
-			if planCount.Add(1)%7 == 0 {
+			if attempts.Add(1)%7 == 0 {
 				return errors.New("the seventh")
 			}
 			return nil
@@ -248,14 +257,15 @@ func planFaults(tree string) []faultyPlugin {
 		{"findings", "no text", withPlan(func(plan *plugins.Plan) { plan.Findings[0].Text = "" }), "non-empty"},
 		{"findings", "nameless object", withPlan(func(plan *plugins.Plan) { plan.Objects[0].Name = "" }), "an object"},
 		{"standard-output", "prints", withPlan(func(*plugins.Plan) { fmt.Println("got here") }), `"got here"`},
-		{"tree", "writes", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/new", nil, 0o600) }), "new: added"},
-		{"tree", "changes", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/old", []byte(time.Now().String()), 0o600) }), "old: was"},
+		{"tree", "creates a file", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/new", nil, 0o600) }), "new: added"},
+		{"tree", "changes a file", withPlan(func(*plugins.Plan) { _ = os.WriteFile(tree+"/old", []byte(time.Now().String()), 0o600) }), "old: was"},
 	}
 }
 
 // stateLock guards the state that a faulty plugin keeps between plans.
 var stateLock = make(chan struct{}, 1)
 
+// withQuery returns a samplePlugin that sends one additional query.
 func withQuery(language mq.Language, text string) samplePlugin {
 	return withPlanHook(func(ctx context.Context, r plugins.Request, host plugins.Host, _ *plugins.Plan) error {
 		_, _ = host.Query(ctx, mq.Query{Language: language, QueueManager: r.Target.Name, Text: text}) // expected to be refused
@@ -267,7 +277,7 @@ func queryFaults() []faultyPlugin {
 	ignoreError := func(error) error { return nil }
 	return []faultyPlugin{
 		{"questions", "change command", withQuery(mq.MQSC, "ALTER QLOCAL(Q1) PUT(DISABLED)"), "a change command is not allowed as a query"},
-		{"questions", "second command", withQuery(mq.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
+		{"questions", "two commands in one query", withQuery(mq.MQSC, "DISPLAY QLOCAL(Q1)\nDELETE QLOCAL(Q1)"), "refused"},
 		{"questions", "undeclared language", withQuery(mq.CTL, "dspmq"), "does not declare the query language CTL"},
 		{"no-answers", "acts without data", samplePlugin{onQueryError: ignoreError}, "without any data"},
 		{"no-answers", "reports nothing", samplePlugin{onQueryError: ignoreError, plan: func(_ context.Context, _ plugins.Request, _ plugins.Host, plan *plugins.Plan) error {
@@ -276,7 +286,7 @@ func queryFaults() []faultyPlugin {
 		}}, "would look healthy"},
 		{"no-answers", "panics", samplePlugin{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: no response"},
 		{"no-answers", "hangs", samplePlugin{onQueryError: func(error) error {
-			time.Sleep(700 * time.Millisecond)
+			time.Sleep(700 * time.Millisecond) // longer than the timeout that the test sets for "hangs"
 			return nil
 		}}, "the call timed out"},
 		{"one-answer-missing", "panics", samplePlugin{onQueryError: func(err error) error { panic(err) }}, "panic in Plan: failed"},

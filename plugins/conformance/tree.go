@@ -37,6 +37,7 @@ func ReadTree(dir string) (Tree, error) {
 	return tree, nil
 }
 
+// describeEntry returns the description of one directory entry that a [Tree] stores.
 func describeEntry(root *os.Root, name string, entry fs.DirEntry) (string, error) {
 	info, err := entry.Info()
 	if err != nil {
@@ -54,7 +55,7 @@ func describeEntry(root *os.Root, name string, entry fs.DirEntry) (string, error
 		target, err := root.Readlink(filepath.FromSlash(name))
 		return text + " to " + target, err
 	default:
-		return text, nil // a directory's time adds nothing to its entries
+		return text, nil // a directory's modification time only reflects changes to its entries
 	}
 }
 

@@ -1,9 +1,10 @@
 // Package plugintest provides helpers for testing plugins.
 //
-// [Plan] plans once against a transcript and returns the plan with its queries, log
-// records and progress. [Start] serves a plugin for a whole test, so that Plan, Confirm
-// and Perform can be called separately. Both use the real protocol in memory, so panics
-// and cancellation behave as in a run.
+// [Plan] plans once against a transcript, which is a file of recorded queries and
+// responses, and returns the plan with its queries, log records and progress. [Start]
+// serves a plugin for a whole test, so that Plan, Confirm and Perform can be called
+// separately. Both use the real protocol in memory, so panics and cancellation behave as
+// in a run.
 //
 // [Conform] runs the checks of package conformance, which "mqhk plugin check" also runs.
 // docs/plugins.md lists them.
@@ -125,6 +126,8 @@ type recorder struct {
 	outcome Outcome
 }
 
+// record runs call with a new recorder. It returns what the recorder collected, together
+// with the plan, result and error that call stored in its Outcome.
 func record(querier mq.Querier, call func(*recorder, *Outcome)) Outcome {
 	rec := &recorder{querier: querier}
 	var result Outcome
@@ -162,8 +165,9 @@ func (rec *recorder) events() conformance.Events {
 	}
 }
 
-// recordHandler is a slog.Handler that accepts every level. Records from the wire carry
-// all their attributes, so WithAttrs and WithGroup are never needed.
+// recordHandler is a slog.Handler that passes records of every level to emit. Records
+// received from a plugin already carry all their attributes, so WithAttrs and WithGroup
+// do nothing.
 type recordHandler struct{ emit func(slog.Record) }
 
 func (recordHandler) Enabled(context.Context, slog.Level) bool { return true }
@@ -205,8 +209,8 @@ func Conform(t *testing.T, p plugins.Plugin, options Options) {
 	}
 }
 
-// testOutput writes to a test's output until the test ends. A call that ignores
-// cancellation may write after that.
+// testOutput writes to a test's output and discards writes after the test has ended,
+// which would panic. A plugin call that ignores cancellation can write that late.
 type testOutput struct {
 	mu  sync.Mutex
 	out io.Writer

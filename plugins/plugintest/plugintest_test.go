@@ -17,7 +17,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// samplePlugin lists the queues of QM1. Its fields add behaviour.
+// samplePlugin lists the queues of QM1. Its fields are optional hooks: plan runs at the
+// end of Plan, perform replaces Perform, and onQueryError sees the error of a failed
+// query.
 type samplePlugin struct {
 	plan         func(context.Context, plugins.Host)
 	perform      func(context.Context, plugins.Action, plugins.Executor) (plugins.Result, error)
@@ -82,6 +84,8 @@ func TestConform(t *testing.T) {
 	Conform(t, samplePlugin{}, Options{Transcript: openSampleTranscript(t)})
 }
 
+// The Outcome of Plan must contain the plan, the queries, the refused query (the plugin
+// does not declare the language CTL), the progress reports and the log records.
 func TestPlanRecordsEverything(t *testing.T) {
 	plugin := samplePlugin{plan: func(ctx context.Context, host plugins.Host) {
 		host.Progress(1, 2, "half")
@@ -119,6 +123,8 @@ func TestPlanRecordsEverything(t *testing.T) {
 	}
 }
 
+// A panic in Plan becomes an error that names the line of the panic, and the plugin can
+// serve the next call.
 func TestPanicFailsOnlyTheCall(t *testing.T) {
 	shouldPanic, line := true, 0
 	plugin := samplePlugin{plan: func(context.Context, plugins.Host) {
@@ -130,11 +136,11 @@ func TestPanicFailsOnlyTheCall(t *testing.T) {
 	started, request := Start(t, plugin), Request(t, plugin, openSampleTranscript(t), nil)
 	outcome := started.Plan(t.Context(), request, openSampleTranscript(t).Player())
 	if wireErr := new(wire.Error); !errors.As(outcome.Err, &wireErr) || !wireErr.Panic || !strings.Contains(wireErr.Text, fmt.Sprintf("panic in Plan: out of queues (plugintest_test.go:%d)", line+1)) {
-		t.Errorf("got %v", outcome.Err)
+		t.Errorf("got %v, want a panic error with the file and line", outcome.Err)
 	}
 	shouldPanic = false
 	if outcome = started.Plan(t.Context(), request, openSampleTranscript(t).Player()); outcome.Err != nil {
-		t.Errorf("afterwards: %v", outcome.Err)
+		t.Errorf("the call after the panic failed: %v", outcome.Err)
 	}
 }
 
@@ -180,6 +186,8 @@ func TestCancelPlan(t *testing.T) {
 	}
 }
 
+// Perform may send the command of its action, but any other command is refused. An error
+// from Confirm reaches the caller.
 func TestPerformSendsItsCommandOnly(t *testing.T) {
 	planned := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING QMGR"}
 	plugin := samplePlugin{perform: func(ctx context.Context, a plugins.Action, executor plugins.Executor) (plugins.Result, error) {
@@ -204,7 +212,8 @@ func TestPerformSendsItsCommandOnly(t *testing.T) {
 	}
 }
 
-// Large responses and plans are sent in parts.
+// Responses and plans that exceed the size of one message must arrive complete. The
+// plugin sends two queries, and each response lists 20,000 queues.
 func TestLargeResponseAndPlan(t *testing.T) {
 	body := strings.Repeat("AMQ8450I: Display queue status details.\n   QUEUE(Q)  TYPE(QUEUE)  CURDEPTH(1)\n", 20_000)
 	outcome := Start(t, samplePlugin{}).Plan(t.Context(), Request(t, samplePlugin{}, openSampleTranscript(t), nil),

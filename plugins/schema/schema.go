@@ -98,6 +98,8 @@ func (v Value) Settings() map[string]any { return v.settings }
 // panicking. It lets the host read settings of different schemas with the same code.
 func (v Value) Lenient() Value { return Value{settings: v.settings} }
 
+// get returns the setting with the given name. It panics if v has a schema in which the
+// setting is missing or does not have one of the given kinds.
 func get[T any](v Value, name string, kinds ...Kind) T {
 	if v.kinds != nil {
 		switch kind, ok := v.kinds[name]; {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// A misspelled name must not read as zero: a zero percentage would change systems.
+// A getter returns the setting's value, and panics for a misspelled name or a setting of
+// another kind. Returning zero instead could make a plugin act on a threshold of 0.
 func TestGettersCheckSchema(t *testing.T) {
 	value, err := New(Schema{Fields: []Field{
 		{Name: "word", Kind: String, Default: "x"},
@@ -40,13 +41,14 @@ func TestGettersCheckSchema(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := valueOrPanic(value, tt.get); got != tt.want {
-				t.Errorf("%s, want %s", got, tt.want)
+				t.Errorf("got %s, want %s", got, tt.want)
 			}
 		})
 	}
 }
 
-// Getters panic with an empty schema, but not without a schema.
+// A getter panics for an unknown setting if the schema is empty. The zero Value has no
+// schema at all, and its getters return zero.
 func TestGettersWithoutSettings(t *testing.T) {
 	get := func(v Value) any { return v.Int("percent") }
 	empty, err := New(Schema{}, nil)
@@ -57,10 +59,11 @@ func TestGettersWithoutSettings(t *testing.T) {
 		t.Errorf("an empty schema: %s, want %s", got, want)
 	}
 	if got := valueOrPanic(Value{}, get); got != "0" {
-		t.Errorf("the zero value: %s", got)
+		t.Errorf("the zero Value: got %s, want 0", got)
 	}
 }
 
+// valueOrPanic returns the result of get as text, or the panic message if get panics.
 func valueOrPanic(v Value, get func(Value) any) (text string) {
 	defer func() {
 		if value := recover(); value != nil {

@@ -2,12 +2,13 @@
 //
 //	func main() { serve.Plugin(myPlugin{}) }
 //
-// The plugin serves gRPC through go-plugin, on a socket in a private directory with
-// mutual TLS, and exits when the host does. A panic in a call becomes that call's error,
-// so other targets are not affected. Log records are forwarded to the host.
+// The host, which is the mqhk process that starts the plugin, calls it over gRPC through
+// github.com/hashicorp/go-plugin, on a socket in a private directory with mutual TLS. The
+// plugin exits when the host does. A panic in a call becomes that call's error, so other
+// targets are not affected. Log records are forwarded to the host.
 //
-// The protocol is defined in proto/mqhk/plugin/v1/plugin.proto. Everything but [Plugin]
-// and its options is exported for the host and the test packages.
+// The protocol is defined in proto/mqhk/plugin/v1/plugin.proto. Plugin authors need only
+// [Plugin] and its options; the rest is exported for the host and the test packages.
 package serve
 
 //go:generate go tool -modfile=../../tools/proto/go.mod buf generate

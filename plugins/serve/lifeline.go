@@ -7,22 +7,25 @@ import (
 	"strconv"
 )
 
-// watchLifeline calls exit when the host exits. A pipe is needed because kill -9 of the
-// host sends no signal to its children (go-plugin issue 10). It does nothing if spec is
-// empty.
+// watchLifeline calls exit when the host process exits. The lifeline is a pipe whose
+// write end the host holds open, so the plugin reads EOF when the host exits. A pipe is
+// needed because kill -9 of the host sends no signal to its children (go-plugin issue
+// 10). spec is the value of [EnvLifeline]; if it is empty, watchLifeline does nothing.
 func watchLifeline(spec string, exit func(code int)) error {
 	pipe, err := openLifeline(spec)
 	if pipe == nil || err != nil {
 		return err
 	}
 	go func() {
-		// The host never writes, so the read returns only when it exits.
+		// The host never writes, so the read returns only when the host exits.
 		_, _ = io.Copy(io.Discard, pipe)
 		exit(1)
 	}()
 	return nil
 }
 
+// openLifeline opens the pipe that spec names: "stdin" or a file descriptor number. It
+// returns nil if spec is empty.
 func openLifeline(spec string) (*os.File, error) {
 	switch spec {
 	case "":

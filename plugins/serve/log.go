@@ -10,12 +10,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// maxText is the length in bytes at which a log message or attribute is truncated. The
+// maxLogText is the length in bytes at which a log message or attribute is truncated. The
 // host applies its own limit as well.
-const maxText = 64 << 10
+const maxLogText = 64 << 10
 
-// logHandler is a slog.Handler that sends records to the host. It uses fallback when the
-// session is closed or the send fails.
+// logHandler is a slog.Handler that sends a plugin's log records to the host over the
+// stream of the current call (see [session]). If the call has ended or the send fails, it
+// passes the record to fallback.
 type logHandler struct {
 	session    *session
 	attributes []*wire.LogAttribute // from WithAttrs
@@ -104,8 +105,8 @@ func appendAttr(list []*wire.LogAttribute, prefix string, a slog.Attr) []*wire.L
 }
 
 func truncate(text string) string {
-	if len(text) <= maxText {
+	if len(text) <= maxLogText {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxText], "") + "..."
+	return strings.ToValidUTF8(text[:maxLogText], "") + "..."
 }

@@ -10,7 +10,7 @@ import (
 // maxStack is the number of bytes kept of a panic's stack trace.
 const maxStack = 8 << 10
 
-// maxFrames limits the search for the plugin author's frame.
+// maxFrames is the number of stack frames that panicLocation examines.
 const maxFrames = 64
 
 func currentStack() []byte {
@@ -18,8 +18,9 @@ func currentStack() []byte {
 	return buffer[:runtime.Stack(buffer, false)]
 }
 
-// sdkPackages are skipped when locating a panic, so that a panic in a schema.Value getter
-// is attributed to its caller.
+// sdkPackages are skipped when locating a panic, so that the reported location is in the
+// plugin author's code. For example, a panic in a schema.Value getter is attributed to
+// the caller of the getter.
 var sdkPackages = []string{"runtime", "github.com/mqhk/mqhk/plugins/serve", "github.com/mqhk/mqhk/plugins/schema"}
 
 // panicLocation returns " (file:line)" for the plugin code that panicked, or "" if the
@@ -27,13 +28,13 @@ var sdkPackages = []string{"runtime", "github.com/mqhk/mqhk/plugins/serve", "git
 func panicLocation() string {
 	pcs := make([]uintptr, maxFrames)
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(1, pcs)])
-	for panicked := false; ; {
+	for pastPanic := false; ; {
 		frame, more := frames.Next()
 		switch {
 		case frame.Function == "runtime.gopanic":
-			panicked = true
-		case !panicked: // a frame of the deferred function
-		case strings.HasSuffix(frame.Function, "(*server).runCall"): // the caller of the plugin's code
+			pastPanic = true
+		case !pastPanic: // still in the deferred function, which runs above the panic
+		case strings.HasSuffix(frame.Function, "(*server).runCall"): // runCall calls the plugin, so no plugin frame follows
 			return ""
 		case !isSDKFrame(frame):
 			return fmt.Sprintf(" (%s:%d)", filepath.Base(frame.File), frame.Line)

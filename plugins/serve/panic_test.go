@@ -15,6 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// The error for a panic names the file and line in the plugin's code, even if the panic
+// is raised inside the SDK.
 func TestPanicLocation(t *testing.T) {
 	config, err := schema.New(schema.Schema{}, nil)
 	if err != nil {
@@ -32,7 +34,7 @@ func TestPanicLocation(t *testing.T) {
 		do   func()
 		want string
 	}{
-		"a nil map": {func() {
+		"write to a nil map": {func() {
 			markNextLine()
 			nilMap["x"] = 1
 		}, "panic in Plan: assignment to entry in nil map"},
@@ -51,7 +53,7 @@ func TestPanicLocation(t *testing.T) {
 				return plugins.Plan{}, nil
 			})
 			if want := fmt.Sprintf("%s (panic_test.go:%d)", tt.want, line); got != want {
-				t.Errorf("%s, want %s", got, want)
+				t.Errorf("got %s, want %s", got, want)
 			}
 		})
 	}
@@ -63,7 +65,7 @@ func TestPanicLocationInLibrary(t *testing.T) {
 		return plugins.Plan{}, fmt.Errorf("%s", regexp.MustCompile("(")) //nolint:staticcheck // the panic is intended
 	})
 	if ok, _ := filepath.Match("panic in Plan: *(regexp.go:[0-9]*)", got); !ok {
-		t.Error(got)
+		t.Errorf("got %q, want a location in regexp.go", got)
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// windowSize is the flow-control window of one stream in bytes. Four messages of
-// wire.PartSize let encoding, sending and decoding overlap.
+// windowSize is the gRPC flow-control window of one stream, in bytes. It holds four
+// messages of wire.PartSize, so that encoding, sending and decoding can overlap.
 const windowSize = 4 * wire.PartSize
 
 // Option configures [Plugin].
@@ -72,11 +72,12 @@ func serverOptions() []grpc.ServerOption {
 	}
 }
 
-// ProtocolVersion is the version of the plugin protocol. It increases only when an old
-// reader would misread a new sender, not when fields are added.
+// ProtocolVersion is the version of the plugin protocol. It increases only when an older
+// program would misread the messages of a newer one, not when fields are added.
 const ProtocolVersion = 1
 
-// ServiceName is the name under which go-plugin dispenses the plugin's service.
+// ServiceName is the name under which the host requests the plugin's service from
+// go-plugin.
 const ServiceName = "mqhk"
 
 // EnvLifeline is the environment variable that identifies the lifeline: a file descriptor
@@ -99,16 +100,17 @@ func Handshake() goplugin.HandshakeConfig {
 	}
 }
 
-// Versions returns the go-plugin services for each supported protocol version. A host
-// passes nil.
+// Versions returns the go-plugin services for each supported protocol version. A plugin
+// passes its server; the host, which is only a client, passes nil.
 func Versions(server wire.PluginServer) map[int]goplugin.PluginSet {
 	return map[int]goplugin.PluginSet{
 		ProtocolVersion: {ServiceName: &service{server: server}},
 	}
 }
 
-// service connects the generated gRPC code to go-plugin. The broker is unused, because
-// each call has its own stream.
+// service connects the generated gRPC code to go-plugin. go-plugin's GRPCBroker, which
+// opens extra connections, is not needed, because each call has its own bidirectional
+// stream.
 type service struct {
 	goplugin.NetRPCUnsupportedPlugin
 	server wire.PluginServer

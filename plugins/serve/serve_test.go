@@ -22,6 +22,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// envServe, if set in the environment, makes the test binary act as a plugin instead of
+// running the tests.
 const envServe = "MQHK_TEST_SERVE"
 
 func TestMain(m *testing.M) {
@@ -77,7 +79,9 @@ func startMessage(s *wire.Start) *wire.FromHost {
 	return &wire.FromHost{Message: &wire.FromHost_Start{Start: s}}
 }
 
-// runPlan runs one Plan call and returns the messages that the plugin sent.
+// runPlan runs one Plan call in which the host sends the given messages. It returns the
+// messages that the plugin sent. fallback receives the records that are logged after the
+// call.
 func runPlan(t *testing.T, fallback io.Writer, p planFunc, messages ...*wire.FromHost) ([]*wire.FromPlugin, error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -99,15 +103,19 @@ func runPlan(t *testing.T, fallback io.Writer, p planFunc, messages ...*wire.Fro
 	return sent, err
 }
 
+// A plugin that is started without the host's handshake cookie must exit with status 1
+// and a message.
 func TestRefusesToRunDirectly(t *testing.T) {
 	command := exec.Command(os.Args[0])
 	command.Env = append(os.Environ(), envServe+"=1")
 	out, err := command.CombinedOutput()
 	if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 1 || !strings.Contains(string(out), "cannot be run directly") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v and output %s; want exit status 1 and an explanation", err, out)
 	}
 }
 
+// The plugin must exit when its lifeline, the pipe from the host, is closed. An invalid
+// value of EnvLifeline is an error; an empty value is not.
 func TestLifeline(t *testing.T) {
 	command := exec.Command(os.Args[0])
 	handshake := Handshake()
@@ -133,6 +141,8 @@ func TestLifeline(t *testing.T) {
 	}
 }
 
+// A call fails without reaching the plugin unless it begins with a Start message and the
+// number of PreviousResults messages that Start announces.
 func TestCallBeginsWithStart(t *testing.T) {
 	unusedPlan := planFunc(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) {
 		t.Error("Plan was called")
@@ -165,6 +175,8 @@ func TestPanicBecomesAFailure(t *testing.T) {
 	}
 }
 
+// The parts of concurrent responses are matched to their queries by ID. Parts with an
+// unknown ID or for a completed query are ignored.
 func TestInterleavedResponseParts(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -190,10 +202,12 @@ func TestInterleavedResponseParts(t *testing.T) {
 	}
 	responses := map[string]bool{<-got: true, <-got: true}
 	if !responses["ab<nil>"] || !responses["c<nil>"] {
-		t.Errorf("got %v", responses)
+		t.Errorf("got responses %v, want ab and c without errors", responses)
 	}
 }
 
+// When the context of a query ends, the query returns and a Cancel message is sent to the
+// host.
 func TestAbandonedQueryIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -215,6 +229,8 @@ func TestAbandonedQueryIsCancelled(t *testing.T) {
 	}
 }
 
+// If a plugin keeps its Host after the call has returned, queries fail, progress is
+// dropped and log records go to the fallback handler.
 func TestHostAfterCallReturns(t *testing.T) {
 	var saved plugins.Host
 	var fallback strings.Builder
@@ -235,6 +251,8 @@ func TestHostAfterCallReturns(t *testing.T) {
 	}
 }
 
+// Log records at or above the level in the Start message are sent to the host, with typed
+// attributes and flattened groups.
 func TestLogRecordsAreForwarded(t *testing.T) {
 	timestamp := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	sent, err := runPlan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
@@ -266,6 +284,8 @@ func TestLogRecordsAreForwarded(t *testing.T) {
 	}
 }
 
+// Of 10,001 rapid progress reports only a few are sent, and the final report is among
+// them. The last message of the call is the plan.
 func TestProgressIsThrottled(t *testing.T) {
 	sent, err := runPlan(t, io.Discard, func(_ context.Context, _ plugins.Request, h plugins.Host) (plugins.Plan, error) {
 		for i := range int64(10_001) {
@@ -274,13 +294,15 @@ func TestProgressIsThrottled(t *testing.T) {
 		return plugins.Plan{}, nil
 	}, startMessage(&wire.Start{}))
 	if err != nil || len(sent) < 3 || len(sent) > 90 {
-		t.Fatalf("%d messages, %v", len(sent), err)
+		t.Fatalf("got %d messages and error %v, want 3 to 90 messages", len(sent), err)
 	}
 	if end := sent[len(sent)-2].GetProgress(); end.GetDone() != 10_000 {
 		t.Errorf("the last progress is %v", end)
 	}
 }
 
+// A Start message with an invalid request must give a Failure message and must not crash
+// the server.
 func FuzzStart(f *testing.F) {
 	f.Add("receivers", int64(1), int32(0), uint32(0))
 	f.Fuzz(func(t *testing.T, name string, number int64, kind int32, ref uint32) {

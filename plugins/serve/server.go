@@ -17,12 +17,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// server implements the gRPC service by calling a plugin.
+// server implements the gRPC service of the plugin protocol by calling a plugin. Plan,
+// Confirm and Perform are streaming calls, during which the plugin sends queries to the
+// host through a [session].
 type server struct {
 	wire.UnimplementedPluginServer
 	plugin        plugins.Plugin
 	stderr        io.Writer    // the original standard error
-	fallback      slog.Handler // for records logged outside a stream
+	fallback      slog.Handler // handles records that are logged outside a streaming call
 	restoreStderr func()       // restores os.Stderr; may be nil
 	restoreOnce   sync.Once
 	calls         sync.WaitGroup
@@ -107,8 +109,10 @@ func (s *server) Perform(stream callStream) error {
 	})
 }
 
-func (s *server) serveAction(call string, stream callStream, fn func(*session, plugins.Action) (plugins.Result, error)) error {
-	return s.serve(call, stream, func(session *session, start *callStart) error {
+// serveAction runs a Confirm or Perform call: it decodes the action, calls fn and sends
+// the result.
+func (s *server) serveAction(callName string, stream callStream, fn func(*session, plugins.Action) (plugins.Result, error)) error {
+	return s.serve(callName, stream, func(session *session, start *callStart) error {
 		action, err := wire.DecodeAction(start.message.GetStrings(), start.message.GetAction())
 		if err != nil {
 			return err
@@ -121,9 +125,9 @@ func (s *server) serveAction(call string, stream callStream, fn func(*session, p
 	})
 }
 
-// serve runs one streaming call. An error from the plugin is sent as a Failure message
-// rather than as the stream's status, which preserves its type.
-func (s *server) serve(call string, stream callStream, fn func(*session, *callStart) error) error {
+// serve runs one streaming call. An error from the plugin is sent as a Failure message,
+// because a gRPC status would lose the error's type.
+func (s *server) serve(callName string, stream callStream, fn func(*session, *callStart) error) error {
 	start, err := receiveStart(stream)
 	if err != nil {
 		return err
@@ -132,7 +136,7 @@ func (s *server) serve(call string, stream callStream, fn func(*session, *callSt
 	defer session.close()
 	defer releaseMemory()
 	go session.receive()
-	err = s.runCall(call, func() error { return fn(session, start) })
+	err = s.runCall(callName, func() error { return fn(session, start) })
 	if err == nil {
 		return nil
 	}
@@ -146,21 +150,22 @@ func (s *server) serve(call string, stream callStream, fn func(*session, *callSt
 // maxIdleMemory is the heap size in bytes that a plugin may keep between calls.
 const maxIdleMemory = 32 << 20
 
-// releaseMemory returns a large heap to the operating system. A run starts several
-// plugins, and most of them are idle at any time.
+// releaseMemory returns unused memory to the operating system if the heap exceeds
+// maxIdleMemory. A run starts several plugins, and most of them are idle at any time.
 func releaseMemory() {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	if m.HeapSys-m.HeapReleased > maxIdleMemory {
-		go debug.FreeOSMemory() // the host already has the result
+		go debug.FreeOSMemory() // in the background, so that the call can end at once
 	}
 }
 
 // runCall runs plugin code. A panic becomes an error with its source location, and the
-// stack goes to standard error, of which the host keeps the last lines. runCall also
-// restores os.Stderr, because output written to go-plugin's pipe just before the process
-// exits would be lost.
-func (s *server) runCall(call string, fn func() error) (err error) {
+// stack goes to standard error, of which the host keeps the last lines.
+//
+// go-plugin replaces os.Stderr with a pipe, and output written to that pipe just before
+// the process exits would be lost. The first runCall therefore restores os.Stderr.
+func (s *server) runCall(callName string, fn func() error) (err error) {
 	s.callsMu.Lock()
 	s.calls.Add(1)
 	s.callsMu.Unlock()
@@ -170,7 +175,7 @@ func (s *server) runCall(call string, fn func() error) (err error) {
 	}
 	defer func() {
 		if value := recover(); value != nil {
-			err = &wire.Error{Text: fmt.Sprintf("panic in %s: %v%s", call, value, panicLocation()), Panic: true}
+			err = &wire.Error{Text: fmt.Sprintf("panic in %s: %v%s", callName, value, panicLocation()), Panic: true}
 			_, _ = fmt.Fprintf(s.stderr, "%v\n%s", err, currentStack())
 		}
 	}()
@@ -178,7 +183,7 @@ func (s *server) runCall(call string, fn func() error) (err error) {
 }
 
 // wait blocks until all calls have returned. Closing the connection cancels their
-// contexts; the host kills a plugin that ignores that.
+// contexts; the host kills a plugin that ignores the cancellation.
 func (s *server) wait() {
 	s.callsMu.Lock()
 	defer s.callsMu.Unlock()

@@ -19,7 +19,9 @@ const progressInterval = 50 * time.Millisecond
 
 var errSessionClosed = errors.New("the host was used after its call had returned")
 
-// session implements plugins.Host over the stream of one call.
+// session implements plugins.Host over the gRPC stream of one call. It gives each query
+// an ID, so that several queries can be pending at once. The host sends each response in
+// one or more parts that carry this ID.
 type session struct {
 	stream    callStream
 	logger    *slog.Logger
@@ -46,7 +48,7 @@ func newSession(stream callStream, level slog.Level, fallback slog.Handler) *ses
 	return s
 }
 
-// close fails all pending and future requests.
+// close ends the session. Pending and future queries fail.
 func (s *session) close() { s.closeOnce.Do(func() { close(s.closed) }) }
 
 func (s *session) isClosed() bool {
@@ -130,8 +132,8 @@ func (s *session) roundTrip(ctx context.Context, message func(id uint64) *wire.F
 	}
 }
 
-// joinParts concatenates parts. A response can be many megabytes, so a single part is not
-// copied.
+// joinParts concatenates the parts of a response. It returns a single part without
+// copying it.
 func joinParts(parts [][]byte) []byte {
 	if len(parts) == 1 {
 		return parts[0]
@@ -139,6 +141,7 @@ func joinParts(parts [][]byte) []byte {
 	return bytes.Join(parts, nil)
 }
 
+// register allocates an ID for a new query and marks the query as pending.
 func (s *session) register() (uint64, *pendingQuery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -154,8 +157,8 @@ func (s *session) unregister(id uint64) {
 	delete(s.pending, id)
 }
 
-// Progress sends a progress message, at most once per progressInterval. The final one is
-// always sent.
+// Progress sends a progress message, at most once per progressInterval. The final
+// message, in which done equals total, is always sent.
 func (s *session) Progress(done, total int64, label string) {
 	now := time.Now()
 	s.mu.Lock()
@@ -177,7 +180,7 @@ func (s *session) Log() *slog.Logger { return s.logger }
 // executor implements plugins.Executor.
 type executor struct{ *session }
 
-// Do sends the action's command. The host refuses any other.
+// Do asks the host to send the action's command. The host refuses any other command.
 func (e executor) Do(ctx context.Context, command plugins.Command) (mq.Response, error) {
 	return e.roundTrip(ctx, func(id uint64) *wire.FromPlugin {
 		execute := &wire.Execute{Id: id, Command: wire.EncodeCommand(command)}

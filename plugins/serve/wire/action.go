@@ -9,7 +9,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// EncodeAction encodes an action and returns it with its string table.
+// EncodeAction encodes an action. The message refers to its strings by index into a
+// string table (see string_table.go), which is returned with it.
 func EncodeAction(a plugins.Action) (strings []string, action *Action) {
 	var table tableWriter
 	table.reset()
@@ -60,7 +61,7 @@ func decodeAction(t *tableReader, a *Action) plugins.Action {
 			Text:         t.text(a.GetCommandText()),
 		},
 		Object: t.text(a.GetObject()),
-		Items:  t.list(a.GetItems()),
+		Items:  t.textList(a.GetItems()),
 		Segment: recovery.SegmentID{
 			QueueManager: t.text(a.GetSegmentQueueManager()),
 			Library:      t.text(a.GetSegmentLibrary()),
@@ -68,13 +69,14 @@ func decodeAction(t *tableReader, a *Action) plugins.Action {
 		},
 		Fingerprint: t.text(a.GetFingerprint()),
 		Store:       t.text(a.GetStore()),
-		DependsOn:   t.list(a.GetDependsOn()),
+		DependsOn:   t.textList(a.GetDependsOn()),
 		Timeout:     time.Duration(a.GetTimeoutNanos()),
 		Reason:      t.text(a.GetReason()),
 	}
 }
 
-// actionSize returns an upper bound on the encoded size of a, including its strings.
+// actionSize returns an upper bound on the encoded size of an action in bytes, including
+// its strings.
 func actionSize(a *plugins.Action) int {
 	const stringFields = 13 // the number of strings summed below
 	size := rowSize + stringFields*refSize + len(a.ID) + len(a.QueueManager) + len(a.Kind) +

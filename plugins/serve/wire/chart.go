@@ -6,7 +6,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// addChart adds a chart as a single row, whatever its size.
+// addChart adds a chart to the current part of the plan (see plan_encode.go). A chart is
+// never split between parts, whatever its size.
 func (e *planEncoder) addChart(chart *plugins.Chart) error {
 	texts, items := chartStrings(chart)
 	if err := e.reserveRow(items*rowSize, texts...); err != nil {
@@ -67,8 +68,9 @@ func encodeChart(t *tableWriter, in *plugins.Chart) *Chart {
 	return chart
 }
 
-// addCharts decodes the charts of a part. It rejects charts over the limits and
-// non-finite values, which a JSON report cannot represent.
+// addCharts decodes the charts in one part of a plan. It rejects charts that exceed the
+// limits in package plugins, and values that are NaN or infinite, which a JSON report
+// cannot represent.
 func (d *PlanDecoder) addCharts(t *tableReader, charts []*Chart) error {
 	if len(d.plan.Charts)+len(charts) > plugins.MaxCharts {
 		return fmt.Errorf("the plan has more than %d charts", plugins.MaxCharts)

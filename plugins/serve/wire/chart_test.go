@@ -7,6 +7,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// The plan decoder must reject charts that exceed the limits, contain non-finite numbers
+// or refer to a missing string. Exactly MaxCharts charts are accepted.
 func TestDecoderRejectsInvalidCharts(t *testing.T) {
 	emptyCharts := func(n int) []*Chart {
 		charts := make([]*Chart, n)
@@ -19,11 +21,11 @@ func TestDecoderRejectsInvalidCharts(t *testing.T) {
 		name  string
 		parts []*PlanPart
 	}{
-		{"too many", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts + 1), Last: true}}},
-		{"too many in two parts", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts)}, {Charts: emptyCharts(1), Last: true}}},
+		{"too many charts", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts + 1), Last: true}}},
+		{"too many charts across two messages", []*PlanPart{{Charts: emptyCharts(plugins.MaxCharts)}, {Charts: emptyCharts(1), Last: true}}},
 		{"too many values", []*PlanPart{{Charts: []*Chart{{Values: make([]*ChartValue, plugins.MaxChartItems+1)}}, Last: true}}},
 		{"too many spans", []*PlanPart{{Charts: []*Chart{{Rows: []*ChartRow{{Spans: make([]*ChartSpan, plugins.MaxChartItems)}}}}, Last: true}}},
-		{"not a number", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{Value: math.NaN()}}}}, Last: true}}},
+		{"a value is NaN", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{Value: math.NaN()}}}}, Last: true}}},
 		{"infinite upper bound", []*PlanPart{{Charts: []*Chart{{Values: []*ChartValue{{High: math.Inf(1)}}}}, Last: true}}},
 		{"infinite limit", []*PlanPart{{Charts: []*Chart{{Limits: []*ChartLimit{{Value: math.Inf(-1)}}}}, Last: true}}},
 		{"title reference out of range", []*PlanPart{{Charts: []*Chart{{Title: 1}}, Last: true}}},
@@ -31,7 +33,7 @@ func TestDecoderRejectsInvalidCharts(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			if plan, err := decodeParts(test.parts); err == nil {
-				t.Errorf("got a plan with %d charts", len(plan.Charts))
+				t.Errorf("got a plan with %d charts, want an error", len(plan.Charts))
 			}
 		})
 	}

@@ -4,6 +4,6 @@
 // need it.
 //
 // The conversion is lossless, except that an empty slice becomes nil and a time zone
-// becomes its offset. An enum number that does not fit the Go type becomes the zero
-// value, which is the safe one: keep, unknown or no strategy.
+// becomes its UTC offset. An enum number that does not fit the Go type becomes a safe
+// value: for example, the verdict keep, the state unknown or the severity critical.
 package wire

@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+// Each attribute must keep its type. An attribute without a value, or a nil attribute,
+// decodes as an empty string.
 func TestDecodeLogRecord(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	r := DecodeLogRecord(&LogRecord{Time: EncodeTime(at), Level: 4, Message: "late", Attributes: []*LogAttribute{
@@ -28,7 +30,7 @@ func TestDecodeLogRecord(t *testing.T) {
 	want := "text=String x; flag=Bool true; number=Int64 -1; count=Uint64 1; real=Float64 0.5; took=Duration 1s; " +
 		"time=Time 2026-05-28 02:00:00 +0000 UTC; nothing=String ; =String "
 	if text := strings.Join(got, "; "); !r.Time.Equal(at) || r.Level != slog.LevelWarn || r.Message != "late" || text != want {
-		t.Errorf("%s %s %q %s", r.Time, r.Level, r.Message, text)
+		t.Errorf("unexpected record: time %s, level %s, message %q, attributes %s", r.Time, r.Level, r.Message, text)
 	}
 	if empty := DecodeLogRecord(nil); !empty.Time.IsZero() || empty.Message != "" {
 		t.Errorf("nil record: %v", empty)

@@ -16,11 +16,12 @@ const maxManagers = 4096
 
 var errAfterLast = errors.New("a part follows the last one")
 
-// PlanDecoder assembles a plan from its parts. The zero value is ready to use.
+// PlanDecoder assembles a plan from the messages, called parts, that [EncodePlan]
+// produces; plan_encode.go describes the format. The zero value is ready to use.
 type PlanDecoder struct {
-	plan plugins.Plan
-	next int // index of the next queue manager
-	done bool
+	plan        plugins.Plan
+	nextManager int // index of the queue manager whose header is expected next
+	done        bool
 }
 
 // Add decodes the next part. It fails if the part is out of order or has an invalid
@@ -60,29 +61,30 @@ func (d *PlanDecoder) Plan() (plugins.Plan, error) {
 	return d.plan, nil
 }
 
-// addManager decodes the rows of one queue manager. A header starts the next queue
-// manager, and a part without one continues the current one.
+// addManager decodes the rows of a part that belong to one queue manager: its segments,
+// verdicts, required ranges, copies and findings. A part with a header starts the next
+// queue manager, and a part without a header continues the current one.
 func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
 	index := int64(part.GetManager())
 	if header := part.GetHeader(); header != nil {
-		if index != int64(d.next) || index >= maxManagers {
-			return fmt.Errorf("header of queue manager %d, expected %d (limit %d)", index, d.next, maxManagers)
+		if index != int64(d.nextManager) || index >= maxManagers {
+			return fmt.Errorf("header of queue manager %d, expected %d (limit %d)", index, d.nextManager, maxManagers)
 		}
 		m, err := decodeHeader(t, header)
 		if err != nil {
 			return err
 		}
 		d.plan.Decision.Managers = append(d.plan.Decision.Managers, m)
-		d.next++
+		d.nextManager++
 	}
 	rows := len(part.GetSegments()) + len(part.GetVerdicts()) + len(part.GetRequiredRanges()) + len(part.GetCopies()) + len(part.GetInventoryFindings())
 	if rows == 0 {
 		return nil
 	}
-	if d.next == 0 || index != int64(d.next-1) {
+	if d.nextManager == 0 || index != int64(d.nextManager-1) {
 		return fmt.Errorf("rows of queue manager %d are out of order", index)
 	}
-	m := &d.plan.Decision.Managers[d.next-1]
+	m := &d.plan.Decision.Managers[d.nextManager-1]
 	decodeSegments(t, part.GetSegments(), &m.Inventory)
 	m.Verdicts = grow(m.Verdicts, len(part.GetVerdicts()))
 	for _, v := range part.GetVerdicts() {
@@ -102,6 +104,7 @@ func (d *PlanDecoder) addManager(t *tableReader, part *PlanPart) error {
 	return nil
 }
 
+// decodeHeader decodes the fields of a queue manager's decision that are not lists.
 func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDecision, err error) {
 	m.Inventory.QueueManager = t.text(header.GetQueueManager())
 	m.Inventory.Incarnation = t.text(header.GetIncarnation())
@@ -127,6 +130,7 @@ func decodeHeader(t *tableReader, header *ManagerHeader) (m recovery.ManagerDeci
 	return m, nil
 }
 
+// decodeRecovery decodes the counts of the segments that one kind of recovery reads.
 func decodeRecovery(t *tableReader, r *Recovery) (out recovery.Recovery, err error) {
 	out.Readiness = decodeEnum[recovery.Readiness](r.GetReady())
 	out.First, out.Last = t.text(r.GetFirst()), t.text(r.GetLast())
@@ -178,6 +182,7 @@ func decodeCopies(t *tableReader, copies []*Copy, inventory *recovery.Inventory)
 	}
 }
 
+// decodeFindings appends the decoded findings to out.
 func decodeFindings(t *tableReader, findings []*Finding, out []finding.Finding) []finding.Finding {
 	for _, f := range findings {
 		severity := finding.Critical // treat an unknown severity as the worst
@@ -189,7 +194,8 @@ func decodeFindings(t *tableReader, findings []*Finding, out []finding.Finding) 
 	return out
 }
 
-// addPlanRows decodes the rows that belong to the plan as a whole.
+// addPlanRows decodes the findings, objects and actions of a part, which belong to the
+// plan as a whole.
 func (d *PlanDecoder) addPlanRows(t *tableReader, part *PlanPart) {
 	plan := &d.plan
 	plan.Decision.Findings = decodeFindings(t, part.GetDecisionFindings(), plan.Decision.Findings)

@@ -9,14 +9,23 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// A plan can be too large for one gRPC message, so it is sent as a sequence of parts
+// (PlanPart messages). A row is one list element in a part, such as a segment, a verdict,
+// a finding or an action. Rows refer to their strings by index into the string table of
+// their part (see string_table.go).
+//
+// The queue managers come first, each with a header followed by its rows. The rows of the
+// plan as a whole come last.
+
 const (
 	// PartSize is the maximum size in bytes of one part of a plan, a response or the
 	// previous results. A larger row is sent in a part of its own.
 	PartSize = 256 << 10
 
-	// rowSize is an upper bound on the size of a row without its strings and lists:
-	// eleven fields of at most eleven bytes, and a time. refSize is an upper bound on a
-	// string reference or a string's framing.
+	// rowSize is an upper bound on the size in bytes of a row without its strings and
+	// lists: eleven fields of at most eleven bytes, and a time. refSize is an upper bound
+	// on the size of a reference into the string table, and on the protobuf overhead of
+	// one string in that table.
 	rowSize = 160
 	refSize = 6
 )
@@ -41,20 +50,21 @@ func EncodePlan(plan plugins.Plan, send func(*PlanPart) error) error {
 
 // planEncoder fills one part at a time and sends it when it is full.
 type planEncoder struct {
-	send  func(*PlanPart) error
-	part  *PlanPart
-	table tableWriter
-	index int // index of the current queue manager
-	size  int // upper bound on the size of part
+	send         func(*PlanPart) error
+	part         *PlanPart
+	table        tableWriter
+	managerIndex int // index of the current queue manager
+	size         int // upper bound on the size of part
 }
 
 func (e *planEncoder) startPart() {
-	e.part = &PlanPart{Manager: uint32(e.index)}
+	e.part = &PlanPart{Manager: uint32(e.managerIndex)}
 	e.table.reset()
 	e.size = rowSize
 }
 
-// reserve accounts for a row of the given size, starting a new part if it does not fit.
+// reserve adds the size of a row to the current part. If the row does not fit and the
+// part is not empty, it first sends the part and starts a new one.
 func (e *planEncoder) reserve(size int) error {
 	if e.size+size > PartSize && e.size > rowSize {
 		if err := e.flush(); err != nil {
@@ -65,6 +75,7 @@ func (e *planEncoder) reserve(size int) error {
 	return nil
 }
 
+// flush sends the current part and starts a new one.
 func (e *planEncoder) flush() error {
 	e.part.Strings = e.table.strings
 	if err := e.send(e.part); err != nil {
@@ -74,9 +85,10 @@ func (e *planEncoder) flush() error {
 	return nil
 }
 
-// reserveRow reserves space for a row with the given strings and extra bytes.
-func (e *planEncoder) reserveRow(extra int, texts ...string) error {
-	size := rowSize + extra
+// reserveRow is like reserve, but computes the row's size from its strings and
+// extraBytes. Strings that are already in the table take no further space.
+func (e *planEncoder) reserveRow(extraBytes int, texts ...string) error {
+	size := rowSize + extraBytes
 	for _, text := range texts {
 		if !e.table.has(text) {
 			size += len(text) + refSize
@@ -85,13 +97,15 @@ func (e *planEncoder) reserveRow(extra int, texts ...string) error {
 	return e.reserve(size)
 }
 
+// addManager adds the decision for one queue manager: a header followed by its rows. A
+// part holds the rows of only one queue manager.
 func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 	if index > 0 {
 		if err := e.flush(); err != nil {
 			return err
 		}
 	}
-	e.index, e.part.Manager = index, uint32(index)
+	e.managerIndex, e.part.Manager = index, uint32(index)
 	if err := e.addHeader(m); err != nil {
 		return err
 	}
@@ -114,9 +128,10 @@ func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 	return e.addFindings(m.Inventory.Findings, func(p *PlanPart) *[]*Finding { return &p.InventoryFindings })
 }
 
+// addHeader adds the fields of a queue manager's decision that are not lists.
 func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
 	outlook := &m.Outlook
-	err := e.reserveRow(3*rowSize, // for the three recoveries
+	err := e.reserveRow(3*rowSize, // for the three Recovery messages in the header
 		m.Inventory.QueueManager, m.Inventory.Incarnation,
 		outlook.Restart.First, outlook.Restart.Last, outlook.Media.First, outlook.Media.Last, outlook.StartupDamage.First, outlook.StartupDamage.Last)
 	if err != nil {
@@ -196,12 +211,14 @@ func (e *planEncoder) addCopies(copies []recovery.Copy) error {
 	return nil
 }
 
-func (e *planEncoder) addFindings(findings []finding.Finding, list func(*PlanPart) *[]*Finding) error {
+// addFindings adds findings to the field of the current part that field selects. It takes
+// a function because the current part changes when a part is full.
+func (e *planEncoder) addFindings(findings []finding.Finding, field func(*PlanPart) *[]*Finding) error {
 	for _, f := range findings {
 		if err := e.reserveRow(0, string(f.Code), f.Text); err != nil {
 			return err
 		}
-		rows := list(e.part)
+		rows := field(e.part)
 		*rows = append(*rows, &Finding{
 			Severity: Finding_Severity(f.Severity), Code: e.table.ref(string(f.Code)), Text: e.table.ref(f.Text),
 		})
@@ -209,7 +226,8 @@ func (e *planEncoder) addFindings(findings []finding.Finding, list func(*PlanPar
 	return nil
 }
 
-// addPlanRows adds the rows that belong to the plan as a whole.
+// addPlanRows adds the findings, objects, actions and charts, which belong to the plan as
+// a whole.
 func (e *planEncoder) addPlanRows(plan plugins.Plan) error {
 	if err := e.addFindings(plan.Decision.Findings, func(p *PlanPart) *[]*Finding { return &p.DecisionFindings }); err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// journalPlan returns a plan for a chain of journal receivers.
+// journalPlan returns a plan that deletes the given number of IBM i journal receivers.
 func journalPlan(segments int) plugins.Plan {
 	m := recovery.ManagerDecision{Inventory: recovery.Inventory{QueueManager: "ORDERS"}}
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -31,6 +31,9 @@ func journalPlan(segments int) plugins.Plan {
 	return plugins.Plan{Decision: recovery.Decision{Managers: []recovery.ManagerDecision{m}}}
 }
 
+// A plan is sent as a sequence of parts (see plan_encode.go). Each queue manager starts
+// with a header, followed by rows such as its segments. The decoder must reject a
+// sequence that is incomplete or out of order.
 func TestDecoderRejectsInvalidParts(t *testing.T) {
 	header := &ManagerHeader{}
 	rows := []*Segment{{}}
@@ -51,12 +54,14 @@ func TestDecoderRejectsInvalidParts(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			if plan, err := decodeParts(test.parts); err == nil {
-				t.Errorf("got a plan: %v", plan)
+				t.Errorf("got the plan %v, want an error", plan)
 			}
 		})
 	}
 }
 
+// Enum numbers outside the range of the Go types must decode to values that delete
+// nothing: state unknown, verdict keep and severity critical.
 func TestUnknownEnumsDecodeToSafeValues(t *testing.T) {
 	plan, err := decodeParts([]*PlanPart{{
 		Header: &ManagerHeader{}, Segments: []*Segment{{State: 300}}, Verdicts: []*Verdict{{Kind: 1000}, {Kind: -1}},
@@ -67,10 +72,10 @@ func TestUnknownEnumsDecodeToSafeValues(t *testing.T) {
 	}
 	m := plan.Decision.Managers[0]
 	if m.Inventory.Segments[0].State != recovery.StateUnknown || m.Verdicts[0].Kind != recovery.Keep || m.Verdicts[1].Kind != recovery.Keep {
-		t.Errorf("got %v", m)
+		t.Errorf("got %v, want state unknown and verdicts keep", m)
 	}
 	if plan.Findings[0].Severity != finding.Critical {
-		t.Errorf("severity %s", plan.Findings[0].Severity)
+		t.Errorf("got severity %s, want critical", plan.Findings[0].Severity)
 	}
 }
 
@@ -85,10 +90,12 @@ func TestEncodePlanStopsOnSendError(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, errSend) || calls != 2 {
-		t.Errorf("%v after %d parts", err, calls)
+		t.Errorf("got %v after %d parts, want the send error after 2", err, calls)
 	}
 }
 
+// The decoder must not panic on arbitrary parts, and any plan that it accepts must
+// survive a round trip.
 func FuzzPlanDecoder(f *testing.F) {
 	for _, plan := range []plugins.Plan{{}, journalPlan(3), {Actions: []plugins.Action{{ID: "1", Items: []string{"a"}}}}} {
 		for _, part := range encodeParts(f, plan) {
@@ -117,6 +124,7 @@ func FuzzPlanDecoder(f *testing.F) {
 	})
 }
 
+// Any description that decodes must encode again.
 func FuzzDescription(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte("\x0a\x07journal\x3a\x06\x12\x04\x0a\x02ab"))

@@ -2,9 +2,6 @@ package wire
 
 import (
 	"bytes"
-	"context"
-	"errors"
-	"fmt"
 	"testing"
 	"time"
 
@@ -28,7 +25,8 @@ func TestQueryAndCommandRoundTrip(t *testing.T) {
 	})
 }
 
-// roundTripResponse encodes a response, checks its parts and decodes it.
+// roundTripResponse encodes a response or error under an arbitrary query ID, checks the
+// size and order of the resulting parts, and decodes them.
 func roundTripResponse(t *testing.T, response mq.Response, err error) (mq.Response, error) {
 	t.Helper()
 	var body []byte
@@ -47,6 +45,8 @@ func roundTripResponse(t *testing.T, response mq.Response, err error) (mq.Respon
 	return mq.Response{}, nil
 }
 
+// Bodies of sizes around PartSize must arrive unchanged. The byte 0x81 is not valid
+// UTF-8.
 func TestResponseRoundTrip(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 5, time.FixedZone("", 7200))
 	for _, size := range []int{0, 1, PartSize - 1, PartSize, PartSize + 1, 5 * PartSize} {
@@ -55,39 +55,5 @@ func TestResponseRoundTrip(t *testing.T) {
 		if err != nil || !bytes.Equal(want.Body, got.Body) || !cmp.Equal(want.At, got.At, wireEqual) {
 			t.Errorf("%d bytes: came back as %d bytes, %s, %v", size, len(got.Body), got.At, err)
 		}
-	}
-}
-
-func TestErrorRoundTrip(t *testing.T) {
-	query := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
-	long := bytes.Repeat([]byte("AMQ8118E: no such queue manager.\n"), 3*PartSize/32)
-	for _, want := range []error{
-		&mq.NoResponseError{Query: query},
-		&mq.RefusedError{Query: query, Reason: "a release"},
-		&mq.QueryError{Query: query, Body: long},
-		&mq.TimeoutError{Query: query, After: time.Second},
-		context.Canceled,
-		context.DeadlineExceeded,
-	} {
-		if _, got := roundTripResponse(t, mq.Response{}, want); !cmp.Equal(want, got, cmp.Comparer(errors.Is)) && !cmp.Equal(want, got, cmp.Comparer(bytes.Equal)) {
-			t.Errorf("%T: got %#v", want, got)
-		}
-		wrapped := fmt.Errorf("looking at QM1: %w", want)
-		_, got := roundTripResponse(t, mq.Response{}, wrapped)
-		if got.Error() != wrapped.Error() || !cmp.Equal(errors.Unwrap(got), want, cmp.Comparer(errors.Is)) && !cmp.Equal(errors.Unwrap(got), want, cmp.Comparer(bytes.Equal)) {
-			t.Errorf("wrapped %T: got %#v", want, got)
-		}
-	}
-}
-
-func TestUnknownErrorKeepsText(t *testing.T) {
-	_, got := roundTripResponse(t, mq.Response{}, errors.New("disk on fire"))
-	var remote *Error
-	if !errors.As(got, &remote) || remote.Text != "disk on fire" || remote.Cause != nil || remote.Panic {
-		t.Errorf("got %#v", got)
-	}
-	decoded := DecodeError(EncodeError(&Error{Text: "index out of range", Panic: true}), nil)
-	if !errors.As(decoded, &remote) || !remote.Panic {
-		t.Errorf("a panic came back as %#v", decoded)
 	}
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// This file converts the request of a Plan or Check call, the results of actions (which a
+// request carries from earlier rounds), and the diagnostics that Check returns.
+
 // EncodeRequest encodes a request without its previous results, which can be large and
 // are sent separately ([EncodeResults]). It fails if a setting has an unsupported type.
 func EncodeRequest(r plugins.Request) (*Request, error) {
@@ -115,6 +118,7 @@ func DecodeResult(r *Result) plugins.Result {
 // EncodeResults splits results into messages of about [PartSize] bytes.
 func EncodeResults(results []plugins.Result) []*PreviousResults {
 	var parts []*PreviousResults
+	// so that the first result starts a new message
 	size := PartSize
 	for _, r := range results {
 		resultSize := rowSize + len(r.Action) + len(r.State) + len(r.Evidence)

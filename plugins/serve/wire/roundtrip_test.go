@@ -20,6 +20,10 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// These tests encode random values, marshal and unmarshal the messages, and require that
+// decoding gives the original values. The any functions are the generators of the random
+// values.
+
 // wireEqual ignores the differences that encoding introduces: empty versus nil slices,
 // and zone names.
 var wireEqual = cmp.Options{
@@ -70,22 +74,22 @@ func anyValue[T any]() *rapid.Generator[T] {
 	return rapid.MakeCustom[T](rapid.MakeConfig{
 		Types: map[reflect.Type]*rapid.Generator[any]{
 			reflect.TypeFor[time.Time]():     anyTime().AsAny(),
-			reflect.TypeFor[schema.Value]():  rapid.Map(anySettings(), func(s settings) schema.Value { return s.value }).AsAny(),
-			reflect.TypeFor[schema.Schema](): rapid.Map(anySettings(), func(s settings) schema.Schema { return s.schema }).AsAny(),
+			reflect.TypeFor[schema.Value]():  rapid.Map(anyConfiguredSchema(), func(s configuredSchema) schema.Value { return s.value }).AsAny(),
+			reflect.TypeFor[schema.Schema](): rapid.Map(anyConfiguredSchema(), func(s configuredSchema) schema.Schema { return s.schema }).AsAny(),
 		},
 		Kinds: map[reflect.Kind]*rapid.Generator[any]{reflect.String: anyText().AsAny()},
 	})
 }
 
-// settings is a schema with a valid configuration.
-type settings struct {
+// configuredSchema is a schema together with a configuration that is valid for it.
+type configuredSchema struct {
 	schema schema.Schema
 	value  schema.Value
 }
 
-func anySettings() *rapid.Generator[settings] {
-	return rapid.Custom(func(t *rapid.T) settings {
-		result := settings{schema: schema.Schema{Doc: anyText().Draw(t, "doc")}}
+func anyConfiguredSchema() *rapid.Generator[configuredSchema] {
+	return rapid.Custom(func(t *rapid.T) configuredSchema {
+		result := configuredSchema{schema: schema.Schema{Doc: anyText().Draw(t, "doc")}}
 		values := map[string]any{}
 		for i := range rapid.IntRange(0, 8).Draw(t, "fields") {
 			field := schema.Field{
@@ -94,10 +98,10 @@ func anySettings() *rapid.Generator[settings] {
 				Secret: rapid.Bool().Draw(t, "secret"),
 			}
 			if rapid.Bool().Draw(t, "has default") {
-				field.Default = anySetting(t, field.Kind)
+				field.Default = drawSettingValue(t, field.Kind)
 			}
 			if rapid.Bool().Draw(t, "is set") {
-				values[field.Name] = anySetting(t, field.Kind)
+				values[field.Name] = drawSettingValue(t, field.Kind)
 				field.Required = rapid.Bool().Draw(t, "required")
 			}
 			result.schema.Fields = append(result.schema.Fields, field)
@@ -110,7 +114,7 @@ func anySettings() *rapid.Generator[settings] {
 	})
 }
 
-func anySetting(t *rapid.T, kind schema.Kind) any {
+func drawSettingValue(t *rapid.T, kind schema.Kind) any {
 	switch kind {
 	case schema.String:
 		return anyText().Draw(t, "text")
@@ -125,6 +129,7 @@ func anySetting(t *rapid.T, kind schema.Kind) any {
 	}
 }
 
+// encodeParts returns the messages into which EncodePlan splits plan.
 func encodeParts(t interface{ Fatal(...any) }, plan plugins.Plan) []*PlanPart {
 	var parts []*PlanPart
 	err := EncodePlan(plan, func(p *PlanPart) error {
@@ -165,6 +170,8 @@ func TestPlanRoundTrip(t *testing.T) {
 	})
 }
 
+// No part of a plan may exceed PartSize. The test multiplies the actions of a random
+// plan, so that it needs several parts, and makes their IDs distinct.
 func TestPartSizeLimit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		plan := anyValue[plugins.Plan]().Draw(t, "plan")
@@ -201,7 +208,7 @@ func TestDescriptionRoundTrip(t *testing.T) {
 
 func TestRequestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		config := anySettings().Draw(t, "config")
+		config := anyConfiguredSchema().Draw(t, "config")
 		want := anyValue[plugins.Request]().Draw(t, "request")
 		want.Config = config.value
 		message, err := EncodeRequest(want)
@@ -266,7 +273,7 @@ func TestEnumNamesMatch(t *testing.T) {
 		for number, name := range table.names {
 			got := normalize.Replace(strings.ToLower(strings.TrimPrefix(name, table.prefix)))
 			if want := normalize.Replace(table.goName(number)); got != want {
-				t.Errorf("%s is %d, which is %q", name, number, want)
+				t.Errorf("protobuf value %s has number %d, but the Go value with that number is %q", name, number, want)
 			}
 		}
 	}

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// errNoValue is the end of a sentence that starts with the name of a setting, as is the
+// error of encodeValue.
 var errNoValue = errors.New("has no value of a known type")
 
 // encodeValue encodes a value that has the Go type of a schema.Kind.
@@ -120,52 +120,4 @@ func decodeSchema(s *Schema) (schema.Schema, error) {
 		out.Fields = append(out.Fields, field)
 	}
 	return out, nil
-}
-
-// EncodeDescription encodes a plugin's description. It fails if a default in the schema
-// has an unsupported type. The caller sets the flags for the optional calls.
-func EncodeDescription(d plugins.Description) (*DescribeReply, error) {
-	schema, err := encodeSchema(d.Schema)
-	if err != nil {
-		return nil, fmt.Errorf("schema of plugin %s: %w", d.Name, err)
-	}
-	return &DescribeReply{
-		Name:      d.Name,
-		Version:   d.Version,
-		Doc:       d.Doc,
-		Platforms: convertStrings[string](d.Platforms),
-		Languages: convertStrings[string](d.Languages),
-		Actions:   convertStrings[string](d.Actions),
-		Schema:    schema,
-	}, nil
-}
-
-// DecodeDescription is the inverse of [EncodeDescription].
-func DecodeDescription(d *DescribeReply) (plugins.Description, error) {
-	schema, err := decodeSchema(d.GetSchema())
-	if err != nil {
-		return plugins.Description{}, fmt.Errorf("schema of plugin %s: %w", d.GetName(), err)
-	}
-	return plugins.Description{
-		Name:      d.GetName(),
-		Version:   d.GetVersion(),
-		Doc:       d.GetDoc(),
-		Platforms: convertStrings[mq.Platform](d.GetPlatforms()),
-		Languages: convertStrings[mq.Language](d.GetLanguages()),
-		Actions:   convertStrings[plugins.Kind](d.GetActions()),
-		Schema:    schema,
-	}, nil
-}
-
-// convertStrings converts between slices of string types. It returns nil for an empty
-// slice.
-func convertStrings[To, From ~string](list []From) []To {
-	if len(list) == 0 {
-		return nil
-	}
-	converted := make([]To, len(list))
-	for i, s := range list {
-		converted[i] = To(s)
-	}
-	return converted
 }

@@ -12,8 +12,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// actions returns the archive, mark-archived and delete actions. mqhk deletes extents
-// only if the queue manager does not.
+// actions returns the archive, mark-archived and delete actions. If mqhk is responsible
+// for removing extents (recovery.ByHousekeeper), it deletes them. If the queue manager
+// removes them itself, mqhk only archives them, which requires a store.
 func (p planner) actions() []plugins.Action {
 	builder := recoverypoint.ActionBuilder{
 		Store:  p.request.Store,
@@ -28,34 +29,39 @@ func (p planner) actions() []plugins.Action {
 	return nil
 }
 
-// archiveActions archives extents that the queue manager removes itself, oldest
-// first. Extents it is waiting for are then marked as archived; extents needed only
-// by the site or the retention rule are not. SET LOG accepts any order, so one failed
-// copy does not block the others. An extent that already has a verified copy is only
-// marked.
+// archiveActions plans the archiving of extents that the queue manager removes itself,
+// oldest first.
+//
+// With LogManagement=Archive, the queue manager keeps an extent until it is marked as
+// archived with the SET LOG command. Such an extent is archived and then marked, or only
+// marked if it already has a verified copy. An extent that the queue manager is not
+// waiting for, but that a backup, a hold or the retention rule needs, is only archived.
+// SET LOG accepts extents in any order, so one failed copy does not block the others.
 func (p planner) archiveActions(builder recoverypoint.ActionBuilder) []plugins.Action {
-	copied := p.verifiedCopies()
+	storeOfCopy := p.verifiedCopies()
 	for i, verdict := range p.manager.Verdicts {
 		if verdict.Kind != recovery.Archive {
 			continue
 		}
 		segment := p.manager.Inventory.Segments[i]
 		const reason = "the queue manager keeps the extent until it is marked as archived"
-		switch store, isCopied := copied[segment.ID]; {
+		switch store, isCopied := storeOfCopy[segment.ID]; {
 		case !p.manager.ShouldNotify(i):
 			builder.Add(plugins.KindArchive, segment, verdict.Why)
 		case isCopied:
 			builder.Add(plugins.KindMarkArchived, segment, fmt.Sprintf("already in store %s; %s", store, reason))
 		default:
-			builder.Add(plugins.KindMarkArchived, segment, reason, builder.Add(plugins.KindArchive, segment, verdict.Why))
+			archiveID := builder.Add(plugins.KindArchive, segment, verdict.Why)
+			builder.Add(plugins.KindMarkArchived, segment, reason, archiveID)
 		}
 	}
 	return builder.Actions
 }
 
-// verifiedCopies returns the store of each extent that has a verified copy from the
-// current incarnation of the log. A copy of unknown incarnation may belong to an earlier
-// queue manager of the same name, and archiving again is harmless.
+// verifiedCopies maps each extent that has a verified copy to the store of that copy.
+// Only copies from the current incarnation of the log count: a queue manager that is
+// deleted and created again starts a new incarnation and reuses the extent names. A copy
+// of unknown incarnation is ignored, because archiving again is harmless.
 func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 	found := make(map[recovery.SegmentID]string)
 	for _, c := range p.manager.Inventory.Copies {
@@ -66,7 +72,8 @@ func (p planner) verifiedCopies() map[recovery.SegmentID]string {
 	return found
 }
 
-// removerFindings reports that the queue manager, not mqhk, removes extents.
+// removerFindings returns a finding if the queue manager, not mqhk, removes extents. In
+// that case it also returns the findings of missingStoreFindings.
 func (p planner) removerFindings() []finding.Finding {
 	name, log := p.request.Target.Name, p.facts.Log
 	if p.manager.Inventory.Remover == recovery.ByHousekeeper || log.Type != observemulti.Linear && log.Type != observemulti.Replicated || log.Type == observemulti.Linear && log.Management == "" {
@@ -91,7 +98,7 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 		return nil
 	}
 	waiting := 0
-	var unprotected []recovery.SegmentID // needed for reasons unknown to the queue manager
+	var unprotected []recovery.SegmentID // needed by a backup or hold that the queue manager does not know of
 	reason := ""
 	for i, verdict := range p.manager.Verdicts {
 		switch {

@@ -1,7 +1,6 @@
 package multi
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -17,42 +16,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// newLog returns a linear log of QM1 with one extent per given state, numbered from 100.
-// Extent 100 has log position 1, extent 101 position 2, and so on. The restart recovery
-// point is in the second-last extent, and the media recovery point in the extent numbered
-// mediaExtent.
-func newLog(mediaExtent int, states ...recovery.State) observemulti.ExtentFacts {
-	facts := observemulti.ExtentFacts{
-		Inventory: recovery.Inventory{QueueManager: "QM1", Incarnation: "qmid=QM1_2", Ordered: true, WeakestStrategy: recovery.FastStartup},
-		Log: observemulti.Log{
-			Directory: "/var/mqm/log/QM1/active", Type: observemulti.Linear, Management: observemulti.Manual, InUse: -1, Utilised: -1,
-			Media: mq.ExtentName(mediaExtent), Restart: mq.ExtentName(100 + len(states) - 2), Current: mq.ExtentName(100 + len(states) - 1),
-		},
-	}
-	for i, state := range states {
-		position := recovery.Position(i + 1)
-		facts.Inventory.Segments = append(facts.Inventory.Segments, recovery.Segment{
-			ID: extentID(100 + i), From: position, To: position, State: state, Bytes: 16785408, Fingerprint: fmt.Sprintf("bytes=16785408 %d", i),
-		})
-		facts.Extents = append(facts.Extents, observemulti.Extent{Name: mq.ExtentName(100 + i), Number: 100 + i, Bytes: 16785408})
-	}
-	facts.Inventory.Required = []recovery.RequiredRange{
-		{Kind: recovery.Restart, From: recovery.Position(len(states) - 1), Name: facts.Log.Restart, Source: "RECLOG of DISPLAY QMSTATUS"},
-		{Kind: recovery.Media, From: recovery.Position(mediaExtent - 99), Name: facts.Log.Media, Source: "MEDIALOG of DISPLAY QMSTATUS"},
-	}
-	return facts
-}
-
-func extentID(number int) recovery.SegmentID {
-	return recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
-}
-
-// newTestPlanner makes the retention decision for a log and returns a planner for it.
-func newTestPlanner(facts observemulti.ExtentFacts, request plugins.Request) planner {
-	request.Target = mq.Target{Name: "QM1", Platform: mq.Multiplatforms}
-	manager := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention).Managers[0]
-	return planner{facts: facts, manager: manager, request: request}
-}
+// The logs in these tests come from newLog (see fixture_test.go). Its first argument is
+// the extent of the media recovery point, and the others are the states of extents 100,
+// 101 and so on. Extent 100 has log position 1.
 
 // plannedActions formats p's actions. "delete-2 101 after delete-1" is the action with ID
 // delete-2, on extent 101, which waits for delete-1.
@@ -76,11 +42,11 @@ func TestActionsByLogManagement(t *testing.T) {
 		facts.Inventory.Required = append(slices.Clone(facts.Inventory.Required), recovery.RequiredRange{Kind: kind, From: from, Name: mq.ExtentName(99 + int(from)), Source: "note 17"})
 		return facts
 	}
-	marked := newLog(102, saved, saved, saved, online, recovery.Current)
-	marked.Inventory.Remover, marked.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
-	copied := withRange(marked, recovery.DataBackup, 2)
-	copied.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
-	const managed, unprotected = "queue-manager-removes", "queue-manager-removes backup-not-kept"
+	allMarked := newLog(102, saved, saved, saved, online, recovery.Current)
+	allMarked.Inventory.Remover, allMarked.Log.Management = recovery.ByManagerOnceArchived, observemulti.Archiving
+	oneCopyDamaged := withRange(allMarked, recovery.DataBackup, 2)
+	oneCopyDamaged.Inventory.Copies = []recovery.Copy{{Segment: extentID(101), Store: "vault", Verified: true, Incarnation: "qmid=QM1_2"}, {Segment: extentID(102), Store: "vault", Incarnation: "qmid=QM1_2"}}
+	const managerRemoves, unprotected = "queue-manager-removes", "queue-manager-removes backup-not-kept"
 	const archiveAll = "archive-1 101; archive-2 102; archive-3 103"
 	const archiveAndMark = "archive-1 101; mark-archived-2 101 after archive-1; archive-3 102; mark-archived-4 102 after archive-3; archive-5 103; mark-archived-6 103 after archive-5"
 	tests := []struct {
@@ -94,14 +60,14 @@ func TestActionsByLogManagement(t *testing.T) {
 		{"automatic", automatic, [3]string{}, "queue-manager-removes/queue-manager-removes"},
 		{"replicated", replicated, [3]string{}, "queue-manager-removes/queue-manager-removes"},
 		{"archive", archiving, [3]string{"", archiveAndMark, archiveAndMark}, "queue-manager-removes store-not-configured/queue-manager-removes"},
-		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
-		{"replicated, another queue manager replays the log", withRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
-		{"automatic, a hold keeps extents", withRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managed},
-		{"automatic, backup needs only the current extent", withRange(automatic, recovery.DataBackup, 5), [3]string{}, managed + "/" + managed},
-		{"archive, marked extents have no copy", withRange(marked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
-			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-not-configured/" + managed},
-		{"archive, one copy is damaged", copied, [3]string{"", "archive-1 102; archive-2 103; mark-archived-3 103 after archive-2",
-			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, unprotected + " store-not-configured/" + managed},
+		{"automatic, a data backup is noted", withRange(automatic, recovery.DataBackup, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
+		{"replicated, another queue manager replays the log", withRange(replicated, recovery.Replay, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
+		{"automatic, a hold keeps extents", withRange(automatic, recovery.Hold, 2), [3]string{"", archiveAll, archiveAll}, unprotected + "/" + managerRemoves},
+		{"automatic, backup needs only the current extent", withRange(automatic, recovery.DataBackup, 5), [3]string{}, managerRemoves + "/" + managerRemoves},
+		{"archive, marked extents have no copy", withRange(allMarked, recovery.DataBackup, 2), [3]string{"", "archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3",
+			"archive-1 101; archive-2 102; archive-3 103; mark-archived-4 103 after archive-3"}, unprotected + " store-not-configured/" + managerRemoves},
+		{"archive, one copy is damaged", oneCopyDamaged, [3]string{"", "archive-1 102; archive-2 103; mark-archived-3 103 after archive-2",
+			"archive-1 102; archive-2 103; mark-archived-3 103 after archive-2"}, unprotected + " store-not-configured/" + managerRemoves},
 	}
 	for _, test := range tests {
 		var gotCodes []string
@@ -113,7 +79,7 @@ func TestActionsByLogManagement(t *testing.T) {
 			gotCodes = append(gotCodes, plantest.Codes(plugins.Plan{Findings: p.removerFindings()}))
 			for _, a := range p.actions() {
 				if a.Kind == plugins.KindDelete && test.name != "manual" {
-					t.Errorf("%s: deletes %s", test.name, a.Object)
+					t.Errorf("%s: the plan deletes %s although the queue manager removes extents", test.name, a.Object)
 				}
 			}
 		}
@@ -142,11 +108,11 @@ func TestArchivedExtentIsOnlyMarked(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 	if got := p.actions()[0].Reason; got != "already in store vault; the queue manager keeps the extent until it is marked as archived" {
-		t.Error(got)
+		t.Errorf("the reason is %q, want it to name the store", got)
 	}
 	facts.Inventory.Incarnation = "" // no copy can be matched to this log
 	if got := plannedActions(newTestPlanner(facts, plantest.Bundled[1])); !strings.HasPrefix(got, "archive-1 100; mark-archived-2 100 after archive-1; ") {
-		t.Error(got)
+		t.Errorf("incarnation unknown: got %s, want extent 100 to be archived again", got)
 	}
 }
 
@@ -177,7 +143,7 @@ func TestNoActionsWhenBlocked(t *testing.T) {
 		lost.Inventory.Remover = remover
 		for _, request := range plantest.Bundled {
 			if got := plannedActions(newTestPlanner(unverified, request)) + plannedActions(newTestPlanner(lost, request)); got != "" {
-				t.Errorf("remover %d, %s: %s", remover, request.Retention.Strategy, got)
+				t.Errorf("remover %d, %s: got actions %s, want none", remover, request.Retention.Strategy, got)
 			}
 		}
 	}
@@ -190,10 +156,10 @@ func TestActionsMatchVerdicts(t *testing.T) {
 	deleted, marked, archivedOnly := 0, 0, 0
 	property := func(t *rapid.T) {
 		p := drawPlanner(t)
-		kinds := make(map[recovery.SegmentID]recovery.VerdictKind)
-		index := make(map[recovery.SegmentID]int)
+		verdictKinds := make(map[recovery.SegmentID]recovery.VerdictKind)
+		segmentIndex := make(map[recovery.SegmentID]int)
 		for i, s := range p.manager.Inventory.Segments {
-			kinds[s.ID], index[s.ID] = p.manager.Verdicts[i].Kind, i
+			verdictKinds[s.ID], segmentIndex[s.ID] = p.manager.Verdicts[i].Kind, i
 		}
 		earlierByID := make(map[string]plugins.Action)
 		var lastDelete plugins.Action
@@ -201,15 +167,15 @@ func TestActionsMatchVerdicts(t *testing.T) {
 			if earlierByID[a.ID].ID != "" {
 				t.Fatalf("duplicate action %s", a.ID)
 			}
-			archived := false
+			waitsForCopy := false
 			for _, id := range a.DependsOn {
 				dependency, ok := earlierByID[id]
 				if !ok {
 					t.Fatalf("%s waits for %s, which is not before it", a.ID, id)
 				}
-				archived = archived || dependency.Kind == plugins.KindArchive && dependency.Segment == a.Segment
+				waitsForCopy = waitsForCopy || dependency.Kind == plugins.KindArchive && dependency.Segment == a.Segment
 			}
-			kind, remover := kinds[a.Segment], p.manager.Inventory.Remover
+			kind, remover := verdictKinds[a.Segment], p.manager.Inventory.Remover
 			switch a.Kind {
 			case plugins.KindArchive:
 				if len(a.DependsOn) > 0 || kind != recovery.ArchiveDelete && kind != recovery.Archive || a.Store != p.request.Store || a.Store == "" && remover != recovery.ByHousekeeper {
@@ -220,15 +186,15 @@ func TestActionsMatchVerdicts(t *testing.T) {
 				}
 			case plugins.KindDelete:
 				deleted++
-				inOrder := lastDelete.ID == "" || slices.Contains(a.DependsOn, lastDelete.ID) && index[lastDelete.Segment] < index[a.Segment]
-				if remover != recovery.ByHousekeeper || !kind.Deletes() || !inOrder || archived != (kind == recovery.ArchiveDelete) || p.request.Retention.Strategy == recovery.Aggressive {
+				inOrder := lastDelete.ID == "" || slices.Contains(a.DependsOn, lastDelete.ID) && segmentIndex[lastDelete.Segment] < segmentIndex[a.Segment]
+				if remover != recovery.ByHousekeeper || !kind.Deletes() || !inOrder || waitsForCopy != (kind == recovery.ArchiveDelete) || p.request.Retention.Strategy == recovery.Aggressive {
 					t.Fatalf("invalid delete action %+v for verdict %s", a, kind)
 				}
 				lastDelete = a
 			case plugins.KindMarkArchived:
 				marked++
 				_, copied := p.verifiedCopies()[a.Segment]
-				if remover != recovery.ByManagerOnceArchived || kind != recovery.Archive || p.manager.Inventory.Segments[index[a.Segment]].State != recovery.Online || archived == copied || p.request.Store == "" {
+				if remover != recovery.ByManagerOnceArchived || kind != recovery.Archive || p.manager.Inventory.Segments[segmentIndex[a.Segment]].State != recovery.Online || waitsForCopy == copied || p.request.Store == "" {
 					t.Fatalf("invalid mark-archived action %+v for verdict %s", a, kind)
 				}
 			default:
@@ -266,7 +232,8 @@ func drawPlanner(t *rapid.T) planner {
 	return newTestPlanner(facts, request)
 }
 
-// Each delete waits for the previous one; archive actions wait for nothing.
+// In a log of 1000 extents, each delete waits for the archiving of its extent and for the
+// previous delete; archive actions wait for nothing.
 func TestLongLogIsDeletedInOrder(t *testing.T) {
 	states := make([]recovery.State, 1000)
 	for i := range states {
@@ -286,6 +253,7 @@ func TestLongLogIsDeletedInOrder(t *testing.T) {
 			previous = a.ID
 		}
 	}
+	// Each of the 998 extents before the recovery points has two actions.
 	if previous != "delete-1996" {
 		t.Errorf("the last delete is %s, want delete-1996", previous)
 	}

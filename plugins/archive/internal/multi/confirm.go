@@ -12,17 +12,18 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Confirm reports whether the media images planned by [Plan] have been recorded. It uses
-// only the action, because nothing else survives a crashed run. A zero exit code from
-// rcdmqimg is no proof: an object may have been busy or damaged, and the new recovery
-// point appears only at the next checkpoint. The result is:
+// Confirm reports whether the media images planned by [Plan] have been recorded. It
+// compares the current state of the log with the [imageBaseline] in the action, because
+// the action is all that remains if the run that planned it has crashed. A zero exit code
+// from rcdmqimg is no proof: an object may have been busy or damaged, and the new
+// recovery point appears only at the next checkpoint. The result is:
 //
 //   - done, if the media recovery point is in a later extent than at planning time;
-//   - failed, if it is not and the queue manager is not running on this host;
+//   - failed, if it has not moved and the queue manager is not running on this host;
 //   - unknown, if the log cannot be read;
 //   - pending otherwise: the images may still be in progress.
 //
-// Any other action is an error.
+// Confirm returns an error for any other action.
 func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plugins.Result, error) {
 	if words, err := classify.ControlArgs(action.Command.Text); action.Kind != plugins.KindCommand || err != nil || words[0] != imageCommand {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %s %q is not a command of this plugin", action.ID, action.Kind, action.Command.Text)
@@ -40,12 +41,16 @@ func Confirm(ctx context.Context, action plugins.Action, host plugins.Host) (plu
 	return result, nil
 }
 
+// result compares the observed log with the baseline and returns the result that
+// [Confirm] describes.
 func (b imageBaseline) result(facts observemulti.ExtentFacts) plugins.Result {
 	observed := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.NotRunningOnThisHost}
 	return observed.Result(func() (plugins.State, string) { return b.checkImages(facts.Log.Media) })
 }
 
-// checkImages checks whether the media recovery point has moved to a later extent.
+// checkImages returns Done if the media recovery point, now in the extent named media,
+// has moved to a later extent since the baseline. It also returns the evidence for the
+// state.
 func (b imageBaseline) checkImages(media string) (plugins.State, string) {
 	evidence := fmt.Sprintf("the media recovery point is in %s; when the images were planned it was in %s and the current extent was %s", media, b.media, b.current)
 	switch {
@@ -62,8 +67,8 @@ func (b imageBaseline) checkImages(media string) (plugins.State, string) {
 // imageBaseline records the log's state at the time media images were planned. It is
 // stored in the action's Items, so that Confirm can tell what has changed since.
 type imageBaseline struct {
-	media   string // MEDIALOG
-	current string // CURRLOG
+	media   string // extent of the media recovery point (MEDIALOG)
+	current string // extent being written (CURRLOG)
 	zone    string // time zone of the target; empty if unknown
 }
 

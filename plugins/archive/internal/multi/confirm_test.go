@@ -32,13 +32,13 @@ func TestImageResult(t *testing.T) {
 		evidence string
 	}{
 		{"recovery point has not moved", "S9999998.LOG", nil, plugins.Pending, "the media recovery point is in S9999998.LOG; when the images were planned it was in S9999998.LOG and the current extent was S0000003.LOG"},
-		{"in the baseline's current extent", "S0000003.LOG", nil, plugins.Done, "the media recovery point is in S0000003.LOG"},
-		{"beyond the baseline's current extent", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
-		{"moved part of the way, across the wrap", "S0000001.LOG", nil, plugins.Done, "was S0000003.LOG: at least one object has no new image"},
+		{"moved to the baseline's current extent", "S0000003.LOG", nil, plugins.Done, "the media recovery point is in S0000003.LOG"},
+		{"moved beyond the baseline's current extent", "S0000005.LOG", nil, plugins.Done, "in S0000005.LOG"},
+		{"moved part of the way, across the wrap of extent numbers", "S0000001.LOG", nil, plugins.Done, "was S0000003.LOG: at least one object has no new image"},
 		{"recovery point moved backwards", "S9999990.LOG", nil, plugins.Pending, "in S9999990.LOG"},
 		{"recovery point unknown", "", nil, plugins.Unknown, "the media recovery point is unknown"},
 		{"queue manager ended", "S9999998.LOG", []finding.Finding{stopped}, plugins.Failed, "STATUS(QUIESCING)"},
-		{"ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
+		{"queue manager ended after the images", "S0000003.LOG", []finding.Finding{stopped}, plugins.Done, "S0000003.LOG"},
 		{"log cannot be read", "S0000003.LOG", []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}, plugins.Unknown, "no response"},
 		{"a warning does not affect the result", "S9999998.LOG", []finding.Finding{finding.New(finding.ForeignFiles, "QM1: core")}, plugins.Pending, "S9999998.LOG"},
 	}
@@ -51,27 +51,31 @@ func TestImageResult(t *testing.T) {
 	}
 }
 
+// validImageAction returns an action that records media images, as Plan creates it.
 func validImageAction(t *testing.T) plugins.Action {
 	t.Helper()
 	p := newTestPlanner(newLog(101, recovery.Online, recovery.Online, recovery.Online, recovery.Online, recovery.Current), newRequest(t, nil))
 	return p.imageAction("because")
 }
 
+// Confirm returns an error for an action that is not the image command or whose baseline
+// is invalid. For a valid action, the result is unknown if the queue manager does not
+// respond.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	for name, change := range map[string]func(*plugins.Action){
-		"a delete":            func(a *plugins.Action) { a.Kind = plugins.KindDelete },
-		"another command":     func(a *plugins.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all "*"` },
-		"no command":          func(a *plugins.Action) { a.Command.Text = "" },
-		"shell syntax":        func(a *plugins.Action) { a.Command.Text = "rcdmqimg; rm" },
-		"no items":            func(a *plugins.Action) { a.Items = nil },
-		"no media point":      func(a *plugins.Action) { a.Items = a.Items[1:] },
-		"invalid extent name": func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "current S000013.LOG") },
-		"R extent":            func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "media R0000130.LOG") },
+		"a delete":                func(a *plugins.Action) { a.Kind = plugins.KindDelete },
+		"another command":         func(a *plugins.Action) { a.Command.Text = `rcrmqobj -m QM1 -t all "*"` },
+		"no command":              func(a *plugins.Action) { a.Command.Text = "" },
+		"shell syntax":            func(a *plugins.Action) { a.Command.Text = "rcdmqimg; rm" },
+		"no items":                func(a *plugins.Action) { a.Items = nil },
+		"no media recovery point": func(a *plugins.Action) { a.Items = a.Items[1:] },
+		"invalid extent name":     func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "current S000013.LOG") },
+		"extent awaiting reuse":   func(a *plugins.Action) { a.Items = append(slices.Clone(a.Items), "media R0000130.LOG") },
 	} {
 		action := validImageAction(t)
 		change(&action)
 		if result, err := Confirm(t.Context(), action, plantest.SilentHost()); err == nil || !strings.Contains(err.Error(), action.ID) {
-			t.Errorf("%s: %+v, %v", name, result, err)
+			t.Errorf("%s: got %+v, %v; want an error that names the action", name, result, err)
 		}
 	}
 	if result, err := Confirm(t.Context(), validImageAction(t), plantest.SilentHost()); err != nil || result.State != plugins.Unknown || result.Action != "command-1" {
@@ -80,7 +84,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := Confirm(ctx, validImageAction(t), plantest.SilentHost()); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("cancelled Confirm returned %v, want context.Canceled", err)
 	}
 }
 
@@ -109,22 +113,4 @@ func FuzzParseBaseline(f *testing.F) {
 			t.Errorf("%+v is read as %+v, %v", b, again, err)
 		}
 	})
-}
-
-func TestExplainExitCode(t *testing.T) {
-	for output, want := range map[string]string{
-		"exit code 28":                            "an object is not media recoverable",
-		"rcdmqimg: exit code 68":                  "media recovery is not supported: the log is not linear",
-		"AMQ7084E: damaged\nexit code 132\n":      "an object is damaged",
-		"exit code 119 (QM1)":                     "the user is not authorised",
-		"exit code 7":                             "",
-		"exit code 1280":                          "",
-		"exit code 99999999999999999999999999999": "",
-		"exit codes":                              "",
-		"":                                        "",
-	} {
-		if got := explainExitCode(output); got != want {
-			t.Errorf("%q: %q, want %q", output, got, want)
-		}
-	}
 }

@@ -4,11 +4,12 @@
 //
 //   - Manual: mqhk deletes the extents that the strategy does not need, archiving them
 //     first if required. The aggressive strategy only reports.
-//   - Archive: the queue manager removes an extent once it is superfluous and marked as
-//     archived. mqhk archives and marks extents.
+//   - Archive: the queue manager removes an extent once it no longer needs it and the
+//     extent is marked as archived. mqhk archives and marks extents.
 //   - Automatic, or a replicated log: the queue manager removes extents, and mqhk
 //     monitors the log.
 //
-// In the last two modes mqhk also archives extents that are needed for reasons unknown
-// to the queue manager: noted data backups, replay by another queue manager, and holds.
+// In the last two modes mqhk also archives extents that are needed for reasons unknown to
+// the queue manager: a data backup that an operator has recorded in a note, replay of the
+// log by another queue manager, or a hold.
 package multi

@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// logFindings returns findings about the health of the log and its file system.
+// logFindings returns findings about the health of the log and its file system. Each
+// check function below returns the text of a warning, or "" if there is no problem.
 func logFindings(facts observemulti.ExtentFacts, request plugins.Request) []finding.Finding {
 	var found []finding.Finding
 	add := func(code finding.Code, text string) {
@@ -33,8 +34,9 @@ func logFindings(facts observemulti.ExtentFacts, request plugins.Request) []find
 	return found
 }
 
-// checkActiveSpan warns if a restart would read more extents than there are primary
-// files. Secondary files are then in use, even on a linear log.
+// checkActiveSpan warns if the active log, which is the span of extents that a restart
+// would read, is longer than the number of primary log files (LogPrimaryFiles in qm.ini).
+// The queue manager then uses its secondary files, even on a linear log.
 func checkActiveSpan(log observemulti.Log) string {
 	_, restart, err := mq.ParseExtent(log.Restart)
 	_, current, errCurrent := mq.ParseExtent(log.Current)
@@ -52,6 +54,8 @@ func checkActiveSpan(log observemulti.Log) string {
 	return text
 }
 
+// checkLogUsage warns if the use of the primary log space has reached limit, which is a
+// percentage.
 func checkLogUsage(log observemulti.Log, limit int64) string {
 	var warnings []string
 	if int64(log.InUse) >= limit {
@@ -88,6 +92,8 @@ const mqmGroup = "mqm"
 // directory, unless the sticky bit is set. A group named after the owner is assumed to
 // have no other members. Unknown permissions, as on Windows, give no warning.
 func checkPermissions(log observemulti.Log) string {
+	// mode has the form that ls -l prints: index 5 is the group's write permission, 8 the
+	// write permission of others, and 9 the sticky bit.
 	mode := log.Mode
 	if mq.IsWindowsPath(log.Directory) || len(mode) < len("drwxrwxrwx") || mode[0] != 'd' || strings.ContainsRune("tT", rune(mode[9])) {
 		return ""
@@ -106,8 +112,9 @@ func checkPermissions(log observemulti.Log) string {
 	return fmt.Sprintf("%s can delete files in %s (%s, %s); to fix: %s", strings.Join(users, " and "), log.Directory, mode, log.Owner, strings.Join(remedy, ", "))
 }
 
-// archiveGapFindings reports a gap between the archived extents and those on the system.
-// A recovery that starts in the archive would stop at the gap.
+// archiveGapFindings reports a needed extent that is neither on the system nor in a
+// store, if an older extent exists only in a store. A recovery that starts from the
+// archived extents would stop at this gap.
 func (p planner) archiveGapFindings() []finding.Finding {
 	segments := p.manager.Inventory.Segments
 	// Find the oldest extent that a data backup or media recovery needs.

@@ -5,23 +5,13 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	observemulti "github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/plugins"
-	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-func newRequest(t *testing.T, settings map[string]any) plugins.Request {
-	t.Helper()
-	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return plugins.Request{Config: config, Round: 1, Target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms},
-		Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}}
-}
-
+// Each case changes a healthy log and expects at most one finding. In the healthy log, a
+// restart would read four extents (numbers wrap from 9999999 to 0), which equals the
+// number of primary files, and the file system is just below the threshold of 80%.
 func TestLogFindings(t *testing.T) {
 	// InUse and Utilised are -1 if the queue manager does not report them.
 	healthy := observemulti.Log{Directory: "/log/active", Owner: "mqm:mqm", Mode: "drwxrws---", InUse: -1, Utilised: -1,
@@ -33,24 +23,24 @@ func TestLogFindings(t *testing.T) {
 	}{
 		{"healthy log", func(*observemulti.Log) {}, ""},
 		{"no data", func(l *observemulti.Log) { *l = observemulti.Log{InUse: -1, Utilised: -1} }, ""},
-		{"one extent more than primary files, across the wrap", func(l *observemulti.Log) { l.Restart = "S9999998.LOG" },
+		{"one extent more than primary files, across the wrap of extent numbers", func(l *observemulti.Log) { l.Restart = "S9999998.LOG" },
 			"active-span-long: a restart would read 5 extents, S9999998.LOG to S0000002.LOG, but there are only 4 primary files and 2 secondary files"},
 		{"secondary files unknown", func(l *observemulti.Log) { l.Primary, l.Secondary = 3, 0 }, "active-span-long: but there are only 3 primary files"},
 		{"no restart point", func(l *observemulti.Log) { l.Restart, l.Primary = "", 1 }, ""},
-		{"primary log space in use", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
+		{"primary log space in use reaches the threshold", func(l *observemulti.Log) { l.InUse, l.Utilised = 80, 79 }, "log-filling: 80% of the primary log space is in use for restart recovery (LOGINUSE)"},
 		{"utilisation over 100%", func(l *observemulti.Log) { l.InUse, l.Utilised = 79, 112 }, "log-filling: the recent workload needs 112% of the primary log space (LOGUTIL)"},
 		{"file system at the threshold", func(l *observemulti.Log) { l.Free = 200 }, "file-system-filling: the file system of /log/active is 80% full, 200 B free; run mqhk plan --need SIZE --target multiplatforms/QM1 to see what can be deleted"},
-		{"file system, rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
+		{"file system usage is rounded up", func(l *observemulti.Log) { l.Free = 191 }, "file-system-filling: the file system of /log/active is 81% full"},
 		{"file system full", func(l *observemulti.Log) { l.Free = 0 }, "file-system-filling: is 100% full"},
 		{"suppressed messages", func(l *observemulti.Log) { l.Suppressed = []string{"AMQ7467", "AMQ7468"} }, "messages-suppressed: qm.ini suppresses AMQ7467, AMQ7468 in the error log"},
 		{"world-writable", func(l *observemulti.Log) { l.Mode = "drwxrwxrwx" }, "others-may-delete: every user can delete files in /log/active (drwxrwxrwx, mqm:mqm); to fix: chmod o-w"},
-		{"world-writable, sticky", func(l *observemulti.Log) { l.Mode = "drwxrwxrwt" }, ""},
-		{"another group", func(l *observemulti.Log) { l.Owner = "mqm:staff" }, "others-may-delete: the group staff can delete files in /log/active (drwxrws---, mqm:staff); to fix: chgrp mqm"},
+		{"world-writable with the sticky bit", func(l *observemulti.Log) { l.Mode = "drwxrwxrwt" }, ""},
+		{"writable by a group other than mqm", func(l *observemulti.Log) { l.Owner = "mqm:staff" }, "others-may-delete: the group staff can delete files in /log/active (drwxrws---, mqm:staff); to fix: chgrp mqm"},
 		{"root's own group", func(l *observemulti.Log) { l.Owner = "root:root" }, ""},
 		{"the owner's own group", func(l *observemulti.Log) { l.Owner = "mqhk:mqhk" }, ""},
 		{"group mqm, other owner", func(l *observemulti.Log) { l.Owner = "root:mqm" }, ""},
-		{"another group, sticky", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrws--T" }, ""},
-		{"another group, read-only", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxr-x---" }, ""},
+		{"writable by another group, with the sticky bit", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrws--T" }, ""},
+		{"only readable by another group", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxr-x---" }, ""},
 		{"group unknown", func(l *observemulti.Log) { l.Owner = "mqm" }, ""},
 		{"world-writable and another group", func(l *observemulti.Log) { l.Owner, l.Mode = "mqm:staff", "drwxrwxrwx" }, "others-may-delete: every user and the group staff can delete files in /log/active (drwxrwxrwx, mqm:staff); to fix: chmod o-w, chgrp mqm"},
 		{"not a directory", func(l *observemulti.Log) { l.Mode = "-rwxrwxrwx" }, ""},
@@ -76,14 +66,15 @@ func TestLogFindings(t *testing.T) {
 }
 
 // An extent that is neither on disk nor in a store leaves a gap in the archived extents.
-// The gap is reported only if recovery needs the log from before it. Extents are numbered
-// from 100, and extent 100 has log position 1.
+// The gap is reported only if recovery needs the log from before it. states lists the
+// extents, numbered from 100: online is on disk and absent is not. Extent 100 has log
+// position 1.
 func TestArchiveGap(t *testing.T) {
 	const absent, online = recovery.Absent, recovery.Online
 	tests := []struct {
 		name   string
 		states []recovery.State
-		// start of the range that recovery needs
+		// log position at which the range that recovery needs starts
 		from recovery.Position
 		kind recovery.RangeKind
 		// numbers of the extents that have a copy in the store; negated if the copy is
@@ -92,7 +83,7 @@ func TestArchiveGap(t *testing.T) {
 		want   string // the missing extent; empty if none
 	}{
 		{"no copies needed", []recovery.State{online, online, online, recovery.Current}, 1, recovery.DataBackup, nil, ""},
-		{"contiguous", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.DataBackup, []int{100, 101}, ""},
+		{"the copies are contiguous", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.DataBackup, []int{100, 101}, ""},
 		{"gap in the middle", []recovery.State{absent, absent, absent, online, recovery.Current}, 1, recovery.DataBackup, []int{100, 102}, "S0000101.LOG"},
 		{"gap at the end", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.Media, []int{100}, "S0000101.LOG"},
 		{"damaged copy", []recovery.State{absent, absent, online, recovery.Current}, 1, recovery.Media, []int{100, -101}, "S0000101.LOG"},

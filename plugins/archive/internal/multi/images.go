@@ -18,11 +18,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// imageCommand records media images.
+// imageCommand is the MQ control command that records media images. A media image is a
+// copy of a queue or other object that is written to the log. Media recovery starts from
+// the oldest image that is still needed, the media recovery point, so new images make
+// older extents eligible for deletion.
 const imageCommand = "rcdmqimg"
 
-// imagePlan plans media images in the first round of a run, and reports their failure
-// in later rounds.
+// imagePlan plans media images in the first round of a run. In later rounds, which follow
+// the actions of the first, it only reports whether the images failed.
 func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) recoverypoint.ImagePlan {
 	if p.request.Config.Bool("record_images") && p.request.Round > 1 {
 		return recoverypoint.ImagePlan{Findings: p.imageFailureFindings()}
@@ -30,7 +33,8 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 	log := p.facts.Log
 	images := recoverypoint.ImagePlanner{
 		Terms: terms,
-		// Images could fill an active log that is nearly full, which rolls back units of work.
+		// With these findings the active log is nearly full. Images could fill it, and
+		// the queue manager would then roll back units of work.
 		Blockers:    []finding.Code{finding.LogFilling, finding.ActiveSpanLong},
 		NewSegments: p.extentsSinceMoved,
 		Space: func() (observe.PoolSpace, error) {
@@ -48,9 +52,10 @@ func (p planner) imagePlan(ctx context.Context, decision recovery.Decision) reco
 }
 
 // extentsSinceMoved counts the extents started since the media recovery point last moved.
-// It finds the first run that saw the recovery point where it is now, and uses that run's
-// restart recovery point as an estimate of where the log ended then. If no run saw it
-// move, all extents count.
+// PastPoints holds the recovery points that earlier runs observed. The function finds the
+// first run that saw the media recovery point at its present position, and uses that
+// run's restart recovery point as an estimate of where the log ended then. If no run saw
+// the media recovery point move, all extents count.
 func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	since, known := recoverypoint.UnchangedSince(p.facts.PastPoints, media)
 	if !known || !p.hasMoved(media) {
@@ -68,8 +73,9 @@ func (p planner) extentsSinceMoved(media recovery.RequiredRange) int {
 	return max(0, mq.ExtentDistance(from, to))
 }
 
-// imageAction returns the rcdmqimg command, with the baseline that Confirm needs. The
-// asterisk is quoted to keep a shell from expanding it.
+// imageAction returns the action that runs rcdmqimg. The action carries the
+// [imageBaseline] that [Confirm] needs. The asterisk is quoted to keep a shell from
+// expanding it.
 func (p planner) imageAction(reason string) plugins.Action {
 	name := p.request.Target.Name
 	baseline := imageBaseline{media: p.facts.Log.Media, current: p.facts.Log.Current, zone: p.request.Target.Zone}
@@ -96,9 +102,9 @@ func (p planner) imageFailureFindings() []finding.Finding {
 	return nil
 }
 
-// exitCodes explains the exit codes of rcdmqimg. Most have not been verified on a real
-// queue manager.
-var exitCodes = map[int]string{
+// exitCodeMeanings explains the exit codes of rcdmqimg. Most have not been verified on a
+// real queue manager.
+var exitCodeMeanings = map[int]string{
 	26:  "the queue manager is a standby instance",
 	28:  "an object is not media recoverable",
 	36:  "invalid arguments",
@@ -117,15 +123,15 @@ var exitCodes = map[int]string{
 	135: "a temporary object cannot be recorded",
 }
 
-var exitCode = regexp.MustCompile(`exit code (\d{1,5})\b`)
+var exitCodePattern = regexp.MustCompile(`exit code (\d{1,5})\b`)
 
 // explainExitCode returns the meaning of the exit code in a command's output, or "" if
 // there is no known code.
 func explainExitCode(output string) string {
-	match := exitCode.FindStringSubmatch(output)
+	match := exitCodePattern.FindStringSubmatch(output)
 	if match == nil {
 		return ""
 	}
 	number, _ := strconv.Atoi(match[1])
-	return exitCodes[number]
+	return exitCodeMeanings[number]
 }

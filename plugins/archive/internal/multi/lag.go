@@ -17,22 +17,27 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// notMovingCodes maps each recovery point to the finding that reports its lag.
+// A recovery point is the oldest place in the log that restart recovery or media recovery
+// reads. If it lags far behind the current extent, the log cannot be pruned and keeps
+// growing. This file reports such lag and its causes.
+
+// notMovingCodes maps each kind of recovery point to the code of the finding that reports
+// its lag.
 var notMovingCodes = map[recovery.RangeKind]finding.Code{recovery.Restart: finding.RestartPointNotMoving, recovery.Media: finding.MediaPointNotMoving}
 
-// pointFindings reports recovery points that lag behind, the units of work or queues that
-// hold them back, and queues without a recent media image.
-func (p planner) pointFindings(ctx context.Context) []finding.Finding {
+// lagFindings reports recovery points that lag behind, the units of work or queues that
+// pin them (keep them from advancing), and queues without a recent media image.
+func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 	var found []finding.Finding
 	var pins []observe.Pin
 	mediaLags := false
 	name := p.request.Target.Name
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
-		required, behind, known := recoverypoint.Oldest(p.manager.Inventory, kind)
+		point, extentsBehind, known := recoverypoint.Oldest(p.manager.Inventory, kind)
 		if !known || !p.hasCurrentExtent() {
 			continue
 		}
-		text, isLagging := p.checkLag(ctx, required, behind)
+		text, isLagging := p.checkLag(ctx, point, extentsBehind)
 		if isLagging {
 			mediaLags = mediaLags || kind == recovery.Media
 			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text))
@@ -42,7 +47,7 @@ func (p planner) pointFindings(ctx context.Context) []finding.Finding {
 		if pins == nil {
 			pins = observe.ReadPins(ctx, p.host, p.request.Target)
 		}
-		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, required, pins)...)
+		found = append(found, recoverypoint.PinFindings(name, kind.String()+" recovery point", kind, point, pins)...)
 	}
 	if queues := p.queuesWithoutImage(ctx, mediaLags); len(queues) > 0 {
 		found = append(found, finding.New(finding.NeverImaged, "%s: queues with no media image since the oldest extent: %s", name, strings.Join(queues, ", ")))
@@ -56,14 +61,15 @@ func (p planner) hasCurrentExtent() bool {
 	return slices.ContainsFunc(p.manager.Inventory.Segments, func(s recovery.Segment) bool { return s.State == recovery.Current })
 }
 
-// checkLag describes a recovery point's position and reports whether it lags too far
-// behind or has stayed in one extent too long while newer ones were started. The duration
-// comes from earlier runs, because an extent's modification time does not show when the
-// recovery point reached it.
-func (p planner) checkLag(ctx context.Context, required recovery.RequiredRange, behind int) (string, bool) {
-	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", required.Kind, humanize.Count(behind, terms.Segment), required.Name, required.Source)
-	since, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, required)
-	neverMoved := required.Kind == recovery.Media && behind > 0 && !p.hasMoved(required)
+// checkLag describes the position of a recovery point and reports whether it lags. It
+// lags if it is more extents behind the current extent than the "behind" setting allows,
+// or if it has stayed in one extent for longer than "not_moving" while newer extents were
+// started. That duration comes from earlier runs, because an extent's modification time
+// does not show when the recovery point reached it.
+func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, extentsBehind int) (string, bool) {
+	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
+	since, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, point)
+	neverMoved := point.Kind == recovery.Media && extentsBehind > 0 && !p.hasMoved(point)
 	var created time.Time
 	if neverMoved {
 		// The recovery point may still be at the start of the log because no image was
@@ -81,11 +87,12 @@ func (p planner) checkLag(ctx context.Context, required recovery.RequiredRange, 
 	case neverMoved:
 		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
-	return text, behind > 0 && isStalled || int64(behind) > p.request.Config.Int("behind")
+	return text, extentsBehind > 0 && isStalled || int64(extentsBehind) > p.request.Config.Int("behind")
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is
-// unknown, [observe.ReadCreationTime] has subtracted an hour.
+// unknown, [observe.ReadCreationTime] has subtracted an hour as a margin, and the text
+// says so.
 func (p planner) formatCreated(created time.Time) string {
 	text := created.Format(time.RFC3339)
 	if p.request.Target.Zone == "" {
@@ -95,7 +102,8 @@ func (p planner) formatCreated(created time.Time) string {
 }
 
 // restartPrecedesMedia reports whether the restart recovery point is older than the media
-// recovery point. A unit of work then holds it, and images would not help.
+// recovery point. A long-running unit of work then pins the log, and new media images
+// would free no extents.
 func (p planner) restartPrecedesMedia() bool {
 	restart, _, knownRestart := recoverypoint.Oldest(p.manager.Inventory, recovery.Restart)
 	media, _, knownMedia := recoverypoint.Oldest(p.manager.Inventory, recovery.Media)
@@ -103,8 +111,8 @@ func (p planner) restartPrecedesMedia() bool {
 }
 
 // hasMoved reports whether an earlier run saw the recovery point in another extent.
-func (p planner) hasMoved(required recovery.RequiredRange) bool {
-	return slices.ContainsFunc(p.facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == required.Kind && s.Segment != required.Name })
+func (p planner) hasMoved(point recovery.RequiredRange) bool {
+	return slices.ContainsFunc(p.facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == point.Kind && s.Segment != point.Name })
 }
 
 // age returns the time from at to the observation, or 0 if the observation time is
@@ -120,9 +128,11 @@ func (p planner) age(at time.Time) time.Duration {
 // a media image.
 var dynamicQueueName = regexp.MustCompile(`[0-9A-F]{16}$`)
 
-// queuesWithoutImage lists queues that have no media image and, if mediaLags is set,
-// those whose image is in the oldest extent. Without the lag that is normal: after
-// pruning, some queue's image is always there. Queues with IMGRCOVQ(NO) need no image.
+// queuesWithoutImage lists the queues that have no media image. If mediaLags is set, it
+// also lists the queues whose image is in the oldest extent. Such queues are normal while
+// the media recovery point does not lag, because pruning always stops at the extent of
+// some queue's image. Queues with IMGRCOVQ(NO) are not media recoverable and need no
+// image.
 func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []string {
 	if p.facts.Log.Type != observemulti.Linear && p.facts.Log.Type != observemulti.Replicated || len(p.facts.Extents) == 0 {
 		return nil
@@ -132,19 +142,19 @@ func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []strin
 		return nil
 	}
 	var names []string
-	more := 0
+	unlisted := 0
 	for _, q := range loads {
 		if !q.HasMediaLog || q.Recoverable == "NO" || !p.lacksImage(q, mediaLags) {
 			continue
 		}
 		if len(names) == maxListedQueues {
-			more++
+			unlisted++
 			continue
 		}
 		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
-	if more > 0 {
-		names = append(names, humanize.Count(more, "more queue"))
+	if unlisted > 0 {
+		names = append(names, humanize.Count(unlisted, "more queue"))
 	}
 	return names
 }

@@ -15,6 +15,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
+// newLog (see fixture_test.go) takes the extent of the media recovery point, followed by
+// the states of extents 100, 101 and so on.
+
 // cannedQuerier maps prefixes of query text to responses.
 type cannedQuerier map[string]string
 
@@ -42,9 +45,10 @@ func TestFormatCreated(t *testing.T) {
 	}
 }
 
-// A recovery point lags by its distance from the current extent or by the time it has
-// stayed in one extent. The media recovery point of a young log does not lag, because no
-// image was due yet.
+// A recovery point lags if it is too many extents behind the current extent or has
+// stalled in one extent for too long; the default limits are 20 extents and 7 days. The
+// media recovery point of a young log (less than 7 days old) does not lag, because no
+// image was due yet. In every case the recovery point is now in extent 100.
 func TestCheckLag(t *testing.T) {
 	now := time.Date(2026, 5, 28, 0, 0, 0, 0, time.UTC)
 	ago := func(days int) time.Time { return now.AddDate(0, 0, -days) }
@@ -59,26 +63,25 @@ func TestCheckLag(t *testing.T) {
 	tests := []struct {
 		name string
 		kind recovery.RangeKind
-		// extents behind the current one; "near" is within the default limit of 20, "far"
-		// exceeds it
+		// number of extents behind the current extent
 		behind int
 		seen   []observe.PastPoint
 		qmid   string
 		lags   bool
 		want   string
 	}{
-		{"near", media, 20, nil, "", false, "the media recovery point is 20 extents behind the current extent (S0000100.LOG, MEDIALOG)"},
-		{"far", media, 21, nil, "", true, "the media recovery point is 21 extents behind"},
-		{"far, restart", restart, 21, nil, "", true, "the restart recovery point is 21 extents behind"},
-		{"far, in a young log", media, 21, nil, youngQMID, false, ""},
-		{"far, in a young log, restart", restart, 21, nil, youngQMID, true, ""},
-		{"far, in a young log, has moved before", media, 21, []observe.PastPoint{seen(media, 99, 1), seen(media, 100, 0)}, youngQMID, true, ""},
-		{"far, in an old log", media, 21, nil, oldQMID, true, "no run has seen it move, and the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
-		{"near, in an old log", media, 1, nil, oldQMID, false, "the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
-		{"stalled, in an old log", media, 1, []observe.PastPoint{seen(media, 100, 8)}, oldQMID, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
-		{"stalled", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 8)}, "", true, "1 extent behind the current extent (S0000100.LOG, MEDIALOG); it has not moved since 2026-05-20T00:00:00Z (8 days)"},
-		{"stalled, restart", restart, 1, []observe.PastPoint{seen(restart, 100, 8)}, "", true, "since 2026-05-20T00:00:00Z"},
-		{"stalled up to the limit", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 7)}, "", false, "(7 days)"},
+		{"distance at the limit", media, 20, nil, "", false, "the media recovery point is 20 extents behind the current extent (S0000100.LOG, MEDIALOG)"},
+		{"distance over the limit", media, 21, nil, "", true, "the media recovery point is 21 extents behind"},
+		{"restart point, distance over the limit", restart, 21, nil, "", true, "the restart recovery point is 21 extents behind"},
+		{"young log, distance over the limit", media, 21, nil, youngQMID, false, ""},
+		{"restart point in a young log, distance over the limit", restart, 21, nil, youngQMID, true, ""},
+		{"young log whose point has moved, distance over the limit", media, 21, []observe.PastPoint{seen(media, 99, 1), seen(media, 100, 0)}, youngQMID, true, ""},
+		{"old log, distance over the limit", media, 21, nil, oldQMID, true, "no run has seen it move, and the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
+		{"old log, distance within the limit", media, 1, nil, oldQMID, false, "the queue manager was created at 2026-05-02T08:00:00Z (25 days)"},
+		{"old log, never moved in 8 days", media, 1, []observe.PastPoint{seen(media, 100, 8)}, oldQMID, true, "; it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"stalled for 8 days", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 8)}, "", true, "1 extent behind the current extent (S0000100.LOG, MEDIALOG); it has not moved since 2026-05-20T00:00:00Z (8 days)"},
+		{"restart point stalled for 8 days", restart, 1, []observe.PastPoint{seen(restart, 100, 8)}, "", true, "since 2026-05-20T00:00:00Z"},
+		{"stalled for exactly 7 days", media, 1, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 7)}, "", false, "(7 days)"},
 		{"moved away and back", media, 1, []observe.PastPoint{seen(media, 100, 9), seen(media, 99, 8), seen(media, 100, 2)}, "", false, "(2 days)"},
 		{"only the other recovery point stalled", media, 1, []observe.PastPoint{seen(restart, 100, 8)}, "", false, ""},
 		{"stalled, no newer extents", media, 0, []observe.PastPoint{seen(media, 99, 9), seen(media, 100, 8)}, "", false, ""},
@@ -98,10 +101,10 @@ func TestCheckLag(t *testing.T) {
 	}
 }
 
-// Queues that cannot have a media image (temporary dynamic queues) or need none
-// (IMGRCOVQ(NO)) are not listed. Nor are queues for which MEDIALOG (NOT.TOLD) or IMGRCOVQ
-// (NOT.ASKED) was not returned. Queues whose image is in the oldest extent, 100, or
-// before it are listed only if the media recovery point lags.
+// Queues that cannot have a media image (temporary dynamic queues, here AMQ.65A0...) or
+// need none (IMGRCOVQ(NO)) are not listed. Nor are the queues NOT.TOLD, whose status has
+// no MEDIALOG, and NOT.ASKED, whose definition was not returned. Queues whose image is in
+// the oldest extent, 100, or before it are listed only if the media recovery point lags.
 func TestQueuesWithoutImage(t *testing.T) {
 	const queueStatus = "QUEUE(DEEP) CURDEPTH(9) MEDIALOG(S0000100.LOG)\n" +
 		"QUEUE(OLDER) CURDEPTH(1) MEDIALOG(S0000099.LOG)\n" +
@@ -146,7 +149,7 @@ func TestRestartOlderThanMedia(t *testing.T) {
 	facts.Inventory.Required[0].From, facts.Inventory.Required[0].Name = 2, "S0000101.LOG"
 	p := newTestPlanner(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY CONN": "CONN(A1) APPLTAG(batch) UOWLOG(S0000101.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(21.14.03)\n"})
-	found := p.pointFindings(t.Context())
+	found := p.lagFindings(t.Context())
 	want := finding.New(finding.PinnedByUnitOfWork, "QM1: the restart recovery point is held at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)")
 	if !slices.Equal(found, []finding.Finding{want}) {
 		t.Errorf("findings: %v", found)

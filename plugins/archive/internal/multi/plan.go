@@ -11,6 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// terms holds the Multiplatforms wording for the messages and settings that package
+// recoverypoint generates.
 var terms = recoverypoint.Terms{
 	Segment:      "extent",
 	Current:      "the current extent",
@@ -18,10 +20,10 @@ var terms = recoverypoint.Terms{
 	Storage:      "log file system",
 }
 
-// Plan plans the log extents of one queue manager. If the task records media images, the
-// first round plans them ahead of the deletes, which do not wait for them, and requests a
-// second round. That round reads the log again and plans the deletes that the images made
-// possible.
+// Plan plans the archiving and deletion of one queue manager's log extents. If the task
+// records media images, a run has two rounds. The first round plans the images, followed
+// by the deletes that are possible without them. The second round reads the log again and
+// plans the deletes that the images made possible.
 func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the log of "+request.Target.Name)
 	facts, err := observemulti.ReadExtents(ctx, host, request.Target)
@@ -41,7 +43,7 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 	}
 	plan.Findings = append(plan.Findings, facts.Inventory.Findings...)
 	plan.Findings = append(plan.Findings, p.removerFindings()...)
-	plan.Findings = append(plan.Findings, p.pointFindings(ctx)...)
+	plan.Findings = append(plan.Findings, p.lagFindings(ctx)...)
 	plan.Findings = append(plan.Findings, p.archiveGapFindings()...)
 	plan.Findings = append(plan.Findings, images.Findings...)
 	host.Progress(1, 1, "planned")
@@ -51,7 +53,7 @@ func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plug
 // planner holds the observed log and the retention decision for one plan.
 type planner struct {
 	facts observemulti.ExtentFacts
-	// the decision for the only queue manager
+	// manager is the retention decision for the target's queue manager.
 	manager recovery.ManagerDecision
 	request plugins.Request
 	host    plugins.Host

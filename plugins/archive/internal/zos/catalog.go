@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 )
 
-// catalogFindings reports differences between the BSDS and the catalog. MQ reads only
-// data sets listed in the BSDS, and mqhk does not touch any others.
+// catalogFindings reports differences between a member's bootstrap data set (BSDS), which
+// lists its archive logs, and the z/OS catalog, which lists the data sets that exist. MQ
+// reads only data sets listed in the BSDS, and mqhk does not touch any others.
 func (p *planner) catalogFindings(log *archives.Log) []finding.Finding {
 	found := p.uncataloguedFindings(log)
 	if n := len(log.Strays); n > 0 {

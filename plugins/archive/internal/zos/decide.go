@@ -2,7 +2,6 @@ package zos
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -13,8 +12,15 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// decide gives every data set its verdict. It applies the rules shared with the
-// deletion guard, then selects one copy and applies the limit.
+// This file turns the retention decision into verdicts and actions. With dual logging,
+// each archive log exists as two data sets, copy 1 and copy 2, and a run prunes only one
+// of the copies. To prune a data set is to delete it or, under the fast-startup strategy,
+// to migrate it to secondary storage. A logIndex selects one member's log in both
+// facts.Logs and decision.Managers.
+
+// decide gives every data set its verdict. It applies the retention rules that the
+// agent's deletion guard also applies, then selects the log copy to prune and applies the
+// max_deletes limit.
 func (p *planner) decide() {
 	p.decision = p.facts.Decide(p.group, p.request.Retention, archives.OperationFor(p.request.Retention.Strategy), p.findings)
 	p.logCopy = p.chooseCopy()
@@ -27,8 +33,8 @@ func (p *planner) decide() {
 
 // forEachEligible calls fn for each data set of a log that is still eligible for deletion
 // or migration.
-func (p *planner) forEachEligible(log int, fn func(i int, verdict *recovery.Verdict)) {
-	verdicts := p.decision.Managers[log].Verdicts
+func (p *planner) forEachEligible(logIndex int, fn func(i int, verdict *recovery.Verdict)) {
+	verdicts := p.decision.Managers[logIndex].Verdicts
 	for i := range verdicts {
 		if verdicts[i].Kind.Deletes() {
 			fn(i, &verdicts[i])
@@ -36,15 +42,16 @@ func (p *planner) forEachEligible(log int, fn func(i int, verdict *recovery.Verd
 	}
 }
 
-// chooseCopy returns the log copy to prune: the configured one, or else the one with more
-// eligible data sets, so that runs alternate. Copy 2 wins a tie. It returns 0 if nothing
-// is eligible.
+// chooseCopy returns the log copy to prune: the copy named by delete_copy, or else the
+// copy with more eligible data sets, so that successive runs alternate. Copy 2 wins a
+// tie. If no copy is configured and nothing is eligible, it returns 0.
 func (p *planner) chooseCopy() int {
+	// indexed by copy number
 	var eligible [bsds.Copies + 1]int
-	for log := range p.decision.Managers {
-		p.forEachEligible(log, func(i int, _ *recovery.Verdict) { eligible[p.facts.Logs[log].DataSets[i].Copy]++ })
+	for logIndex := range p.decision.Managers {
+		p.forEachEligible(logIndex, func(i int, _ *recovery.Verdict) { eligible[p.facts.Logs[logIndex].DataSets[i].Copy]++ })
 	}
-	switch configured := int(p.request.Config.Int(copySetting)); {
+	switch configured := int(p.request.Config.Int(deleteCopySetting)); {
 	case configured != 0:
 		return configured
 	case eligible[1] == 0 && eligible[2] == 0:
@@ -55,12 +62,11 @@ func (p *planner) chooseCopy() int {
 	return 2
 }
 
-// keepOtherCopy keeps the data sets of the copy that is not pruned in this run. A run
-// never deletes both copies of a range, and the IDCAMS statements cover one copy at a
-// time.
-func (p *planner) keepOtherCopy(log int) {
-	sets := p.facts.Logs[log].DataSets
-	p.forEachEligible(log, func(i int, verdict *recovery.Verdict) {
+// keepOtherCopy keeps the data sets of the copy that is not pruned in this run, so that a
+// run never deletes both copies of an archive log.
+func (p *planner) keepOtherCopy(logIndex int) {
+	sets := p.facts.Logs[logIndex].DataSets
+	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
 		if sets[i].Copy != p.logCopy {
 			*verdict = recovery.Verdict{Kind: recovery.Keep, Reason: reasonOtherCopy,
 				Why: fmt.Sprintf("not needed for recovery; this run prunes only copy %d, so it is left for a later run", p.logCopy)}
@@ -69,28 +75,28 @@ func (p *planner) keepOtherCopy(log int) {
 }
 
 // applyLimit holds back all but the oldest MaxDeletes eligible data sets of a member.
-func (p *planner) applyLimit(log int) {
+func (p *planner) applyLimit(logIndex int) {
 	limit := p.request.Retention.MaxDeletes
 	count := 0
-	p.forEachEligible(log, func(_ int, verdict *recovery.Verdict) {
+	p.forEachEligible(logIndex, func(_ int, verdict *recovery.Verdict) {
 		if count++; limit > 0 && count > limit {
 			*verdict = recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.LimitReached), Why: fmt.Sprintf("not among the oldest %d", limit)}
 		}
 	})
 	if limit > 0 && count > limit {
 		p.decision.Findings = append(p.decision.Findings, finding.New(finding.LimitReached,
-			"%s: %d data sets are eligible; this run is limited to the oldest %d", p.facts.Logs[log].Member, count, limit))
+			"%s: %d data sets are eligible; this run is limited to the oldest %d", p.facts.Logs[logIndex].Member, count, limit))
 	}
 }
 
 // finishVerdicts sets the final verdict and explanation of the remaining eligible data
 // sets.
-func (p *planner) finishVerdicts(log int) {
-	p.forEachEligible(log, func(i int, verdict *recovery.Verdict) {
+func (p *planner) finishVerdicts(logIndex int) {
+	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
 		switch {
 		case p.migrates():
-			*verdict = recovery.Verdict{Kind: recovery.Archive, Reason: reasonMove, Why: "not needed for recovery; fast-startup migrates it instead of deleting it"}
-		case p.facts.Logs[log].DataSets[i].Migrated:
+			*verdict = recovery.Verdict{Kind: recovery.Archive, Reason: reasonMigrate, Why: "not needed for recovery; fast-startup migrates it instead of deleting it"}
+		case p.facts.Logs[logIndex].DataSets[i].Migrated:
 			verdict.Why = "not needed for recovery; DFSMShsm deletes it without recalling it"
 		default:
 			verdict.Why = "not needed for recovery"
@@ -102,11 +108,11 @@ func (p *planner) finishVerdicts(log int) {
 // of them concern the same log copy.
 func (p *planner) actions() []plugins.Action {
 	var actions []plugins.Action
-	for log, m := range p.decision.Managers {
+	for logIndex, m := range p.decision.Managers {
 		for i, verdict := range m.Verdicts {
 			kind := plugins.KindDelete
 			switch {
-			case verdict.Kind == recovery.Archive && verdict.Reason == reasonMove:
+			case verdict.Kind == recovery.Archive && verdict.Reason == reasonMigrate:
 				kind = plugins.KindArchive
 			case verdict.Kind != recovery.Delete:
 				continue
@@ -119,7 +125,7 @@ func (p *planner) actions() []plugins.Action {
 			if kind == plugins.KindArchive {
 				action.Store = p.request.Store
 			}
-			if p.facts.Logs[log].DataSets[i].Migrated {
+			if p.facts.Logs[logIndex].DataSets[i].Migrated {
 				action.Items = []string{plugins.ItemMigrated}
 			}
 			actions = append(actions, action)
@@ -131,7 +137,7 @@ func (p *planner) actions() []plugins.Action {
 // Verdict reasons that the plugin adds to those of package archives.
 const (
 	reasonOtherCopy = "other-copy"
-	reasonMove      = "moved-not-deleted"
+	reasonMigrate   = "moved-not-deleted"
 )
 
 // keepReasons describes why unneeded data sets are kept, in report order.
@@ -149,8 +155,8 @@ var keepReasons = []struct{ reason, text string }{
 // need them.
 func (p *planner) keptFindings() []finding.Finding {
 	count, bytes := map[string]int{}, map[string]int64{}
-	for log := range p.decision.Managers {
-		m := &p.decision.Managers[log]
+	for logIndex := range p.decision.Managers {
+		m := &p.decision.Managers[logIndex]
 		for i, verdict := range m.Verdicts {
 			if verdict.Kind == recovery.Keep {
 				count[verdict.Reason]++
@@ -167,5 +173,5 @@ func (p *planner) keptFindings() []finding.Finding {
 	if len(parts) == 0 {
 		return nil
 	}
-	return slices.Clip([]finding.Finding{p.newFinding(finding.ArchivesSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))})
+	return []finding.Finding{p.newFinding(finding.ArchivesSkipped, "of the data sets not needed for recovery, %s", strings.Join(parts, ", "))}
 }

@@ -3,84 +3,21 @@ package zos
 import (
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/mq"
-	observezos "github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
-	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// healthyGroup returns a group of three members. Each has 24 archive logs, numbered from
-// 1, in two copies; both copies of an archive log hold the same range of the log. The
-// page set and structure backups need the newest few. No data set has a retention period.
-func healthyGroup(tb testing.TB) *observezos.Group {
-	tb.Helper()
-	g := zostest.Group(zostest.Size{})
-	zostest.NotePageSets(&g, 6)
-	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
-	return &g
-}
-
-func forEachEntry(g *observezos.Group, change func(e *idcams.NonVSAM)) {
-	for m := range g.Members {
-		for i := range g.Members[m].Archives.NonVSAM {
-			change(&g.Members[m].Archives.NonVSAM[i])
-		}
-	}
-}
-
-// catalogEntry returns the catalog entry of an archive log of the first member.
-func catalogEntry(tb testing.TB, g *observezos.Group, logCopy, number int) *idcams.NonVSAM {
-	tb.Helper()
-	name := dataSetName(logCopy, number)
-	for i := range g.Members[0].Archives.NonVSAM {
-		if e := &g.Members[0].Archives.NonVSAM[i]; e.Name == name {
-			return e
-		}
-	}
-	tb.Fatal("no ", name)
-	return nil
-}
-
-var firstMemberBSDS = sync.OnceValue(func() *bsds.Report { return zostest.Group(zostest.Size{}).Members[0].BSDS })
-
-// dataSetName returns the name of an archive log of the first member of healthyGroup.
-func dataSetName(logCopy, number int) string {
-	return firstMemberBSDS().Archive[logCopy-1][number-1].DataSet
-}
-
-// planGroup plans g and validates the plan's charts.
-func planGroup(tb testing.TB, g *observezos.Group, request plugins.Request) plugins.Plan {
-	tb.Helper()
-	plan := buildPlan(g, archives.Build(g, backupRules(request)), request)
-	if err := plugins.ValidateCharts(plan.Charts); err != nil {
-		tb.Error(err)
-	}
-	return plan
-}
-
-// verdictOf returns the verdict for an archive log of the first member.
-func verdictOf(tb testing.TB, plan plugins.Plan, logCopy, number int) recovery.Verdict {
-	tb.Helper()
-	m := plan.Decision.Managers[0]
-	for i, s := range m.Inventory.Segments {
-		if s.ID.Name == dataSetName(logCopy, number) {
-			return m.Verdicts[i]
-		}
-	}
-	tb.Fatal("no ", dataSetName(logCopy, number))
-	return recovery.Verdict{}
-}
+// These tests start from healthyGroup (see fixture_test.go), whose members each have 24
+// archive logs in two copies. The helpers identify a data set of the first member by copy
+// and number: (2, 3) is copy 2 of archive log 3.
 
 // Archive logs that recovery does not need are deleted oldest first. A run deletes from
 // only one of the two log copies, and the next run from the other. In this file, "2:1" is
@@ -101,61 +38,54 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	if v := verdictOf(t, plan, 1, 24); v.Kind != recovery.Keep || !strings.HasPrefix(v.Reason, "needed-") {
 		t.Errorf("newest log: %+v", v)
 	}
-	missing := map[string]bool{}
+	deleted := map[string]bool{}
 	for _, a := range plan.Actions {
 		if a.Kind != plugins.KindDelete || a.Fingerprint == "" || a.Store != "" || a.Command != (plugins.Command{}) || a.Object != a.Segment.Name {
 			t.Errorf("action: %+v", a)
 		}
-		missing[a.Segment.Name] = true
+		deleted[a.Segment.Name] = true
 	}
-	uncatalogue(g, missing)
+	uncatalogue(g, deleted)
 	secondRun := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)))
 	if want := strings.ReplaceAll(firstRun, "2:", "1:"); secondRun != want {
 		t.Errorf("in the next run %s, want %s", secondRun, want)
 	}
 }
 
-// uncatalogue removes data sets from the catalog but not from the BSDS, as a delete does.
-func uncatalogue(g *observezos.Group, missing map[string]bool) {
-	for m := range g.Members {
-		a := &g.Members[m].Archives
-		a.NonVSAM = slices.DeleteFunc(slices.Clone(a.NonVSAM), func(e idcams.NonVSAM) bool {
-			if missing[e.Name] {
-				a.Missing = append(a.Missing, e.Name)
-			}
-			return missing[e.Name]
-		})
-	}
-}
-
 // An unneeded data set is kept if the catalog shows it on tape, on unknown volumes or
-// under retention.
+// before its expiration date. Each case changes the catalog entry of copy 2 of archive
+// log 3. Device type 3010200F is a disk and 78048083 is a tape; the volume MIGRAT means
+// that DFSMShsm has migrated the data set.
 func TestCatalogEntryDecidesVerdict(t *testing.T) {
 	disk := []idcams.Volume{{Serial: "MQA001", Device: "3010200F"}}
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
-	until := func(day time.Time) idcams.Expiration { return idcams.Expiration{Known: true, Day: day} }
+	expiresOn := func(date time.Time) idcams.Expiration { return idcams.Expiration{Known: true, Day: date} }
 	cases := map[string]struct {
-		change  func(e *idcams.NonVSAM)
+		change func(e *idcams.NonVSAM)
+		// use the fast-startup strategy, which migrates instead of deleting
 		migrate bool
 		kind    recovery.VerdictKind
 		reason  string
-		why     string
+		// substring of the verdict's explanation
+		why string
 	}{
-		"on disk":               {func(*idcams.NonVSAM) {}, false, recovery.Delete, "not-needed", ""},
-		"on tape":               {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, false, recovery.Keep, archives.ReasonTape, "tape management"},
-		"a volume on tape":      {func(e *idcams.NonVSAM) { e.Volumes = append(disk, idcams.Volume{Serial: "T1", Device: "78048083"}) }, false, recovery.Keep, archives.ReasonTape, ""},
-		"unknown device":        {func(e *idcams.NonVSAM) { e.Volumes[0].Device = "00000000" }, false, recovery.Keep, archives.ReasonVolumesUnknown, ""},
-		"no volumes":            {func(e *idcams.NonVSAM) { e.Volumes = nil }, false, recovery.Keep, archives.ReasonVolumesUnknown, ""},
-		"migrated":              {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, false, recovery.Delete, "not-needed", "without recalling"},
-		"migrated to tape":      {func(e *idcams.NonVSAM) { e.Volumes[0] = idcams.Volume{Serial: "MIGRAT", Device: "78048083"} }, false, recovery.Delete, "not-needed", "without recalling"},
-		"expired today":         {func(e *idcams.NonVSAM) { e.Expiration = until(today) }, false, recovery.Delete, "not-needed", ""},
-		"expires tomorrow":      {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(0, 0, 1)) }, false, recovery.Keep, archives.ReasonRetained, "until 2026-05-29"},
-		"never expires":         {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true, Never: true} }, false, recovery.Keep, archives.ReasonRetained, "it never expires"},
-		"expiration unknown":    {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{} }, false, recovery.Keep, archives.ReasonRetentionUnknown, ""},
-		"migrated and retained": {func(e *idcams.NonVSAM) { e.Volumes[0].Serial, e.Expiration = "MIGRAT", until(today.AddDate(1, 0, 0)) }, false, recovery.Keep, archives.ReasonRetained, ""},
+		"on disk":                    {func(*idcams.NonVSAM) {}, false, recovery.Delete, "not-needed", ""},
+		"on tape":                    {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, false, recovery.Keep, archives.ReasonTape, "tape management"},
+		"one of two volumes on tape": {func(e *idcams.NonVSAM) { e.Volumes = append(disk, idcams.Volume{Serial: "T1", Device: "78048083"}) }, false, recovery.Keep, archives.ReasonTape, ""},
+		"unknown device":             {func(e *idcams.NonVSAM) { e.Volumes[0].Device = "00000000" }, false, recovery.Keep, archives.ReasonVolumesUnknown, ""},
+		"no volumes":                 {func(e *idcams.NonVSAM) { e.Volumes = nil }, false, recovery.Keep, archives.ReasonVolumesUnknown, ""},
+		"migrated":                   {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, false, recovery.Delete, "not-needed", "without recalling"},
+		"migrated to tape":           {func(e *idcams.NonVSAM) { e.Volumes[0] = idcams.Volume{Serial: "MIGRAT", Device: "78048083"} }, false, recovery.Delete, "not-needed", "without recalling"},
+		"expired today":              {func(e *idcams.NonVSAM) { e.Expiration = expiresOn(today) }, false, recovery.Delete, "not-needed", ""},
+		"expires tomorrow":           {func(e *idcams.NonVSAM) { e.Expiration = expiresOn(today.AddDate(0, 0, 1)) }, false, recovery.Keep, archives.ReasonRetained, "until 2026-05-29"},
+		"never expires":              {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true, Never: true} }, false, recovery.Keep, archives.ReasonRetained, "it never expires"},
+		"expiration unknown":         {func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{} }, false, recovery.Keep, archives.ReasonRetentionUnknown, ""},
+		"migrated and retained": {func(e *idcams.NonVSAM) {
+			e.Volumes[0].Serial, e.Expiration = "MIGRAT", expiresOn(today.AddDate(1, 0, 0))
+		}, false, recovery.Keep, archives.ReasonRetained, ""},
 
-		"fast-startup migrates":                   {func(*idcams.NonVSAM) {}, true, recovery.Archive, reasonMove, "migrates it instead of deleting it"},
-		"fast-startup migrates despite retention": {func(e *idcams.NonVSAM) { e.Expiration = until(today.AddDate(1, 0, 0)) }, true, recovery.Archive, reasonMove, ""},
+		"fast-startup migrates":                   {func(*idcams.NonVSAM) {}, true, recovery.Archive, reasonMigrate, "migrates it instead of deleting it"},
+		"fast-startup migrates despite retention": {func(e *idcams.NonVSAM) { e.Expiration = expiresOn(today.AddDate(1, 0, 0)) }, true, recovery.Archive, reasonMigrate, ""},
 		"fast-startup skips a migrated data set":  {func(e *idcams.NonVSAM) { e.Volumes[0].Serial = "MIGRAT" }, true, recovery.Keep, archives.ReasonMigrated, ""},
 		"fast-startup skips a data set on tape":   {func(e *idcams.NonVSAM) { e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}} }, true, recovery.Keep, archives.ReasonTape, ""},
 	}
@@ -193,7 +123,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 	t.Run("current time unknown", func(t *testing.T) {
 		g := healthyGroup(t)
 		g.Now, g.Observed = mq.Timestamp{}, time.Time{}
-		catalogEntry(t, g, 2, 3).Expiration = until(today)
+		catalogEntry(t, g, 2, 3).Expiration = expiresOn(today)
 		if v := verdictOf(t, planGroup(t, g, newGroupRequest(t, recovery.Conservative, nil)), 2, 3); v.Reason != archives.ReasonRetentionUnknown {
 			t.Errorf("verdict %+v", v)
 		}
@@ -204,34 +134,35 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 // more eligible data sets.
 func TestChooseCopy(t *testing.T) {
 	for name, c := range map[string]struct {
-		retained int // the copy whose first archive log is under retention; 0 for none
+		retained int // the copy whose first archive log never expires; 0 for none
 		setting  int // delete_copy
 		// first data set deleted, as copy:number
 		want string
 	}{
-		"tie":                       {0, 0, "2:1"},
-		"copy 2 has fewer":          {2, 0, "1:1"},
-		"copy 1 has fewer":          {1, 0, "2:1"},
-		"copy 1 configured":         {0, 1, "1:1"},
-		"copy 2 configured":         {1, 2, "2:1"},
-		"configured copy has fewer": {2, 2, "2:2"},
+		"both copies have equally many eligible": {0, 0, "2:1"},
+		"copy 2 has fewer eligible":              {2, 0, "1:1"},
+		"copy 1 has fewer eligible":              {1, 0, "2:1"},
+		"copy 1 configured":                      {0, 1, "1:1"},
+		"copy 2 configured":                      {1, 2, "2:1"},
+		"configured copy has fewer eligible":     {2, 2, "2:2"},
 	} {
 		g := healthyGroup(t)
 		if c.retained > 0 {
 			catalogEntry(t, g, c.retained, 1).Expiration = idcams.Expiration{Known: true, Never: true}
 		}
-		got := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, map[string]any{copySetting: int64(c.setting)})))
+		got := plantest.ArchiveLogs(planGroup(t, g, newGroupRequest(t, recovery.Conservative, map[string]any{deleteCopySetting: int64(c.setting)})))
 		if !strings.HasPrefix(got, c.want+" ") {
 			t.Errorf("%s: %s, want %s first", name, got, c.want)
 		}
 	}
 }
 
-// Limits apply per member and count only data sets that this run can prune.
+// The limits of the retention rule (max_deletes, max_percent, margin, keep_newest and
+// min_age) apply per member and count only data sets that this run can prune.
 func TestLimits(t *testing.T) {
 	g := healthyGroup(t)
 	catalogEntry(t, g, 2, 1).Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
-	request := newGroupRequest(t, recovery.Conservative, map[string]any{copySetting: int64(2)})
+	request := newGroupRequest(t, recovery.Conservative, map[string]any{deleteCopySetting: int64(2)})
 	request.Retention.MaxDeletes = 2
 	plan := planGroup(t, g, request)
 	if got := plantest.ArchiveLogs(plan); got != "2:2 2:3" || plantest.Severity(plan, finding.LimitReached) == "" {
@@ -252,14 +183,14 @@ func TestLimits(t *testing.T) {
 		}
 	})
 	if got := plantest.ArchiveLogs(planGroup(t, migratedGroup, migrateRequest)); got != "2:2" {
-		t.Errorf("migrated data sets count against max_percent: %q", got)
+		t.Errorf("max_percent must not count data sets that are already migrated; got actions %q", got)
 	}
 	// margin and keep_newest count archive logs, not data sets, and keep both copies of
 	// each.
-	all := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), newGroupRequest(t, recovery.Conservative, nil))))
+	withoutLimits := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), newGroupRequest(t, recovery.Conservative, nil))))
 	request.Retention.MaxPercent, request.Retention.Margin = 0, 2
-	if got := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request))); !slices.Equal(got, all[:len(all)-2]) {
-		t.Errorf("margin: %s of %s", got, all)
+	if got := strings.Fields(plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request))); !slices.Equal(got, withoutLimits[:len(withoutLimits)-2]) {
+		t.Errorf("margin: %s of %s", got, withoutLimits)
 	}
 	request.Retention.Margin, request.Retention.KeepNewest = 0, 23
 	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // keeps 23 ranges in two copies each, including the active log
@@ -268,17 +199,5 @@ func TestLimits(t *testing.T) {
 	request.Retention.KeepNewest, request.Retention.MinAge = 0, time.Hour
 	if plan := planGroup(t, healthyGroup(t), request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.NotChecked) == "" {
 		t.Errorf("min_age: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
-	}
-}
-
-func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) plugins.Request {
-	tb.Helper()
-	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return plugins.Request{
-		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
-		Retention: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
 	}
 }

@@ -18,7 +18,8 @@ import (
 )
 
 // Any missing or unhealthy data about the group blocks deletion on all members, and a
-// finding names it.
+// critical finding names it. The cases about backups and status change one recoverable
+// coupling facility structure. See fixture_test.go for healthyGroup and the other helpers.
 func TestDeletionBlocked(t *testing.T) {
 	recoverableStructure := func(g *observezos.Group) *observezos.Structure {
 		for i := range g.Structures {
@@ -39,21 +40,21 @@ func TestDeletionBlocked(t *testing.T) {
 		change func(g *observezos.Group)
 		code   finding.Code
 	}{
-		"never backed up":                            {setBackupStatus(observezos.None), finding.ArchivesFrozen},
-		"the backup failed":                          {setBackupStatus(observezos.Failed), finding.ArchivesFrozen},
-		"being backed up":                            {setBackupStatus(observezos.InBackup), finding.ArchivesFrozen},
-		"being recovered":                            {setBackupStatus(observezos.InRecover), finding.ArchivesFrozen},
+		"a structure was never backed up":            {setBackupStatus(observezos.None), finding.ArchivesFrozen},
+		"a structure backup failed":                  {setBackupStatus(observezos.Failed), finding.ArchivesFrozen},
+		"a structure is being backed up":             {setBackupStatus(observezos.InBackup), finding.ArchivesFrozen},
+		"a structure is being recovered":             {setBackupStatus(observezos.InRecover), finding.ArchivesFrozen},
 		"backup status unknown":                      {setBackupStatus(observezos.Unknown), finding.ArchivesFrozen},
 		"backup status missing":                      {setBackupStatus(""), finding.ArchivesFrozen},
 		"the structure failed":                       {setStatus(observezos.Failed), finding.ArchivesFrozen},
 		"structure status is INBACKUP":               {setStatus(observezos.InBackup), finding.ArchivesFrozen},
 		"structure status missing":                   {setStatus(""), finding.ArchivesFrozen},
 		"recoverability not known":                   {func(g *observezos.Group) { recoverableStructure(g).Defined.Recover = observezos.FlagUnknown }, finding.ArchivesFrozen},
-		"a BSDS that was not read":                   {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
+		"a bootstrap data set (BSDS) was not read":   {func(g *observezos.Group) { g.Members[1].BSDS = nil }, finding.BSDSNotRead},
 		"no page set backup recorded for one member": {func(g *observezos.Group) { g.Notes = g.Notes[1:] }, finding.PageSetBackupNotNoted},
 		"no page set backup recorded":                {func(g *observezos.Group) { g.Notes = nil }, finding.PageSetBackupNotNoted},
 		"no DISPLAY USAGE data for one member":       {func(g *observezos.Group) { g.Members[2].Usage = observezos.LogUsage{} }, finding.RecoveryPointMissing},
-		"a response is missing": {func(g *observezos.Group) {
+		"a response is unreadable": {func(g *observezos.Group) {
 			g.Findings = append(g.Findings, finding.ForTarget("QSG1", finding.ResponseInvalid, "unreadable response"))
 		}, finding.ResponseInvalid},
 		"a needed range is lost": {func(g *observezos.Group) {
@@ -85,6 +86,8 @@ func TestDeletionBlocked(t *testing.T) {
 	}
 }
 
+// A failed structure without a backup does not block deletion if it is defined with
+// RECOVER(NO).
 func TestUnrecoverableStructureIsIgnored(t *testing.T) {
 	g := healthyGroup(t)
 	s := g.Structures[0]
@@ -100,21 +103,23 @@ func TestUnrecoverableStructureIsIgnored(t *testing.T) {
 func TestSparePageSetBackup(t *testing.T) {
 	generations := map[string]any{generationsSetting: int64(1)}
 	g := healthyGroup(t)
-	zostest.NotePageSets(g, 2) // a newer backup of each member
+	zostest.NotePageSets(g, 2) // adds a newer page set backup of each member
 	count := func(s recovery.Strategy) int {
 		return len(planGroup(t, g, newGroupRequest(t, s, generations)).Actions)
 	}
 	if conservative, aggressive, fastStartup := count(recovery.Conservative), count(recovery.Aggressive), count(recovery.FastStartup); conservative >= aggressive || fastStartup != conservative {
-		t.Errorf("conservative %d, fast-startup %d, aggressive %d", conservative, fastStartup, aggressive)
+		t.Errorf("got %d actions for conservative, %d for fast-startup and %d for "+
+			"aggressive; want the first two equal and less than the third", conservative, fastStartup, aggressive)
 	}
 	if all := len(planGroup(t, g, newGroupRequest(t, recovery.Aggressive, nil)).Actions); all != count(recovery.Conservative) {
-		t.Errorf("%d actions when all generations are retained", all)
+		t.Errorf("aggressive without a generations limit: got %d actions, want as many as conservative", all)
 	}
 }
 
 // The severity of the finding about data sets missing from the catalog depends on whether
 // recovery needs them. It is critical only if both copies of a needed archive log are
-// missing.
+// missing. In healthyGroup, archive log 2 is not needed, 19 is needed, and the records of
+// 24 are still in an active log.
 func TestUncataloguedDataSets(t *testing.T) {
 	for name, c := range map[string]struct {
 		missing  []string
@@ -170,9 +175,11 @@ func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredR
 	return log
 }
 
-// An archive log is reported if its retention period ends while recovery still needs it.
-// The later expiration date of its two copies counts. The current time is 02:00 on 28
-// May; page sets are backed up daily and structures hourly.
+// An archive log is reported if it expires while recovery still needs it. The later
+// expiration date of its two copies counts. The current time is 02:00 on 28 May; page
+// sets are backed up daily and structures hourly. With generations = 1, a page set backup
+// is needed until two newer backups exist. With generations = 0, it is needed for an
+// unknown time, and expirations within the next 7 days are reported.
 func TestEarlyExpiration(t *testing.T) {
 	// pageSetBackup returns the range needed by the page set backup recorded in note n.
 	pageSetBackup := func(n string) recovery.RequiredRange {
@@ -193,25 +200,25 @@ func TestEarlyExpiration(t *testing.T) {
 		severity    string
 		text        string
 	}{
-		"one copy never expires":          {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one copy has no expiration date": {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one copy's date is unknown":      {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"both copies have expired":        {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "expires on 2026-05-20;"},
-		"today, for a structure":          {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
-		"tomorrow, for a structure":       {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
-		"before the next page set backup": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
-		"before the second next backup":   {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "warning", "expires on 2026-05-30;"},
-		"after the second next backup":    {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
-		"one newer backup exists":         {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newer}, 1, "warning", "note 8"},
-		"the longer of two ranges":        {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
-		"unknown end, this week":          {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
-		"unknown end, later":              {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
-		"a restart needs it":              {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I) for an unknown time"},
+		"one copy never expires":                  {[2]idcams.Expiration{never, inDays(-1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one copy has no expiration date":         {[2]idcams.Expiration{inDays(-1), none}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one copy's date is unknown":              {[2]idcams.Expiration{inDays(-1), unknown}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"both copies have expired":                {[2]idcams.Expiration{inDays(-9), inDays(-8)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "expires on 2026-05-20;"},
+		"expires today, needed by a structure":    {[2]idcams.Expiration{inDays(0), inDays(0)}, []recovery.RequiredRange{structure}, 1, "critical", "until the next structure backup, about 2026-05-28 03:00"},
+		"expires tomorrow, needed by a structure": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure}, 1, "", ""},
+		"expires before the next page set backup": {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "critical", "until 2 more page set backups are noted, about 2026-05-30 02:00"},
+		"expires before the backup after next":    {[2]idcams.Expiration{inDays(2), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "warning", "expires on 2026-05-30;"},
+		"expires after the backup after next":     {[2]idcams.Expiration{inDays(3), inDays(1)}, []recovery.RequiredRange{pageSetBackup("7")}, 1, "", ""},
+		"one newer backup exists":                 {[2]idcams.Expiration{inDays(2), inDays(2)}, []recovery.RequiredRange{pageSetBackup("7"), newer}, 1, "warning", "note 8"},
+		"the range that is needed longer counts":  {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{structure, pageSetBackup("7")}, 1, "critical", "page set backup (note 7)"},
+		"needed indefinitely, expires in 7 days":  {[2]idcams.Expiration{inDays(7), inDays(7)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "warning", "for an unknown time"},
+		"needed indefinitely, expires in 8 days":  {[2]idcams.Expiration{inDays(8), inDays(8)}, []recovery.RequiredRange{pageSetBackup("7")}, 0, "", ""},
+		"needed by a restart":                     {[2]idcams.Expiration{inDays(1), inDays(1)}, []recovery.RequiredRange{restart, structure}, 1, "critical", "restart (CSQI024I) for an unknown time"},
 	} {
 		p := newPlanner(&observezos.Group{Name: "QSG1", Now: mq.LocalTimestamp(zostest.Now), Observed: zostest.Now}, archives.Facts{},
 			newGroupRequest(t, recovery.Conservative, map[string]any{generationsSetting: c.generations}))
 		log := newRequiredLog(c.expires, c.required...)
-		found := p.expiryFindings(&log, p.estimateExpiries(&log))
+		found := p.expirationFindings(&log, p.estimateRangeEnds(&log))
 		plan := plugins.Plan{Findings: found}
 		if got := plantest.Severity(plan, finding.ArchiveExpiresEarly); got != c.severity || !strings.Contains(plantest.Text(plan, finding.ArchiveExpiresEarly), c.text) {
 			t.Errorf("%s: %q, want %q: %v", name, got, c.severity, found)
@@ -222,7 +229,7 @@ func TestEarlyExpiration(t *testing.T) {
 // The BSDS lists at most MAXARCH archive logs and then overwrites the oldest entry. A
 // finding must name each member whose entries are overwritten too soon for its oldest
 // backup. Each case changes the member that writes the fewest archive logs.
-func TestInventoryTooShort(t *testing.T) {
+func TestBSDSLifetimeTooShort(t *testing.T) {
 	quietest := func(g *observezos.Group) *observezos.Member {
 		quiet := &g.Members[0]
 		for i := range g.Members {
@@ -234,7 +241,8 @@ func TestInventoryTooShort(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		change func(m *observezos.Member, g *observezos.Group)
-		// ARCHIVE LOG commands that the site issues per day
+		// own_switches_per_day: the number of ARCHIVE LOG commands per day, each of which
+		// creates an archive log
 		switches int64
 		severity string
 	}{
@@ -249,17 +257,17 @@ func TestInventoryTooShort(t *testing.T) {
 			m.Log.Parameters["MAXARCH"] = "5000"
 			noteOldBackup(g, m.Name, 60*day)
 		}, 1, "critical"},
-		"nothing archived in the day": {func(m *observezos.Member, g *observezos.Group) {
+		"idle member, one switch a day": {func(m *observezos.Member, g *observezos.Group) {
 			m.Log.Parameters["MAXARCH"] = "10"
 			makeIdle(m)
 			noteOldBackup(g, m.Name, 6*day)
 		}, 1, "warning"},
-		"nothing archived, own switches": {func(m *observezos.Member, g *observezos.Group) {
+		"idle member, two switches a day": {func(m *observezos.Member, g *observezos.Group) {
 			m.Log.Parameters["MAXARCH"] = "10"
 			makeIdle(m)
 			noteOldBackup(g, m.Name, 6*day)
 		}, 2, "critical"},
-		"nothing archived, no switches": {func(m *observezos.Member, g *observezos.Group) {
+		"idle member, no switches": {func(m *observezos.Member, g *observezos.Group) {
 			m.Log.Parameters["MAXARCH"] = "10"
 			makeIdle(m)
 			noteOldBackup(g, m.Name, 6*day)
@@ -268,10 +276,10 @@ func TestInventoryTooShort(t *testing.T) {
 		g := healthyGroup(t)
 		quiet := quietest(g)
 		c.change(quiet, g)
-		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesSetting: c.switches}))
+		p := newPlanner(g, archives.Facts{}, newGroupRequest(t, recovery.Conservative, map[string]any{switchesPerDaySetting: c.switches}))
 		var plan plugins.Plan
 		for _, m := range g.Members {
-			plan.Findings = append(plan.Findings, p.inventoryFindings(m.Name, p.inventoryLifetimeOf(m.Name))...)
+			plan.Findings = append(plan.Findings, p.bsdsLifetimeFindings(m.Name, p.estimateBSDSLifetime(m.Name))...)
 		}
 		got, text := plantest.Severity(plan, finding.BSDSCapacityLow), plantest.Text(plan, finding.BSDSCapacityLow)
 		if got != c.severity || strings.Count(text, "the BSDS holds") != min(len(got), 1) || got != "" && !strings.Contains(text, "QSG1: "+quiet.Name+": the BSDS holds ") {

@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Plan plans the archive logs of a queue-sharing group. A stand-alone queue manager is
-// treated as a group with one member and no structures.
+// Plan plans the deletion or migration of the archive logs of a queue-sharing group. A
+// stand-alone queue manager is treated as a group with one member and no structures.
 func Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the logs of "+request.Target.Name)
 	group, err := observezos.Read(ctx, host, request.Target, archives.RequiredData|observezos.FailureData)
@@ -49,25 +49,27 @@ func buildPlan(group *observezos.Group, facts archives.Facts, request plugins.Re
 	}
 }
 
-// planner holds the observed group and the decisions made for one plan.
+// planner holds the observed group and the decisions made for one plan. Each member has
+// one log. facts.Logs, rangeEnds, bsdsLifetimes and decision.Managers all have one
+// element per log, in the same order.
 type planner struct {
 	group   *observezos.Group
 	facts   archives.Facts
 	request plugins.Request
 
-	findings    []finding.Finding   // raised before the decision
-	expiries    []rangeExpiries     // per log: when each required range ends
-	inventories []inventoryLifetime // per log: how long the BSDS retains an archive log entry
-	decision    recovery.Decision   // one ManagerDecision per log, in the same order
-	logCopy     int                 // the log copy (1 or 2) pruned in this run; 0 if none
+	findings      []finding.Finding // findings that are raised before the decision
+	rangeEnds     []rangeEnds       // when each required range stops being needed
+	bsdsLifetimes []bsdsLifetime    // how long the bootstrap data set (BSDS) keeps an archive log entry
+	decision      recovery.Decision // the verdict for every data set
+	logCopy       int               // which of the two log copies (1 or 2) this run prunes; 0 if none
 }
 
 func newPlanner(group *observezos.Group, facts archives.Facts, request plugins.Request) *planner {
 	return &planner{group: group, facts: facts, request: request}
 }
 
-// collectFindings gathers the findings that precede the decision. A critical one blocks
-// all deletion.
+// collectFindings gathers the findings that precede the decision. A critical finding
+// blocks all deletion.
 func (p *planner) collectFindings() {
 	addNew := func(findings []finding.Finding) {
 		for _, f := range findings { // group-wide findings are repeated in every log
@@ -81,12 +83,12 @@ func (p *planner) collectFindings() {
 	addNew(p.facts.Frozen)
 	for i := range p.facts.Logs {
 		log := &p.facts.Logs[i]
-		p.expiries = append(p.expiries, p.estimateExpiries(log))
-		p.inventories = append(p.inventories, p.inventoryLifetimeOf(log.Member))
+		p.rangeEnds = append(p.rangeEnds, p.estimateRangeEnds(log))
+		p.bsdsLifetimes = append(p.bsdsLifetimes, p.estimateBSDSLifetime(log.Member))
 		addNew(log.Inventory.Findings)
 		p.findings = append(p.findings, p.catalogFindings(log)...)
-		p.findings = append(p.findings, p.expiryFindings(log, p.expiries[i])...)
-		p.findings = append(p.findings, p.inventoryFindings(log.Member, p.inventories[i])...)
+		p.findings = append(p.findings, p.expirationFindings(log, p.rangeEnds[i])...)
+		p.findings = append(p.findings, p.bsdsLifetimeFindings(log.Member, p.bsdsLifetimes[i])...)
 	}
 	if p.request.Retention.MinAge > 0 {
 		p.findings = append(p.findings, p.newFinding(finding.NotChecked,
@@ -105,19 +107,19 @@ func (p *planner) findingWithSeverity(severity finding.Severity, code finding.Co
 	return f
 }
 
-// migrates reports whether unneeded data sets are migrated by DFSMShsm instead of
-// deleted.
+// migrates reports whether unneeded data sets are moved to secondary storage by DFSMShsm
+// instead of being deleted.
 func (p *planner) migrates() bool {
 	return archives.OperationFor(p.request.Retention.Strategy) == archives.Migrate
 }
 
 // Names of the task settings.
 const (
-	generationsSetting = archives.GenerationsSetting
-	pageSetsSetting    = "page_set_interval"
-	structuresSetting  = "structure_interval"
-	copySetting        = "delete_copy"
-	switchesSetting    = "own_switches_per_day"
+	generationsSetting       = archives.GenerationsSetting
+	pageSetIntervalSetting   = "page_set_interval"
+	structureIntervalSetting = "structure_interval"
+	deleteCopySetting        = "delete_copy"
+	switchesPerDaySetting    = "own_switches_per_day"
 )
 
 const day = 24 * time.Hour
@@ -128,15 +130,15 @@ func Fields() []schema.Field {
 		{Name: generationsSetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 1000,
 			Doc: "z/OS: number of page set backups that the site retains per member; 0 retains every backup " +
 				"whose note has not ended. All strategies except aggressive keep the log for one more."},
-		{Name: pageSetsSetting, Kind: schema.Duration, Default: day, Min: int64(time.Hour), Max: int64(366 * day),
+		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: day, Min: int64(time.Hour), Max: int64(366 * day),
 			Doc: "z/OS: interval between page set backups. Used to estimate how long archive logs are needed."},
-		{Name: structuresSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
+		{Name: structureIntervalSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 			Doc: "z/OS: interval between structure backups (the interval of " +
 				"cfbackup). Used to estimate how long archive logs are needed."},
-		{Name: copySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: bsds.Copies,
+		{Name: deleteCopySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: bsds.Copies,
 			Doc: "z/OS: the archive log copy (1 or 2) to prune. 0 selects the copy with more " +
 				"eligible data sets, or copy 2 in a tie. A run never prunes both."},
-		{Name: switchesSetting, Kind: schema.Int, Default: int64(1), Min: 0, Max: 24 * 60,
+		{Name: switchesPerDaySetting, Kind: schema.Int, Default: int64(1), Min: 0, Max: 24 * 60,
 			Doc: "z/OS: number of ARCHIVE LOG commands that the site's jobs issue per member and day, " +
 				"including those for cfbackup recovery sets. Added to the archive rate of the last day."},
 	}

@@ -9,13 +9,15 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
-	"github.com/mqhk/mqhk/core/observe/zos/archives"
-	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
+
+// This file builds the objects that a report shows: a summary of the group and one object
+// for each member's log. A member's bootstrap data set (BSDS) lists its archive logs, and
+// a relative byte address (RBA) is a position in its log.
 
 // Kinds of report object.
 const (
@@ -32,28 +34,28 @@ var strategyDescriptions = map[recovery.Strategy]string{
 		"the site retains; older archive logs are eligible for deletion",
 }
 
-// tally counts data sets and their size.
-type tally struct {
+// dataSetCount is a number of data sets and their total size.
+type dataSetCount struct {
 	count int
 	bytes int64
 }
 
-func (t *tally) add(bytes int64) { t.count, t.bytes = t.count+1, t.bytes+bytes }
+func (t *dataSetCount) add(bytes int64) { t.count, t.bytes = t.count+1, t.bytes+bytes }
 
-func (t tally) String() string {
+func (t dataSetCount) String() string {
 	return fmt.Sprintf("%s, %s", humanize.Count(t.count, "data set"), humanize.Bytes(t.bytes))
 }
 
-// tallies counts the data sets of a log that have an action, and those kept although
-// recovery does not need them.
-func (p *planner) tallies(log int) (pruned, unneeded tally) {
-	m := &p.decision.Managers[log]
+// countDataSets counts the data sets of a log that this run deletes or migrates (pruned),
+// and those that it keeps although recovery does not need them (unneeded).
+func (p *planner) countDataSets(logIndex int) (pruned, unneeded dataSetCount) {
+	m := &p.decision.Managers[logIndex]
 	for i, verdict := range m.Verdicts {
 		s := &m.Inventory.Segments[i]
 		switch {
 		case verdict.Kind == recovery.Delete || verdict.Kind == recovery.Archive:
 			pruned.add(s.Bytes)
-		case s.State != recovery.Absent && p.facts.Logs[log].DataSets[i].Copy > 0 && !p.facts.Logs[log].DataSets[i].Needed:
+		case s.State != recovery.Absent && p.facts.Logs[logIndex].DataSets[i].Copy > 0 && !p.facts.Logs[logIndex].DataSets[i].Needed:
 			unneeded.add(s.Bytes)
 		}
 	}
@@ -64,9 +66,9 @@ func (p *planner) tallies(log int) (pruned, unneeded tally) {
 func (p *planner) objects() []plugins.Object {
 	summary := plugins.Object{Kind: kindArchives, Name: p.group.Name, Attributes: attributeMap{}}
 	all := []plugins.Object{summary}
-	var pruned, unneeded tally
+	var pruned, unneeded dataSetCount
 	for i := range p.facts.Logs {
-		logPruned, logUnneeded := p.tallies(i)
+		logPruned, logUnneeded := p.countDataSets(i)
 		pruned.count, pruned.bytes = pruned.count+logPruned.count, pruned.bytes+logPruned.bytes
 		unneeded.count, unneeded.bytes = unneeded.count+logUnneeded.count, unneeded.bytes+logUnneeded.bytes
 		all = append(all, p.logObject(i, logPruned, logUnneeded))
@@ -89,7 +91,7 @@ func (p *planner) objects() []plugins.Object {
 
 // verdict returns the verdict of a report object. The values appear in JSON reports and
 // must not change.
-func (p *planner) verdict(pruned tally) string {
+func (p *planner) verdict(pruned dataSetCount) string {
 	switch {
 	case pruned.count == 0:
 		return "nothing goes"
@@ -108,51 +110,53 @@ func (m attributeMap) add(name, value string) {
 	}
 }
 
-func (p *planner) logObject(i int, pruned, unneeded tally) plugins.Object {
-	log := &p.facts.Logs[i]
+// logObject returns the report object for the log with index logIndex.
+func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) plugins.Object {
+	log := &p.facts.Logs[logIndex]
 	attrs := attributeMap{}
-	o := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
+	object := plugins.Object{Kind: kindLog, Name: log.Member, Attributes: attrs, Verdict: p.verdict(pruned)}
 	attrs.add("in_this_run", pruned.String())
 	attrs.add("not_needed_and_stays", unneeded.String())
-	inventory := p.inventories[i]
-	if inventory.Capacity.Known {
-		attrs.add("room", strconv.FormatInt(inventory.Capacity.Value, 10))
+	lifetime := p.bsdsLifetimes[logIndex]
+	if lifetime.Capacity.Known {
+		attrs.add("room", strconv.FormatInt(lifetime.Capacity.Value, 10))
 	}
-	if inventory.RateKnown {
-		attrs.add("archives_a_day", perDay(inventory.PerHour))
+	if lifetime.RateKnown {
+		attrs.add("archives_a_day", perDay(lifetime.PerHour))
 	}
-	attrs.add("lasts", inventory.formatLifetime())
-	if inventory.hasBackup {
-		attrs.add("oldest_backup", inventory.oldestBackup+", "+recoverypoint.FormatAge(inventory.backupAge)+" ago")
+	attrs.add("lasts", lifetime.formatLifetime())
+	if lifetime.hasBackup {
+		attrs.add("oldest_backup", lifetime.oldestBackup+", "+recoverypoint.FormatAge(lifetime.backupAge)+" ago")
 	}
-	width := bsds.Width6
+	rbaWidth := bsds.Width6
 	if m, ok := p.group.Member(log.Member); ok {
 		attrs.add("restart", m.Usage.Restart.String())
 		if m.Usage.HasOffline {
 			attrs.add("restart_offline", m.Usage.RestartOffline.String())
 		}
 		if m.BSDS != nil {
-			width = addInventoryAttributes(attrs, m.BSDS)
+			rbaWidth = addInventoryAttributes(attrs, m.BSDS)
 		}
 	}
-	if len(p.expiries[i]) > 0 {
-		oldest := p.expiries[i][0].required
-		attrs.add("needed_from", formatRBA(oldest.From, width))
+	if len(p.rangeEnds[logIndex]) > 0 {
+		oldest := p.rangeEnds[logIndex][0].required
+		attrs.add("needed_from", formatRBA(oldest.From, rbaWidth))
 		attrs.add("needed_by", describeRange(oldest))
 	} else {
-		o.Reason = "the start of the required range is unknown"
+		object.Reason = "the start of the required range is unknown"
 	}
-	return o
+	return object
 }
 
-// addInventoryAttributes adds the BSDS archive inventory to attrs and returns the BSDS's
-// RBA width.
+// addInventoryAttributes adds the number of archive logs in a BSDS, and the oldest and
+// newest of them, to attrs. It returns the width of the RBAs in that BSDS, which is 6 or
+// 8 bytes.
 func addInventoryAttributes(attrs attributeMap, report *bsds.Report) bsds.Width {
 	width := cmp.Or(report.HighestWritten.Width(), bsds.Width6)
-	for c := 1; c <= bsds.Copies; c++ {
-		inventory := report.Inventory(c)
-		attrs.add(fmt.Sprintf("archives_copy_%d", c), strconv.Itoa(inventory.Entries))
-		if inventory.Entries == 0 || c > 1 {
+	for logCopy := 1; logCopy <= bsds.Copies; logCopy++ {
+		inventory := report.Inventory(logCopy)
+		attrs.add(fmt.Sprintf("archives_copy_%d", logCopy), strconv.Itoa(inventory.Entries))
+		if inventory.Entries == 0 || logCopy > 1 {
 			continue
 		}
 		width = inventory.Newest.Start.Width()
@@ -177,119 +181,4 @@ func formatRBA(p recovery.Position, width bsds.Width) string {
 		rba, _ = bsds.NewRBA(uint64(p), bsds.Width8) // eight bytes hold any value
 	}
 	return rba.String()
-}
-
-// maxSpans limits a member's chart row to its newest spans, so that 32 members fit in one
-// chart.
-const maxSpans = 60
-
-// charts returns a timeline of every member's log and required range.
-func (p *planner) charts() []plugins.Chart {
-	if p.group.Observed.IsZero() {
-		return nil
-	}
-	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Member logs and the ranges needed for recovery", To: p.group.Observed}
-	for i := range p.facts.Logs {
-		log := &p.facts.Logs[i]
-		if row := p.logRow(i); len(row.Spans) > 0 {
-			chart.Rows = append(chart.Rows, row, p.requiredRow(log))
-		}
-	}
-	if len(chart.Rows) == 0 {
-		return nil
-	}
-	return []plugins.Chart{chart}
-}
-
-// logCaption returns the text shown below the chart row of a log.
-func (p *planner) logCaption(pruned tally) string {
-	switch {
-	case pruned.count == 0:
-		return "nothing eligible"
-	case p.migrates():
-		return "eligible for migration: " + pruned.String()
-	}
-	return "eligible for deletion: " + pruned.String()
-}
-
-// logRow returns the chart row of a log. Adjacent data sets in the same state form one
-// span. With dual logging, the better copy is shown.
-func (p *planner) logRow(i int) plugins.ChartRow {
-	log := &p.facts.Logs[i]
-	pruned, _ := p.tallies(i)
-	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
-	var last recovery.Position
-	for k := range log.DataSets {
-		d, s := &log.DataSets[k], &log.Inventory.Segments[k]
-		span := plugins.ChartSpan{From: p.localTime(d.StartTime), To: p.localTime(d.EndTime), State: p.spanState(d, s)}
-		n := len(row.Spans)
-		switch {
-		case span.From.IsZero():
-		case n > 0 && s.From == last:
-			row.Spans[n-1].State = betterState(row.Spans[n-1].State, span.State)
-		default:
-			row.Spans = append(mergeLastSpans(row.Spans), span)
-		}
-		last = s.From
-	}
-	row.Spans = mergeLastSpans(row.Spans)
-	row.Spans = row.Spans[max(0, len(row.Spans)-maxSpans):]
-	return row
-}
-
-// mergeLastSpans merges the last two spans if they have the same state.
-func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
-	n := len(spans)
-	if n < 2 || spans[n-1].State != spans[n-2].State {
-		return spans
-	}
-	spans[n-2].To = spans[n-1].To
-	return spans[:n-1]
-}
-
-func (p *planner) spanState(d *archives.DataSet, s *recovery.Segment) plugins.SpanState {
-	now := p.group.Now.Time
-	switch date, expires := logmap.Expires(d.Entry); {
-	case s.State == recovery.Absent:
-		return plugins.SpanMissing
-	case d.Copy < 1 || d.Status != "":
-		return plugins.SpanActive
-	case d.Needed && expires && !now.IsZero() && !date.After(now.Add(day)):
-		return plugins.SpanExpiring
-	}
-	return plugins.SpanArchive
-}
-
-// betterState returns the more available of two states; either copy is enough for
-// recovery.
-func betterState(a, b plugins.SpanState) plugins.SpanState {
-	order := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
-	return slices.MaxFunc([]plugins.SpanState{a, b}, func(x, y plugins.SpanState) int {
-		return cmp.Compare(slices.Index(order, x), slices.Index(order, y))
-	})
-}
-
-// requiredRow returns the chart row that shows the required range of a log.
-func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
-	row := plugins.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
-	if len(log.Inventory.Required) == 0 {
-		return row
-	}
-	oldest := slices.MinFunc(log.Inventory.Required, func(a, b recovery.RequiredRange) int { return cmp.Compare(a.From, b.From) })
-	row.Text = describeRange(oldest)
-	for i := range log.DataSets {
-		if s := &log.Inventory.Segments[i]; s.To >= oldest.From && !log.DataSets[i].StartTime.IsZero() {
-			row.Spans = []plugins.ChartSpan{{From: p.localTime(log.DataSets[i].StartTime), To: p.group.Observed, State: plugins.SpanNeeded}}
-			break
-		}
-	}
-	return row
-}
-
-// localTime converts a BSDS time, which is GMT, to the group's time zone.
-func (p *planner) localTime(at time.Time) time.Time {
-	if at.IsZero() {
-		return at
-	}
-	return at.In(p.group.Observed.Location())
 }

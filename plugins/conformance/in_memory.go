@@ -18,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// InMemory returns a subject that serves p in the current process. Panic stacks and log
-// records outside a call are written to stderr.
+// InMemory returns a [Subject] that serves p in the current process. Panic stacks, and
+// records that the plugin logs outside a call, are written to stderr.
 func InMemory(p plugins.Plugin, stderr io.Writer) Subject { return memorySubject{p, stderr} }
 
 type memorySubject struct {
@@ -29,14 +29,14 @@ type memorySubject struct {
 
 // Start serves the plugin and reads its description.
 func (s memorySubject) Start(ctx context.Context, options StartOptions) (Instance, error) {
-	memory, err := serve.NewInMemory(s.plugin, s.stderr)
+	server, err := serve.NewInMemory(s.plugin, s.stderr)
 	if err != nil {
 		return nil, err
 	}
-	m := &memoryInstance{memory: memory, stopCapture: func() error { return nil }}
+	m := &memoryInstance{server: server, stopCapture: func() error { return nil }}
 	if options.Stdout != nil {
 		if m.stopCapture, err = captureStdout(options.Stdout); err != nil {
-			_ = memory.Stop(StopTimeout)
+			_ = server.Stop(StopTimeout)
 			return nil, err
 		}
 	}
@@ -47,16 +47,17 @@ func (s memorySubject) Start(ctx context.Context, options StartOptions) (Instanc
 	return m, nil
 }
 
-// memoryInstance is the host's side of an in-memory plugin.
+// memoryInstance is an [Instance] of an in-memory plugin. It plays the role of the host:
+// it sends calls over the plugin protocol and serves the plugin's queries.
 type memoryInstance struct {
-	memory      *serve.InMemory
+	server      *serve.InMemory
 	stopCapture func() error // restores os.Stdout
 	description plugins.Description
 	reply       *wire.DescribeReply
 }
 
 func (m *memoryInstance) describe(ctx context.Context) (err error) {
-	if m.reply, err = m.memory.Client.Describe(ctx, &wire.DescribeRequest{}); err != nil {
+	if m.reply, err = m.server.Client.Describe(ctx, &wire.DescribeRequest{}); err != nil {
 		return fmt.Errorf("requesting the description: %w", err)
 	}
 	if m.description, err = wire.DecodeDescription(m.reply); err != nil {
@@ -74,7 +75,7 @@ func (m *memoryInstance) HasExited() bool { return false }
 
 // Stop cancels running calls and waits for them.
 func (m *memoryInstance) Stop() error {
-	err := m.memory.Stop(StopTimeout)
+	err := m.server.Stop(StopTimeout)
 	if captureErr := m.stopCapture(); err == nil {
 		err = captureErr
 	}
@@ -89,7 +90,7 @@ func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]
 	if err != nil {
 		return nil, err
 	}
-	reply, err := m.memory.Client.Check(ctx, &wire.CheckRequest{Request: message})
+	reply, err := m.server.Client.Check(ctx, &wire.CheckRequest{Request: message})
 	if err != nil {
 		return nil, streamError(ctx, err)
 	}
@@ -128,27 +129,28 @@ type stream interface {
 	Recv() (*wire.FromPlugin, error)
 }
 
-// call is one streaming call to an in-memory plugin. Like the real host, it refuses
-// queries that are not display commands or use an undeclared language.
-type call struct {
+// streamingCall is one Plan, Confirm or Perform call to an in-memory plugin. Like the
+// real host, it refuses queries that are not display commands or use an undeclared
+// language.
+type streamingCall struct {
 	description plugins.Description
 	querier     mq.Querier
 	events      Events
-	do          CommandFunc
-	command     plugins.Command
+	do          CommandFunc     // Perform only: sends the command
+	command     plugins.Command // Perform only: the one command that the plugin may send
 
 	stream  stream
 	sendMu  sync.Mutex
-	workers sync.WaitGroup
+	workers sync.WaitGroup // one goroutine per pending query
 	mu      sync.Mutex
-	cancels map[uint64]context.CancelFunc
+	cancels map[uint64]context.CancelFunc // pending queries by ID
 
 	plan   wire.PlanDecoder
 	result *plugins.Result
 }
 
-func (m *memoryInstance) newCall(querier mq.Querier, events Events) *call {
-	return &call{description: m.description, querier: querier, events: events, cancels: make(map[uint64]context.CancelFunc)}
+func (m *memoryInstance) newCall(querier mq.Querier, events Events) *streamingCall {
+	return &streamingCall{description: m.description, querier: querier, events: events, cancels: make(map[uint64]context.CancelFunc)}
 }
 
 func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error) {
@@ -158,7 +160,7 @@ func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, quer
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, err := m.memory.Client.Plan(ctx)
+	s, err := m.server.Client.Plan(ctx)
 	if err != nil {
 		return plugins.Plan{}, streamError(ctx, err)
 	}
@@ -181,7 +183,7 @@ func (m *memoryInstance) Plan(ctx context.Context, request plugins.Request, quer
 func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, querier mq.Querier, events Events) (plugins.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, err := m.memory.Client.Confirm(ctx)
+	s, err := m.server.Client.Confirm(ctx)
 	if err != nil {
 		return plugins.Result{}, streamError(ctx, err)
 	}
@@ -191,7 +193,7 @@ func (m *memoryInstance) Confirm(ctx context.Context, action plugins.Action, que
 func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	s, err := m.memory.Client.Perform(ctx)
+	s, err := m.server.Client.Perform(ctx)
 	if err != nil {
 		return plugins.Result{}, streamError(ctx, err)
 	}
@@ -200,7 +202,8 @@ func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, que
 	return c.runAction(ctx, s, action)
 }
 
-func (c *call) runAction(ctx context.Context, s stream, action plugins.Action) (plugins.Result, error) {
+// runAction runs a Confirm or Perform call and returns its result.
+func (c *streamingCall) runAction(ctx context.Context, s stream, action plugins.Action) (plugins.Result, error) {
 	stringTable, message := wire.EncodeAction(action)
 	if err := c.run(ctx, s, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
 		return plugins.Result{}, err
@@ -217,7 +220,7 @@ func (c *call) runAction(ctx context.Context, s stream, action plugins.Action) (
 }
 
 // run sends the request and handles messages until the result arrives.
-func (c *call) run(ctx context.Context, s stream, start *wire.Start, previous []*wire.PreviousResults) error {
+func (c *streamingCall) run(ctx context.Context, s stream, start *wire.Start, previous []*wire.PreviousResults) error {
 	c.stream = s
 	start.LogLevel = c.minLevel(ctx)
 	start.PreviousResultParts = uint32(len(previous))
@@ -239,15 +242,16 @@ func (c *call) run(ctx context.Context, s stream, start *wire.Start, previous []
 	}
 }
 
-// send ignores errors, because Recv reports them.
-func (c *call) send(message *wire.FromHost) {
+// send sends a message to the plugin. It ignores errors, because the next Recv reports
+// them.
+func (c *streamingCall) send(message *wire.FromHost) {
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
 	_ = c.stream.Send(message)
 }
 
 // handle processes one message and reports whether it completed the call.
-func (c *call) handle(ctx context.Context, message *wire.FromPlugin) (done bool, err error) {
+func (c *streamingCall) handle(ctx context.Context, message *wire.FromPlugin) (done bool, err error) {
 	switch m := message.GetMessage().(type) {
 	case *wire.FromPlugin_Query:
 		c.query(ctx, m.Query.GetId(), wire.DecodeQuery(m.Query))
@@ -276,7 +280,8 @@ func (c *call) handle(ctx context.Context, message *wire.FromPlugin) (done bool,
 	return false, nil
 }
 
-// streamError translates the error that ended a stream, preferring the context's.
+// streamError translates the error that ended a stream. If ctx has ended, it returns
+// ctx's error instead.
 func streamError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
@@ -291,7 +296,7 @@ func streamError(ctx context.Context, err error) error {
 }
 
 // query serves a query as the real host does.
-func (c *call) query(ctx context.Context, id uint64, query mq.Query) {
+func (c *streamingCall) query(ctx context.Context, id uint64, query mq.Query) {
 	c.dispatch(ctx, id, func(ctx context.Context) (mq.Response, error) {
 		if reason := refusalReason(c.description, query); reason != "" {
 			refused := &mq.RefusedError{Query: query, Reason: reason}
@@ -323,8 +328,9 @@ func refusalReason(description plugins.Description, query mq.Query) string {
 	}
 }
 
-// execute sends command if it is the action's command.
-func (c *call) execute(ctx context.Context, id uint64, command plugins.Command) {
+// execute handles the plugin's request to send a command. It refuses any command other
+// than that of the action being performed.
+func (c *streamingCall) execute(ctx context.Context, id uint64, command plugins.Command) {
 	c.dispatch(ctx, id, func(ctx context.Context) (mq.Response, error) {
 		if c.do == nil || command == (plugins.Command{}) || command != c.command {
 			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
@@ -334,7 +340,9 @@ func (c *call) execute(ctx context.Context, id uint64, command plugins.Command) 
 	})
 }
 
-func (c *call) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Response, error)) {
+// dispatch calls respond in a new goroutine and sends the response to the plugin, unless
+// the plugin cancels the query with this ID first.
+func (c *streamingCall) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Response, error)) {
 	ctx, cancel := context.WithCancel(ctx)
 	c.mu.Lock()
 	c.cancels[id] = cancel
@@ -353,7 +361,7 @@ func (c *call) dispatch(ctx context.Context, id uint64, respond func(context.Con
 }
 
 // cancel cancels a pending query.
-func (c *call) cancel(id uint64) {
+func (c *streamingCall) cancel(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if cancel, ok := c.cancels[id]; ok {
@@ -362,8 +370,9 @@ func (c *call) cancel(id uint64) {
 	}
 }
 
-// minLevel returns the lowest standard level that the log handler accepts.
-func (c *call) minLevel(ctx context.Context) int32 {
+// minLevel returns the lowest standard level that the log handler accepts, or a level
+// above Error if it accepts none.
+func (c *streamingCall) minLevel(ctx context.Context) int32 {
 	// The standard levels are 4 apart.
 	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
 		if c.events.Log != nil && c.events.Log.Enabled(ctx, level) {

@@ -18,6 +18,10 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
+// These tests plan whole simulated queue-sharing groups; see fixture_test.go for the
+// helpers. Each archive log exists as two data sets, copy 1 and copy 2.
+// zostest.NotePageSets(g, n) records a page set backup that was taken n archive logs ago.
+
 // The plan must be the same for every layout in which the simulated z/OS commands and
 // utilities can print their output.
 func TestOutputLayouts(t *testing.T) {
@@ -39,32 +43,32 @@ func TestOutputLayouts(t *testing.T) {
 	}
 }
 
-// drawGroup draws a group whose archive logs are on disk, on tape, migrated, retained or
-// missing.
+// drawGroup draws a random group whose archive logs are on disk, on tape, migrated, not
+// yet expired or missing from the catalog.
 func drawGroup(rt *rapid.T) *observezos.Group {
 	g := zostest.Group(zostest.Size{Members: 3, Archives: 10})
-	newest := rapid.IntRange(0, 4).Draw(rt, "noted")
+	logsSinceNewestBackup := rapid.IntRange(0, 4).Draw(rt, "noted")
 	for older := range rapid.IntRange(1, 3).Draw(rt, "copies") {
-		zostest.NotePageSets(&g, newest+older)
+		zostest.NotePageSets(&g, logsSinceNewestBackup+older)
 	}
 	today := time.Date(2026, time.May, 28, 0, 0, 0, 0, time.UTC)
 	missing := map[string]bool{}
 	forEachEntry(&g, func(e *idcams.NonVSAM) {
 		e.Expiration = idcams.Expiration{Known: true}
 		switch rapid.IntRange(0, 20).Draw(rt, "variant") {
-		case 0:
+		case 0: // on tape
 			e.Volumes = []idcams.Volume{{Serial: "T00017", Device: "78048083"}}
-		case 1:
+		case 1: // migrated
 			e.Volumes = []idcams.Volume{{Serial: "MIGRAT", Device: "78048083"}}
-		case 2:
+		case 2: // volumes unknown
 			e.Volumes = nil
-		case 3:
+		case 3: // has an expiration date
 			e.Expiration.Day = today.AddDate(0, 0, rapid.IntRange(-2, 40).Draw(rt, "expires"))
-		case 4:
+		case 4: // never expires
 			e.Expiration = idcams.Expiration{Known: true, Never: true}
-		case 5:
+		case 5: // expiration date unknown
 			e.Expiration = idcams.Expiration{}
-		case 6:
+		case 6: // may be missing from the catalog
 			missing[e.Name] = rapid.IntRange(0, 3).Draw(rt, "gone") == 0
 		}
 	})
@@ -72,8 +76,8 @@ func drawGroup(rt *rapid.T) *observezos.Group {
 	return &g
 }
 
-// No plan deletes both copies of a range, or a data set that is on tape, retained, needed
-// or kept by its verdict. A critical finding blocks all actions.
+// No plan deletes both copies of an archive log, or a data set that is on tape, has not
+// expired, is needed or is kept by its verdict. A critical finding blocks all actions.
 func TestPlanNeverDeletesTooMuch(t *testing.T) {
 	actions, rounds := 0, 0
 	rapid.Check(t, func(rt *rapid.T) {
@@ -81,7 +85,7 @@ func TestPlanNeverDeletesTooMuch(t *testing.T) {
 		g := drawGroup(rt)
 		strategy := rapid.SampledFrom([]recovery.Strategy{recovery.NoStrategy, recovery.Conservative, recovery.FastStartup, recovery.Aggressive}).Draw(rt, "strategy")
 		request := newGroupRequest(t, strategy, map[string]any{
-			generationsSetting: int64(rapid.IntRange(0, 2).Draw(rt, "generations")), copySetting: int64(rapid.IntRange(0, 2).Draw(rt, "copy")),
+			generationsSetting: int64(rapid.IntRange(0, 2).Draw(rt, "generations")), deleteCopySetting: int64(rapid.IntRange(0, 2).Draw(rt, "copy")),
 		})
 		request.Retention.Margin = rapid.IntRange(0, 2).Draw(rt, "margin")
 		request.Retention.MaxDeletes = rapid.IntRange(0, 3).Draw(rt, "max_deletes")
@@ -104,15 +108,15 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 		member string
 		from   bsds.RBA
 	}
-	pruned, copies := map[logRange]bool{}, map[int]bool{}
+	pruned, prunedCopies := map[logRange]bool{}, map[int]bool{}
 	for _, a := range plan.Actions {
 		if (a.Kind == plugins.KindArchive) != (strategy == recovery.FastStartup) || a.Kind != plugins.KindArchive && a.Kind != plugins.KindDelete {
 			rt.Fatalf("%s under %s", a.Kind, strategy)
 		}
-		log := slices.IndexFunc(facts.Logs, func(l archives.Log) bool { return l.Member == a.Segment.QueueManager })
-		i := slices.IndexFunc(facts.Logs[log].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
-		d := facts.Logs[log].DataSets[i]
-		kind := plan.Decision.Managers[log].Verdicts[i].Kind
+		logIndex := slices.IndexFunc(facts.Logs, func(l archives.Log) bool { return l.Member == a.Segment.QueueManager })
+		i := slices.IndexFunc(facts.Logs[logIndex].DataSets, func(d archives.DataSet) bool { return d.DataSet == a.Segment.Name })
+		d := facts.Logs[logIndex].DataSets[i]
+		kind := plan.Decision.Managers[logIndex].Verdicts[i].Kind
 		onTape := d.Entry == nil || !d.Entry.Migrated() && d.Entry.OnTape() != idcams.No
 		retained := d.Entry == nil || !d.Entry.Expiration.Known || d.Entry.Expiration.Never || d.Entry.Expiration.Day.After(g.Now.Time)
 		switch key := (logRange{a.Segment.QueueManager, d.Start}); {
@@ -127,15 +131,16 @@ func checkActions(rt *rapid.T, g *observezos.Group, facts archives.Facts, plan p
 		case kind != recovery.Delete && kind != recovery.Archive:
 			rt.Fatalf("%s has an action although its verdict keeps it", d.DataSet)
 		default:
-			pruned[key], copies[d.Copy] = true, true
+			pruned[key], prunedCopies[d.Copy] = true, true
 		}
 	}
-	if len(copies) > 1 {
+	if len(prunedCopies) > 1 {
 		rt.Fatal("the run prunes both copies")
 	}
 }
 
-// BenchmarkPlanGroup plans the largest supported group, excluding observation.
+// BenchmarkPlanGroup measures planning for the largest supported group. It does not
+// include querying the group.
 func BenchmarkPlanGroup(b *testing.B) {
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Archives: 1000, LogSize: 32 << 10})
 	zostest.NotePageSets(&g, 40)

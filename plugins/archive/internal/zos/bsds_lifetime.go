@@ -10,32 +10,36 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// inventoryLifetime compares how long a member's BSDS retains an archive log entry with
-// the age of the oldest backup that needs it. Recovery cannot read an archive log that
-// has dropped out of the BSDS (IBM MQ topic q006070_).
-type inventoryLifetime struct {
-	logmap.ArchiveRate               // PerHour includes siteSwitches
-	siteSwitches       float64       // log switches per hour by ARCHIVE LOG
+// bsdsLifetime compares how long a member's bootstrap data set (BSDS) keeps the entry of
+// an archive log with the age of the oldest backup that needs the log. The BSDS holds at
+// most MAXARCH entries and then overwrites the oldest. Recovery cannot read an archive
+// log that has dropped out of the BSDS (IBM MQ topic q006070_).
+type bsdsLifetime struct {
+	logmap.ArchiveRate               // its PerHour includes manualSwitches
+	manualSwitches     float64       // archive logs per hour caused by the operators' ARCHIVE LOG commands
 	lifetime           time.Duration // lifetime of a BSDS entry, if capacity and rate are known
-	// true if the member writes no archive logs, so that no entry is overwritten
+	// isUnlimited is true if the member writes no archive logs, so that no entry is
+	// overwritten.
 	isUnlimited  bool
 	oldestBackup string // description of the oldest backup needed for recovery
 	backupAge    time.Duration
 	hasBackup    bool
 }
 
-func (l inventoryLifetime) isKnown() bool { return l.Capacity.Known && l.RateKnown }
+func (l bsdsLifetime) isKnown() bool { return l.Capacity.Known && l.RateKnown }
 
-func (p *planner) inventoryLifetimeOf(member string) inventoryLifetime {
-	var estimate inventoryLifetime
+// estimateBSDSLifetime estimates the lifetime of a member's BSDS entries from the
+// capacity of the BSDS and the rate at which the member writes archive logs.
+func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
+	var estimate bsdsLifetime
 	estimate.oldestBackup, estimate.backupAge, estimate.hasBackup = p.oldestBackup(member)
 	m, ok := p.group.Member(member)
 	if !ok {
 		return estimate
 	}
 	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed)
-	estimate.siteSwitches = float64(p.request.Config.Int(switchesSetting)) / 24
-	estimate.PerHour += estimate.siteSwitches
+	estimate.manualSwitches = float64(p.request.Config.Int(switchesPerDaySetting)) / 24
+	estimate.PerHour += estimate.manualSwitches
 	estimate.lifetime, ok = estimate.Lifetime()
 	estimate.isUnlimited = !ok
 	return estimate
@@ -44,9 +48,9 @@ func (p *planner) inventoryLifetimeOf(member string) inventoryLifetime {
 // oldestBackup returns the oldest backup that needs a member's log: a backup of its page
 // sets, or of any structure, since structures need the logs of all members.
 func (p *planner) oldestBackup(member string) (name string, age time.Duration, known bool) {
-	consider := func(text string, since time.Duration) {
-		if since = max(since, 0); !known || since > age {
-			name, age, known = text, since, true
+	consider := func(description string, backupAge time.Duration) {
+		if backupAge = max(backupAge, 0); !known || backupAge > age {
+			name, age, known = description, backupAge, true
 		}
 	}
 	notes, _ := p.group.PageSetNotes(member, backupRules(p.request).MaxBackups())
@@ -63,11 +67,11 @@ func (p *planner) oldestBackup(member string) (name string, age time.Duration, k
 	return name, age, known
 }
 
-// inventoryFindings warns if BSDS entries last less than twice the age of the oldest
-// backup. The finding is critical if they last less than its age.
-func (p *planner) inventoryFindings(member string, estimate inventoryLifetime) []finding.Finding {
+// bsdsLifetimeFindings warns if BSDS entries last less than twice the age of the oldest
+// backup. The finding is critical if they last less than the backup's age.
+func (p *planner) bsdsLifetimeFindings(member string, estimate bsdsLifetime) []finding.Finding {
 	switch m, ok := p.group.Member(member); {
-	case ok && m.Status.Down(): // it writes no archive logs
+	case ok && m.Status.Down(): // a stopped member writes no archive logs
 		return nil
 	case !estimate.isKnown():
 		return []finding.Finding{p.newFinding(finding.NotChecked, "%s: cannot estimate how long the BSDS retains archive log entries: %s", member, estimate.missingData())}
@@ -85,21 +89,21 @@ func (p *planner) inventoryFindings(member string, estimate inventoryLifetime) [
 }
 
 // missingData explains why the lifetime cannot be estimated.
-func (l inventoryLifetime) missingData() string {
+func (l bsdsLifetime) missingData() string {
 	if !l.Capacity.Known {
 		return "DISPLAY LOG did not return MAXARCH"
 	}
 	return "the BSDS was not read or has no timestamps"
 }
 
-func (l inventoryLifetime) formatRate() string {
-	return fmt.Sprintf("%s archive logs a day (%s from the site's ARCHIVE LOG commands)", perDay(l.PerHour), perDay(l.siteSwitches))
+func (l bsdsLifetime) formatRate() string {
+	return fmt.Sprintf("%s archive logs a day (%s from the site's ARCHIVE LOG commands)", perDay(l.PerHour), perDay(l.manualSwitches))
 }
 
 // perDay formats an hourly rate as a daily one, which stays readable for a quiet member.
 func perDay(perHour float64) string { return fmt.Sprintf("%.4g", perHour*24) }
 
-func (l inventoryLifetime) formatLifetime() string {
+func (l bsdsLifetime) formatLifetime() string {
 	switch {
 	case !l.isKnown():
 		return "unknown: " + l.missingData()

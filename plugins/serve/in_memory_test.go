@@ -58,12 +58,13 @@ func TestStopWaitsForCalls(t *testing.T) {
 		return nil
 	}, io.Discard)
 	if err := stuck.Stop(20 * time.Millisecond); err == nil || !strings.Contains(err.Error(), "did not return within 20ms") {
-		t.Errorf("got %v", err)
+		t.Errorf("Stop returned %v for a stuck call, want a timeout error", err)
 	}
 	close(release)
 	stuck.handler.wait()
 }
 
+// A panic in an in-memory plugin fails the call and writes the stack to the given writer.
 func TestInMemoryPanicWritesStack(t *testing.T) {
 	var stderr strings.Builder
 	m, err := NewInMemory(planFunc(func(context.Context, plugins.Request, plugins.Host) (plugins.Plan, error) { panic("lost") }), &stderr)

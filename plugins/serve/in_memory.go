@@ -29,8 +29,8 @@ type InMemory struct {
 	conn    *grpc.ClientConn
 }
 
-// NewInMemory serves p in memory. Panic stacks and log records outside a call are written
-// to stderr.
+// NewInMemory serves p in memory. Panic stacks, and records that the plugin logs outside
+// a call, are written to stderr.
 func NewInMemory(p plugins.Plugin, stderr io.Writer) (*InMemory, error) {
 	listener := bufconn.Listen(windowSize)
 	conn, err := grpc.NewClient("passthrough:///memory",
@@ -52,7 +52,8 @@ func NewInMemory(p plugins.Plugin, stderr io.Writer) (*InMemory, error) {
 }
 
 // Stop closes the connection and waits up to timeout for running calls. It returns an
-// error if a call is still running, where a real host would kill the process.
+// error if a call is still running then; a real host would kill the plugin's process in
+// that case.
 func (m *InMemory) Stop(timeout time.Duration) error {
 	_ = m.conn.Close()
 	m.server.Stop()

@@ -1,0 +1,129 @@
+package zos
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins"
+)
+
+// maxSpans limits a member's chart row to its newest spans, so that the rows of 32
+// members stay within plugins.MaxChartItems.
+const maxSpans = 60
+
+// charts returns one chart with two rows per member: the member's log over time, and the
+// part of it that recovery needs.
+func (p *planner) charts() []plugins.Chart {
+	if p.group.Observed.IsZero() {
+		return nil
+	}
+	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Member logs and the ranges needed for recovery", To: p.group.Observed}
+	for i := range p.facts.Logs {
+		log := &p.facts.Logs[i]
+		if row := p.logRow(i); len(row.Spans) > 0 {
+			chart.Rows = append(chart.Rows, row, p.requiredRow(log))
+		}
+	}
+	if len(chart.Rows) == 0 {
+		return nil
+	}
+	return []plugins.Chart{chart}
+}
+
+// logCaption returns the text shown below the chart row of a log.
+func (p *planner) logCaption(pruned dataSetCount) string {
+	switch {
+	case pruned.count == 0:
+		return "nothing eligible"
+	case p.migrates():
+		return "eligible for migration: " + pruned.String()
+	}
+	return "eligible for deletion: " + pruned.String()
+}
+
+// logRow returns the chart row of a log. Adjacent data sets in the same state form one
+// span. If an archive log has two copies, the span shows the state of the more available
+// copy.
+func (p *planner) logRow(logIndex int) plugins.ChartRow {
+	log := &p.facts.Logs[logIndex]
+	pruned, _ := p.countDataSets(logIndex)
+	row := plugins.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
+	var previousStart recovery.Position
+	for k := range log.DataSets {
+		dataSet, segment := &log.DataSets[k], &log.Inventory.Segments[k]
+		span := plugins.ChartSpan{From: p.localTime(dataSet.StartTime), To: p.localTime(dataSet.EndTime), State: p.spanState(dataSet, segment)}
+		n := len(row.Spans)
+		switch {
+		case span.From.IsZero(): // the data set cannot be placed on the time axis
+		case n > 0 && segment.From == previousStart: // the second copy of the previous data set
+			row.Spans[n-1].State = betterState(row.Spans[n-1].State, span.State)
+		default:
+			row.Spans = append(mergeLastSpans(row.Spans), span)
+		}
+		previousStart = segment.From
+	}
+	row.Spans = mergeLastSpans(row.Spans)
+	row.Spans = row.Spans[max(0, len(row.Spans)-maxSpans):]
+	return row
+}
+
+// mergeLastSpans merges the last two spans if they have the same state.
+func mergeLastSpans(spans []plugins.ChartSpan) []plugins.ChartSpan {
+	n := len(spans)
+	if n < 2 || spans[n-1].State != spans[n-2].State {
+		return spans
+	}
+	spans[n-2].To = spans[n-1].To
+	return spans[:n-1]
+}
+
+func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment) plugins.SpanState {
+	now := p.group.Now.Time
+	switch date, expires := logmap.Expires(dataSet.Entry); {
+	case segment.State == recovery.Absent:
+		return plugins.SpanMissing
+	case dataSet.Copy < 1 || dataSet.Status != "": // only active logs have a status
+		return plugins.SpanActive
+	case dataSet.Needed && expires && !now.IsZero() && !date.After(now.Add(day)):
+		return plugins.SpanExpiring
+	}
+	return plugins.SpanArchive
+}
+
+// betterState returns the more available of two states; either copy is enough for
+// recovery.
+func betterState(a, b plugins.SpanState) plugins.SpanState {
+	order := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
+	return slices.MaxFunc([]plugins.SpanState{a, b}, func(x, y plugins.SpanState) int {
+		return cmp.Compare(slices.Index(order, x), slices.Index(order, y))
+	})
+}
+
+// requiredRow returns the chart row that shows the part of a log that recovery needs.
+func (p *planner) requiredRow(log *archives.Log) plugins.ChartRow {
+	row := plugins.ChartRow{Kind: "needed of", Name: log.Member, Text: "start unknown"}
+	if len(log.Inventory.Required) == 0 {
+		return row
+	}
+	oldest := slices.MinFunc(log.Inventory.Required, func(a, b recovery.RequiredRange) int { return cmp.Compare(a.From, b.From) })
+	row.Text = describeRange(oldest)
+	for i := range log.DataSets {
+		if s := &log.Inventory.Segments[i]; s.To >= oldest.From && !log.DataSets[i].StartTime.IsZero() {
+			row.Spans = []plugins.ChartSpan{{From: p.localTime(log.DataSets[i].StartTime), To: p.group.Observed, State: plugins.SpanNeeded}}
+			break
+		}
+	}
+	return row
+}
+
+// localTime converts a BSDS time, which is GMT, to the group's time zone.
+func (p *planner) localTime(at time.Time) time.Time {
+	if at.IsZero() {
+		return at
+	}
+	return at.In(p.group.Observed.Location())
+}

@@ -1,0 +1,183 @@
+package zos
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+// z/OS may delete an archive log data set by itself once its expiration date is reached.
+// This file warns of data sets that will expire while recovery still needs them. A
+// required range is the part of the log that one recovery needs, from a start position to
+// the end of the log. Its "end" in this file is the time at which it stops being needed.
+
+// rangeEnd is an estimate of when a required range stops being needed.
+type rangeEnd struct {
+	required  recovery.RequiredRange
+	remaining time.Duration // time from now until the event; valid only if event is set
+	event     string        // what ends the range, such as "the next structure backup"; empty if unknown
+}
+
+// rangeEnds holds the estimates for all required ranges of a log, ordered by the ranges'
+// start positions.
+type rangeEnds []rangeEnd
+
+// noteSourcePrefix starts the Source of a required range that comes from a note, which is
+// an operator's record of a backup.
+const noteSourcePrefix = "note "
+
+// estimateRangeEnds estimates when each required range of a log stops being needed. A
+// structure's range ends at its next backup. A page set backup's range ends once
+// operators have recorded enough newer backups. The ranges of units of work, holds and
+// recovery sets have no predictable end.
+func (p *planner) estimateRangeEnds(log *archives.Log) rangeEnds {
+	var ends rangeEnds
+	for _, required := range log.Inventory.Required {
+		end := rangeEnd{required: required}
+		if required.Kind == recovery.Structure {
+			end.remaining, end.event = p.request.Config.Duration(structureIntervalSetting), "the next structure backup"
+		}
+		ends = append(ends, end)
+	}
+	slices.SortStableFunc(ends, func(a, b rangeEnd) int { return cmp.Compare(a.required.From, b.required.From) })
+	maxBackups := backupRules(p.request).MaxBackups()
+	if maxBackups == 0 {
+		return ends
+	}
+	newerBackups, previousFrom := 0, recovery.Position(0)
+	for i := range slices.Backward(ends) {
+		end := &ends[i]
+		if end.required.Kind != recovery.PageSet || !strings.HasPrefix(end.required.Source, noteSourcePrefix) {
+			continue
+		}
+		if previousFrom != 0 && end.required.From != previousFrom { // notes at the same position belong to one backup
+			newerBackups++
+		}
+		previousFrom = end.required.From
+		backupsRemaining := max(maxBackups-newerBackups, 1)
+		end.remaining = time.Duration(backupsRemaining) * p.request.Config.Duration(pageSetIntervalSetting)
+		end.event = fmt.Sprintf("%d more page set backups are noted", backupsRemaining)
+	}
+	return ends
+}
+
+// lastCovering returns the estimate for the range that is needed longest among the ranges
+// that include a log position. An unknown end counts as the latest. It returns false if
+// no range includes the position.
+func (r rangeEnds) lastCovering(position recovery.Position) (rangeEnd, bool) {
+	var last rangeEnd
+	found := false
+	for _, end := range r {
+		switch {
+		case end.required.From > position:
+			return last, found
+		case !found, last.event != "" && (end.event == "" || end.remaining > last.remaining):
+			last, found = end, true
+		}
+	}
+	return last, found
+}
+
+// defaultLookahead is how far ahead expirations are reported if it is unknown how long
+// the archive log will be needed.
+const defaultLookahead = 7 * day
+
+// earlyExpiration is an archive log that reaches its expiration date while it is still
+// needed.
+type earlyExpiration struct {
+	name        string
+	date        time.Time // in local time
+	neededUntil rangeEnd
+	isImminent  bool // expires before the next backup
+}
+
+// earlyExpirations returns the needed archive logs that expire early. With dual logging,
+// the later of the two expiration dates counts.
+func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExpiration {
+	now := p.group.Now.Time
+	if now.IsZero() {
+		return nil
+	}
+	var list []earlyExpiration
+	for i := range log.DataSets {
+		dataSet := &log.DataSets[i]
+		if !dataSet.Needed || dataSet.Copy < 1 || dataSet.Other > i {
+			continue // not needed, not an archive log, or handled with its other copy later
+		}
+		date, expires := logmap.Expires(dataSet.Entry)
+		if dataSet.Other >= 0 {
+			other, otherExpires := logmap.Expires(log.DataSets[dataSet.Other].Entry)
+			expires = expires && otherExpires
+			if other.After(date) {
+				date = other
+			}
+		}
+		if !expires {
+			continue
+		}
+		end, ok := ends.lastCovering(log.Inventory.Segments[i].To)
+		neededFor, untilNextBackup := defaultLookahead, p.request.Config.Duration(pageSetIntervalSetting)
+		if ok && end.event != "" {
+			neededFor = end.remaining
+		}
+		if ok && end.required.Kind == recovery.Structure {
+			untilNextBackup = p.request.Config.Duration(structureIntervalSetting)
+		}
+		if !date.After(now.Add(neededFor)) {
+			list = append(list, earlyExpiration{name: dataSet.DataSet, date: date, neededUntil: end, isImminent: !date.After(now.Add(untilNextBackup))})
+		}
+	}
+	return list
+}
+
+// expirationFindings reports data sets that expire while they are still needed. The
+// finding is critical if they expire before the next backup, since they are needed at
+// least until then.
+func (p *planner) expirationFindings(log *archives.Log, ends rangeEnds) []finding.Finding {
+	var found []finding.Finding
+	all := p.earlyExpirations(log, ends)
+	for _, isImminent := range []bool{true, false} {
+		list := slices.DeleteFunc(slices.Clone(all), func(l earlyExpiration) bool { return l.isImminent != isImminent })
+		if len(list) == 0 {
+			continue
+		}
+		first := slices.MinFunc(list, func(a, b earlyExpiration) int { return a.date.Compare(b.date) })
+		severity := finding.Warning
+		if isImminent {
+			severity = finding.Critical
+		}
+		found = append(found, p.findingWithSeverity(severity, finding.ArchiveExpiresEarly, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
+			log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeRangeEnd(first.neededUntil)))
+	}
+	return found
+}
+
+func (p *planner) describeRangeEnd(end rangeEnd) string {
+	text := "it is needed by the " + describeRange(end.required)
+	if end.event == "" {
+		return text + " for an unknown time"
+	}
+	return fmt.Sprintf("%s until %s, about %s", text, end.event, p.group.Now.Add(end.remaining).Format("2006-01-02 15:04"))
+}
+
+var rangeKindNames = map[recovery.RangeKind]string{
+	recovery.Restart: "restart", recovery.UnitOfWork: "oldest unit of work", recovery.PageSet: "page set backup",
+	recovery.Structure: "structure backups", recovery.RecoverySet: "recovery set", recovery.Hold: "hold",
+}
+
+// describeRange returns the purpose of a required range and its source.
+func describeRange(required recovery.RequiredRange) string {
+	name := cmp.Or(rangeKindNames[required.Kind], required.Kind.String()+" recovery point")
+	if required.Source == "" {
+		return name
+	}
+	return name + " (" + required.Source + ")"
+}

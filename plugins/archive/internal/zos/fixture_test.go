@@ -1,0 +1,106 @@
+package zos
+
+import (
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/format/idcams"
+	"github.com/mqhk/mqhk/core/mq"
+	observezos "github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/sim/zos/zostest"
+	"github.com/mqhk/mqhk/plugins"
+	"github.com/mqhk/mqhk/plugins/schema"
+)
+
+// healthyGroup returns a group of three members. Each has 24 archive logs, numbered from
+// 1, in two copies; both copies of an archive log hold the same range of the log. The
+// page set and structure backups need the newest few. No data set has an expiration date.
+func healthyGroup(tb testing.TB) *observezos.Group {
+	tb.Helper()
+	g := zostest.Group(zostest.Size{})
+	zostest.NotePageSets(&g, 6)
+	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
+	return &g
+}
+
+// forEachEntry calls change for the catalog entry of every archive log data set in g.
+func forEachEntry(g *observezos.Group, change func(e *idcams.NonVSAM)) {
+	for m := range g.Members {
+		for i := range g.Members[m].Archives.NonVSAM {
+			change(&g.Members[m].Archives.NonVSAM[i])
+		}
+	}
+}
+
+// catalogEntry returns the catalog entry of an archive log of the first member.
+func catalogEntry(tb testing.TB, g *observezos.Group, logCopy, number int) *idcams.NonVSAM {
+	tb.Helper()
+	name := dataSetName(logCopy, number)
+	for i := range g.Members[0].Archives.NonVSAM {
+		if e := &g.Members[0].Archives.NonVSAM[i]; e.Name == name {
+			return e
+		}
+	}
+	tb.Fatal("no ", name)
+	return nil
+}
+
+var firstMemberBSDS = sync.OnceValue(func() *bsds.Report { return zostest.Group(zostest.Size{}).Members[0].BSDS })
+
+// dataSetName returns the name of an archive log of the first member of healthyGroup.
+func dataSetName(logCopy, number int) string {
+	return firstMemberBSDS().Archive[logCopy-1][number-1].DataSet
+}
+
+// uncatalogue removes the named data sets from the catalog, as a delete does. They stay
+// listed in the bootstrap data set (BSDS).
+func uncatalogue(g *observezos.Group, missing map[string]bool) {
+	for m := range g.Members {
+		a := &g.Members[m].Archives
+		a.NonVSAM = slices.DeleteFunc(slices.Clone(a.NonVSAM), func(e idcams.NonVSAM) bool {
+			if missing[e.Name] {
+				a.Missing = append(a.Missing, e.Name)
+			}
+			return missing[e.Name]
+		})
+	}
+}
+
+func newGroupRequest(tb testing.TB, strategy recovery.Strategy, settings map[string]any) plugins.Request {
+	tb.Helper()
+	config, err := schema.New(schema.Schema{Fields: Fields()}, settings)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return plugins.Request{
+		Target: mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}, Config: config, Round: 1,
+		Retention: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved},
+	}
+}
+
+// planGroup plans g and validates the plan's charts.
+func planGroup(tb testing.TB, g *observezos.Group, request plugins.Request) plugins.Plan {
+	tb.Helper()
+	plan := buildPlan(g, archives.Build(g, backupRules(request)), request)
+	if err := plugins.ValidateCharts(plan.Charts); err != nil {
+		tb.Error(err)
+	}
+	return plan
+}
+
+// verdictOf returns the verdict for an archive log of the first member.
+func verdictOf(tb testing.TB, plan plugins.Plan, logCopy, number int) recovery.Verdict {
+	tb.Helper()
+	m := plan.Decision.Managers[0]
+	for i, s := range m.Inventory.Segments {
+		if s.ID.Name == dataSetName(logCopy, number) {
+			return m.Verdicts[i]
+		}
+	}
+	tb.Fatal("no ", dataSetName(logCopy, number))
+	return recovery.Verdict{}
+}
