@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Alarm records that an archive command failed. It stays active until the command
-// succeeds.
+// Alarm records that an "mqhk archive" command failed, for example because it found a
+// damaged copy. The alarm stays active until the command succeeds.
 type Alarm struct {
 	ID      int64     `json:"-"`
 	At      time.Time `json:"-"`               // set by the ledger
@@ -32,7 +32,7 @@ func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 // refers to it.
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	const notCleared = "kind = '" + kindAlarm + "' AND seq NOT IN (SELECT about FROM trail WHERE kind = '" + kindLift + "')"
-	return readEntries(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
+	return readBodies(ctx, q, "", notCleared, func(a *Alarm, r row) { a.ID, a.At = r.Seq, r.timestamp() })
 }
 
 // ReplaceAlarms updates the alarms after an archive command has run, in one transaction.

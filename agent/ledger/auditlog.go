@@ -13,9 +13,13 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger/sqlite"
 )
 
-// Kinds of audit log rows. The values are stored and hashed.
+// This file implements the audit log, an append-only table in which each row carries a hash
+// of itself and of the previous row. Each row has a kind, and a body whose format depends on
+// the kind. The tip is the last row.
+
+// Kinds of audit log rows. The values are stored and hashed, so they must not change.
 const (
-	kindCreated     = "created"  // first row, with a random body
+	kindCreated     = "created"  // first row; its random body makes the hash chain unique
 	kindClaim       = "claim"    // a lease was acquired
 	kindRelease     = "release"  // a lease was released
 	kindMissed      = "missed"   // a scheduled run was missed
@@ -34,12 +38,12 @@ const (
 
 // row is a row of the audit log, which is stored in the SQL table "trail".
 type row struct {
-	Seq                     int64 // consecutive, starting at 1
+	Seq                     int64 // time of the row, in RFC 3339 format
 	At                      string
 	Kind, Target, Task, Run string // for saved plans, Run is the plan ID
 	RefSeq                  int64  // Seq of the row that this one refers to, or 0; SQL column "about"
 	Body                    []byte
-	// hash of this row and the previous row's Sum; see digest
+	// Sum is the hash of this row and of the previous row's Sum; see [row.digest].
 	Sum []byte
 }
 
@@ -113,8 +117,8 @@ func scanRow(rows *sql.Rows) (row, error) {
 	return r, err
 }
 
-// timestamp returns the row's time, or the zero time if it is invalid, which Verify
-// reports as tampering.
+// timestamp returns the row's time, or the zero time if it is invalid. Only a modified
+// row can have an invalid time, and [Ledger.Verify] reports such a row.
 func (r row) timestamp() time.Time {
 	t, err := time.Parse(time.RFC3339Nano, r.At)
 	if err != nil {
@@ -123,10 +127,11 @@ func (r row) timestamp() time.Time {
 	return t
 }
 
-// addEntry appends a row with a JSON body and updates the head file (see head.go). It
-// returns the row's sequence number, which is non-zero if the row was added even if
-// updating the head file failed.
-func (l *Ledger) addEntry(ctx context.Context, op string, r row, value any) (int64, error) {
+// appendAndUpdateHead appends a row whose body is the JSON encoding of value, and updates
+// the head file (see head.go). op describes the operation in errors. The result is the
+// row's sequence number. It is non-zero if the row was added, even if updating the head
+// file failed.
+func (l *Ledger) appendAndUpdateHead(ctx context.Context, op string, r row, value any) (int64, error) {
 	var id int64
 	err := l.update(ctx, op, func(w *writeTx) error {
 		var err error
@@ -139,9 +144,10 @@ func (l *Ledger) addEntry(ctx context.Context, op string, r row, value any) (int
 	return id, l.updateHead(ctx)
 }
 
-// readEntries decodes the bodies of a target's rows that match an SQL condition, oldest
-// first. setKeys fills in the fields that come from columns rather than from the body.
-func readEntries[T any](ctx context.Context, q querier, target, condition string, setKeys func(*T, row)) ([]T, error) {
+// readBodies decodes the JSON bodies of a target's rows that match an SQL condition,
+// oldest first. copyColumns fills in the fields that come from the row's columns rather
+// than from its body.
+func readBodies[T any](ctx context.Context, q querier, target, condition string, copyColumns func(*T, row)) ([]T, error) {
 	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND "+condition+" ORDER BY seq", target)
 	if err != nil {
 		return nil, err
@@ -151,7 +157,7 @@ func readEntries[T any](ctx context.Context, q querier, target, condition string
 		if err := json.Unmarshal(r.Body, &list[i]); err != nil {
 			return nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
 		}
-		setKeys(&list[i], r)
+		copyColumns(&list[i], r)
 	}
 	return list, nil
 }

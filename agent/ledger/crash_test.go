@@ -17,9 +17,14 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Killing a writer loses no acknowledged commit and leaves the database intact.
+// These tests start the test binary as a child process (see TestMain) to check that the
+// ledger withstands killed and concurrent processes. An intent is the record that actions are
+// about to be performed. It is open until their outcomes are recorded.
+
+// Killing a process that writes to the ledger leaves the database intact and loses no commit
+// that the process has acknowledged by printing a line.
 func TestKilledWriter(t *testing.T) {
-	kills, random := testrun.Pick(4, 1000), testrun.Rand(0)
+	kills, random := testrun.Pick(4, 1000), testrun.Rand(0) // 4 kills normally, 1000 in the nightly run
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
 	for range kills {
@@ -39,33 +44,33 @@ func TestKilledWriter(t *testing.T) {
 			count(writer.out.Text())
 		}
 		_ = writer.cmd.Wait() // it was killed
-		checkKilled(t, l, task, acked)
+		assertAcknowledgedCommits(t, l, task, acked)
 	}
 	var integrity string
 	must(t, l.db.QueryRow("PRAGMA integrity_check").Scan(&integrity))
 	if integrity != "ok" {
-		t.Errorf("integrity_check: %s", integrity)
+		t.Errorf("integrity_check returned %q, want \"ok\"", integrity)
 	}
 	if _, err := l.Verify(context.Background()); err != nil {
 		t.Error(err)
 	}
 }
 
-// checkKilled compares the ledger with the commits that a killed child acknowledged,
-// counted by the word that childWork prints for them: "intended" for an intent and "seen"
-// for its outcomes. The child may have committed once more without printing it.
-func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
+// assertAcknowledgedCommits compares the ledger with the commits that a killed child
+// acknowledged. acked counts them by the word that childWork prints: "intent" or
+// "outcome". The child may have committed once more without printing a line.
+func assertAcknowledgedCommits(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	t.Helper()
 	count := func(kind string) (n int) {
 		must(t, l.db.QueryRow("SELECT count(*) FROM trail WHERE task = ? AND kind = ?", task, kind).Scan(&n))
 		return n
 	}
 	intents, outcomes := count(kindIntent), count(kindOutcome)
-	if intents < acked["intended"] || intents > acked["intended"]+1 {
-		t.Errorf("%d intents, %d were acknowledged", intents, acked["intended"])
+	if intents < acked["intent"] || intents > acked["intent"]+1 {
+		t.Errorf("%d intents, %d were acknowledged", intents, acked["intent"])
 	}
-	if outcomes < acked["seen"] || outcomes > acked["seen"]+1 {
-		t.Errorf("%d outcomes, %d were acknowledged", outcomes, acked["seen"])
+	if outcomes < acked["outcome"] || outcomes > acked["outcome"]+1 {
+		t.Errorf("%d outcomes, %d were acknowledged", outcomes, acked["outcome"])
 	}
 	all, err := l.OpenIntents(context.Background(), "ORDERS")
 	must(t, err)
@@ -90,7 +95,7 @@ func checkKilled(t *testing.T, l *Ledger, task string, acked map[string]int) {
 	}
 }
 
-// Exactly one of two processes wins each claim.
+// When two processes claim the lease for the same scheduled run, exactly one gets it.
 func TestTwoProcessesClaim(t *testing.T) {
 	dir := stateDir(t)
 	mustOpen(t, dir, Options{})
@@ -104,7 +109,7 @@ func TestTwoProcessesClaim(t *testing.T) {
 			t.Fatalf("round %d: got %v, want one won and one held", n, got)
 		}
 		for _, claimer := range children {
-			claimer.writeLine(t, "")
+			claimer.writeLine(t, "") // makes the child release the lease
 			claimer.readLine(t)
 		}
 	}
@@ -117,7 +122,7 @@ func TestTwoProcessesClaim(t *testing.T) {
 // These environment variables make the test binary run as a child process.
 const (
 	childRoleEnv = "MQHK_LEDGER_CHILD"
-	childDirEnv  = "MQHK_LEDGER_FOLDER"
+	childDirEnv  = "MQHK_LEDGER_DIR"
 )
 
 func TestMain(m *testing.M) {
@@ -136,8 +141,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// childWork records intents and outcomes forever. After each commit it prints "intended"
-// (for an intent) or "seen" (for its outcomes), the task and the batch number.
+// childWork records intents and outcomes until it is killed. After each commit it prints
+// "intent" or "outcome", the task and the batch number.
 func childWork(l *Ledger) error {
 	ctx := context.Background()
 	run := scheduledRun("")
@@ -157,16 +162,17 @@ func childWork(l *Ledger) error {
 		if err := l.RecordIntent(ctx, lease, actions); err != nil {
 			return err
 		}
-		fmt.Printf("intended %s %d\n", run.Task, n)
+		fmt.Printf("intent %s %d\n", run.Task, n)
 		if err := l.RecordOutcomes(ctx, lease, results); err != nil {
 			return err
 		}
-		fmt.Printf("seen %s %d\n", run.Task, n)
+		fmt.Printf("outcome %s %d\n", run.Task, n)
 	}
 }
 
-// childClaim claims each key on standard input and prints the result: "won", "held" (by
-// another process) or "fired" (already run). An empty line releases the lease.
+// childClaim reads keys of scheduled runs from standard input, one per line. It claims
+// each run and prints the result: "won", "held" (by another process) or "already run". An
+// empty line releases the lease.
 func childClaim(l *Ledger) error {
 	ctx := context.Background()
 	input := bufio.NewScanner(os.Stdin)
@@ -188,7 +194,7 @@ func childClaim(l *Ledger) error {
 			case errors.As(err, new(*LeaseHeldError)):
 				outcome = "held"
 			case errors.Is(err, ErrAlreadyRun):
-				outcome = "fired"
+				outcome = "already run"
 			case err != nil:
 				return err
 			}
@@ -205,6 +211,8 @@ type child struct {
 	out *bufio.Scanner
 }
 
+// startChild starts a child process on the ledger in dir. role is "work" for childWork or
+// "claim" for childClaim.
 func startChild(t *testing.T, role, dir string) *child {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

@@ -32,8 +32,8 @@ type storedAction struct {
 	Reason       string             `json:"reason,omitempty"`
 }
 
-// compress gzips the body of an audit log row. A run record that lists 10,000 journal
-// receivers shrinks from 4 MB to about a tenth of that.
+// compress compresses the body of an audit log row with gzip. A run record that lists
+// 10,000 journal receivers shrinks from 4 MB to about a tenth of that.
 func compress(body []byte) ([]byte, error) {
 	var compressed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&compressed, gzip.BestSpeed)
@@ -67,6 +67,7 @@ func decompress(compressed []byte) ([]byte, error) {
 	return body, nil
 }
 
+// encodeRecord returns a run record as compressed JSON, the body of its audit log row.
 func encodeRecord(rec record.Record) ([]byte, error) {
 	body, err := json.Marshal(rec)
 	if err != nil {

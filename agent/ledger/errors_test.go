@@ -32,8 +32,8 @@ func TestDatabaseErrors(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name     string
-		run      func(t *testing.T) error
-		want     error
+		run      func(t *testing.T) error // provokes the failure
+		want     error                    // nil if only the text is checked
 		wantText string
 	}{
 		{"locked by another process", func(t *testing.T) error {
@@ -48,6 +48,7 @@ func TestDatabaseErrors(t *testing.T) {
 		}, ErrBusy, "try again when it has finished"},
 		{"no space", func(t *testing.T) error {
 			dir := createLedger(t)
+			// The page limit simulates a full disk.
 			l := mustOpen(t, dir, Options{pragmas: []string{"max_page_count(40)"}})
 			for i := range 100 {
 				h := Hold{Target: "ORDERS", Reason: strings.Repeat("x", maxFieldBytes)}
@@ -93,7 +94,7 @@ func TestDatabaseErrors(t *testing.T) {
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, ErrNotLedger, "move it away"},
-		{"later version", func(t *testing.T) error {
+		{"schema of a later mqhk version", func(t *testing.T) error {
 			dir := createLedger(t)
 			execSQL(t, dir, "PRAGMA user_version = 99")
 			_, err := OpenReadOnly(ctx, dir, Options{})
@@ -121,7 +122,7 @@ func TestDatabaseErrors(t *testing.T) {
 			_, err := Open(ctx, dir, Options{})
 			return err
 		}, nil, "is not a directory"},
-		{"damaged", func(t *testing.T) error {
+		{"corrupt database file", func(t *testing.T) error {
 			dir := createLedger(t)
 			l := mustOpen(t, dir, Options{})
 			for range 30 {
@@ -132,7 +133,7 @@ func TestDatabaseErrors(t *testing.T) {
 			path := filepath.Join(dir, FileName)
 			content, err := os.ReadFile(path)
 			must(t, err)
-			// overwrite the start of every 4096-byte database page but the first
+			// Overwrite the start of every 4096-byte database page but the first.
 			for offset := 4096; offset < len(content); offset += 4096 {
 				copy(content[offset:], bytes.Repeat([]byte{0xff}, 100))
 			}
@@ -155,6 +156,8 @@ func TestDatabaseErrors(t *testing.T) {
 	}
 }
 
+// While another goroutine holds the write lock, a write with a canceled context fails
+// instead of waiting.
 func TestCancelWhileWaitingForLock(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	locked, unlock := make(chan struct{}), make(chan struct{})
@@ -179,14 +182,14 @@ func TestCancelWhileWaitingForLock(t *testing.T) {
 
 func TestUpdateRollsBackOnError(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
-	boom := errors.New("boom")
+	errInjected := errors.New("boom")
 	err := l.update(context.Background(), "failing", func(w *writeTx) error {
 		if _, err := w.appendRow(row{Kind: kindHold, Target: "ORDERS", Body: fmt.Appendf(nil, "{}")}); err != nil {
 			return err
 		}
-		return boom
+		return errInjected
 	})
-	if !errors.Is(err, boom) || !strings.HasPrefix(err.Error(), "failing: ") {
+	if !errors.Is(err, errInjected) || !strings.HasPrefix(err.Error(), "failing: ") {
 		t.Errorf("update returned %v, want the error with the prefix \"failing: \"", err)
 	}
 	if holds, err := l.Holds(context.Background(), "ORDERS"); err != nil || len(holds) != 0 {

@@ -17,8 +17,9 @@ import (
 )
 
 // headFileName is the default name of the head file, which records the end of the audit
-// log outside the database. A hash chain alone cannot show that rows were removed from
-// its end; comparing it with the head file can.
+// log outside the database. Each row of the audit log carries a hash that covers the
+// previous row. That chain of hashes cannot show that rows were removed from the end of
+// the log, but a comparison with the head file can.
 const headFileName = "ledger.head"
 
 // headMagic is the first line of the head file.
@@ -68,11 +69,13 @@ func parseHead(text []byte) (Head, error) {
 
 func (h Head) encode() []byte { return fmt.Appendf(nil, "%s\n%d %s\n", headMagic, h.Rows, h.Sum) }
 
+// head converts the last row of the audit log, its tip, to a Head.
 func (t chainTip) head() Head { return Head{t.Seq, hex.EncodeToString(t.Sum)} }
 
-// ensure writes the head file of a new ledger. It runs on every open, because the process
-// that created the ledger may have crashed before writing it.
-func (h headFile) ensure(ctx context.Context, l *Ledger) error {
+// initialize writes the head file of a new ledger, and does nothing for any other ledger.
+// It runs whenever a ledger is opened, because the process that created the ledger may
+// have crashed before writing the head file.
+func (h headFile) initialize(ctx context.Context, l *Ledger) error {
 	_, exists, err := h.read()
 	if exists || errors.As(err, new(*IntegrityError)) {
 		return nil // Verify and updateHead report an invalid head; opening must not fail
@@ -90,11 +93,12 @@ func (h headFile) ensure(ctx context.Context, l *Ledger) error {
 }
 
 // updateHead writes the current end of the audit log to the head file. If the existing
-// head does not match the log, it is preserved as evidence and updateHead returns an
-// *IntegrityError.
+// head file does not match the log, the file is preserved as evidence and updateHead
+// returns an *IntegrityError.
 //
-// The head is written only after the rows are durable, so a crash can leave it behind the
-// log but never ahead. The write lock keeps it from moving backwards.
+// The head file is written only after the rows are durable, so after a crash it may name
+// an earlier row, but never a row that does not exist. The write lock keeps another
+// process from replacing it with an older head.
 func (l *Ledger) updateHead(ctx context.Context) error {
 	err := l.withWriteLock(ctx, func(tip chainTip, q querier) error {
 		recorded, hasHeadFile, err := l.head.read()
@@ -112,7 +116,8 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 	return nil
 }
 
-// checkHead checks that the recorded head is a row of the audit log.
+// checkHead checks that the head recorded in the head file is a row of the audit log,
+// whose last row is tip. Only a new ledger may lack a head file.
 func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, hasHeadFile bool) error {
 	if !hasHeadFile {
 		if tip.Seq > 1 {
@@ -154,9 +159,10 @@ func (l *Ledger) withWriteLock(ctx context.Context, fn func(chainTip, querier) e
 	return fn(tip, tx)
 }
 
-// Accept makes the current end of the audit log the head, and records who did so and why.
-// Use it after a ledger was restored from a backup or moved without its head file. If
-// rows were changed or deleted, it returns an *IntegrityError.
+// Accept resolves a mismatch between the head file and the audit log. It records who
+// accepted the log and why, and writes the current end of the log to the head file. Use
+// it after a ledger was restored from a backup or moved without its head file. If rows
+// within the log were changed or deleted, it returns an *IntegrityError.
 func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
 	if err := validateField("by", by, requiredField); err != nil {
 		return err

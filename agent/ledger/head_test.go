@@ -28,9 +28,10 @@ func crashDisk(disk *crashtest.Disk, seed int) {
 	}
 }
 
-// The head file records the number and hash of a recent audit log row. A power failure
-// while it is written leaves either the old or the new head. Both verify, and the next
-// write updates the file.
+// The head file records the number and hash of a recent audit log row (see head.go). A
+// power failure while it is written leaves either the old or the new file. The ledger
+// passes verification with both, and the next write updates the file. failAt is the
+// number of disk operations that succeed before the power fails.
 func TestHeadAfterCrash(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -81,10 +82,10 @@ func TestFirstHeadAfterCrash(t *testing.T) {
 			disk := crashtest.New()
 			l.head = headFile{disk, headFileName}
 			disk.Fault(crashtest.FailAfter(failAt, crashtest.ErrPower))
-			err := l.head.ensure(ctx, l)
+			err := l.head.initialize(ctx, l)
 			done = err == nil
 			crashDisk(disk, seed)
-			must(t, l.head.ensure(ctx, l)) // as the next Open does
+			must(t, l.head.initialize(ctx, l)) // as the next Open does
 			if _, ok, err := l.head.read(); !ok || err != nil {
 				t.Fatalf("operation %d, seed %d: reading the head: exists %v, error %v", failAt, seed, ok, err)
 			}
@@ -101,12 +102,12 @@ func TestDamagedHeadFile(t *testing.T) {
 		damage   func(text string) string // returns "" to delete the file
 		wantText string
 	}{
-		"missing":    {func(string) string { return "" }, "is missing"},
-		"torn":       {func(text string) string { return text[:len(text)/2] }, "head file has an invalid"},
-		"zeros":      {func(text string) string { return strings.Repeat("\x00", len(text)) }, "head file has an invalid"},
-		"blank":      {func(string) string { return " " }, "head file has an invalid"},
-		"ahead":      {func(text string) string { return strings.Replace(text, "\n", "\n9", 1) }, "are missing"},
-		"wrong hash": {func(text string) string { return text[:len(text)-3] + "ff\n" }, "does not match the head file"},
+		"missing":           {func(string) string { return "" }, "is missing"},
+		"truncated":         {func(text string) string { return text[:len(text)/2] }, "head file has an invalid"},
+		"zeros":             {func(text string) string { return strings.Repeat("\x00", len(text)) }, "head file has an invalid"},
+		"blank":             {func(string) string { return " " }, "head file has an invalid"},
+		"names a later row": {func(text string) string { return strings.Replace(text, "\n", "\n9", 1) }, "are missing"},
+		"wrong hash":        {func(text string) string { return text[:len(text)-3] + "ff\n" }, "does not match the head file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, dir := populatedLedger(t)
@@ -136,7 +137,7 @@ func TestDamagedHeadFile(t *testing.T) {
 			must(t, err)
 		})
 	}
-	t.Run("behind", func(t *testing.T) {
+	t.Run("names an earlier row", func(t *testing.T) {
 		l, dir := populatedLedger(t)
 		var sum []byte
 		must(t, l.db.QueryRow("SELECT sum FROM trail WHERE seq = 7").Scan(&sum))

@@ -79,6 +79,7 @@ func must(tb interface {
 	}
 }
 
+// deleteAction returns an action that deletes the journal receiver named id on ORDERS.
 func deleteAction(id string) plugins.Action {
 	return plugins.Action{
 		ID: id, QueueManager: "ORDERS", Kind: plugins.KindDelete, Object: "QMORDERS/" + id,
@@ -87,7 +88,8 @@ func deleteAction(id string) plugins.Action {
 	}
 }
 
-// testRecord returns a successful run on one target.
+// testRecord returns the record of a successful run of the task "receivers" on the target
+// ORDERS.
 func testRecord(id string, started time.Time) record.Record {
 	return record.Record{
 		Schema: record.Schema,
@@ -106,6 +108,7 @@ func testRecord(id string, started time.Time) record.Record {
 	}
 }
 
+// addRun records the start and the end of a run.
 func addRun(tb testing.TB, l *Ledger, r record.Record) {
 	tb.Helper()
 	must(tb, l.BeginRun(context.Background(), r))

@@ -44,7 +44,7 @@ type Filter struct {
 // the run table as r.
 func (f Filter) whereClause() (string, []any) {
 	conditions := []string{"true"}
-	var args []any
+	var args []any // "true" keeps the clause valid if the filter is empty
 	addIf := func(isSet bool, condition string, values ...any) {
 		if isSet {
 			conditions, args = append(conditions, condition), append(args, values...)
@@ -72,8 +72,8 @@ func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
 	return runs, nil
 }
 
-// LastSuccessful returns the latest finished run in which a task succeeded on a target,
-// which may be a dry run. It returns ErrNoRun if there is none.
+// LastSuccessful returns the latest finished run in which a task succeeded on a target.
+// That run may be a dry run. It returns ErrNoRun if there is none.
 func (l *Ledger) LastSuccessful(ctx context.Context, target, task string) (Summary, error) {
 	runs, err := l.querySummaries(ctx, "SELECT "+runColumns+` FROM run r JOIN run_target t ON t.run = r.id
 		WHERE t.target = ? AND t.task = ? AND t.good AND r.ended <> 0 ORDER BY r.begun DESC LIMIT 1`, target, task)

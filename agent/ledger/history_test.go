@@ -15,10 +15,12 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// firstNight is the start time of the first of the nightly runs in the tests.
 var firstNight = time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
 
-// ledgerWithRuns returns a ledger with n nightly runs. change, if not nil, modifies each
-// record.
+// ledgerWithRuns returns a ledger with n nightly runs, whose IDs are run-0, run-1 and so
+// on. change, if not nil, is called with the number and the record of each run before the
+// run is stored.
 func ledgerWithRuns(t *testing.T, n int, change func(int, *record.Record)) *Ledger {
 	t.Helper()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -41,6 +43,8 @@ func runIDs(list []Summary) string {
 	return strings.Join(all, " ")
 }
 
+// The record and the summary of a run are read back unchanged, both while the run is in
+// progress and after it has finished.
 func TestRecordRoundTrip(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -81,18 +85,18 @@ func TestRunErrors(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	r := testRecord("1", firstNight)
 	if err := l.FinishRun(ctx, r); !errors.Is(err, ErrNoRun) {
-		t.Errorf("finishing an unknown run: %v", err)
+		t.Errorf("finishing an unknown run: got %v, want ErrNoRun", err)
 	}
 	must(t, l.BeginRun(ctx, r))
 	if err := l.BeginRun(ctx, r); !errors.Is(err, ErrRunExists) {
-		t.Errorf("begun twice: %v", err)
+		t.Errorf("beginning a run twice: got %v, want ErrRunExists", err)
 	}
 	must(t, l.FinishRun(ctx, r))
 	if err := l.FinishRun(ctx, r); !errors.Is(err, ErrRunFinished) {
-		t.Errorf("finished twice: %v", err)
+		t.Errorf("finishing a run twice: got %v, want ErrRunFinished", err)
 	}
 	if _, err := l.Run(ctx, "2"); !errors.Is(err, ErrNoRun) {
-		t.Errorf("reading an unknown run: %v", err)
+		t.Errorf("reading an unknown run: got %v, want ErrNoRun", err)
 	}
 	for wantText, change := range map[string]func(*record.Record){
 		"ID is missing":       func(r *record.Record) { r.Run.ID = "" },
@@ -114,7 +118,9 @@ func TestRunErrors(t *testing.T) {
 	}
 }
 
-func TestRuns(t *testing.T) {
+// Runs returns the runs that match a filter, newest first. The even-numbered runs are on
+// ORDERS and the odd-numbered runs on PAYROLL.
+func TestRunsFilter(t *testing.T) {
 	l := ledgerWithRuns(t, 6, func(i int, r *record.Record) {
 		if i == 2 {
 			r.Run.Outcome = "failed"
@@ -128,7 +134,7 @@ func TestRuns(t *testing.T) {
 	})
 	for _, test := range []struct {
 		filter Filter
-		want   string
+		want   string // run numbers; see runIDs
 	}{
 		{Filter{}, "5 4 3 2 1 0"},
 		{Filter{Limit: 2}, "5 4"},
@@ -144,13 +150,15 @@ func TestRuns(t *testing.T) {
 		list, err := l.Runs(context.Background(), test.filter)
 		must(t, err)
 		if got := runIDs(list); got != test.want {
-			t.Errorf("%+v: %q, want %q", test.filter, got, test.want)
+			t.Errorf("filter %+v: got runs %q, want %q", test.filter, got, test.want)
 		}
 	}
 }
 
+// LastSuccessful skips the newest run if that run failed in any way. In a dry run,
+// actions that were only planned count as success.
 func TestLastSuccessful(t *testing.T) {
-	for name, damage := range map[string]func(*record.Record){
+	for name, makeFail := range map[string]func(*record.Record){
 		"plugin failed":    func(r *record.Record) { r.Targets[0].Error = "the plugin ended" },
 		"critical finding": func(r *record.Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
 		"action failed":    func(r *record.Record) { r.Targets[0].Actions[0].Outcome = "failed" },
@@ -159,14 +167,14 @@ func TestLastSuccessful(t *testing.T) {
 	} {
 		l := ledgerWithRuns(t, 3, func(i int, r *record.Record) {
 			if i == 2 {
-				damage(r)
+				makeFail(r)
 			}
 		})
 		if s, err := l.LastSuccessful(context.Background(), "ORDERS", "receivers"); err != nil || s.ID != "run-1" {
 			t.Errorf("%s: %s, %v; want run-1", name, s.ID, err)
 		}
 		if _, err := l.LastSuccessful(context.Background(), "ORDERS", "structures"); !errors.Is(err, ErrNoRun) {
-			t.Errorf("another task: %v", err)
+			t.Errorf("a task that never ran: got %v, want ErrNoRun", err)
 		}
 	}
 	dryRunLedger := ledgerWithRuns(t, 1, func(_ int, r *record.Record) { r.DryRun, r.Targets[0].Actions[0].Outcome = true, "planned" })
@@ -175,6 +183,7 @@ func TestLastSuccessful(t *testing.T) {
 	}
 }
 
+// A target counts as observed only if a run on it has an observation time and no error.
 func TestHasObserved(t *testing.T) {
 	l := ledgerWithRuns(t, 3, func(i int, r *record.Record) {
 		switch i {

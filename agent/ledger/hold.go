@@ -12,7 +12,8 @@ import (
 var ErrNoHold = errors.New("no such active hold")
 
 // Hold blocks deletion on a target, either entirely or from one segment onwards, for
-// example during a support case, a migration or a recovery.
+// example during a support case, a migration or a recovery. A hold is active until it is
+// lifted, that is, ended by an operator or by mqhk.
 type Hold struct {
 	ID      int64     `json:"-"`
 	Target  string    `json:"-"`
@@ -43,7 +44,7 @@ func (l *Ledger) AddHold(ctx context.Context, h Hold) (Hold, error) {
 		return Hold{}, fmt.Errorf("%s: %w", op, err)
 	}
 	var err error
-	if h.ID, err = l.addEntry(ctx, op, row{Kind: kindHold, Target: h.Target}, h); h.ID == 0 {
+	if h.ID, err = l.appendAndUpdateHead(ctx, op, row{Kind: kindHold, Target: h.Target}, h); h.ID == 0 {
 		return Hold{}, err
 	}
 	return h, err
@@ -129,13 +130,14 @@ type liftBody struct {
 	Text    string    `json:"text,omitempty"`   // reason
 }
 
+// lift appends the audit log row that ends the hold, note or alarm with the given ID.
 func (w *writeTx) lift(target string, id int64, body liftBody) error {
 	_, err := w.appendJSON(row{Kind: kindLift, Target: target, RefSeq: id}, body)
 	return err
 }
 
-// activeHoldSQL selects the rows of the audit log (SQL table "trail") for holds that no
-// lift row refers to.
+// activeHoldSQL is an SQL condition that selects the active holds in the audit log (table
+// "trail"): those to which no lift row refers in its column "about".
 const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
 // Holds returns the target's holds that have not been lifted, oldest first. It includes
@@ -150,5 +152,5 @@ func (l *Ledger) Holds(ctx context.Context, target string) ([]Hold, error) {
 }
 
 func activeHolds(ctx context.Context, q querier, target string) ([]Hold, error) {
-	return readEntries(ctx, q, target, activeHoldSQL, func(h *Hold, r row) { h.ID, h.Target = r.Seq, r.Target })
+	return readBodies(ctx, q, target, activeHoldSQL, func(h *Hold, r row) { h.ID, h.Target = r.Seq, r.Target })
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
+// AddHold rejects invalid holds. A valid hold is listed for its own target until it is
+// lifted (ended), and can be lifted only once.
 func TestHolds(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -27,7 +29,7 @@ func TestHolds(t *testing.T) {
 		"unprintable characters":              {Target: "ORDERS", Reason: "\x1b[2J"},
 	} {
 		if _, err := l.AddHold(ctx, h); err == nil || !strings.Contains(err.Error(), wantText) {
-			t.Errorf("%+v: %v, want %q", h, err, wantText)
+			t.Errorf("AddHold(%+v) returned %v, want an error containing %q", h, err, wantText)
 		}
 	}
 	hold, err := l.AddHold(ctx, Hold{Target: "ORDERS", Reason: " case 4711 ", By: "operator", Until: time.Now().Add(time.Hour)})
@@ -38,12 +40,12 @@ func TestHolds(t *testing.T) {
 		t.Errorf("active holds: %+v, want %+v", active, hold)
 	}
 	if other, err := l.Holds(ctx, "PAYROLL"); err != nil || len(other) != 0 {
-		t.Errorf("another target: %+v, %v", other, err)
+		t.Errorf("holds of another target: got %+v, %v; want none", other, err)
 	}
 	must(t, l.LiftHold(ctx, hold.ID, "operator"))
 	for _, id := range []int64{hold.ID, 1, 4711} { // already lifted, not a hold, no such row
 		if err := l.LiftHold(ctx, id, "operator"); !errors.Is(err, ErrNoHold) {
-			t.Errorf("lifted %d: %v", id, err)
+			t.Errorf("LiftHold(%d) returned %v, want ErrNoHold", id, err)
 		}
 	}
 	if active, err := l.Holds(ctx, "ORDERS"); err != nil || len(active) != 0 {
@@ -70,9 +72,9 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 	later := add(Hold{Target: "ORDERS", Segment: "AMQA000004", Since: start.Add(time.Hour), UntilStart: true})
 	other := add(Hold{Target: "PAYROLL", Since: start, UntilStart: true})
 	for _, test := range []struct {
-		started time.Time
-		lifted  []Hold
-		active  []Hold
+		started    time.Time // start time of the queue manager
+		wantLifted []Hold
+		wantActive []Hold
 	}{
 		{time.Time{}, nil, []Hold{restored, untilLifted, later}},
 		{start, nil, []Hold{restored, untilLifted, later}},
@@ -82,20 +84,20 @@ func TestLiftHoldsAfterStart(t *testing.T) {
 	} {
 		lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", test.started, "run-1")
 		must(t, err)
-		if diff := cmp.Diff(test.lifted, lifted); diff != "" {
-			t.Errorf("started %s, lifted:\n%s", test.started, diff)
+		if diff := cmp.Diff(test.wantLifted, lifted); diff != "" {
+			t.Errorf("start at %s: lifted holds (-want +got):\n%s", test.started, diff)
 		}
 		active, err := l.Holds(ctx, "ORDERS")
 		must(t, err)
-		if diff := cmp.Diff(test.active, active); diff != "" {
-			t.Errorf("started %s, active:\n%s", test.started, diff)
+		if diff := cmp.Diff(test.wantActive, active); diff != "" {
+			t.Errorf("start at %s: active holds (-want +got):\n%s", test.started, diff)
 		}
 	}
 	if holds, err := l.Holds(ctx, "PAYROLL"); err != nil || len(holds) != 1 || holds[0] != other {
-		t.Errorf("another target: %+v, %v", holds, err)
+		t.Errorf("holds of another target: got %+v, %v; want its one hold", holds, err)
 	}
 	if err := l.LiftHold(ctx, restored.ID, "operator"); !errors.Is(err, ErrNoHold) {
-		t.Errorf("lifted twice: %v", err)
+		t.Errorf("lifting a hold twice: got %v, want ErrNoHold", err)
 	}
 	if _, err := l.Verify(ctx); err != nil {
 		t.Error(err)
@@ -123,6 +125,6 @@ func TestHoldsOfEarlierVersions(t *testing.T) {
 	lifted, err := l.LiftHoldsAfterStart(ctx, "ORDERS", time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), "run-1")
 	must(t, err)
 	if len(lifted) != 1 || lifted[0].ID != 3 {
-		t.Errorf("lifted %+v", lifted)
+		t.Errorf("lifted %+v, want only the new hold (ID 3)", lifted)
 	}
 }

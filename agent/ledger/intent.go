@@ -12,10 +12,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// MaxBatch is how many deletes one intent may cover. An intent is an audit log row,
-// written before actions are performed, that lists them. It is open until their outcomes
-// are recorded. Deletes can share an intent because, after a crash, the result of each
-// can be observed on the target.
+// An intent is an audit log row that lists actions and is written before they are performed.
+// Each of its actions is "open" until a final outcome is recorded (see outcome.go). The table
+// open_intent lists the open actions, so that a run can determine their outcomes after a
+// crash. Each intent carries the epoch (sequence number) of the [Lease] that recorded it.
+
+// MaxBatch is how many deletes one intent may cover. Deletes can share an intent because,
+// after a crash, the result of each can be observed on the target.
 const MaxBatch = 256
 
 // ErrNoIntent reports an outcome that matches no open intent.
@@ -68,8 +71,9 @@ func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []plugi
 	})
 }
 
-// indexIntent adds the actions to the open_intent table. It uses a single statement,
-// because one per action dominated the cost of a batch.
+// indexIntent adds the actions to the open_intent table, and fails if one of them is
+// already open under this lease. It uses a single statement, because one statement per
+// action dominated the cost of a batch.
 func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action) error {
 	ids := make([]string, len(actions))
 	for i, a := range actions {
@@ -86,6 +90,8 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []plugins.Action)
 	if err != nil || added == int64(len(actions)) {
 		return err
 	}
+	// Some rows were not inserted. Find the first action that was already open, for the
+	// error message.
 	var duplicate string
 	err = w.tx.QueryRowContext(w.ctx, `SELECT action FROM open_intent
 		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM json_each(?)) ORDER BY id`,
@@ -129,7 +135,7 @@ type OpenIntent struct {
 	Epoch     int64
 	At        time.Time     // when the intent was recorded
 	State     plugins.State // pending, unknown, or empty if no outcome was recorded
-	Live      bool          // its lease is still valid, so the action may be in progress
+	Live      bool          // the intent's lease is still valid, so the action may be in progress
 	Action    plugins.Action
 }
 

@@ -18,6 +18,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// An intent is the audit log row that is written before actions are performed. It stays open
+// until they have final outcomes (see intent.go and outcome.go). Recording either requires the
+// lease on the target and task, which mustClaim acquires.
+
 var update = flag.Bool("update", false, "write the golden files")
 
 func assertGolden(t *testing.T, name, got string) {
@@ -55,6 +59,8 @@ func fullAction() plugins.Action {
 	}
 }
 
+// One intent may cover either a single action or up to MaxBatch distinct deletes on one
+// queue manager.
 func TestIntentValidation(t *testing.T) {
 	ctx := context.Background()
 	single := func(kind plugins.Kind) []plugins.Action { return []plugins.Action{{ID: "1", Kind: kind}} }
@@ -69,21 +75,21 @@ func TestIntentValidation(t *testing.T) {
 		actions  []plugins.Action
 		wantText string // empty if valid
 	}{
-		"none":               {nil, "no action"},
-		"largest batch":      {deleteBatch(0, MaxBatch), ""},
-		"batch too large":    {deleteBatch(1000, MaxBatch+1), "at most 256"},
-		"command":            {single(plugins.KindCommand), ""},
-		"delete and command": {pair(plugins.KindCommand), "an intent of its own"},
-		"delete and archive": {pair(plugins.KindArchive), "an intent of its own"},
-		"delete and mark":    {pair(plugins.KindMarkArchived), "an intent of its own"},
-		"delete and custom":  {pair(plugins.KindCustom), "an intent of its own"},
-		"two queue managers": {mixed, "two queue managers"},
-		"twice":              {[]plugins.Action{deleteAction("x"), deleteAction("x")}, "duplicate action"},
-		"without an ID":      {[]plugins.Action{{Kind: plugins.KindDelete}}, "no ID"},
+		"no actions":                  {nil, "no action"},
+		"largest batch":               {deleteBatch(0, MaxBatch), ""},
+		"batch too large":             {deleteBatch(1000, MaxBatch+1), "at most 256"},
+		"single command":              {single(plugins.KindCommand), ""},
+		"delete and command":          {pair(plugins.KindCommand), "an intent of its own"},
+		"delete and archive":          {pair(plugins.KindArchive), "an intent of its own"},
+		"delete and mark as archived": {pair(plugins.KindMarkArchived), "an intent of its own"},
+		"delete and custom":           {pair(plugins.KindCustom), "an intent of its own"},
+		"two queue managers":          {mixed, "two queue managers"},
+		"same action twice":           {[]plugins.Action{deleteAction("x"), deleteAction("x")}, "duplicate action"},
+		"without an ID":               {[]plugins.Action{{Kind: plugins.KindDelete}}, "no ID"},
 	} {
 		err := l.RecordIntent(ctx, lease, test.actions)
 		if test.wantText == "" && err != nil || test.wantText != "" && (err == nil || !strings.Contains(err.Error(), test.wantText)) {
-			t.Errorf("%s: %v, want %q", name, err, test.wantText)
+			t.Errorf("%s: got error %v, want %q", name, err, test.wantText)
 		}
 	}
 	if err := l.RecordIntent(ctx, lease, deleteBatch(7, 1)); err == nil || !strings.Contains(err.Error(), "already has an open intent") {
@@ -91,6 +97,7 @@ func TestIntentValidation(t *testing.T) {
 	}
 }
 
+// OpenIntents returns the intents of one target, or of all targets if the name is empty.
 func TestOpenIntentsOfAllTargets(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -109,13 +116,13 @@ func TestOpenIntentsOfAllTargets(t *testing.T) {
 			got = append(got, o.Target)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%q: %s", target, diff)
+			t.Errorf("OpenIntents(%q): targets (-want +got):\n%s", target, diff)
 		}
 	}
 }
 
-// An intent is the record that an action is about to be performed. It stays open until it
-// has a final outcome, and its action is read back unchanged.
+// A final outcome closes an intent. With any other outcome the intent stays open, and its
+// action is read back unchanged.
 func TestOutcomes(t *testing.T) {
 	ctx := context.Background()
 	for state, staysOpen := range map[plugins.State]bool{
@@ -148,6 +155,8 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
+// RecordOutcomes records nothing if one of the outcomes has no intent or an invalid
+// state.
 func TestInvalidOutcomes(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -166,7 +175,7 @@ func TestInvalidOutcomes(t *testing.T) {
 		t.Errorf("%d open intents after rejected outcomes, want 2", len(open))
 	}
 	if open, err := l.OpenIntents(ctx, "PAYROLL"); err != nil || len(open) != 0 {
-		t.Errorf("another target: %v, %v", open, err)
+		t.Errorf("open intents of another target: got %v, %v; want none", open, err)
 	}
 }
 
@@ -186,16 +195,16 @@ func TestReconcile(t *testing.T) {
 	run.Task, run.TTL = "structures", time.Hour
 	other := mustClaim(t, l, run)
 	if err := l.Reconcile(ctx, other, results); err == nil || !strings.Contains(err.Error(), "still valid") {
-		t.Errorf("reconciled an action in progress: %v", err)
+		t.Errorf("reconciling while the first lease is valid: got %v, want an error", err)
 	}
 	run.Target = "PAYROLL"
 	if err := l.Reconcile(ctx, mustClaim(t, l, run), results); !errors.Is(err, ErrNoIntent) {
-		t.Errorf("reconciled from another target: %v", err)
+		t.Errorf("reconciling with a lease on another target: got %v, want ErrNoIntent", err)
 	}
-	clock.Advance(time.Minute)
+	clock.Advance(time.Minute) // the first lease expires
 	must(t, l.Reconcile(ctx, other, results))
 	if err := l.Reconcile(ctx, other, results); !errors.Is(err, ErrNoIntent) {
-		t.Errorf("reconciled twice: %v", err)
+		t.Errorf("reconciling twice: got %v, want ErrNoIntent", err)
 	}
 }
 
@@ -219,7 +228,7 @@ func TestStoredFormat(t *testing.T) {
 	must(t, err)
 	var text strings.Builder
 	for _, r := range found {
-		body, _, _ := strings.Cut(string(r.Body), `,"was"`) // the old head differs in each ledger
+		body, _, _ := strings.Cut(string(r.Body), `,"was"`) // Accept stores the previous head file in "was", which differs in each ledger.
 		fmt.Fprintf(&text, "%d %s %s target=%s task=%s run=%s about=%d %s\n", r.Seq, r.At, r.Kind, r.Target, r.Task, r.Run, r.RefSeq, body)
 	}
 	assertGolden(t, "stored.txt", text.String())

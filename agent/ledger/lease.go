@@ -25,18 +25,18 @@ func (e *LeaseHeldError) Error() string {
 	return fmt.Sprintf("held by %s until %s", e.By, e.Until.Format(time.RFC3339))
 }
 
-// Lease is the exclusive, time-limited right to run one task on one target. It is safe
-// for concurrent use.
+// Lease is the exclusive, time-limited right to run one task on one target.
+// [Ledger.Claim] acquires it. It is safe for concurrent use.
 //
-// Each lease has a number, its epoch, that exceeds that of every earlier lease on the
-// same target and task. The ledger refuses to record actions for an older epoch (a
-// fencing token). A lease cannot stop a command that is already in flight, so the holder
-// must call Check before each irreversible step and limit the step to Remaining.
+// Each lease has a number, its epoch, that is higher than the epoch of every earlier
+// lease on the same target and task. The epoch acts as a fencing token: the ledger
+// refuses to record actions for an older epoch. A lease cannot stop a command that has
+// already been sent, so the holder must call Check before each irreversible step and
+// limit the duration of that step to Remaining.
 type Lease struct {
-	ledger  *Ledger
-	run     ScheduledRun
-	epoch   int64
-	attempt int
+	ledger *Ledger
+	run    ScheduledRun
+	epoch  int64
 
 	mu    sync.Mutex
 	until time.Time // includes the monotonic reading, if any
@@ -45,11 +45,8 @@ type Lease struct {
 // Epoch returns the sequence number of the lease on its target and task, starting at 1.
 func (lease *Lease) Epoch() int64 { return lease.epoch }
 
-// Attempt returns how many times the scheduled run has been started, including this time.
-func (lease *Lease) Attempt() int { return lease.attempt }
-
-// Remaining returns the time until the lease expires, which is not positive if it has. It
-// uses the local clock and does not query the database.
+// Remaining returns the time until the lease expires. The result is zero or negative for
+// an expired lease. It uses the local clock and does not query the database.
 func (lease *Lease) Remaining() time.Duration {
 	now := lease.ledger.clock()
 	lease.mu.Lock()
@@ -66,7 +63,8 @@ func timeUntil(now, until time.Time) time.Duration {
 }
 
 // Check returns ErrLeaseLost if the lease is no longer valid. It reads the clock after
-// the database, so it notices if the process was suspended in between.
+// querying the database, so it also notices a lease that expired while the process was
+// suspended during the query.
 func (lease *Lease) Check(ctx context.Context) error {
 	if err := lease.checkOwnership(ctx, lease.ledger.db, rejectExpired); err != nil {
 		return fmt.Errorf("checking the lease of %s: %w", lease.run, err)
@@ -126,9 +124,10 @@ func (lease *Lease) Renew(ctx context.Context) error {
 	return nil
 }
 
-// Release releases the lease and records the outcome of the scheduled run, whose key
-// cannot be claimed again. An expired lease can be released unless it was taken over,
-// which returns ErrLeaseLost.
+// Release releases the lease and records the scheduled run as completed with the given
+// outcome, so that the same run (see ScheduledRun.Key) cannot be claimed again. An
+// expired lease can still be released. If another process has taken the lease over,
+// Release returns ErrLeaseLost.
 func (lease *Lease) Release(ctx context.Context, outcome string) error {
 	return lease.end(ctx, outcome, true)
 }
@@ -165,7 +164,7 @@ func (lease *Lease) end(ctx context.Context, outcome string, completed bool) err
 	})
 }
 
-// releaseBody is the body of a release row.
+// releaseBody is the body of the audit log row that records the release of a lease.
 type releaseBody struct {
 	Key       string `json:"key,omitempty"`
 	Epoch     int64  `json:"epoch"`

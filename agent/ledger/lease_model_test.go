@@ -13,18 +13,24 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// leaseModel is an in-memory model of the leases of two processes, for two tasks on one
-// target.
+// leaseModel holds the expected state of the leases of two processes, for two tasks on
+// one target. Its exported methods are the operations from which the test library (rapid)
+// builds random sequences. Each calls the ledger, compares the result with the model and
+// updates the model.
+//
+// A lease is the time-limited right to run a task. Its epoch is a number that increases
+// with each claim. An intent records an action before it is performed, and is open until
+// the outcome is recorded.
 type leaseModel struct {
 	t       *rapid.T
 	clock   *fakeClock
-	ledgers []*Ledger
+	ledgers []*Ledger // one per simulated process, on the same database
 	target  string
 
 	tasks       map[string]*modelTask
-	completed   map[[2]string]bool // keyed by task and run key
+	completed   map[[2]string]bool // completed runs, by task and ScheduledRun.Key
 	leases      []*modelLease
-	open        map[string]bool // actions with an open intent
+	openActions map[string]bool // IDs of the actions with an open intent
 	actionCount int
 }
 
@@ -51,6 +57,7 @@ func (m *leaseModel) isCurrent(granted *modelLease) bool {
 	return task.epoch == granted.epoch && task.held
 }
 
+// isValid reports whether the lease is current and has not expired.
 func (m *leaseModel) isValid(granted *modelLease) bool {
 	return m.isCurrent(granted) && m.clock.Now().Before(granted.until)
 }
@@ -67,17 +74,17 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	key := rapid.SampledFrom([]string{"", "1", "2", "3", "4", "5"}).Draw(t, "key")
 	l := rapid.SampledFrom(m.ledgers).Draw(t, "ledger")
 	run := scheduledRun(key)
-	run.Target, run.Task, run.TTL = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "for"))*time.Second
+	run.Target, run.Task, run.TTL = m.target, name, time.Duration(rapid.IntRange(1, 60).Draw(t, "ttl"))*time.Second
 	task := m.tasks[name]
 	lease, err := l.Claim(context.Background(), run)
 	switch held := new(LeaseHeldError); {
 	case m.completed[[2]string{name, key}]:
 		if !errors.Is(err, ErrAlreadyRun) {
-			t.Fatalf("key %s has completed, got %v", key, err)
+			t.Fatalf("claiming the completed run %s: got %v, want ErrAlreadyRun", key, err)
 		}
 	case task.held && m.clock.Now().Before(task.until):
 		if !errors.As(err, &held) || !held.Until.Equal(task.until) {
-			t.Fatalf("held until %s, got %v", task.until, err)
+			t.Fatalf("claiming a lease that is held until %s: got %v, want a LeaseHeldError with that time", task.until, err)
 		}
 	case err != nil:
 		t.Fatal(err)
@@ -90,6 +97,7 @@ func (m *leaseModel) Claim(t *rapid.T) {
 	}
 }
 
+// drawLease picks one of the leases granted so far, which may no longer be valid.
 func (m *leaseModel) drawLease(t *rapid.T) *modelLease {
 	if len(m.leases) == 0 {
 		t.Skip("no lease yet")
@@ -131,7 +139,7 @@ func (m *leaseModel) RecordIntent(t *rapid.T) {
 	valid := m.isValid(granted)
 	m.checkResult("RecordIntent", valid, granted.ledger.RecordIntent(context.Background(), granted.lease, []plugins.Action{action}))
 	if valid {
-		m.open[action.ID] = true
+		m.openActions[action.ID] = true
 	}
 }
 
@@ -144,7 +152,7 @@ func (m *leaseModel) RecordOutcome(t *rapid.T) {
 			current := m.isCurrent(granted)
 			m.checkResult("RecordOutcomes", current, granted.ledger.RecordOutcomes(context.Background(), granted.lease, []plugins.Result{{Action: o.Action.ID, State: plugins.Done}}))
 			if current {
-				delete(m.open, o.Action.ID)
+				delete(m.openActions, o.Action.ID)
 			}
 			return
 		}
@@ -155,8 +163,8 @@ func (m *leaseModel) Advance(t *rapid.T) {
 	m.clock.Advance(time.Duration(rapid.IntRange(1, 40).Draw(t, "seconds")) * time.Second)
 }
 
-// Invariant checks that each task has at most one valid lease and that the open intents
-// match.
+// Invariant checks that each task has at most one valid lease and that the ledger has as
+// many open intents as the model.
 func (m *leaseModel) Invariant(t *rapid.T) {
 	valid := map[string]int{}
 	for _, granted := range m.leases {
@@ -171,8 +179,8 @@ func (m *leaseModel) Invariant(t *rapid.T) {
 	}
 	open, err := m.ledgers[0].OpenIntents(context.Background(), m.target)
 	must(t, err)
-	if len(open) != len(m.open) {
-		t.Fatalf("%d intents are open, want %d", len(open), len(m.open))
+	if len(open) != len(m.openActions) {
+		t.Fatalf("%d intents are open, want %d", len(open), len(m.openActions))
 	}
 }
 
@@ -186,7 +194,7 @@ func TestLeasesAgainstModel(t *testing.T) {
 		n++
 		m := &leaseModel{
 			t: t, clock: clock, ledgers: ledgers, target: fmt.Sprint("QM", n),
-			completed: map[[2]string]bool{}, open: map[string]bool{},
+			completed: map[[2]string]bool{}, openActions: map[string]bool{},
 			tasks: map[string]*modelTask{"receivers": {}, "structures": {}},
 		}
 		t.Repeat(map[string]func(*rapid.T){

@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Only one process at a time holds the lease on a task and target. a and b stand for two
-// processes that share a ledger.
+// Only one process at a time holds the lease on a task and target. In the tests of this
+// file, a and b stand for two processes that share a ledger. scheduledRun("02:00") is the
+// run that is due at that time, with a one-minute lease (see helpers_test.go).
 func TestLeaseIsExclusive(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
@@ -21,30 +22,31 @@ func TestLeaseIsExclusive(t *testing.T) {
 
 	held := new(LeaseHeldError)
 	if _, err := b.Claim(ctx, scheduledRun("03:00")); !errors.As(err, &held) {
-		t.Fatalf("claimed twice: %v", err)
+		t.Fatalf("claiming a held lease: got %v, want a LeaseHeldError", err)
 	}
 	if want := (LeaseHeldError{By: "host1/4711", Until: clock.Now().Add(time.Minute)}); *held != want {
-		t.Errorf("held %+v, want %+v", *held, want)
+		t.Errorf("got %+v, want %+v", *held, want)
 	}
 	must(t, first.Check(ctx))
 	must(t, first.Release(ctx, "done"))
 	if err := first.Check(ctx); !errors.Is(err, ErrLeaseLost) {
-		t.Errorf("a released lease: %v", err)
+		t.Errorf("checking a released lease: got %v, want ErrLeaseLost", err)
 	}
 	if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.Is(err, ErrAlreadyRun) {
-		t.Errorf("claimed a completed run: %v", err)
+		t.Errorf("claiming a completed run: got %v, want ErrAlreadyRun", err)
 	}
 	second := mustClaim(t, b, scheduledRun("03:00"))
 	if second.Epoch() != first.Epoch()+1 {
-		t.Errorf("epoch %d after %d", second.Epoch(), first.Epoch())
+		t.Errorf("got epoch %d after %d, want the next number", second.Epoch(), first.Epoch())
 	}
 	other := scheduledRun("02:00")
 	other.Task = "structures"
 	mustClaim(t, a, other) // leases are per task
 }
 
-// A process that was suspended beyond its lease cannot act, whether or not the lease was
-// taken over.
+// A process that was suspended until its lease expired cannot start further actions. It
+// can still record the outcomes of earlier actions, but only until another process takes
+// the lease over.
 func TestSuspendedHolder(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
@@ -57,7 +59,7 @@ func TestSuspendedHolder(t *testing.T) {
 	assertLost := func(op string, err error) {
 		t.Helper()
 		if !errors.Is(err, ErrLeaseLost) {
-			t.Errorf("%s: %v", op, err)
+			t.Errorf("%s: got %v, want ErrLeaseLost", op, err)
 		}
 	}
 	assertLost("check", suspended.Check(ctx))
@@ -66,8 +68,8 @@ func TestSuspendedHolder(t *testing.T) {
 	must(t, a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000001", State: plugins.Done}})) // allowed until the takeover
 
 	next := mustClaim(t, b, scheduledRun("02:00"))
-	if next.Attempt() != 2 {
-		t.Errorf("attempt %d, want 2", next.Attempt())
+	if got := attempts(t, b, scheduledRun("02:00")); got != 2 {
+		t.Errorf("got %d attempts, want 2", got)
 	}
 	assertLost("check after takeover", suspended.Check(ctx))
 	assertLost("record outcomes after takeover", a.RecordOutcomes(ctx, suspended, []plugins.Result{{Action: "AMQA000002", State: plugins.Done}}))
@@ -76,7 +78,7 @@ func TestSuspendedHolder(t *testing.T) {
 	open, err := b.OpenIntents(ctx, "ORDERS")
 	must(t, err)
 	if len(open) != 1 || open[0].Action.ID != "AMQA000002" || open[0].Live || open[0].Run != "run-02:00" {
-		t.Fatalf("open intents: %+v", open)
+		t.Fatalf("got open intents %+v, want only that of AMQA000002, with an expired lease", open)
 	}
 	must(t, b.Reconcile(ctx, next, []Reconciliation{{Intent: open[0].ID, State: plugins.Done, Evidence: "it is gone"}}))
 	must(t, next.Release(ctx, "done"))
@@ -105,6 +107,17 @@ func TestTimeUntil(t *testing.T) {
 	}
 }
 
+// attempts returns how often the latest scheduled run of run's task and target was started.
+func attempts(t *testing.T, l *Ledger, run ScheduledRun) int {
+	t.Helper()
+	latest, err := l.ScheduledRuns(t.Context(), run.Target, run.Task, 1)
+	if err != nil || len(latest) != 1 {
+		t.Fatalf("ScheduledRuns returned %+v, %v; want one run", latest, err)
+	}
+	return latest[0].Attempts
+}
+
+// A lease that is renewed in time stays valid beyond its original duration.
 func TestRenew(t *testing.T) {
 	ctx := context.Background()
 	clock := newClock()
@@ -119,7 +132,7 @@ func TestRenew(t *testing.T) {
 			t.Errorf("%s left, want a minute", got)
 		}
 		if _, err := b.Claim(ctx, scheduledRun("02:00")); !errors.As(err, new(*LeaseHeldError)) {
-			t.Errorf("taken over: %v", err)
+			t.Errorf("claiming a renewed lease: got %v, want a LeaseHeldError", err)
 		}
 	}
 }
@@ -143,9 +156,9 @@ func TestClaimValidation(t *testing.T) {
 	}
 }
 
-func TestManualRuns(t *testing.T) {
+func TestManualRunCanBeRepeated(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
-	for range 3 { // a run without a key can be repeated
+	for range 3 { // An empty key means a manual run.
 		lease := mustClaim(t, l, scheduledRun(""))
 		must(t, lease.Release(context.Background(), "done"))
 	}
@@ -170,14 +183,15 @@ func TestRecordMissed(t *testing.T) {
 	must(t, err)
 	if len(got) != 2 || got[0].State != StateDone || got[0].Attempts != 1 || got[0].Outcome != "done" ||
 		got[1].State != StateMissed || got[1].Outcome != "no agent was running" || got[1].Key != "05-26T02:00" {
-		t.Errorf("scheduled runs: %+v", got)
+		t.Errorf("got scheduled runs %+v, want 05-27 done and 05-26 missed with its first reason", got)
 	}
 	if got, err := l.ScheduledRuns(ctx, "ORDERS", "receivers", 1); err != nil || len(got) != 1 {
 		t.Errorf("scheduled runs with limit 1: %+v, %v", got, err)
 	}
 }
 
-// An abandoned run can be claimed again immediately; a released one cannot.
+// A run whose lease was abandoned can be claimed again immediately. A run whose lease was
+// released is complete and cannot be claimed again.
 func TestAbandon(t *testing.T) {
 	l, err := Open(t.Context(), t.TempDir()+"/state", Options{})
 	if err != nil {
@@ -187,8 +201,9 @@ func TestAbandon(t *testing.T) {
 	run := ScheduledRun{Target: "QM1", Task: "t", Key: "2026-06-01T02:00", Holder: "one", TTL: time.Hour}
 	for attempt := 1; attempt <= 3; attempt++ {
 		lease, err := l.Claim(t.Context(), run)
-		if err != nil || lease.Attempt() != attempt {
-			t.Fatalf("attempt %d: %v", attempt, err)
+		must(t, err)
+		if got := attempts(t, l, run); got != attempt {
+			t.Fatalf("got %d attempts, want %d", got, attempt)
 		}
 		release := lease.Abandon
 		if attempt == 3 {

@@ -1,12 +1,14 @@
 // Package ledger durably records what mqhk intended, did and observed.
 //
-// Its core is an append-only, hash-chained audit log (SQL table "trail") of runs,
-// intents, outcomes, holds, notes and saved plans. The latest hash is also written to
-// a head file, so that truncation is detected. Index tables are derived from the
-// audit log, and [Ledger.Verify] checks them against it.
+// Its core is an append-only audit log (SQL table "trail") of runs, actions, holds, notes
+// and saved plans. Each row carries a hash that covers the previous row. The latest hash
+// is also written to a separate file, the head file, so that the removal of rows from the
+// end is detected. Index tables are derived from the audit log, and [Ledger.Verify]
+// checks them against it.
 //
-// Before it changes a target, a run claims a [Lease] and records an intent. After a
-// crash, the open intents show which actions must be reconciled.
+// Before a run changes a target, it claims a [Lease] and records an intent, which lists
+// the actions that it is about to perform. After a crash, the intents without an outcome
+// show which actions the next run must check on the target.
 package ledger
 
 import (
@@ -67,9 +69,10 @@ type Ledger struct {
 	version   int           // schema version; set only if readOnly
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 
-	// decoded caches the index rows of run records by row checksum, so that an
-	// agent, which verifies before every apply, decodes each record once.
-	decoded sync.Map
+	// indexRowCache maps the hash of an audit log row to the index rows derived from its
+	// run record. An agent verifies the ledger before every apply, and with this cache
+	// decodes each record only once.
+	indexRowCache sync.Map
 }
 
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
@@ -106,7 +109,7 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 		return nil, err
 	}
 	l := newLedger(db, filepath.Clean(dir), options)
-	if err := l.head.ensure(ctx, l); err != nil {
+	if err := l.head.initialize(ctx, l); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
 	return l, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 )
 
+// Only the owner can access the ledger's directory and files.
 func TestFilePermissions(t *testing.T) {
 	dir := stateDir(t)
 	l := mustOpen(t, dir, Options{})
@@ -29,10 +30,11 @@ func TestFilePermissions(t *testing.T) {
 		}
 	}
 	if len(names) != 4 { // ledger.db, -shm, -wal and ledger.head, but no temporary file
-		t.Errorf("the directory contains %v", names)
+		t.Errorf("the directory contains %v, want 4 files", names)
 	}
 }
 
+// The database uses the SQLite settings on which durability and locking depend.
 func TestPragmas(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{BusyTimeout: 3 * time.Second})
 	// synchronous 2 is FULL; the application ID is "MQHK" in ASCII.
@@ -70,7 +72,7 @@ func TestConcurrentCreate(t *testing.T) {
 		runs, err := l.Runs(context.Background(), Filter{})
 		must(t, err)
 		if len(runs) != n {
-			t.Errorf("sees %d runs, want %d", len(runs), n)
+			t.Errorf("got %d runs, want %d", len(runs), n)
 		}
 		must(t, l.Close())
 	}

@@ -12,7 +12,7 @@ import (
 // NoteKind is the kind of event that a note records.
 type NoteKind string
 
-// Note kinds (docs/transcript.md, NOTE).
+// These are the kinds of notes. See NOTE in docs/transcript.md.
 const (
 	DataBackup    NoteKind = "data-backup"    // backup of queue manager data, to be rolled forward from the log
 	PageSetBackup NoteKind = "pageset-backup" // backup of the page sets (z/OS)
@@ -72,7 +72,7 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 		return Note{}, fmt.Errorf("%s: %w", op, err)
 	}
 	var err error
-	if n.ID, err = l.addEntry(ctx, op, row{Kind: kindNote, Target: n.Target}, n); n.ID == 0 {
+	if n.ID, err = l.appendAndUpdateHead(ctx, op, row{Kind: kindNote, Target: n.Target}, n); n.ID == 0 {
 		return Note{}, err
 	}
 	return n, err
@@ -126,8 +126,9 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 	return l.updateHead(ctx)
 }
 
-// activeNoteSQL selects the rows of the audit log (SQL table "trail") for notes that have
-// not ended. A note ends when a later row of kind kindLift refers to it.
+// activeNoteSQL is an SQL condition that selects the active notes in the audit log (table
+// "trail"). A note ends when a later row of kind kindLift refers to it in its column
+// "about".
 const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
 // Notes returns the target's active notes, oldest first.
@@ -141,12 +142,12 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 	if err != nil {
 		return nil, err
 	}
-	lifted, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND kind = '"+kindLift+"'", target)
+	endRows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM trail WHERE target = ? AND kind = '"+kindLift+"'", target)
 	if err != nil {
 		return nil, fmt.Errorf("reading the ended notes of %s: %w", target, err)
 	}
-	ends := make(map[int64]NoteEnd, len(lifted))
-	for _, r := range lifted {
+	ends := make(map[int64]NoteEnd, len(endRows))
+	for _, r := range endRows {
 		var body liftBody
 		if err := json.Unmarshal(r.Body, &body); err != nil {
 			return nil, fmt.Errorf("reading the ended notes of %s: audit log row %d: %w", target, r.Seq, err)
@@ -160,7 +161,7 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 }
 
 func (l *Ledger) readNotes(ctx context.Context, target, condition string) ([]Note, error) {
-	notes, err := readEntries(ctx, l.db, target, condition, func(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target })
+	notes, err := readBodies(ctx, l.db, target, condition, func(n *Note, r row) { n.ID, n.Target = r.Seq, r.Target })
 	if err != nil {
 		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
+// AddNote rejects invalid notes. A valid note of each kind is read back unchanged.
 func TestNotes(t *testing.T) {
 	ctx := context.Background()
 	l := mustOpen(t, stateDir(t), Options{})
@@ -21,7 +22,7 @@ func TestNotes(t *testing.T) {
 		"position: \"a\\tb\" contains a line break": {Target: "ORDERS", Kind: DataBackup, Position: "a\tb"},
 	} {
 		if _, err := l.AddNote(ctx, n); err == nil || !strings.Contains(err.Error(), wantText) {
-			t.Errorf("%+v: %v, want %q", n, err, wantText)
+			t.Errorf("AddNote(%+v) returned %v, want an error containing %q", n, err, wantText)
 		}
 	}
 	for _, kind := range []NoteKind{DataBackup, PageSetBackup, Saved, Shipped, Replayed} {
@@ -53,23 +54,25 @@ func TestEndNote(t *testing.T) {
 	june, july, other := add("QM1", "june"), add("QM1", "july"), add("QM2", "june")
 	hold, err := l.AddHold(ctx, Hold{Target: "QM1", Reason: "case 4711"})
 	must(t, err)
+	// These are a note of another target, a hold, the ledger's first row, a row that does
+	// not exist, and a note with the wrong target.
 	for _, invalid := range []struct {
 		target string
 		id     int64
 	}{{"QM1", other.ID}, {"QM1", hold.ID}, {"QM1", 1}, {"QM1", 4711}, {"QM2", june.ID}} {
 		if err := l.EndNote(ctx, invalid.target, invalid.id, "operator", ""); !errors.Is(err, ErrNoNote) {
-			t.Errorf("note %d of %s ended: %v", invalid.id, invalid.target, err)
+			t.Errorf("ending note %d of %s: got %v, want ErrNoNote", invalid.id, invalid.target, err)
 		}
 	}
 	if err := l.EndNote(ctx, "QM1", june.ID, "operator", "a\nb"); err == nil || !strings.Contains(err.Error(), "line break") {
-		t.Error(err)
+		t.Errorf("ending a note with two lines of text: got %v, want an error about the line break", err)
 	}
 	if err := l.LiftHold(ctx, june.ID, "operator"); !errors.Is(err, ErrNoHold) {
-		t.Errorf("a note was lifted as a hold: %v", err)
+		t.Errorf("lifting a note as a hold: got %v, want ErrNoHold", err)
 	}
 	must(t, l.EndNote(ctx, "QM1", june.ID, "operator", " tape overwritten "))
 	if err := l.EndNote(ctx, "QM1", june.ID, "operator", ""); !errors.Is(err, ErrNoNote) {
-		t.Errorf("ended twice: %v", err)
+		t.Errorf("ending a note twice: got %v, want ErrNoNote", err)
 	}
 	ended := june
 	ended.Ended = NoteEnd{At: normalizeTime(clock.Now()), By: "operator", Text: "tape overwritten"}
@@ -81,12 +84,12 @@ func TestEndNote(t *testing.T) {
 	all, err := l.AllNotes(ctx, "QM1")
 	must(t, err)
 	if len(all) != 2 || all[0] != ended || all[1] != july {
-		t.Errorf("all: %+v, want %+v and %+v", all, ended, july)
+		t.Errorf("AllNotes returned %+v, want %+v and %+v", all, ended, july)
 	}
 	response, err := l.Query(ctx, mq.Query{Language: mq.Note, QueueManager: "QM1", Text: observe.NotesQuery})
 	must(t, err)
 	if text := string(response.Body); strings.Contains(text, "june") || !strings.Contains(text, "july") {
-		t.Error(text)
+		t.Errorf("got response %q, want only the note \"july\"", text)
 	}
 	if holds, err := l.Holds(ctx, "QM1"); err != nil || len(holds) != 1 {
 		t.Errorf("holds after ending a note: %+v, %v", holds, err)

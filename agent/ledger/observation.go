@@ -27,7 +27,7 @@ type Observation struct {
 	// Reverted reports that a log reversion was detected, which invalidates earlier
 	// observations.
 	Reverted bool
-	// name of the segment being written
+	// Current is the name of the segment that is being written.
 	Current string
 }
 
@@ -35,18 +35,19 @@ type Observation struct {
 type ObservedSegment struct {
 	ID     recovery.SegmentID
 	Opened string // time of its first entry, to distinguish reused names
-	Needed bool   // it is within a required range
+	Needed bool   // a recovery needs the segment
 }
 
-// ObservedPoint is a recovery point.
+// ObservedPoint is a recovery point: the place in the log at which a restart or a media
+// recovery would start.
 type ObservedPoint struct {
 	Kind                       recovery.RangeKind // only restart and media points are recorded
 	Library, Segment, Position string
 }
 
-// NewObservation extracts an observation from an inventory. Segments is nil if the
-// inventory has a critical finding or no required ranges, because it then cannot tell
-// which segments are needed.
+// NewObservation extracts an observation from an inventory. It leaves Segments nil if the
+// inventory has a critical finding or lists no log ranges that a recovery requires,
+// because it is then unknown which segments are needed.
 func NewObservation(inv recovery.Inventory) Observation {
 	obs := Observation{Target: inv.QueueManager, At: inv.Observed}
 	for _, required := range inv.Required {
@@ -78,9 +79,9 @@ func NewObservation(inv recovery.Inventory) Observation {
 // isTracked reports whether recovery points of this kind are compared across runs.
 func isTracked(k recovery.RangeKind) bool { return k == recovery.Restart || k == recovery.Media }
 
-// RecordObservation records since when each segment has been unneeded, and the position
-// of each recovery point that has moved. A segment's time is reset if it is needed again
-// or disappears.
+// RecordObservation records, for each segment that no recovery needs, when it was first
+// observed to be unneeded. That time is forgotten if the segment is needed again or
+// disappears. It also records the position of each recovery point that has moved.
 //
 // If obs.Reverted is set, it first marks the reversion as handled, so that later applies
 // do not stop for it again. A dry run must call [Ledger.RecordPendingReversion] instead.
@@ -165,7 +166,8 @@ func (w *writeTx) recordUnneeded(obs Observation) error {
 	return nil
 }
 
-// recordPoint records a recovery point if it has moved.
+// recordPoint adds a recovery point to the point table, unless the latest row of its kind
+// has the same position.
 func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
 	if !isTracked(p.Kind) {
 		return nil
@@ -189,9 +191,9 @@ func (l *Ledger) RecordPendingReversion(ctx context.Context, obs Observation) er
 }
 
 // insertReversionMarker adds a row that marks a log reversion to the point table, and
-// returns the row's time. kind is observe.RevertPendingKind for a pending reversion, which
-// only a dry run has detected, or observe.RevertHandledKind for one that an apply has handled
-// by stopping.
+// returns the row's time. kind is observe.RevertPendingKind if only a dry run has
+// detected the reversion, or observe.RevertHandledKind if an apply has handled it by
+// stopping.
 //
 // Nothing is added if the latest marker is equivalent: both are pending, or both are
 // handled and have the same time. A new marker is dated no earlier than the target's
@@ -211,7 +213,7 @@ func (w *writeTx) insertReversionMarker(obs Observation, kind string) (time.Time
 	case lastKind == kind && (kind == observe.RevertSeenKind || at == toNanos(obs.At)):
 		return fromNanos(at), nil
 	case lastKind != "":
-		// strictly after the previous marker
+		// The new marker must be strictly later than the previous marker.
 		earliestAllowed = max(earliestAllowed, at+1)
 	}
 	at = max(toNanos(obs.At), earliestAllowed)

@@ -12,9 +12,14 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// outcomeBody is the body of an outcome row.
+// This file records the outcomes of actions. Before an action is performed, an intent is
+// written to the audit log (see intent.go). The intent is open until the action has a final
+// outcome. To reconcile is to record the outcome of an intent that an earlier run left open,
+// for example because it crashed. An epoch is the sequence number of a [Lease].
+
+// outcomeBody is the body of the audit log row that records outcomes.
 type outcomeBody struct {
-	Epoch    int64     `json:"epoch"` // of the lease that recorded the outcomes
+	Epoch    int64     `json:"epoch"` // epoch of the lease that recorded the outcomes
 	Outcomes []outcome `json:"outcomes"`
 }
 
@@ -26,8 +31,8 @@ type outcome struct {
 	Evidence string        `json:"evidence,omitempty"`
 }
 
-// isFinal reports whether state closes an intent, the record that an action is about to
-// be performed. Retry is final, because the action is known not to have been performed.
+// isFinal reports whether state is a final outcome, which closes an intent. Retry is
+// final, because the action is known not to have been performed.
 func isFinal(state plugins.State) bool {
 	switch state {
 	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:
@@ -141,8 +146,8 @@ func (w *writeTx) reconcilableAction(lease *Lease, id int64) (string, error) {
 	case err != nil || task == lease.run.Task && epoch == lease.epoch:
 		return action, err
 	}
-	live, err := isLeaseValid(w.ctx, w.tx, lease.run.Target, task, epoch, lease.ledger.clock())
-	if err == nil && live {
+	valid, err := isLeaseValid(w.ctx, w.tx, lease.run.Target, task, epoch, lease.ledger.clock())
+	if err == nil && valid {
 		err = fmt.Errorf("it belongs to %s, whose lease is still valid", task)
 	}
 	return action, err
@@ -150,16 +155,17 @@ func (w *writeTx) reconcilableAction(lease *Lease, id int64) (string, error) {
 
 // isLeaseValid reports whether the lease with the given epoch is still valid.
 func isLeaseValid(ctx context.Context, q querier, target, task string, epoch int64, now time.Time) (bool, error) {
-	var live bool
+	var valid bool
 	err := q.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM lease WHERE target = ? AND task = ? AND epoch = ? AND holder <> '' AND until > ?)",
-		target, task, epoch, now.UnixNano()).Scan(&live)
-	return live, err
+		target, task, epoch, now.UnixNano()).Scan(&valid)
+	return valid, err
 }
 
-// writeOutcomes records the n outcomes that resolve returns.
-func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, n int, resolve func(*writeTx) ([]outcome, error)) error {
+// writeOutcomes calls resolve in a write transaction and records the outcomes that it
+// returns. count is their number, for error messages.
+func (l *Ledger) writeOutcomes(ctx context.Context, lease *Lease, count int, resolve func(*writeTx) ([]outcome, error)) error {
 	run := lease.run
-	return l.update(ctx, fmt.Sprintf("recording %d outcomes of %s", n, run), func(w *writeTx) error {
+	return l.update(ctx, fmt.Sprintf("recording %d outcomes of %s", count, run), func(w *writeTx) error {
 		if err := lease.checkOwnership(w.ctx, w.tx, allowExpired); err != nil {
 			return err
 		}

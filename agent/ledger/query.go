@@ -15,15 +15,17 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// Columns of the query responses (docs/transcript.md).
+// These are the columns of the CSV responses to the HOLD, NOTE and HISTORY queries; see
+// [Ledger.Query] and docs/transcript.md.
 var (
 	holdColumns    = []string{"ID", "SINCE", "UNTIL", "LIBRARY", "SEGMENT", "REASON"}
 	noteColumns    = []string{"ID", "AT", "KIND", "LIBRARY", "SEGMENT", "POSITION", "TEXT"}
 	historyColumns = []string{"AT", "KIND", "LIBRARY", "SEGMENT", "POSITION"}
 )
 
-// maxPoints is how many of the latest positions of each recovery point are returned,
-// enough for over a year of nightly runs.
+// maxPoints is how many past positions of each recovery point (the place in the log at
+// which a restart or a media recovery starts) a HISTORY response lists. It is enough for
+// over a year of nightly runs.
 const maxPoints = 500
 
 // Query implements mq.Querier. Plugins read the ledger through the same interface as a
@@ -74,10 +76,12 @@ func (l *Ledger) holdLines(ctx context.Context, target string) ([][]string, erro
 	return lines, err
 }
 
-// noteLines lists the active notes. If they include page set backups, it also lists the
-// last such note before them, although that note has been ended (see [Ledger.EndNote]),
-// with "-ended" appended to its kind. A strategy may keep the logs for that backup as a
-// spare generation.
+// noteLines returns a CSV row for each active note.
+//
+// If there are active notes of z/OS page set backups, it adds one more row: the most
+// recent page set backup before them, although its note has ended (see [Ledger.EndNote]).
+// That row has "-ended" appended to its kind. A plugin may keep the logs for that older
+// backup too, in case the newer backups are unusable.
 func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, error) {
 	notes, err := l.Notes(ctx, target)
 	if oldest := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == PageSetBackup }); err == nil && oldest >= 0 {
@@ -98,8 +102,8 @@ func (l *Ledger) noteLines(ctx context.Context, target string) ([][]string, erro
 	return lines, err
 }
 
-// historyLines lists the unneeded segments and the latest maxPoints positions of each
-// recovery point, oldest first.
+// historyLines returns CSV rows, oldest first, for the segments that no recovery needs
+// and for the latest maxPoints positions of each recovery point.
 func (l *Ledger) historyLines(ctx context.Context, target string) ([][]string, error) {
 	scan := func(rows *sql.Rows) ([]string, error) {
 		var at int64

@@ -18,6 +18,11 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// These tests cover the CSV responses of [Ledger.Query] and the observations that they report
+// (see observation.go). A segment is unneeded if no recovery requires it. A recovery point is
+// the place in the log at which a restart or a media recovery would start.
+
+// queryLedger sends a query about ORDERS to the ledger and returns the response.
 func queryLedger(tb interface {
 	Helper()
 	Fatal(args ...any)
@@ -46,7 +51,7 @@ func TestQueryResponses(t *testing.T) {
 	must(t, err)
 	must(t, l.RecordObservation(ctx, Observation{
 		Target: "ORDERS", At: firstNight,
-		Segments: []ObservedSegment{{segmentID("AMQA000006"), "1", false}, {segmentID("AMQA000007"), "2", true}},
+		Segments: []ObservedSegment{{ID: segmentID("AMQA000006"), Opened: "1"}, {ID: segmentID("AMQA000007"), Opened: "2", Needed: true}},
 		Points:   []ObservedPoint{{recovery.Restart, "QMORDERS", "AMQA000010", "2026-05-27 17.20.11"}, {Kind: recovery.UnitOfWork, Segment: "AMQA000009"}},
 	}))
 	for _, test := range []struct {
@@ -69,7 +74,7 @@ func TestQueryResponses(t *testing.T) {
 		{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"},
 	} {
 		if _, err := l.Query(ctx, q); !errors.As(err, new(*mq.NoResponseError)) {
-			t.Errorf("%s: %v", q, err)
+			t.Errorf("unsupported query %s: got %v, want a NoResponseError", q, err)
 		}
 	}
 }
@@ -100,23 +105,24 @@ func TestUnneededSince(t *testing.T) {
 		t.Helper()
 		must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, day-1), Segments: segments}))
 	}
-	segmentA := func(opened string, needed bool) ObservedSegment {
-		return ObservedSegment{segmentID("A"), opened, needed}
+	const needed, unneeded = true, false
+	segmentA := func(opened string, isNeeded bool) ObservedSegment {
+		return ObservedSegment{ID: segmentID("A"), Opened: opened, Needed: isNeeded}
 	}
-	segmentB := ObservedSegment{segmentID("B"), "1", false}
+	segmentB := ObservedSegment{ID: segmentID("B"), Opened: "1", Needed: unneeded}
 	for _, step := range []struct {
 		day      int
 		segments []ObservedSegment
 		want     string
 	}{
-		{1, []ObservedSegment{segmentA("1", true)}, ""},
-		{2, []ObservedSegment{segmentA("1", false), segmentB}, "A@02 B@02"},
-		{3, []ObservedSegment{segmentA("1", false), segmentB}, "A@02 B@02"},
+		{1, []ObservedSegment{segmentA("1", needed)}, ""},
+		{2, []ObservedSegment{segmentA("1", unneeded), segmentB}, "A@02 B@02"},
+		{3, []ObservedSegment{segmentA("1", unneeded), segmentB}, "A@02 B@02"},
 		{4, nil, "A@02 B@02"}, // nil: the segments could not be observed
-		{5, []ObservedSegment{segmentA("1", true), segmentB}, "B@02"},
-		{6, []ObservedSegment{segmentA("1", false), segmentB}, "A@06 B@02"},
-		{7, []ObservedSegment{segmentA("7", false), segmentB}, "A@07 B@02"},
-		{8, []ObservedSegment{segmentA("7", false)}, "A@07"},
+		{5, []ObservedSegment{segmentA("1", needed), segmentB}, "B@02"},
+		{6, []ObservedSegment{segmentA("1", unneeded), segmentB}, "A@06 B@02"},
+		{7, []ObservedSegment{segmentA("7", unneeded), segmentB}, "A@07 B@02"}, // another segment named A
+		{8, []ObservedSegment{segmentA("7", unneeded)}, "A@07"},
 		{9, []ObservedSegment{}, ""},
 	} {
 		observeDay(step.day, step.segments...)
@@ -124,7 +130,7 @@ func TestUnneededSince(t *testing.T) {
 			must(t, l.RecordObservation(context.Background(), Observation{Target: "ORDERS", At: firstNight.AddDate(0, 0, step.day-1)}))
 		}
 		if got := unneededSegments(t, l); got != step.want {
-			t.Errorf("day %d: %q, want %q", step.day, got, step.want)
+			t.Errorf("day %d: got unneeded segments %q, want %q", step.day, got, step.want)
 		}
 	}
 	if err := l.RecordObservation(context.Background(), Observation{Target: "ORDERS"}); err == nil {
@@ -144,14 +150,16 @@ func TestRecoveryPointHistory(t *testing.T) {
 	table, err := mq.ReadTable([]byte(queryLedger(t, l, mq.History, observe.SegmentsQuery)))
 	must(t, err)
 	for _, row := range table.Rows() {
-		// the segment and the day of the month, such as "A01"
+		// Each element is the segment followed by the day of the month, such as "A01".
 		got = append(got, row.Text("SEGMENT")+row.Text("AT")[8:10])
 	}
 	if want := "A01 B03 A05"; strings.Join(got, " ") != want {
-		t.Errorf("%v, want %s", got, want)
+		t.Errorf("got recovery points %v, want %s", got, want)
 	}
 }
 
+// NewObservation omits absent segments and does not treat a hold as a recovery point. It
+// lists no segments if the inventory cannot show which are needed.
 func TestNewObservation(t *testing.T) {
 	inv := recovery.Inventory{
 		QueueManager: "ORDERS", Observed: firstNight,
@@ -210,7 +218,7 @@ func TestObserverReadsResponses(t *testing.T) {
 	at := before.Inventory.Observed.Add(-time.Minute)
 	must(t, l.RecordObservation(ctx, Observation{
 		Target: "ORDERS", At: at,
-		Segments: []ObservedSegment{{oldest.ID, oldest.Opened, false}},
+		Segments: []ObservedSegment{{ID: oldest.ID, Opened: oldest.Opened}},
 		Points:   []ObservedPoint{{recovery.Restart, oldest.ID.Library, oldest.ID.Name, "2026-05-27 17.20.11"}},
 	}))
 	for _, h := range []Hold{
@@ -234,10 +242,11 @@ func TestObserverReadsResponses(t *testing.T) {
 		}
 	}
 	if len(holds) != 1 || holds[0].Name != oldest.ID.Name || !strings.Contains(holds[0].Source, "case 1") {
-		t.Errorf("holds: %+v", holds)
+		t.Errorf("got holds %+v, want only the unexpired hold \"case 1\"", holds)
 	}
 }
 
+// Any reason that AddHold accepts is parsed back unchanged from the CSV response.
 func TestHoldReasonRoundTrip(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	rapid.Check(t, func(t *rapid.T) {

@@ -23,11 +23,12 @@ var (
 // Unfinished is the outcome of a run that is in progress or whose process died.
 const Unfinished = "unfinished"
 
-// runRow is a row of the run table. The columns begun and ended hold beginSeq and
-// finishSeq.
+// runRow is a row of the run table. The audit log holds the full record of a run twice:
+// in a begin row and in a finish row. The tables run and run_target index those rows. The
+// columns "begun" and "ended" hold beginSeq and finishSeq.
 type runRow struct {
 	id                  string
-	beginSeq, finishSeq int64 // audit log rows; finishSeq is 0 if unfinished
+	beginSeq, finishSeq int64 // sequence numbers of audit log rows; finishSeq is 0 if unfinished
 	mode                string
 	dryRun              bool
 	started, finished   int64 // Unix nanoseconds; finished is 0 if unfinished
@@ -41,12 +42,13 @@ func (r runRow) unfinished(beginSeq int64) runRow {
 	return r
 }
 
-// targetRow is a row of the run_target table. The column place holds the target's
-// position in the record.
+// targetRow is a row of the run_target table, which summarizes one task of a run on one
+// target. The table also has a column "place", the index of the target in the run's
+// record.
 type targetRow struct {
 	target, task, policy string
 	observed             int64 // Unix nanoseconds; 0 if nothing was observed
-	// column "good"; see succeededOn
+	// succeeded is stored in the column "good"; see succeededOn.
 	succeeded bool
 	totals    string // JSON
 }
@@ -79,8 +81,8 @@ func (l *Ledger) BeginRun(ctx context.Context, rec record.Record) error {
 // begun and ErrRunFinished if it has finished. For an interrupted run, pass a context
 // that is not canceled.
 //
-// It then updates the head file. If that returns an *IntegrityError, the record has been
-// stored nevertheless.
+// It then updates the head file (see head.go). If that step fails with an
+// *IntegrityError, the record has been stored nevertheless.
 func (l *Ledger) FinishRun(ctx context.Context, rec record.Record) error {
 	id := rec.Run.ID
 	run, targets, body, err := encodeRun(rec)
@@ -169,9 +171,9 @@ func observedNanos(t record.Target) int64 {
 	return toNanos(at)
 }
 
-// succeededOn reports whether a run succeeded on t: it has no error or critical finding,
-// and every action was done, deliberately not performed (see record.Target.Withheld) or,
-// in a dry run, planned.
+// succeededOn reports whether a run succeeded on the target t. That is the case if t has
+// no error or critical finding, and every action was done, was deliberately not performed
+// (see record.Target.Withheld) or, in a dry run, was planned.
 func succeededOn(t record.Target, dryRun bool) bool {
 	if worst, ok := finding.MaxSeverity(t.Findings); t.Error != "" || ok && worst == finding.Critical {
 		return false

@@ -12,15 +12,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// sampledMetrics lists the z/OS object attributes that are kept as time series for
-// forecasts.
+// This file stores samples, which are measurements of z/OS objects from which forecasts are
+// made. A metric is one measured attribute, such as the used blocks of a shared message data
+// set (SMDS). A series consists of the samples of one metric for one object. The objects are
+// data sets, coupling facility structures, and the members of a queue-sharing group.
 //
-// Every sample is kept for two days, and after that only one per day, to limit the size
-// of the ledger: a queue-sharing group with 63 structures and 32 members has 2016 shared
-// message data sets (SMDS). The daily sample is the one nearest to noon UTC. A fixed hour
-// shows growth without the daily cycle, whereas daily maxima would bias the forecast
-// upwards (see TestCoverage in core/forecast).
-var sampledMetrics = map[metricKey]series{
+// The table "sample" keeps every sample for two days. The table "sample_day" keeps one sample
+// per day for longer, which limits the size of the ledger: a group with 63 structures and 32
+// members has 2016 data sets. The daily sample is the one nearest to noon UTC. A fixed hour
+// shows growth without the daily cycle, whereas daily maxima would bias the forecast upwards
+// (see TestCoverage in core/forecast).
+
+// sampledMetrics maps the object attributes that are sampled to their metrics.
+var sampledMetrics = map[metricKey]metric{
 	{"data-set", "used_blocks"}:   {kind: "smds-used"},
 	{"data-set", "data_blocks"}:   {kind: "smds-total"},
 	{"data-set", "hi_a_rba"}:      {kind: "smds-allocated"},
@@ -33,13 +37,15 @@ var sampledMetrics = map[metricKey]series{
 	{"member", "archives"}:        {kind: "archives"},
 }
 
-// series is a kind of sample. If keepMin is set, the daily sample is the day's minimum.
-type series struct {
+// metric describes a measured attribute. kind is its name in the ledger. If keepMin is
+// set, the daily sample is the day's minimum instead of the sample nearest to noon.
+type metric struct {
 	kind    string
 	keepMin bool
 }
 
-// metricKey is an object kind and one of its attributes.
+// metricKey is a kind of object and the name of one of its attributes, as in
+// record.Object.
 type metricKey struct{ kind, attribute string }
 
 // samplesSchemaVersion is the first schema version with sample tables.
@@ -54,7 +60,7 @@ const (
 // HISTORY query (see [Ledger.Query]), which samples share with log segments: library
 // holds the structure name, and segment holds the member or the owner of the data set.
 type sample struct {
-	series
+	metric
 	library, segment string
 	value            int64
 }
@@ -68,12 +74,12 @@ func samplesOf(t record.Target) []sample {
 	seen := map[sample]bool{}
 	for _, o := range t.Objects {
 		for attribute, text := range o.Attributes {
-			metric, ok := sampledMetrics[metricKey{o.Kind, attribute}]
+			sampled, ok := sampledMetrics[metricKey{o.Kind, attribute}]
 			value, err := strconv.ParseInt(text, 10, 64)
 			if !ok || err != nil {
 				continue
 			}
-			s := sample{series: metric, library: cmp.Or(o.Attributes["structure"], o.Name), segment: o.Owner}
+			s := sample{metric: sampled, library: cmp.Or(o.Attributes["structure"], o.Name), segment: o.Owner}
 			if o.Kind == "member" {
 				s.library, s.segment = "", o.Name
 			}
@@ -89,7 +95,7 @@ func samplesOf(t record.Target) []sample {
 
 // recordSamples stores the samples in a record and deletes expired ones.
 func (w *writeTx) recordSamples(rec record.Record) error {
-	pruned := map[string]bool{}
+	expired := map[string]bool{}
 	for _, t := range rec.Targets {
 		at := observedNanos(t)
 		list := samplesOf(t)
@@ -99,8 +105,8 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 		if err := w.insertSamples(t.Name, at, list); err != nil {
 			return err
 		}
-		if !pruned[t.Name] {
-			pruned[t.Name] = true
+		if !expired[t.Name] {
+			expired[t.Name] = true
 			if err := w.expireSamples(t.Name, at); err != nil {
 				return err
 			}
@@ -109,8 +115,8 @@ func (w *writeTx) recordSamples(rec record.Record) error {
 	return nil
 }
 
-// insertSamples stores samples taken at the given time, in Unix nanoseconds. Each also
-// replaces the daily sample of its series if it is nearer to noon or, with keepMin,
+// insertSamples stores samples taken at the given time, in Unix nanoseconds. Each sample
+// also replaces that day's sample of its series if it is nearer to noon or, with keepMin,
 // smaller.
 func (w *writeTx) insertSamples(target string, at int64, list []sample) error {
 	insert, err := w.tx.PrepareContext(w.ctx, "INSERT OR REPLACE INTO sample (target, kind, library, segment, at, value) VALUES (?, ?, ?, ?, ?, ?)")
@@ -147,7 +153,8 @@ func (w *writeTx) expireSamples(target string, at int64) error {
 	return err
 }
 
-// In sample queries, ?1 is the target and ?2 is the kind.
+// These are the SQL queries for samples. Parameter ?1 is the target, ?2 is the metric's
+// kind, and further parameters depend on the selector; see [Ledger.selectedLines].
 var (
 	allSamplesQuery  = listQuery("target = ?1")
 	selectionQueries = map[mq.Selector]string{
@@ -175,7 +182,8 @@ func perSeriesQuery(columns, where string) string {
 	return aggregate("(" + aggregate("sample WHERE "+where) + " UNION ALL " + aggregate("sample_day WHERE "+where) + ")")
 }
 
-// selectedLines returns the samples of each selection in turn, skipping duplicate
+// selectedLines returns the CSV rows for a HISTORY query that selects a subset of the
+// samples. It lists the samples of each selection in order, and skips duplicate
 // selections.
 func (l *Ledger) selectedLines(ctx context.Context, target string, selections []mq.Selection) ([][]string, error) {
 	var lines [][]string

@@ -30,7 +30,8 @@ func smdsRecord(id string, at time.Time, used int) record.Record {
 }
 
 // historyLines returns the CSV rows of the target's history, without the header. For a
-// sample, the columns are time, metric, structure, member and value.
+// sample (one measurement; see sample.go), the columns are time, metric, coupling
+// facility structure, group member and value.
 func historyLines(t *testing.T, l *Ledger, target string) []string {
 	t.Helper()
 	response, err := l.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: target, Text: observe.SegmentsQuery})
@@ -54,13 +55,13 @@ func TestSampleRetention(t *testing.T) {
 		}
 	}
 	if len(used) != 8+49 { // 8 daily samples and 49 hourly ones (48 hours, including both ends)
-		t.Errorf("%d samples: %v", len(used), used[:min(9, len(used))])
+		t.Errorf("got %d samples, want 57; the first are %v", len(used), used[:min(9, len(used))])
 	}
 	if used[0] != "2026-05-01T12:00:00Z,smds-used,APPSTR1,QMA1,1012" {
-		t.Errorf("the first day: %s", used[0])
+		t.Errorf("the first sample is %s, want the one from noon of the first day", used[0])
 	}
 	if last := used[len(used)-1]; last != "2026-05-10T23:00:00Z,smds-used,APPSTR1,QMA1,1023" {
-		t.Errorf("the last hour: %s", last)
+		t.Errorf("the last sample is %s, want the one from the last hour", last)
 	}
 }
 
@@ -102,7 +103,7 @@ func TestSampledMetrics(t *testing.T) {
 2026-05-28T02:00:00Z,smds-used,APPSTR1,QMA1,12
 2026-05-28T02:00:00Z,structure-used,APPSTR1,,43`
 	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); got != want {
-		t.Errorf("got\n%s", got)
+		t.Errorf("got samples\n%s", got)
 	}
 	for name, change := range map[string]func(*record.Target){
 		"no observation time": func(t *record.Target) { t.Observed = "" },
@@ -114,7 +115,7 @@ func TestSampledMetrics(t *testing.T) {
 		addRun(t, l, r)
 	}
 	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); got != want {
-		t.Errorf("after records without samples:\n%s", got)
+		t.Errorf("records that must not be sampled changed the samples to\n%s", got)
 	}
 }
 
@@ -132,7 +133,7 @@ func TestReadOnlyOlderSchema(t *testing.T) {
 	defer old.Close()
 	response, err := old.Query(t.Context(), mq.Query{Language: mq.History, QueueManager: "QSG1", Text: observe.SegmentsQuery})
 	if err != nil || len(response.Body) == 0 {
-		t.Errorf("%q, %v", response.Body, err)
+		t.Errorf("Query returned %q, %v; want a response", response.Body, err)
 	}
 }
 
@@ -175,8 +176,8 @@ func TestSampleSelections(t *testing.T) {
 	}
 }
 
-// A run on an old transcript records samples for a time in the past. They replace the
-// samples of that time and hide no later ones.
+// A run on an old transcript records samples for a time in the past. These replace the
+// stored samples of that time and leave later samples unchanged.
 func TestRepeatedOldObservation(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
@@ -190,7 +191,7 @@ func TestRepeatedOldObservation(t *testing.T) {
 	}
 	addRun(t, l, smdsRecord("next", first.AddDate(0, 0, 6), 111))
 	if got := strings.Join(historyLines(t, l, "QSG1"), "\n"); !strings.HasPrefix(got, want) {
-		t.Errorf("after only the daily sample remains:\n%s", got)
+		t.Errorf("the replaced daily sample was not kept; got\n%s", got)
 	}
 }
 
@@ -200,8 +201,8 @@ func TestDailyMinimumIsKept(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	first := time.Date(2026, 5, 1, 2, 0, 0, 0, time.UTC)
 	for i, step := range []struct {
-		days       int
-		free, want string
+		days       int    // days since the first run
+		free, want string // the measured number of free buffers, and all values listed afterwards
 	}{{0, "-9", "-9"}, {0, "45", "45"}, {5, "50", "-9 50"}} {
 		r := smdsRecord(fmt.Sprint("run-", i), first.AddDate(0, 0, step.days), 1)
 		r.Targets[0].Objects[0].Attributes["lowest_free"] = step.free

@@ -16,8 +16,8 @@ var (
 	ErrPlanConsumed = errors.New("this plan has already been used; a saved plan can run only once")
 )
 
-// SavePlan stores a plan for review and later execution. It returns ErrPlanExists if the
-// ID has been used before.
+// SavePlan stores a plan in the audit log, so that it can be reviewed and run later. It
+// returns ErrPlanExists if the ID has been used before.
 func (l *Ledger) SavePlan(ctx context.Context, id string, plan []byte) error {
 	op := "saving plan " + id
 	if err := validateField("plan ID", id, requiredField); err != nil {
@@ -90,7 +90,8 @@ type consumeBody struct {
 	By string `json:"by"`
 }
 
-// consumedError returns ErrPlanConsumed with the user and time from r.
+// consumedError returns ErrPlanConsumed with the user and time from r, the row that
+// marked the plan as used.
 func consumedError(r row) error {
 	var body consumeBody
 	if err := json.Unmarshal(r.Body, &body); err != nil {

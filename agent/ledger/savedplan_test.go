@@ -9,6 +9,8 @@ import (
 	"testing"
 )
 
+// A plan ID can be saved only once, and of several concurrent callers only one can
+// consume (use) the plan. a and b stand for two processes that share a ledger.
 func TestSavedPlanIsConsumedOnce(t *testing.T) {
 	ctx := context.Background()
 	dir := stateDir(t)
@@ -16,14 +18,14 @@ func TestSavedPlanIsConsumedOnce(t *testing.T) {
 	plan := strings.Repeat("a plan\x00", 1000)
 	must(t, a.SavePlan(ctx, "friday", []byte(plan)))
 	if err := b.SavePlan(ctx, "friday", []byte("another")); !errors.Is(err, ErrPlanExists) {
-		t.Errorf("saved twice: %v", err)
+		t.Errorf("saving another plan with the same ID: got %v, want ErrPlanExists", err)
 	}
 	if _, err := a.ConsumePlan(ctx, "monday", "operator"); !errors.Is(err, ErrNoPlan) {
-		t.Errorf("consumed an unknown plan: %v", err)
+		t.Errorf("consuming an unknown plan: got %v, want ErrNoPlan", err)
 	}
-	var won atomic.Int32
-	if err := b.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) { // a run saves the plan before consuming it and ignores this error
-		t.Errorf("saved again: %v", err)
+	var successes atomic.Int32
+	if err := b.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) { // A run saves its plan again before consuming it, and relies on this error.
+		t.Errorf("saving the same plan again: got %v, want ErrPlanExists", err)
 	}
 	var wg sync.WaitGroup
 	for i := range 8 {
@@ -32,18 +34,18 @@ func TestSavedPlanIsConsumedOnce(t *testing.T) {
 			got, err := l.ConsumePlan(ctx, "friday", "operator")
 			switch {
 			case err == nil && string(got) == plan:
-				won.Add(1)
+				successes.Add(1)
 			case !errors.Is(err, ErrPlanConsumed) || !strings.Contains(err.Error(), "by operator at 20"):
-				t.Errorf("%d bytes, %v", len(got), err)
+				t.Errorf("ConsumePlan returned %d bytes, %v; want the plan, or ErrPlanConsumed with user and time", len(got), err)
 			}
 		})
 	}
 	wg.Wait()
-	if won.Load() != 1 {
-		t.Errorf("consumed %d times", won.Load())
+	if successes.Load() != 1 {
+		t.Errorf("the plan was consumed %d times, want once", successes.Load())
 	}
 	if err := a.SavePlan(ctx, "friday", []byte(plan)); !errors.Is(err, ErrPlanExists) {
-		t.Errorf("saved again after use: %v", err)
+		t.Errorf("saving a consumed plan again: got %v, want ErrPlanExists", err)
 	}
 	if _, err := a.Verify(ctx); err != nil {
 		t.Error(err)

@@ -17,7 +17,7 @@ type ScheduledRun struct {
 	Target string
 	Task   string        // unique name of the task
 	Policy string        // for display
-	Key    string        // identifies the occurrence, such as its due time; empty for a manual run
+	Key    string        // identifies the occurrence in the schedule, such as by its due time; empty for a manual run
 	Run    string        // run ID
 	Holder string        // host and process, for display
 	TTL    time.Duration // lease duration; should be several times the renewal interval
@@ -43,7 +43,8 @@ func (run ScheduledRun) validate() error {
 	return nil
 }
 
-// Claim acquires the lease for a scheduled run. It returns a *LeaseHeldError if the lease
+// Claim acquires the [Lease] for a scheduled run, which is the exclusive right to run the
+// task on the target for the duration run.TTL. It returns a *LeaseHeldError if the lease
 // is held, and ErrAlreadyRun if any process has completed a run with the same key.
 //
 // An unfinished run can be claimed again once its lease expires. The caller must then
@@ -53,9 +54,9 @@ func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 	if err := run.validate(); err != nil {
 		return nil, fmt.Errorf("claiming: %w", err)
 	}
-	lease := &Lease{ledger: l, run: run, attempt: 1}
+	lease := &Lease{ledger: l, run: run}
 	err := l.update(ctx, "claiming "+run.String(), func(w *writeTx) error {
-		if err := w.startAttempt(lease); err != nil {
+		if err := w.startAttempt(run); err != nil {
 			return err
 		}
 		if err := w.acquireLease(lease); err != nil {
@@ -72,7 +73,7 @@ func (l *Ledger) Claim(ctx context.Context, run ScheduledRun) (*Lease, error) {
 	return lease, nil
 }
 
-// claimBody is the body of a claim row.
+// claimBody is the body of the audit log row that records a claim.
 type claimBody struct {
 	Policy string `json:"policy,omitempty"`
 	Key    string `json:"key,omitempty"`
@@ -81,9 +82,10 @@ type claimBody struct {
 	Until  string `json:"until"`
 }
 
-// startAttempt marks the scheduled run as running, unless it has completed.
-func (w *writeTx) startAttempt(lease *Lease) error {
-	run := lease.run
+// startAttempt marks the scheduled run as running and counts the attempt. It returns
+// ErrAlreadyRun if the run has completed. Manual runs, which have no key, are not
+// tracked.
+func (w *writeTx) startAttempt(run ScheduledRun) error {
 	if run.Key == "" {
 		return nil
 	}
@@ -97,10 +99,9 @@ func (w *writeTx) startAttempt(lease *Lease) error {
 	case state == StateDone:
 		return fmt.Errorf("%w: %s: %s", ErrAlreadyRun, run.Key, outcome)
 	}
-	lease.attempt = attempts + 1
 	_, err = w.exec(`INSERT INTO firing (target, task, key, policy, at, attempts, state, outcome) VALUES (?, ?, ?, ?, ?, ?, ?, '')
 		ON CONFLICT DO UPDATE SET policy = excluded.policy, at = excluded.at, attempts = excluded.attempts, state = excluded.state, outcome = ''`,
-		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), lease.attempt, StateRunning)
+		run.Target, run.Task, run.Key, run.Policy, toNanos(w.now), attempts+1, StateRunning)
 	return err
 }
 
@@ -140,8 +141,9 @@ type ScheduledRunStatus struct {
 	Outcome                   string    // the outcome passed to Release, or the reason it was missed
 }
 
-// RecordMissed records that a scheduled run did not take place. It leaves an existing
-// entry unchanged, because several agents may detect the same miss.
+// RecordMissed records that a scheduled run did not take place. If the run already has a
+// recorded state, that state is left unchanged, because several agents may detect the
+// same missed run.
 func (l *Ledger) RecordMissed(ctx context.Context, run ScheduledRun, reason string) error {
 	for name, value := range map[string]string{"target": run.Target, "task": run.Task, "key": run.Key, "why": reason} {
 		if err := validateField(name, value, requiredField); err != nil {

@@ -13,13 +13,13 @@ import (
 type writeTx struct {
 	ctx context.Context
 	tx  *sql.Tx
-	now time.Time // read before waiting for the lock, so that a lease never outlasts its duration
+	now time.Time // start time, read before waiting for the lock so that the wait cannot extend a lease
 	tip chainTip  // last row of the audit log, including this transaction's rows
 }
 
-// update runs fn in a write transaction, exclusively across all processes, and prefixes
-// errors with op. After an error nothing has changed, unless the system failed during the
-// commit.
+// update runs fn in a write transaction, during which no other goroutine or process can
+// write. op describes the operation and is the prefix of any error. After an error
+// nothing has changed, unless the system failed during the commit.
 func (l *Ledger) update(ctx context.Context, op string, fn func(*writeTx) error) error {
 	if l.diskFull {
 		return fmt.Errorf("%s: %w", op, ErrFull)
@@ -56,8 +56,8 @@ func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {
 	return tx.Commit()
 }
 
-// rollback ignores errors: either the transaction was committed, or the next process to
-// open the database rolls it back.
+// rollback rolls tx back and ignores errors. An error means either that the transaction
+// was already committed, or that the next process to open the database will roll it back.
 func rollback(tx *sql.Tx) { _ = tx.Rollback() }
 
 // exec runs a statement and returns the number of rows affected.

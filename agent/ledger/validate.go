@@ -16,8 +16,8 @@ const (
 	optionalField = false
 )
 
-// validateField checks that text is a single line of printable UTF-8, because it is shown
-// on terminals and written to transcripts.
+// validateField checks that text, the value of the named field, is a single line of
+// printable UTF-8. Such values are shown on terminals and written to transcripts.
 func validateField(name, text string, required bool) error {
 	switch {
 	case required && strings.TrimSpace(text) == "":
@@ -32,9 +32,10 @@ func validateField(name, text string, required bool) error {
 	return nil
 }
 
-// validateSegmentName checks the library and segment of a hold or note. It rejects "-"
-// and "NULL", among others, because they are read as empty cells in a query response. A
-// hold on such a segment would apply to the whole target.
+// validateSegmentName checks the library and segment of a hold or note. Among other names
+// it rejects "-" and "NULL", because the parser of query responses treats them as empty
+// cells. A hold on such a segment would appear to have no segment, and so apply to the
+// whole target.
 func validateSegmentName(library, segment string) error {
 	for field, name := range map[string]string{"library": library, "segment": segment} {
 		if err := validateField(field, name, optionalField); err != nil {

@@ -29,12 +29,16 @@ func (e *IntegrityError) Error() string {
 	return fmt.Sprintf("the ledger was modified outside mqhk: audit log row %d: %s", e.Row, e.Detail)
 }
 
-// Verify checks the hash chain, the head file and the index tables, and returns the
-// current head. It returns an *IntegrityError for the first inconsistency.
+// Verify checks that the ledger has not been modified outside mqhk, and returns the
+// current end of the audit log. It returns an *IntegrityError for the first
+// inconsistency. It checks three things:
+//   - The hash chain: the hash of each audit log row covers the previous row's hash.
+//   - The head file, to which the latest hash is written after each run, hold, note and
+//     saved plan.
+//   - The index tables of runs and open intents, which are derived from the audit log.
 //
-// Each row's hash covers the previous row's, and the latest is written to the head file
-// after each run, hold, note and saved plan. Verify therefore detects modified, inserted
-// and deleted rows, except the truncation of rows added since the head was last written.
+// Verify therefore detects modified, inserted and deleted rows, except the truncation of
+// rows that were added since the head file was last written.
 //
 // The chain is not a signature. Anyone who can write both the database and the head file
 // can replace or discard the whole log. To detect that, put Options.Head on a file system
@@ -79,7 +83,7 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	if err := checkIntegrity(ctx, tx, options.indexes); err != nil {
 		return fail(err, replaceAdvice)
 	}
-	indexes := newIndexBuilder(&l.decoded)
+	indexes := newIndexBuilder(&l.indexRowCache)
 	visit := func(row) error { return nil }
 	if options.indexes {
 		visit = indexes.add
@@ -107,8 +111,9 @@ func (l *Ledger) verify(ctx context.Context, options verifyOptions) (Head, error
 	return tip.head(), nil
 }
 
-// checkIntegrity has the database check the audit log table or all tables. Holds are
-// read through a database index, which the hash chain does not cover.
+// checkIntegrity runs SQLite's own integrity check on the audit log table or on all
+// tables. This is needed because holds are read through an SQLite index, which the hash
+// chain does not cover.
 func checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
 	corruption, err := sqlite.CheckIntegrity(ctx, tx, allTables)
 	if corruption != "" {
@@ -117,7 +122,7 @@ func checkIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) error {
 	return err
 }
 
-// walkChain verifies the hash chain and calls visit for each row.
+// walkChain verifies the hash chain, calls visit for each row and returns the last row.
 func walkChain(ctx context.Context, q querier, visit func(row) error) (chainTip, error) {
 	rows, err := q.QueryContext(ctx, "SELECT "+rowColumns+" FROM trail ORDER BY seq")
 	if err != nil {
@@ -152,21 +157,21 @@ type indexBuilder struct {
 	runs    map[string]runRow
 	targets map[string][]targetRow // by run ID, in record order
 	intents map[int64]intentRow    // open intents by ID
-	decoded *sync.Map              // see Ledger.decoded
+	cache   *sync.Map              // see Ledger.indexRowCache
 }
 
-func newIndexBuilder(decoded *sync.Map) *indexBuilder {
-	return &indexBuilder{map[string]runRow{}, map[string][]targetRow{}, map[int64]intentRow{}, decoded}
+func newIndexBuilder(cache *sync.Map) *indexBuilder {
+	return &indexBuilder{map[string]runRow{}, map[string][]targetRow{}, map[int64]intentRow{}, cache}
 }
 
-// cachedIndexRows is indexRowsOf for the run record in r, with the result cached by r's
-// hash. The hash must have been verified.
+// cachedIndexRows returns the index rows (see indexRowsOf) for the run record in r. It
+// caches the result by r's hash, so that hash must have been verified.
 func (b *indexBuilder) cachedIndexRows(r row) (runRow, []targetRow, error) {
 	type entry struct {
 		run     runRow
 		targets []targetRow
 	}
-	cached, _ := b.decoded.Load(string(r.Sum))
+	cached, _ := b.cache.Load(string(r.Sum))
 	if e, ok := cached.(entry); ok {
 		return e.run, e.targets, nil
 	}
@@ -176,12 +181,12 @@ func (b *indexBuilder) cachedIndexRows(r row) (runRow, []targetRow, error) {
 	}
 	run, targets, err := indexRowsOf(rec)
 	if err == nil {
-		b.decoded.Store(string(r.Sum), entry{run, targets})
+		b.cache.Store(string(r.Sum), entry{run, targets})
 	}
 	return run, targets, err
 }
 
-// add applies one audit log row.
+// add updates the rebuilt index tables for one audit log row.
 func (b *indexBuilder) add(r row) error {
 	switch r.Kind {
 	case kindBegin, kindFinish:

@@ -13,8 +13,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// populatedLedger returns a ledger with runs, intents, outcomes and a hold, and its
-// directory.
+// These tests modify a ledger behind its back and expect [Ledger.Verify] to notice. The audit
+// log is the SQL table "trail", whose rows are chained by hashes. The head file records the
+// end of that log outside the database. The tables run, run_target and open_intent index it.
+
+// populatedLedger returns a ledger with three runs, their intents and outcomes, and a hold.
+// It also returns the ledger's directory.
 func populatedLedger(t *testing.T) (*Ledger, string) {
 	t.Helper()
 	ctx := context.Background()
@@ -51,22 +55,22 @@ func requireIntegrityError(t *testing.T, l *Ledger) *IntegrityError {
 	return integrityErr
 }
 
-// Verify detects a modified, deleted or moved row of the audit log (the SQL table
-// "trail") and names that row. Most cases are named after the column that they modify.
+// Verify detects a modified, deleted or swapped row of the audit log and names that row.
+// Most cases are named after the column that they modify.
 func TestTamperedRow(t *testing.T) {
 	const tamperedRow = 5
 	for name, statement := range map[string]string{
-		"seq":     "UPDATE trail SET seq = 1000 WHERE seq = 5",
-		"at":      "UPDATE trail SET at = '2020-01-01T00:00:00Z' WHERE seq = 5",
-		"kind":    "UPDATE trail SET kind = 'note' WHERE seq = 5",
-		"target":  "UPDATE trail SET target = 'PAYROLL' WHERE seq = 5",
-		"task":    "UPDATE trail SET task = 'other' WHERE seq = 5",
-		"run":     "UPDATE trail SET run = 'other' WHERE seq = 5",
-		"about":   "UPDATE trail SET about = 1 WHERE seq = 5",
-		"body":    "UPDATE trail SET body = CAST(body || x'20' AS BLOB) WHERE seq = 5",
-		"sum":     "UPDATE trail SET sum = zeroblob(32) WHERE seq = 5",
-		"moved":   "UPDATE trail SET target = '', task = target || task WHERE seq = 5",
-		"deleted": "DELETE FROM trail WHERE seq = 5",
+		"seq":                        "UPDATE trail SET seq = 1000 WHERE seq = 5",
+		"at":                         "UPDATE trail SET at = '2020-01-01T00:00:00Z' WHERE seq = 5",
+		"kind":                       "UPDATE trail SET kind = 'note' WHERE seq = 5",
+		"target":                     "UPDATE trail SET target = 'PAYROLL' WHERE seq = 5",
+		"task":                       "UPDATE trail SET task = 'other' WHERE seq = 5",
+		"run":                        "UPDATE trail SET run = 'other' WHERE seq = 5",
+		"about":                      "UPDATE trail SET about = 1 WHERE seq = 5",
+		"body":                       "UPDATE trail SET body = CAST(body || x'20' AS BLOB) WHERE seq = 5",
+		"sum":                        "UPDATE trail SET sum = zeroblob(32) WHERE seq = 5",
+		"text moved between columns": "UPDATE trail SET target = '', task = target || task WHERE seq = 5",
+		"deleted":                    "DELETE FROM trail WHERE seq = 5",
 		"swapped": `CREATE TEMP TABLE s AS SELECT * FROM trail WHERE seq IN (5, 6); DELETE FROM trail WHERE seq IN (5, 6);
 			INSERT INTO trail SELECT 11 - seq, at, kind, target, task, run, about, body, sum FROM s`,
 	} {
@@ -75,12 +79,14 @@ func TestTamperedRow(t *testing.T) {
 			_, err := l.db.Exec(statement)
 			must(t, err)
 			if integrityErr := requireIntegrityError(t, l); integrityErr.Row != tamperedRow {
-				t.Errorf("found at row %d, want %d: %v", integrityErr.Row, tamperedRow, integrityErr)
+				t.Errorf("Verify reported row %d, want %d: %v", integrityErr.Row, tamperedRow, integrityErr)
 			}
 		})
 	}
 }
 
+// Verify detects changes that leave the hash chain consistent, by comparing the audit log
+// with the head file and the index tables.
 func TestTamperedHeadOrIndex(t *testing.T) {
 	for _, test := range []struct {
 		name     string
@@ -112,7 +118,7 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 		{"invalid head", func(t *testing.T, _ *Ledger, dir string) {
 			must(t, os.WriteFile(filepath.Join(dir, headFileName), []byte(headMagic+"\n7 abc\n"), 0o600))
 		}, "invalid row count or hash"},
-		{"run hidden", func(t *testing.T, l *Ledger, _ string) {
+		{"deleted run", func(t *testing.T, l *Ledger, _ string) {
 			_, err := l.db.Exec("DELETE FROM run WHERE id = 'run-1'")
 			must(t, err)
 		}, "run run-1 does not match its record"},
@@ -120,7 +126,7 @@ func TestTamperedHeadOrIndex(t *testing.T) {
 			_, err := l.db.Exec("UPDATE run SET outcome = 'failed' WHERE id = 'run-1'")
 			must(t, err)
 		}, "run run-1 does not match its record"},
-		{"totals", func(t *testing.T, l *Ledger, _ string) {
+		{"changed totals", func(t *testing.T, l *Ledger, _ string) {
 			_, err := l.db.Exec("UPDATE run_target SET totals = '{}' WHERE run = 'run-1'")
 			must(t, err)
 		}, "run run-1 does not match its record"},
@@ -169,7 +175,7 @@ func TestMismatchedHeadIsPreserved(t *testing.T) {
 	head, err := l.Verify(ctx)
 	must(t, err)
 	if text, err := os.ReadFile(path); err != nil || string(text) != string(head.encode()) {
-		t.Errorf("head %s, %v; Verify returned %+v", text, err, head)
+		t.Errorf("the head file contains %s, error %v; want the head that Verify returned, %+v", text, err, head)
 	}
 }
 
@@ -186,6 +192,7 @@ func TestOpenWritesInitialHead(t *testing.T) {
 	}
 }
 
+// With Options.Head set, the head file is written there and not in the state directory.
 func TestCustomHeadPath(t *testing.T) {
 	dir, other := stateDir(t), t.TempDir()
 	l := mustOpen(t, dir, Options{Head: filepath.Join(other, "orders.head")})
@@ -210,7 +217,9 @@ func FuzzParseHead(f *testing.F) {
 	})
 }
 
-// BenchmarkVerify verifies a year of nightly runs with 1,000 segments each.
+// BenchmarkVerify verifies a year of nightly runs with 1,000 segments each. The modes
+// are: only the hash chain, everything with an empty cache of decoded records, and
+// everything with that cache filled.
 func BenchmarkVerify(b *testing.B) {
 	l := mustOpen(b, stateDir(b), Options{})
 	for night := range 365 {
@@ -227,7 +236,7 @@ func BenchmarkVerify(b *testing.B) {
 		b.Run(mode, func(b *testing.B) {
 			for b.Loop() {
 				if mode == "full" {
-					l.decoded.Clear()
+					l.indexRowCache.Clear()
 				}
 				_, err := l.verify(b.Context(), verifyOptions{head: true, indexes: mode != "chain"})
 				must(b, err)
@@ -251,12 +260,13 @@ func TestVerifyDetectsStaleIndexPage(t *testing.T) {
 	must(t, errors.Join(err, l.Close()))
 	after, err := os.ReadFile(path)
 	must(t, err)
+	// Restore the index page as it was before the hold was added.
 	copy(after[pageEnd-pageSize:pageEnd], before[pageEnd-pageSize:])
 	must(t, os.WriteFile(path, after, 0o600))
 
 	l = mustOpen(t, dir, Options{})
 	requireIntegrityError(t, l)
 	if _, err := l.VerifyChain(t.Context()); !errors.As(err, new(*IntegrityError)) {
-		t.Errorf("VerifyChain: %v", err)
+		t.Errorf("VerifyChain returned %v, want an integrity error", err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"path"
 	"strings"
@@ -12,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// writeAtomic replaces a small file: it writes a temporary file, syncs it, reads it back,
-// renames it and syncs the directory. Unlike fsys.Replace it verifies the data, because
-// deletions rely on manifests.
+// writeAtomic replaces a small file, such as a manifest: it writes a temporary file,
+// syncs it, reads it back, renames it and syncs the directory. Unlike fsys.Replace it
+// verifies the written data, because mqhk deletes a log segment once the manifest of its
+// copy exists.
 func writeAtomic(files fsys.FS, name string, content []byte) error {
 	tmp := name + tempSuffix
 	f, err := createTemp(files, tmp)
@@ -34,6 +34,7 @@ func writeAtomic(files fsys.FS, name string, content []byte) error {
 	return commitTemp(files, tmp, name)
 }
 
+// verifyWritten reads the named file and returns ErrDamaged if its content is not want.
 func verifyWritten(files fsys.FS, name string, want []byte) error {
 	got, err := fsys.ReadAll(files, name)
 	if err == nil && !bytes.Equal(got, want) {
@@ -65,8 +66,9 @@ func removeIfExists(files fsys.FS, name string) error {
 	return nil
 }
 
-// cleanUpAfterCrash removes temporary files, which contain message data, and completes
-// interrupted removals. The caller must have exclusive access to dir.
+// cleanUpAfterCrash removes the temporary files that a crash left in dir, because they
+// may contain message data. It also completes any [Repository.Remove] that the crash
+// interrupted. The caller must have exclusive access to dir.
 func cleanUpAfterCrash(files fsys.FS, dir string) error {
 	names, err := files.List(dir)
 	if err != nil {
@@ -79,26 +81,5 @@ func cleanUpAfterCrash(files fsys.FS, dir string) error {
 			}
 		}
 	}
-	return finishRemovals(files, dir, names)
-}
-
-// readManifestFile reads a file of at most maxManifestBytes.
-func readManifestFile(files fsys.FS, name string) ([]byte, error) {
-	f, err := files.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	size, err := f.Size()
-	if err == nil && size > maxManifestBytes {
-		err = fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, size, maxManifestBytes)
-	}
-	if err != nil {
-		return nil, errors.Join(err, f.Close())
-	}
-	content := make([]byte, size)
-	n, err := f.ReadAt(content, 0)
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return content[:n], errors.Join(err, f.Close())
+	return resumeInterruptedRemovals(files, dir, names)
 }

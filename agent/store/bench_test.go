@@ -25,11 +25,12 @@ import (
 var corpusMiB = flag.Int("archive-mib", 256, "amount of data that BenchmarkArchive archives, in MiB")
 
 const (
-	corpusFileSize = 64 << 20
-	rounds         = 5 // per implementation, interleaved
+	corpusFileSize  = 64 << 20 // how often each implementation is measured
+	benchmarkRounds = 5        // per implementation, interleaved
 )
 
-// BenchmarkArchive compares archiving log-like files with an equivalent shell script:
+// BenchmarkArchive compares the time that a store needs to archive log-like files (the
+// corpus) with the time that an equivalent shell script needs:
 //
 //	go test ./agent/store -run xxx -bench Archive -benchtime 1x -archive-mib 2048
 //
@@ -43,7 +44,7 @@ func BenchmarkArchive(b *testing.B) {
 	times := map[string][]time.Duration{}
 	var peak int64
 	for b.Loop() {
-		for range rounds {
+		for range benchmarkRounds {
 			measure(b, times, "store", func() error { return archive(b, filepath.Join(dir, "vault"), files) })
 			peak = max(peak, peakMemory())
 			measure(b, times, "compress", func() error { return compressOnly(filepath.Join(dir, "out"), files) })
@@ -64,7 +65,7 @@ func BenchmarkArchive(b *testing.B) {
 	}
 }
 
-// measure flushes the disk cache and then times fn.
+// measure flushes the disk cache, runs fn and appends its duration to times[name].
 func measure(b *testing.B, times map[string][]time.Duration, name string, fn func() error) {
 	b.Helper()
 	if err := exec.Command("sync").Run(); err != nil {
@@ -99,10 +100,11 @@ func peakMemory() int64 {
 	return kib << 10
 }
 
-// archive puts all files concurrently, as a run does.
-func archive(b *testing.B, vault string, files []string) error {
+// archive archives all files concurrently to a new store in storeDir, as a run does, and
+// then deletes the store.
+func archive(b *testing.B, storeDir string, files []string) error {
 	b.Helper()
-	repo, err := NewRepository(Config{Name: "vault", Path: vault, Compress: true, FullSpeed: true})
+	repo, err := NewRepository(Config{Name: "vault", Path: storeDir, Compress: true, FullSpeed: true})
 	if err != nil {
 		return err
 	}
@@ -119,7 +121,7 @@ func archive(b *testing.B, vault string, files []string) error {
 		})
 	}
 	wg.Wait()
-	return errors.Join(append(errs, os.RemoveAll(vault))...)
+	return errors.Join(append(errs, os.RemoveAll(storeDir))...)
 }
 
 // compressOnly compresses without hashing or verifying, one file at a time like zstd.
@@ -134,7 +136,7 @@ func compressOnly(out string, files []string) error {
 			return err
 		}
 		w := &frameWriter{dst: &fileWriter{file: dst}, sum: countingHash{hash: noHash{}}}
-		err = w.copy(context.Background(), frameBytes, false, src)
+		err = w.writeAll(context.Background(), frameBytes, false, src)
 		if err := errors.Join(err, src.Close(), dst.Close(), os.Remove(out)); err != nil {
 			return err
 		}
@@ -142,13 +144,14 @@ func compressOnly(out string, files []string) error {
 	return nil
 }
 
+// noHash is a hash that discards its input.
 type noHash struct{ hash.Hash }
 
 func (noHash) Write(b []byte) (int, error) { return len(b), nil }
 
 // shellArchive hashes, compresses, syncs and verifies with shell commands.
 func shellArchive(out string, files []string) error {
-	return sh(`set -e; out=$1; shift; mkdir "$out"
+	return runShell(`set -e; out=$1; shift; mkdir "$out"
 sha256sum "$@" | cut -c1-64 >"$out/before"
 zstd -q -T2 -3 --output-dir-flat "$out" "$@"
 sync
@@ -156,11 +159,12 @@ for f; do zstd -q -dc "$out/${f##*/}.zst" | sha256sum; done | cut -c1-64 >"$out/
 cmp "$out/before" "$out/after"; rm -r "$out"`, out, files)
 }
 
+// zstdOnly compresses each file with the zstd command.
 func zstdOnly(out string, files []string) error {
-	return sh(`set -e; out=$1; shift; for f; do zstd -q -T2 -3 -o "$out" "$f"; rm "$out"; done`, out, files)
+	return runShell(`set -e; out=$1; shift; for f; do zstd -q -T2 -3 -o "$out" "$f"; rm "$out"; done`, out, files)
 }
 
-func sh(script, out string, files []string) error {
+func runShell(script, out string, files []string) error {
 	text, err := exec.Command("sh", append([]string{"-c", script, "sh", out}, files...)...).CombinedOutput() // fixed test script
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, text)
@@ -184,6 +188,8 @@ func writeCorpus(b *testing.B, dir string, count int) []string {
 	return files
 }
 
+// fillExtent fills content as described at writeCorpus. The text consists of random words
+// with the letter and word frequencies of natural language.
 func fillExtent(r *rand.Rand, content []byte) {
 	textEnd, noiseEnd := len(content)/2, len(content)/2+len(content)/5
 	words := make([]string, 2000)
@@ -197,7 +203,7 @@ func fillExtent(r *rand.Rand, content []byte) {
 	common := rand.NewZipf(r, 1.1, 4, uint64(len(words)-1))
 	for offset, number := 0, uint64(0); offset < textEnd; number++ {
 		var record []byte
-		record = binary.BigEndian.AppendUint32(record, 0x484c5248) // eyecatcher
+		record = binary.BigEndian.AppendUint32(record, 0x484c5248) // constant that marks the start of a record
 		record = binary.BigEndian.AppendUint64(record, number*737)
 		record = binary.BigEndian.AppendUint64(record, r.Uint64()) // random ID
 		record = append(record, "AMQ ORDERS          PAYMENTS.IN "...)

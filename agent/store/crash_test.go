@@ -13,9 +13,14 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests run a store on a crashtest.Disk, an in-memory file system that can inject I/O
+// errors and simulate power failures. Helpers such as put and newStoreOn are in
+// helpers_test.go.
+
 var errPower = errors.New("power failure")
 
-// failPowerAfter makes every operation fail after the given number have succeeded.
+// failPowerAfter makes every file system operation fail after the given number of
+// operations have succeeded.
 func failPowerAfter(disk *crashtest.Disk, after int) {
 	disk.Fault(func(crashtest.Op) error {
 		after--
@@ -26,7 +31,8 @@ func failPowerAfter(disk *crashtest.Disk, after int) {
 	})
 }
 
-// crashDisk simulates a reboot. seed selects which unsynced writes survive.
+// crashDisk simulates a power failure and reboot. Depending on seed, the writes that were
+// not yet synced are all lost, survive up to a random point, or survive at random.
 func crashDisk(disk *crashtest.Disk, seed int) {
 	disk.Fault(nil)
 	switch r := rand.New(rand.NewPCG(uint64(seed), 2)); seed % 3 {
@@ -39,7 +45,8 @@ func crashDisk(disk *crashtest.Disk, seed int) {
 	}
 }
 
-// assertCopiesIntact checks that every listed copy is intact and returns their number.
+// assertCopiesIntact checks that every listed copy is verified and has the content that
+// contents gives for its segment name. It returns the number of copies.
 func assertCopiesIntact(t *testing.T, repo *Repository, contents map[string][]byte) int {
 	t.Helper()
 	copies, errs := listAll(repo, "ORDERS")
@@ -76,7 +83,7 @@ func TestPowerLostAtEveryOperation(t *testing.T) {
 					crashDisk(files, seed)
 					repo := newStoreOn(files, withCompressionIf(compress))
 					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 2 {
-						t.Fatalf("after %d operations: %d copies, %v", after, n, err)
+						t.Fatalf("power failure after %d operations: got %d copies (Put returned %v), want 2, or 1 if Put failed", after, n, err)
 					}
 					put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 					assertNoLeftovers(t, files, 2)
@@ -86,17 +93,18 @@ func TestPowerLostAtEveryOperation(t *testing.T) {
 	}
 }
 
-// assertNoLeftovers checks that the directory holds only the given number of copies.
+// assertNoLeftovers checks that the directory of ORDERS holds exactly two files (manifest
+// and content) for each of the given number of copies, and no temporary file.
 func assertNoLeftovers(t *testing.T, files fsys.FS, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
 	if err != nil || len(names) != 2*copies || strings.Contains(strings.Join(names, " "), tempSuffix) {
-		t.Fatalf("files in the store: %v, %v", names, err)
+		t.Fatalf("got files %v, error %v; want only one manifest and one content file per copy", names, err)
 	}
 }
 
-// After a power failure while replacing a damaged copy, the copy is either intact or
-// unverified.
+// After a power failure while Put replaces a damaged copy, the copy is either intact or
+// listed as unverified.
 func TestPowerLostWhileReplacing(t *testing.T) {
 	content := randomBytes(6, 5000)
 	contents := map[string][]byte{"AMQA000007": content}
@@ -154,17 +162,19 @@ func TestPowerLostWhileRecordingDamage(t *testing.T) {
 		err := repo.Verify(t.Context(), c)
 		crashDisk(files, after)
 		if current := onlyCopy(t, newStoreOn(files)); current.Verified && errors.Is(err, ErrDamaged) && !errors.Is(err, errPower) {
-			t.Errorf("after %d operations: %v, and listed as verified", after, err)
+			t.Errorf("power failure after %d operations: Verify returned %v, but the copy is still listed as verified", after, err)
 		}
 	}
 }
 
+// Put is repeated with more and more free space until it succeeds. Each failed Put
+// returns ENOSPC, lists no new copy, and succeeds when it is retried with enough space.
 func TestDiskFull(t *testing.T) {
 	content := randomBytes(7, 10_000)
 	for limit := int64(1); ; limit += 97 {
 		files := crashtest.New()
 		put(t, newStoreOn(files), receiver("AMQA000006"), testMetadata(), []byte("x"))
-		used := int64(1500)
+		used := int64(1500) // approximate size of the files of the first copy
 		files.Limit(used + limit)
 		repo := newStoreOn(files)
 		_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
@@ -177,14 +187,14 @@ func TestDiskFull(t *testing.T) {
 			return
 		}
 		if assertErrorIs(t, err, syscall.ENOSPC); n != 1 {
-			t.Fatalf("limit %d: %d copies", limit, n)
+			t.Fatalf("%d bytes free: got %d copies after the failed Put, want 1", limit, n)
 		}
-		put(t, withoutDiskLimit(files), receiver("AMQA000007"), testMetadata(), content)
+		put(t, reopenWithoutDiskLimit(files), receiver("AMQA000007"), testMetadata(), content)
 		assertNoLeftovers(t, files, 2)
 	}
 }
 
-func withoutDiskLimit(files *crashtest.Disk) *Repository {
+func reopenWithoutDiskLimit(files *crashtest.Disk) *Repository {
 	files.Limit(0)
 	return newStoreOn(files)
 }
@@ -210,7 +220,7 @@ func TestIOErrors(t *testing.T) {
 	})
 	err := repo.Verify(t.Context(), c)
 	if !errors.Is(err, errInjected) || errors.Is(err, ErrDamaged) {
-		t.Errorf("Verify with a read error: %v", err)
+		t.Errorf("Verify with a read error returned %v, want that error and not ErrDamaged", err)
 	}
 	files.Fault(nil)
 	if current := onlyCopy(t, repo); !current.Verified {
@@ -218,6 +228,7 @@ func TestIOErrors(t *testing.T) {
 	}
 }
 
+// injectFault makes every operation of the given kind fail with err.
 func injectFault(files *crashtest.Disk, kind crashtest.Kind, err error) {
 	files.Fault(func(op crashtest.Op) error {
 		if op.Kind == kind {
@@ -254,8 +265,8 @@ func (f corruptingFile) WriteAt(b []byte, off int64) (int, error) {
 	return len(b), nil
 }
 
-// Silent corruption of the content or the manifest is detected before the copy is listed,
-// so it can never justify a delete.
+// Put detects a write that silently corrupts the content or the manifest, and does not
+// list the copy. mqhk therefore never deletes a segment because of such a copy.
 func TestSilentWriteCorruption(t *testing.T) {
 	files := map[string]func(name string) bool{
 		"content":  func(name string) bool { return !strings.Contains(name, manifestSuffix) },
@@ -278,12 +289,12 @@ func TestSilentWriteCorruption(t *testing.T) {
 					_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content))
 					assertErrorIs(t, err, ErrDamaged)
 					if copies, errs := listAll(repo, "ORDERS"); len(copies) != 0 || len(errs) != 0 {
-						t.Errorf("listed %v, %v", copies, errs)
+						t.Errorf("List returned %v, errors %v; want nothing", copies, errs)
 					}
 					faulty.affects = func(string) bool { return false } // the disk is replaced
 					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 					if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
-						t.Errorf("put again: %d bytes, %v", len(got), err)
+						t.Errorf("after a second Put: read %d bytes, error %v; want the original content", len(got), err)
 					}
 					assertNoLeftovers(t, disk, 1)
 				})

@@ -20,10 +20,13 @@ func flipBit(b []byte) []byte {
 	return b
 }
 
+// Verify and Open detect a flipped bit in a content file, and the copy is listed as
+// unverified until it verifies again. The case names are the file name extensions of
+// uncompressed and compressed content.
 func TestVerifyDetectsFlippedBit(t *testing.T) {
-	for name, change := range map[string]func(*Config){"segment": func(*Config) {}, "zst": withCompression} {
+	for name, configure := range map[string]func(*Config){"segment": func(*Config) {}, "zst": withCompression} {
 		t.Run(name, func(t *testing.T) {
-			repo := newStore(t, change)
+			repo := newStore(t, configure)
 			content := randomBytes(3, 1<<20)
 			c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 			file := globStore(t, repo, "*."+name)[0]
@@ -39,12 +42,14 @@ func TestVerifyDetectsFlippedBit(t *testing.T) {
 			}
 			editFile(t, file, flipBit) // undo the damage
 			if err := repo.Verify(t.Context(), c); err != nil || !onlyCopy(t, repo).Verified {
-				t.Errorf("after the repair: %v", err)
+				t.Errorf("after the repair: Verify returned %v, want nil and a verified copy", err)
 			}
 		})
 	}
 }
 
+// Each kind of damage to a content file makes Verify and Open fail with ErrDamaged.
+// Archiving the segment again replaces the damaged file.
 func TestDamagedContent(t *testing.T) {
 	tests := map[string]func(t *testing.T, path string){
 		"missing":   func(t *testing.T, path string) { removeFile(t, path) },
@@ -66,17 +71,17 @@ func TestDamagedContent(t *testing.T) {
 				damage(t, globStore(t, repo, "*.segment*")[0])
 				assertErrorIs(t, repo.Verify(t.Context(), c), ErrDamaged)
 				if onlyCopy(t, repo).Verified {
-					t.Error("listed as verified")
+					t.Error("the damaged copy is listed as verified")
 				}
 				if _, err := readCopy(repo, c); !errors.Is(err, ErrDamaged) {
-					t.Errorf("restored: %v", err)
+					t.Errorf("reading the damaged copy returned %v, want ErrDamaged", err)
 				}
 				again := put(t, repo, receiver("AMQA000007"), testMetadata(), content) // repairs the copy
 				if err := repo.Verify(t.Context(), again); err != nil || !onlyCopy(t, repo).Verified {
-					t.Errorf("put again: %v", err)
+					t.Errorf("after a second Put: Verify returned %v, want nil and a verified copy", err)
 				}
 				if got := globStore(t, repo, "*.segment*"); len(got) != 1 {
-					t.Errorf("files in the store: %v", got)
+					t.Errorf("got content files %v, want one", got)
 				}
 			})
 		}
@@ -90,7 +95,8 @@ func removeFile(t *testing.T, path string) {
 	}
 }
 
-// List detects missing or truncated content without reading it.
+// List reports a copy with missing or truncated content as unverified, even if Verify has
+// not been called.
 func TestLostContentIsNotVerified(t *testing.T) {
 	for name, damage := range map[string]func(path string){
 		"its content file": func(path string) { removeFile(t, path) },
@@ -106,6 +112,8 @@ func TestLostContentIsNotVerified(t *testing.T) {
 	}
 }
 
+// List reports a damaged manifest as an error and still lists the other copy. Archiving
+// the segment again replaces the manifest, unless the manifest was renamed.
 func TestDamagedManifest(t *testing.T) {
 	rename := func(t *testing.T, path string) {
 		moved := filepath.Join(filepath.Dir(path), "QMORDERS.AMQA000099.20260527122000.0000000000000000.json")
@@ -131,7 +139,7 @@ func TestDamagedManifest(t *testing.T) {
 			damage(t, globStore(t, repo, "*AMQA000007*.json")[0])
 			copies, errs := listAll(repo, "ORDERS")
 			if len(copies) != 1 || copies[0].Segment.Name != "AMQA000008" || len(errs) != 1 {
-				t.Fatalf("listed %+v, %v", copies, errs)
+				t.Fatalf("List returned %+v, errors %v; want only AMQA000008 and one error", copies, errs)
 			}
 			assertErrorIs(t, errs[0], ErrBadManifest)
 			if name == "renamed" {
@@ -139,7 +147,7 @@ func TestDamagedManifest(t *testing.T) {
 			}
 			put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
 			if copies, errs := listAll(repo, "ORDERS"); len(copies) != 2 || len(errs) != 0 {
-				t.Errorf("put again: %+v, %v", copies, errs)
+				t.Errorf("after a second Put: List returned %+v, errors %v; want two copies", copies, errs)
 			}
 		})
 	}
@@ -149,6 +157,8 @@ func replaceOnce(from, to string) func([]byte) []byte {
 	return func(b []byte) []byte { return bytes.Replace(b, []byte(from), []byte(to), 1) }
 }
 
+// Put does not replace a manifest whose format version is newer than this version of mqhk
+// supports.
 func TestNewerManifestIsNotOverwritten(t *testing.T) {
 	repo := newStore(t)
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
@@ -160,6 +170,8 @@ func TestNewerManifestIsNotOverwritten(t *testing.T) {
 	}
 }
 
+// Verify and Open return ErrNotFound for a copy whose attach time (Opened) or digest
+// differs from that of the stored copy.
 func TestCopyNotFound(t *testing.T) {
 	repo := newStore(t)
 	c := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
@@ -173,6 +185,8 @@ func TestCopyNotFound(t *testing.T) {
 	}
 }
 
+// If a file or directory of the store is replaced by a symbolic link, Put and Verify fail
+// and the copy is not listed as verified.
 func TestSymlinksAreRejected(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("creating symbolic links requires a privilege on Windows")
@@ -198,12 +212,14 @@ func TestSymlinksAreRejected(t *testing.T) {
 			assertErrorIs(t, repo.Verify(t.Context(), c), ErrIrregularFile)
 			copies, errs := listAll(repo, "ORDERS")
 			if len(copies) == 1 && copies[0].Verified || len(copies)+len(errs) != 1 {
-				t.Errorf("listed %+v, %v", copies, errs)
+				t.Errorf("List returned %+v, errors %v; want one unverified copy or one error", copies, errs)
 			}
 		})
 	}
 }
 
+// On a read-only file system, Put fails, but List and Verify work, and Verify still
+// reports damage.
 func TestReadOnlyStore(t *testing.T) {
 	files := crashtest.New()
 	c := put(t, newStoreOn(files), receiver("AMQA000007"), testMetadata(), []byte("content"))
@@ -219,9 +235,11 @@ func TestReadOnlyStore(t *testing.T) {
 	assertErrorIs(t, err, fsys.ErrReadOnly)
 }
 
-// twoExtents stores two extents of equal size. It returns the paths of their files that
-// match pattern, and a function that verifies an extent by name.
-func twoExtents(t *testing.T, encoding string, pattern string) (repo *Repository, first, second string, verify func(name string) error) {
+// newStoreWithTwoExtents stores the extents S0000007.LOG and S0000008.LOG, which have
+// equal size, in the named format (see encodings in helpers_test.go). It returns the path
+// of each extent's file whose name ends in pattern, and a function that verifies an
+// extent by name.
+func newStoreWithTwoExtents(t *testing.T, encoding string, pattern string) (repo *Repository, first, second string, verify func(name string) error) {
 	t.Helper()
 	format := encodings[encoding]
 	repo = newStore(t, func(config *Config) { config.Compress = format.compress })
@@ -235,38 +253,40 @@ func twoExtents(t *testing.T, encoding string, pattern string) (repo *Repository
 	return repo, globStore(t, repo, "*S0000007*"+pattern)[0], globStore(t, repo, "*S0000008*"+pattern)[0], func(name string) error { return verifiers[name]() }
 }
 
-func swap(t *testing.T, a, b string) {
+func swapFiles(t *testing.T, a, b string) {
 	t.Helper()
 	if err := errors.Join(os.Rename(a, a+".x"), os.Rename(b, a), os.Rename(a+".x", b)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// Verify fails for, and names, exactly the segments whose files were damaged.
+// Verify fails for exactly those segments whose files were damaged, and its error names
+// the segment.
 func TestVerifyNamesDamagedSegment(t *testing.T) {
+	const firstExtentOnly, bothExtents = false, true // values for damagesBoth
 	damages := map[string]struct {
-		pattern     string
+		pattern     string // selects the content files or the manifests
 		want        error
 		damagesBoth bool
-		apply       func(t *testing.T, a, b string)
+		apply       func(t *testing.T, a, b string) // a and b are the files of the first and second extent
 	}{
-		"flipped bit":          {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, flipBit) }},
-		"truncated":            {".segment*", ErrDamaged, false, func(t *testing.T, a, _ string) { editFile(t, a, func(b []byte) []byte { return b[:len(b)/2] }) }},
-		"swapped contents":     {".segment*", ErrDamaged, true, swap},
-		"swapped manifests":    {".json", ErrBadManifest, true, swap},
-		"overwritten content":  {".segment*", ErrDamaged, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
-		"overwritten manifest": {".json", ErrBadManifest, false, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
+		"flipped bit":          {".segment*", ErrDamaged, firstExtentOnly, func(t *testing.T, a, _ string) { editFile(t, a, flipBit) }},
+		"truncated":            {".segment*", ErrDamaged, firstExtentOnly, func(t *testing.T, a, _ string) { editFile(t, a, func(b []byte) []byte { return b[:len(b)/2] }) }},
+		"swapped contents":     {".segment*", ErrDamaged, bothExtents, swapFiles},
+		"swapped manifests":    {".json", ErrBadManifest, bothExtents, swapFiles},
+		"overwritten content":  {".segment*", ErrDamaged, firstExtentOnly, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
+		"overwritten manifest": {".json", ErrBadManifest, firstExtentOnly, func(t *testing.T, a, b string) { editFile(t, a, func([]byte) []byte { return readFile(t, b) }) }},
 	}
 	for name, damage := range damages {
 		for encoding := range encodings {
 			t.Run(name+" "+encoding, func(t *testing.T) {
-				repo, a, b, verify := twoExtents(t, encoding, damage.pattern)
+				repo, a, b, verify := newStoreWithTwoExtents(t, encoding, damage.pattern)
 				damage.apply(t, a, b)
 				for segment, isDamaged := range map[string]bool{"S0000007.LOG": true, "S0000008.LOG": damage.damagesBoth} {
 					err := verify(segment)
 					if !isDamaged {
 						if err != nil {
-							t.Errorf("%s: %v", segment, err)
+							t.Errorf("Verify of the undamaged %s returned %v", segment, err)
 						}
 						continue
 					}
@@ -282,7 +302,7 @@ func TestVerifyNamesDamagedSegment(t *testing.T) {
 					}
 				}
 				if want := map[bool]int{true: 0, false: 1}[damage.damagesBoth]; verified != want || len(copies)+len(errs) != 2 {
-					t.Errorf("%d verified of %+v, %v", verified, copies, errs)
+					t.Errorf("got %d verified copies among %+v, errors %v; want only the undamaged copy to be verified", verified, copies, errs)
 				}
 			})
 		}

@@ -1,21 +1,23 @@
 // Package store archives log segments and lists, verifies, restores and prunes the
 // copies.
 //
-// A segment counts as archived only if it has a manifest. [Repository.Put] writes the
-// content to a temporary file, syncs it, reads it back and compares its SHA-256, renames
-// it and syncs the directory. It then writes the manifest the same way. A power failure
-// at any point leaves either a complete, listed copy or none, so the segment can be
-// deleted once Put returns.
+// A copy has two parts: its content, and its manifest, a JSON file that identifies the
+// segment and records the size and SHA-256 of the content. A segment counts as archived
+// only if it has a manifest. [Repository.Put] writes the content to a temporary file,
+// syncs it, reads it back and compares its SHA-256, renames it and syncs the directory.
+// It then writes the manifest the same way. A power failure at any point leaves either a
+// complete, listed copy or none, so the segment can be deleted once Put returns.
 //
 // Package dirstore keeps segments, or IBM i save files, in a directory. Package cmdstore
-// passes them to the site's archive product. Both are built on [Repository]. An
-// [External] store holds nothing; the site saves the segments itself.
+// passes them to the user's own archive product. Both are built on [Repository]. An
+// [External] store holds nothing, because the user saves the segments without mqhk.
 //
-// A compressed copy is a sequence of zstd frames followed by a seek table. One worker
-// pool compresses and verifies for all stores in the process, in parallel and in bounded
-// memory. Local logs are read at low priority.
+// A compressed copy is a sequence of zstd frames followed by a seek table, which lists
+// their sizes. One worker pool compresses and verifies for all stores in the process, in
+// parallel and in bounded memory. A log on the same machine as mqhk is read at low CPU
+// and I/O priority.
 //
 // Only [Repository.Remove] removes a copy, and [PlanPrune] selects the copies that are
-// older than every range a recovery needs. The only other files ever removed are
+// older than every log range that a recovery needs. The only other files ever removed are
 // leftovers of an interrupted Put or Remove, and damaged content that has been replaced.
 package store

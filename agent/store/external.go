@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// External is a store that the site manages with BRMS, HSM, dsmc or a similar product. It
-// holds no copies: a segment is retained until the target system reports that it was
+// External is a store that the user manages without mqhk, with a backup product such as
+// BRMS (IBM i), HSM (z/OS) or IBM Storage Protect. mqhk cannot read or write its copies.
+// A segment is instead retained until the target system reports that the segment was
 // saved completely (see ibmi.Receiver).
 type External struct{ name string }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// An external store stands for copies that another product, such as BRMS, manages. It
-// lists nothing and rejects Put, Verify and Open.
+// An external store stands for copies that another backup product manages, such as BRMS
+// on IBM i. It lists nothing and rejects Put, Verify and Open.
 func TestExternal(t *testing.T) {
 	s := NewExternal("brms")
 	_, err := s.Put(t.Context(), receiver("AMQA000007"), testMetadata(), strings.NewReader("x"))

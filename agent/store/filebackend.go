@@ -17,7 +17,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// fileBackend is the default [Backend]. It stores content in a file next to its manifest.
+// fileBackend is the default [Backend]. It stores the content of a copy in a file next to
+// the copy's [Manifest]. The file is either uncompressed or a sequence of independently
+// compressed zstd frames (see frames.go).
 type fileBackend struct {
 	files     fsys.FS
 	frameSize int64 // uncompressed bytes per frame; 0 disables compression
@@ -25,14 +27,14 @@ type fileBackend struct {
 
 func (fileBackend) CanRemove() bool { return true }
 
-// Write writes a temporary file, syncs it, reads it back, renames it and syncs the
-// directory.
+// Write implements [Backend]. It writes a temporary file, syncs it, reads it back,
+// renames it and syncs the directory.
 func (b fileBackend) Write(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
 	if b.frameSize > 0 {
 		m.Encoding, m.FrameBytes = Zstd, b.frameSize
 	}
 	tmp := queueManagerDir(m.QueueManager) + "/" + m.identity().stem() + ".content" + tempSuffix
-	err := writeContent(ctx, b.files, tmp, m, opts.LowPriority, src)
+	err := writeContentFile(ctx, b.files, tmp, m, opts.LowPriority, src)
 	if err == nil {
 		err = m.CheckSize(opts.Size)
 	}
@@ -64,6 +66,7 @@ func (b fileBackend) verifyFile(ctx context.Context, m Manifest, name string, lo
 	return errors.Join(err, content.Close())
 }
 
+// verifyFramedFile is verifyFile for a file that consists of zstd frames.
 func (b fileBackend) verifyFramedFile(ctx context.Context, m Manifest, name string, lowPriority bool) error {
 	f, err := openAndCheckSize(b.files, name, m)
 	if err != nil {
@@ -104,7 +107,8 @@ func (b fileBackend) RemoveStale(m Manifest) error {
 	return removeSegmentFiles(b.files, queueManagerDir(m.QueueManager), id.stem(), m.contentPath(), id.manifestPath())
 }
 
-// removeSegmentFiles durably removes a segment's files, other than the paths in except.
+// removeSegmentFiles durably removes the files of one segment from dir, other than the
+// paths in except. stem is the common prefix of their names; see [identity.stem].
 func removeSegmentFiles(files fsys.FS, dir, stem string, except ...string) error {
 	names, err := files.List(dir)
 	if err != nil {
@@ -130,12 +134,13 @@ func removeSegmentFiles(files fsys.FS, dir, stem string, except ...string) error
 // blockSize is the size of each read and write.
 const blockSize = 256 << 10
 
-// maxWindow limits the decoder's memory, whatever a file contains.
+// maxWindow is the largest zstd window size that the decoder accepts. It limits the
+// decoder's memory, whatever a file contains.
 const maxWindow = 8 << 20
 
-// writeContent copies src to the temporary file tmp, syncs it, and sets the size and
+// writeContentFile copies src to the temporary file tmp, syncs it, and sets the size and
 // digest fields of m.
-func writeContent(ctx context.Context, files fsys.FS, tmp string, m *Manifest, lowPriority bool, src io.Reader) error {
+func writeContentFile(ctx context.Context, files fsys.FS, tmp string, m *Manifest, lowPriority bool, src io.Reader) error {
 	f, err := createTemp(files, tmp)
 	if err != nil {
 		return err
@@ -181,7 +186,7 @@ func openContent(files fsys.FS, name string, m Manifest) (io.ReadCloser, error) 
 		return &verifyingReader{src: &frameReader{frameFile: frames}, want: m, sum: countingHash{hash: sha256.New()}, close: f.Close}, nil
 	}
 	raw := &fileReader{file: f}
-	decoded, closeDecoder, err := m.Encoding.reader(raw)
+	decoded, closeDecoder, err := m.Encoding.newDecoder(raw)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -210,9 +215,10 @@ func openAndCheckSize(files fsys.FS, name string, m Manifest) (fsys.File, error)
 	return f, nil
 }
 
-// reader returns a decoder for unframed content: either uncompressed, or a single zstd
-// stream as written by earlier versions.
-func (e Encoding) reader(raw io.Reader) (io.Reader, func(), error) {
+// newDecoder returns a reader that decodes raw, and a function that releases the reader.
+// It handles content without frames: either uncompressed, or a single zstd stream as
+// written by earlier versions of mqhk.
+func (e Encoding) newDecoder(raw io.Reader) (io.Reader, func(), error) {
 	if e == Uncompressed {
 		return raw, func() {}, nil
 	}
@@ -252,6 +258,8 @@ func (r *verifyingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// checkAtEOF returns the result of the final Read, which has read n bytes. The error is
+// io.EOF only if the size and SHA-256 match the manifest.
 func (r *verifyingReader) checkAtEOF(n int) (int, error) {
 	if r.sum.bytes < r.want.Bytes {
 		return n, fmt.Errorf("%w: it has %d bytes instead of %d", ErrDamaged, r.sum.bytes, r.want.Bytes)

@@ -14,23 +14,28 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// castagnoli is the table for the checksum of a compressed file. The SHA-256 covers only
-// the uncompressed content, and different files can decode to the same content. The CRC
-// detects a flipped bit anywhere in the file.
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// This file writes and reads compressed content files. The content is split into frames of
+// equal size, which are compressed independently with zstd so that they can be processed in
+// parallel (see pool.go). The file ends with a seek table, which lists the size of each
+// frame. In names, "plain" means uncompressed.
+
+// crcTable is the table for the CRC-32C of a compressed file. The SHA-256 covers only the
+// uncompressed content, and different files can decode to the same content. The CRC detects
+// a flipped bit anywhere in the file.
+var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
 // checksum is a running CRC-32C.
 type checksum uint32
 
-func (c *checksum) add(b []byte) { *c = checksum(crc32.Update(uint32(*c), castagnoli, b)) }
+func (c *checksum) add(b []byte) { *c = checksum(crc32.Update(uint32(*c), crcTable, b)) }
 
 func (c checksum) String() string { return fmt.Sprintf("%08x", uint32(c)) }
 
 // frameWriter writes content as zstd frames followed by a seek table.
 type frameWriter struct {
 	dst   *fileWriter
-	sum   countingHash // of the uncompressed content
-	crc   checksum
+	sum   countingHash // hash of the uncompressed content
+	crc   checksum     // checksum of the bytes written to dst
 	table seekTable
 }
 
@@ -38,14 +43,13 @@ type frameWriter struct {
 // sets the size and digest fields of m.
 func writeFrames(ctx context.Context, dst *fileWriter, m *Manifest, lowPriority bool, src io.Reader) error {
 	w := &frameWriter{dst: dst, sum: countingHash{hash: sha256.New()}}
-	err := w.copy(ctx, m.FrameBytes, lowPriority, src)
+	err := w.writeAll(ctx, m.FrameBytes, lowPriority, src)
 	m.Bytes, m.SHA256, m.StoredBytes, m.StoredCRC32C = w.sum.bytes, w.sum.digest(), dst.off, w.crc.String()
 	return err
 }
 
-// copy writes all of src as frames of frameSize bytes and appends the seek
-// table.
-func (w *frameWriter) copy(ctx context.Context, frameSize int64, lowPriority bool, src io.Reader) error {
+// writeAll writes all of src as frames of frameSize bytes and appends the seek table.
+func (w *frameWriter) writeAll(ctx context.Context, frameSize int64, lowPriority bool, src io.Reader) error {
 	err := sharedPool.run(ctx, pipeline{
 		lowPriority: lowPriority,
 		read:        func(f *frame) error { return w.fillFrame(ctx, f, frameSize, src) },
@@ -61,8 +65,8 @@ func (w *frameWriter) copy(ctx context.Context, frameSize int64, lowPriority boo
 	return w.write(w.table.encode())
 }
 
-// fillFrame reads one frame from src. It hashes each block while it is still in the CPU
-// cache.
+// fillFrame reads the data of one frame from src. It hashes the data block by block,
+// while each block is still in the CPU cache.
 func (w *frameWriter) fillFrame(ctx context.Context, f *frame, frameSize int64, src io.Reader) error {
 	for int64(len(f.plain)) < frameSize {
 		if err := ctx.Err(); err != nil {
@@ -100,7 +104,7 @@ type frameFile struct {
 	table seekTable
 	next  int      // index of the next frame
 	off   int64    // file offset of the next frame
-	crc   checksum // of the bytes read so far
+	crc   checksum // checksum of the bytes read so far
 }
 
 // openFrames reads the seek table of f. It returns ErrDamaged if the table does not match
@@ -144,7 +148,8 @@ func (t seekTable) check(m Manifest, tableOffset int64) error {
 	return nil
 }
 
-// maxCompressedFrame is the size of an incompressible frame, including block overhead.
+// maxCompressedFrame is the largest possible size of a compressed frame: incompressible
+// data plus zstd's overhead.
 const maxCompressedFrame = frameBytes + frameBytes/1024 + 64
 
 // readFrame returns the next compressed frame, reusing the given buffer. I/O errors are
@@ -191,7 +196,7 @@ func (f *frameFile) decode(c *codec, i int, compressed, plain []byte) ([]byte, e
 	return plain, nil
 }
 
-// damageError returns an ErrDamaged that locates frame i.
+// damageError returns an ErrDamaged whose message gives the position of frame i.
 func (f *frameFile) damageError(i int, err error) error {
 	var offset int64
 	for _, entry := range f.table[:i] {
@@ -230,8 +235,8 @@ func verifyFrames(ctx context.Context, r *frameFile, lowPriority bool) error {
 	return nil
 }
 
-// frameReader decompresses frames sequentially. It does not use the pool, because a slow
-// consumer would starve other pipelines of frames.
+// frameReader decompresses frames sequentially. It does not use sharedPool, because a
+// slow caller would hold the pool's frame buffers and block other operations.
 type frameReader struct {
 	*frameFile
 	codec      codec
@@ -261,9 +266,9 @@ func (r *frameReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// A compressed file uses the zstd seekable format (contrib/seekable_format in the zstd
-// source): independent frames, followed by a table of their sizes in a skippable frame.
-// Numbers are little-endian.
+// These constants describe the zstd seekable format (contrib/seekable_format in the zstd
+// source). The seek table is stored in a "skippable frame", which ordinary zstd decoders
+// ignore. Numbers are little-endian.
 const (
 	seekSkippable  = 0x184D2A5E // magic number of the skippable frame
 	seekMagic      = 0x8F92EAB1 // last four bytes of the file

@@ -18,11 +18,15 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// A compressed copy is a series of independent zstd frames. Content must round-trip for
-// sizes around the frame size, however the source splits its reads.
-func TestFrames(t *testing.T) {
-	const size = 1 << 10
-	for _, length := range []int{1, size - 1, size, size + 1, 3 * size, 7*size + 13} {
+// A compressed copy is a series of independent zstd frames, followed by a seek table that
+// lists their sizes (see frames.go). In a store from newStoreOn, each frame holds 1 KiB of
+// content.
+
+// Content must be restored unchanged for sizes around the frame size, however the source
+// splits its reads.
+func TestFramesRoundTrip(t *testing.T) {
+	const frameSize = 1 << 10
+	for _, length := range []int{1, frameSize - 1, frameSize, frameSize + 1, 3 * frameSize, 7*frameSize + 13} {
 		for name, source := range map[string]func(io.Reader) io.Reader{
 			"plain": func(r io.Reader) io.Reader { return r }, "one byte": iotest.OneByteReader, "data with EOF": iotest.DataErrReader,
 		} {
@@ -37,9 +41,9 @@ func TestFrames(t *testing.T) {
 					t.Error(err)
 				}
 				if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
-					t.Errorf("restored %d bytes, %v", len(got), err)
+					t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
 				}
-				assertSeekTable(t, repo, c, (length+size-1)/size)
+				assertSeekTable(t, repo, c, (length+frameSize-1)/frameSize)
 			})
 		}
 	}
@@ -56,13 +60,13 @@ func assertSeekTable(t *testing.T, repo *Repository, c recovery.Copy, frames int
 	file := readContentFile(t, repo, m)
 	table, err := parseSeekTable(file[len(file)-int(seekTableSize(int64(frames))):])
 	if err != nil || len(table) != frames {
-		t.Fatalf("%d frames, %v", len(table), err)
+		t.Fatalf("the seek table has the wrong number of frames (%d) or is invalid: %v", len(table), err)
 	}
 	offset := uint32(0)
 	for i, f := range table {
 		plain, err := (&codec{}).decode(file[offset:offset+f.compressed], make([]byte, 0, frameBytes))
 		if err != nil || len(plain) != int(f.plain) {
-			t.Errorf("frame %d holds %d bytes, %v", i, len(plain), err)
+			t.Errorf("frame %d decodes to %d bytes, error %v; want the size in the seek table", i, len(plain), err)
 		}
 		offset += f.compressed
 	}
@@ -97,7 +101,7 @@ func TestFramesAreZstd(t *testing.T) {
 	}
 	defer z.Close()
 	if got, err := io.ReadAll(z); errors.Join(err, f.Close()) != nil || !bytes.Equal(got, content) {
-		t.Errorf("%d bytes, %v", len(got), err)
+		t.Errorf("the zstd library decoded %d bytes, error %v; want the original content", len(got), err)
 	}
 	program, err := exec.LookPath("zstd")
 	if err != nil {
@@ -118,16 +122,16 @@ func TestLegacySingleStream(t *testing.T) {
 	content := randomBytes(3, 5<<20)
 	c := putSingleStream(t, repo, receiver("AMQA000007"), testMetadata(), content)
 	if got := onlyCopy(t, repo); got != c {
-		t.Errorf("listed %+v", got)
+		t.Errorf("List returned %+v, want the stored copy", got)
 	}
 	if err := repo.Verify(t.Context(), c); err != nil {
 		t.Error(err)
 	}
 	if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
-		t.Errorf("restored %d bytes, %v", len(got), err)
+		t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
 	}
 	if again := put(t, repo, receiver("AMQA000007"), testMetadata(), content); again != c {
-		t.Errorf("put again: %+v", again)
+		t.Errorf("a second Put returned %+v, want the existing copy", again)
 	}
 }
 
@@ -143,7 +147,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 		t.Fatal(err)
 	}
 	intact := readContentFile(t, repo, m)
-	tableOffset := len(intact) - int(seekTableSize(8))
+	tableOffset := len(intact) - int(seekTableSize(8)) // 8000 bytes of content make 8 frames
 	rapid.Check(t, func(rt *rapid.T) {
 		bit := rapid.IntRange(0, 8*len(intact)-1).Draw(rt, "bit")
 		changed := bytes.Clone(intact)
@@ -152,7 +156,7 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 		for _, err := range []error{repo.Verify(t.Context(), c), errorOf(readCopy(repo, c))} {
 			requireErrorIs(rt, err, ErrDamaged)
 			if bit/8 >= tableOffset && !strings.Contains(err.Error(), "seek table") {
-				rt.Fatalf("bit %d of the table: %v", bit, err)
+				rt.Fatalf("bit %d is in the seek table, but the error does not say so: %v", bit, err)
 			}
 		}
 	})
@@ -164,6 +168,8 @@ func TestAnyFlippedBitIsDetected(t *testing.T) {
 
 func errorOf(_ []byte, err error) error { return err }
 
+// When a bit is flipped in the third of four frames, the error gives the number and
+// position of that frame.
 func TestDamageErrorLocatesFrame(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
@@ -187,11 +193,13 @@ func TestDamageErrorLocatesFrame(t *testing.T) {
 	}
 }
 
+// An I/O error at any read of a compressed file is returned as it is, and does not mark
+// the copy as damaged.
 func TestFrameReadErrorIsNotDamage(t *testing.T) {
 	files, errInjected := crashtest.New(), errors.New("broken")
 	repo := newStoreOn(files, withCompression)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, randomBytes(6, 6<<10))
-	for reads := range 7 { // the table, and six frames
+	for reads := range 7 { // Verify reads the seek table and six frames.
 		remaining := reads
 		files.Fault(func(op crashtest.Op) error {
 			if op.Kind != crashtest.Read || strings.HasSuffix(op.Name, manifestSuffix) {
@@ -204,7 +212,7 @@ func TestFrameReadErrorIsNotDamage(t *testing.T) {
 		})
 		err := repo.Verify(t.Context(), c)
 		if !errors.Is(err, errInjected) || errors.Is(err, ErrDamaged) {
-			t.Errorf("after %d reads: %v", reads, err)
+			t.Errorf("read error after %d reads: Verify returned %v, want that error and not ErrDamaged", reads, err)
 		}
 		files.Fault(nil)
 	}
@@ -255,7 +263,7 @@ func FuzzFrames(f *testing.F) {
 		}
 		verifyErr := fileBackend{files: files}.verifyFramedFile(t.Context(), m, "file", false)
 		if (err == nil) != (verifyErr == nil) || err != nil && !errors.Is(err, ErrDamaged) {
-			t.Errorf("read with %v, verified with %v", err, verifyErr)
+			t.Errorf("reading returned %v and verifying returned %v; want both to succeed or both to report damage", err, verifyErr)
 		}
 	})
 }

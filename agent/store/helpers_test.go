@@ -38,18 +38,20 @@ func TestMain(m *testing.M) {
 
 var testTime = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-func clock() time.Time { return testTime }
+func fixedClock() time.Time { return testTime }
 
-// receiver returns a detached receiver of ORDERS.
+// receiver returns an IBM i journal receiver of queue manager ORDERS that is no longer
+// being written.
 func receiver(name string) recovery.Segment {
 	return recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: name}, State: recovery.Online}
 }
 
-// extent returns a complete log extent of ORDERS.
+// extent returns a log extent of queue manager ORDERS that is no longer being written.
 func extent(name string) recovery.Segment {
 	return recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Name: name}, State: recovery.Online}
 }
 
+// testMetadata returns metadata for a journal receiver.
 func testMetadata() Metadata {
 	return Metadata{
 		Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915", Run: "run-1",
@@ -68,11 +70,11 @@ func randomBytes(seed uint64, n int) []byte {
 }
 
 // newStore returns a repository whose directory does not exist yet.
-func newStore(t *testing.T, change ...func(*Config)) *Repository {
+func newStore(t *testing.T, options ...func(*Config)) *Repository {
 	t.Helper()
-	config := Config{Name: "vault", Path: filepath.Join(t.TempDir(), "vault"), Now: clock}
-	for _, c := range change {
-		c(&config)
+	config := Config{Name: "vault", Path: filepath.Join(t.TempDir(), "vault"), Now: fixedClock}
+	for _, option := range options {
+		option(&config)
 	}
 	repo, err := NewRepository(config)
 	if err != nil {
@@ -87,13 +89,15 @@ func withCompressionIf(compress bool) func(*Config) {
 	return func(config *Config) { config.Compress = compress }
 }
 
-// setFrameSize lets short content span many frames.
+// setFrameSize sets how many bytes of content each zstd frame holds, so that short
+// content can span many frames.
 func setFrameSize(repo *Repository, size int64) {
 	backend, _ := repo.backend.(fileBackend)
 	backend.frameSize = size
 	repo.backend = backend
 }
 
+// put archives content and fails the test on an error.
 func put(t *testing.T, s Store, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	t.Helper()
 	c, err := s.Put(t.Context(), segment, meta, bytes.NewReader(content))
@@ -128,7 +132,7 @@ func onlyCopy(t *testing.T, s Store) recovery.Copy {
 	t.Helper()
 	copies, errs := listAll(s, "ORDERS")
 	if len(copies) != 1 || len(errs) != 0 {
-		t.Fatalf("listed %+v, %v", copies, errs)
+		t.Fatalf("List returned %+v, errors %v; want exactly one copy", copies, errs)
 	}
 	return copies[0]
 }
@@ -161,16 +165,17 @@ func editFile(t *testing.T, path string, change func([]byte) []byte) {
 	}
 }
 
-// newStoreOn returns a repository on the file system files. Each repository has its own
-// lock, as if the process that held the previous one had exited. With compression, frames
-// are 1 KiB.
+// newStoreOn returns a repository on the given file system. Calling it again with the
+// same file system simulates a restart of mqhk: each repository has its own lock, as if
+// the previous process had exited. With compression, each zstd frame holds 1 KiB of
+// content.
 func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 	var mu sync.Mutex
 	lock := func(context.Context, string) (func() error, error) {
 		mu.Lock()
 		return func() error { mu.Unlock(); return nil }, nil
 	}
-	config := Config{Name: "vault", Path: "unused", Now: clock, FullSpeed: true}
+	config := Config{Name: "vault", Path: "unused", Now: fixedClock, FullSpeed: true}
 	for _, option := range options {
 		option(&config)
 	}
@@ -183,8 +188,8 @@ func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 
 var _ fsys.FS = (*crashtest.Disk)(nil)
 
-// putSingleStream stores content as earlier versions did: as one zstd stream without a
-// seek table.
+// putSingleStream stores content as earlier versions of mqhk did: as one zstd stream
+// instead of independent frames and a seek table.
 func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, meta Metadata, content []byte) recovery.Copy {
 	tb.Helper()
 	meta.Form = Plain
@@ -192,8 +197,8 @@ func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, 
 	if err != nil {
 		tb.Fatal(err)
 	}
-	var packed bytes.Buffer
-	z, err := zstd.NewWriter(&packed, zstd.WithWindowSize(4<<20))
+	var compressed bytes.Buffer
+	z, err := zstd.NewWriter(&compressed, zstd.WithWindowSize(4<<20))
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -201,8 +206,8 @@ func putSingleStream(tb testing.TB, repo *Repository, segment recovery.Segment, 
 	if err := errors.Join(err, z.Close()); err != nil {
 		tb.Fatal(err)
 	}
-	m.Encoding, m.Bytes, m.SHA256, m.StoredBytes = Zstd, int64(len(content)), digestOf(content), int64(packed.Len())
-	if err := errors.Join(repo.files.MkdirAll(queueManagerDir(m.QueueManager)), writeAtomic(repo.files, m.contentPath(), packed.Bytes()), repo.writeManifest(m)); err != nil {
+	m.Encoding, m.Bytes, m.SHA256, m.StoredBytes = Zstd, int64(len(content)), digestOf(content), int64(compressed.Len())
+	if err := errors.Join(repo.files.MkdirAll(queueManagerDir(m.QueueManager)), writeAtomic(repo.files, m.contentPath(), compressed.Bytes()), repo.writeManifest(m)); err != nil {
 		tb.Fatal(err)
 	}
 	return m.toCopy(repo.name, true)
@@ -217,12 +222,13 @@ func putCurrentFormat(tb testing.TB, repo *Repository, segment recovery.Segment,
 	return c
 }
 
-// encodings lists the current and legacy storage formats.
+// encodings lists the current and legacy formats of a content file. For each format,
+// compress is the value for Config.Compress, and put stores a copy in that format.
 var encodings = map[string]struct {
 	compress bool
 	put      func(testing.TB, *Repository, recovery.Segment, Metadata, []byte) recovery.Copy
 }{
-	"uncompressed":  {false, putCurrentFormat},
-	"frames":        {true, putCurrentFormat},
-	"single stream": {true, putSingleStream},
+	"uncompressed":  {compress: false, put: putCurrentFormat},
+	"frames":        {compress: true, put: putCurrentFormat},
+	"single stream": {compress: true, put: putSingleStream},
 }

@@ -13,22 +13,25 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// A store has one directory per queue manager. In it, each copy has a manifest file and a
-// content file whose names share a prefix, the stem.
+// A store has one directory per queue manager. In that directory, each copy has a
+// manifest file and a content file. Their names share a prefix, called the stem (see
+// [identity.stem]).
 const (
 	dirSuffix      = ".qm"
 	manifestSuffix = ".json"
-	tempSuffix     = ".part" // incomplete file
-	lockName       = "lock"
+	tempSuffix     = ".part" // suffix of a file that is still being written
+	lockFileName   = "lock"
 )
 
-// identity identifies a segment. Its name is not enough, because receiver and extent
-// names are reused.
+// identity identifies a segment uniquely. The segment's name is not enough, because the
+// names of journal receivers (IBM i) and log extents (Multiplatforms) are reused.
 //
-// Receivers are distinguished by their attach and detach times, truncated to seconds,
-// which is the precision of attach times. Extents have no times, so they are
-// distinguished by their entries and the log's incarnation: re-creating a queue manager
-// or its log produces new extents with the old names and numbers.
+// Receivers are distinguished by the times at which they were attached to and detached
+// from the journal (opened and closed). These are truncated to seconds, the precision of
+// attach times. Extents have no times, so they are distinguished by their first and last
+// log entry and by the incarnation, a string that identifies one lifetime of the log:
+// re-creating a queue manager or its log produces new extents with the old names and
+// numbers.
 type identity struct {
 	segment                  recovery.SegmentID
 	opened, closed           mq.Timestamp
@@ -46,13 +49,13 @@ func identityOf(c recovery.Copy) identity {
 	return newIdentity(c.Segment, c.Opened, c.Closed, c.From, c.To, c.Incarnation)
 }
 
-// newIdentity treats an invalid time as zero. No manifest has such a time, so a lookup
-// finds nothing.
+// newIdentity returns the identity of a segment. It treats an invalid time as zero. No
+// manifest has an invalid time, so a lookup with such an identity finds nothing.
 func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation string) identity {
-	from, _ := mq.ParseTimestamp(opened)
-	to, _ := mq.ParseTimestamp(closed)
-	segmentIdentity := identity{segment: id, opened: from.WholeSeconds(), closed: to.WholeSeconds()}
-	if from.IsZero() {
+	openedAt, _ := mq.ParseTimestamp(opened)
+	closedAt, _ := mq.ParseTimestamp(closed)
+	segmentIdentity := identity{segment: id, opened: openedAt.WholeSeconds(), closed: closedAt.WholeSeconds()}
+	if openedAt.IsZero() {
 		segmentIdentity.first, segmentIdentity.last, segmentIdentity.incarnation = first, last, incarnation
 	}
 	return segmentIdentity
@@ -61,10 +64,11 @@ func newIdentity(id recovery.SegmentID, opened, closed, first, last, incarnation
 // queueManagerDir returns the name of a queue manager's directory.
 func queueManagerDir(queueManager string) string { return encodeName(queueManager) + dirSuffix }
 
-// stem returns the common prefix of a copy's file names, such as
+// stem returns the common prefix of a copy's file names: LIBRARY.SEGMENT.OPENED.DIGEST,
+// where DIGEST is a hash of the whole identity. An example is
 // QMORDERS.AMQA000008.20260527135900.6F1E2A3B4C5D6E7F.
 func (i identity) stem() string {
-	// the encoding of an empty name; see encodeName
+	// A missing time is written like an empty name; see encodeName.
 	opened := "="
 	if !i.opened.IsZero() {
 		opened = i.opened.Format("20060102150405")
@@ -98,11 +102,13 @@ func shortDigest(text string) string {
 	return strings.ToUpper(hex.EncodeToString(sum[:8]))
 }
 
-// maxNameLen limits names, in bytes. MQ names have at most 48 and data set names 44.
+// maxNameLen is the maximum length of a name in bytes. MQ names have at most 48 bytes and
+// z/OS data set names at most 44.
 const maxNameLen = 255
 
-// maxIncarnationLen is larger because an incarnation includes the log path, which has up
-// to 1024 bytes (DISPLAY QMSTATUS LOGPATH).
+// maxIncarnationLen is the maximum length of an incarnation in bytes. It exceeds
+// maxNameLen because an incarnation includes the log path, which has up to 1024 bytes
+// (DISPLAY QMSTATUS LOGPATH).
 const maxIncarnationLen = 4096
 
 // These limits let three encoded names, a date and two digests fit in a 255-byte file
@@ -145,9 +151,11 @@ func encodeName(name string) string {
 	return encoded.String()[:prefixLen] + "@" + digest
 }
 
-func encodeByte(c byte, escape bool) string {
+// encodeByte encodes one byte for encodeName. With forceEscape, even an upper-case letter
+// or a digit is written in hex.
+func encodeByte(c byte, forceEscape bool) string {
 	switch {
-	case !escape && (c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_'):
+	case !forceEscape && (c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_'):
 		return string(rune(c))
 	case c >= 'a' && c <= 'z':
 		return "+" + string(rune(c-'a'+'A'))
@@ -171,6 +179,7 @@ func isDeviceName(name string) bool {
 // exactly.
 func checkName(field, name string) error { return checkText(field, name, maxNameLen) }
 
+// checkText is checkName with a different length limit. field names the value in errors.
 func checkText(field, name string, maxLen int) error {
 	switch {
 	case len(name) > maxLen:

@@ -9,6 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// Names are encoded for use in file names in the notation described at encodeName: "+X"
+// is a lower-case letter and "=XX" is a byte in hex. Windows device names such as NUL
+// have their first letter escaped.
 func TestEncodeName(t *testing.T) {
 	for name, want := range map[string]string{
 		"ORDERS": "ORDERS", "qm1": "+Q+M1", "Qm_1": "Q+M_1", "": "=", ".": "=2E", "..": "=2E=2E", "../../etc": "=2E=2E=2F=2E=2E=2F+E+T+C",
@@ -21,12 +24,14 @@ func TestEncodeName(t *testing.T) {
 	}
 	long := encodeName(strings.Repeat("a", 255))
 	if len(long) > maxEncodedLen || long == encodeName(strings.Repeat("a", 254)) {
-		t.Errorf("a long name is encoded as %q", long)
+		t.Errorf("a long name is encoded as %q, which is too long or not unique", long)
 	}
 }
 
 var safeName = regexp.MustCompile(`^[A-Z0-9_+=@]{1,64}$`)
 
+// Any name is encoded to a safe file name, and different names remain different on a file
+// system that ignores case.
 func FuzzEncodeName(f *testing.F) {
 	for _, seed := range [][2]string{{"QM1", "qm1"}, {"..", "=2E=2E"}, {"NUL", "=4EUL"}, {"A\x00", "A"}, {strings.Repeat(".", 255), strings.Repeat(".", 254)}} {
 		f.Add(seed[0], seed[1])
@@ -65,7 +70,8 @@ func decodeName(encoded string) string {
 	return name.String()
 }
 
-// A copy's paths are inside the store, whatever its names.
+// The paths of a copy's files are inside the store, whatever the names of its queue
+// manager, library and segment.
 func FuzzPaths(f *testing.F) {
 	f.Add("ORDERS", "QMORDERS", "AMQA000007")
 	f.Add("..", "/", "NUL")
@@ -80,6 +86,9 @@ func FuzzPaths(f *testing.F) {
 	})
 }
 
+// Segments whose names are dangerous as file names (path traversal, Windows devices,
+// names that differ only in case or Unicode normalization) are stored separately and
+// inside the store.
 func TestHostileNames(t *testing.T) {
 	repo := newStore(t)
 	names := []string{"..", "../../x", "/", "NUL", "nul", "con.txt", "A.", "A", "a", ".", "~", "%", strings.Repeat("N", 255), strings.Repeat("n", 255), "x\u0308", "\u1e8d"}
@@ -87,14 +96,14 @@ func TestHostileNames(t *testing.T) {
 		segment := recovery.Segment{ID: recovery.SegmentID{QueueManager: name, Library: name, Name: name}}
 		c := put(t, repo, segment, testMetadata(), []byte(name))
 		if got, err := readCopy(repo, c); string(got) != name || err != nil {
-			t.Errorf("%q: %q, %v", name, got, err)
+			t.Errorf("segment %q: read %q, error %v; want its name as the content", name, got, err)
 		}
 		if copies, errs := listAll(repo, name); len(copies) != 1 || copies[0].Segment != segment.ID || len(errs) != 0 {
-			t.Errorf("%q: %+v, %v", name, copies, errs)
+			t.Errorf("queue manager %q: List returned %+v, errors %v; want its one copy", name, copies, errs)
 		}
 	}
 	if copies, errs := listAll(repo, ""); len(copies) != len(names) || len(errs) != 0 {
-		t.Errorf("%d of %d, %v", len(copies), len(names), errs)
+		t.Errorf("List returned %d copies, want %d; errors %v", len(copies), len(names), errs)
 	}
 	if outside, err := filepath.Glob(filepath.Join(filepath.Dir(repo.path), "*")); err != nil || len(outside) != 1 {
 		t.Errorf("files outside the store: %v, %v", outside, err)

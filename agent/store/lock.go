@@ -13,8 +13,13 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// lockTimeout applies if the context has no deadline. It is long because the holder must
-// be a live process: the operating system releases the lock when a process exits.
+// This file keeps writers from interfering with each other, at two levels. A directory lock
+// (a lock file in a queue manager's directory) excludes other processes. The goroutines of
+// one process share that lock, and each of them also locks the segment that it writes.
+
+// lockTimeout limits the wait for a directory lock if the context has no deadline. It is long
+// because the holder must be a live process: the operating system releases the lock when a
+// process exits.
 const (
 	lockTimeout       = 10 * time.Minute
 	lockRetryInterval = 50 * time.Millisecond
@@ -27,7 +32,7 @@ type lockFunc func(ctx context.Context, dir string) (release func() error, err e
 // fileLock returns a lockFunc that uses a lock file in the directory, which must exist.
 func fileLock(root string) lockFunc {
 	return func(ctx context.Context, dir string) (func() error, error) {
-		path := filepath.Join(root, dir, lockName)
+		path := filepath.Join(root, dir, lockFileName)
 		info, err := os.Lstat(path)
 		if err == nil && !info.Mode().IsRegular() {
 			return nil, fmt.Errorf("%s: %w", path, ErrIrregularFile)
@@ -53,8 +58,9 @@ func fileLock(root string) lockFunc {
 	}
 }
 
-// maxShareTime is how long new goroutines may join a held directory lock. Later ones wait
-// until it is released, and a little longer, so that another process can acquire it.
+// maxShareTime is how long after the acquisition of a directory lock further goroutines
+// may start to share it. Goroutines that arrive later wait until the lock is released,
+// and a little longer, so that another process has a chance to acquire it.
 const maxShareTime = time.Minute
 
 // lockManager shares each directory lock among the goroutines of this process and adds a
@@ -65,7 +71,7 @@ type lockManager struct {
 	shareTime time.Duration
 
 	mu   sync.Mutex
-	held map[string]*dirLock
+	held map[string]*dirLock // by directory name
 }
 
 func newLockManager(lock lockFunc) *lockManager {
@@ -74,29 +80,30 @@ func newLockManager(lock lockFunc) *lockManager {
 
 // dirLock is a directory lock that this process holds or is acquiring.
 type dirLock struct {
-	users        int
-	joinDeadline time.Time
-	ready        chan struct{} // closed when acquisition has succeeded or failed
-	failed       bool          // set before ready is closed
-	release      func() error
-	released     chan struct{}            // closed on release
-	busy         map[string]chan struct{} // locked segment names; each channel is closed on unlock
+	users          int           // number of goroutines that share the lock
+	joinDeadline   time.Time     // no goroutine may start to share the lock after this time
+	ready          chan struct{} // closed when acquisition has succeeded or failed
+	failed         bool          // set before ready is closed
+	release        func() error
+	released       chan struct{}            // closed on release
+	lockedSegments map[string]chan struct{} // by segment name; each channel is closed on unlock
 }
 
-// acquire locks name in dir against all other goroutines and processes. The goroutine
-// that acquires the directory lock calls prepare before any other can proceed.
+// acquire locks the segment with the given name in dir against all other goroutines and
+// processes. The goroutine that acquires the directory lock calls prepare before any
+// other goroutine can proceed.
 func (m *lockManager) acquire(ctx context.Context, dir, name string, prepare func() error) (unlock func() error, err error) {
 	lock, err := m.join(ctx, dir, prepare)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.lockName(ctx, lock, name); err != nil {
+	if err := m.lockSegment(ctx, lock, name); err != nil {
 		return nil, errors.Join(err, m.leave(dir, lock))
 	}
 	return func() error {
 		m.mu.Lock()
-		close(lock.busy[name])
-		delete(lock.busy, name)
+		close(lock.lockedSegments[name])
+		delete(lock.lockedSegments, name)
 		m.mu.Unlock()
 		return m.leave(dir, lock)
 	}, nil
@@ -106,19 +113,19 @@ func (m *lockManager) acquire(ctx context.Context, dir, name string, prepare fun
 func (m *lockManager) join(ctx context.Context, dir string, prepare func() error) (*dirLock, error) {
 	for {
 		m.mu.Lock()
-		lock, first := m.held[dir], false
+		lock, isFirstUser := m.held[dir], false
 		if lock == nil {
-			lock, first = &dirLock{ready: make(chan struct{}), released: make(chan struct{}), busy: map[string]chan struct{}{}}, true
+			lock, isFirstUser = &dirLock{ready: make(chan struct{}), released: make(chan struct{}), lockedSegments: map[string]chan struct{}{}}, true
 			m.held[dir] = lock
 			lock.joinDeadline = time.Now().Add(m.shareTime)
 		}
-		joined := first || lock.users > 0 && time.Now().Before(lock.joinDeadline)
+		joined := isFirstUser || lock.users > 0 && time.Now().Before(lock.joinDeadline)
 		if joined {
 			lock.users++
 		}
 		m.mu.Unlock()
 		switch {
-		case first:
+		case isFirstUser:
 			return lock, m.lockDir(ctx, dir, lock, prepare)
 		case !joined:
 			if err := await(ctx, lock.released); err != nil {
@@ -134,7 +141,8 @@ func (m *lockManager) join(ctx context.Context, dir string, prepare func() error
 			if !lock.failed {
 				return lock, nil
 			}
-			// Retry: the other goroutine's context may have been canceled.
+			// The goroutine that tried to acquire the lock failed, perhaps only because
+			// its context was canceled. Try again.
 		}
 	}
 }
@@ -159,7 +167,8 @@ func (m *lockManager) lockDir(ctx context.Context, dir string, lock *dirLock, pr
 	return err
 }
 
-// leave releases the directory lock when its last user leaves.
+// leave removes the caller from the users of a directory lock, and releases the lock if
+// no user remains.
 func (m *lockManager) leave(dir string, lock *dirLock) error {
 	m.mu.Lock()
 	lock.users--
@@ -176,19 +185,19 @@ func (m *lockManager) leave(dir string, lock *dirLock) error {
 	return err
 }
 
-// lockName waits until name is free and locks it.
-func (m *lockManager) lockName(ctx context.Context, lock *dirLock, name string) error {
+// lockSegment waits until no other goroutine has locked the named segment, and locks it.
+func (m *lockManager) lockSegment(ctx context.Context, lock *dirLock, name string) error {
 	for {
 		m.mu.Lock()
-		busy, taken := lock.busy[name]
-		if !taken {
-			lock.busy[name] = make(chan struct{})
+		unlocked, isLocked := lock.lockedSegments[name]
+		if !isLocked {
+			lock.lockedSegments[name] = make(chan struct{})
 		}
 		m.mu.Unlock()
-		if !taken {
+		if !isLocked {
 			return nil
 		}
-		if err := await(ctx, busy); err != nil {
+		if err := await(ctx, unlocked); err != nil {
 			return err
 		}
 	}

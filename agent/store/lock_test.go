@@ -9,9 +9,13 @@ import (
 	"time"
 )
 
+// A lockManager (see lock.go) has two levels of locks. The directory lock excludes other
+// processes and is shared by the goroutines of this process. Each goroutine also locks the name
+// of one segment, such as "a" or "b". Tests inside synctest.Test run on a fake clock.
+
 // fakeLock is a directory lock that counts its acquisitions.
 type fakeLock struct {
-	held         chan struct{}
+	held         chan struct{} // holds one element while the lock is held
 	acquisitions atomic.Int64
 }
 
@@ -29,6 +33,7 @@ func (l *fakeLock) lock(ctx context.Context, _ string) (func() error, error) {
 
 func noop() error { return nil }
 
+// mustAcquire locks the named segment and returns the function that unlocks it.
 func mustAcquire(t *testing.T, locks *lockManager, name string) func() {
 	t.Helper()
 	unlock, err := locks.acquire(t.Context(), "ORDERS.qm", name, noop)
@@ -42,6 +47,8 @@ func mustAcquire(t *testing.T, locks *lockManager, name string) func() {
 	}
 }
 
+// Goroutines that lock different segments share one acquisition of the directory lock. A
+// second goroutine for the same segment waits for the first.
 func TestDirLockIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dirLock := newFakeLock()
@@ -51,17 +58,17 @@ func TestDirLockIsShared(t *testing.T) {
 		go func() { unlockSecondA = mustAcquire(t, locks, "a") }()
 		synctest.Wait()
 		if unlockSecondA != nil {
-			t.Error("two goroutines locked the same name")
+			t.Error("two goroutines locked the same segment")
 		}
 		unlockA()
 		synctest.Wait()
 		unlockB()
 		if unlockSecondA == nil || len(dirLock.held) != 1 {
-			t.Fatal("the name was not handed over, or the directory lock was released")
+			t.Fatal("the waiting goroutine did not get the segment lock, or the directory lock was released too early")
 		}
 		unlockSecondA()
 		if len(dirLock.held) != 0 || dirLock.acquisitions.Load() != 1 || len(locks.held) != 0 {
-			t.Errorf("%d held after %d acquisitions, %d still tracked", len(dirLock.held), dirLock.acquisitions.Load(), len(locks.held))
+			t.Errorf("the directory lock has %d holders after %d acquisitions, and %d locks are tracked; want 0, 1 and 0", len(dirLock.held), dirLock.acquisitions.Load(), len(locks.held))
 		}
 	})
 }
@@ -89,12 +96,12 @@ func TestPrepareRunsOnce(t *testing.T) {
 			synctest.Wait()
 		}
 		if prepared.Load() != 1 || entered.Load() != 0 {
-			t.Errorf("%d prepared, %d entered", prepared.Load(), entered.Load())
+			t.Errorf("while prepare runs: %d calls of prepare, %d goroutines have the lock; want 1 and 0", prepared.Load(), entered.Load())
 		}
 		close(ready)
 		synctest.Wait()
 		if prepared.Load() != 1 || entered.Load() != 3 {
-			t.Errorf("%d prepared, %d entered", prepared.Load(), entered.Load())
+			t.Errorf("after prepare: %d calls of prepare, %d goroutines have the lock; want 1 and 3", prepared.Load(), entered.Load())
 		}
 		time.Sleep(2 * time.Second)
 	})
@@ -107,7 +114,7 @@ func TestOtherProcessIsNotStarved(t *testing.T) {
 		dirLock := newFakeLock()
 		locks := newLockManager(dirLock.lock)
 		ctx, cancel := context.WithCancel(t.Context())
-		for _, name := range []string{"a", "b"} { // staggered, so that one always holds the lock
+		for _, name := range []string{"a", "b"} { // The two goroutines overlap, so that one of them always uses the lock.
 			go func() {
 				for ctx.Err() == nil {
 					unlock, err := locks.acquire(ctx, "ORDERS.qm", name, noop)
@@ -123,9 +130,9 @@ func TestOtherProcessIsNotStarved(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		}
 		start := time.Now()
-		release, err := dirLock.lock(t.Context(), "")
+		release, err := dirLock.lock(t.Context(), "") // as another process would
 		if waited := time.Since(start); err != nil || waited > 2*maxShareTime {
-			t.Errorf("waited %s, %v", waited, err)
+			t.Errorf("the other process waited %s, error %v; want at most twice maxShareTime", waited, err)
 		}
 		if err := release(); err != nil {
 			t.Error(err)
@@ -136,11 +143,12 @@ func TestOtherProcessIsNotStarved(t *testing.T) {
 	})
 }
 
-// Canceling the first waiter does not fail the others.
+// Two goroutines wait for a directory lock that another process holds. When the first is
+// canceled, the second keeps waiting and gets the lock.
 func TestFirstWaiterCanceled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dirLock := newFakeLock()
-		dirLock.held <- struct{}{} // another process
+		dirLock.held <- struct{}{} // another process holds the lock
 		locks := newLockManager(dirLock.lock)
 		ctx, cancel := context.WithCancel(t.Context())
 		var firstErr, secondErr error

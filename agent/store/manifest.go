@@ -8,12 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Schema is the manifest format version. Fields may be added to v1, but not renamed or
@@ -29,15 +31,16 @@ const maxManifestBytes = 1 << 20
 // Encoding is the compression format of a copy.
 type Encoding string
 
-// Encodings. A manifest's Bytes and SHA256 always describe the uncompressed content, so
-// `zstd -dc FILE | sha256sum` verifies a copy without mqhk.
+// Encodings of a copy. A manifest's Bytes and SHA256 always describe the uncompressed
+// content, so `zstd -dc FILE | sha256sum` verifies a copy without mqhk.
 const (
 	Uncompressed Encoding = ""
 	Zstd         Encoding = "zstd"
 )
 
-// Manifest describes one copy: the segment it holds and how to verify it. See [Metadata]
-// for the fields that describe the segment.
+// Manifest describes one archived copy of a log segment: which segment it holds and how
+// to verify it. It is stored as a JSON file. The fields without a comment are explained
+// at [Metadata].
 type Manifest struct {
 	QueueManager   string          `json:"queue_manager"`
 	Library        string          `json:"library,omitempty"`
@@ -55,13 +58,13 @@ type Manifest struct {
 	Bytes          int64           `json:"bytes"`                   // size of the uncompressed content
 	SHA256         string          `json:"sha256"`                  // digest of the uncompressed content
 	StoredBytes    int64           `json:"stored_bytes"`            // size of the content file; 0 for other backends
-	FrameBytes     int64           `json:"frame_bytes,omitempty"`   // uncompressed frame size; 0 if not framed
-	StoredCRC32C   string          `json:"stored_crc32c,omitempty"` // checksum of a framed content file
+	FrameBytes     int64           `json:"frame_bytes,omitempty"`   // uncompressed size of each zstd frame; 0 if there are no frames
+	StoredCRC32C   string          `json:"stored_crc32c,omitempty"` // checksum of a content file that consists of frames
 	Origin         string          `json:"origin,omitempty"`
 	RecoveryPoints []RecoveryPoint `json:"marks,omitempty"`
 	Run            string          `json:"run,omitempty"`
-	Created        time.Time       `json:"made"` // by the agent's clock
-	Damage         *Damage         `json:"damage,omitempty"`
+	Created        time.Time       `json:"made"`             // by the agent's clock
+	Damage         *Damage         `json:"damage,omitempty"` // nil unless the last verification failed
 }
 
 // Damage records that a copy failed verification.
@@ -112,14 +115,14 @@ func newManifest(segment recovery.Segment, meta Metadata, now time.Time) (Manife
 	return m, m.validateMetadata()
 }
 
-// extentName matches extents that can contain log records. It excludes extents awaiting
-// reuse, which begin with R, and other files such as the log control file. A segment
-// without a library or times must be an extent.
+// extentName matches the file names of log extents that can contain log records. It
+// excludes extents awaiting reuse, whose names begin with R, and other files such as the
+// log control file. A segment that has neither a library nor times must be an extent.
 var extentName = regexp.MustCompile(`^S[0-9]{7}\.LOG$`)
 
-// validateMetadata rejects a segment that cannot be stored or looked up again. A receiver
-// with an attach time but no detach time may still be attached, so its copy would be
-// partial.
+// validateMetadata rejects a segment that cannot be stored or looked up again. It also
+// rejects an IBM i journal receiver that has an attach time (Opened) but no detach time
+// (Closed), because the receiver may still be in use and its copy would be incomplete.
 func (m Manifest) validateMetadata() error {
 	err := cmp.Or(checkName("queue manager", m.QueueManager), checkName("library", m.Library), checkName("segment", m.Segment),
 		checkName("first entry", m.First), checkName("last entry", m.Last), checkText("incarnation", m.Incarnation, maxIncarnationLen),
@@ -141,7 +144,7 @@ func (m Manifest) validateMetadata() error {
 	return nil
 }
 
-var crc32c = regexp.MustCompile(`^[0-9a-f]{8}$`)
+var crc32cPattern = regexp.MustCompile(`^[0-9a-f]{8}$`)
 
 // validate checks that m describes a complete copy.
 func (m Manifest) validate() error {
@@ -155,7 +158,7 @@ func (m Manifest) validate() error {
 		return fmt.Errorf("unknown encoding %q", m.Encoding)
 	case m.FrameBytes < 0 || m.FrameBytes > frameBytes || m.FrameBytes > 0 && m.Encoding != Zstd:
 		return fmt.Errorf("unsupported frame size %d for encoding %q", m.FrameBytes, m.Encoding)
-	case m.FrameBytes > 0 && !crc32c.MatchString(m.StoredCRC32C):
+	case m.FrameBytes > 0 && !crc32cPattern.MatchString(m.StoredCRC32C):
 		return fmt.Errorf("invalid CRC-32C %q: want lower-case hex digits", m.StoredCRC32C)
 	}
 	return m.validateMetadata()
@@ -203,4 +206,37 @@ func parseManifest(text []byte) (Manifest, error) {
 func digestOf(b []byte) string {
 	sum := sha256.Sum256(b)
 	return hex.EncodeToString(sum[:])
+}
+
+// readManifestFile reads a file of at most maxManifestBytes.
+func readManifestFile(files fsys.FS, name string) ([]byte, error) {
+	f, err := files.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	size, err := f.Size()
+	if err == nil && size > maxManifestBytes {
+		err = fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, size, maxManifestBytes)
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	content := make([]byte, size)
+	n, err := f.ReadAt(content, 0)
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return content[:n], errors.Join(err, f.Close())
+}
+
+// CheckSize returns ErrInvalidSegment if the content is empty, or if want is positive and
+// differs from m.Bytes.
+func (m Manifest) CheckSize(want int64) error {
+	switch {
+	case m.Bytes == 0:
+		return fmt.Errorf("%w: it is empty", ErrInvalidSegment)
+	case want > 0 && m.Bytes != want:
+		return fmt.Errorf("%w: read %d bytes, expected %d", ErrInvalidSegment, m.Bytes, want)
+	}
+	return nil
 }

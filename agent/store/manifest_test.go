@@ -13,8 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// fullManifest returns a save file manifest with optional fields set.
-func fullManifest(tb testing.TB) Manifest {
+// saveFileManifest returns the manifest of a damaged copy of a journal receiver, stored
+// as an IBM i save file. Most optional fields are set.
+func saveFileManifest(tb testing.TB) Manifest {
 	tb.Helper()
 	meta := testMetadata()
 	meta.Form, meta.Origin = SaveFile, "MQSAVF/AMQA000007"
@@ -43,12 +44,16 @@ func extentManifest(tb testing.TB) Manifest {
 	return m
 }
 
+// The format of manifest files must not change, because existing stores have to remain
+// readable.
 func TestManifestGolden(t *testing.T) {
-	for file, m := range map[string]Manifest{"manifest.golden": fullManifest(t), "extent.golden": extentManifest(t)} {
+	for file, m := range map[string]Manifest{"manifest.golden": saveFileManifest(t), "extent.golden": extentManifest(t)} {
 		assertGolden(t, filepath.Join("testdata", file), m)
 	}
 }
 
+// assertGolden checks that m is encoded as in the golden file at path, and is parsed back
+// unchanged.
 func assertGolden(t *testing.T, path string, m Manifest) {
 	t.Helper()
 	got, err := m.encode()
@@ -73,7 +78,8 @@ func assertGolden(t *testing.T, path string, m Manifest) {
 	}
 }
 
-// Unknown fields are ignored, but covered by the digest.
+// parseManifest ignores an unknown field ("colour"), but detects a change to it, because
+// the digest covers the field.
 func TestManifestUnknownField(t *testing.T) {
 	raw := `{"queue_manager":"QM1","segment":"S0000007.LOG","form":"segment","bytes":1,"sha256":"` + digestOf(nil) +
 		`","stored_bytes":1,"made":"2026-05-28T02:00:00Z","colour":"green"}`
@@ -103,23 +109,24 @@ func TestInvalidManifest(t *testing.T) {
 		"uncompressed frames":  func(m *Manifest) { m.FrameBytes, m.StoredCRC32C, m.Encoding = frameBytes, "0badc0de", Uncompressed },
 		"no CRC-32C":           func(m *Manifest) { m.FrameBytes = frameBytes },
 	} {
-		m := fullManifest(t)
+		m := saveFileManifest(t)
 		change(&m)
 		text, err := m.encode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		if _, err := parseManifest(text); err == nil {
-			t.Errorf("%s: accepted", name)
+			t.Errorf("%s: parseManifest accepted the invalid manifest", name)
 		} else {
 			assertErrorIs(t, err, ErrBadManifest)
 		}
 	}
 }
 
-// An accepted manifest round-trips and has a path inside the store.
+// Any manifest that parseManifest accepts can be encoded and parsed again unchanged, and
+// its content path is inside the store.
 func FuzzParseManifest(f *testing.F) {
-	good, err := fullManifest(f).encode()
+	good, err := saveFileManifest(f).encode()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -149,8 +156,9 @@ func FuzzParseManifest(f *testing.F) {
 	})
 }
 
-// Any metadata is either rejected or round-trips. FuzzParseManifest rarely gets this far,
-// because it cannot compute the digest.
+// newManifest either rejects the metadata or returns a manifest that can be encoded and
+// parsed again unchanged. FuzzParseManifest rarely tests field values, because the fuzzer
+// cannot compute a manifest's digest.
 func FuzzNewManifest(f *testing.F) {
 	f.Add("ORDERS", "QMORDERS", "AMQA000007", "2026-05-27-12.20.00.000000", "2026-05-27-13.59.00.000000", "1", "2")
 	f.Add("QM1", "", "S0000007.LOG", "", "", "", "")

@@ -16,15 +16,18 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// model is the expected state of a store.
+// model pairs a store with its expected state, for the property-based test TestModel. Its
+// methods are the operations from which the test library (rapid) builds random sequences.
+// Each applies an operation to the store and updates the expected state.
 type model struct {
 	files  *crashtest.Disk
 	store  *Repository
-	copies map[string]modelCopy // by segment and attach time
+	copies map[string]modelCopy // expected copies, by segment name and attach time
 
 	compress bool
 }
 
+// modelCopy is the expected state of one copy.
 type modelCopy struct {
 	copy     recovery.Copy
 	content  []byte
@@ -32,6 +35,8 @@ type modelCopy struct {
 	detected bool // Verify has seen the damage
 }
 
+// put archives one of a few segments with one of two contents, so that repeated and
+// conflicting Puts are frequent.
 func (m *model) put(t *rapid.T) {
 	name := rapid.SampledFrom([]string{"AMQA000001", "AMQA000002", "amqa000001"}).Draw(t, "name")
 	meta := testMetadata()
@@ -98,32 +103,33 @@ func (m *model) remove(t *rapid.T) {
 	delete(m.copies, key)
 }
 
-// crash discards unsynced writes, which must not affect the model.
+// crash simulates a power failure and restart, which must not change any copy.
 func (m *model) crash(t *rapid.T) {
 	crashDisk(m.files, rapid.IntRange(0, 1000).Draw(t, "seed"))
 	m.store = newStoreOn(m.files, withCompressionIf(m.compress))
 }
 
-// check compares the list with the model.
+// check compares the listed copies, their content and the number of files with the
+// expected state.
 func (m *model) check(t *rapid.T) {
 	copies, errs := listAll(m.store, "ORDERS")
 	if len(copies) != len(m.copies) || len(errs) != 0 {
-		t.Fatalf("%d copies of %d, %v", len(copies), len(m.copies), errs)
+		t.Fatalf("List returned %d copies, want %d; errors %v", len(copies), len(m.copies), errs)
 	}
 	for _, c := range copies {
 		want := m.copies[c.Segment.Name+c.Opened]
 		if c.Verified == want.detected || c.SHA256 != digestOf(want.content) {
-			t.Fatalf("%+v, want %+v", c, want)
+			t.Fatalf("List returned %+v, want %+v", c, want)
 		}
 		got, err := readCopy(m.store, c)
 		if want.damaged {
 			requireErrorIs(t, err, ErrDamaged)
 		} else if err != nil || !bytes.Equal(got, want.content) {
-			t.Fatalf("restored %d bytes, %v", len(got), err)
+			t.Fatalf("read %d bytes, error %v; want the original content", len(got), err)
 		}
 	}
 	if names, err := m.files.List("ORDERS.qm"); err != nil || len(names) != 2*len(m.copies) || strings.Contains(fmt.Sprint(names), tempSuffix) {
-		t.Fatalf("files in the store: %v, %v", names, err)
+		t.Fatalf("got files %v, error %v; want only one manifest and one content file per copy", names, err)
 	}
 }
 

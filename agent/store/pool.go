@@ -11,6 +11,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
+// This file limits the CPU and memory that compression uses. Content is split into frames,
+// which are chunks that zstd compresses independently (see frames.go). A pipeline reads,
+// processes and consumes the frames of one file, and all pipelines share one pool of workers
+// and buffers.
+
 // maxConcurrentPuts is how many segments the directory stores of one process write at a
 // time. Further Put calls wait.
 const maxConcurrentPuts = 4
@@ -39,12 +44,13 @@ type pool struct {
 	mu    sync.Mutex
 	users int                    // running pipelines
 	free  *freeList              // set while users > 0
-	idle  weak.Pointer[freeList] // the free list while users == 0
+	idle  weak.Pointer[freeList] // weak reference to the free list while users == 0
 }
 
-// newPool returns a pool with the given number of workers. A pipeline with a stalled
-// source holds one frame, so the pool has a frame for each concurrent Put, one for each
-// worker, and one being read or consumed.
+// newPool returns a pool with the given number of workers. A pipeline whose source blocks
+// in Read keeps one frame buffer. To guarantee progress, the pool therefore has one
+// buffer for each concurrent Put, one for each worker, and one more for a frame that is
+// being read or consumed.
 func newPool(workers int) *pool {
 	return &pool{
 		puts:    make(chan struct{}, maxConcurrentPuts),
@@ -102,7 +108,8 @@ func (p *pool) run(ctx context.Context, job pipeline) error {
 	return readErr
 }
 
-// feed reads frames, queues them and starts a worker for each.
+// feed reads the frames of job, sends each to queue and starts a goroutine that processes
+// it.
 func (p *pool) feed(ctx context.Context, job pipeline, queue chan<- *frame) error {
 	for {
 		f, err := p.acquire(ctx)
@@ -134,7 +141,8 @@ func (p *pool) work(job pipeline, f *frame) {
 	close(f.done)
 }
 
-// acquire waits for a frame slot and returns an empty frame.
+// acquire waits until the pool allows another frame in memory, and returns an empty
+// frame.
 func (p *pool) acquire(ctx context.Context) (*frame, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -188,7 +196,8 @@ func (c *codec) decode(compressed, plain []byte) (_ []byte, err error) {
 	return c.decoder.DecodeAll(compressed, plain)
 }
 
-// acquireSlot waits for a slot in a semaphore.
+// acquireSlot acquires a counting semaphore, which is a buffered channel, and returns the
+// function that releases it.
 func acquireSlot(ctx context.Context, semaphore chan struct{}) (release func(), err error) {
 	select {
 	case semaphore <- struct{}{}:
@@ -205,8 +214,8 @@ type freeList struct {
 	codecs []*codec
 }
 
-// enter registers a running pipeline. The first one revives the free list unless it has
-// been garbage collected.
+// enter registers a running pipeline. If the pool was idle, enter reuses the previous
+// free list unless that has been garbage collected.
 func (p *pool) enter() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -218,7 +227,8 @@ func (p *pool) enter() {
 	p.users++
 }
 
-// leave unregisters a pipeline. The last one lets the free list be garbage collected.
+// leave unregisters a pipeline. When the last pipeline leaves, the pool keeps only a weak
+// reference to the free list, so that the list can be garbage collected.
 func (p *pool) leave() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

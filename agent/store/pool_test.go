@@ -22,14 +22,19 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests check the limits of sharedPool (see pool.go), which bounds the number of
+// concurrent Puts, of compression workers, and of frames (chunks of content) in memory.
+
+// assertPoolIdle checks that all resources of sharedPool have been released.
 func assertPoolIdle(t *testing.T) {
 	t.Helper()
 	if puts, workers, frames := len(sharedPool.puts), len(sharedPool.workers), len(sharedPool.frames); puts+workers+frames != 0 {
-		t.Errorf("in use: %d put slots, %d workers, %d frames", puts, workers, frames)
+		t.Errorf("still in use: %d puts, %d workers, %d frames; want none", puts, workers, frames)
 	}
 }
 
-// countingSource tracks how many sources are being read at once.
+// countingSource is the content for a Put. It counts in active how many such sources are
+// being read at once, and keeps the maximum in peak.
 type countingSource struct {
 	io.Reader
 	active, peak *atomic.Int64
@@ -50,6 +55,8 @@ func (s *countingSource) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// Of 40 simultaneous Puts, at most maxConcurrentPuts read their source at a time, and all
+// succeed.
 func TestPutConcurrencyLimit(t *testing.T) {
 	repo := newStore(t, withCompression)
 	setFrameSize(repo, 64<<10)
@@ -67,11 +74,11 @@ func TestPutConcurrencyLimit(t *testing.T) {
 	}
 	wg.Wait()
 	if peak.Load() > maxConcurrentPuts {
-		t.Errorf("%d sources were read concurrently", peak.Load())
+		t.Errorf("%d sources were read concurrently, want at most maxConcurrentPuts", peak.Load())
 	}
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != extents || len(errs) != 0 {
-		t.Errorf("%d copies, %v", len(copies), errs)
+		t.Errorf("List returned %d copies, errors %v; want one per extent", len(copies), errs)
 	}
 	for _, c := range copies {
 		if err := repo.Verify(t.Context(), c); err != nil {
@@ -81,8 +88,8 @@ func TestPutConcurrencyLimit(t *testing.T) {
 	assertPoolIdle(t)
 }
 
-// A Put whose source blocks in Read holds one put slot and one frame buffer of the shared
-// pool, and does not block other operations.
+// Puts whose sources block in Read keep some of the pool's resources. As long as there
+// are fewer than maxConcurrentPuts of them, another Put and a Verify still complete.
 func TestStalledSources(t *testing.T) {
 	repo := newStore(t, withCompression)
 	content := randomBytes(1, 3*frameBytes)
@@ -103,7 +110,7 @@ func TestStalledSources(t *testing.T) {
 			})
 			src := io.MultiReader(bytes.NewReader(content[:frameBytes+1]), stall)
 			if _, err := repo.Put(t.Context(), extent(fmt.Sprintf("S000001%d.LOG", i)), Metadata{}, src); err == nil {
-				t.Error("Put succeeded")
+				t.Error("Put succeeded although its source failed")
 			}
 		})
 	}
@@ -119,11 +126,13 @@ func TestStalledSources(t *testing.T) {
 	assertPoolIdle(t)
 }
 
+// A Put that fails returns the cause, lists no copy and releases all resources of the
+// pool.
 func TestFailedPutReleasesPool(t *testing.T) {
 	content, errInjected := randomBytes(2, 20<<10), errors.New("broken")
 	for name, test := range map[string]struct {
-		limit int64 // disk size; 0 is unlimited
-		atEOF func(cancel context.CancelFunc) error
+		limit int64                                 // disk size; 0 is unlimited
+		atEOF func(cancel context.CancelFunc) error // result of the Read that follows the content
 		want  error
 	}{
 		"read error": {0, func(context.CancelFunc) error { return errInjected }, errInjected},
@@ -137,20 +146,22 @@ func TestFailedPutReleasesPool(t *testing.T) {
 		repo := newStoreOn(files, withCompression)
 		_, err := repo.Put(ctx, extent("S0000007.LOG"), Metadata{}, src)
 		if !errors.Is(err, test.want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Put returned the wrong error: %v", name, err)
 		}
 		if copies, errs := listAll(repo, "ORDERS"); len(copies)+len(errs) != 0 {
-			t.Errorf("%s: listed %+v, %v", name, copies, errs)
+			t.Errorf("%s: List returned %+v, errors %v; want nothing", name, copies, errs)
 		}
 		assertPoolIdle(t)
 		cancel()
 	}
 }
 
+// memoryChildArg is the argument that makes the test binary run memoryChild; see
+// TestMain.
 const memoryChildArg = "memory-for-test"
 
-// memoryChild is a child process that archives many segments and prints its peak memory.
-// Its argument is PATH.
+// memoryChild is the main function of a child process that archives 24 segments of 8 MiB
+// at once and prints its peak memory in bytes. args[0] is the path of the store.
 func memoryChild(args []string) int {
 	repo, err := NewRepository(Config{Name: "vault", Path: args[0], Compress: true})
 	if err != nil {

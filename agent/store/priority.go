@@ -1,8 +1,9 @@
 package store
 
-// goWithPriority runs fn in a new goroutine. If lowPriority is set, it runs on a
-// low-priority thread, so that a local queue manager takes precedence. A thread cannot
-// raise its priority again, so it exits with the goroutine.
+// goWithPriority runs fn in a new goroutine. If lowPriority is set, the goroutine runs on
+// a thread with low CPU and I/O priority, so that it does not slow down a queue manager
+// on the same machine. A thread cannot raise its priority again, so the thread exits with
+// the goroutine.
 func goWithPriority(lowPriority bool, fn func()) {
 	go func() {
 		if lowPriority {

@@ -17,24 +17,26 @@ func threadPriority(t *testing.T) (nice int, class uintptr) {
 	if err != nil {
 		t.Error(err)
 	}
-	io, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, ioprioProcess, 0, 0)
+	ioPriority, _, errno := unix.Syscall(unix.SYS_IOPRIO_GET, ioprioProcess, 0, 0)
 	if errno != 0 {
 		t.Skip("I/O priorities are not supported")
 	}
-	// the raw system call returns 20 - nice; the I/O class is above bit 12
-	return 20 - priority, io >> 13
+	// The getpriority system call returns 20 - nice. The I/O class is in the bits from 13
+	// upwards.
+	return 20 - priority, ioPriority >> 13
 }
 
-// Low priority affects neither the caller nor goroutines that run later.
+// runWithPriority lowers the priority only for the function that it runs, not for the
+// caller or for goroutines that start later.
 func TestLowPriority(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	before, class := threadPriority(t)
 	for range 20 {
 		err := runWithPriority(true, func() error {
-			// I/O class 3 is "idle"
+			// I/O class 3 is "idle".
 			if nice, class := threadPriority(t); nice < lowNice || class != 3 {
-				t.Errorf("nice %d, class %d", nice, class)
+				t.Errorf("got nice %d and I/O class %d, want at least lowNice and class 3", nice, class)
 			}
 			return nil
 		})
@@ -45,33 +47,38 @@ func TestLowPriority(t *testing.T) {
 		goWithPriority(false, func() {
 			defer close(done)
 			if nice, _ := threadPriority(t); nice != before {
-				t.Errorf("a later goroutine has nice %d", nice)
+				t.Errorf("a later goroutine has nice %d, want the original value", nice)
 			}
 		})
 		<-done
 	}
 	if nice, classAfter := threadPriority(t); nice != before || classAfter != class {
-		t.Errorf("the caller has nice %d, class %d", nice, classAfter)
+		t.Errorf("the caller has nice %d and I/O class %d, want the original values", nice, classAfter)
 	}
 }
 
-// Put reads only local logs at low priority, and not if FullSpeed is set.
+// Put reads a segment at low priority only if the log is local (Metadata.LogPath is set)
+// and Config.FullSpeed is not set.
 func TestPutPriority(t *testing.T) {
 	for name, test := range map[string]struct {
-		log       string
+		logPath   string
 		fullSpeed bool
 		wantLow   bool
-	}{"local log": {".", false, true}, "full speed": {".", true, false}, "remote log": {"", false, false}} {
+	}{
+		"local log":  {logPath: ".", wantLow: true},
+		"full speed": {logPath: ".", fullSpeed: true, wantLow: false},
+		"remote log": {logPath: "", wantLow: false},
+	} {
 		for _, compress := range []bool{false, true} {
 			repo := newStore(t, func(config *Config) { config.FullSpeed, config.Compress = test.fullSpeed, compress })
 			before, _ := threadPriority(t)
 			src := readerFunc(func([]byte) (int, error) {
 				if nice, _ := threadPriority(t); (nice >= lowNice && nice != before) != test.wantLow {
-					t.Errorf("%s: read with nice %d", name, nice)
+					t.Errorf("%s: the segment was read at the wrong priority: nice %d", name, nice)
 				}
 				return 0, errDone
 			})
-			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{LogPath: test.log}, src)
+			_, err := repo.Put(t.Context(), extent("S0000007.LOG"), Metadata{LogPath: test.logPath}, src)
 			assertErrorIs(t, err, errDone)
 		}
 	}

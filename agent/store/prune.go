@@ -10,10 +10,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// EndFunc returns the log position of a copy's last entry, on the scale of
-// recovery.RequiredRange.From, or false if it is unknown. The caller supplies it because
-// the order depends on the platform: extent numbers wrap at ten million, receivers form a
-// chain, and a copy from another incarnation has no position.
+// EndFunc returns the log position of a copy's last entry, or false if the position is
+// unknown. Positions increase with time and are comparable with
+// recovery.RequiredRange.From.
+//
+// The caller supplies this function because the order of segments depends on the
+// platform: extent numbers wrap at ten million, and journal receivers form a chain. A
+// copy from before the log was re-created (another incarnation) has no position.
 type EndFunc func(recovery.Copy) (recovery.Position, bool)
 
 // PruneDecision is the result of applying retention to one copy.
@@ -28,9 +31,10 @@ type PruneDecision struct {
 // PlanPrune decides which copies of one queue manager are eligible for removal. The
 // result is sorted oldest first, with unknown positions last. It has no side effects.
 //
-// A copy is eligible if it ends before every required range begins: those for restart,
-// media recovery, rolling a data backup forward, a backup queue manager's replay, and
-// holds. Retention is therefore measured from the oldest range, not from today (IBM,
+// A required range is a part of the log that must be kept: for a restart, for media
+// recovery, for rolling a data backup forward, for replay by a backup queue manager, or
+// because of a hold. A copy is eligible if it ends before every required range begins.
+// Retention therefore depends on the oldest range, not on the age of the copy (IBM,
 // "Managing log files" and "Taking a backup of queue manager data").
 //
 // No copy is eligible if there are no ranges, or if a range starts before the known log.
@@ -39,7 +43,7 @@ type PruneDecision struct {
 func PlanPrune(entries []Entry, end EndFunc, required ...recovery.RequiredRange) []PruneDecision {
 	decisions := make([]PruneDecision, len(entries))
 	for i, entry := range entries {
-		decisions[i] = decide(entry, end, required)
+		decisions[i] = decidePrune(entry, end, required)
 	}
 	slices.SortStableFunc(decisions, func(a, b PruneDecision) int {
 		if (a.End == 0) != (b.End == 0) {
@@ -50,13 +54,13 @@ func PlanPrune(entries []Entry, end EndFunc, required ...recovery.RequiredRange)
 	return decisions
 }
 
-func decide(entry Entry, end EndFunc, required []recovery.RequiredRange) PruneDecision {
+func decidePrune(entry Entry, end EndFunc, required []recovery.RequiredRange) PruneDecision {
 	position, known := end(entry.Copy)
 	if !known {
 		position = 0
 	}
 	decision := PruneDecision{Entry: entry, End: position}
-	oldest := -1
+	oldest := -1 // index of the required range that starts first; -1 if there is none
 	for i, r := range required {
 		if oldest < 0 || r.From < required[oldest].From {
 			oldest = i
@@ -91,8 +95,8 @@ func describeRange(r recovery.RequiredRange) string {
 }
 
 // Prune removes the copies that [PlanPrune] selects, oldest first. It stops at the first
-// failure, so the remaining copies have no gap. The required ranges must be current,
-// because registering an older backup extends them.
+// failure, so the remaining copies have no gap. The required ranges must be up to date,
+// because an operator may have registered an older backup, which needs more of the log.
 //
 // If any manifest is unreadable, Prune removes nothing, because that manifest could
 // describe any segment.

@@ -14,9 +14,13 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// These tests prune copies of log extents, which are numbered files such as S0000112.LOG. A
+// required range is a part of the log that a recovery needs. A copy is eligible for removal if
+// it precedes every required range. An incarnation is one lifetime of a queue manager's log.
+
 // extentEnds returns an EndFunc that gives the log position of each extent of the given
-// incarnation (one lifetime of a queue manager's log). Extents of other incarnations have
-// no position.
+// incarnation. current is the number of the extent that is being written. Extents of other
+// incarnations have no position.
 func extentEnds(current int, incarnation string) EndFunc {
 	return func(c recovery.Copy) (recovery.Position, bool) {
 		number, err := strconv.Atoi(strings.Trim(c.Segment.Name, "S.LOG"))
@@ -27,12 +31,14 @@ func extentEnds(current int, incarnation string) EndFunc {
 	}
 }
 
-// extentPosition returns the log position of extent number when current is being written.
-// Older extents have lower positions, even though extent numbers wrap at ten million.
+// extentPosition returns the log position of the extent with the given number, while
+// extent current is being written. Older extents have lower positions, even though extent
+// numbers wrap at ten million.
 func extentPosition(current, number int) recovery.Position {
 	return recovery.Position(10_000_000 - (current-number+10_000_000)%10_000_000)
 }
 
+// extentEntries returns an entry with a verified copy for each extent number.
 func extentEntries(incarnation string, numbers ...int) []Entry {
 	var entries []Entry
 	for _, n := range numbers {
@@ -55,6 +61,7 @@ func eligibleNumbers(decisions []PruneDecision) []int {
 }
 
 func TestPlanPrune(t *testing.T) {
+	// rangeFrom returns a required range that starts at the extent with the given number.
 	rangeFrom := func(kind recovery.RangeKind, current, number int) recovery.RequiredRange {
 		return recovery.RequiredRange{Kind: kind, From: extentPosition(current, number), Name: fmt.Sprintf("S%07d.LOG", number)}
 	}
@@ -65,9 +72,9 @@ func TestPlanPrune(t *testing.T) {
 	damaged[2].Copy.Verified = false
 	for name, test := range map[string]struct {
 		entries  []Entry
-		current  int
+		current  int // number of the extent that is being written
 		required []recovery.RequiredRange
-		want     []int
+		want     []int // numbers of the eligible extents
 	}{
 		"number wraparound":                            {wrapped, 3, []recovery.RequiredRange{rangeFrom(recovery.Restart, 3, 1), rangeFrom(recovery.Media, 3, 9999998)}, []int{9999995, 9999996, 9999997}},
 		"restart older than media":                     {entries, 130, []recovery.RequiredRange{rangeFrom(recovery.Restart, 130, 112), rangeFrom(recovery.Media, 130, 120)}, []int{100, 101, 102, 111}},
@@ -117,7 +124,7 @@ func TestPlanPruneReasons(t *testing.T) {
 	}
 	for i, decision := range PlanPrune(entries, end, required...) {
 		if decision.Reason != want[i] {
-			t.Errorf("%d: %q, want %q", i, decision.Reason, want[i])
+			t.Errorf("decision %d has the reason %q, want %q", i, decision.Reason, want[i])
 		}
 	}
 }
@@ -127,6 +134,7 @@ func TestPlanPruneReasons(t *testing.T) {
 func TestPlanPruneProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		current := rapid.IntRange(0, 9_999_999).Draw(t, "current")
+		// Each distance says how many extents before the current one a copy lies.
 		distances := rapid.SliceOfN(rapid.IntRange(0, 60), 0, 30).Draw(t, "copies")
 		var entries []Entry
 		for i, distance := range distances {
@@ -170,6 +178,8 @@ func newStoreWithExtents(t *testing.T, numbers ...int) *Repository {
 	return repo
 }
 
+// Prune removes the two extents before the media recovery point 9999999. It keeps extents
+// 0 and 1, which are newer because the numbers have wrapped.
 func TestPrune(t *testing.T) {
 	repo := newStoreWithExtents(t, 9999997, 9999998, 9999999, 0, 1)
 	media := recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(3, 9999999)}
@@ -179,7 +189,7 @@ func TestPrune(t *testing.T) {
 	}
 	for i, decision := range decisions {
 		if decision.Removed != (i < 2) || decision.Eligible != decision.Removed {
-			t.Errorf("decision %d: %+v", i, decision)
+			t.Errorf("decision %d is %+v; want only the two oldest copies to be eligible and removed", i, decision)
 		}
 	}
 	copies, errs := listAll(repo, "ORDERS")
@@ -191,18 +201,21 @@ func TestPrune(t *testing.T) {
 	}
 }
 
+// One unreadable manifest keeps Prune from removing any copy, even the eligible ones.
 func TestPruneBlockedByDamagedManifest(t *testing.T) {
 	repo := newStoreWithExtents(t, 1, 2, 3)
 	editFile(t, globStore(t, repo, "*S0000003*.json")[0], flipBit)
 	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 3)})
 	if assertErrorIs(t, err, ErrBadManifest); len(eligibleNumbers(decisions)) != 2 {
-		t.Errorf("decisions: %+v", decisions)
+		t.Errorf("got decisions %+v, want two eligible copies", decisions)
 	}
 	if copies, _ := listAll(repo, "ORDERS"); len(copies) != 2 || decisions[0].Removed {
-		t.Errorf("remaining copies: %+v", copies)
+		t.Errorf("got remaining copies %+v, want both readable copies", copies)
 	}
 }
 
+// Extents 1 to 3 are eligible. When the removal of extent 2 fails, Prune keeps extent 3,
+// so that the remaining copies have no gap.
 func TestPruneStopsAtFirstFailure(t *testing.T) {
 	files := crashtest.New()
 	repo := newStoreOn(files, withCompression)
@@ -218,7 +231,7 @@ func TestPruneStopsAtFirstFailure(t *testing.T) {
 	})
 	decisions, err := repo.Prune(t.Context(), "ORDERS", extentEnds(9, "1"), recovery.RequiredRange{Kind: recovery.Media, From: extentPosition(9, 4)})
 	if assertErrorIs(t, err, errInjected); !slices.Equal(eligibleNumbers(decisions), []int{1, 2, 3}) || !decisions[0].Removed || decisions[1].Removed || decisions[2].Removed {
-		t.Errorf("decisions: %+v", decisions)
+		t.Errorf("got decisions %+v, want extents 1 to 3 eligible and only extent 1 removed", decisions)
 	}
 	files.Fault(nil)
 	copies, errs := listAll(repo, "ORDERS")

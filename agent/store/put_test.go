@@ -20,11 +20,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// These tests archive IBM i journal receivers (AMQA000007) and log extents (S0000007.LOG).
+// Helpers such as newStore, put, receiver and extent are in helpers_test.go.
+
+// An archived segment is listed, passes verification and is read back unchanged.
 func TestPutListVerifyOpen(t *testing.T) {
-	for name, change := range map[string]func(*Config){"uncompressed": func(*Config) {}, "compressed": withCompression} {
+	for name, configure := range map[string]func(*Config){"uncompressed": func(*Config) {}, "compressed": withCompression} {
 		for _, size := range []int{1, 511, blockSize, 3*blockSize + 7} {
 			t.Run(name, func(t *testing.T) {
-				repo := newStore(t, change)
+				repo := newStore(t, configure)
 				content := randomBytes(1, size)
 				c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 				want := recovery.Copy{
@@ -41,7 +45,7 @@ func TestPutListVerifyOpen(t *testing.T) {
 					t.Error(err)
 				}
 				if got, err := readCopy(repo, c); err != nil || !bytes.Equal(got, content) {
-					t.Errorf("restored %d bytes, %v", len(got), err)
+					t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
 				}
 			})
 		}
@@ -56,11 +60,13 @@ func TestEntriesIncludeManifest(t *testing.T) {
 			t.Fatal(err, e.Problem)
 		}
 		if diff := cmp.Diff(testMetadata().RecoveryPoints, e.Manifest.RecoveryPoints); diff != "" || e.Manifest.Run != "run-1" || !e.Manifest.Created.Equal(testTime) {
-			t.Errorf("%+v\n%s", e.Manifest, diff)
+			t.Errorf("manifest %+v has the wrong run, time or recovery points (-want +got):\n%s", e.Manifest, diff)
 		}
 	}
 }
 
+// A store creates files that only their owner can access, and refuses to work if other
+// users can access its directory.
 func TestPermissions(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows has no permission bits")
@@ -72,7 +78,7 @@ func TestPermissions(t *testing.T) {
 			return err
 		}
 		if want := map[bool]os.FileMode{true: 0o700, false: 0o600}[info.IsDir()]; info.Mode().Perm() != want {
-			t.Errorf("%s has mode %04o", path, info.Mode().Perm())
+			t.Errorf("%s has mode %04o, want 0700 for a directory and 0600 for a file", path, info.Mode().Perm())
 		}
 		return nil
 	})
@@ -88,6 +94,8 @@ func TestPermissions(t *testing.T) {
 	assertErrorIs(t, errors.Join(errs...), ErrInsecureMode)
 }
 
+// Put rejects an invalid segment or unreadable content and leaves no file behind. The
+// cases that want a nil error are valid.
 func TestPutValidation(t *testing.T) {
 	modified := func(modify func(*recovery.Segment, *Metadata)) func() (recovery.Segment, Metadata, io.Reader) {
 		return func() (recovery.Segment, Metadata, io.Reader) {
@@ -104,22 +112,22 @@ func TestPutValidation(t *testing.T) {
 		input func() (recovery.Segment, Metadata, io.Reader)
 		want  error
 	}{
-		"attached":           {modified(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
-		"no detach time":     {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Closed = "" }), ErrInvalidSegment},
-		"no attach time":     {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "" }), ErrInvalidSegment},
-		"invalid time":       {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "yesterday" }), ErrInvalidSegment},
-		"no queue manager":   {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
-		"no name":            {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
-		"NUL byte":           {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
-		"not UTF-8":          {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
-		"name too long":      {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
-		"unknown form":       {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Form = "tape" }), ErrInvalidSegment},
-		"wrong size":         {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Bytes = 8 }), ErrInvalidSegment},
-		"empty":              {withContent(strings.NewReader("")), ErrInvalidSegment},
-		"read error":         {withContent(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
-		"read timeout":       {withContent(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
-		"local log":          {modified(func(_ *recovery.Segment, meta *Metadata) { meta.LogPath = "." }), nil},
-		"lower-case library": {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
+		"still being written": {modified(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
+		"no detach time":      {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Closed = "" }), ErrInvalidSegment},
+		"no attach time":      {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "" }), ErrInvalidSegment},
+		"invalid time":        {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "yesterday" }), ErrInvalidSegment},
+		"no queue manager":    {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
+		"no name":             {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
+		"NUL byte":            {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
+		"not UTF-8":           {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
+		"name too long":       {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
+		"unknown form":        {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Form = "tape" }), ErrInvalidSegment},
+		"wrong size":          {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Bytes = 8 }), ErrInvalidSegment},
+		"empty":               {withContent(strings.NewReader("")), ErrInvalidSegment},
+		"read error":          {withContent(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
+		"read timeout":        {withContent(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
+		"local log":           {modified(func(_ *recovery.Segment, meta *Metadata) { meta.LogPath = "." }), nil},
+		"lower-case library":  {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -131,15 +139,16 @@ func TestPutValidation(t *testing.T) {
 				return
 			}
 			if copies, errs := listAll(repo, ""); len(copies) != 0 || len(errs) != 0 {
-				t.Errorf("listed %v, %v", copies, errs)
+				t.Errorf("List returned %v, errors %v; want nothing", copies, errs)
 			}
 			if leftovers := globStore(t, repo, "*.*"); len(leftovers) != 0 {
-				t.Errorf("files in the store: %v", leftovers)
+				t.Errorf("got files %v in the store, want none", leftovers)
 			}
 		})
 	}
 }
 
+// Put and Verify fail with a canceled context, and the failure does not count as damage.
 func TestCanceledContext(t *testing.T) {
 	repo := newStore(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -161,6 +170,8 @@ func TestInvalidConfig(t *testing.T) {
 	}
 }
 
+// A second Put of the same segment returns the existing copy if the content is the same,
+// and ErrConflict if it differs.
 func TestPutIsIdempotent(t *testing.T) {
 	repo := newStore(t)
 	first := put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
@@ -181,16 +192,17 @@ func newStoreAt(t *testing.T, path string) *Repository {
 	return newStore(t, func(config *Config) { config.Path = path })
 }
 
-// Names are reused when receiver or extent numbers wrap, and after a restore.
+// Segments with the same name but different times or entries are stored as separate
+// copies. Names are reused when receiver or extent numbers wrap, and after a restore.
 func TestReusedSegmentNames(t *testing.T) {
 	repo := newStore(t)
 	later := testMetadata()
 	later.Opened, later.Closed = "2029-05-27-12.20.00.000000", "2029-05-27-13.59.00.000000"
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("first"))
 	put(t, repo, receiver("AMQA000007"), later, []byte("second"))
-	extent, wrapped := Metadata{First: "1:0"}, Metadata{First: "9:0"}
-	put(t, repo, receiver("S0000007.LOG"), extent, []byte("third"))
-	put(t, repo, receiver("S0000007.LOG"), wrapped, []byte("fourth"))
+	beforeWrap, afterWrap := Metadata{First: "1:0"}, Metadata{First: "9:0"}
+	put(t, repo, receiver("S0000007.LOG"), beforeWrap, []byte("third"))
+	put(t, repo, receiver("S0000007.LOG"), afterWrap, []byte("fourth"))
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != 4 || len(errs) != 0 {
 		t.Fatalf("List returned %+v, errors %v", copies, errs)
@@ -205,19 +217,19 @@ func TestReusedSegmentNames(t *testing.T) {
 	}
 }
 
-// Two save files of the same receiver are never byte for byte identical, so a second Put
-// keeps the existing copy instead of reporting a conflict.
+// Two IBM i save files of the same receiver are never byte for byte identical, so a
+// second Put keeps the existing copy instead of reporting a conflict.
 func TestSaveFileIsNotCompared(t *testing.T) {
 	repo := newStore(t, func(config *Config) { config.Form = SaveFile })
 	meta := testMetadata()
 	meta.Origin = "MQSAVF/AMQA000007"
 	first := put(t, repo, receiver("AMQA000007"), meta, []byte("saved on Monday"))
 	if again := put(t, repo, receiver("AMQA000007"), meta, []byte("saved on Tuesday")); again != first {
-		t.Errorf("%+v, want %+v", again, first)
+		t.Errorf("second Put returned %+v, want %+v", again, first)
 	}
 	for e := range repo.Entries(t.Context(), "ORDERS") {
 		if e.Manifest.Form != SaveFile || e.Manifest.Origin != meta.Origin {
-			t.Errorf("manifest: %+v", e.Manifest)
+			t.Errorf("got manifest %+v, want the form and origin of the save file", e.Manifest)
 		}
 	}
 	if len(globStore(t, repo, "*.savf")) != 1 {
@@ -225,10 +237,12 @@ func TestSaveFileIsNotCompared(t *testing.T) {
 	}
 }
 
+// putChildArg is the argument that makes the test binary run putChild; see TestMain.
 const putChildArg = "put-for-test"
 
-// putChild is a child process that archives one segment. Its arguments are PATH NAME
-// CONTENT.
+// putChild is the main function of a child process that archives one segment. args holds
+// the path of the store, the name of the receiver, and a text that is repeated to form
+// the content.
 func putChild(args []string) int {
 	repo, err := NewRepository(Config{Name: "vault", Path: args[0]})
 	if err == nil {
@@ -242,6 +256,8 @@ func putChild(args []string) int {
 	return 0
 }
 
+// Six processes that archive the same segment at once all succeed and leave one intact
+// copy.
 func TestConcurrentPutProcesses(t *testing.T) {
 	binary, err := os.Executable()
 	if err != nil {
@@ -263,10 +279,12 @@ func TestConcurrentPutProcesses(t *testing.T) {
 		t.Errorf("copy %+v does not verify: %v", c, err)
 	}
 	if got := globStore(t, repo, "*"); len(got) != 3 { // manifest, content, lock
-		t.Errorf("files in the store: %v", got)
+		t.Errorf("got files %v in the store, want 3", got)
 	}
 }
 
+// Twelve goroutines that archive six segments, two for each, all succeed and leave six
+// copies.
 func TestConcurrentPutGoroutines(t *testing.T) {
 	repo := newStore(t)
 	var wg sync.WaitGroup
@@ -308,7 +326,7 @@ func TestExtentsOfTwoIncarnations(t *testing.T) {
 			for _, c := range copies {
 				got, err := readCopy(repo, c)
 				if string(got) != contents[c.Incarnation] || err != nil || repo.Verify(t.Context(), c) != nil {
-					t.Errorf("%q: %q, %v", c.Incarnation, got, err)
+					t.Errorf("incarnation %q: read %q, error %v; want its own content and a successful Verify", c.Incarnation, got, err)
 				}
 			}
 			for e := range repo.Entries(t.Context(), "ORDERS") {
@@ -325,8 +343,9 @@ func TestExtentsOfTwoIncarnations(t *testing.T) {
 	}
 }
 
-// Copies without an incarnation keep the file names that earlier versions gave them. The
-// incarnation does not affect a receiver's file name.
+// File names must not change, or existing copies would not be found. Copies without an
+// incarnation (see Metadata.Incarnation) keep the names that earlier versions gave them.
+// The incarnation affects the file name of an extent, but not that of a receiver.
 func TestFileNamesAreStable(t *testing.T) {
 	old := Manifest{QueueManager: "ORDERS", Segment: "S0000007.LOG", First: "7", Last: "7"}
 	receiver := Manifest{QueueManager: "ORDERS", Library: "QMORDERS", Segment: "AMQA000007", Opened: testMetadata().Opened, Closed: testMetadata().Closed}
@@ -342,7 +361,8 @@ func TestFileNamesAreStable(t *testing.T) {
 	}
 }
 
-// Only files that can contain log records are accepted as extents.
+// Put rejects files that are not log extents, extents that are being written or awaiting
+// reuse, and invalid incarnations.
 func TestInvalidExtents(t *testing.T) {
 	for _, name := range []string{
 		"R0000007.LOG", "amqhlctl.lfh", "nativeha.ini", "S000007.LOG", "S00000007.LOG", "s0000007.log", "S0000007.LOG.Z", "xS0000007.LOG", "S0000007.LOG\n",
@@ -364,7 +384,8 @@ func TestInvalidExtents(t *testing.T) {
 	}
 }
 
-// Extent numbers wrap after 9999999. The store infers no order from names.
+// Extent numbers wrap after 9999999. Copies from both sides of the wrap are stored and
+// read back like any others.
 func TestExtentNumberWraparound(t *testing.T) {
 	repo := newStore(t, withCompression)
 	for _, number := range []string{"9999998", "9999999", "0000000", "0000001"} {

@@ -11,8 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// manifestColumns are the columns of the response to the "STORE: manifests" query
-// (docs/transcript.md).
+// manifestColumns are the columns of the response to the "STORE: manifests" query, with
+// which a plugin asks which segments have been archived (docs/transcript.md).
 var manifestColumns = []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "FIRST", "LAST", "BYTES", "SHA256", "VERIFIED", "INCARNATION"}
 
 // ManifestsCSV returns the response to the "STORE: manifests" query: the copies of one

@@ -15,11 +15,13 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// ManifestsCSV lists the copies of the requested queue manager only, quotes special
+// characters, and reports a copy whose content is missing as not verified.
 func TestManifestsCSV(t *testing.T) {
 	repo := newStore(t)
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
-	lost := receiver("AMQA000008")
-	put(t, repo, lost, testMetadata(), []byte("content"))
+	missingContent := receiver("AMQA000008")
+	put(t, repo, missingContent, testMetadata(), []byte("content"))
 	removeFile(t, globStore(t, repo, "*AMQA000008*.segment")[0])
 	other := receiver("AMQA000009")
 	other.ID.QueueManager = "PAYROLL"
@@ -40,6 +42,8 @@ func TestManifestsCSV(t *testing.T) {
 	}
 }
 
+// With a damaged manifest, ManifestsCSV returns the other rows and an error. It also
+// fails without a queue manager name and with a canceled context.
 func TestManifestsCSVWithDamagedManifest(t *testing.T) {
 	repo := newStore(t)
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("content"))
@@ -74,8 +78,9 @@ func (s storeQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error
 	return mq.Response{Body: body}, err
 }
 
-// ibmi.ReadJournal parses the output of ManifestsCSV and recognizes the archived
-// receivers as copies of the journal's receivers.
+// ibmi.ReadJournal, which observes an IBM i journal, can parse the output of
+// ManifestsCSV. The test archives three receivers of a recorded example system and
+// expects the observer to report their copies.
 func TestObserverReadsManifestsCSV(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "orders.mqt"))
 	if err != nil {

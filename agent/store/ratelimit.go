@@ -8,12 +8,13 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// defaultLogRate is the default limit for reading a local log, in bytes per
-// second. It is above the sustained write rate of a log and leaves disk bandwidth
-// for the queue manager.
+// defaultLogRate is the default limit, in bytes per second, for reading a log that is on
+// the same machine as mqhk. It is higher than the sustained rate at which a log is
+// written, but leaves disk bandwidth for the queue manager.
 const defaultLogRate = 100 << 20
 
-// A throttled read is limited to 1/16 s of data, within these bounds in bytes.
+// One Read of a throttledReader returns at most as many bytes as the rate allows in 1/16
+// s. That size is kept within these bounds.
 const (
 	minReadSize = 512
 	maxReadSize = 256 << 10
@@ -42,7 +43,8 @@ func (r *throttledReader) Read(b []byte) (int, error) {
 		return r.src.Read(b)
 	}
 	n, err := r.src.Read(b[:min(len(b), r.limiter.Burst())])
-	// WaitN would fail before the deadline, with an error that is not the context's.
+	// Limiter.WaitN is not used here, because it fails early if the wait would pass the
+	// context's deadline, and its error is then not the context's error.
 	if delay := r.limiter.ReserveN(time.Now(), n).Delay(); delay > 0 && err == nil {
 		err = sleep(r.ctx, delay)
 	}

@@ -12,9 +12,11 @@ import (
 	"time"
 )
 
+// Reading through a throttledReader takes about size/rate seconds, on the fake clock of
+// synctest. It may be slightly faster, because the limiter allows an initial burst.
 func TestRateLimit(t *testing.T) {
 	for _, test := range []struct {
-		rate             int64
+		rate             int64 // bytes per second; 0 means no limit
 		bytes            int
 		minTime, maxTime time.Duration
 	}{
@@ -43,7 +45,7 @@ func TestRateLimitSlowSource(t *testing.T) {
 		})
 		start := time.Now()
 		if _, err := io.CopyN(io.Discard, &throttledReader{ctx: t.Context(), src: slow, limiter: newLimiter(2)}, 10); err != nil || time.Since(start) != 10*time.Second {
-			t.Errorf("took %s, %v", time.Since(start), err)
+			t.Errorf("reading 10 bytes took %s, error %v; want 10s", time.Since(start), err)
 		}
 	})
 }
@@ -52,6 +54,8 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(b []byte) (int, error) { return f(b) }
 
+// A throttled read that would take 1000 seconds fails at the context's deadline, with the
+// context's error.
 func TestRateLimitContextDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -59,7 +63,7 @@ func TestRateLimitContextDeadline(t *testing.T) {
 		start := time.Now()
 		_, err := io.Copy(io.Discard, &throttledReader{ctx: ctx, src: iotest.OneByteReader(bytes.NewReader(make([]byte, 1000))), limiter: newLimiter(1)})
 		if !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Minute {
-			t.Errorf("%v after %s", err, time.Since(start))
+			t.Errorf("got %v after %s, want context.DeadlineExceeded after one minute", err, time.Since(start))
 		}
 	})
 }
@@ -79,29 +83,29 @@ func TestRateLimitIsShared(t *testing.T) {
 		}
 		wg.Wait()
 		if elapsed := time.Since(start); elapsed < 19*time.Second || elapsed > 20*time.Second {
-			t.Errorf("20 MiB at 1 MiB a second took %s", elapsed)
+			t.Errorf("20 MiB at 1 MiB/s took %s, want 19s to 20s", elapsed)
 		}
 	})
 }
 
-// Only local logs are rate limited by default.
+// By default, only a local log (one with Metadata.LogPath set) is rate limited.
 func TestDefaultRateLimit(t *testing.T) {
 	for name, test := range map[string]struct {
 		rate      int64
 		fullSpeed bool
-		log       string
+		logPath   string
 		want      int64 // bytes per second; 0 means no limit
 	}{
-		"local log":                   {0, false, "/var/mqm/log/QM1/active", defaultLogRate},
-		"higher configured rate":      {defaultLogRate * 4, false, "/var/mqm/log/QM1/active", defaultLogRate * 4},
-		"lower configured rate":       {1 << 20, false, "/var/mqm/log/QM1/active", 1 << 20},
-		"remote log":                  {0, false, "", 0},
-		"remote log, configured rate": {1 << 20, false, "", 1 << 20},
-		"full speed":                  {0, true, "/var/mqm/log/QM1/active", 0},
+		"local log":                   {logPath: "/var/mqm/log/QM1/active", want: defaultLogRate},
+		"higher configured rate":      {rate: defaultLogRate * 4, logPath: "/var/mqm/log/QM1/active", want: defaultLogRate * 4},
+		"lower configured rate":       {rate: 1 << 20, logPath: "/var/mqm/log/QM1/active", want: 1 << 20},
+		"remote log":                  {logPath: "", want: 0},
+		"remote log, configured rate": {rate: 1 << 20, logPath: "", want: 1 << 20},
+		"full speed":                  {fullSpeed: true, logPath: "/var/mqm/log/QM1/active", want: 0},
 	} {
 		repo := newStore(t, func(config *Config) { config.Rate, config.FullSpeed = test.rate, test.fullSpeed })
 		var got int64
-		if limiter := repo.limiterFor(Metadata{LogPath: test.log}); limiter != nil {
+		if limiter := repo.limiterFor(Metadata{LogPath: test.logPath}); limiter != nil {
 			got = int64(limiter.Limit())
 		}
 		if got != test.want {

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// removedSuffix marks a tombstone: the renamed manifest of a copy whose content has yet
-// to be removed.
+// removedSuffix is the file name suffix of a tombstone. A tombstone is the renamed
+// manifest of a copy that is being removed. It shows, even after a crash, that the copy's
+// content still has to be removed.
 const removedSuffix = ".removed"
 
 func (i identity) tombstonePath() string {
@@ -22,9 +23,10 @@ func (i identity) tombstonePath() string {
 // Remove durably removes a copy. The caller must ensure that no recovery needs it; see
 // [PlanPrune].
 //
-// The manifest is renamed first, so an interrupted removal leaves no listed copy, and the
-// next writer completes it. Remove returns ErrNotFound if the copy is gone or has
-// different content. If the manifest is unreadable, nothing is removed.
+// The manifest is first renamed to a tombstone. If the removal is then interrupted, the
+// copy is no longer listed, and the next process that writes to the directory completes
+// the removal. Remove returns ErrNotFound if the copy is gone or has different content.
+// If the manifest is unreadable, nothing is removed.
 func (r *Repository) Remove(ctx context.Context, cp recovery.Copy) error {
 	if err := r.remove(ctx, cp); err != nil {
 		return fmt.Errorf("store %s: removing %s: %w", r.name, cp.Segment, err)
@@ -58,7 +60,8 @@ func (r *Repository) remove(ctx context.Context, cp recovery.Copy) (err error) {
 	return finishRemoval(r.files, dir, id.stem())
 }
 
-// finishRemoval removes a segment's content and then its tombstone.
+// finishRemoval removes the content of a copy and then its tombstone. stem is the common
+// prefix of the copy's file names.
 func finishRemoval(files fsys.FS, dir, stem string) error {
 	tombstone := dir + "/" + stem + removedSuffix
 	if err := removeSegmentFiles(files, dir, stem, tombstone); err != nil {
@@ -70,9 +73,10 @@ func finishRemoval(files fsys.FS, dir, stem string) error {
 	return files.SyncDir(dir)
 }
 
-// finishRemovals completes interrupted removals in a directory with no other writers. If
-// the segment has been archived again, only the tombstone is removed.
-func finishRemovals(files fsys.FS, dir string, names []string) error {
+// resumeInterruptedRemovals completes the removal of each copy that has a tombstone among
+// names, the files in dir. If the segment has been archived again since, only the
+// tombstone is removed. No other goroutine or process may write to dir meanwhile.
+func resumeInterruptedRemovals(files fsys.FS, dir string, names []string) error {
 	for _, name := range names {
 		stem, isTombstone := strings.CutSuffix(name, removedSuffix)
 		if !isTombstone {

@@ -12,6 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
+// Remove deletes all files of one copy and no other. It does not remove a later copy of
+// the same segment that has different content.
 func TestRemove(t *testing.T) {
 	for name, encoding := range encodings {
 		t.Run(name, func(t *testing.T) {
@@ -22,10 +24,10 @@ func TestRemove(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := onlyCopy(t, repo); got != kept || repo.Verify(t.Context(), kept) != nil {
-				t.Errorf("listed %+v", got)
+				t.Errorf("List returned %+v, want the intact copy of the other extent", got)
 			}
 			if leftovers := globStore(t, repo, "*S0000007*"); len(leftovers) != 0 {
-				t.Errorf("files in the store: %v", leftovers)
+				t.Errorf("got files %v of the removed copy, want none", leftovers)
 			}
 			assertErrorIs(t, repo.Remove(t.Context(), removed), ErrNotFound)
 			put(t, repo, extent("S0000007.LOG"), Metadata{First: "7"}, []byte("another content"))
@@ -49,10 +51,12 @@ func TestRemoveDamagedCopy(t *testing.T) {
 	}
 	assertErrorIs(t, repo.Remove(t.Context(), badManifest), ErrBadManifest)
 	if len(globStore(t, repo, "*S0000007*")) != 0 || len(globStore(t, repo, "*S0000008*")) != 2 {
-		t.Errorf("files in the store: %v", globStore(t, repo, "*"))
+		t.Errorf("got files %v, want none for extent 7 and two for extent 8", globStore(t, repo, "*"))
 	}
 }
 
+// Removing a copy from a store that was never used fails without creating the store's
+// directory.
 func TestRemoveCreatesNothing(t *testing.T) {
 	repo := newStore(t)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
@@ -64,8 +68,9 @@ func TestRemoveCreatesNothing(t *testing.T) {
 	assertErrorIs(t, NewExternal("brms").Remove(t.Context(), c), ErrExternal)
 }
 
-// After a power failure at any operation, the copy is either intact or not listed, and
-// the next writer completes the removal.
+// After a power failure at any file system operation of Remove, the copy is either intact
+// or not listed, and the next Put completes the removal. The helpers that simulate power
+// failures are in crash_test.go.
 func TestPowerLostWhileRemoving(t *testing.T) {
 	content := randomBytes(8, 3000)
 	contents := map[string][]byte{"AMQA000006": content, "AMQA000007": content}
@@ -84,7 +89,7 @@ func TestPowerLostWhileRemoving(t *testing.T) {
 					crashDisk(files, seed)
 					repo = newStoreOn(files, withCompressionIf(compress))
 					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 1 {
-						t.Fatalf("after %d operations: %d copies, %v", after, n, err)
+						t.Fatalf("power failure after %d operations: got %d copies (Remove returned %v), want 1, or 2 if Remove failed", after, n, err)
 					}
 					n := assertCopiesIntact(t, repo, contents)
 					put(t, repo, receiver("AMQA000006"), testMetadata(), content) // already stored, so this only cleans up
@@ -97,7 +102,8 @@ func TestPowerLostWhileRemoving(t *testing.T) {
 	}
 }
 
-// Completing an interrupted removal never removes a newer copy of the segment.
+// A Remove fails halfway, the segment is archived again, and the power fails during that
+// Put. When the store later completes the removal, it must not remove the new copy.
 func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 	content := randomBytes(9, 3000)
 	contents := map[string][]byte{"AMQA000007": content}
@@ -111,10 +117,10 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 			injectFault(files, crashtest.Remove, errInjected)
 			assertErrorIs(t, repo.Remove(t.Context(), c), errInjected) // fails after renaming the manifest
 			if n := assertCopiesIntact(t, repo, contents); n != 0 {
-				t.Fatalf("%d copies", n)
+				t.Fatalf("got %d copies after the failed Remove, want 0", n)
 			}
 			failPowerAfter(files, after)
-			_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content)) // the same process
+			_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content)) // same Repository, without a restart
 			finished = err == nil
 			crashDisk(files, seed)
 			repo = newStoreOn(files)
@@ -133,7 +139,7 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 }
 
 // assertCleanedUp checks the number of manifests, and that no temporary files or
-// manifests marked as removed remain.
+// tombstones (manifests that Remove has renamed) remain.
 func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
 	t.Helper()
 	names, err := files.List("ORDERS.qm")
@@ -143,14 +149,16 @@ func assertCleanedUp(t *testing.T, files *crashtest.Disk, copies int) {
 			manifests++
 		}
 		if strings.HasSuffix(name, tempSuffix) || strings.HasSuffix(name, removedSuffix) {
-			t.Fatalf("files in the store: %v", names)
+			t.Fatalf("got files %v, want no temporary file or tombstone", names)
 		}
 	}
 	if err != nil || manifests != copies {
-		t.Fatalf("%d copies, left %v, %v", copies, names, err)
+		t.Fatalf("want %d manifests, got files %v, error %v", copies, names, err)
 	}
 }
 
+// The test renames a manifest to a tombstone, as if Remove had been interrupted after its
+// first step. The copy is no longer listed, and the next Put removes its files.
 func TestNextWriterCompletesRemoval(t *testing.T) {
 	repo := newStore(t)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
@@ -164,6 +172,6 @@ func TestNextWriterCompletesRemoval(t *testing.T) {
 	assertErrorIs(t, repo.Verify(t.Context(), c), ErrNotFound)
 	put(t, newStoreAt(t, repo.path), extent("S0000008.LOG"), Metadata{}, []byte("content"))
 	if leftovers, err := filepath.Glob(filepath.Join(repo.path, "*.qm", "*S0000007*")); err != nil || len(leftovers) != 0 {
-		t.Errorf("files in the store: %v, %v", leftovers, err)
+		t.Errorf("got files %v of the removed copy, error %v; want none", leftovers, err)
 	}
 }

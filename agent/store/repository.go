@@ -36,8 +36,9 @@ type Config struct {
 	Sequential bool
 	// Form is the default form of archived content. Empty means Plain.
 	Form Form
-	// Rate limits how fast segments are read, in bytes per second over all
-	// concurrent Puts. Zero means 100 MiB/s for local logs and no limit otherwise.
+	// Rate limits how fast segments are read, in bytes per second over all concurrent
+	// Puts. Zero means 100 MiB/s for a local log (one on the same machine as mqhk), and
+	// no limit for a remote log.
 	Rate int64
 	// FullSpeed disables the default rate limit. It also disables the low priority
 	// (Linux only) at which local logs are copied and copies are verified.
@@ -48,21 +49,22 @@ type Config struct {
 	Now func() time.Time
 }
 
-// Repository is a store that records its copies in manifests in a local directory
-// and leaves their content to a [Backend].
+// Repository is a store that keeps a [Manifest] for each copy in a local directory. The
+// manifest identifies the segment and records its size and digest. The content of the
+// copies is held by a [Backend].
 type Repository struct {
-	name         string
-	path         string  // absolute
-	files        fsys.FS // rooted at path
-	backend      Backend
-	locks        *lockManager
-	writeSlots   chan struct{} // semaphore for Backend.Write
-	defaultForm  Form
-	limiter      *rate.Limiter // for remote logs; nil means no limit
-	localLimiter *rate.Limiter // for local logs
-	fullSpeed    bool
-	checkLog     func(logPath string) error
-	now          func() time.Time
+	name          string
+	path          string  // absolute
+	files         fsys.FS // rooted at path
+	backend       Backend
+	locks         *lockManager
+	writeSlots    chan struct{} // semaphore for Backend.Write
+	defaultForm   Form
+	remoteLimiter *rate.Limiter // for remote logs; nil means no limit
+	localLimiter  *rate.Limiter // for local logs
+	fullSpeed     bool
+	checkLog      func(logPath string) error
+	now           func() time.Time
 }
 
 var _ Catalog = (*Repository)(nil)
@@ -83,11 +85,11 @@ func NewRepository(config Config) (*Repository, error) {
 func newRepository(config Config, files fsys.FS, lock lockFunc) *Repository {
 	r := &Repository{
 		name: config.Name, path: config.Path, files: files, backend: config.Backend, locks: newLockManager(lock),
-		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), limiter: newLimiter(config.Rate),
+		writeSlots: sharedPool.puts, defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
 		fullSpeed: config.FullSpeed, checkLog: config.CheckLog, now: config.Now,
 	}
-	r.localLimiter = r.limiter
-	if r.limiter == nil && !config.FullSpeed {
+	r.localLimiter = r.remoteLimiter
+	if r.remoteLimiter == nil && !config.FullSpeed {
 		r.localLimiter = newLimiter(defaultLogRate)
 	}
 	if r.backend == nil {
@@ -131,7 +133,7 @@ func (r *Repository) Name() string { return r.name }
 // CheckExists implements [Catalog].
 func (r *Repository) CheckExists(queueManager string) error {
 	dirs := []string{r.path}
-	if queueManager != "" { // the root may be an empty mount point
+	if queueManager != "" { // Check the subdirectory too, because the root may be an empty mount point.
 		dirs = append(dirs, filepath.Join(r.path, queueManagerDir(queueManager)))
 	}
 	for _, dir := range dirs {
@@ -173,8 +175,8 @@ func (r *Repository) Entries(ctx context.Context, queueManager string) iter.Seq2
 	}
 }
 
-// queueManagerDirs returns the directory of queueManager or, if it is empty, of all queue
-// managers.
+// queueManagerDirs returns the directory of queueManager or, if that name is empty, the
+// directories of all queue managers.
 func (r *Repository) queueManagerDirs(queueManager string) ([]string, error) {
 	if queueManager != "" {
 		return []string{queueManagerDir(queueManager)}, nil
@@ -233,8 +235,9 @@ func (r *Repository) newEntry(m Manifest, err error) (Entry, error) {
 	return Entry{m, m.toCopy(r.name, problem == nil), problem}, nil
 }
 
-// readManifest reads a manifest file and checks that it has the right name. A manifest
-// copied to another name would otherwise vouch for a different segment.
+// readManifest reads a manifest file and checks that the file name matches the segment
+// that the manifest describes. Otherwise a manifest that was copied to another name would
+// make a different segment appear to be archived.
 func (r *Repository) readManifest(name string) (Manifest, error) {
 	text, err := readManifestFile(r.files, name)
 	if err != nil {
@@ -294,9 +297,10 @@ func (r *Repository) lockSegment(ctx context.Context, id identity) (release func
 	return r.locks.acquire(ctx, dir, id.stem(), func() error { return cleanUpAfterCrash(r.files, dir) })
 }
 
-// recordVerification updates the damage status in the manifest if the verification result
-// changes it. The returned error always includes result, so damage is reported even if it
-// cannot be recorded.
+// recordVerification sets or clears m.Damage in the manifest file according to result,
+// the error from verifying the copy. It writes nothing if the status is unchanged or if
+// the verification failed for another reason, such as an I/O error. The returned error
+// always includes result, so damage is reported even if it cannot be recorded.
 func (r *Repository) recordVerification(ctx context.Context, m Manifest, result error) error {
 	damaged := errors.Is(result, ErrDamaged)
 	if !damaged && result != nil || damaged == (m.Damage != nil) {
@@ -319,14 +323,14 @@ func (r *Repository) recordVerification(ctx context.Context, m Manifest, result 
 
 // Put archives a segment. Once it returns nil, the copy survives a power failure.
 //
-// If an intact copy exists, Put compares content with it and returns it, or returns
-// ErrConflict if they differ. Save files are not compared, because two saves of one
-// receiver are never identical. A damaged copy is replaced.
+// If an intact copy exists, Put compares content with that copy and returns the copy, or
+// ErrConflict if they differ. IBM i save files are not compared, because two saves of one
+// journal receiver are never identical. A damaged copy is replaced.
 //
 // Truncated content is detected only if Metadata.Bytes is set.
 //
 // Put may be called for many segments at once; calls beyond the concurrency limit wait.
-// content may be read from another goroutine, but not after Put returns.
+// It may read content from another goroutine, but not after it has returned.
 func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Metadata, content io.Reader) (recovery.Copy, error) {
 	if meta.Form == "" {
 		meta.Form = r.defaultForm
@@ -336,7 +340,7 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Met
 		err = r.checkLog(meta.LogPath)
 	}
 	if err == nil {
-		opts := WriteOptions{meta.Bytes, meta.LogPath != "" && !r.fullSpeed}
+		opts := WriteOptions{Size: meta.Bytes, LowPriority: meta.LogPath != "" && !r.fullSpeed}
 		err = runWithPriority(opts.LowPriority, func() (err error) {
 			m, err = r.put(ctx, m, opts, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(meta)})
 			return err
@@ -352,7 +356,7 @@ func (r *Repository) limiterFor(meta Metadata) *rate.Limiter {
 	if meta.LogPath != "" {
 		return r.localLimiter
 	}
-	return r.limiter
+	return r.remoteLimiter
 }
 
 func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src io.Reader) (_ Manifest, err error) {
@@ -377,7 +381,8 @@ func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src
 	return m, r.backend.RemoveStale(m)
 }
 
-// writeContent waits for a write slot and passes the content to the backend.
+// writeContent waits until the concurrency limit allows another write, and then passes
+// the content to the backend.
 func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
 	release, err := acquireSlot(ctx, r.writeSlots)
 	if err != nil {
@@ -388,8 +393,8 @@ func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOp
 }
 
 // findIntact returns the manifest of an existing, intact copy. It returns nil if the copy
-// or its manifest is missing or damaged and may be replaced. A manifest of another
-// version is an error.
+// or its manifest is missing or damaged and may be replaced. A manifest in an unsupported
+// format version is an error, because it must not be overwritten.
 func (r *Repository) findIntact(ctx context.Context, id identity, lowPriority bool) (*Manifest, error) {
 	m, err := r.find(id)
 	if err == nil {
@@ -403,7 +408,7 @@ func (r *Repository) findIntact(ctx context.Context, id identity, lowPriority bo
 	case err != nil:
 		return nil, err
 	}
-	if m.Damage != nil { // the damage was transient
+	if m.Damage != nil { // The copy was marked as damaged, but has just passed verification.
 		m.Damage = nil
 		err = r.writeManifest(m)
 	}
@@ -422,18 +427,6 @@ func compareContent(m Manifest, src io.Reader) error {
 	if sum.bytes != m.Bytes || sum.digest() != m.SHA256 {
 		return fmt.Errorf("%w: %d bytes with SHA-256 %s; archived %s: %d bytes with %s",
 			ErrConflict, sum.bytes, sum.digest(), m.Created.Format(time.RFC3339), m.Bytes, m.SHA256)
-	}
-	return nil
-}
-
-// CheckSize returns ErrInvalidSegment if the content is empty, or if want is positive and
-// differs from m.Bytes.
-func (m Manifest) CheckSize(want int64) error {
-	switch {
-	case m.Bytes == 0:
-		return fmt.Errorf("%w: it is empty", ErrInvalidSegment)
-	case want > 0 && m.Bytes != want:
-		return fmt.Errorf("%w: read %d bytes, expected %d", ErrInvalidSegment, m.Bytes, want)
 	}
 	return nil
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // safeFS is the file tree of a store. It rejects anything but regular files and
-// directories: a symbolic link could redirect a copy elsewhere or feed foreign data to a
-// restore. The root itself may be reached through a link.
+// directories, because a symbolic link could redirect a copy elsewhere or make a restore
+// read data from outside the store. The root itself may be reached through a link.
 type safeFS struct {
 	files fsys.FS
 	root  string
@@ -39,7 +39,8 @@ func (s safeFS) checkRoot() error {
 	return nil
 }
 
-// checkPath checks the root and every existing element of name.
+// checkPath checks the root, and that every existing element of the path name is a
+// directory or a regular file.
 func (s safeFS) checkPath(name string) error {
 	if err := s.checkRoot(); err != nil {
 		return err

@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Store holds copies of log segments. It is safe for concurrent use by goroutines and
-// processes.
+// Store holds archived copies of log segments. Each copy has a [Manifest], which
+// identifies the segment and records its size and digest. A Store is safe for concurrent
+// use by goroutines and processes.
 type Store interface {
 	// Name returns the name of the store in the configuration.
 	Name() string
@@ -35,7 +36,7 @@ type Store interface {
 
 // Pruner removes copies that no recovery needs.
 type Pruner interface {
-	// Entries is [Catalog.Entries].
+	// Entries is the same method as [Catalog.Entries].
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
 	// Prune removes the copies that [PlanPrune] selects and returns all decisions.
 	Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error)
@@ -58,9 +59,10 @@ type Catalog interface {
 	// Entries is like List, but also yields each manifest and the reason a copy is
 	// unverified.
 	Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error]
-	// CheckExists returns an error wrapping ErrMissing if the store has no
-	// directory for the queue manager or, if none is named, for any. The first
-	// Put creates that directory, and nothing removes it.
+	// CheckExists returns an error wrapping ErrMissing if the store has no directory for
+	// queueManager. If queueManager is empty, the directory of any queue manager is
+	// enough. The first Put creates such a directory and mqhk never removes it, so its
+	// absence suggests that the store is not mounted.
 	CheckExists(queueManager string) error
 }
 
@@ -75,14 +77,17 @@ const (
 
 // Metadata describes a segment to be archived. Empty fields mean unknown unless noted.
 type Metadata struct {
-	// Opened and Closed are the attach and detach times by the target's clock, in any
-	// format that mq.ParseTimestamp accepts. They are empty on platforms without them. A
+	// Opened and Closed are the times, by the target's clock, at which an IBM i journal
+	// receiver was attached to and detached from its journal, in any format that
+	// mq.ParseTimestamp accepts. They are empty on platforms without such times. A
 	// segment with only an attach time may still be in use and is rejected.
 	Opened, Closed string
-	// First and Last are the first and last entry, in the platform's numbering.
+	// First and Last are the first and last log entry of the segment, in the platform's
+	// numbering.
 	First, Last string
-	// Incarnation identifies the instance of the log, as in recovery.Inventory: queue
-	// manager ID, log start and path. It distinguishes extents of the same name.
+	// Incarnation identifies one lifetime of the log, as in recovery.Inventory. It
+	// consists of the queue manager ID and the log's start time and path, and changes
+	// when the log is re-created. It distinguishes extents of the same name.
 	Incarnation string
 	// Mode (such as "0660"), Owner and Group describe the segment's file, so that a
 	// restore can reproduce them.
@@ -104,10 +109,11 @@ type Metadata struct {
 	Run string
 }
 
-// RecoveryPoint is a recovery point as recorded in a manifest.
+// RecoveryPoint is the place in the log at which one kind of recovery would start, as
+// recorded in a manifest.
 type RecoveryPoint struct {
 	Kind    string `json:"kind"`              // restart, media, published, ...
-	Segment string `json:"segment,omitempty"` // if MQ reported one
+	Segment string `json:"segment,omitempty"` // name of the segment, if MQ reported one
 	Entry   string `json:"entry,omitempty"`   // time of the oldest entry, as MQ reported it
 	Source  string `json:"source"`            // where an administrator can verify it
 }
@@ -151,7 +157,8 @@ type WriteOptions struct {
 	LowPriority bool  // use low CPU and I/O priority
 }
 
-// ErrMissing reports that the directory of a store does not exist.
+// ErrMissing reports that the directory of a store does not exist. Its text follows the
+// name of the store in a message.
 var ErrMissing = errors.New("is missing")
 
 // Errors that describe a stored copy.
@@ -184,7 +191,8 @@ var (
 	ErrIrregularFile = errors.New("not a regular file or directory")
 	// ErrExternal is returned by the methods of an [External] store.
 	ErrExternal = errors.New("an external store holds no copies; the site saves the segments itself")
-	// ErrRemoveUnsupported reports that the site's archive product manages retention.
+	// ErrRemoveUnsupported reports that the user's archive product, not mqhk, decides
+	// when copies are removed.
 	ErrRemoveUnsupported = errors.New("copies in this store are removed by the site's archive product, not by mqhk")
 	// ErrBusy reports a timeout waiting for the lock on a queue manager's directory.
 	ErrBusy = errors.New("another process is archiving segments of this queue manager")

@@ -11,7 +11,8 @@ import (
 // DriverName is the database/sql driver used on this platform.
 const DriverName = "sqlite"
 
-// journalMode WAL allows reads while one process writes.
+// journalMode selects SQLite's write-ahead log (WAL), which allows reads while one
+// process writes.
 const journalMode = "WAL"
 
 // resultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or

@@ -11,10 +11,11 @@ import (
 // not build on AIX.
 const DriverName = "sqlite3"
 
-// journalMode is a rollback journal, because this driver has no shared memory on AIX,
-// which limits WAL mode to one process. Readers and the writer therefore block each
-// other. The lock is a file next to the database (build tag sqlite3_dotlk); a stale one
-// is removed by the next process.
+// journalMode selects SQLite's rollback journal instead of its write-ahead log (WAL).
+// This driver has no shared memory on AIX, so only one process at a time could use WAL
+// mode. With a rollback journal, readers and the writer block each other. The lock is a
+// file next to the database (build tag sqlite3_dotlk); the next process removes a stale
+// lock file.
 const journalMode = "DELETE"
 
 // resultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or

@@ -39,7 +39,8 @@ const (
 	sqliteCantOpen = 14
 	sqliteNotADB   = 26
 
-	// Extended codes: the WAL index could not be created or extended.
+	// These extended codes mean that the shared-memory index of the write-ahead log could
+	// not be created or extended, which happens when the disk is full.
 	sqliteShmOpen = 4618
 	sqliteShmSize = 4874
 )
@@ -59,7 +60,7 @@ func Classify(err error) error {
 	if code == sqliteShmOpen || code == sqliteShmSize {
 		code = sqliteFull
 	}
-	// the low byte is the primary code
+	// The low byte of an extended code is the primary code.
 	if cause, ok := errorsByCode[code&0xff]; ok && !errors.Is(err, cause) {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Not even root may write another user's ledger.
+// Open rejects a directory that belongs to another user, even if the process runs as
+// root.
 func TestOpenRejectsOtherOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can change the owner of a directory")
@@ -20,6 +21,7 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
+	// 65534 is the user "nobody".
 	if err := os.Chown(dir, 65534, 65534); err != nil {
 		t.Skip(err)
 	}

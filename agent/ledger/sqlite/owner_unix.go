@@ -9,8 +9,9 @@ import (
 	"syscall"
 )
 
-// checkOwner rejects a directory that belongs to another user. This applies to root
-// too, because the owner could not write the files that root creates.
+// checkOwner rejects a directory that belongs to another user. It does so even if mqhk
+// runs as root, because the directory's owner could not write the files that root
+// creates.
 func checkOwner(info fs.FileInfo) error {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	if !ok || int(stat.Uid) == os.Geteuid() {

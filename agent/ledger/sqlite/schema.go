@@ -13,11 +13,19 @@ const applicationID = 0x4d51484b
 // migrations[i] upgrades the schema from version i (PRAGMA user_version) to i+1. Never
 // change a released migration; append a new one.
 //
-// The tables are:
+// Some table names are older than the terms that the Go code uses. The tables are:
 //   - trail: the append-only audit log, which is authoritative.
-//   - run, run_target, open_intent: indexes derived from the audit log.
-//   - lease, firing: current leases and the state of scheduled runs.
-//   - unneeded, point, sample, sample_day: observations.
+//   - run, run_target: a summary of each run and of its result on each target, derived
+//     from the audit log.
+//   - open_intent: actions that were about to be performed and have no final outcome yet,
+//     derived from the audit log.
+//   - lease: which process may currently run a task on a target. The epoch increases with
+//     each new holder.
+//   - firing: the state of each scheduled run.
+//   - unneeded: log segments that no recovery needs, and since when.
+//   - point: past positions in the log at which a restart or a media recovery would
+//     start.
+//   - sample, sample_day: recent and daily measurements of z/OS objects, for forecasts.
 var migrations = []string{`
 CREATE TABLE trail (
 	seq    INTEGER PRIMARY KEY,

@@ -7,6 +7,7 @@ import (
 	"testing"
 )
 
+// insertRun initializes a new database with one row of test data.
 func insertRun(db *sql.DB) error {
 	_, err := db.Exec("INSERT INTO run VALUES ('1', 1, 2, 'apply', 0, 1, 2, 'done', 'host1')")
 	return err
@@ -35,7 +36,7 @@ func TestConcurrentMigration(t *testing.T) {
 			defer migrated.Close()
 			var runs int
 			if err := migrated.QueryRow("SELECT count(*) FROM run").Scan(&runs); err != nil || runs != 1 {
-				t.Errorf("%d runs, %v", runs, err)
+				t.Errorf("got %d runs after the migration, error %v; want 1", runs, err)
 			}
 			if _, err := migrated.Exec("SELECT x FROM later"); err != nil {
 				t.Error(err)
@@ -44,6 +45,6 @@ func TestConcurrentMigration(t *testing.T) {
 	}
 	wg.Wait()
 	if version, err := schemaVersion(t.Context(), db); err != nil || version != len(migrations) {
-		t.Errorf("version %d, %v", version, err)
+		t.Errorf("got schema version %d, error %v; want the latest version", version, err)
 	}
 }

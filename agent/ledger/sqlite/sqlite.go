@@ -39,7 +39,7 @@ type Options struct {
 	// Pragmas are additional pragmas to run on every connection.
 	Pragmas []string
 
-	immutable bool // read the file without locks or a WAL
+	immutable bool // read the file without locks or a write-ahead log (WAL)
 }
 
 // Open opens the database in dir and migrates it to the current schema. If
@@ -81,11 +81,11 @@ func prepareDir(dir string) error {
 	case !info.IsDir():
 		return fmt.Errorf("%s is not a directory", dir)
 	case runtime.GOOS != "windows" && info.Mode().Perm()&groupOrOtherWrite != 0:
-		remedy, ok := shell.Line("chmod", "go-w", dir)
+		advice, ok := shell.Line("chmod", "go-w", dir)
 		if !ok { // the path is not printable
-			remedy = "remove write permission for group and others"
+			advice = "remove write permission for group and others"
 		}
-		return fmt.Errorf("the directory is writable by other users (mode %04o), who could change what mqhk deletes; %s", info.Mode().Perm(), remedy)
+		return fmt.Errorf("the directory is writable by other users (mode %04o), who could change what mqhk deletes; %s", info.Mode().Perm(), advice)
 	}
 	if err := checkOwner(info); err != nil {
 		return fmt.Errorf("%s: %w", dir, err)
@@ -155,9 +155,10 @@ func OpenReadOnly(ctx context.Context, dir string, options Options) (ReadOnlyDB,
 	if !diskFull && !errors.Is(err, ErrReadOnly) {
 		return db, err
 	}
-	// Even a reader creates the WAL index, which fails on a full or read-only file
-	// system. Without a WAL the database file is complete; with one, exclusive
-	// locking keeps the index in memory (sqlite.org/wal.html#noshm).
+	// Even a reader creates an index file for SQLite's write-ahead log (WAL), and that
+	// has just failed because the file system is full or read-only. If there is no WAL,
+	// the database file is complete and can be read as immutable. Otherwise, exclusive
+	// locking makes SQLite keep the index in memory (sqlite.org/wal.html#noshm).
 	if isEmpty(path+"-wal") && isEmpty(path+"-journal") {
 		options.immutable = true
 	} else {
@@ -199,12 +200,14 @@ func connect(path string, options Options) (*sql.DB, error) {
 	return db, nil
 }
 
-// dataSourceName returns a URI that both drivers accept.
+// dataSourceName returns the URI of the database, in a form that the drivers in both
+// driver.go and driver_aix.go accept.
 //
-// synchronous=FULL makes commits durable. Immediate transactions take the write
-// lock at BEGIN, where SQLite can still wait for it (sqlite.org/isolation.html).
-// Readers also use mode=rw, because mode=ro leaves the WAL files behind on close
-// (sqlite.org/wal.html#readonly); SQLite opens a write-protected file read-only.
+// synchronous=FULL makes commits durable. Immediate transactions take the write lock at
+// BEGIN, where SQLite can still wait for it (sqlite.org/isolation.html). Readers also use
+// mode=rw, because mode=ro leaves the WAL files behind on close
+// (sqlite.org/wal.html#readonly). SQLite still opens a write-protected file, for reading
+// only.
 func dataSourceName(path string, options Options) string {
 	timeout := cmp.Or(options.BusyTimeout, defaultBusyTimeout)
 	query := url.Values{"mode": {"rw"}, "_txlock": {"immediate"}}

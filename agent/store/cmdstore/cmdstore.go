@@ -1,5 +1,6 @@
-// Package cmdstore implements stores of kind "command", which pass segments to the
-// site's archive product by running its commands. Manifests are kept locally.
+// Package cmdstore implements stores of kind "command". Such a store passes segments to
+// the user's own archive product by running three configured commands: archive, verify
+// and restore. The manifests, which describe the copies, are kept in a local directory.
 package cmdstore
 
 import (
@@ -92,6 +93,7 @@ func (b backend) CanRemove() bool { return false }
 // Stat always succeeds, because only the verify command can check a copy.
 func (b backend) Stat(store.Manifest) error { return nil }
 
+// RemoveStale does nothing, because the archive product manages the content.
 func (b backend) RemoveStale(store.Manifest) error { return nil }
 
 // Write runs the archive command and then the verify command.
@@ -133,8 +135,9 @@ func (b backend) Open(ctx context.Context, m store.Manifest) (io.ReadCloser, err
 	return store.NewVerifyingReader(process, m), nil
 }
 
-// hashingReader hashes a command's input and records how reading ended. It needs a mutex
-// because a Read may still be in progress after the command is killed.
+// hashingReader is the standard input of the archive command. It hashes the data and
+// records whether reading ended with EOF or an error. It needs a mutex because a Read may
+// still be in progress after the command is killed.
 type hashingReader struct {
 	src io.Reader
 

@@ -16,14 +16,19 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 )
 
+// fakeArchiveArg is the argument that makes the test binary run fakeArchive; see
+// TestMain.
 const fakeArchiveArg = "site-archive-for-test"
 
-// fakeArchive implements the archive commands on a directory. Its arguments are MODE DIR
-// KEY [SHA256]. Besides archive, verify and restore, the modes are:
+// fakeArchive is the main function of a child process that acts as an archive product,
+// which keeps its copies in a directory. Its arguments are MODE DIR KEY [SHA256]. It
+// exits with status 3 on failure. The modes archive, verify and restore work correctly.
+// The others misbehave:
 //   - half: read only the start of the input and exit with status 0
 //   - noise: write a lot of output and fail
 //   - wait: hang
 //   - environment: print the environment and fail
+//   - any other mode: do nothing and exit with status 0
 func fakeArchive(args []string) int {
 	mode, file := args[0], filepath.Join(args[1], args[2])
 	content, err := []byte(nil), error(nil)
@@ -76,7 +81,8 @@ func testConfig(t *testing.T, dir, archive, verify, restore string, change ...fu
 	return config
 }
 
-// newStore returns a store and the directory of its fake archive.
+// newStore returns a store and the directory of its fake archive. The string arguments
+// are the fakeArchive modes of the store's three commands.
 func newStore(t *testing.T, archive, verify, restore string, change ...func(*Config)) (*store.Repository, string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -87,6 +93,8 @@ func newStore(t *testing.T, archive, verify, restore string, change ...func(*Con
 	return repo, dir
 }
 
+// A segment is archived, verified and restored through the commands. Damage in the
+// archive is detected, and a second Put repairs it.
 func TestPutVerifyRestore(t *testing.T) {
 	s, dir := newStore(t, "archive", "verify", "restore")
 	content := bytes.Repeat([]byte("0123456789abcdef"), 1<<12)
@@ -98,7 +106,7 @@ func TestPutVerifyRestore(t *testing.T) {
 		t.Error(err)
 	}
 	if got, err := readCopy(s, c); err != nil || !bytes.Equal(got, content) {
-		t.Errorf("restored %d bytes, %v", len(got), err)
+		t.Errorf("read %d bytes, error %v; want the original content", len(got), err)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	if err != nil || len(files) != 1 {
@@ -113,17 +121,19 @@ func TestPutVerifyRestore(t *testing.T) {
 	assertErrorIs(t, err, store.ErrDamaged)
 	assertErrorIs(t, s.Verify(t.Context(), c), store.ErrDamaged)
 	if onlyCopy(t, s).Verified {
-		t.Error("listed as verified")
+		t.Error("the damaged copy is listed as verified")
 	}
 	put(t, s, content)
 	if !onlyCopy(t, s).Verified {
-		t.Error("not verified after a second Put")
+		t.Error("the copy is not listed as verified after a second Put")
 	}
 }
 
+// If the archive or verify command misbehaves, Put fails with an error of limited length
+// and lists no copy.
 func TestCommandFailure(t *testing.T) {
 	for _, test := range []struct {
-		archive, verify, want string
+		archive, verify, want string // two fakeArchive modes, and text that the error must contain
 	}{
 		{"half", "verify", "before reading all input"},
 		{"noise", "verify", "exit status 3"},
@@ -137,7 +147,7 @@ func TestCommandFailure(t *testing.T) {
 			t.Errorf("%s: %.300v, want %q", test.archive, err, test.want)
 		}
 		if len(fmt.Sprint(err)) > 2*maxOutput+1000 {
-			t.Errorf("%s: an error of %d bytes", test.archive, len(err.Error()))
+			t.Errorf("%s: the error has %d bytes, want the command's output to be truncated", test.archive, len(err.Error()))
 		}
 		if copies, errs := listAll(s, ""); len(copies)+len(errs) != 0 {
 			t.Errorf("%s: List returned %+v, errors %v", test.archive, copies, errs)
@@ -145,6 +155,8 @@ func TestCommandFailure(t *testing.T) {
 	}
 }
 
+// A command that hangs is stopped by the timeout or by cancellation. A timeout of the
+// verify command does not count as damage.
 func TestCommandTimeout(t *testing.T) {
 	shortTimeout := func(config *Config) { config.Timeout = 50 * time.Millisecond }
 	s, _ := newStore(t, "wait", "wait", "wait", shortTimeout)
@@ -169,6 +181,8 @@ func TestCommandTimeout(t *testing.T) {
 	}
 }
 
+// Closing a copy before it has been read to the end stops the restore command without an
+// error.
 func TestCloseBeforeEOF(t *testing.T) {
 	s, _ := newStore(t, "archive", "verify", "restore")
 	c := put(t, s, make([]byte, 4<<20))
@@ -184,6 +198,8 @@ func TestCloseBeforeEOF(t *testing.T) {
 	}
 }
 
+// A command inherits the variables that Config.Env names, but no others that might hold
+// secrets.
 func TestCommandEnvironment(t *testing.T) {
 	t.Setenv("DB_PASSWORD", "swordfish")
 	t.Setenv("DSM_DIR", "dsm")
@@ -194,6 +210,8 @@ func TestCommandEnvironment(t *testing.T) {
 	}
 }
 
+// Invalid command lines and configurations are rejected. Placeholders are expanded
+// without a shell, and a value cannot turn an argument into an option.
 func TestArguments(t *testing.T) {
 	absolute := filepath.Join(t.TempDir(), "dsmc")
 	for _, bad := range [][]string{nil, {"dsmc"}, {absolute, "{size}"}, {absolute, "{sha256}"}, {absolute, "a\x00b"}} {

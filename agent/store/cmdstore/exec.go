@@ -19,8 +19,9 @@ import (
 	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
-// The placeholders allowed in command arguments. The size and digest are not yet known
-// when the archive command starts.
+// These are the placeholders, such as {segment}, that may appear in the arguments of the
+// configured commands (see [Config]). The size and digest are not yet known when the
+// archive command starts.
 var (
 	archivePlaceholders = []string{"queue_manager", "library", "segment", "opened", "closed", "key"}
 	allPlaceholders     = append(slices.Clone(archivePlaceholders), "bytes", "sha256")
@@ -28,17 +29,18 @@ var (
 
 var placeholderPattern = regexp.MustCompile(`\{[^{}]*\}`)
 
-// validateArgs checks a command line. The program must have an absolute path, so that
+// validateArgs checks the command line args, which may use only the allowed placeholders.
+// name identifies the command in errors. The program must have an absolute path, so that
 // PATH cannot decide which program receives message data.
-func validateArgs(name string, args, known []string) error {
+func validateArgs(name string, args, allowed []string) error {
 	if len(args) == 0 || !filepath.IsAbs(args[0]) {
 		return fmt.Errorf("command %s: the first element must be the absolute path of a program", name)
 	}
 	var errs []error
 	for _, arg := range args {
 		for _, p := range placeholderPattern.FindAllString(arg, -1) {
-			if !slices.Contains(known, strings.Trim(p, "{}")) {
-				errs = append(errs, fmt.Errorf("command %s: unknown placeholder %s; use {%s}", name, p, strings.Join(known, "}, {")))
+			if !slices.Contains(allowed, strings.Trim(p, "{}")) {
+				errs = append(errs, fmt.Errorf("command %s: unknown placeholder %s; use {%s}", name, p, strings.Join(allowed, "}, {")))
 			}
 		}
 		if strings.ContainsRune(arg, 0) {
@@ -72,9 +74,9 @@ const (
 	waitDelay = 5 * time.Second
 )
 
-// command prepares a command with expanded arguments and a minimal environment. Its whole
-// process group is killed when ctx is done.
-func (b backend) command(ctx context.Context, args []string, m store.Manifest) (*exec.Cmd, error) {
+// newCommand prepares a command with expanded arguments and a minimal environment. Its
+// whole process group is killed when ctx is done.
+func (b backend) newCommand(ctx context.Context, args []string, m store.Manifest) (*exec.Cmd, error) {
 	expanded, err := expandArgs(args, m)
 	if err != nil {
 		return nil, err
@@ -91,11 +93,12 @@ func (b backend) command(ctx context.Context, args []string, m store.Manifest) (
 	return cmd, nil
 }
 
-// run runs a command to completion. A non-zero exit status wraps *exec.ExitError.
+// run runs a command to completion. If the exit status is not zero, the error wraps
+// *exec.ExitError.
 func (b backend) run(ctx context.Context, name string, args []string, m store.Manifest, input io.Reader) error {
 	cmdCtx, cancel := context.WithTimeout(ctx, b.config.Timeout)
 	defer cancel()
-	cmd, err := b.command(cmdCtx, args, m)
+	cmd, err := b.newCommand(cmdCtx, args, m)
 	if err != nil {
 		return err
 	}
@@ -118,14 +121,14 @@ func (b backend) wrapError(ctx context.Context, name string, err error, output *
 }
 
 // start starts a command and returns a reader for its standard output.
-func (b backend) start(ctx context.Context, name string, args []string, m store.Manifest) (*process, error) {
+func (b backend) start(ctx context.Context, name string, args []string, m store.Manifest) (*outputReader, error) {
 	cmdCtx, cancel := context.WithTimeout(ctx, b.config.Timeout)
-	cmd, err := b.command(cmdCtx, args, m)
+	cmd, err := b.newCommand(cmdCtx, args, m)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	p := &process{stderr: &prefixBuffer{}, cancel: cancel}
+	p := &outputReader{stderr: &prefixBuffer{}, cancel: cancel}
 	cmd.Stderr = p.stderr
 	stdout, err := cmd.StdoutPipe()
 	if err == nil {
@@ -140,9 +143,9 @@ func (b backend) start(ctx context.Context, name string, args []string, m store.
 	return p, nil
 }
 
-// process reads a command's standard output. It returns io.EOF only if the command
+// outputReader reads a command's standard output. It returns io.EOF only if the command
 // succeeds.
-type process struct {
+type outputReader struct {
 	stdout io.Reader
 	stderr *prefixBuffer
 	wait   func() error
@@ -150,7 +153,7 @@ type process struct {
 	err    error // final result of Read; nil while the command may be running
 }
 
-func (p *process) Read(b []byte) (int, error) {
+func (p *outputReader) Read(b []byte) (int, error) {
 	if p.err != nil {
 		return 0, p.err
 	}
@@ -166,7 +169,7 @@ func (p *process) Read(b []byte) (int, error) {
 }
 
 // Close kills the command if it is still running.
-func (p *process) Close() error {
+func (p *outputReader) Close() error {
 	p.cancel()
 	if p.err == nil {
 		p.err = errors.New("the output of the command was closed")

@@ -16,7 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// TestMain also lets the test binary act as the archive commands.
+// TestMain also lets the test binary act as the archive product; see fakeArchive.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == fakeArchiveArg {
 		os.Exit(fakeArchive(os.Args[2:]))
@@ -24,6 +24,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
+// testSegment and testMetadata describe the IBM i journal receiver that the tests
+// archive.
 var (
 	testSegment  = recovery.Segment{ID: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000007"}, State: recovery.Online}
 	testMetadata = store.Metadata{Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", First: "9120044", Last: "9531915"}
@@ -38,6 +40,7 @@ func testManifest() store.Manifest {
 
 func digestOf(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }
 
+// put archives content as testSegment and fails the test on an error.
 func put(t *testing.T, s store.Store, content []byte) recovery.Copy {
 	t.Helper()
 	c, err := s.Put(t.Context(), testSegment, testMetadata, bytes.NewReader(content))
@@ -72,7 +75,7 @@ func onlyCopy(t *testing.T, s store.Store) recovery.Copy {
 	t.Helper()
 	copies, errs := listAll(s, "ORDERS")
 	if len(copies) != 1 || len(errs) != 0 {
-		t.Fatalf("listed %+v, %v", copies, errs)
+		t.Fatalf("List returned %+v, errors %v; want exactly one copy", copies, errs)
 	}
 	return copies[0]
 }

@@ -1,5 +1,5 @@
-// Package dirstore implements stores of kind "directory" and "savf", which
-// archive segments to a local directory.
+// Package dirstore implements stores that archive segments to a local directory: the
+// kinds "directory" and, for IBM i save files, "savf".
 package dirstore
 
 import (
