@@ -13,22 +13,24 @@ const PageSize = 4096
 // ErrLimits reports a file count or size outside the limits of the MQ release.
 var ErrLimits = errors.New("not allowed in this MQ release")
 
-// Limits are the log limits and defaults of an MQ release.
+// Limits are the log limits and defaults of an MQ release. A log consists of primary
+// files, which are always allocated, and secondary files, which are added when the
+// primary files are full. Each file has LogFilePages pages.
 type Limits struct {
 	MinPrimary, MaxPrimary     int
 	MinSecondary, MaxSecondary int
 	MinSum, MaxSum             int  // of primary and secondary files
 	SumAppliesToLinear         bool // MaxSum also applies to linear logs
 	MinPages, MaxPages         int
-	Primary, Secondary, Pages  int // defaults
+	Primary /*rename:Primary:DefaultPrimary*/, Secondary /*rename:Secondary:DefaultSecondary*/, Pages/*rename:Pages:DefaultPages*/ int
 }
 
 // LimitsOf returns the limits of a release such as "9.4.0" or "5.3". An invalid release
 // is treated as the newest.
 //
-// Up to 6.0, circular logs have at most 63 files and linear logs have no limit. The
-// minimum LogFilePages, and the maximum up to 6.0, were not checked against IBM's
-// documentation.
+// Up to MQ 6.0, circular logs have at most 63 files and linear logs have no limit. Two
+// values have not been checked against IBM's documentation: the minimum of LogFilePages,
+// and its maximum up to MQ 6.0.
 func LimitsOf(release string, windows bool) Limits {
 	l := Limits{MinPrimary: 2, MinSecondary: 1, MinSum: 3, Primary: 3, Secondary: 2, MinPages: 64}
 	if windows {

@@ -1,20 +1,23 @@
 package logsize
 
 // Overhead is the approximate log space that each operation uses, in bytes, from IBM's
-// topic "Calculating the size of the log".
+// topic "Calculating the size of the log". A long message is logged in several parts,
+// which IBM calls segments; they are unrelated to the log segments of other packages.
 type Overhead struct {
-	Put          int64 // plus the message length
-	PutSegment   int64 // per segment, if the message is longer than Segment
-	Segment      int64
-	Get          int64
-	Commit       int64
-	Backout      int64
-	BackoutEach  int64 // per put or get backed out
-	Image        int64 // plus the queue's content
-	ImageSegment int64 // per ImagePart bytes of content
-	ImagePart    int64
-	Checkpoint   int64
-	ActiveUnit   int64 // per active unit of work in a checkpoint
+	Put        int64 // per put, in addition to the message length
+	PutSegment int64 // per segment, if the message is longer than MaxSegmentLength
+	// longest part of a message in one log record
+	Segment/*rename:Segment:MaxSegmentLength*/ int64
+	Get                                                         int64
+	Commit                                                      int64
+	Backout                                                     int64
+	BackoutEach                                                 int64 // per put or get backed out
+	Image                                                       int64 // per media image, in addition to the queue's content
+	ImageSegment/*rename:ImageSegment:ImagePartOverhead*/ int64 // per part of an image
+	// bytes of content in one part of an image
+	ImagePart/*rename:ImagePart:ImagePartLength*/ int64
+	Checkpoint int64
+	ActiveUnit int64 // per active unit of work in a checkpoint
 }
 
 // OverheadOf returns the overheads of a release. Up to 8.0, long messages are split into

@@ -18,7 +18,9 @@ import (
 )
 
 // A simulated log of the calculated size never fills and never needs a secondary file,
-// even at a constant peak rate with back-to-back long units of work.
+// even at a constant peak rate with back-to-back long units of work. The simulation
+// covers three of the longest units of work and checkpoint intervals, and two media image
+// intervals.
 func TestCalculatedSizeSustainsLoad(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
@@ -27,10 +29,10 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := newLogDriver(t, load, size)
-		s.run(t, 3*(load.LongestUnitOfWork+s.size.Checkpoint)+2*load.ImageInterval)
-		if s.maxRestartExtents > size.Primary {
-			t.Errorf("a restart needed %d extents, but there are %d primary files: %+v", s.maxRestartExtents, size.Primary, size)
+		driver := newLogDriver(t, load, size)
+		driver.run(t, 3*(load.LongestUnitOfWork+driver.size.Checkpoint)+2*load.ImageInterval)
+		if driver.maxRestartExtents > size.Primary {
+			t.Errorf("a restart needed %d extents, but there are %d primary files: %+v", driver.maxRestartExtents, size.Primary, size)
 		}
 	})
 }
@@ -60,60 +62,65 @@ func drawLoad(t *rapid.T) logsize.Workload {
 
 // logDriver writes the records that a queue manager would write under a load.
 type logDriver struct {
-	load              logsize.Workload
-	size              logsize.Size
-	overhead          logsize.Overhead
-	disk              fsys.FS
-	log               *extents.Log
-	w                 *wal.Writer
-	unitStart         wal.LSN // first record of the long unit of work
-	media             wal.LSN
+	load      logsize.Workload
+	size      logsize.Size
+	overhead  logsize.Overhead
+	disk      fsys.FS
+	log       *extents.Log
+	writer    *wal.Writer
+	unitStart wal.LSN // position of the first record of the long unit of work that is in progress
+	// start of the newest media image, which is the media recovery point
+	mediaPoint        wal.LSN
 	maxRestartExtents int // most extents that a restart has needed
 }
 
 func newLogDriver(t *rapid.T, load logsize.Workload, size logsize.Size) *logDriver {
-	s := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
-	set := extents.Settings{Kind: extents.Circular, Primary: size.Primary, Secondary: size.Secondary, FilePages: size.FilePages, Limits: load.Limits}
+	driver := &logDriver{load: load, size: size, overhead: logsize.OverheadOf(load.Release), disk: fsys.NoSync(crashtest.New())}
+	settings := extents.Settings{Kind: extents.Circular, Primary: size.Primary, Secondary: size.Secondary, FilePages: size.FilePages, Limits: load.Limits}
 	if load.Linear {
-		set.Kind, set.Management = extents.Linear, extents.Automatic
+		settings.Kind, settings.Management = extents.Linear, extents.Automatic
 	}
 	var err error
-	if s.log, err = extents.Create(s.disk, "log", set); err != nil {
+	if driver.log, err = extents.Create(driver.disk, "log", settings); err != nil {
 		t.Fatal(err)
 	}
-	first, err := s.log.NextSegment(t.Context())
+	first, err := driver.log.NextSegment(t.Context())
 	if err == nil {
-		s.w, err = wal.Create(s.disk, first, s.log.ID(), 0, wal.Options{NoSync: true})
+		driver.writer, err = wal.Create(driver.disk, first, driver.log.ID(), 0, wal.Options{NoSync: true})
 	}
 	if err == nil {
-		err = s.registerExtent()
+		err = driver.registerExtent()
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.checkpoint(t)
-	return s
+	driver.checkpoint(t)
+	return driver
 }
 
+// registerExtent tells the log at which position the writer's current extent starts.
 func (l *logDriver) registerExtent() error {
-	current, _ := l.w.Current()
+	current, _ := l.writer.Current()
 	return l.log.RecordStart(current)
 }
 
-// write appends a record that uses the given number of log bytes.
+// write appends a record that uses the given number of log bytes and returns its
+// position. It moves to the next extent if the current extent is full.
 func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
+	// The writer adds its own headers and padding, so the payload is smaller by that
+	// amount.
 	payload := make([]byte, max(0, bytes-bytes/512-2*wal.Align))
-	at, err := l.w.Append(payload)
+	at, err := l.writer.Append(payload)
 	if errors.Is(err, wal.ErrFull) {
 		next, nextErr := l.log.NextSegment(context.Background())
 		if nextErr != nil {
-			t.Fatalf("after %d bytes: %v, of size %+v", l.w.End(), nextErr, l.size)
+			t.Fatalf("after %d bytes: %v, of size %+v", l.writer.End(), nextErr, l.size)
 		}
-		if err = l.w.Rotate(context.Background(), next); err == nil {
+		if err = l.writer.Rotate(context.Background(), next); err == nil {
 			err = l.registerExtent()
 		}
 		if err == nil {
-			at, err = l.w.Append(payload)
+			at, err = l.writer.Append(payload)
 		}
 	}
 	if err != nil {
@@ -124,17 +131,19 @@ func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 
 // put writes a message, splitting a long one into segments.
 func (l *logDriver) put(t *rapid.T) {
-	left, head := l.load.MessageLength, l.overhead.Put
-	for left > l.overhead.Segment {
-		l.write(t, head+l.overhead.Segment+l.overhead.PutSegment)
-		left, head = left-l.overhead.Segment, 0
+	remaining, header := l.load.MessageLength, l.overhead.Put
+	for remaining > l.overhead.Segment {
+		l.write(t, header+l.overhead.Segment+l.overhead.PutSegment)
+		remaining, header = remaining-l.overhead.Segment, 0
 	}
-	if head == 0 {
-		head = l.overhead.PutSegment
+	if header == 0 {
+		header = l.overhead.PutSegment
 	}
-	l.write(t, head+left)
+	l.write(t, header+remaining)
 }
 
+// checkpoint writes a checkpoint as two records and advances the restart point to the
+// checkpoint, or to the start of the long unit of work if that is older.
 func (l *logDriver) checkpoint(t *rapid.T) {
 	start := l.write(t, l.overhead.Checkpoint/2)
 	l.write(t, l.overhead.CheckpointBytes(l.activeUnits())-l.overhead.Checkpoint/2)
@@ -142,16 +151,17 @@ func (l *logDriver) checkpoint(t *rapid.T) {
 	if l.unitStart != 0 {
 		restart = min(restart, l.unitStart)
 	}
-	if l.media == 0 {
-		l.media = start
+	if l.mediaPoint == 0 {
+		l.mediaPoint = start
 	}
 	l.trackRestartExtents()
-	if _, err := l.log.RecordCheckpoint(restart, max(l.media, 1)); err != nil {
+	if _, err := l.log.RecordCheckpoint(restart, max(l.mediaPoint, 1)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// trackRestartExtents updates maxRestartExtents before the restart point advances.
+// trackRestartExtents counts the extents from the restart point to the end of the log and
+// updates maxRestartExtents. It must be called before the restart point advances.
 func (l *logDriver) trackRestartExtents() {
 	restart, _ := l.log.RecoveryPoints()
 	n := 0
@@ -168,10 +178,10 @@ func (l *logDriver) activeUnits() int64 {
 	return int64(math.Ceil(l.load.CommitsPerSecond*l.load.PeakFactor)) + 1
 }
 
-// image writes a media image of all queues.
-func (l *logDriver) image(t *rapid.T) {
+// writeImage writes a media image of all queues.
+func (l *logDriver) writeImage(t *rapid.T) {
 	bytes := l.load.QueueDepth * (l.overhead.Put + l.load.MessageLength)
-	l.media = l.write(t, l.overhead.Image)
+	l.mediaPoint = l.write(t, l.overhead.Image)
 	for ; bytes > 0; bytes -= l.overhead.ImagePart {
 		l.write(t, min(bytes, l.overhead.ImagePart)+l.overhead.ImageSegment)
 	}
@@ -183,7 +193,7 @@ func (l *logDriver) run(t *rapid.T, d time.Duration) {
 	var puts, gets, units, backouts float64
 	for at := time.Duration(0); at < d; at += step {
 		if every := max(step, l.load.LongestUnitOfWork); at%every == 0 {
-			l.unitStart = l.w.End()
+			l.unitStart = l.writer.End()
 		}
 		runDue(&puts, l.load.Puts*l.load.PeakFactor*step.Seconds(), func() { l.put(t) })
 		runDue(&gets, l.load.Gets*l.load.PeakFactor*step.Seconds(), func() { l.write(t, l.overhead.Get) })
@@ -193,7 +203,7 @@ func (l *logDriver) run(t *rapid.T, d time.Duration) {
 			l.write(t, l.overhead.Backout+int64(float64(l.overhead.BackoutEach)*undone))
 		})
 		if l.load.Linear && l.load.ImageInterval > 0 && at%l.load.ImageInterval == 0 {
-			l.image(t)
+			l.writeImage(t)
 		}
 		if at%l.load.CheckpointInterval == 0 {
 			l.checkpoint(t)
@@ -201,9 +211,10 @@ func (l *logDriver) run(t *rapid.T, d time.Duration) {
 	}
 }
 
-// runDue adds more to *due and calls do once for each whole unit.
-func runDue(due *float64, more float64, do func()) {
-	for *due += more; *due >= 1; *due-- {
+// runDue turns a fractional rate into whole operations. It adds increment to *due, the
+// number of operations that are due, and calls do once for each whole operation.
+func runDue(due *float64, increment float64, do func()) {
+	for *due += increment; *due >= 1; *due-- {
 		do()
 	}
 }

@@ -15,32 +15,39 @@ import (
 // ErrTooLarge reports a workload that exceeds the largest log of the MQ release.
 var ErrTooLarge = errors.New("no log of this release is large enough")
 
-// Size is the log configuration that a workload requires.
+// Size is the log configuration that a workload requires. The active log is the part of
+// the log that a restart may need; it must fit into the primary and secondary files.
 type Size struct {
+	// LogFilePages, LogPrimaryFiles and LogSecondaryFiles
 	FilePages, Primary, Secondary int
 
-	Average    int64         // log bytes per second at the typical rate
-	Peak       int64         // log bytes per second at the peak rate
-	Checkpoint time.Duration // checkpoint interval at the peak rate
-	Span       int64         // log bytes that a restart may read
-	Need       int64         // required total size of the active log in bytes
-	PerDay     float64       // new extents per day at the typical rate
-	// Files is the number of files in active/, and FileSystem their total size in bytes.
-	// For a linear log, both include the extents needed for media recovery.
-	Files      int64
-	FileSystem int64
+	Average/*rename:Average:AverageRate*/ int64                      // log bytes per second at the typical rate
+	Peak/*rename:Peak:PeakRate*/ int64                               // log bytes per second at the peak rate
+	Checkpoint/*rename:Checkpoint:CheckpointInterval*/ time.Duration // checkpoint interval at the peak rate
+	Span/*rename:Span:RestartSpan*/ int64                            // log bytes that a restart may read
+	Need/*rename:Need:ActiveLogBytes*/ int64                         // required total size of the active log in bytes
+	PerDay/*rename:PerDay:ExtentsPerDay*/ float64                    // new extents per day at the typical rate
+	// Files is the number of files in the log's "active" directory, and FileSystemBytes
+	// their total size. For a linear log, both include the extents needed for media
+	// recovery.
+	Files int64
+	FileSystem/*rename:FileSystem:FileSystemBytes*/ int64
 
 	// Steps explains the calculation.
 	Steps []Step
 }
 
-// Step is one formula of the calculation, with its inputs and its source.
+// Step is one formula of the calculation, as shown to the user.
 type Step struct {
-	What    string `json:"what"`
+	// the quantity that is calculated
+	What string `json:"what"`
+	// the formula in words
 	Formula string `json:"formula"`
+	// the formula with the numbers filled in
 	Numbers string `json:"numbers"`
 	Result  string `json:"result"`
-	Rule    string `json:"rule"`
+	// the rule or IBM topic that the formula comes from
+	Rule string `json:"rule"`
 }
 
 // preferredMaxPrimary is the most primary files used before the file size is increased.
@@ -63,6 +70,7 @@ func Calculate(load Workload) (Size, error) {
 	return c.size, nil
 }
 
+// calculation holds the state of [Calculate].
 type calculation struct {
 	load       Workload
 	overhead   Overhead
@@ -72,10 +80,13 @@ type calculation struct {
 	messageRate float64
 }
 
+// addStep appends a [Step]. numbers is a format string for args.
 func (c *calculation) addStep(name, formula, rule, result, numbers string, args ...any) {
 	c.size.Steps = append(c.size.Steps, Step{name, formula, fmt.Sprintf(numbers, args...), result, rule})
 }
 
+// These texts are the values of [Step.Rule]. In IBM's formula, N is the duration of the
+// longest unit of work in seconds, and B is the peak rate in log bytes per second.
 const (
 	ruleTable       = `IBM's table of log overheads, "Calculating the size of the log"`
 	ruleCheckpoint  = "a checkpoint every 10,000 persistent puts and gets, or every 30 minutes"
@@ -91,57 +102,59 @@ const (
 
 // computeRates calculates the average and peak log bytes per second.
 func (c *calculation) computeRates() {
-	l, o := c.load, c.overhead
-	put := o.PutBytes(l.MessageLength)
-	if l.MessageLength > o.Segment {
+	load, overhead := c.load, c.overhead
+	put := overhead.PutBytes(load.MessageLength)
+	if load.MessageLength > overhead.Segment {
 		c.addStep("a put", "put + length + segments x segment", ruleTable, formatBytes(put),
-			"%d + %d + %d x %d", o.Put, l.MessageLength, ceilDiv(l.MessageLength, o.Segment), o.PutSegment)
+			"%d + %d + %d x %d", overhead.Put, load.MessageLength, ceilDiv(load.MessageLength, overhead.Segment), overhead.PutSegment)
 	} else {
-		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", o.Put, l.MessageLength)
+		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", overhead.Put, load.MessageLength)
 	}
-	opsPerUnit := (l.Puts + l.Gets) / (l.CommitsPerSecond + l.Backouts)
-	backout := float64(o.Backout) + float64(o.BackoutEach)*opsPerUnit
-	c.messageRate = l.Puts*float64(put) + l.Gets*float64(o.Get) + l.CommitsPerSecond*float64(o.Commit) + l.Backouts*backout
+	opsPerUnit := (load.Puts + load.Gets) / (load.CommitsPerSecond + load.Backouts)
+	backout := float64(overhead.Backout) + float64(overhead.BackoutEach)*opsPerUnit
+	c.messageRate = load.Puts*float64(put) + load.Gets*float64(overhead.Get) + load.CommitsPerSecond*float64(overhead.Commit) + load.Backouts*backout
 	c.addStep("messages and units of work", "puts x put + gets x get + commits x commit + backouts x backout", ruleTable, formatRate(c.messageRate),
-		"%g x %d + %g x %d + %g x %d + %g x %.0f", l.Puts, put, l.Gets, o.Get, l.CommitsPerSecond, o.Commit, l.Backouts, backout)
-	checkpointBytes := o.CheckpointBytes(l.ConcurrentUnits)
-	checkpointRate := float64(checkpointBytes) / l.CheckpointInterval.Seconds()
+		"%g x %d + %g x %d + %g x %d + %g x %.0f", load.Puts, put, load.Gets, overhead.Get, load.CommitsPerSecond, overhead.Commit, load.Backouts, backout)
+	checkpointBytes := overhead.CheckpointBytes(load.ConcurrentUnits)
+	checkpointRate := float64(checkpointBytes) / load.CheckpointInterval.Seconds()
 	c.addStep("a checkpoint", "checkpoint + active units x unit, in each interval", ruleCheckpoint, formatRate(checkpointRate),
-		"(%d + %d x %d) / %s", o.Checkpoint, l.ConcurrentUnits, o.ActiveUnit, l.CheckpointInterval.Round(time.Millisecond))
+		"(%d + %d x %d) / %s", overhead.Checkpoint, load.ConcurrentUnits, overhead.ActiveUnit, load.CheckpointInterval.Round(time.Millisecond))
 	imageRate := 0.0
-	if l.ImageInterval > 0 {
+	if load.ImageInterval > 0 {
 		// A queued message's size is unknown; its put record is an upper bound.
-		c.imageBytes = o.ImageBytes(l.QueueDepth * (o.Put + l.MessageLength))
-		imageRate = float64(c.imageBytes) / l.ImageInterval.Seconds()
+		c.imageBytes = overhead.ImageBytes(load.QueueDepth * (overhead.Put + load.MessageLength))
+		imageRate = float64(c.imageBytes) / load.ImageInterval.Seconds()
 		c.addStep("an image of all queues", "image + depth x (length + put) + segments x segment, in each interval", ruleTable, formatRate(imageRate),
-			"(%d + %d x (%d + %d) + %d x %d) / %s", o.Image, l.QueueDepth, l.MessageLength, o.Put,
-			ceilDiv(l.QueueDepth*(o.Put+l.MessageLength), o.ImagePart), o.ImageSegment, l.ImageInterval)
+			"(%d + %d x (%d + %d) + %d x %d) / %s", overhead.Image, load.QueueDepth, load.MessageLength, overhead.Put,
+			ceilDiv(load.QueueDepth*(overhead.Put+load.MessageLength), overhead.ImagePart), overhead.ImageSegment, load.ImageInterval)
 	}
 	c.size.Average = roundUp(c.messageRate + checkpointRate + imageRate)
-	c.size.Peak = roundUp(c.messageRate*l.PeakFactor + checkpointRate)
-	c.size.Checkpoint = l.CheckpointInterval
+	c.size.Peak = roundUp(c.messageRate*load.PeakFactor + checkpointRate)
+	c.size.Checkpoint = load.CheckpointInterval
 	c.addStep("B, the peak rate", "burst x messages and units of work + checkpoints", rulePeak, formatRate(float64(c.size.Peak)),
-		"%g x %.0f + %.0f", l.PeakFactor, c.messageRate, checkpointRate)
+		"%g x %.0f + %.0f", load.PeakFactor, c.messageRate, checkpointRate)
 }
 
-// computeSpan calculates the log read by a restart and the required active log size.
+// computeSpan calculates the restart span, which is the amount of log that a restart may
+// read, and the required size of the active log.
 func (c *calculation) computeSpan() {
-	l := c.load
-	n, interval := l.LongestUnitOfWork.Seconds(), l.CheckpointInterval.Seconds()
-	checkpointBytes := c.overhead.CheckpointBytes(l.ConcurrentUnits)
+	load := c.load
+	longestUnit, interval := load.LongestUnitOfWork.Seconds(), load.CheckpointInterval.Seconds()
+	checkpointBytes := c.overhead.CheckpointBytes(load.ConcurrentUnits)
 	// Allow one second for the checkpoint to complete.
 	span := c.bytesWritten("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleRestart,
-		n+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", n, round(interval), c.size.Peak, checkpointBytes)
+		longestUnit+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", longestUnit, round(interval), c.size.Peak, checkpointBytes)
 	rule := ruleActive
 	if c.imageBytes > 0 {
 		rule = ruleImages
 	}
-	active := c.bytesWritten("active log", "2 x (N + 1) x B", rule, 2*(n+1), 0, "2 x (%g + 1) x %d", n, c.size.Peak)
+	active := c.bytesWritten("active log", "2 x (N + 1) x B", rule, 2*(longestUnit+1), 0, "2 x (%g + 1) x %d", longestUnit, c.size.Peak)
 	c.size.Span, c.size.Need = roundUp(span), roundUp(max(span, active))
 }
 
-// bytesWritten returns the log bytes written in the given time at the peak rate, plus
-// media images and a fixed amount, and records the step.
+// bytesWritten returns the log bytes written in the given number of seconds at the peak
+// rate, plus the media images in that time, plus fixed bytes. It also records the
+// calculation as a step; see addStep for the other parameters.
 func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, fixed int64, numbers string, args ...any) float64 {
 	bytes := seconds*float64(c.size.Peak) + float64(fixed)
 	if c.imageBytes > 0 {
@@ -156,9 +169,9 @@ func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, 
 // chooseFiles chooses the size and number of the log files.
 func (c *calculation) chooseFiles() error {
 	limits := c.load.Limits
-	largest := max(c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files
+	largestRecord := max(c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files, so this much of each file may stay unused
 	for pages := limits.Pages; ; pages = min(2*pages, limits.MaxPages) {
-		usable := int64(pages)*PageSize - largest
+		usable := int64(pages)*PageSize - largestRecord
 		if usable > 0 {
 			primary, secondary := c.fileCounts(usable)
 			fits := limits.Check(c.load.Linear, primary, secondary, pages) == nil
@@ -176,17 +189,18 @@ func (c *calculation) chooseFiles() error {
 }
 
 func (c *calculation) addFileSteps(pages int, usable int64) {
-	s, l := &c.size, c.load.Limits
+	s, limits := &c.size, c.load.Limits
 	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
 		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*PageSize), formatBytes(int64(pages)*PageSize-usable))
 	c.addStep("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleRestart, fmt.Sprint(s.Primary),
-		"%d / %d + 1, at least %d", s.Span, usable, l.Primary)
+		"%d / %d + 1, at least %d", s.Span, usable, limits.Primary)
 	c.addStep("LogSecondaryFiles", "the rest of the active log, at least half the primary files and at least the default", ruleMorePrimary, fmt.Sprint(s.Secondary),
-		"%d / %d + 1 - %d, at least %d and %d", s.Need, usable, s.Primary, s.Primary/2, l.Secondary)
+		"%d / %d + 1 - %d, at least %d and %d", s.Need, usable, s.Primary, s.Primary/2, limits.Secondary)
 }
 
-// fileCounts returns the number of files needed if each holds usable bytes. The restart
-// span starts and ends inside a file, which costs one more.
+// fileCounts returns the number of files needed if each file holds usable bytes. The
+// restart span starts and ends in the middle of a file, so it needs one extra file. The
+// result always has more primary than secondary files.
 func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
 	primary = max(c.load.Limits.Primary, clampInt(ceilDiv(c.size.Span, usable)+1))
 	total := clampInt(ceilDiv(c.size.Need, usable) + 1)
@@ -202,19 +216,19 @@ func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
 // computeSpace calculates the required file system space.
 func (c *calculation) computeSpace() {
 	s := &c.size
-	file := int64(s.FilePages+2) * PageSize
-	extent := int64(s.FilePages) * PageSize
-	s.PerDay = float64(s.Average) * (24 * time.Hour).Seconds() / float64(extent)
+	fileBytes := int64(s.FilePages+2) * PageSize
+	extentBytes := int64(s.FilePages) * PageSize
+	s.PerDay = float64(s.Average) * (24 * time.Hour).Seconds() / float64(extentBytes)
 	s.Files = int64(s.Primary + s.Secondary)
 	if c.load.Linear && c.load.ImageInterval > 0 {
-		kept := c.load.ImageInterval + c.load.ExtentRetention
-		media := (float64(s.Average)*kept.Seconds() + float64(c.imageBytes)) / float64(extent)
-		held := roundUp(math.Ceil(media)) + 1
-		s.Files = max(s.Files, held+int64(s.Secondary))
-		c.addStep("extents for media recovery", "(average x (time between images + keep) + an image) / extent + 1", ruleMedia, fmt.Sprint(held),
-			"(%d x %s + %d) / %d + 1", s.Average, kept, c.imageBytes, extent)
+		extentLifetime := c.load.ImageInterval + c.load.ExtentRetention
+		mediaExtents := (float64(s.Average)*extentLifetime.Seconds() + float64(c.imageBytes)) / float64(extentBytes)
+		retainedExtents := roundUp(math.Ceil(mediaExtents)) + 1
+		s.Files = max(s.Files, retainedExtents+int64(s.Secondary))
+		c.addStep("extents for media recovery", "(average x (time between images + keep) + an image) / extent + 1", ruleMedia, fmt.Sprint(retainedExtents),
+			"(%d x %s + %d) / %d + 1", s.Average, extentLifetime, c.imageBytes, extentBytes)
 	}
-	s.FileSystem = s.Files * file
+	s.FileSystem = s.Files * fileBytes
 	c.addStep("file system", "files x (LogFilePages + 2) x 4096", ruleFile, formatBytes(s.FileSystem), "%d x (%d + 2) x 4096", s.Files, s.FilePages)
 }
 

@@ -12,7 +12,10 @@ import (
 	"github.com/mqhk/mqhk/core/logsize"
 )
 
-// The expected values were calculated by hand from IBM's table.
+// Puts, media images and checkpoints use the expected number of log bytes. The expected
+// values were calculated by hand from IBM's table in "Calculating the size of the log". A
+// put costs 750 bytes plus the message length, and 300 more per segment if the message is
+// split.
 func TestOverhead(t *testing.T) {
 	for _, c := range []struct {
 		release string
@@ -23,7 +26,7 @@ func TestOverhead(t *testing.T) {
 		{"5.3", 2048, 2798},
 		{"5.3", 15_700, 16_450},             // one record
 		{"5.3", 15_701, 15_701 + 750 + 600}, // two segments
-		{"5.3", 100_000, 102_850},           // seven
+		{"5.3", 100_000, 102_850},           // seven segments
 		{"9.4.0", 100_000, 100_750},
 		{"9.4.0", 300_000, 301_350},
 		{"", 300_000, 301_350},
@@ -44,6 +47,7 @@ func TestOverhead(t *testing.T) {
 	}
 }
 
+// Check accepts exactly the file counts and sizes that a release allows.
 func TestLimits(t *testing.T) {
 	for _, c := range []struct {
 		release                   string
@@ -53,7 +57,7 @@ func TestLimits(t *testing.T) {
 	}{
 		{"9.4.0", false, false, 3, 2, 4096, true},
 		{"9.4.0", false, true, 510, 1, 65535, true},
-		{"9.4.0", false, true, 510, 2, 65535, false}, // 511 together
+		{"9.4.0", false, true, 510, 2, 65535, false}, // more than 511 files in total
 		{"9.4.0", false, false, 2, 509, 64, true},
 		{"9.4.0", false, false, 2, 510, 64, false},
 		{"9.4.0", false, false, 1, 5, 64, false},
@@ -63,7 +67,7 @@ func TestLimits(t *testing.T) {
 		{"7.5", true, false, 254, 2, 32, false},
 		{"7.5", true, false, 2, 253, 31, false},
 		{"5.3", false, false, 60, 3, 1024, true},
-		{"5.3", false, false, 60, 4, 1024, false},  // 63 together
+		{"5.3", false, false, 60, 4, 1024, false},  // more than 63 files in total
 		{"5.3", false, true, 600, 400, 1024, true}, // the limit applies only to circular logs
 		{"6.0", true, false, 3, 2, 16385, false},
 	} {
@@ -82,20 +86,24 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// office puts and gets 10 messages of 2 KiB per second, each in its own unit of work:
+// office is a light workload. It puts and gets 10 messages of 2 KiB per second, each in
+// its own unit of work. A put uses 2798 log bytes, a get 260 and a commit 750:
 //
-//	10 x 2798 + 10 x 260 + 20 x 750      = 45,580 bytes per second
-//	(750 + 21 x 200) every 500 s         =      9.9
-//	(60 + 500 + 1) x 45,590 + 4950       = 25,580,940 for a restart
-//	2 x (60 + 1) x 45,590                =  5,561,980 by the active log formula
+//	messages:     10 x 2798 + 10 x 260 + 20 x 750 = 45,580 bytes per second
+//	checkpoints:  (750 + 21 x 200) every 500 s    = 9.9 bytes per second
+//	restart span: (60 + 500 + 1) x 45,590 + 4950  = 25,580,940 bytes
+//	active log:   2 x (60 + 1) x 45,590           = 5,561,980 bytes
+//
+// The restart span is the log that a restart may read. size.go has the formulas.
 var office = logsize.Workload{Puts: 10, Gets: 10, MessageLength: 2048, LongestUnitOfWork: time.Minute}
 
-// bank has long units of work and a peak of three times its typical rate:
+// bank is a heavy workload, with long units of work and a peak of three times its typical
+// rate:
 //
-//	100 x 10,990 + 100 x 260 + 200 x 750 = 1,275,000 bytes a second
-//	3 x 1,275,000 + 120,950 / 16.667 s   = 3,832,257 at the peak
-//	(3600 + 16.667 + 1) x 3,832,257 + 120,950 = 13,863,949,357
-//	2 x 3601 x 3,832,257                 = 27,599,914,914
+//	messages:     100 x 10,990 + 100 x 260 + 200 x 750      = 1,275,000 bytes per second
+//	peak rate:    3 x 1,275,000 + 120,950 / 16.667 s        = 3,832,257 bytes per second
+//	restart span: (3600 + 16.667 + 1) x 3,832,257 + 120,950 = 13,863,949,357 bytes
+//	active log:   2 x 3601 x 3,832,257                      = 27,599,914,914 bytes
 var bank = logsize.Workload{Puts: 100, Gets: 100, MessageLength: 10_240, LongestUnitOfWork: time.Hour, PeakFactor: 3}
 
 func modified(l logsize.Workload, change func(*logsize.Workload)) logsize.Workload {
@@ -103,6 +111,8 @@ func modified(l logsize.Workload, change func(*logsize.Workload)) logsize.Worklo
 	return l
 }
 
+// Calculate agrees with the calculations above. In the comments, "+1" is the extra file
+// that is needed because the restart span starts in the middle of a file.
 func TestWorkedExamples(t *testing.T) {
 	for name, c := range map[string]struct {
 		load                      logsize.Workload
@@ -110,16 +120,17 @@ func TestWorkedExamples(t *testing.T) {
 		peak, span, need          int64
 	}{
 		// 25.6 MB needs 2+1 files of 16 MiB, which the defaults cover.
-		"an office": {office, 4096, 3, 2, 45_590, 25_580_940, 25_580_940},
-		// 7+1 primary files of 4 MiB, and half as many secondary files.
-		"in release 5.3": {modified(office, func(l *logsize.Workload) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		"office": {office, 4096, 3, 2, 45_590, 25_580_940, 25_580_940},
+		// The restart span needs 7+1 primary files of 4 MiB, and there are half as many
+		// secondary files.
+		"office on MQ 5.3": {modified(office, func(l *logsize.Workload) { l.Release = "5.3" }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
 		// The default of 1 MiB would need 26 files, so the size is quadrupled.
-		"on Windows": {modified(office, func(l *logsize.Workload) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
+		"office on MQ 5.3 for Windows": {modified(office, func(l *logsize.Workload) { l.Release, l.Windows = "5.3", true }), 1024, 8, 4, 45_590, 25_580_940, 25_580_940},
 		// Checkpoints add 4950/10 bytes per second, over a span of 71 seconds.
-		"frequent checkpoints": {modified(office, func(l *logsize.Workload) { l.CheckpointInterval = 10 * time.Second }), 4096, 3, 2,
+		"office with frequent checkpoints": {modified(office, func(l *logsize.Workload) { l.CheckpointInterval = 10 * time.Second }), 4096, 3, 2,
 			46_075, 71*46_075 + 4950, 2 * 61 * 46_075},
 		// At the maximum file size, a restart needs 52+1 files and the active log 104.
-		"a bank": {bank, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
+		"bank": {bank, 65535, 53, 51, 3_832_257, 13_863_949_357, 27_599_914_914},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := logsize.Calculate(c.load)
@@ -164,27 +175,29 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 	}
 }
 
+// An invalid workload and a workload that no log can hold are errors.
 func TestInvalidLoad(t *testing.T) {
 	for name, l := range map[string]logsize.Workload{
-		"zero rates":        {MessageLength: 100},
-		"negative rate":     {Puts: -1, Gets: 2},
-		"NaN":               {Puts: math.NaN(), Gets: 1},
-		"infinite":          {Puts: 1e300},
-		"burst below 1":     {Puts: 1, PeakFactor: 0.5},
-		"negative length":   {Puts: 1, MessageLength: -5},
-		"negative time":     {Puts: 1, LongestUnitOfWork: -time.Second},
-		"negative messages": {Puts: 1, QueueDepth: -1},
+		"zero rates":           {MessageLength: 100},
+		"negative rate":        {Puts: -1, Gets: 2},
+		"NaN":                  {Puts: math.NaN(), Gets: 1},
+		"huge rate":            {Puts: 1e300},
+		"peak factor below 1":  {Puts: 1, PeakFactor: 0.5},
+		"negative length":      {Puts: 1, MessageLength: -5},
+		"negative time":        {Puts: 1, LongestUnitOfWork: -time.Second},
+		"negative queue depth": {Puts: 1, QueueDepth: -1},
 	} {
 		if _, err := logsize.Calculate(l); !errors.Is(err, logsize.ErrInvalidWorkload) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrInvalidWorkload", name, err)
 		}
 	}
 	_, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.LongestUnitOfWork = 100 * time.Hour }))
 	if !errors.Is(err, logsize.ErrTooLarge) || !strings.Contains(err.Error(), "511 files") {
-		t.Errorf("%v", err)
+		t.Errorf("a 100-hour unit of work: got %v, want ErrTooLarge with the limit of 511 files", err)
 	}
 }
 
+// Every step of the explanation has all its fields and no formatting error.
 func TestStepsAreComplete(t *testing.T) {
 	s, err := logsize.Calculate(modified(bank, func(l *logsize.Workload) { l.Linear, l.QueueDepth, l.ImageInterval = true, 10, time.Hour }))
 	if err != nil {
@@ -192,7 +205,7 @@ func TestStepsAreComplete(t *testing.T) {
 	}
 	for _, step := range s.Steps {
 		if step.What == "" || step.Formula == "" || step.Numbers == "" || step.Result == "" || step.Rule == "" || strings.Contains(step.Numbers, "%!") {
-			t.Errorf("%+v", step)
+			t.Errorf("incomplete step: %+v", step)
 		}
 		t.Log(step.What, "=", step.Formula, "=", step.Numbers, "=", step.Result)
 	}
@@ -221,7 +234,7 @@ func TestAnyLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*logsize.PageSize < s.Need || s.FileSystem <= 0 {
-			t.Fatalf("%+v", s)
+			t.Fatalf("want fewer secondary than primary files, enough space and a positive file system size; got %+v", s)
 		}
 	})
 }

@@ -20,10 +20,11 @@ type Workload struct {
 	PeakFactor       float64 // ratio of the peak rate to the typical rate; 0 means 1
 	// LongestUnitOfWork is the duration of the longest unit of work.
 	LongestUnitOfWork time.Duration
-	// ConcurrentUnits is the number of concurrent units of work. Zero means one second's worth
-	// plus one.
+	// ConcurrentUnits is the number of concurrent units of work. Zero means the number of
+	// commits in one second at the peak rate, plus one.
 	ConcurrentUnits int64
-	// CheckpointInterval is the checkpoint interval. Zero means the queue manager's default.
+	// CheckpointInterval is the time between checkpoints. Zero means the queue manager's
+	// default; see [CheckpointOperations].
 	CheckpointInterval time.Duration
 
 	// These fields apply only to linear logs.
@@ -98,6 +99,8 @@ func (l Workload) validate() error {
 	return nil
 }
 
+// seconds converts a number of seconds to a Duration, capped so that it does not
+// overflow.
 func seconds(s float64) time.Duration {
 	return time.Duration(min(s, math.MaxInt64/float64(time.Second)/2) * float64(time.Second))
 }

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Extent numbers run from 0 to 9,999,999 and then wrap around (IBM topic "Determining
+// An extent is one file of a Multiplatforms recovery log, such as S0000123.LOG. Extent
+// numbers run from 0 to 9,999,999 and then wrap around (IBM topic "Determining
 // superfluous log files"). Compare them with [ExtentDistance], never directly.
 const (
 	ExtentNumberCount = 10_000_000

@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
+// Any table that ReadTable accepts has the same cells as encoding/csv finds, and
+// increasing line numbers.
 func FuzzReadTable(f *testing.F) {
 	f.Add([]byte("JOURNAL_RECEIVER_NAME,ATTACH_TIMESTAMP,SIZE\nAMQA000008,2026-05-27-13.59.00.000000,1024\nAMQA000009,,\n"))
 	f.Add([]byte("A,B\n\"1,\n2\",3\n"))
@@ -25,7 +27,7 @@ func FuzzReadTable(f *testing.F) {
 		last := 0
 		for _, row := range table.Rows() {
 			if row.Line <= last {
-				t.Errorf("line %d after %d", row.Line, last)
+				t.Errorf("row on line %d follows a row on line %d, want increasing line numbers", row.Line, last)
 			}
 			last = row.Line
 			for column := range table.columns {
@@ -71,6 +73,8 @@ func checkMatchesCSV(t *testing.T, body []byte, table *Table) {
 	}
 }
 
+// An error comes with the zero Timestamp, and a timestamp that parses survives a round
+// trip.
 func FuzzParseTimestamp(f *testing.F) {
 	for _, text := range []string{"2026-05-27-13.59.00.000000", "20260527140535123", "1260527140535", "19991231235959999", "0000000000000", "2026-05-27T13:59:00,5", ""} {
 		f.Add(text)
@@ -79,7 +83,7 @@ func FuzzParseTimestamp(f *testing.F) {
 		stamp, err := ParseTimestamp(text)
 		if err != nil {
 			if !stamp.IsZero() {
-				t.Errorf("%q: an error and %v", text, stamp)
+				t.Errorf("ParseTimestamp(%q) returned an error and the non-zero timestamp %v", text, stamp)
 			}
 			return
 		}

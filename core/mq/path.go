@@ -8,6 +8,9 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqini"
 )
 
+// This file handles paths of the queue manager's host. That host may run Windows while mqhk
+// does not, or the reverse, so package filepath cannot be used.
+
 var windowsPathPrefix = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
 
 // IsWindowsPath reports whether a path starts with a drive letter or a UNC prefix.
@@ -25,7 +28,8 @@ func CleanPath(text string) string {
 	return path.Clean(text)
 }
 
-// SameLogPath reports whether two paths refer to the same log.
+// SameLogPath reports whether two paths refer to the same log directory. Either path may
+// include the "active" subdirectory, which holds the extents.
 func SameLogPath(a, b string) bool { return mqini.SameLog(CleanPath(a), CleanPath(b)) }
 
 // JoinPath appends name to dir, using the separator of dir's platform.

@@ -2,6 +2,8 @@ package mq
 
 import "testing"
 
+// SplitPath, JoinPath and CleanPath treat a backslash as a separator only in Windows
+// paths.
 func TestPathHelpers(t *testing.T) {
 	for text, want := range map[string][2]string{
 		"/var/mqm/log/QM1/active":     {"/var/mqm/log/QM1", "active"},
@@ -12,7 +14,7 @@ func TestPathHelpers(t *testing.T) {
 		"/var/mqm/log/with blank/QM1": {"/var/mqm/log/with blank", "QM1"},
 	} {
 		if parent, name := SplitPath(text); parent != want[0] || name != want[1] {
-			t.Errorf("%s: %s, %s", text, parent, name)
+			t.Errorf("SplitPath(%s) = %s, %s; want %q", text, parent, name, want)
 		}
 	}
 	if JoinPath("/a/", "b") != "/a/b" || JoinPath(`C:\a`, "b") != `C:\a\b` || CleanPath("/a//b/./") != "/a/b" || CleanPath(`C:\a\`) != `C:\a` || CleanPath("") != "" {

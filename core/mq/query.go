@@ -11,32 +11,33 @@ import (
 // Language identifies the syntax of a query and the component that serves it.
 type Language string
 
-// Query languages. MQSC to Syslog are served by the target system, LogDir to Space read
-// its storage, and Store to History are served by the agent.
+// Query languages, in three groups. The first group is served by the target system, the
+// second reads the target's storage, and the third is served by the agent.
 const (
 	MQSC   Language = "MQSC"   // queue manager commands
 	CL     Language = "CL"     // IBM i control language
-	SQL    Language = "SQL"    // Db2 for i services: the name of one service with COLUMN='value' conditions
+	SQL    Language = "SQL"    // IBM i's SQL services: the name of one service with COLUMN='value' conditions
 	DB2    Language = "DB2"    // tables of the z/OS shared repository, in the same syntax as SQL
 	CTL    Language = "CTL"    // control commands: rcdmqimg, dspmq
-	IDCAMS Language = "IDCAMS" // access method services
-	MVS    Language = "MVS"    // console displays
-	Job    Language = "JOB"    // the output of a utility such as CSQJU004
-	Syslog Language = "SYSLOG" // unsolicited messages
+	IDCAMS Language = "IDCAMS" // z/OS catalog commands, such as LISTCAT
+	MVS    Language = "MVS"    // z/OS console display commands
+	Job    Language = "JOB"    // the output of a z/OS batch utility, such as CSQJU004
+	Syslog Language = "SYSLOG" // messages in the z/OS system log
 
-	LogDir Language = "LOGDIR" // a directory of log extents: name size [mtime owner mode]
+	LogDir Language = "LOGDIR" // a listing of a directory of log extents, with lines of the form: name size [mtime owner mode]
 	File   Language = "FILE"   // the content of a file
-	UsrSpc Language = "USRSPC" // LIBRARY/NAME of an IBM i user space
-	Space  Language = "SPACE"  // size and free bytes of a file system or ASP
+	UsrSpc Language = "USRSPC" // the content of an IBM i user space (a binary object), given as LIBRARY/NAME
+	Space  Language = "SPACE"  // size and free bytes of a file system or an IBM i auxiliary storage pool (ASP)
 
-	Store   Language = "STORE"   // verified manifests
-	Note    Language = "NOTE"    // backups and similar events that the site's own jobs reported to the agent
+	Store   Language = "STORE"   // the manifests of the verified copies in a store
+	Note    Language = "NOTE"    // backups and similar events that jobs outside mqhk reported to the agent
 	Hold    Language = "HOLD"    // holds, with which an operator prevents deletion
 	History Language = "HISTORY" // observations of earlier runs
 )
 
-// TSO is the language of statements for DFSMShsm (HMIGRATE). It is not one of
-// [Languages]: plugins cannot use it, and the agent sends it only for a migration.
+// TSO is the language of z/OS commands such as HMIGRATE, which moves a data set to
+// cheaper storage. It is not one of [Languages]: plugins cannot use it, and the agent
+// sends it only for such a migration.
 const TSO Language = "TSO"
 
 // Languages lists every language that plugins can use.
@@ -143,7 +144,8 @@ func FirstLine(body []byte) string {
 	return string(body)
 }
 
-// QMStatusSuffix ends the source of a recovery point that was read from DISPLAY QMSTATUS.
+// QMStatusSuffix ends the description of a recovery point's source if the point was read
+// from the response to DISPLAY QMSTATUS.
 const QMStatusSuffix = " of DISPLAY QMSTATUS"
 
 // UnavailablePattern matches the runmqsc messages for a queue manager that is not running

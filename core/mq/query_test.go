@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// Every listed query language is known, other names are not, and the agent itself serves
+// four of them: Store, Note, Hold and History.
 func TestLanguages(t *testing.T) {
 	byAgent := 0
 	for _, language := range Languages() {
@@ -18,10 +20,12 @@ func TestLanguages(t *testing.T) {
 		}
 	}
 	if byAgent != 4 || Language("REXX").Known() || Language("").Known() || Language("sql").Known() {
-		t.Errorf("%d languages served by the agent", byAgent)
+		t.Errorf("%d languages are served by the agent, want 4; also, REXX, the empty name and lower-case sql must be unknown", byAgent)
 	}
 }
 
+// Each error message names the query, and a TimeoutError is recognized as a timeout even
+// when it is wrapped.
 func TestQueryErrors(t *testing.T) {
 	q := Query{MQSC, "QM1", "", "DISPLAY QMSTATUS"}
 	for _, test := range []struct {
@@ -35,7 +39,7 @@ func TestQueryErrors(t *testing.T) {
 		{&TimeoutError{q, 90 * time.Second}, "timed out after 1m30s: MQSC QM1: DISPLAY QMSTATUS"},
 	} {
 		if got := test.err.Error(); got != test.want {
-			t.Errorf("%q, want %q", got, test.want)
+			t.Errorf("Error() = %q, want %q", got, test.want)
 		}
 	}
 	var timeout interface{ Timeout() bool }

@@ -6,7 +6,9 @@ import (
 )
 
 // Selector chooses which samples of a kind a [Selection] returns. A sample is a
-// measurement that an earlier run recorded, such as the usage of a structure.
+// measurement that an earlier run recorded, such as the usage of a coupling facility
+// structure. A [History] query returns samples as rows with the columns KIND (what was
+// measured), and LIBRARY and SEGMENT (which together name the measured object).
 type Selector string
 
 // Selectors. A series is the set of samples with the same KIND, LIBRARY and SEGMENT.
@@ -18,7 +20,8 @@ const (
 )
 
 // Selection identifies a subset of the samples that earlier runs recorded. The full
-// HISTORY of a large group has millions of rows, and a plan needs few of them.
+// history of a large queue-sharing group has millions of rows, and a plan needs few of
+// them.
 type Selection struct {
 	Kind             string // as in the column KIND
 	Selector         Selector
@@ -26,7 +29,7 @@ type Selection struct {
 	Before           time.Time // for SelectBefore
 }
 
-// String formats the selection as one word of a query.
+// String formats the selection as one word of a query: kind:selector[:argument].
 func (s Selection) String() string {
 	word := s.Kind + ":" + string(s.Selector)
 	switch s.Selector {

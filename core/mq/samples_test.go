@@ -15,10 +15,13 @@ func parseSelections(text string) []mq.Selection {
 	return mq.Query{Language: mq.History, Text: text}.Selections()
 }
 
-// allSelectors is a HISTORY query that uses every selector. Each word after "samples" has
-// the form kind:selector[:argument].
+// allSelectors is a HISTORY query that uses every selector. It asks for samples, the
+// measurements that earlier runs recorded. Each word after "samples" has the form
+// kind:selector[:argument]; see [mq.Selector].
 const allSelectors = "samples smds-used:largest smds-extents:before:2026-05-28T00:00:00Z structure-used:all smds-used:of:APPSTR1/QMA1 backup-size:of:APPSTR1/"
 
+// SamplesQuery formats selections, and Query.Selections parses them back regardless of
+// case. A malformed query, or a query in another language, has no selections.
 func TestSamplesQuery(t *testing.T) {
 	want := []mq.Selection{
 		{Kind: "smds-used", Selector: mq.SelectLargest},
@@ -37,11 +40,11 @@ func TestSamplesQuery(t *testing.T) {
 	}
 	for _, text := range []string{"", "segments", "samples", "samples a", "samples :all", "samples a:all:b", "samples a:of:B", "samples a:before:noon", "samples a:all b:some"} {
 		if got := parseSelections(text); got != nil {
-			t.Errorf("%q is read as %v", text, got)
+			t.Errorf("malformed query %q has the selections %v, want none", text, got)
 		}
 	}
 	if got := (mq.Query{Language: mq.Hold, Text: allSelectors}).Selections(); got != nil {
-		t.Errorf("HOLD query: %v", got)
+		t.Errorf("a HOLD query has the selections %v, want none", got)
 	}
 }
 

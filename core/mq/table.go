@@ -14,11 +14,14 @@ import (
 
 // Table is the response to an SQL query: CSV with a header row. Columns may come in any
 // order, and there may be more or fewer than expected.
+//
+// To save memory, a response without quotes is kept as text, and its cells are located on
+// demand. A response with quotes is parsed into cells at once.
 type Table struct {
 	columns map[string]int
 	rows    []rowPosition
 	text    []byte     // the response, if it has no quoted cells
-	quoted  [][]string // the cells of each row, otherwise
+	quoted  [][]string // the cells of each row, if the response has quoted cells
 }
 
 type rowPosition struct {
@@ -60,7 +63,8 @@ func (t *Table) Cells(columns ...string) iter.Seq2[int, []string] {
 	}
 }
 
-// Has reports whether the table has the column, under its long or its system name.
+// Has reports whether the table has the column, under its long name or its short system
+// name (see systemNames).
 func (t *Table) Has(column string) bool {
 	_, ok := t.column(column)
 	return ok
@@ -124,7 +128,8 @@ func (r Row) Text(column string) string {
 	return cell
 }
 
-// Raw returns a cell with its trailing blanks, for fixed-width message substitution data.
+// Raw returns a cell with its trailing blanks, which matter in fixed-width data such as
+// the substitution values of an IBM i message.
 func (r Row) Raw(column string) string {
 	if i, ok := r.table.column(column); ok {
 		return r.table.cell(r.index, i)
@@ -132,15 +137,15 @@ func (r Row) Raw(column string) string {
 	return ""
 }
 
-// Is reports whether the cell equals value or the table has no such column. Responses are
-// not filtered, so callers use it to select the rows they asked for.
+// Is reports whether the cell equals value or the table has no such column. A response
+// may have more rows than the query asked for, so callers use Is to select their rows.
 func (r Row) Is(column, value string) bool {
 	cell, ok := r.Get(column)
 	return !ok && !r.table.Has(column) || cell == value
 }
 
-// systemNames maps long column names to the system column names of the same Db2 for i
-// views.
+// systemNames maps the long column names of IBM i's SQL views to their system names, the
+// aliases of at most 10 characters that some tools print instead.
 var systemNames = map[string]string{
 	"JOURNAL_NAME":             "JRNNAME",
 	"JOURNAL_LIBRARY":          "SYS_DNAME",

@@ -12,17 +12,17 @@ func TestReadTable(t *testing.T) {
 		want       string // each row as "A|B@line": the cells of columns A and B, and the line number
 	}{
 		{"plain", "A,B\n1,2\n3,4\n", "1|2@2 3|4@3"},
-		{"no line end at the end", "A,B\n1,2", "1|2@2"},
+		{"no final line ending", "A,B\n1,2", "1|2@2"},
 		{"byte order mark", "\xef\xbb\xbfA,B\n1,2\n", "1|2@2"},
 		{"CRLF", "A,B\r\n1,2\r\n", "1|2@2"},
-		{"other order", "B,A\n2,1\n", "1|2@2"},
-		{"more columns", "A,X,B\n1,x,2\n", "1|2@2"},
+		{"columns in reverse order", "B,A\n2,1\n", "1|2@2"},
+		{"extra column", "A,X,B\n1,x,2\n", "1|2@2"},
 		{"missing column", "A\n1\n", "1|@2"},
 		{"lower case and blanks in the header", " a , B\n1,2\n", "1|2@2"},
 		{"quoted, with a comma, a quote and a line end", "A,B\n\"1,\"\"\n1\",2\n3,4\n", "1,\"\n1|2@2 3|4@4"},
-		{"blanks around", "A,B\n 1 ,  2\n", "1|2@2"},
+		{"blanks around cells", "A,B\n 1 ,  2\n", "1|2@2"},
 		{"nulls", "A,B\n,NULL\n-,null\n", "|@2 |@3"},
-		{"an empty line between", "A,B\n\n1,2\n", "1|2@3"},
+		{"empty line after the header", "A,B\n\n1,2\n", "1|2@3"},
 		{"header only", "A,B\n", ""},
 		{"header only, no line end", "A,B", ""},
 	}
@@ -48,23 +48,26 @@ func TestReadTableInvalid(t *testing.T) {
 		{"empty", "", "empty"},
 		{"a byte order mark alone", "\xef\xbb\xbf", "empty"},
 		{"line ends alone", "\n\r\n", "empty"},
-		{"ragged: fewer", "A,B\n1,2\n3\n", "line 3"},
-		{"ragged: more", "A,B\n1,2,3\n", "line 2"},
+		{"row with too few cells", "A,B\n1,2\n3\n", "line 3"},
+		{"row with too many cells", "A,B\n1,2,3\n", "line 2"},
 		{"half-written last row", "A,B,C\n1,2,3\n4,5", "line 3"},
 		{"quote never closed", "A,B\n1,\"2\n3,4\n", "line"},
 		{"quote in the middle", "A,B\n1,2\"3\n", "line 2"},
-		{"text behind a quoted cell", "A,B\n1,\"2\"3\n", "line 2"},
+		{"text after a quoted cell", "A,B\n1,\"2\"3\n", "line 2"},
 		{"a column twice", "A,B,A\n", "duplicate column A"},
-		{"a column twice in other case", "A,b,B\n", "duplicate column B"},
+		{"a column twice, in different case", "A,b,B\n", "duplicate column B"},
 		{"a column without a name", "A,\n1,2\n", "column 2 has no name"},
 	}
 	for _, test := range tests {
 		if table, err := ReadTable([]byte(test.body)); err == nil || !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s: %v, %v", test.name, table, err)
+			t.Errorf("%s: got %v, %v; want an error containing %q", test.name, table, err, test.wantErr)
 		}
 	}
 }
 
+// A column is found by its long name even if the header has its short system name, such
+// as JRNRCV for JOURNAL_RECEIVER_NAME. Text trims a cell, while Raw keeps its trailing
+// blanks.
 func TestTableColumns(t *testing.T) {
 	table, err := ReadTable([]byte("JRNRCV,SYS_DNAME,STATUS\n AMQA000001 ,LIBA,\n"))
 	if err != nil {

@@ -37,10 +37,10 @@ type Target struct {
 	Members  []string // queue managers of a group
 	Library  string   // IBM i: the queue manager library; discovered if empty
 	Zone     string   // time zone (Area/City) of the system's local timestamps; empty if unknown
-	Backup   string   // the group member that backs up structures; empty if not configured
+	Backup   string   // the group member that backs up the coupling facility structures; empty if not configured
 }
 
-// String returns platform/name, the form that patterns match.
+// String returns platform/name, the form that [Target.Matches] compares with patterns.
 func (t Target) String() string { return string(t.Platform) + "/" + t.Name }
 
 // Owns reports whether the queue manager is the target or one of its members.
@@ -80,7 +80,8 @@ func (t Target) Matches(patterns []string) bool {
 	return false
 }
 
-// maskSlashes hides all slashes but the first from path.Match.
+// maskSlashes replaces all slashes but the first by zero bytes, so that * in path.Match
+// matches them.
 func maskSlashes(text string) string {
 	afterSlash := strings.IndexByte(text, '/') + 1
 	return text[:afterSlash] + strings.ReplaceAll(text[afterSlash:], "/", "\x00")

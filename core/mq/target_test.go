@@ -5,16 +5,18 @@ import "testing"
 func TestParsePlatform(t *testing.T) {
 	for word, want := range map[string]Platform{"ibmi": IBMi, "IBMi": IBMi, "multiplatforms": Multiplatforms, "ZOS": ZOS} {
 		if got, err := ParsePlatform(word); err != nil || got != want {
-			t.Errorf("%q: %s, %v", word, got, err)
+			t.Errorf("ParsePlatform(%q) = %s, %v; want %s", word, got, err, want)
 		}
 	}
 	for _, word := range []string{"", "i", "linux", "z/os"} {
 		if got, err := ParsePlatform(word); err == nil {
-			t.Errorf("%q: %s", word, got)
+			t.Errorf("ParsePlatform(%q) = %s, want an error", word, got)
 		}
 	}
 }
 
+// A pattern has the form platform/name, is case-sensitive and may contain the wildcards *
+// and ?.
 func TestTargetMatches(t *testing.T) {
 	target := Target{Name: "ORDERS.EU", Platform: IBMi}
 	if target.String() != "ibmi/ORDERS.EU" {

@@ -19,12 +19,13 @@ var timestampLayouts = map[int][]string{
 
 // ParseTimestamp parses a local time in one of these formats:
 //   - Db2: 2026-05-27-13.59.00.000000, or the same with a blank and colons
-//   - AMQJRNINF: YYYYMMDDHHMMSS, with optional milliseconds
-//   - journal API: CYYMMDDHHMMSS, with optional milliseconds; C is 0 for 19xx and 1 for
-//     20xx
+//   - MQ's journal information on IBM i (AMQJRNINF): YYYYMMDDHHMMSS, with optional
+//     milliseconds
+//   - IBM i's journal API: CYYMMDDHHMMSS, with optional milliseconds; C is 0 for 19xx and
+//     1 for 20xx
 //
-// Blanks, zeros and the null date yield the zero Timestamp. Anything else is an error,
-// including an invalid day and hour 24.
+// Blanks, zeros and the null date (0001-01-01) yield the zero Timestamp. Anything else is
+// an error, including an invalid day and hour 24.
 func ParseTimestamp(text string) (Timestamp, error) {
 	text = strings.TrimSpace(text)
 	if strings.Trim(text, "0-:./ T") == "" {
@@ -70,8 +71,8 @@ func LocalTimestamp(t time.Time) Timestamp {
 	return Timestamp{t.UTC().Add(time.Duration(offset) * time.Second)}
 }
 
-// WholeSeconds drops the fraction of a second. Attach times have none, so they cannot be
-// compared more precisely.
+// WholeSeconds drops the fraction of a second. Use it for comparisons with the time at
+// which a journal receiver was attached, which has no fraction.
 func (t Timestamp) WholeSeconds() Timestamp { return Timestamp{t.Truncate(time.Second)} }
 
 // String formats the timestamp for display, with milliseconds if it has a fraction.
@@ -93,7 +94,8 @@ func TimestampOrZero(text string) Timestamp {
 }
 
 // Bounds returns the earliest and latest instant that t can denote in zone. They differ
-// when clocks are set back. If zone is nil, both are t itself.
+// during the hour that repeats when clocks are set back. If zone is nil, both are t
+// itself.
 func (t Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
 	if zone == nil {
 		return t.Time, t.Time
@@ -101,6 +103,8 @@ func (t Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
 	y, m, d := t.Date()
 	local := time.Date(y, m, d, t.Hour(), t.Minute(), t.WholeSeconds().Time.Second(), t.Nanosecond(), zone)
 	earliest, latest = local, local
+	// Try the zone's offsets of the previous and the next day, in case the offset changes
+	// near t.
 	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
 		_, offset := local.Add(shift).Zone()
 		other := t.Time.Add(-time.Duration(offset) * time.Second)

@@ -22,11 +22,11 @@ func TestParseTimestamp(t *testing.T) {
 		{"20260527140535123", "2026-05-27T14:05:35.123"},
 		{"19991231235959999", "1999-12-31T23:59:59.999"},
 		{"20240229000000000", "2024-02-29T00:00:00"},
-		{"21000101000000000", "2100-01-01T00:00:00"}, // the published jrnmaint program misreads this year as 2000
+		{"21000101000000000", "2100-01-01T00:00:00"}, // IBM's sample program jrnmaint misreads this year as 2000
 		{"20030527140535123", "2003-05-27T14:05:35.123"},
-		{"1030527140535", "2003-05-27T14:05:35"}, // C=1 is 20xx
+		{"1030527140535", "2003-05-27T14:05:35"}, // a leading century digit of 1 means 20xx
 		{"1030527140535123", "2003-05-27T14:05:35.123"},
-		{"0991231235959", "1999-12-31T23:59:59"}, // C=0 is 19xx
+		{"0991231235959", "1999-12-31T23:59:59"}, // a leading century digit of 0 means 19xx
 		{"1240229000000", "2024-02-29T00:00:00"},
 	}
 	for _, test := range tests {
@@ -37,11 +37,12 @@ func TestParseTimestamp(t *testing.T) {
 	}
 }
 
-// Zeros mean "not set", as for a receiver that is not yet detached or saved.
+// Blanks, zeros and the null date mean "not set", as for a journal receiver that is not
+// yet detached or saved.
 func TestParseTimestampZero(t *testing.T) {
 	for _, text := range []string{"", "   ", "0000000000000", "00000000000000000", "0000-00-00-00.00.00.000000", "00/00/00", "0001-01-01-00.00.00.000000"} {
 		if got, err := ParseTimestamp(text); err != nil || !got.IsZero() || got.String() != "" {
-			t.Errorf("%q: %v, %v", text, got, err)
+			t.Errorf("ParseTimestamp(%q) = %v, %v; want the zero Timestamp", text, got, err)
 		}
 	}
 }
@@ -51,15 +52,15 @@ func TestParseTimestampInvalid(t *testing.T) {
 		"20260230140535123", "20250229000000000", "2026-02-30-13.59.00.000000", "2026-04-31 13:59:00", // no such day
 		"20260527240000000", "2026-05-27-24.00.00.000000", "20260527146000000", "20260527140560000", // no such hour, minute, second
 		"20261327140535123", "20260027140535123", "20260500140535123", // no such month, day
-		"2026052714053", "202605271405351", "2026052714053512", "202605271405351234", // lengths
+		"2026052714053", "202605271405351", "2026052714053512", "202605271405351234", // invalid lengths
 		"2030527140535", "9030527140535", // no such century digit
-		"2026-05-27-13.59.00.", "2026-05-27-13.59.00..5", "2026-05-27-13.59.00.5x", "2026-05-27-13.59.00.1234567891", // fractions
+		"2026-05-27-13.59.00.", "2026-05-27-13.59.00..5", "2026-05-27-13.59.00.5x", "2026-05-27-13.59.00.1234567891", // invalid fractions
 		"2026-05-27-13.59.00+02", "2026-05-27-13.59.00Z", "2026-05-27-13.59.0", "2026-05-27-3.59.00", "2026-05-27", "26-05-27-13.59.00",
 		"05/27/26 13:59:00", "2026/05/27 13:59:00", "****************************", "*****************", "AMQA000008", "2026052714O535123",
 		"+0260527140535123", "-1", "\x00", "\uff12\uff10\uff12\uff16",
 	} {
 		if got, err := ParseTimestamp(text); err == nil {
-			t.Errorf("%q: read as %v", text, got.Time)
+			t.Errorf("ParseTimestamp(%q) = %v, want an error", text, got.Time)
 		}
 	}
 }
@@ -90,6 +91,8 @@ func TestParseTimestampRoundTrip(t *testing.T) {
 	})
 }
 
+// String shows milliseconds only if there is a fraction, and WholeSeconds removes the
+// fraction.
 func TestTimestampString(t *testing.T) {
 	for text, want := range map[string]string{
 		"20260527140535":    "2026-05-27 14:05:35",
@@ -102,6 +105,7 @@ func TestTimestampString(t *testing.T) {
 	}
 }
 
+// LocalTimestamp keeps the wall-clock time and drops the time zone.
 func TestLocalTimestamp(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
 	if s := LocalTimestamp(at); s.String() != "2026-05-28 02:00:00" || s.Location() != time.UTC {

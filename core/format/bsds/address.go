@@ -7,8 +7,12 @@ import (
 	"time"
 )
 
+// This file defines the two kinds of log position ("address"): the relative byte address
+// ([RBA]) and the log record sequence number ([LRSN]). Both appear in the bootstrap data
+// set (BSDS), the file in which a z/OS queue manager lists its log data sets.
+
 // Width is the size of an RBA or LRSN in bytes: six in a version 1 BSDS, eight in a
-// version 2 BSDS (CSQJUCNV).
+// version 2 BSDS. The utility CSQJUCNV converts version 1 to version 2.
 type Width uint8
 
 // Address widths.
@@ -69,7 +73,7 @@ func (a address) MarshalText() ([]byte, error) { return []byte(a.String()), nil 
 
 // parseAddress parses 12 or 16 hexadecimal digits. Blanks between them are allowed
 // because the manuals print them that way. Shorter input is rejected because its width
-// would be ambiguous.
+// would be ambiguous. Here and below, kind is "RBA" or "LRSN" and is only used in errors.
 func parseAddress(kind, text string) (address, error) {
 	compact := strings.ReplaceAll(strings.TrimSpace(text), " ", "")
 	var width Width
@@ -136,8 +140,8 @@ func (a address) compare(b address) (int, bool) {
 }
 
 // RBA is a relative byte address: a position in the log of one queue manager. It is
-// meaningless in the log of any other. The zero value is unknown. RBAs can be compared
-// with ==.
+// meaningless in the log of any other queue manager. The zero value is unknown. RBAs can
+// be compared with ==.
 type RBA struct{ address }
 
 // ParseRBA parses 12 or 16 hexadecimal digits. The error is an [*AddressError].
@@ -174,9 +178,9 @@ func (r RBA) Before(other RBA) bool {
 	return ok && order < 0
 }
 
-// Wide returns r as an eight-byte RBA. Converting a BSDS only adds leading zeros to RBAs
-// (CSQJUCNV), so RBAs recorded before the conversion stay valid. LRSNs have no such
-// equivalent.
+// Wide returns r as an eight-byte RBA. Converting a BSDS to version 2 only adds leading
+// zeros to RBAs, so RBAs recorded before the conversion stay valid. LRSNs cannot be
+// converted in this way.
 func (r RBA) Wide() RBA {
 	if r.width != 0 {
 		r.width = Width8
@@ -202,8 +206,9 @@ func (r *RBA) UnmarshalText(text []byte) error {
 // ==.
 type LRSN struct{ address }
 
-// lrsnUnit is the resolution of a six-byte LRSN. An LRSN is the high part of a store
-// clock value, in which bit 51 is one microsecond (manual topic q116620_).
+// lrsnUnit is the resolution of a six-byte LRSN. An LRSN is the high part of a value of
+// the store clock, the mainframe's 64-bit hardware clock, in which bit 51 is one
+// microsecond (IBM manual topic q116620_).
 const lrsnUnit = 16 * time.Microsecond
 
 // ParseLRSN parses 12 or 16 hexadecimal digits, optionally separated by blanks. The error

@@ -10,6 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
+// An address is a position in a z/OS log: a relative byte address (RBA) or a log record
+// sequence number (LRSN). It is six or eight bytes wide.
+
+// Only 12 or 16 hexadecimal digits, in either case and with optional blanks, are an address.
 func TestParseAddress(t *testing.T) {
 	cases := []struct {
 		text, want string
@@ -40,7 +44,8 @@ func TestParseAddress(t *testing.T) {
 	}
 }
 
-// An LRSN counts units of 16 microseconds since 1900.
+// An LRSN counts units of 16 microseconds since 1900. An LRSN that is unknown, all zeros,
+// all Fs or eight bytes wide has no time.
 func TestLRSNTime(t *testing.T) {
 	cases := []struct{ text, want string }{
 		{"B7133C7222C5", "2002-01-22 12:39:01.99"},
@@ -59,6 +64,7 @@ func TestLRSNTime(t *testing.T) {
 	}
 }
 
+// LRSNAt is the inverse of LRSN.Time, and fails for times before 1900 or after 2042.
 func TestLRSNAt(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l, err := bsds.NewLRSN(rapid.Uint64Range(1, 0xFFFFFFFFFFFE).Draw(t, "value"), bsds.Width6)
@@ -67,12 +73,12 @@ func TestLRSNAt(t *testing.T) {
 		}
 		at, ok := l.Time()
 		if back, backOK := bsds.LRSNAt(at); !ok || !backOK || back != l {
-			t.Fatalf("%s is %s, which is %s", l, at, back)
+			t.Fatalf("%s has the time %s, but LRSNAt of that time is %s", l, at, back)
 		}
 	})
 	for _, at := range []time.Time{{}, time.Date(1899, 12, 31, 0, 0, 0, 0, time.UTC), time.Date(2043, 1, 1, 0, 0, 0, 0, time.UTC)} {
 		if l, ok := bsds.LRSNAt(at); ok {
-			t.Errorf("%s is %s, want none", at, l)
+			t.Errorf("LRSNAt(%s) = %s, want no LRSN", at, l)
 		}
 	}
 }
@@ -94,32 +100,33 @@ func TestRBAArithmetic(t *testing.T) {
 		}
 		sum, err := a.Add(n)
 		if fits := n <= highest-value; fits != (err == nil) {
-			t.Fatalf("%s + %d: %v", a, n, err)
+			t.Fatalf("%s + %d: got error %v, want an error exactly if the sum overflows", a, n, err)
 		}
 		if err != nil {
 			return
 		}
 		if order, ok := a.Compare(sum); !ok || sum.Width() != width || sum.Value() != value+n || (order == 0) != (n == 0) || order > 0 {
-			t.Fatalf("%s + %d = %s, compared %d %v", a, n, sum, order, ok)
+			t.Fatalf("%s + %d = %s with Compare = %d, %v; want the numeric sum, of the same width and not lower", a, n, sum, order, ok)
 		}
 		if back, err := sum.Sub(n); err != nil || back != a {
-			t.Fatalf("%s - %d = %s, %v", sum, n, back, err)
+			t.Fatalf("%s - %d = %s, %v; want the value before the addition", sum, n, back, err)
 		}
 		if _, err := a.Sub(value); err != nil {
 			t.Fatal(err)
 		}
 		if value < highest {
 			if _, err := a.Sub(value + 1); err == nil {
-				t.Fatalf("%s - %d is below zero", a, value+1)
+				t.Fatalf("%s - %d succeeded, want an underflow error", a, value+1)
 			}
 		}
 	})
 }
 
+// Addresses of different widths cannot be compared, and a value must fit its width.
 func TestWidthsAreNotMixed(t *testing.T) {
 	six, eight := rbas(t, "000000529193")[0], rbas(t, "0000000000529193")[0]
 	if _, ok := six.Compare(eight); ok || six.Before(eight) || eight.Before(six) {
-		t.Error("two widths were compared")
+		t.Error("a six-byte RBA was compared with an eight-byte RBA")
 	}
 	if six.Wide() != eight || eight.Wide() != eight || (bsds.RBA{}).Wide().Known() {
 		t.Error("Wide does not return the same position in eight bytes")
@@ -139,10 +146,10 @@ func TestTextMarshaling(t *testing.T) {
 		if err := errors.Join(rba.UnmarshalText([]byte(text)), lrsn.UnmarshalText([]byte(text))); err != nil {
 			t.Fatal(err)
 		}
-		first, _ := rba.MarshalText()
-		second, _ := lrsn.MarshalText()
-		if string(first) != text || string(second) != text {
-			t.Errorf("%q became %q and %q", text, first, second)
+		rbaText, _ := rba.MarshalText()
+		lrsnText, _ := lrsn.MarshalText()
+		if string(rbaText) != text || string(lrsnText) != text {
+			t.Errorf("round trip of %q gave RBA %q and LRSN %q, want the same text", text, rbaText, lrsnText)
 		}
 	}
 	rba := rbas(t, "000000529193")[0]

@@ -7,6 +7,11 @@ import (
 	"time"
 )
 
+// This file searches the log inventory of a report: the tables of active logs and archive
+// logs in the bootstrap data set (BSDS). A queue manager writes to an active log and, when
+// that is full, copies ("offloads") it to an archive log. With dual logging, each log
+// exists twice, as copy 1 and copy 2. An [RBA] is a byte position in the log.
+
 // Entry is a log data set together with the inventory table that lists it.
 type Entry struct {
 	Archived bool // listed as an archive log rather than an active log
@@ -36,11 +41,11 @@ func (l Location) String() string {
 // entryRef is an [Entry] that points into the report instead of copying the log.
 type entryRef struct {
 	archived bool
-	copy     int
+	logCopy  int
 	log      *Log
 }
 
-func (r entryRef) toEntry() Entry { return Entry{r.archived, r.copy, *r.log} }
+func (r entryRef) toEntry() Entry { return Entry{r.archived, r.logCopy, *r.log} }
 
 // entryRefs iterates over the non-empty log data sets, archive logs first.
 func (r *Report) entryRefs(yield func(entryRef) bool) {
@@ -76,7 +81,7 @@ func (l *Log) contains(rba RBA) bool {
 
 // Containing returns every log data set whose range contains rba: archive logs first,
 // copy 1 before copy 2. It ignores HighestWritten, which the BSDS may record hours late
-// (manual topic q022440_).
+// (IBM manual topic q022440_).
 func (r *Report) Containing(rba RBA) []Entry {
 	var entries []Entry
 	for ref := range r.entryRefs {
@@ -98,29 +103,31 @@ func (r *Report) Find(rba RBA) Location {
 	case len(entries) > 0:
 		return InActive
 	}
-	below, above := false, false
+	hasOlderLog, hasNewerLog := false, false
 	for ref := range r.entryRefs {
 		order, ok := ref.log.Start.Compare(rba)
 		if !ok {
 			return UnknownLocation
 		}
-		below, above = below || order < 0, above || order > 0
+		hasOlderLog, hasNewerLog = hasOlderLog || order < 0, hasNewerLog || order > 0
 	}
 	switch {
-	case below && above:
+	case hasOlderLog && hasNewerLog:
 		return Missing
-	case above:
+	case hasNewerLog:
 		return Dropped
-	case below:
+	case hasOlderLog:
 		return Ahead
 	}
 	return UnknownLocation
 }
 
-// Newest returns the newest closed log data set and whether it is listed only as an
-// active log. That is always so in an archived BSDS, which lists the log being offloaded
-// as an active log that has just ended ("Alternative site recovery"). It returns false if
-// no log is closed.
+// Newest returns the newest log data set that is no longer being written, and whether it
+// is listed only as an active log. It returns false if there is no such data set.
+//
+// activeOnly is always true for the copy of the BSDS that is archived with a log. That
+// copy lists the log being offloaded as an active log that has just ended (IBM topic
+// "Alternative site recovery").
 func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
 	for ref := range r.entryRefs {
@@ -145,7 +152,7 @@ func (r *Report) isClosed(ref entryRef) bool {
 		return true
 	}
 	next, err := log.End.Add(1)
-	return err == nil && slices.ContainsFunc(r.Active[ref.copy-1], func(other Log) bool {
+	return err == nil && slices.ContainsFunc(r.Active[ref.logCopy-1], func(other Log) bool {
 		return other.Start == next && !other.isEmpty()
 	})
 }
@@ -161,8 +168,9 @@ type Coverage struct {
 	Gaps     []Range // parts of the range that are in no data set
 }
 
-// Cover returns the log data sets that overlap a range. Either log copy is sufficient. It
-// returns false if the range cannot be compared with the inventory.
+// Cover returns the log data sets that overlap a range, and the gaps between them. A
+// position counts as covered if either log copy holds it. Cover returns false if the
+// range cannot be compared with the inventory.
 func (r *Report) Cover(from, to RBA) (Coverage, bool) {
 	if order, ok := from.Compare(to); !ok || order > 0 {
 		return Coverage{}, false
@@ -210,7 +218,7 @@ func gaps(span Range, overlapping []entryRef) []Range {
 }
 
 // MaxArchives is the maximum number of archive logs per copy that a BSDS records,
-// regardless of MAXARCH (manual topic q006070_).
+// regardless of the system parameter MAXARCH (IBM manual topic q006070_).
 const MaxArchives = 1000
 
 // Inventory summarizes the archive log table of one log copy.

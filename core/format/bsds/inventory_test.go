@@ -11,10 +11,17 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// wrappedReport returns the report of a bootstrap data set (BSDS) whose oldest archive
-// entries were overwritten. It has a gap in the middle and a current active log. The
-// empty arguments of newLog (parse_test.go) leave times and status unknown.
-func wrappedReport(t *testing.T) bsds.Report {
+// reportWithGap returns the report of a bootstrap data set (BSDS) whose oldest archive
+// entries were overwritten. The first two hexadecimal arguments of newLog (parse_test.go)
+// are the start and end RBA, which are byte positions in the log; its empty arguments
+// leave times and status unknown. The log consists of these ranges:
+//
+//	20000-2FFFF  archive log A3
+//	30000-3FFFF  a gap
+//	40000-4FFFF  archive log A5
+//	50000-55FFF  archive log A6 in both copies, and active log DS01
+//	56000-6FFFF  active log DS02, which is being written
+func reportWithGap(t *testing.T) bsds.Report {
 	return bsds.Report{
 		HighestWritten: rbas(t, "000000062ABC")[0],
 		Archive: [2][]bsds.Log{{
@@ -33,7 +40,7 @@ func wrappedReport(t *testing.T) bsds.Report {
 }
 
 func TestFind(t *testing.T) {
-	report := wrappedReport(t)
+	report := reportWithGap(t)
 	cases := []struct {
 		rba          string
 		wantLocation bsds.Location
@@ -44,12 +51,13 @@ func TestFind(t *testing.T) {
 		{"00000002FFFF", bsds.InArchive, 1},
 		{"000000030000", bsds.Missing, 0},
 		{"00000004FFFF", bsds.InArchive, 1},
-		{"000000050000", bsds.InArchive, 3}, // both copies, and the active log it came from
+		{"000000050000", bsds.InArchive, 3}, // both archive copies, and the active log that they were copied from
 		{"000000055FFF", bsds.InArchive, 3},
 		{"000000056000", bsds.InActive, 1},
-		{"000000062ABD", bsds.InActive, 1}, // the highest RBA in the BSDS can lag behind the log
+		{"000000062ABD", bsds.InActive, 1}, // just above HighestWritten, which can lag behind the log
 		{"00000006FFFF", bsds.InActive, 1},
 		{"000000070000", bsds.Ahead, 0},
+		// eight bytes wide, while the report has six
 		{"0000000000050000", bsds.UnknownLocation, 0},
 		{"", bsds.UnknownLocation, 0},
 	}
@@ -61,11 +69,12 @@ func TestFind(t *testing.T) {
 	}
 	var empty bsds.Report
 	if location := empty.Find(rbas(t, "000000020000")[0]); location != bsds.UnknownLocation {
-		t.Errorf("Find in an empty inventory = %s", location)
+		t.Errorf("Find in an empty inventory = %s, want UnknownLocation", location)
 	}
 }
 
-// In a gapless log, every position is in at least one data set.
+// In a log without gaps, every position is in at least one data set, and Containing
+// returns all of them. drawReport is in property_test.go.
 func TestContaining(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		report := drawReport(t)
@@ -94,8 +103,10 @@ func TestContaining(t *testing.T) {
 	})
 }
 
+// Cover returns the archive logs that overlap a range and the parts that no data set
+// holds. It rejects a range that is reversed, unknown or of another width.
 func TestCover(t *testing.T) {
-	report := wrappedReport(t)
+	report := reportWithGap(t)
 	cases := []struct {
 		from, to string
 		archives int
@@ -127,24 +138,26 @@ func TestCover(t *testing.T) {
 	}
 }
 
-// In an archived BSDS, the newest log is listed only as an active log.
+// Newest returns the newest log that is no longer being written, whether it has been
+// archived (reportWithGap) or not (labelledReport in parse_test.go).
 func TestNewest(t *testing.T) {
 	report := labelledReport(t)
 	newest, activeOnly, ok := report.Newest()
 	if !ok || !activeOnly || newest.Log.DataSet != "MQM2.LOGCOPY1.DS02" || newest.Log.Start.String() != "000000056000" {
-		t.Errorf("Newest() = %+v, %v, %v", newest, activeOnly, ok)
+		t.Errorf("Newest() = %+v, %v, %v; want DS02, listed only as an active log", newest, activeOnly, ok)
 	}
-	running := wrappedReport(t)
+	running := reportWithGap(t)
 	if newest, activeOnly, ok := running.Newest(); !ok || activeOnly || newest.Log.DataSet != "Q.ARC1.A6" {
-		t.Errorf("Newest() of a running queue manager = %+v, %v, %v", newest, activeOnly, ok)
+		t.Errorf("Newest() of a running queue manager = %+v, %v, %v; want archive log A6", newest, activeOnly, ok)
 	}
 	if _, _, ok := new(bsds.Report).Newest(); ok {
 		t.Error("an empty inventory has a newest log")
 	}
 }
 
-// archivedBSDS is the report of an archived BSDS. The log being offloaded appears only as
-// a truncated active log.
+// archivedBSDS is the report of the BSDS copy that is archived together with a log. That
+// log appears only as a truncated active log. archivedReport replaces the placeholders
+// MEMBER, STARTLRSN000, ENDLRSN00000 and ARCHLRSN0000.
 const archivedBSDS = `     LOG MAP OF BSDS DATA SET COPY 1, DSN=MQP.MEMBER.BSDS01
      BSDS VERSION 1
        SYSTEM TIMESTAMP  - DATE=2002.022 LTIME=13:39:00.00
@@ -168,8 +181,8 @@ const archivedBSDS = `     LOG MAP OF BSDS DATA SET COPY 1, DSN=MQP.MEMBER.BSDS0
 CSQJ200I CSQJU004 UTILITY PROCESSING COMPLETED SUCCESSFULLY
 `
 
-// archivedReport returns archivedBSDS for a member whose newest log runs from LRSN start
-// to LRSN end.
+// archivedReport parses archivedBSDS for a group member whose newest log runs from start
+// to end. Both are log record sequence numbers (LRSNs).
 func archivedReport(t *testing.T, member, start, end string) bsds.Report {
 	t.Helper()
 	startLRSN := lrsns(t, start)[0]
@@ -189,7 +202,7 @@ func TestNewestInArchivedBSDS(t *testing.T) {
 	report := archivedReport(t, "QM01", "B7133C000000", "B7133C7222C5")
 	newest, activeOnly, ok := report.Newest()
 	if !ok || !activeOnly || newest.Archived || newest.Log.Start.String() != "000000056000" || newest.Log.End.String() != "000000062FFF" || !newest.Log.Truncated {
-		t.Fatalf("Newest() = %+v, %v, %v", newest, activeOnly, ok)
+		t.Fatalf("Newest() = %+v, %v, %v; want the truncated active log DS02", newest, activeOnly, ok)
 	}
 }
 
@@ -213,11 +226,13 @@ func TestEntryLifetime(t *testing.T) {
 	}
 	for _, c := range cases {
 		if got, ok := bsds.EntryLifetime(c.capacity, c.perHour); got != c.want || ok != c.ok {
-			t.Errorf("%d at %g an hour last %s, %v, want %s, %v", c.capacity, c.perHour, got, ok, c.want, c.ok)
+			t.Errorf("EntryLifetime(%d, %g) = %s, %v, want %s, %v", c.capacity, c.perHour, got, ok, c.want, c.ok)
 		}
 	}
 }
 
+// A report with 1000 archive logs, one per minute, has a rate of 60 per hour. A rate
+// needs at least two different end times.
 func TestInventoryAndArchiveRate(t *testing.T) {
 	var report bsds.Report
 	for i := range 1000 {
@@ -232,7 +247,7 @@ func TestInventoryAndArchiveRate(t *testing.T) {
 		t.Fatalf("ArchivesPerHour = %g, %v, want 60", rate, ok)
 	}
 	if inventory := report.Inventory(1); inventory.Entries != 1000 || inventory.Oldest.Start.String() != "000000001000" || inventory.Newest.End.String() != "0000003E8FFF" {
-		t.Errorf("inventory %+v", inventory)
+		t.Errorf("Inventory(1) = %+v, want 1000 entries from RBA 1000 to 3E8FFF", inventory)
 	}
 	report.Archive[0] = report.Archive[0][:1]
 	if _, ok := report.ArchivesPerHour(1, time.Hour); ok {

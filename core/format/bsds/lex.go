@@ -4,6 +4,9 @@ import (
 	"strings"
 )
 
+// This file has the parser's helpers for splitting a line of the report into words and for
+// recognizing addresses, dates and times.
+
 // charSet is a set of ASCII characters. It is faster than the equivalent functions of
 // package strings, which matters for reports of 100,000 lines.
 type charSet [256]bool
@@ -17,15 +20,17 @@ func newCharSet(characters string) *charSet {
 }
 
 var (
-	digits            = newCharSet("0123456789")
-	upperHexDigits    = newCharSet("0123456789ABCDEF")
-	anyHexDigits      = newCharSet("0123456789ABCDEFabcdef")
-	qualifierChars    = newCharSet("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@#$-")
-	invalidFirstChars = newCharSet("0123456789-")
-	decorationChars   = newCharSet("-=*_. ")
-	placeholderChars  = newCharSet(".?*-")
-	printerControls   = newCharSet("\f\r")
-	wordSeparators    = newCharSet(" ,\t")
+	digits         = newCharSet("0123456789")
+	upperHexDigits = newCharSet("0123456789ABCDEF")
+	anyHexDigits   = newCharSet("0123456789ABCDEFabcdef")
+	// qualifierChars may appear in a qualifier, one dot-separated part of a data set
+	// name. A qualifier must not start with one of invalidQualifierStart.
+	qualifierChars        = newCharSet("ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789@#$-")
+	invalidQualifierStart = newCharSet("0123456789-")
+	decorationChars       = newCharSet("-=*_. ")
+	placeholderChars      = newCharSet(".?*-")
+	printerControls       = newCharSet("\f\r")
+	wordSeparators        = newCharSet(" ,\t")
 )
 
 // matchesAll reports whether every byte of text is in the set.
@@ -88,12 +93,14 @@ func (p *parser) intern(value string) string {
 	return shared
 }
 
-// isAddress reports whether word is an RBA or LRSN of 12 or 16 digits.
+// isAddress reports whether word is a log position ([RBA] or [LRSN]) of 12 or 16
+// hexadecimal digits.
 func isAddress(word string) bool {
 	return (len(word) == Width6.digits() || len(word) == Width8.digits()) && upperHexDigits.matchesAll(word)
 }
 
-// isDate reports whether a word is a date: 2026-01-28 or 2026.028.
+// isDate reports whether a word is a date: 2026-01-28, or 2026.028 (year and day of the
+// year).
 func isDate(word string) bool { return hasShape(word, "dddd-dd-dd") || hasShape(word, "dddd.ddd") }
 
 // isTime reports whether word is hh:mm, or hh:mm:ss with an optional fraction.

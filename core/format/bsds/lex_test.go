@@ -17,22 +17,23 @@ func TestCharSet(t *testing.T) {
 		text := rapid.StringOf(rapid.SampledFrom([]rune(characters))).Draw(t, "text")
 		s := newCharSet(chars)
 		if got, want := s.matchesAll(text), strings.Trim(text, chars) == "" && chars != "" || text == ""; got != want {
-			t.Errorf("only %q in %q: got %t, want %t", chars, text, got, want)
+			t.Errorf("set %q: matchesAll(%q) = %t, want %t", chars, text, got, want)
 		}
 		if got, want := s.matchesAny(text), strings.ContainsAny(text, chars); got != want {
-			t.Errorf("any of %q in %q: got %t, want %t", chars, text, got, want)
+			t.Errorf("set %q: matchesAny(%q) = %t, want %t", chars, text, got, want)
 		}
 		if got, want := s.trim(text), strings.Trim(text, chars); got != want {
-			t.Errorf("%q without %q: got %q, want %q", text, chars, got, want)
+			t.Errorf("trim(%q) with set %q = %q, want %q", text, chars, got, want)
 		}
 		want := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(chars, c) })
 		if got := s.appendFields(text, nil); !slices.Equal(got, want) {
-			t.Errorf("parts of %q between %q: got %q, want %q", text, chars, got, want)
+			t.Errorf("appendFields(%q) with set %q = %q, want %q", text, chars, got, want)
 		}
 	})
 }
 
-// parseTimestamp agrees with time.Parse.
+// parseTimestamp agrees with time.Parse for dates of the form year.day, such as 2026.028,
+// including invalid days and times.
 func TestParseTimestamp(t *testing.T) {
 	digits := func(n int) *rapid.Generator[string] {
 		return rapid.StringOfN(rapid.SampledFrom([]rune("0123456789")), n, n, -1)

@@ -8,11 +8,17 @@ import (
 	"time"
 )
 
-// Parse parses the CSQJU004 report of one BSDS. It returns an [*Error] if the report is
-// truncated, has unrecognized text in a log table, or is not such a report. Sections may
-// come in any order, and unknown sections are skipped.
+// This file parses the sections of a report: the header, the log tables (one each for the
+// active and the archive logs of copy 1 and copy 2), the conditional restart records and
+// the checkpoint queue. parse_entry.go parses the entries of a log table, and testdata has
+// sample reports. A report is printer output, so a line may start with an ASA control
+// character (0, 1, + or -) that tells the printer how to advance the paper.
+
+// Parse parses the CSQJU004 report of one bootstrap data set (BSDS). It returns an
+// [*Error] if the report is truncated, has unrecognized text in a log table, or is not such
+// a report. Sections may come in any order, and unknown sections are skipped.
 func Parse(body []byte) (Report, error) {
-	p := parser{seen: map[string]bool{}, interned: map[string]string{}}
+	p := parser{seenTables: map[string]bool{}, interned: map[string]string{}}
 	for line := range strings.SplitSeq(string(body), "\n") { // normalizeLine replaces invalid UTF-8
 		p.lineNumber++
 		if strings.TrimSpace(line) != "" {
@@ -32,17 +38,17 @@ type parser struct {
 	report     Report
 	lineNumber int // from 1
 
-	section section
-	table   string          // heading of the current table
-	seen    map[string]bool // table headings seen so far
+	section    section
+	table      string          // heading of the current table
+	seenTables map[string]bool // table headings seen so far
 
 	logs         *[]Log        // destination for the current table's entries
 	mayHaveLRSNs bool          // the column headings name LRSNs, or there are no column headings
-	sawShifted   bool          // the table has a shifted entry (see pendingEntry.shifted)
+	sawShifted   bool          // an entry of the table took over addresses from the previous entry; see [pendingEntry.split]
 	sawLRSNs     bool          // the table has an entry with LRSNs
 	entry        *pendingEntry // nil between entries
-	proseLine    int           // line of prose that interrupted the table, or 0
-	lastNonBlank int           // line number
+	proseLine    int           // number of the line of plain text (a remark) that interrupted the table, or 0
+	lastNonBlank int           // number of the last line that was not blank
 
 	entryBuf pendingEntry // reused storage for entry
 	words    []string     // reused storage for the words of a line
@@ -61,16 +67,18 @@ const (
 )
 
 var (
-	// The heading of a log table, which is repeated on continuation pages.
+	// tableHeading matches the heading of a log table, which is repeated on continuation
+	// pages.
 	tableHeading  = regexp.MustCompile(`\b(ACTIVE|ARCHIVE) LOG COPY ([12]) DATA SETS?\b`)
 	pageHeading   = regexp.MustCompile(`\bPAGE:? +[0-9]+\b`)
 	columnHeading = regexp.MustCompile(`^(START ?RBA|START +(RBA|LRSN|TIME))\b.*\bEND ?(RBA|LRSN|TIME)\b`)
-	// CSQJ200I reports successful completion.
+	// utilityMessage matches the ID of a message of CSQJU004 itself, such as CSQJ200I for
+	// successful completion.
 	utilityMessage = regexp.MustCompile(`^CSQ[A-Z0-9][0-9]{3}[ADEISTW]\b`)
 )
 
-// sectionHeadings start the other sections. The last ones come from Db2, which shares its
-// log manager with MQ.
+// sectionHeadings lists the headings of the sections other than the log tables. The
+// HISTORY headings come from Db2, which shares its log manager with MQ.
 var sectionHeadings = []struct {
 	heading string
 	section section
@@ -95,8 +103,9 @@ func sectionStartedBy(text string) (section, bool) {
 	return 0, false
 }
 
-// isDecoration reports whether a line is a rule, a box, a page heading or the second line
-// of the column headings.
+// isDecoration reports whether a line carries no data: a horizontal line, the border of a
+// box, a lone ASA control character, a page heading or the second line of the column
+// headings.
 func isDecoration(text string) bool {
 	return decorationChars.matchesAll(text) || text == "0" || text == "1" || text == "+" || text == "DATA SET INFORMATION" ||
 		strings.Contains(text, "PAGE") && pageHeading.MatchString(text)
@@ -127,8 +136,8 @@ func hasControlChar(line string) bool {
 		isAddress(rest) || isDate(rest)
 }
 
-// parseLine parses one line. A report can have 100,000 lines, so cheap string tests guard
-// the regular expressions.
+// parseLine parses one line. A report can have 100,000 lines, so a regular expression is
+// only tried after a cheap string test has matched.
 func (p *parser) parseLine(text string) error {
 	if strings.Contains(text, " LOG COPY ") {
 		if match := tableHeading.FindStringSubmatch(text); match != nil {
@@ -167,13 +176,13 @@ func (p *parser) openTable(heading string, archived, isCopy2 bool) error {
 		p.section, p.proseLine = sectionLogs, 0
 		return nil
 	}
-	if p.seen[heading] {
+	if p.seenTables[heading] {
 		return p.errorAtLine("duplicate table " + heading + ": the input contains reports of two BSDSs")
 	}
 	if err := p.startSection(sectionLogs); err != nil {
 		return err
 	}
-	p.table, p.seen[heading] = heading, true
+	p.table, p.seenTables[heading] = heading, true
 	p.mayHaveLRSNs, p.sawShifted, p.sawLRSNs = true, false, false
 	copies := &p.report.Active
 	if archived {
@@ -196,7 +205,8 @@ func (p *parser) startSection(to section) error {
 
 // handleMessage handles a message of the utility. An error message invalidates the
 // report, except CSQJ401E (record not found) after the log tables: it is printed for a
-// BSDS that has never had a conditional restart.
+// BSDS that has never had a conditional restart. CSQJ200I reports success and ends the
+// current section.
 func (p *parser) handleMessage(id string) error {
 	if id == "CSQJ401E" && p.section != sectionHeader {
 		if p.section == sectionLogs || p.proseLine > 0 {
@@ -223,7 +233,7 @@ func (p *parser) finish() error {
 		return err
 	}
 	for _, heading := range []string{"ACTIVE LOG COPY 1 DATA SETS", "ARCHIVE LOG COPY 1 DATA SETS"} {
-		if !p.seen[heading] && !p.seen[strings.TrimSuffix(heading, "S")] {
+		if !p.seenTables[heading] && !p.seenTables[strings.TrimSuffix(heading, "S")] {
 			return p.errorAtLine("missing table " + heading)
 		}
 	}
@@ -260,8 +270,9 @@ func (p *parser) errorAtLine(text string) error { return &Error{p.lineNumber, te
 // titleLine matches the line that names the BSDS.
 var titleLine = regexp.MustCompile(`\bLOG MAP OF (?:THE )?BSDS DATA SET\b.*\bDSN ?= ?(\S+)`)
 
-// headerField is a value in the report header. The first occurrence wins: a group's
-// report names every member, starting with the owner of the BSDS.
+// headerField describes how to recognize and store one value of the report header. The
+// setters keep the first occurrence, because the report for a queue-sharing group names
+// every member, starting with the owner of the BSDS.
 type headerField struct {
 	pattern *regexp.Regexp
 	set     func(report *Report, match []string) error
@@ -367,7 +378,8 @@ var (
 	checkpointTimePattern = regexp.MustCompile(`\b([0-9]{4}(?:\.[0-9]{3}|-[0-9]{2}-[0-9]{2})) +([0-9:.]+)|\b([0-9]{2}:[0-9]{2}:[0-9]{2}) +([A-Z]+ +[0-9]{1,2}, +[0-9]{4})`)
 )
 
-// parseRestartLine parses a line of the conditional restart control records.
+// parseRestartLine parses a line of the conditional restart control records (CRCR); see
+// [Restart].
 func (p *parser) parseRestartLine(text string) error {
 	records := &p.report.Restarts
 	if newRestart.MatchString(text) || len(*records) == 0 && (restartState.MatchString(text) || restartEnd.MatchString(text)) {
@@ -397,11 +409,11 @@ func (p *parser) parseRestartLine(text string) error {
 	return nil
 }
 
-// parseCheckpointLine parses a line of the checkpoint queue. A repeated field starts a
-// new entry.
+// parseCheckpointLine parses a line of the checkpoint queue. A field that the last
+// checkpoint already has starts a new checkpoint.
 func (p *parser) parseCheckpointLine(text string) error {
 	queue := &p.report.Checkpoints
-	current := func(isSet func(Checkpoint) bool) *Checkpoint {
+	checkpointToFill := func(isSet func(Checkpoint) bool) *Checkpoint {
 		if n := len(*queue); n == 0 || isSet((*queue)[n-1]) {
 			*queue = append(*queue, Checkpoint{})
 		}
@@ -415,7 +427,7 @@ func (p *parser) parseCheckpointLine(text string) error {
 			ok = err == nil
 		}
 		if ok {
-			current(func(c Checkpoint) bool { return !c.At.IsZero() }).At = at
+			checkpointToFill(func(c Checkpoint) bool { return !c.At.IsZero() }).At = at
 		}
 	}
 	for _, match := range checkpointRBA.FindAllStringSubmatch(text, 2) {
@@ -424,9 +436,9 @@ func (p *parser) parseCheckpointLine(text string) error {
 		case err != nil:
 			return p.errorAtLine(err.Error())
 		case match[1] == "END":
-			current(func(c Checkpoint) bool { return c.End.Known() }).End = rba
+			checkpointToFill(func(c Checkpoint) bool { return c.End.Known() }).End = rba
 		default:
-			current(func(c Checkpoint) bool { return c.Start.Known() }).Start = rba
+			checkpointToFill(func(c Checkpoint) bool { return c.Start.Known() }).Start = rba
 		}
 	}
 	return nil

@@ -9,27 +9,33 @@ import (
 	"time"
 )
 
+// This file parses the entries of a log table. An entry describes one log data set: its
+// name, its times, its attributes and up to four log positions ("addresses"), which are the
+// start and end [RBA] and, optionally, the start and end [LRSN]. A value is "labelled" if it
+// is printed as NAME=value. testdata has a sample of each layout.
+
 // pendingEntry is a log entry that is being parsed. Depending on the release, an entry
 // takes one or several lines: RBAs first, then times and LRSNs in either order, with
 // attributes beside any of them. Values are therefore recognized by their format.
 type pendingEntry struct {
 	log          Log
 	addresses    [4]string // start RBA, end RBA, start LRSN, end LRSN
-	addressCount int       // number of addresses
-	namePosition int       // number of addresses read before the name, plus 1; 0 until the name is read
-	nameLine     int
-	shifted      bool // its RBAs were first parsed as the LRSNs of the previous entry
-	times        []time.Time
-	pendingDate  string // a date whose time has not been read yet
-	saved        struct {
+	addressCount int       // number of addresses read so far
+	namePosition int       // number of addresses read before the data set name, plus 1; 0 until the name is read
+	// number of the line that has the data set name
+	nameLine    int
+	shifted     bool // the entry's RBAs were first mistaken for the LRSNs of the previous entry; see split
+	times       []time.Time
+	pendingDate string // a date whose time has not been read yet
+	beforeLRSNs struct {
 		created   time.Time
 		timeCount int
-	} // state before the third address
+	} // state before the third address, which split needs
 }
 
 var (
-	// A line of only words is a remark on the table, for example that it is empty.
-	proseLine      = regexp.MustCompile(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
+	// prosePattern matches a line of only words, which is a remark on the table.
+	prosePattern   = regexp.MustCompile(`^[* ]*[A-Z]{2,}([ ,:.]+[A-Z]+)+[* .]*$`)
 	emptyTableLine = regexp.MustCompile(`^[* ]*(NONE|EMPTY|(THERE ARE )?NO [A-Z ]+)[* .]*$`)
 	spacedEquals   = regexp.MustCompile(`\s*=\s*`)
 	negatedKeyword = regexp.MustCompile(`\bNOT[ -](REUSABLE|CATALOGU?ED)\b`)
@@ -41,13 +47,16 @@ var bareLabels = map[string]bool{"STARTRBA": true, "ENDRBA": true, "STARTLRSN": 
 // addressIndex maps a label to an index in pendingEntry.addresses.
 var addressIndex = map[string]int{"STARTRBA": 0, "ENDRBA": 1, "STARTLRSN": 2, "STRTLRSN": 2, "ENDLRSN": 3}
 
+// parseLogLine parses a line of a log table: the column headings, a remark or a part of
+// an entry.
 func (p *parser) parseLogLine(text string) error {
 	hasEquals := strings.Contains(text, "=")
 	if !hasEquals && strings.HasPrefix(text, "START") && columnHeading.MatchString(text) {
 		p.mayHaveLRSNs = strings.Contains(text, "LRSN")
 		return nil
 	}
-	// DSNJU004 prints these words in place of the RBAs of an unused active log.
+	// Db2's print log map utility, DSNJU004, prints these words in place of the RBAs of
+	// an unused active log.
 	if rest, unused := strings.CutPrefix(text, "EMPTY DATA SET"); unused && hasEquals {
 		if err := p.flush(); err != nil {
 			return err
@@ -66,7 +75,7 @@ func (p *parser) parseLogLine(text string) error {
 		switch {
 		case emptyTableLine.MatchString(text):
 			return p.startSection(sectionOther)
-		case proseLine.MatchString(text):
+		case prosePattern.MatchString(text):
 			err := p.startSection(sectionOther)
 			p.proseLine = p.lineNumber
 			return err
@@ -75,7 +84,8 @@ func (p *parser) parseLogLine(text string) error {
 	return p.parseWords(words, hasEquals && (strings.Contains(text, "DSN=") || strings.Contains(text, "DSNAME=")))
 }
 
-// parseWords parses the words of a line in a log table.
+// parseWords parses the words of a line in a log table. lineHasName tells whether the
+// line contains a data set name.
 func (p *parser) parseWords(words []string, lineHasName bool) error {
 	label := ""
 	for _, word := range words {
@@ -147,9 +157,9 @@ func (p *parser) addLabelledAddress(index int, value string) error {
 	return nil
 }
 
-// addAddress stores an unlabelled address in the current entry, or starts a new one.
-// LRSNs follow the RBAs if the table has them, but addresses on the line of a second data
-// set name belong to that data set.
+// addAddress stores an unlabelled address. The address starts a new entry if the current
+// entry has all the addresses that it can have, or if the line has a data set name and
+// the current entry already got its name from an earlier line.
 func (p *parser) addAddress(value string, lineHasName bool) error {
 	if e := p.entry; e != nil && (e.addressCount == 4 || e.addressCount == 2 && !p.mayHaveLRSNs || lineHasName && e.namePosition > 0 && e.nameLine < p.lineNumber) {
 		if err := p.flush(); err != nil {
@@ -161,7 +171,7 @@ func (p *parser) addAddress(value string, lineHasName bool) error {
 		return p.errorAtLine("entry mixes labelled and unlabelled addresses")
 	}
 	if e.addressCount == 2 {
-		e.saveState()
+		e.saveStateBeforeLRSNs()
 	}
 	e.addresses[e.addressCount] = value
 	e.addressCount++
@@ -177,8 +187,8 @@ func (p *parser) ensureEntry() *pendingEntry {
 	return p.entry
 }
 
-// attributeSetters handle the NAME=value attributes of a log data set. Other attributes,
-// such as the password, are ignored.
+// attributeSetters handle the NAME=value attributes of a log data set. A setter returns
+// false if the value is invalid. Other attributes, such as the password, are ignored.
 var attributeSetters = map[string]func(e *pendingEntry, value string) bool{
 	"STATUS":     func(e *pendingEntry, value string) bool { return e.parseStatus(value) },
 	"VOL":        func(e *pendingEntry, value string) bool { e.log.Volume = value; return true },
@@ -207,8 +217,8 @@ var keywordSetters = map[string]func(*Log){
 	"NOTCATALOGED":  func(log *Log) { log.Catalogued = No },
 }
 
-// setStatus sets the status. Several can be printed: STOPPED overrides all
-// others, and "NEW, REUSABLE" is NEW.
+// setStatus sets the status. The report may print several statuses for one log: STOPPED
+// overrides all others, and "NEW, REUSABLE" means NEW.
 func (l *Log) setStatus(status Status) {
 	if l.Status != Stopped && (l.Status != New || status != Reusable) {
 		l.Status = status
@@ -235,9 +245,8 @@ func (p *parser) parseAttribute(label, value string) error {
 	return nil
 }
 
-// parseName sets the data set name. A second name starts the next entry. If the addresses
-// below the first name were parsed as its LRSNs, they are really the RBAs of the second:
-// the table has LRSN columns, but the first entry has no LRSNs.
+// parseName sets the data set name. If the pending entry already has a name, the new name
+// starts the next entry; see [pendingEntry.split].
 func (p *parser) parseName(value string) error {
 	value = strings.Trim(value, "'")
 	if !isDataSetName(value) {
@@ -256,21 +265,26 @@ func (p *parser) parseName(value string) error {
 	return nil
 }
 
-// saveState records the entry's state before its third address, for split.
-func (e *pendingEntry) saveState() {
+// saveStateBeforeLRSNs records the entry's state before its third address, so that split
+// can undo what is read from there on.
+func (e *pendingEntry) saveStateBeforeLRSNs() {
 	if e.pendingDate != "" {
 		e.setCreated("00:00")
 	}
-	e.saved.created, e.saved.timeCount = e.log.Created, len(e.times)
+	e.beforeLRSNs.created, e.beforeLRSNs.timeCount = e.log.Created, len(e.times)
 	e.log.Created = time.Time{}
 }
 
-// split returns the next entry, whose name has just been read. In layouts that print the
-// name below the RBAs, everything from the third address on moves to the new entry.
+// split returns the next entry, whose name has just been read.
+//
+// Some layouts print the name on the line below the RBAs. If such a table has LRSN
+// columns but e has no LRSNs, the RBAs of the next entry have been mistaken for the LRSNs
+// of e. split then moves everything from the third address on to the new entry and marks
+// that entry as shifted.
 func (e *pendingEntry) split(line int) *pendingEntry {
 	next := &pendingEntry{log: Log{Line: line}}
-	// Only an entry whose name came after two addresses, on a later line, and that has
-	// four by now was misread.
+	// The mistake is only possible if the name of e came after exactly two addresses, on
+	// a later line, and e now has four addresses.
 	if e.namePosition != 3 || e.addressCount != 4 || e.nameLine == e.log.Line {
 		return next
 	}
@@ -279,7 +293,7 @@ func (e *pendingEntry) split(line int) *pendingEntry {
 	e.addresses[2], e.addresses[3], e.addressCount = "", "", 2
 	next.pendingDate, e.pendingDate = e.pendingDate, ""
 	next.log.Created, e.log.Created = e.log.Created, time.Time{}
-	e.times, next.times = e.times[:e.saved.timeCount], e.times[e.saved.timeCount:]
+	e.times, next.times = e.times[:e.beforeLRSNs.timeCount], e.times[e.beforeLRSNs.timeCount:]
 	return next
 }
 
@@ -304,8 +318,8 @@ func (e *pendingEntry) parseCatalogued(value string) bool {
 	return true
 }
 
-// addDate stores a date whose time may follow. If none does, it is the creation date,
-// whose time is on the next line.
+// addDate stores a date whose time may follow. If another date follows instead, the
+// earlier date is the creation date, whose time is on the next line.
 func (e *pendingEntry) addDate(value string) {
 	if e.pendingDate != "" {
 		e.setCreated("00:00")
@@ -326,12 +340,14 @@ func (e *pendingEntry) addTime(value string) {
 	e.pendingDate = ""
 }
 
-func (e *pendingEntry) setCreated(value string) {
+// setCreated sets the creation time from a time of day and the pending date, or from the
+// date of the creation time that was set earlier.
+func (e *pendingEntry) setCreated(timeOfDay string) {
 	day := e.pendingDate
-	if earlier := cmp.Or(e.log.Created, e.saved.created); day == "" && !earlier.IsZero() {
+	if earlier := cmp.Or(e.log.Created, e.beforeLRSNs.created); day == "" && !earlier.IsZero() {
 		day = earlier.Format("2006.002")
 	}
-	if at, ok := parseTimestamp(day, value); ok {
+	if at, ok := parseTimestamp(day, timeOfDay); ok {
 		e.log.Created = at.Truncate(time.Minute)
 	}
 	e.pendingDate = ""
@@ -360,13 +376,14 @@ func (p *parser) flush() error {
 	return nil
 }
 
-// finish fills in e.log and describes the problem with it, or returns "".
+// finish fills in e.log from the collected values. It returns a description of what is
+// wrong with the entry, or "" if the entry is valid.
 func (e *pendingEntry) finish() string {
 	if e.pendingDate != "" {
 		e.setCreated("00:00")
 	}
 	log := &e.log
-	log.Created = cmp.Or(log.Created, e.saved.created)
+	log.Created = cmp.Or(log.Created, e.beforeLRSNs.created)
 	for i, dst := range []*address{&log.Start.address, &log.End.address, &log.StartLRSN.address, &log.EndLRSN.address} {
 		if e.addresses[i] != "" {
 			*dst, _ = parseAddress("", e.addresses[i]) // already checked by isAddress
@@ -412,7 +429,7 @@ func isDataSetName(name string) bool {
 		return false
 	}
 	for qualifier := range strings.SplitSeq(name, ".") {
-		if qualifier == "" || len(qualifier) > 8 || !qualifierChars.matchesAll(qualifier) || invalidFirstChars[qualifier[0]] {
+		if qualifier == "" || len(qualifier) > 8 || !qualifierChars.matchesAll(qualifier) || invalidQualifierStart[qualifier[0]] {
 			return false
 		}
 	}

@@ -19,11 +19,14 @@ var ignoreLineNumbers = cmp.Options{
 	cmp.Comparer(func(a, b bsds.RBA) bool { return a == b }), cmp.Comparer(func(a, b bsds.LRSN) bool { return a == b }),
 }
 
-// The files in testdata have the known layouts of CSQJU004 and Db2's DSNJU004:
+// Each key names a sample report in testdata. The samples have the known layouts of MQ's
+// print log map utility (CSQJU004) and of Db2's (DSNJU004). An entry has a range of RBAs
+// (byte positions in the log) and may have a range of LRSNs (log timestamps); newLog,
+// below, shows the order of the expected values.
 //
-//   - labelled: every value has a label
-//   - twolines: two lines per entry, with ASA control characters
-//   - lrsn, lrsnfirst: three lines per entry, with LRSNs in either order
+//   - labelled: every value is printed as NAME=value
+//   - twolines: two lines per entry, with printer control characters
+//   - lrsn, lrsnfirst: three lines per entry, with the LRSNs after or before the times
 //   - nolrsn: LRSN columns without values
 func TestParseLayouts(t *testing.T) {
 	cases := map[string]bsds.Report{
@@ -64,6 +67,8 @@ func TestParseRecordsLineNumbers(t *testing.T) {
 	}
 }
 
+// labelledReport returns the expected result for testdata/labelled.txt. The next three
+// functions do the same for the other samples.
 func labelledReport(t *testing.T) bsds.Report {
 	truncated := newLog(t, "MQM2.LOGCOPY1.DS02", "000000056000", "000000062FFF", "", "", "", bsds.NotReusable)
 	truncated.Truncated = true
@@ -120,9 +125,9 @@ func lrsnFirstReport(t *testing.T) bsds.Report {
 
 // Truncated or unrecognized input yields an error with a line number and an empty report.
 func TestParseErrors(t *testing.T) {
-	const active = "ACTIVE LOG COPY 1 DATA SETS\nSTARTRBA=000000001000 ENDRBA=000000001FFF DSN=A.DS01 STATUS=REUSABLE\n"
-	const heading = "ARCHIVE LOG COPY 1 DATA SETS\n"
-	const ending = "CHECKPOINT QUEUE\n"
+	const activeTable = "ACTIVE LOG COPY 1 DATA SETS\nSTARTRBA=000000001000 ENDRBA=000000001FFF DSN=A.DS01 STATUS=REUSABLE\n"
+	const archiveHeading = "ARCHIVE LOG COPY 1 DATA SETS\n"
+	const nextSection = "CHECKPOINT QUEUE\n"
 	cases := []struct {
 		name, text string
 		// line on which the error must be reported
@@ -130,31 +135,31 @@ func TestParseErrors(t *testing.T) {
 	}{
 		{"empty input", "", 1},
 		{"a job that did not run", "IEF453I MQJOB - JOB FAILED - JCL ERROR\n", 2},
-		{"no archive table", active + ending, 4},
-		{"no active table", heading + ending, 3},
-		{"truncated after a heading", active + heading, 4},
-		{"truncated after an entry", active + heading + "STARTRBA=000000000000 ENDRBA=000000000FFF DSN=A.A0000001\n", 5},
-		{"truncated inside an entry", active + heading + "STARTRBA=000000000000\n" + ending, 4},
-		{"no data set", active + heading + "000000000000 000000000FFF VOL=X\n" + ending, 4},
-		{"only one RBA", active + heading + "000000000000 DSN=A.A0000001\n" + ending, 4},
-		{"truncated address", active + heading + "000000000000 000000000F DSN=A.A0000001\n" + ending, 4},
-		{"truncated labelled address", active + heading + "STARTRBA=000000 ENDRBA=000000000FFF DSN=A.A0000001\n" + ending, 4},
-		{"wrapped name", active + heading + "000000000000 000000000FFF DSN=A.A00\n00001\n" + ending, 5},
-		{"invalid name", active + heading + "000000000000 000000000FFF DSN=A..B\n" + ending, 4},
-		{"a name too long", active + heading + "000000000000 000000000FFF DSN=" + strings.Repeat("A.", 22) + "A\n" + ending, 4},
-		{"ends before it begins", active + heading + "000000002000 000000000FFF DSN=A.A0000001\n" + ending, 4},
-		{"LRSNs reversed", active + heading + "000000000000 000000000FFF E4B1A0000001 E4B1A0000000 DSN=A.A0000001\n" + ending, 4},
-		{"RBAs of two widths in an entry", active + heading + "000000000000 0000000000000FFF DSN=A.A0000001\n" + ending, 4},
-		{"RBAs of two widths in a report", active + heading + "0000000000000000 0000000000000FFF DSN=A.A0000001\n" + ending, 2},
-		{"LRSNs of two widths", active + heading + "000000000000 000000000FFF E4B1A0000000 E4B1B0000000 DSN=A.A1\n000000001000 000000001FFF 00E4B1A000000000 00E4B1B000000000 DSN=A.A2\n" + ending, 5},
-		{"two reports", active + heading + ending + active, 5},
+		{"no archive table", activeTable + nextSection, 4},
+		{"no active table", archiveHeading + nextSection, 3},
+		{"truncated after a heading", activeTable + archiveHeading, 4},
+		{"truncated after an entry", activeTable + archiveHeading + "STARTRBA=000000000000 ENDRBA=000000000FFF DSN=A.A0000001\n", 5},
+		{"truncated inside an entry", activeTable + archiveHeading + "STARTRBA=000000000000\n" + nextSection, 4},
+		{"entry without a data set name", activeTable + archiveHeading + "000000000000 000000000FFF VOL=X\n" + nextSection, 4},
+		{"only one RBA", activeTable + archiveHeading + "000000000000 DSN=A.A0000001\n" + nextSection, 4},
+		{"truncated address", activeTable + archiveHeading + "000000000000 000000000F DSN=A.A0000001\n" + nextSection, 4},
+		{"truncated labelled address", activeTable + archiveHeading + "STARTRBA=000000 ENDRBA=000000000FFF DSN=A.A0000001\n" + nextSection, 4},
+		{"data set name wrapped across two lines", activeTable + archiveHeading + "000000000000 000000000FFF DSN=A.A00\n00001\n" + nextSection, 5},
+		{"invalid name", activeTable + archiveHeading + "000000000000 000000000FFF DSN=A..B\n" + nextSection, 4},
+		{"a name too long", activeTable + archiveHeading + "000000000000 000000000FFF DSN=" + strings.Repeat("A.", 22) + "A\n" + nextSection, 4},
+		{"end RBA below the start RBA", activeTable + archiveHeading + "000000002000 000000000FFF DSN=A.A0000001\n" + nextSection, 4},
+		{"LRSNs reversed", activeTable + archiveHeading + "000000000000 000000000FFF E4B1A0000001 E4B1A0000000 DSN=A.A0000001\n" + nextSection, 4},
+		{"RBAs of two widths in an entry", activeTable + archiveHeading + "000000000000 0000000000000FFF DSN=A.A0000001\n" + nextSection, 4},
+		{"RBAs of two widths in a report", activeTable + archiveHeading + "0000000000000000 0000000000000FFF DSN=A.A0000001\n" + nextSection, 2},
+		{"LRSNs of two widths", activeTable + archiveHeading + "000000000000 000000000FFF E4B1A0000000 E4B1B0000000 DSN=A.A1\n000000001000 000000001FFF 00E4B1A000000000 00E4B1B000000000 DSN=A.A2\n" + nextSection, 5},
+		{"two reports", activeTable + archiveHeading + nextSection + activeTable, 5},
 		{"two BSDSs", "LOG MAP OF BSDS DATA SET COPY 1, DSN=A.BSDS01\nLOG MAP OF BSDS DATA SET COPY 1, DSN=B.BSDS01\n", 2},
-		{"an entry outside the tables", active + heading + "SEE THE MANUAL FOR MORE\n000000000000 000000000FFF DSN=A.A1\n" + ending, 5},
-		{"the utility failed", active + heading + ending + "CSQJ201I CSQJU004 PRINT LOG MAP UTILITY PROCESSING WAS UNSUCCESSFUL\n", 5},
-		{"an error of the utility", "CSQJ220E CSQJU004 A PARAMETER IS WRONG\n" + active + heading + ending, 1},
-		{"unknown status", strings.Replace(active, "REUSABLE", "REUSED", 1) + heading + ending, 2},
-		{"ten-byte Db2 RBA", "HIGHEST RBA WRITTEN 00000000000000062ABC\n" + active + heading + ending, 1},
-		{"a value twice", active + heading + "STARTRBA=000000000000 ENDRBA=000000000FFF ENDRBA=000000000FFF DSN=A.A1\n" + ending, 4},
+		{"an entry outside the tables", activeTable + archiveHeading + "SEE THE MANUAL FOR MORE\n000000000000 000000000FFF DSN=A.A1\n" + nextSection, 5},
+		{"the utility failed", activeTable + archiveHeading + nextSection + "CSQJ201I CSQJU004 PRINT LOG MAP UTILITY PROCESSING WAS UNSUCCESSFUL\n", 5},
+		{"an error of the utility", "CSQJ220E CSQJU004 A PARAMETER IS WRONG\n" + activeTable + archiveHeading + nextSection, 1},
+		{"unknown status", strings.Replace(activeTable, "REUSABLE", "REUSED", 1) + archiveHeading + nextSection, 2},
+		{"ten-byte Db2 RBA", "HIGHEST RBA WRITTEN 00000000000000062ABC\n" + activeTable + archiveHeading + nextSection, 1},
+		{"ENDRBA appears twice in an entry", activeTable + archiveHeading + "STARTRBA=000000000000 ENDRBA=000000000FFF ENDRBA=000000000FFF DSN=A.A1\n" + nextSection, 4},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -168,7 +173,7 @@ func TestParseErrors(t *testing.T) {
 			}
 		})
 	}
-	complete := active + heading + "STARTRBA=000000000000 ENDRBA=000000000FFF DSN=A.A0000001\n" + ending
+	complete := activeTable + archiveHeading + "STARTRBA=000000000000 ENDRBA=000000000FFF DSN=A.A0000001\n" + nextSection
 	if _, err := bsds.Parse([]byte(complete)); err != nil {
 		t.Errorf("complete report: %v", err)
 	}
@@ -188,8 +193,8 @@ func TestParseTruncated(t *testing.T) {
 	}
 }
 
-// newLog builds a log data set from its RBAs and times. An empty string leaves a value
-// unknown.
+// newLog builds a log data set. start and end are its RBAs. An empty string leaves a
+// value unknown. The helpers rbas and lrsns are in address_test.go.
 func newLog(t *testing.T, name, start, end, startTime, endTime, created string, status bsds.Status) bsds.Log {
 	t.Helper()
 	ends := rbas(t, start, end)
@@ -208,6 +213,7 @@ func withLRSNRange(t *testing.T, log bsds.Log, start, end string) bsds.Log {
 	return log
 }
 
+// parseTime parses a date and time. It returns the zero time for an empty text.
 func parseTime(text string) time.Time {
 	for _, layout := range []string{"2006-01-02 15:04:05", "2006-01-02 15:04"} {
 		if at, err := time.Parse(layout, text); err == nil {
@@ -217,8 +223,9 @@ func parseTime(text string) time.Time {
 	return time.Time{}
 }
 
-// truncationStep returns the distance between tested truncation points. Short mode, used
-// with the race detector, tests fewer because the parser is not concurrent.
+// truncationStep returns the distance in bytes between tested truncation points. Short
+// mode is used with the race detector and tests fewer points, because the parser is not
+// concurrent.
 func truncationStep() int {
 	if testing.Short() {
 		return 17
@@ -226,8 +233,10 @@ func truncationStep() int {
 	return 1
 }
 
-// SupportPac MS15 shows a slash after each RBA, an ISO date, and CSQJ401E after the
-// last table. The unused active log is modelled on DSNJU004.
+// The parser accepts the layout shown in MS15, an IBM add-on (SupportPac) that also
+// parses this report: a slash after each RBA, an ISO date, and message CSQJ401E after the
+// last table. The unused active log is modelled on DSNJU004. Report.String writes the
+// same layout.
 func TestMS15Layout(t *testing.T) {
 	const notFound = " CSQJ401E CSQRJPCR RESTART CONTROL RECORD NOT FOUND\n"
 	const row = "0000000000000000 / 0000000000000FFF / 2026-01-28 DSN=A.A0000001"
@@ -254,6 +263,8 @@ func TestMS15Layout(t *testing.T) {
 			t.Errorf("the generated report lacks %q", part)
 		}
 	}
+	// These are errors: CSQJ401E before the tables, an entry after CSQJ401E, and the
+	// failure message CSQJ201I.
 	for _, text := range []string{notFound + tables + notFound, tables + notFound + row, tables + notFound + "CSQJ201I"} {
 		if _, err := bsds.Parse([]byte(text)); err == nil {
 			t.Errorf("no error for:\n%s", text)

@@ -16,7 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 )
 
-// A report parses back unchanged, even after the reformatting it may suffer in transit.
+// A written report parses back unchanged, even after any combination of distortions.
+// ignoreLineNumbers is in parse_test.go.
 func TestWriteParseRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := drawReport(t)
@@ -78,7 +79,8 @@ var distortions = []struct {
 	}},
 }
 
-// ignoreTimes is needed because a lone end time is indistinguishable from a start time.
+// ignoreTimes excludes the times of a log from a comparison. They do not always survive a
+// round trip: an end time without a start time is read back as a start time.
 var ignoreTimes = cmpopts.IgnoreFields(bsds.Log{}, "StartTime", "EndTime", "Created")
 
 // Any report that parses must round-trip with the same log data sets, and an error must
@@ -124,7 +126,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// An address that parses must format to the same digits.
+// An LRSN (log record sequence number) that parses must format to the same digits.
 func FuzzParseLRSN(f *testing.F) {
 	for _, text := range []string{"", "000000529193", "B713 3C72 22C5", "00de3f00a0000000", "FFFFFFFFFFFF"} {
 		f.Add(text)
@@ -135,7 +137,7 @@ func FuzzParseLRSN(f *testing.F) {
 			return
 		}
 		if got, want := lrsn.String(), strings.ToUpper(strings.ReplaceAll(strings.TrimSpace(text), " ", "")); got != want {
-			t.Fatalf("%q is %s, want %s", text, got, want)
+			t.Fatalf("ParseLRSN(%q) = %s, want %s", text, got, want)
 		}
 	})
 }
@@ -162,8 +164,9 @@ func BenchmarkParse(b *testing.B) {
 	}
 }
 
-// drawReport generates the BSDS of a queue manager with a gapless log in data sets of
-// varying size, most of them archived.
+// drawReport generates a random report of a bootstrap data set (BSDS). Its log has no
+// gaps and consists of up to 12 archive logs, in two copies, followed by 1 to 4 active
+// logs.
 func drawReport(t *rapid.T) bsds.Report {
 	generator := logGenerator{T: t, width: rapid.SampledFrom([]bsds.Width{bsds.Width6, bsds.Width8}).Draw(t, "width"), inGroup: rapid.Bool().Draw(t, "grouped")}
 	generator.nextRBA = rapid.Uint64Range(0, 1<<40).Draw(t, "first") << 2
@@ -210,8 +213,8 @@ type logGenerator struct {
 	*rapid.T
 	width             bsds.Width
 	inGroup           bool   // the queue manager is in a group, so its logs have LRSNs
-	nextRBA, nextLRSN uint64 // where the next log data set starts
-	tenths            int    // tenths of a second since baseTime
+	nextRBA, nextLRSN uint64 // byte position and log timestamp at which the next log data set starts
+	elapsedTenths     int    // tenths of a second since baseTime
 }
 
 // nextLog generates the next log data set.
@@ -219,9 +222,9 @@ func (g *logGenerator) nextLog(name string) bsds.Log {
 	size := rapid.Uint64Range(2, 1<<20).Draw(g.T, "size")
 	log := bsds.Log{DataSet: name, Start: g.rba(g.nextRBA), End: g.rba(g.nextRBA + size - 1), Created: baseTime.Truncate(time.Minute)}
 	g.nextRBA += size
-	log.StartTime = baseTime.Add(time.Duration(g.tenths) * 100 * time.Millisecond)
-	g.tenths += rapid.IntRange(0, 36000).Draw(g.T, "tenths")
-	log.EndTime = baseTime.Add(time.Duration(g.tenths) * 100 * time.Millisecond)
+	log.StartTime = baseTime.Add(time.Duration(g.elapsedTenths) * 100 * time.Millisecond)
+	g.elapsedTenths += rapid.IntRange(0, 36000).Draw(g.T, "tenths")
+	log.EndTime = baseTime.Add(time.Duration(g.elapsedTenths) * 100 * time.Millisecond)
 	if g.inGroup {
 		log.StartLRSN = g.lrsn(g.nextLRSN)
 		g.nextLRSN += rapid.Uint64Range(1, 1<<30).Draw(g.T, "span")

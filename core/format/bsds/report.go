@@ -5,7 +5,12 @@ import (
 	"time"
 )
 
-// Copies is the maximum number of log copies (TWOACTV, TWOARCH).
+// This file defines the parsed report. A bootstrap data set (BSDS) lists the active logs
+// of a z/OS queue manager and the archive logs to which they were copied ("offloaded").
+// The utility CSQJU004 prints it. [RBA] and [LRSN] are positions in the log.
+
+// Copies is the maximum number of log copies. The system parameters TWOACTV and TWOARCH
+// turn on the second copy of the active and the archive logs.
 const Copies = 2
 
 // Report is the CSQJU004 report of one BSDS. Times are as printed: GMT unless the field
@@ -19,10 +24,13 @@ type Report struct {
 	Number  int    // member number within the group; 0 if not printed
 
 	System  time.Time // last update of the BSDS, in local time
-	Utility time.Time // last change by CSQJU003, in local time
+	Utility time.Time // last change by the change log inventory utility (CSQJU003), in local time
 
-	HighestWritten   RBA
-	WrittenAt        time.Time
+	// end of the log, as far as the BSDS has recorded it
+	HighestWritten RBA
+	// time of HighestWritten
+	WrittenAt time.Time
+	// end of the part of the log that has been archived
 	HighestOffloaded RBA
 
 	Active  [Copies][]Log // copies 1 and 2, in report order
@@ -59,29 +67,34 @@ const (
 // String returns "YES", "NO" or "".
 func (n YesNo) String() string { return [...]string{"", "NO", "YES"}[min(n, Yes)] }
 
-// Status is the state of an active log data set. The zero value is unknown. A log that
-// ARCHIVE LOG or an error ended early is truncated. TRUNCATED is printed alone or beside
-// another state; [Log.Truncated] is set in both cases.
+// Status is the state of an active log data set. The zero value is unknown. A log is
+// truncated if the ARCHIVE LOG command or an error ended it before it was full. TRUNCATED
+// is printed alone or beside another state; [Log.Truncated] is set in both cases.
 type Status string
 
-// The states of an active log data set (manual topic csqsaw0369).
+// The states of an active log data set (IBM manual topic csqsaw0369).
 const (
-	New         Status = "NEW"
-	Reusable    Status = "REUSABLE"
+	// never written to
+	New Status = "NEW"
+	// archived, so it may be overwritten
+	Reusable Status = "REUSABLE"
+	// being written, or not yet archived
 	NotReusable Status = "NOT REUSABLE"
-	Stopped     Status = "STOPPED"
-	Truncated   Status = "TRUNCATED" // printed without one of the others
+	// taken out of use after an error
+	Stopped   Status = "STOPPED"
+	Truncated Status = "TRUNCATED" // printed without one of the others
 )
 
-// Restart is a conditional restart control record. It applies to every restart until one
-// completes or the record is cancelled or replaced.
+// Restart is a conditional restart control record, with which an operator makes the queue
+// manager discard its log after a given position. The record applies to every restart
+// until a restart completes or the record is cancelled or replaced.
 type Restart struct {
 	Active  YesNo
 	EndRBA  RBA
 	EndLRSN LRSN
 }
 
-// Checkpoint is an entry in the checkpoint queue.
+// Checkpoint is an entry in the checkpoint queue, the BSDS's list of recent checkpoints.
 type Checkpoint struct {
 	Start, End RBA
 	At         time.Time

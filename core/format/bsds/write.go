@@ -9,7 +9,12 @@ import (
 	"time"
 )
 
-// Time layouts. Log times are printed to tenths of a second, BSDS times to hundredths.
+// This file writes a [Report] in the format of the print log map utility, CSQJU004. The
+// "1" or "0" at the start of a line is a printer control character: new page, or blank
+// line. [RBA] and [LRSN] are positions in the log.
+
+// Time layouts. The times of logs are printed to tenths of a second, and the timestamps in
+// the header to hundredths.
 const (
 	logTimeLayout     = "2006-01-02 15:04:05.0"
 	bsdsTimeLayout    = "DATE=2006-01-02 LTIME=15:04:05.00"
@@ -31,8 +36,8 @@ func (r Report) WriteTo(w io.Writer) (int64, error) {
 	var b bytes.Buffer
 	r.writeHeader(&b)
 	for i := range Copies {
-		writeLogs(&b, fmt.Sprintf("ACTIVE LOG COPY %d DATA SETS", i+1), r.Active[i], false)
-		writeLogs(&b, fmt.Sprintf("ARCHIVE LOG COPY %d DATA SETS", i+1), r.Archive[i], true)
+		writeLogs(&b, fmt.Sprintf("ACTIVE LOG COPY %d DATA SETS", i+1), r.Active[i], false /* archived */)
+		writeLogs(&b, fmt.Sprintf("ARCHIVE LOG COPY %d DATA SETS", i+1), r.Archive[i], true /* archived */)
 	}
 	r.writeRestartsAndCheckpoints(&b)
 	return b.WriteTo(w)

@@ -5,23 +5,24 @@ import (
 	"fmt"
 )
 
-// DeleteOption disables one of the checks of DLTJRNRCV.
+// DeleteOption disables one of the checks of DLTJRNRCV, the command that deletes a
+// journal receiver.
 type DeleteOption string
 
-// The options of DLTJRNRCV. Other values are rejected, because a misspelled option fails
-// with CPF0006, which hides the real cause.
+// The options of DLTJRNRCV. DeleteReceiver rejects other values, because IBM i would fail
+// with the general message CPF0006 (errors in command), which hides the real cause.
 const (
-	IgnoreInquiry      DeleteOption = "*IGNINQMSG"  // suppress CPA7025 (never saved) and CPA705E (inactive remote journal)
+	IgnoreInquiry      DeleteOption = "*IGNINQMSG"  // do not ask for confirmation if the receiver was never saved (CPA7025) or a remote journal is inactive (CPA705E)
 	IgnoreTargets      DeleteOption = "*IGNTGTRCV"  // do not check that remote journals have full copies
-	IgnoreExitPrograms DeleteOption = "*IGNEXITPGM" // skip exit programs; needs *ALLOBJ and *SECADM
+	IgnoreExitPrograms DeleteOption = "*IGNEXITPGM" // skip exit programs; needs the special authorities *ALLOBJ and *SECADM
 )
 
 // maxObjects is the maximum number of names in the OBJ parameter of SAVOBJ and RSTOBJ.
 const maxObjects = 300
 
 // DeleteReceiver returns DLTJRNRCV JRNRCV(library/name) with the given options, or
-// DLTOPT(*NONE). Generic names are rejected. Callers must delete receivers oldest first
-// and stop at the first failure.
+// DLTOPT(*NONE). Generic names (wildcards such as AMQA*) are rejected. Callers must
+// delete receivers oldest first and stop at the first failure.
 func DeleteReceiver(library, name string, options ...DeleteOption) (Command, error) {
 	receiver, err := objectValue(library, name)
 	if err != nil {
@@ -46,8 +47,9 @@ func DeleteReceiver(library, name string, options ...DeleteOption) (Command, err
 }
 
 // CreateSaveFile returns CRTSAVF FILE(library/name) TEXT('text'), which creates an empty
-// save file for [SaveReceivers]. The optional description has up to 50 printable ASCII
-// characters. The command fails with CPF7010 if the file exists.
+// save file (IBM i's archive file) for [SaveReceivers]. text is an optional description
+// of up to 50 printable ASCII characters. The command fails with CPF7010 if the file
+// exists.
 func CreateSaveFile(file Qualified, text string) (Command, error) {
 	name, err := objectValue(file.Library, file.Name)
 	if err = errors.Join(err, checkText(text)); err != nil {
@@ -75,9 +77,9 @@ func checkText(text string) error {
 }
 
 // SaveReceivers returns a SAVOBJ command that saves 1 to 300 receivers of one library to
-// a save file. It uses STG(*KEEP), because STG(*FREE) would free their storage, and
-// UPDHST(*NO), because otherwise they would count as saved even if the save file never
-// reaches a store.
+// a save file. STG(*KEEP) leaves the contents of the receivers on disk. UPDHST(*NO)
+// leaves their save history unchanged; otherwise they would count as saved even if the
+// save file never reaches a store.
 func SaveReceivers(library string, names []string, file Qualified) (Command, error) {
 	saveFile, err := checkSaveArgs(library, names, file)
 	if err != nil {
@@ -147,9 +149,10 @@ func GenerateReceiver(library, journal string) (Command, error) {
 	}}, nil
 }
 
-// RecordImages returns RCDMQMIMG for all objects of a queue manager. DSPJRNDTA(*YES)
-// makes it also take a checkpoint and write AMQ7460 and AMQ7462. The name is quoted if CL
-// would otherwise change or misread it.
+// RecordImages returns RCDMQMIMG, which records media images of all objects of a queue
+// manager. DSPJRNDTA(*YES) makes it also take a checkpoint and report the recovery points
+// in messages AMQ7460 and AMQ7462. The name is quoted if CL would otherwise change or
+// misread it.
 func RecordImages(queueManager string) (Command, error) {
 	if err := checkQueueManager(queueManager); err != nil {
 		return Command{}, fmt.Errorf("recording media images: %w", err)
@@ -181,6 +184,7 @@ func characterValue(text string) Value {
 	return Value{Text: text}
 }
 
+// words returns an unquoted [Word] value for each text.
 func words(texts ...string) []Value {
 	values := make([]Value, len(texts))
 	for i, text := range texts {

@@ -5,8 +5,12 @@ import (
 	"strings"
 )
 
-// Command is a CL command. Label, Library and Name are upper case unless they are in
-// double quotes. Label and Library may be empty.
+// Command is a command in IBM i control language (CL):
+//
+//	LABEL: LIBRARY/NAME POSITIONAL KEYWORD(VALUE)
+//
+// Label, Library and Name are upper case unless they are in double quotes. Label and
+// Library may be empty.
 type Command struct {
 	Label   string
 	Library string
@@ -67,8 +71,8 @@ func (c Command) String() string {
 	return b.String()
 }
 
-// print parenthesizes a word that ends in + or -, which would otherwise continue the
-// line.
+// print writes the parameter in CL syntax. A positional word that ends in + or - is put
+// in parentheses, because CL would otherwise read the sign as a line continuation.
 func (p Param) print(b *strings.Builder) {
 	if p.Keyword == "" && len(p.Values) == 1 && p.Values[0].isScalar() && !p.Values[0].endsInSign() {
 		p.Values[0].print(b)
@@ -83,11 +87,11 @@ type Kind uint8
 
 // Value kinds.
 const (
-	Word  Kind = iota // a name, number, special value, variable or operator: AMQA000008, *ALL, &LIB, LIB/NAME
+	Word  Kind = iota // unquoted text, such as a name, number, keyword value or variable: AMQA000008, *ALL, &LIB, LIB/NAME
 	Text              // a quoted string, without its quotes and with doubled quotes made single
 	Hex               // the upper-case digits of X'C1C2'
 	List              // (A B)
-	Keyed             // a word directly followed by a list: a keyword of a nested command, or %SST(...)
+	Keyed             // a word directly followed by a list, such as a parameter of a nested command or the built-in function %SST(...)
 )
 
 // Value is a parameter value. Text holds a word, a string, hexadecimal digits or the word
@@ -110,9 +114,9 @@ func (q Qualified) String() string {
 	return q.Library + "/" + q.Name
 }
 
-// Qualified parses a word as NAME or LIB/NAME. The name may be generic or a special
-// value. It returns false for other kinds, empty parts and multiple qualifiers (as in job
-// names).
+// Qualified parses a word as NAME or LIB/NAME. The name may be generic (AMQA*) or a
+// special value (*ALL). It returns false if v is not a word, if a part is empty, or if
+// there is more than one slash, as in a job name.
 func (v Value) Qualified() (Qualified, bool) {
 	if v.Kind != Word {
 		return Qualified{}, false

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// position is a 1-based position in the source text.
+// position is a line and column in the source text, both counted from 1.
 type position struct{ line, column int }
 
 // logicalLine is the text of one command, with continuation lines joined and each comment
@@ -16,15 +16,16 @@ type logicalLine struct {
 	end       position
 }
 
-// lineJoiner joins physical lines into logical ones.
+// lineJoiner joins the physical lines of the source text into logical lines. A physical
+// line that ends in a continuation sign, + or -, continues on the next line.
 type lineJoiner struct {
-	done      []logicalLine
+	finished  []logicalLine
 	current   logicalLine
 	inQuotes  bool
 	inComment bool
 	afterStar bool // the previous comment character was an asterisk
-	// start of the open string or comment
-	opened     position
+	// openedAt is the start of the string or comment that is still open.
+	openedAt   position
 	skipIndent bool // the previous line ended in +
 	continued  bool // the previous line ended in + or -
 }
@@ -38,17 +39,19 @@ func joinLines(text string) ([]logicalLine, error) {
 	}
 	var j lineJoiner
 	for i, line := range strings.Split(text, "\n") {
-		if err := j.add([]rune(strings.TrimSuffix(line, "\r")), i+1); err != nil {
+		if err := j.addLine([]rune(strings.TrimSuffix(line, "\r")), i+1); err != nil {
 			return nil, err
 		}
 	}
 	if j.continued {
 		return nil, &Error{j.current.end.line, j.current.end.column, "missing continuation line"}
 	}
-	return j.done, nil
+	return j.finished, nil
 }
 
-func (j *lineJoiner) add(line []rune, lineNumber int) error {
+// addLine appends one physical line to the current logical line, and finishes the logical
+// line unless it is continued.
+func (j *lineJoiner) addLine(line []rune, lineNumber int) error {
 	for i, c := range line {
 		if c != '\t' && (c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029') {
 			return &Error{lineNumber, i + 1, "unexpected control character"}
@@ -61,6 +64,7 @@ func (j *lineJoiner) add(line []rune, lineNumber int) error {
 	body, sign := cutContinuation(line)
 	j.skipIndent, j.continued = sign == '+', sign != 0
 	commentStart := j.scan(body, min(start, len(body)), lineNumber)
+	// A continuation sign also counts if only comments follow it.
 	if sign == 0 {
 		if signIndex, found := signBeforeComment(body, commentStart); found && !j.inQuotes && !j.inComment {
 			j.skipIndent, j.continued = body[signIndex] == '+', true
@@ -78,11 +82,11 @@ func (j *lineJoiner) add(line []rune, lineNumber int) error {
 func (j *lineJoiner) finish() error {
 	switch {
 	case j.inQuotes:
-		return &Error{j.opened.line, j.opened.column, "unterminated string"}
+		return &Error{j.openedAt.line, j.openedAt.column, "unterminated string"}
 	case j.inComment:
-		return &Error{j.opened.line, j.opened.column, "unterminated comment"}
+		return &Error{j.openedAt.line, j.openedAt.column, "unterminated comment"}
 	}
-	j.done = append(j.done, j.current)
+	j.finished = append(j.finished, j.current)
 	j.current = logicalLine{}
 	return nil
 }
@@ -126,8 +130,8 @@ func (j *lineJoiner) truncate(from position) {
 	j.current.text, j.current.positions = nil, nil
 }
 
-// scan appends the characters of a line, replacing each comment by a blank. It returns
-// the start of the line's trailing comments, or -1.
+// scan appends the characters of line from index start on, replacing each comment by a
+// blank. It returns the index at which the line's trailing comments start, or -1.
 func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int) {
 	commentStart = -1
 	for i := start; i < len(line); i++ {
@@ -137,7 +141,7 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 			j.inComment, j.afterStar = !j.afterStar || line[i] != '/', line[i] == '*'
 			continue
 		case !j.inQuotes && j.opensComment(line, i):
-			j.inComment, j.afterStar, j.opened = true, false, here
+			j.inComment, j.afterStar, j.openedAt = true, false, here
 			j.appendChar(' ', here)
 			if commentStart < 0 {
 				commentStart = i
@@ -145,7 +149,7 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 			i++
 			continue
 		case line[i] == '\'':
-			j.inQuotes, j.opened = !j.inQuotes, here
+			j.inQuotes, j.openedAt = !j.inQuotes, here
 		}
 		if j.inQuotes || !isBlank(line[i]) {
 			commentStart = -1
@@ -155,9 +159,10 @@ func (j *lineJoiner) scan(line []rune, start, lineNumber int) (commentStart int)
 	return commentStart
 }
 
-// opensComment distinguishes /* from the qualifier in LIB/*ALL. After a name, it opens a
-// comment only if a blank or a second asterisk follows (CL Programming, "Writing comments
-// in CL procedures").
+// opensComment reports whether a comment starts at line[i]. The characters /* also occur
+// in a qualified name such as LIB/*ALL. After a name, they therefore open a comment only
+// if a blank or a second asterisk follows (CL Programming, "Writing comments in CL
+// procedures").
 func (j *lineJoiner) opensComment(line []rune, i int) bool {
 	if line[i] != '/' || i+1 >= len(line) || line[i+1] != '*' {
 		return false

@@ -5,7 +5,10 @@ import (
 	"strings"
 )
 
-// isNameChar reports whether c may follow the first character of a simple name.
+// This file has the rules for names and words in IBM i control language (CL). A word is
+// any unquoted value. A special value is a word that starts with an asterisk, such as *ALL.
+
+// isNameChar reports whether c may follow the first character of an unquoted name.
 func isNameChar(c rune) bool {
 	return isNameStart(c) || '0' <= c && c <= '9' || c == '_' || c == '.' || 'a' <= c && c <= 'z'
 }
@@ -27,16 +30,16 @@ func isWord(text string) bool {
 			quoted = !quoted
 		case quoted && (c <= ' ' || c > '~'), !quoted && (!isWordChar(c) || 'a' <= c && c <= 'z'):
 			return false
-		case c == '*' && strings.HasSuffix(text[:i], "/") && !isQualifier(text[:i-1], text[i+1:]):
+		case c == '*' && strings.HasSuffix(text[:i], "/") && !isQualifiedSpecialValue(text[:i-1], text[i+1:]):
 			return false
 		}
 	}
 	return text != "" && !quoted
 }
 
-// isQualifier reports whether /* between before and after qualifies a special value, as
-// in LIB/*ALL, rather than opening a comment.
-func isQualifier(before, after string) bool {
+// isQualifiedSpecialValue reports whether the characters /* between the texts before and
+// after belong to a qualified special value, as in LIB/*ALL, rather than open a comment.
+func isQualifiedSpecialValue(before, after string) bool {
 	if before == "" || after == "" {
 		return false
 	}
@@ -93,8 +96,8 @@ func normalizeName(name string) string {
 	return name
 }
 
-// checkQueueManager returns an error unless name has 1 to 48 letters, digits or any of .
-// / _ %.
+// checkQueueManager returns an error unless name has 1 to 48 characters, each of them a
+// letter, digit, period, slash, underscore or percent sign.
 func checkQueueManager(name string) error {
 	if name == "" || len(name) > 48 {
 		return fmt.Errorf("invalid queue manager name %q: must have 1 to 48 characters", name)

@@ -27,8 +27,8 @@ func Parse(text string) (Command, error) {
 	return Command{}, second.errorHere("unexpected second command")
 }
 
-// ParseScript parses one command per logical line, skipping blank lines and comments. The
-// error is an [*Error].
+// ParseScript parses one command per logical line, skipping blank lines and comments. A
+// logical line is a line joined with its continuation lines. The error is an [*Error].
 func ParseScript(text string) ([]Command, error) {
 	lines, err := commandLines(text)
 	if err != nil {
@@ -63,6 +63,7 @@ func commandLines(text string) ([]logicalLine, error) {
 // parser parses one logical line.
 type parser struct {
 	logicalLine
+	// index of the next character in text
 	pos int
 }
 
@@ -136,6 +137,7 @@ func (p *parser) parseLabelAndName() (command Command, err error) {
 	return command, nil
 }
 
+// isLibrary reports whether name is a library name or a special value such as *LIBL.
 func isLibrary(name string) bool {
 	return CheckName(name) == nil || strings.HasPrefix(name, "*") && isKeyword(name[1:])
 }
@@ -258,6 +260,7 @@ func (p *parser) parseQuoted() (string, error) {
 	return "", p.errorHere("unterminated string")
 }
 
+// parseHex parses the quoted digits of a hexadecimal literal such as X'C1C2'.
 func (p *parser) parseHex() (Value, error) {
 	digits, err := p.parseQuoted()
 	if err != nil {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// busyLog returns about 16 MB of a busy queue manager's log: mostly channel messages,
-// with occasional recovery points.
+// busyLog returns about 16 MB of a busy queue manager's error log: mostly channel
+// messages, with an occasional restart or media recovery point. The message builders are
+// in helpers_test.go.
 func busyLog(layout Layout) string {
 	explanation := strings.Repeat("The channel program running under process ID 14156032 for channel 'TO.GUA400S' ended abnormally. ", 4)
 	at := time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
@@ -48,7 +49,7 @@ func BenchmarkScan(b *testing.B) {
 					n++
 				}
 				if n < 10_000 {
-					b.Fatal(n)
+					b.Fatalf("got %d records, want at least 10,000", n)
 				}
 			}
 		})

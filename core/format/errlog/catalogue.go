@@ -1,6 +1,7 @@
 package errlog
 
-// Meaning classifies a message by its relevance to recovery.
+// Meaning classifies a message by its relevance to recovery. An extent is one file of the
+// queue manager's recovery log.
 type Meaning uint8
 
 // Meanings of messages.
@@ -28,15 +29,16 @@ const (
 	numMeanings
 )
 
+// catalogueEntry gives the meaning of a message ID.
 type catalogueEntry struct {
 	id      string
 	meaning Meaning
-	subject func(Record) string // distinguishes messages that are counted separately; may be nil
+	subject func(Record) string // returns what the message is about, such as an object or path, so that each subject is counted separately; may be nil
 }
 
-// catalogue lists the relevant messages. Only IDs are used, because texts and insert
-// positions vary by release and language. The meanings of AMQ7464, AMQ7486 and AMQ7487
-// are unverified.
+// catalogue lists the relevant messages. They are recognized by ID only, because their
+// texts and the positions of the values in them vary by release and language. The
+// meanings of AMQ7464, AMQ7486 and AMQ7487 have not been verified on a real system.
 var catalogue = []catalogueEntry{
 	{"AMQ7467", RestartPoint, nil},
 	{"AMQ7468", MediaPoint, nil},
@@ -79,6 +81,8 @@ func (r Record) Meaning() Meaning { return catalogueByID[r.ID].meaning }
 
 func subjectText(r Record) string { return r.Text }
 
+// subjectPath returns the path that a message is about: its first CommentInsert value, or
+// else the first quoted part of its text.
 func subjectPath(r Record) string {
 	if r.Comment[0] != "" {
 		return r.Comment[0]

@@ -7,18 +7,24 @@ import (
 	"slices"
 )
 
+// This file builds the result of [Watermarks] from the records of all error logs.
+//
+//   - A mark is a recovery point that a message reports; see [Mark].
+//   - A notice is a message of interest to the administrator; see [Notice].
+//   - Damage is an unreadable part of a log; see [Damage].
+
 // maxSeenRecords limits the number of record hashes kept for duplicate detection.
 const maxSeenRecords = 1 << 16
 
 // collector accumulates the results from the error logs of one queue manager. It groups
 // the files into series: a log together with its rotated copies (see series.go).
 type collector struct {
-	manager string
-	series  []*series
-	seed    maphash.Seed
-	result  Marks
+	queueManager string
+	series       []*series
+	seed         maphash.Seed
+	result       Marks
 
-	starting bool // the current file has shown a log replay and no AMQ8003 or damage since
+	inReplay bool // inReplay is set while the current file has shown the log replay messages of a start, but not yet the "started" message (AMQ8003) or any damage.
 }
 
 // noticeKey identifies the messages that are counted as one notice.
@@ -31,14 +37,15 @@ type noticeTally struct {
 }
 
 func newCollector(manager string) *collector {
-	return &collector{manager: manager, seed: maphash.MakeSeed()}
+	return &collector{queueManager: manager, seed: maphash.MakeSeed()}
 }
 
+// readFile adds the records and damage of one file. It returns only read errors.
 func (c *collector) readFile(file File) error {
 	name := splitName(file.Name)
 	ser := c.seriesFor(name)
 	ser.files[name.number] = file.Name
-	c.starting = false
+	c.inReplay = false
 	for r, err := range Scan(file.Log) {
 		if err == nil {
 			pos := position{-name.number, r.Offset}
@@ -57,7 +64,7 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 	if !errors.As(err, &damage) {
 		return err
 	}
-	c.starting = false
+	c.inReplay = false
 	number := splitName(file.Name).number
 	pos := position{-number, damage.Offset}
 	if damage.Kind == Unfinished {
@@ -73,22 +80,23 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 }
 
 func (c *collector) addRecord(file File, ser *series, record *candidate) {
-	ownership := record.owner(c.manager)
+	ownership := record.owner(c.queueManager)
 	ser.learnDateOrder(record.Record)
 	if ownership == ownerOther || ownership == ownerUnknown && file.Shared {
-		c.result.Foreign++
+		c.result.SkippedRecords++
 		return
 	}
 	c.result.Records++
-	ser.newest[Other].addSimple(record)
+	// The tracker for Other follows the newest record of any kind.
+	ser.newest[Other].addWithoutAlternatives(record)
 	entry := catalogueByID[record.ID]
 	switch entry.meaning {
 	case Other:
 	case RestartPoint, MediaPoint:
 		c.addMark(ser, record, entry.meaning, ownership)
 	case Created, Starting, Started, Ended:
-		record.afterReplay = entry.meaning == Started && c.starting
-		c.starting = entry.meaning == Starting
+		record.afterReplay = entry.meaning == Started && c.inReplay
+		c.inReplay = entry.meaning == Starting
 		ser.newest[entry.meaning].add(record)
 	case LogStatistics:
 		ser.newest[entry.meaning].add(record)
@@ -97,7 +105,8 @@ func (c *collector) addRecord(file File, ser *series, record *candidate) {
 	}
 }
 
-// addMark records a message that names a recovery point.
+// addMark records a message that names a recovery point. The message is rejected if it
+// does not name the queue manager or does not name exactly one extent.
 func (c *collector) addMark(ser *series, record *candidate, meaning Meaning, ownership owner) {
 	extent, err := record.Extent()
 	if ownership == ownerUnknown {
@@ -133,8 +142,9 @@ func (c *collector) addNotice(ser *series, record *candidate, entry catalogueEnt
 	tally.newest.add(record)
 }
 
-// isDuplicate reports whether the series already had this record, which happens if the
-// log rotates between reading two files.
+// isDuplicate reports whether the series already has this record, and remembers the
+// record if not. A record is read twice if the log rotates between the reads of two
+// files.
 func (c *collector) isDuplicate(ser *series, record *candidate) bool {
 	var h maphash.Hash
 	h.SetSeed(c.seed)
@@ -152,14 +162,14 @@ func (c *collector) isDuplicate(ser *series, record *candidate) bool {
 	return false
 }
 
-// buildMarks builds the result.
+// buildMarks combines all series into the result.
 func (c *collector) buildMarks() Marks {
 	// Sort so that ties do not depend on the order in which the files were passed.
 	slices.SortFunc(c.series, func(a, b *series) int { return cmp.Compare(a.name.withNumber(0), b.name.withNumber(0)) })
 	marks := &c.result
 	marks.Complete = len(c.series) > 0
 	for _, ser := range c.series {
-		marks.Gaps = append(marks.Gaps, ser.gaps()...)
+		marks.Gaps = append(marks.Gaps, ser.missingFiles()...)
 		_, unfinished := ser.unfinished[ser.newestFileNumber()]
 		marks.Unfinished = marks.Unfinished || unfinished
 		marks.Complete = marks.Complete && !ser.mayHaveDiscarded()
@@ -176,8 +186,8 @@ func (c *collector) buildMarks() Marks {
 	return *marks
 }
 
-// mergeNotices combines the notices of all series. The same message appears once in each
-// series, so the count is the maximum, not the sum.
+// mergeNotices combines the notices of all series. MQ may write the same message to each
+// series, for example as text and as JSON, so the count is the maximum, not the sum.
 func (c *collector) mergeNotices(marks *Marks) {
 	counts := make(map[noticeKey]int)
 	candidates := make(map[noticeKey][]candidate)

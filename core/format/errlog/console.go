@@ -5,12 +5,15 @@ import (
 	"strings"
 )
 
-// A container's console in the "basic" format has lines like this:
+// This file parses the console output of an MQ container in the "basic" format, which has
+// lines like this:
 //
 //	2025-10-27 14:19:42.542 | 2025-10-27T19:19:42.003Z AMQ7229I: ... [ArithInsert1(4), CommentInsert1(QM1)]
 //
 // The first timestamp comes from the log collector and the second from the message.
-// Either may appear alone. Output of the container itself and of its web server is skipped.
+// Either may appear alone. The list in brackets holds the inserts: the values that MQ
+// substituted into the message text. Output of the container itself and of its web server
+// is skipped.
 
 const (
 	timestampShape    = "0000-00-00T00:00:00"
@@ -18,6 +21,8 @@ const (
 	maxFractionLength = len(".000000000")
 )
 
+// startsWithTimestamp reports whether text starts with timestampShape, in which 0 stands
+// for any digit and the T may also be a blank.
 func startsWithTimestamp(text []byte) bool {
 	if len(text) < timestampLength {
 		return false
@@ -48,25 +53,25 @@ func trailingTimestamp(text []byte) int {
 	return start
 }
 
-// scanConsole reports the messages in a console line and whether there were any. If there
-// are several, all but the last are torn (only partly written).
+// scanConsole reports the messages in a console line and returns whether there were any.
+// If the line has several messages, all but the last are torn (only partly written).
 func (s *scanner) scanConsole(l line) bool {
 	s.starts = appendMessageStarts(s.starts[:0], l.text)
 	starts := s.starts
 	for i, start := range starts {
-		r := Record{Layout: Console, Line: l.number, Offset: l.offset + int64(start.stamp)}
+		r := Record{Layout: Console, Line: l.number, Offset: l.offset + int64(start.timestamp)}
 		if i == 0 {
 			r.Offset = l.offset
 		}
-		text := string(l.text[start.stamp:])
-		r.setTime(strings.Replace(text[:start.text-start.stamp-1], ",", ".", 1))
-		r.Text = text[start.text-start.stamp:]
+		text := string(l.text[start.timestamp:])
+		r.setTime(strings.Replace(text[:start.text-start.timestamp-1], ",", ".", 1))
+		r.Text = text[start.text-start.timestamp:]
 		r.setID(r.Text)
-		atEnd := !l.ended && s.start == s.end
+		atEndOfInput := !l.hasLineEnding && s.start == s.end
 		switch {
-		case i < len(starts)-1, !r.cutInserts(), !l.ended && !atEnd:
+		case i < len(starts)-1, !r.cutInserts(), !l.hasLineEnding && !atEndOfInput:
 			s.report(&Damage{Torn, r.ID, r.Line, r.Offset})
-		case atEnd && r.Arith == [2]string{} && r.Comment == [3]string{}:
+		case atEndOfInput && r.Arith == [2]string{} && r.Comment == [3]string{}:
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		default:
 			s.emit(r)
@@ -75,8 +80,8 @@ func (s *scanner) scanConsole(l line) bool {
 	return len(starts) > 0
 }
 
-// messageStart holds the offsets of a message's timestamp and text.
-type messageStart struct{ stamp, text int }
+// messageStart holds the offsets within a line of a message's timestamp and text.
+type messageStart struct{ timestamp, text int }
 
 // appendMessageStarts appends the start of each message in a console line to found.
 func appendMessageStarts(found []messageStart, line []byte) []messageStart {

@@ -23,7 +23,8 @@ const (
 // in that order.
 type dateCandidates [numDateOrders]time.Time
 
-// unique returns the time if all valid candidates agree.
+// unique returns the time and [Local] if all valid candidates agree. Otherwise it returns
+// the zero time and [Ambiguous], or [NoClock] if no candidate is valid.
 func (d dateCandidates) unique() (time.Time, Clock) {
 	var found time.Time
 	for _, at := range d {
@@ -90,7 +91,8 @@ func parseDate(text string) dateCandidates {
 	return d
 }
 
-// splitDate splits text into six numbers and the text around them.
+// splitDate splits text into six numbers and the text around them. gaps[i] is the text
+// before numbers[i], and gaps[6] is the text after the last number.
 func splitDate(text string) (numbers [6]string, gaps [7]string, found bool) {
 	for i := range numbers {
 		start := 0
@@ -110,8 +112,9 @@ func splitDate(text string) (numbers [6]string, gaps [7]string, found bool) {
 	return numbers, gaps, strings.IndexFunc(text, func(c rune) bool { return c >= '0' && c <= '9' }) < 0
 }
 
-// Words around the time of day: fillers, and the words for AM and PM. A time with any
-// other word is rejected if it could be either.
+// These are the words that may surround the time of day. Fillers are punctuation and the
+// Chinese, Japanese and Korean words for day, hour, minute and second. A time with any
+// word other than a filler, AM or PM is rejected if its hour is between 1 and 12.
 var (
 	fillerRemover = strings.NewReplacer("日", "", "일", "", "号", "", "時", "", "时", "", "시", "", "分", "", "분", "", "秒", "", "초", "",
 		".", "", ":", "", ",", "", "-", "", "\u00a0", "", "\u202f", "", " ", "", "\t", "")
@@ -146,8 +149,8 @@ func hour24(hour int, words string) (int, bool) {
 // it returns 0.
 func trailingDate(text []byte) (at int, found bool) {
 	i := len(text)
-	// Walk backwards over the six numbers. The last three are the time; gaps are at most
-	// 24 bytes.
+	// Walk backwards over the six numbers. The last three are the time. The text between
+	// two numbers is at most 24 bytes long.
 	for n := range 6 {
 		gap := i
 		for i > 0 && !isDigit(text[i-1]) {

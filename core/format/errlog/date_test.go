@@ -8,6 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
+// The date of a text record is in the writer's locale. It yields a time (clock Local) if
+// it has exactly one valid reading, Ambiguous if it has several, and NoClock if it has
+// none.
 func TestParseDate(t *testing.T) {
 	tests := []struct {
 		date, want string // want is empty if the time is unknown
@@ -49,13 +52,13 @@ func TestParseDate(t *testing.T) {
 			got = at.Format(time.DateTime)
 		}
 		if got != test.want || clock != test.clock {
-			t.Errorf("parseDate(%q) = %q, clock %d", test.date, got, clock)
+			t.Errorf("parseDate(%q) = %q, clock %d; want %q, clock %d", test.date, got, clock, test.want, test.clock)
 		}
 	}
 }
 
-// An ambiguous date is resolved by other dates in the log, or by the UTC time of a
-// record.
+// A date such as 01/02/2018 is ambiguous. Its order of day and month is inferred from
+// other dates in the log, or from a record that has both a local date and a UTC time.
 func TestResolveDate(t *testing.T) {
 	utc := func(stamp string) Record {
 		r := Record{}
@@ -64,13 +67,15 @@ func TestResolveDate(t *testing.T) {
 	}
 	withDate := func(r Record, date string) Record { r.Date = date; return r }
 	tests := map[string]struct {
+		// records that the log contains
 		seen []Record
 		date string
+		// empty if the date stays ambiguous
 		want string
 	}{
 		"no other dates":                      {nil, "01/02/2018 23:31:51", ""},
-		"day first":                           {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
-		"month first":                         {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
+		"another date shows day first":        {[]Record{{Date: "29/12/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
+		"another date shows month first":      {[]Record{{Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", "2018-01-02 23:31:51"},
 		"two-digit year, order still unknown": {[]Record{{Date: "03/04/31 23:31:51"}}, "01/02/03 23:31:51", ""},
 		"two-digit years in two orders":       {[]Record{{Date: "29/04/31 23:31:51"}, {Date: "31/04/29 23:31:51"}}, "01/02/03 23:31:51", ""},
 		"the locale changed":                  {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "12/29/2017 23:31:51"}}, "01/02/2018 23:31:51", ""},
@@ -80,11 +85,11 @@ func TestResolveDate(t *testing.T) {
 		"repeated day is skipped":             {[]Record{{Date: "29/12/2017 23:31:51"}, {Date: "29/12/2017 23:31:52"}}, "01/02/2018 23:31:51", "2018-02-01 23:31:51"},
 	}
 	for name, test := range tests {
-		logSeries := newCollector("QM1").seriesFor(fileName{before: "x"})
+		logSeries := newCollector("QM1").seriesFor(fileName{prefix: "x"})
 		for _, r := range test.seen {
 			logSeries.learnDateOrder(r)
 		}
-		at, clock := logSeries.resolve(test.date)
+		at, clock := logSeries.resolveLocalDate(test.date)
 		got := ""
 		if clock == Local {
 			got = at.Format(time.DateTime)
@@ -95,7 +100,8 @@ func TestResolveDate(t *testing.T) {
 	}
 }
 
-// The fast path agrees with time.Parse.
+// parseMQTimestamp agrees with time.Parse for MQ's timestamp format, including invalid
+// dates and times, and rejects all other formats.
 func TestParseMQTimestamp(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		drawUpTo := func(limit int, label string) int { return rapid.IntRange(0, limit).Draw(t, label) }

@@ -9,6 +9,11 @@ import (
 	"unicode/utf8"
 )
 
+// This file extracts values from a message: the name of a log extent, the queue manager,
+// and statistics. The text may be in any language, so values are found by their form. They
+// may also be in the inserts (Record.Comment and Record.Arith), the values that MQ
+// substituted into the text.
+
 const extentLength = len("S0000104.LOG")
 
 // Extent returns the extent named in the record's text or inserts. It returns an error,
@@ -28,8 +33,8 @@ func (r Record) Extent() (string, error) {
 	return "", fmt.Errorf("%s is ambiguous: it names %s", r.ID, strings.Join(names, " and "))
 }
 
-// appendExtents appends the extent names in text that are not yet in names. Extents that
-// start with R are ignored because they hold no log data.
+// appendExtents appends the extent names in text that are not yet in names. Names that
+// start with R are ignored, because those extents are empty and waiting to be reused.
 func appendExtents(names []string, text string) []string {
 	for i := 0; i+extentLength <= len(text); i++ {
 		// OR with 0x20 converts a letter to lower case.
@@ -93,7 +98,8 @@ func containsWord(text, name string) bool {
 	return false
 }
 
-// owner is the queue manager that a record belongs to.
+// owner tells whether a record belongs to a given queue manager (ownerSelf) or to a
+// different one (ownerOther).
 type owner uint8
 
 const (
@@ -122,8 +128,8 @@ func (r Record) BelongsTo(queueManager string) bool { return r.owner(queueManage
 
 var numberPattern = regexp.MustCompile(`\d+`)
 
-// statistics parses the created, reused and deleted counts of AMQ7490. They are in this
-// order in every language seen.
+// statistics parses the numbers of created, reused and deleted extents from AMQ7490. They
+// are in this order in every language that has been checked.
 func (r Record) statistics() (numbers [3]int64, found bool) {
 	_, text, _ := strings.Cut(r.Text, ":")
 	digits := numberPattern.FindAllString(text, -1)

@@ -9,17 +9,19 @@ import (
 	"testing"
 )
 
+// addScanSeeds adds complete and partly written records in every layout, zero bytes and
+// byte order marks. The message builders are in helpers_test.go.
 func addScanSeeds(f *testing.F) {
 	f.Helper()
-	a, b := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG"), mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
-	a.comment, a.arith = [3]string{"QM1", "a (b, c)", "S0000128.LOG"}, [2]string{"7", "14.49"}
+	restart, media := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG"), mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG")
+	restart.comment, restart.arith = [3]string{"QM1", "a (b, c)", "S0000128.LOG"}, [2]string{"7", "14.49"}
 	for _, layout := range []Layout{Text, JSON, Console} {
-		text := a.format(layout, modernStyle)
+		text := restart.format(layout, modernStyle)
 		f.Add([]byte(text))
-		f.Add([]byte(text[:len(text)/3] + b.format(layout, modernStyle)))
+		f.Add([]byte(text[:len(text)/3] + media.format(layout, modernStyle)))
 		f.Add([]byte(text[:len(text)/2] + "\x00\x00" + text))
 	}
-	f.Add([]byte(a.asText(textStyle{width: 30, indent: 22, date: "02.01.2006 15:04:05", release: 70, eol: "\r\n"})))
+	f.Add([]byte(restart.asText(textStyle{width: 30, indent: 22, date: "02.01.2006 15:04:05", release: 70, eol: "\r\n"})))
 	f.Add([]byte("\ufeff{\"ibm_messageId\":\"AMQ7467I\",\"message\":\"\\u00e4\\\\\"}"))
 	f.Add([]byte("\xff\xfea\x00\n\x00\x00\xd8"))
 	f.Add([]byte(strings.Repeat(`{"host":`, 50)))
@@ -31,7 +33,7 @@ func FuzzScan(f *testing.F) {
 	addScanSeeds(f)
 	valid := restartMessage("QM9", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
 	f.Fuzz(func(t *testing.T, log []byte) {
-		last := int64(-1)
+		lastOffset := int64(-1)
 		var ids []string
 		for r, err := range Scan(bytes.NewReader(log)) {
 			var d *Damage
@@ -44,13 +46,13 @@ func FuzzScan(f *testing.F) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.Offset < last || r.Line < 1 || r.ID == "" || !strings.Contains(r.Text+r.ID, "AMQ") || len(r.Text) > maxLine {
-				t.Errorf("invalid record %+v after offset %d", r, last)
+			if r.Offset < lastOffset || r.Line < 1 || r.ID == "" || !strings.Contains(r.Text+r.ID, "AMQ") || len(r.Text) > maxLine {
+				t.Errorf("invalid record %+v after offset %d", r, lastOffset)
 			}
 			if (r.Clock == UTC || r.Clock == Local) == r.Time.IsZero() && r.Time.Year() != 1 {
-				t.Errorf("time %v by clock %d", r.Time, r.Clock)
+				t.Errorf("time %v does not fit clock %d: only UTC and Local have a time", r.Time, r.Clock)
 			}
-			last = r.Offset
+			lastOffset = r.Offset
 			ids = append(ids, r.ID)
 			_, _ = r.Extent()
 		}
@@ -59,18 +61,18 @@ func FuzzScan(f *testing.F) {
 		}
 		// A valid record before the input must not change the result, and one after it
 		// must always be found.
-		var again []string
+		var surroundedIDs []string
 		for r, err := range Scan(io.MultiReader(strings.NewReader(valid), bytes.NewReader(log), strings.NewReader("\n"+valid))) {
 			if err == nil {
-				again = append(again, r.ID)
+				surroundedIDs = append(surroundedIDs, r.ID)
 			}
 		}
-		n := len(again)
-		if n < 2 || again[0] != "AMQ7467" || again[n-1] != "AMQ7467" {
-			t.Fatalf("records %q when valid ones surround the input, which alone gives %q", again, ids)
+		n := len(surroundedIDs)
+		if n < 2 || surroundedIDs[0] != "AMQ7467" || surroundedIDs[n-1] != "AMQ7467" {
+			t.Fatalf("records %q when valid ones surround the input, which alone gives %q", surroundedIDs, ids)
 		}
-		if len(log) > 0 && log[len(log)-1] == '\n' && !slices.Equal(again[1:n-1], ids) {
-			t.Errorf("records %q in the input alone, but %q when valid ones surround it", ids, again[1:n-1])
+		if len(log) > 0 && log[len(log)-1] == '\n' && !slices.Equal(surroundedIDs[1:n-1], ids) {
+			t.Errorf("records %q in the input alone, but %q when valid ones surround it", ids, surroundedIDs[1:n-1])
 		}
 	})
 }
@@ -78,8 +80,8 @@ func FuzzScan(f *testing.F) {
 // For any input, a mark (the restart or media recovery point that Watermarks finds) is
 // the extent named in one of the queue manager's messages.
 func FuzzWatermarks(f *testing.F) {
-	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)), []byte(mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(false)))
-	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asConsole(true)), []byte("\x00"))
+	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)), []byte(mediaMessage("QM1", "2026-05-01 10:00:01", "S0000104.LOG").asJSON(actualKeys)))
+	f.Add([]byte(restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asConsole(withCollector)), []byte("\x00"))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		marks, err := Watermarks("QM1", File{Name: "AMQERR01.LOG", Log: bytes.NewReader(first)}, File{Name: "AMQERR02.LOG", Log: bytes.NewReader(second)})
 		if err != nil {

@@ -8,19 +8,22 @@ import (
 	"time"
 )
 
-// testMessage is a message that can be formatted in any layout.
+// testMessage is an error log message that can be formatted in any layout: text, JSON or
+// a container's console.
 type testMessage struct {
 	id, severity string
 	at           time.Time
 	manager      string
-	// the ArithInsert values
-	arith [2]string
-	// the CommentInsert values
+	// arith and comment are the numeric and text inserts: the values that MQ substituted
+	// into the message and also lists separately.
+	arith       [2]string
 	comment     [3]string
 	text        string // after the ID
 	explanation string
 }
 
+// newMessage returns an informational message. at has the form "2006-01-02 15:04:05", and
+// comments are its text inserts.
 func newMessage(id, manager, at, text string, comments ...string) testMessage {
 	m := testMessage{id: id, severity: "I", manager: manager, text: text, explanation: "A message."}
 	when, err := time.Parse("2006-01-02 15:04:05", at)
@@ -32,20 +35,24 @@ func newMessage(id, manager, at, text string, comments ...string) testMessage {
 	return m
 }
 
+// restartMessage returns AMQ7467, which names the oldest extent that a restart needs.
 func restartMessage(manager, at, extent string) testMessage {
 	return newMessage("AMQ7467", manager, at, "The oldest log file required to start queue manager "+manager+" is "+extent+".")
 }
 
+// mediaMessage returns AMQ7468, which names the oldest extent that media recovery needs.
 func mediaMessage(manager, at, extent string) testMessage {
 	return newMessage("AMQ7468", manager, at, "The oldest log file required to perform media recovery of queue manager "+manager+" is "+extent+".")
 }
 
 // textStyle describes a variant of the text layout.
 type textStyle struct {
-	width   int
+	// column at which the message is wrapped
+	width int
+	// blanks before the continuation lines of the header
 	indent  int
 	date    string // time layout of the first line
-	release int    // MQ release: 70 has no host lines, 75 has no Time or inserts, 91 has all
+	release int    // MQ release: 70 (7.0) has no host lines, 75 has no Time or inserts, 91 has everything
 	eol     string
 }
 
@@ -117,8 +124,16 @@ func (m testMessage) asText(style textStyle) string {
 	return strings.Join(lines, style.eol)
 }
 
-// asJSON formats the message as MQ 9.2 does. upperID selects the documentation's
-// spelling, ibm_messageID.
+// Arguments for asJSON and asConsole.
+const (
+	actualKeys     = false // ibm_messageId, as MQ writes it
+	documentedKeys = true  // ibm_messageID, as IBM's documentation spells it
+
+	withoutCollector = false
+	withCollector    = true // a log collector's timestamp precedes the line
+)
+
+// asJSON formats the message as MQ 9.2 does. upperID is actualKeys or documentedKeys.
 func (m testMessage) asJSON(upperID bool) string {
 	id := "ibm_messageId"
 	if upperID {
@@ -154,8 +169,8 @@ func (m testMessage) asJSON(upperID bool) string {
 	return b.String() + "\n"
 }
 
-// asConsole formats the message as a container's console line. collected adds a log
-// collector's timestamp.
+// asConsole formats the message as a container's console line. collected is withCollector
+// or withoutCollector.
 func (m testMessage) asConsole(collected bool) string {
 	var inserts []string
 	for i, value := range m.arith {
@@ -209,6 +224,7 @@ type scanResult struct {
 	damage  []*Damage
 }
 
+// scanAll returns all records and all damage (unreadable parts) that Scan finds in log.
 func scanAll(t interface{ Fatal(...any) }, log string) scanResult {
 	var s scanResult
 	for r, err := range Scan(strings.NewReader(log)) {

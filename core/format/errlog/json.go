@@ -6,11 +6,12 @@ import (
 	"strings"
 )
 
-// A JSON log has one object per line; the file as a whole is not valid JSON. After a torn
-// (partly written) object, the next one starts on the same line.
+// This file parses JSON error logs. Such a log has one object per line; the file as a
+// whole is not valid JSON. After a torn (partly written) object, the next object starts
+// on the same line. Inserts are the values that MQ substituted into the message text.
 
-// maxRestarts limits how often parsing restarts within one line.
-const maxRestarts = 64
+// maxExtraObjects limits how many objects are parsed in one line after the first.
+const maxExtraObjects = 64
 
 // objectStarts are the prefixes of the records that MQ and its container write.
 var objectStarts = [][]byte{[]byte(`{"ibm_`), []byte(`{"host"`), []byte(`{"loglevel"`), []byte(`{"message"`), []byte(`{"type"`)}
@@ -34,11 +35,11 @@ func nextObject(text []byte, from int) int {
 
 func hasObject(text []byte) bool { return nextObject(text, 0) >= 0 }
 
-// scanObjects reports the objects in a line, starting at offset at.
+// scanObjects reports the records and the damage in a line, starting at offset at.
 func (s *scanner) scanObjects(l line, at int) {
 	text := string(l.text)
 	s.inDamage = false
-	for restarts := 0; !s.done; restarts++ {
+	for extraObjects := 0; !s.done; extraObjects++ {
 		r := Record{Layout: JSON, Line: l.number, Offset: l.offset + int64(at)}
 		end, state := r.parseObject(text[at:])
 		rest := at + max(end, 1)
@@ -47,13 +48,13 @@ func (s *scanner) scanObjects(l line, at int) {
 			s.emit(r)
 		case state == objectInconsistent:
 			s.report(&Damage{Inconsistent, r.ID, r.Line, r.Offset})
-		case state == objectTorn && !l.ended && s.start == s.end && nextObject(l.text, rest) < 0:
+		case state == objectTorn && !l.hasLineEnding && s.start == s.end && nextObject(l.text, rest) < 0:
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		case state == objectTorn:
 			s.report(&Damage{Torn, r.ID, r.Line, r.Offset})
 		}
 		next := nextObject(l.text, rest)
-		if next < 0 || restarts == maxRestarts {
+		if next < 0 || extraObjects == maxExtraObjects {
 			if state != objectTorn && !isBlank(l.text[rest:]) {
 				s.reportStray(l, rest)
 			}
@@ -71,14 +72,17 @@ func (s *scanner) scanObjects(l line, at int) {
 type objectState uint8
 
 const (
+	// a complete queue manager message
 	objectRecord       objectState = iota
 	objectOther                    // complete, but not a queue manager message
 	objectInconsistent             // complete, but with conflicting values
+	// incomplete
 	objectTorn
 )
 
-// parseObject parses the object at the start of text into r and returns its end. Two
-// values for one key, or a message text with a different ID, make it inconsistent.
+// parseObject parses the object at the start of text into r and returns the offset of its
+// end. The object is inconsistent if it has two values for one key, or if its message
+// text starts with a different message ID.
 func (r *Record) parseObject(text string) (end int, state objectState) {
 	o := objectReader{text: text}
 	if !o.accept('{') {
@@ -122,8 +126,9 @@ const (
 	fieldCount
 )
 
-// fieldIndex returns the index for a key, or -1. The documentation and real records spell
-// some keys differently: ibm_messageID and ibm_messageId.
+// fieldIndex returns the index into objectFields.values for a key, or -1. IBM's
+// documentation and real records spell some keys differently, for example ibm_messageID
+// and ibm_messageId.
 func fieldIndex(key string) int {
 	switch key {
 	case "ibm_messageId", "ibm_messageID":
@@ -148,6 +153,8 @@ func fieldIndex(key string) int {
 	return -1
 }
 
+// set stores the value of a key, and ignores irrelevant keys. It returns false if the
+// value has an invalid escape.
 func (f *objectFields) set(key, value string) bool {
 	field := fieldIndex(key)
 	if field >= 0 || strings.HasPrefix(key, "ibm_commentInsert") {
@@ -168,8 +175,8 @@ func (f *objectFields) set(key, value string) bool {
 	return true
 }
 
-// unescape decodes the escapes in a JSON string. Invalid UTF-8 is preserved if there are
-// none.
+// unescape decodes the escapes in a JSON string. A string without escapes is returned
+// unchanged, even if it is invalid UTF-8.
 func unescape(text string) (string, bool) {
 	if strings.IndexByte(text, '\\') < 0 {
 		return text, true
@@ -179,7 +186,7 @@ func unescape(text string) (string, bool) {
 	return decoded, err == nil
 }
 
-// markTorn keeps only the message ID of an incomplete object.
+// markTorn copies the message ID of an incomplete object to r and returns objectTorn.
 func (r *Record) markTorn(f *objectFields) objectState {
 	r.setID(f.values[fieldID])
 	return objectTorn
@@ -233,7 +240,7 @@ func (o *objectReader) readQuoted() (string, bool) {
 		if n < 0 {
 			return "", false
 		}
-		// A quote after an odd number of backslashes is part of the string.
+		// A backslash escapes the next character, which may be this quote.
 		slash := strings.IndexByte(o.text[o.pos:o.pos+n], '\\')
 		if slash < 0 {
 			o.pos += n + 1

@@ -11,19 +11,21 @@ import (
 )
 
 const (
+	// readSize is the initial size of the read buffer. All three sizes are in bytes.
 	readSize  = 128 << 10
 	maxLine   = 1 << 20   // MQ never writes a longer line
 	maxRecord = 256 << 10 // header and message of a text record
 )
 
-// line is a line of a log, or the part of one before zero bytes or the length limit.
+// line is a line of a log. It is cut short if it contains zero bytes or exceeds maxLine.
+// A crash can leave a run of zero bytes, a "hole", where a block was never written.
 type line struct {
-	text   []byte // without the line ending; valid until the next read
-	number int
-	offset int64
-	ended  bool // followed by a line ending
-	hole   bool // a run of zero bytes instead of a line
-	long   bool // exceeds maxLine; the rest was skipped
+	text          []byte // without the line ending; valid until the next read
+	number        int
+	offset        int64
+	hasLineEnding bool // the line is complete
+	isHole        bool // a run of zero bytes instead of a line
+	tooLong       bool // exceeds maxLine; the rest was skipped
 }
 
 // lineReader splits a log into lines, using bounded memory.
@@ -36,8 +38,8 @@ type lineReader struct {
 
 	hasZeros bool // buf may contain zero bytes
 
-	number     int   // line number at start
-	offset     int64 // file offset of start
+	number     int   // line number of buf[start]
+	offset     int64 // file offset of buf[start]
 	emptyReads int   // consecutive reads that returned no data
 }
 
@@ -54,7 +56,7 @@ func (l *lineReader) next() (line, error) {
 		}
 		rest := l.buf[l.start:l.end]
 		if n := bytes.IndexByte(rest[searched:], '\n'); n >= 0 {
-			return l.cut(searched+n, true), nil
+			return l.cut(searched+n, true /* hasLineEnding */), nil
 		}
 		searched = len(rest)
 		if searched >= maxLine {
@@ -62,7 +64,7 @@ func (l *lineReader) next() (line, error) {
 		}
 		if l.err != nil {
 			if searched > 0 {
-				return l.cut(searched, false), nil
+				return l.cut(searched, false /* hasLineEnding */), nil
 			}
 			return line{}, l.err
 		}
@@ -70,17 +72,18 @@ func (l *lineReader) next() (line, error) {
 	}
 }
 
-// cut returns the next n bytes as a line, stopping early at a zero byte.
-func (l *lineReader) cut(n int, ended bool) line {
+// cut returns the next n bytes as a line, stopping early at a zero byte. hasLineEnding
+// tells whether a newline follows the n bytes.
+func (l *lineReader) cut(n int, hasLineEnding bool) line {
 	text := l.buf[l.start : l.start+n]
 	if l.hasZeros {
 		if zero := bytes.IndexByte(text, 0); zero >= 0 {
-			text, ended = text[:zero], false
+			text, hasLineEnding = text[:zero], false
 		}
 	}
-	found := line{text: text, number: l.number, offset: l.offset, ended: ended}
+	found := line{text: text, number: l.number, offset: l.offset, hasLineEnding: hasLineEnding}
 	l.skip(len(text))
-	if ended {
+	if hasLineEnding {
 		l.skip(1)
 		l.number++
 		found.text = bytes.TrimSuffix(text, []byte{'\r'})
@@ -88,8 +91,9 @@ func (l *lineReader) cut(n int, ended bool) line {
 	return found
 }
 
+// skipZeros consumes a run of zero bytes and returns it as a hole.
 func (l *lineReader) skipZeros() line {
-	found := line{number: l.number, offset: l.offset, hole: true}
+	found := line{number: l.number, offset: l.offset, isHole: true}
 	for {
 		rest := l.buf[l.start:l.end]
 		n := len(rest) - len(bytes.TrimLeft(rest, "\x00"))
@@ -103,7 +107,7 @@ func (l *lineReader) skipZeros() line {
 
 // skipLongLine returns the start of an overlong line and skips the rest.
 func (l *lineReader) skipLongLine() line {
-	found := line{text: bytes.Clone(l.buf[l.start : l.start+256]), number: l.number, offset: l.offset, long: true}
+	found := line{text: bytes.Clone(l.buf[l.start : l.start+256]), number: l.number, offset: l.offset, tooLong: true}
 	for {
 		if n := bytes.IndexByte(l.buf[l.start:l.end], '\n'); n >= 0 {
 			l.skip(n + 1)

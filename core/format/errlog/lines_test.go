@@ -20,15 +20,17 @@ func (r repeatReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// The scanner buffers at most 4 MiB while it reads 8 MiB of a record or line that never
+// ends.
 func TestScanUsesBoundedMemory(t *testing.T) {
 	header := "05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\nAMQ7467I: "
 	for name, text := range map[string]string{
-		"zeros": "\x00", "no end of line": "x", "short lines": "x\n", "one message": "x\n x\n", "objects": `{"host":{"host":"`,
+		"zeros": "\x00", "no end of line": "x", "short lines": "x\n", "endless message": "x\n x\n", "nested JSON objects": `{"host":{"host":"`,
 	} {
 		s := &scanner{lineReader: newLineReader(io.MultiReader(strings.NewReader(header), io.LimitReader(repeatReader{text}, 8<<20))), yield: func(Record, error) bool { return true }}
 		s.run()
 		if buffered := cap(s.buf) + cap(s.pendingBuf.text); buffered > 4<<20 {
-			t.Errorf("%s: %d bytes are held", name, buffered)
+			t.Errorf("%s: the scanner buffers %d bytes, want at most 4 MiB", name, buffered)
 		}
 	}
 }
@@ -46,25 +48,27 @@ func TestScanStalledReader(t *testing.T) {
 	}
 }
 
-// Some Windows tools convert logs to UTF-16 when copying them.
+// Scan decodes UTF-16 in both byte orders, because some Windows tools convert logs to
+// UTF-16 when copying them. The last line of the log belongs to no record, so it is
+// reported as damage.
 func TestScanUTF16(t *testing.T) {
 	log := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle) + "日志 😀\n"
-	for name, shifts := range map[string][2]int{"little": {0, 8}, "big": {8, 0}} {
+	for name, byteShifts := range map[string][2]int{"little": {0, 8}, "big": {8, 0}} {
 		var encoded strings.Builder
 		for _, unit := range utf16.Encode([]rune("\ufeff" + log)) {
-			encoded.WriteByte(byte(unit >> shifts[0]))
-			encoded.WriteByte(byte(unit >> shifts[1]))
+			encoded.WriteByte(byte(unit >> byteShifts[0]))
+			encoded.WriteByte(byte(unit >> byteShifts[1]))
 		}
 		got := scanAll(t, encoded.String())
 		if len(got.records) != 1 || len(got.damage) != 1 || got.records[0].QueueManager != "QM1" {
-			t.Errorf("%s-endian: scan result %+v", name, got)
+			t.Errorf("%s-endian: scan result %+v, want one record of QM1 and one damaged part", name, got)
 		}
-		// Input that is torn inside a code unit decodes without the last byte.
-		for _, torn := range []string{"", "x"} {
-			r, _ := decodeBOM(strings.NewReader(encoded.String() + torn))
+		// If the input ends in half a code unit, that last byte is ignored.
+		for _, oddByte := range []string{"", "x"} {
+			r, _ := decodeBOM(strings.NewReader(encoded.String() + oddByte))
 			decoded, err := io.ReadAll(iotest.OneByteReader(r))
 			if err != nil || string(decoded) != log {
-				t.Errorf("%s: %q, %v", name, decoded, err)
+				t.Errorf("%s-endian: decoded %q, %v; want the original log", name, decoded, err)
 			}
 		}
 	}

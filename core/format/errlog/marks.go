@@ -6,6 +6,10 @@ import (
 	"io"
 )
 
+// This file defines [Watermarks] and its result. A "mark" (or watermark) is a recovery
+// point that the queue manager wrote to its error log: the oldest log extent that a restart
+// needs (AMQ7467) or that media recovery needs (AMQ7468).
+
 // maxListed limits how many damaged parts and rejected messages are listed individually.
 // All are counted.
 const maxListed = 100
@@ -15,7 +19,7 @@ const maxListed = 100
 type File struct {
 	Name string
 	Log  io.Reader
-	// Shared marks a log that several queue managers write to, such as those in
+	// Shared is set for a log that several queue managers write to, such as those in
 	// /var/mqm/errors. Its records are ignored unless they name the queue manager.
 	Shared bool
 }
@@ -44,8 +48,9 @@ type Mark struct {
 	// for example because it names no extent or two.
 	NewerRejected bool
 	// LaterLifecycleEvent is a message that the queue manager was created, started or
-	// ended and that is not certainly older than the mark by both position and time (a
-	// clock may have been set back). If it is set, the mark may come from an earlier run.
+	// ended, and that may be newer than the mark. If it is set, the mark may come from an
+	// earlier run of the queue manager. A message only counts as older if both its
+	// position and its time say so, because a clock may have been set back.
 	LaterLifecycleEvent *FileRecord
 }
 
@@ -61,7 +66,7 @@ type Rejected struct {
 	Err    error
 }
 
-// FileDamage is damage and the name of its file.
+// FileDamage is an unreadable part of a log and the name of its file.
 type FileDamage struct {
 	File string
 	*Damage
@@ -103,17 +108,17 @@ type Marks struct {
 	FileSystems []FileSystem
 	Notices     []Notice
 
-	Records  int        // records of this queue manager, or that name none
-	Foreign  int        // skipped records of other queue managers
-	Rejected []Rejected // at most 100
-	// number of rejected messages, including those not listed
-	Rejects int
-	Damage  []FileDamage // at most 100
-	// number of damaged parts, including those not listed
-	Damages    int
-	Complete   bool     // the logs go back to the very first record; nothing was rotated away
-	Gaps       []string // files that must exist, because an older one does, but were not passed
-	Unfinished bool     // the newest file of a log ends inside a record
+	Records        int        // number of records that belong to this queue manager or name no queue manager
+	SkippedRecords int        // number of records skipped because they belong, or may belong, to other queue managers
+	Rejected       []Rejected // at most 100
+	// RejectedCount is the number of rejected messages, including those not listed.
+	Rejects/*rename:Rejects:RejectedCount*/ int
+	Damage []FileDamage // at most 100
+	// DamageCount is the number of damaged parts, including those not listed.
+	Damages/*rename:Damages:DamageCount*/ int
+	Complete                                  bool // the logs go back to the very first record; nothing was rotated away
+	Gaps/*rename:Gaps:MissingFiles*/ []string // files that were not passed, but must exist because an older file does
+	Unfinished                                bool // the newest file of a log ends inside a record
 }
 
 // Missing returns the IDs of the recovery point messages that no log contains. A missing

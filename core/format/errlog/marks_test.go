@@ -10,11 +10,14 @@ import (
 	"time"
 )
 
+// These tests cover Watermarks. A "mark" is a recovery point that an error log reports: the
+// oldest extent that a restart needs (AMQ7467) or that media recovery needs (AMQ7468). The
+// message builders are in helpers_test.go.
+
 // logFiles maps file names to contents.
 type logFiles map[string]string
 
-// watermarks returns the result of Watermarks for the files: the marks, that is, the
-// restart and media recovery points that the error logs report. It also checks that the
+// watermarks returns the result of Watermarks for the files. It also checks that the
 // order of the files does not matter.
 func (f logFiles) watermarks(tb testing.TB, manager string) Marks {
 	tb.Helper()
@@ -94,46 +97,46 @@ func TestWatermarks(t *testing.T) {
 		logs           logFiles
 		restart, media string
 	}{
-		"empty log":                  {logFiles{log1: ""}, "missing", "missing"},
-		"both recovery points":       {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
-		"media rotated away":         {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
-		"restart rotated away":       {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
-		"rotated, nothing yet in 01": {logFiles{log1: "", log2: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
-		"the newest, not the largest": {logFiles{
+		"empty log":                        {logFiles{log1: ""}, "missing", "missing"},
+		"both recovery points":             {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"media message was rotated away":   {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
+		"restart message was rotated away": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
+		"rotated, nothing yet in 01":       {logFiles{log1: "", log2: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"newest message wins, not the highest extent": {logFiles{
 			log1: restartAt("12:00:00", "S0000001.LOG") + mediaAt("12:00:00", "S9999998.LOG"),
 			log2: restartAt("11:00:00", "S9999999.LOG") + mediaAt("11:00:00", "S9999990.LOG"),
 		}, "S0000001.LOG", "S9999998.LOG"},
 		"restored to an older state": {logFiles{
 			log1: restartAt("10:00:00", "S0000900.LOG") + mediaAt("10:00:00", "S0000800.LOG") + restartAt("12:00:00", "S0000500.LOG") + mediaAt("12:00:00", "S0000400.LOG"),
 		}, "S0000500.LOG", "S0000400.LOG"},
-		"one of the pair is newer": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG") + restartAt("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
+		"restart message is newer than media message": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG") + restartAt("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
 		"a clock that went back": {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000129.LOG") + mediaAt("11:30:00", "S0000104.LOG")},
 			"S0000128.LOG or S0000129.LOG", "S0000104.LOG"},
-		"a clock that went back, the same extent":   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"the same second":                           {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the same record in 01 and 02":              {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"as text and as JSON":                       {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(false)}, "S0000128.LOG", "missing"},
-		"JSON is ahead":                             {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG", "missing"},
-		"text and JSON at once disagree":            {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(false)}, "S0000129.LOG or S0000128.LOG", "missing"},
-		"replay start is no watermark":              {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(true)}, "missing", "missing"},
-		"console":                                   {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(true) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(true)}, "missing", "S0000105.LOG or S0000104.LOG"},
-		"torn after the mark":                       {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
-		"torn before the mark":                      {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"torn in the older file":                    {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
-		"older file ends inside a record":           {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
-		"last record is being written":              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
-		"newest message names two extents":          {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
-		"older message names no extent":             {logFiles{log1: restartAt("10:00:00", "R0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"only message names no extent":              {logFiles{log1: restartAt("10:00:00", "R0000128.LOG")}, "missing", "missing"},
-		"message of another queue manager":          {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
-		"other queue manager in a shared log":       {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG", "missing"},
-		"7.0 does not name the manager":             {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG, unread", "missing"},
-		"7.0, ambiguous dates, ordered by position": {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(style70), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
-		"7.0, two files without a number":           {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000120.LOG or S0000128.LOG", "missing"},
+		"clock went back, but the extent is the same":   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"position decides within one second":            {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"the same record in 01 and 02":                  {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"same extent in the text and JSON logs":         {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(actualKeys)}, "S0000128.LOG", "missing"},
+		"JSON log has a newer message":                  {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG", "missing"},
+		"text and JSON disagree at the same time":       {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG or S0000128.LOG", "missing"},
+		"extent in a replay message is not a mark":      {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(withCollector)}, "missing", "missing"},
+		"console lines out of time order":               {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(withCollector) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(withCollector)}, "missing", "S0000105.LOG or S0000104.LOG"},
+		"torn after the mark":                           {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
+		"torn before the mark":                          {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"torn in the older file":                        {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
+		"older file ends inside a record":               {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
+		"last record is being written":                  {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
+		"newest message names two extents":              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
+		"older message names no extent":                 {logFiles{log1: restartAt("10:00:00", "R0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"only message names no extent":                  {logFiles{log1: restartAt("10:00:00", "R0000128.LOG")}, "missing", "missing"},
+		"message of another queue manager":              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
+		"other queue manager in a shared log":           {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"7.0 record that does not name QM1 is rejected": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG, unread", "missing"},
+		"7.0, ambiguous dates, ordered by position":     {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(style70), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"7.0, two files without a number":               {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000120.LOG or S0000128.LOG", "missing"},
 		"7.0, order resolved by other dates": {logFiles{
 			"a.txt": restartMessage("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(style70) + restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70),
 			"b.txt": restartMessage("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(style70) + restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
-		"from 7.0 to 9.1": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"upgrade from 7.0 to 9.1 between the files": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -145,7 +148,7 @@ func TestWatermarks(t *testing.T) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 			if (len(marks.Missing()) > 0) != (test.restart == "missing" || test.media == "missing") {
-				t.Errorf("missing: %v", marks.Missing())
+				t.Errorf("Missing() = %v, which disagrees with the expected marks", marks.Missing())
 			}
 		})
 	}
@@ -162,6 +165,10 @@ func sortAlternatives(marks [2]string) string {
 	return fmt.Sprint(marks)
 }
 
+// Besides the marks, Watermarks reports the newest creation, start and end, the extent
+// statistics, file system usage, and notices (messages for the administrator, with a
+// count). It skips the record in the shared log that does not name QM1, and reports the
+// incomplete last line as damage.
 func TestWatermarksEventsAndNotices(t *testing.T) {
 	record := func(at, id, text string, comments ...string) string {
 		return newMessage(id, "QM1", "2026-05-01 "+at, text, comments...).asText(modernStyle)
@@ -198,16 +205,17 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 		notices = append(notices, fmt.Sprint(n.Newest.ID, " ", n.Count, " ", n.Newest.Time.Format(time.TimeOnly)))
 	}
 	if got := strings.Join(notices, ", "); got != "AMQ7463 1 10:04:00, AMQ7472 2 10:03:00, AMQ7472 1 10:02:00" {
-		t.Error(got)
+		t.Errorf("unexpected notices (ID, count, newest time): %s", got)
 	}
 	for _, f := range marks.FileSystems {
 		systems = append(systems, fmt.Sprint(f.Path, " ", f.Percent))
 	}
 	if got := strings.Join(systems, ", "); got != "/var/mqm/log/QM1 83, /var/mqm/qmgrs/QM1 12" {
-		t.Error(got)
+		t.Errorf("unexpected file systems (path, percent): %s", got)
 	}
-	if marks.Foreign != 1 || marks.Damages != 1 || marks.Damage[0].File != log1 || !marks.Complete || len(marks.Gaps) > 0 || marks.Unfinished {
-		t.Errorf("foreign %d, damage %v, complete %v, gaps %v, unfinished %v", marks.Foreign, marks.Damage, marks.Complete, marks.Gaps, marks.Unfinished)
+	if marks.SkippedRecords != 1 || marks.Damages != 1 || marks.Damage[0].File != log1 || !marks.Complete || len(marks.Gaps) > 0 || marks.Unfinished {
+		t.Errorf("skipped records %d, damage %v, complete %v, missing files %v, unfinished %v; "+
+			"want 1 skipped record, 1 damaged part and an otherwise complete log", marks.SkippedRecords, marks.Damage, marks.Complete, marks.Gaps, marks.Unfinished)
 	}
 	if text := marks.Restart.Source.String(); text != "AMQ7467 in "+log1+", line 15" {
 		t.Error(text)
@@ -215,35 +223,40 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 }
 
 func TestWatermarksMissingFiles(t *testing.T) {
-	complete := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
+	record := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
 	tests := map[string]struct {
-		logs       logFiles
-		gaps       string
-		complete   bool
+		logs logFiles
+		// the files that must be reported as missing
+		missingFiles string
+		// no record can have been rotated away
+		complete bool
+		// the newest file ends inside a record
 		unfinished bool
 	}{
-		"no files":                 {logFiles{}, "", false, false},
-		"one file":                 {logFiles{log1: complete}, "", true, false},
-		"three files, two empty":   {logFiles{log1: complete, log2: "", log3: ""}, "", true, false},
-		"three files":              {logFiles{log1: complete, log2: complete, log3: complete}, "", false, false},
-		"three files, one damaged": {logFiles{log1: complete, log2: complete, log3: "\x00"}, "", false, false},
-		"the newest is gone":       {logFiles{log2: complete, log3: complete}, log1, false, false},
-		"the middle is gone":       {logFiles{log1: complete, log3: complete}, log2, false, false},
-		"only the oldest":          {logFiles{log3: complete}, log1 + " " + log2, false, false},
-		"percent sign in the name": {logFiles{"/q/QM%1d/errors/AMQERR03.LOG": complete, "/q/QM%1d/errors/AMQERR01.LOG": complete}, "/q/QM%1d/errors/AMQERR02.LOG", false, false},
-		"without a number":         {logFiles{"console.txt": complete}, "", false, false},
-		"being written":            {logFiles{log1: complete[:200], log2: complete}, "", true, true},
-		"an older one torn":        {logFiles{log1: complete, log2: complete[:200]}, "", true, false},
-		"Windows":                  {logFiles{`C:\MQ\errors\AMQERR02.LOG`: complete, `C:\MQ\errors\AMQERR01.LOG`: complete}, "", true, false},
+		"no files":                         {logFiles{}, "", false, false},
+		"one file":                         {logFiles{log1: record}, "", true, false},
+		"three files, two empty":           {logFiles{log1: record, log2: "", log3: ""}, "", true, false},
+		"three files":                      {logFiles{log1: record, log2: record, log3: record}, "", false, false},
+		"three files, one damaged":         {logFiles{log1: record, log2: record, log3: "\x00"}, "", false, false},
+		"newest file is missing":           {logFiles{log2: record, log3: record}, log1, false, false},
+		"middle file is missing":           {logFiles{log1: record, log3: record}, log2, false, false},
+		"only the oldest file exists":      {logFiles{log3: record}, log1 + " " + log2, false, false},
+		"percent sign in the name":         {logFiles{"/q/QM%1d/errors/AMQERR03.LOG": record, "/q/QM%1d/errors/AMQERR01.LOG": record}, "/q/QM%1d/errors/AMQERR02.LOG", false, false},
+		"file without a rotation number":   {logFiles{"console.txt": record}, "", false, false},
+		"newest file ends inside a record": {logFiles{log1: record[:200], log2: record}, "", true, true},
+		"older file ends inside a record":  {logFiles{log1: record, log2: record[:200]}, "", true, false},
+		"Windows paths":                    {logFiles{`C:\MQ\errors\AMQERR02.LOG`: record, `C:\MQ\errors\AMQERR01.LOG`: record}, "", true, false},
 	}
 	for name, test := range tests {
 		marks := test.logs.watermarks(t, "QM1")
-		if got := strings.Join(marks.Gaps, " "); got != test.gaps || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
-			t.Errorf("%s: gaps %q, complete %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
+		if got := strings.Join(marks.Gaps, " "); got != test.missingFiles || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
+			t.Errorf("%s: unexpected result: missing files %q, complete %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
 		}
 	}
 }
 
+// An empty queue manager name and a read error are errors. Rejected messages and damage
+// are not: all are counted, and the first maxListed are listed.
 func TestWatermarksErrors(t *testing.T) {
 	if _, err := Watermarks(""); err == nil {
 		t.Error("no error for an empty queue manager name")
@@ -255,7 +268,7 @@ func TestWatermarksErrors(t *testing.T) {
 	}
 	marks := logFiles{log1: strings.Repeat(restartMessage("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modernStyle)+strings.Repeat("\x00", 3), 300)}.watermarks(t, "QM1")
 	if marks.Rejects != 300 || len(marks.Rejected) != maxListed || marks.Damages != 300 || len(marks.Damage) != maxListed {
-		t.Errorf("%d and %d rejected, %d and %d damages", marks.Rejects, len(marks.Rejected), marks.Damages, len(marks.Damage))
+		t.Errorf("rejected messages: %d counted, %d listed; damage: %d counted, %d listed; want 300 and maxListed for both", marks.Rejects, len(marks.Rejected), marks.Damages, len(marks.Damage))
 	}
 	if err := marks.Rejected[0].Err; err == nil || !strings.Contains(err.Error(), "names no extent") {
 		t.Error(err)
@@ -270,8 +283,9 @@ func localRecord(at, text string) string {
 }
 
 // A mark is current only if it follows every lifecycle event (creation, start or end of
-// the queue manager) both in the file and in time. Clocks can go back; local ones do
-// every autumn.
+// the queue manager) both in the file and in time. Clocks can go back, and local clocks
+// do so every autumn. The events are AMQ8001 (created), AMQ8003 (started) and AMQ8004
+// (ended).
 func TestLaterLifecycleEvent(t *testing.T) {
 	bothPoints := func(at string) string {
 		return localRecord(at, "AMQ7467: The oldest log file required to start queue manager QM1 is S0000126.LOG.") +
@@ -291,10 +305,10 @@ func TestLaterLifecycleEvent(t *testing.T) {
 		{"creation after the mark with an earlier time", logFiles{"AMQERR01.LOG": bothPoints(middle) + event(early, "AMQ8001")}, "AMQ8001"},
 		{"end after the mark with an earlier time", logFiles{"AMQERR01.LOG": bothPoints(middle) + event(early, "AMQ8004")}, "AMQ8004"},
 		{"start before the mark with a later time", logFiles{"AMQERR01.LOG": event(late, "AMQ8003") + bothPoints(middle)}, "AMQ8003"},
-		{"start after the mark with the earliest time of two", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + bothPoints(middle) + event("10/25/2026 02:05:00", "AMQ8003")}, "AMQ8003"},
+		{"second start after the mark, with an earlier time than the first", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + bothPoints(middle) + event("10/25/2026 02:05:00", "AMQ8003")}, "AMQ8003"},
 		{"the older file has the start", logFiles{"AMQERR02.LOG": event(early, "AMQ8003"), "AMQERR01.LOG": bothPoints(middle)}, ""},
-		{"the newer file has the start, of an earlier time", logFiles{"AMQERR02.LOG": bothPoints(middle), "AMQERR01.LOG": event(early, "AMQ8003")}, "AMQ8003"},
-		{"the older file has the start, of a later time", logFiles{"AMQERR02.LOG": event(late, "AMQ8003"), "AMQERR01.LOG": bothPoints(middle)}, "AMQ8003"},
+		{"the newer file has the start, with an earlier time", logFiles{"AMQERR02.LOG": bothPoints(middle), "AMQERR01.LOG": event(early, "AMQ8003")}, "AMQ8003"},
+		{"the older file has the start, with a later time", logFiles{"AMQERR02.LOG": event(late, "AMQ8003"), "AMQERR01.LOG": bothPoints(middle)}, "AMQ8003"},
 	} {
 		marks := c.log.watermarks(t, "QM1")
 		for _, mark := range []*Mark{marks.Restart, marks.Media} {

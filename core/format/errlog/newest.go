@@ -5,6 +5,12 @@ import (
 	"time"
 )
 
+// This file finds the newest record of a kind, above all the newest recovery point
+// ("mark"). Records can be ordered by their position in the files, by their UTC time or by
+// their local date. These orders may disagree, because a clock can be set back and a local
+// date such as 01/02/2018 can be read in several ways (see dateOrder). Every record that is
+// the newest in one of the orders is therefore kept as a candidate.
+
 // candidate is a record with the data needed to order it. Records can be ordered by
 // position only within one series, that is, a log and its rotated copies.
 type candidate struct {
@@ -13,7 +19,7 @@ type candidate struct {
 	pos    position
 	extent string // for recovery point messages
 
-	afterReplay bool // an AMQ8003 that follows the log replay messages of the same start
+	afterReplay bool // afterReplay is set for a "started" message (AMQ8003) that follows the log replay messages of the same start.
 }
 
 // newestTracker keeps the records of one series that could be the newest: by position, by
@@ -38,8 +44,9 @@ func (t *newestTracker) add(record *candidate) {
 	}
 }
 
-// addSimple is a cheaper add for callers that do not need alternatives.
-func (t *newestTracker) addSimple(record *candidate) {
+// addWithoutAlternatives is a cheaper form of add that tracks the record in only one
+// order: by UTC time if it has one, and otherwise by position.
+func (t *newestTracker) addWithoutAlternatives(record *candidate) {
 	if record.Clock == UTC {
 		t.addByTime(record)
 	} else {
@@ -98,7 +105,7 @@ func (c *collector) candidates(trackerOf func(*series) *newestTracker) []candida
 // resolveDate resolves an ambiguous local date using the other dates in its series.
 func resolveDate(record candidate) candidate {
 	if record.Clock == Ambiguous {
-		record.Time, record.Clock = record.series.resolve(record.Date)
+		record.Time, record.Clock = record.series.resolveLocalDate(record.Date)
 	}
 	return record
 }
@@ -113,6 +120,7 @@ func compareTimes(a, b candidate) (order int, known bool) {
 	return aTime.Compare(bTime), aKnown && bKnown
 }
 
+// localTime returns the local time of a record, if its date can be read in only one way.
 func localTime(record candidate) (time.Time, bool) {
 	if record.Clock == Local {
 		return record.Time, true
@@ -120,7 +128,7 @@ func localTime(record candidate) (time.Time, bool) {
 	if record.Date == "" {
 		return time.Time{}, false
 	}
-	at, clock := record.series.resolve(record.Date)
+	at, clock := record.series.resolveLocalDate(record.Date)
 	return at, clock == Local
 }
 
@@ -160,9 +168,10 @@ func isCertainlyAfter(a, b candidate) bool {
 // lifecycleEvents separate one run of a queue manager from the next.
 var lifecycleEvents = []Meaning{Created, Starting, Started, Ended}
 
-// laterLifecycleEvent returns a lifecycle event that mark does not certainly follow, or
-// nil. MQ writes its first recovery points between log replay and AMQ8003
-// (docs/evidence.md), so the replay messages, if logged, mark the start instead.
+// laterLifecycleEvent returns a lifecycle event that may be newer than mark, or nil. MQ
+// writes its first recovery points after log replay but before the "started" message,
+// AMQ8003 (docs/evidence.md). If the replay messages were logged, they therefore count as
+// the start, and AMQ8003 is ignored.
 func (c *collector) laterLifecycleEvent(mark candidate) *FileRecord {
 	for _, meaning := range lifecycleEvents {
 		for _, event := range c.candidates(func(ser *series) *newestTracker { return &ser.newest[meaning] }) {

@@ -12,14 +12,15 @@ import (
 
 var genManagerName = rapid.StringMatching(`[A-Za-z0-9._/%]{1,48}`)
 
-// genWords generates text that contains near misses of record boundaries, but no real
-// ones.
+// genWords generates words that resemble the start or end of a record, but never form a
+// real one.
 var genWords = rapid.SliceOfN(rapid.OneOf(
 	rapid.StringMatching(`[a-zäöüßéñ0-9]{1,14}`),
 	rapid.StringMatching(`[日志文件队列管理器のです]{1,10}`),
 	rapid.SampledFrom([]string{"(a)", "'b'", "100%", "[c],", "{d}", "- Process", "-----", "AMQ9999E:", "S0000001.LOG", "\xe4\xf6\xfc", "\x84\x94", "Z", "2026-05-01"}),
 ), 1, 30)
 
+// drawMessage generates a random message; see testMessage in helpers_test.go.
 func drawMessage(t *rapid.T) testMessage {
 	m := testMessage{
 		id:          "AMQ" + rapid.StringMatching(`[0-9]{4}`).Draw(t, "id"),
@@ -51,7 +52,7 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 				width:   rapid.IntRange(20, 120).Draw(t, "width"),
 				indent:  rapid.SampledFrom([]int{20, 22}).Draw(t, "indent"),
 				date:    rapid.SampledFrom([]string{"01/02/06 15:04:05", "02.01.2006 15:04:05", "1/2/2006 03:04:05 PM", "2006年01月02日 15時04分05秒"}).Draw(t, "date"),
-				release: rapid.SampledFrom([]int{70, 75, 91}).Draw(t, "level"),
+				release: rapid.SampledFrom([]int{70, 75, 91}).Draw(t, "release"),
 				eol:     rapid.SampledFrom([]string{"\n", "\r\n"}).Draw(t, "eol"),
 			}
 			layout := rapid.SampledFrom([]Layout{Text, JSON, Console}).Draw(t, "layout")
@@ -62,15 +63,15 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 			if rapid.IntRange(0, 3).Draw(t, "tear") == 0 {
 				// A torn record is followed by one of the same layout, on the same or the
 				// next line.
-				last := len(text) - 3
-				if layout == Text { // a long enough trailer completes the record
-					last = strings.LastIndex(text, "\n-----") + minTrailerWidth - 1
+				maxLength := len(text) - 3
+				if layout == Text { // a trailer (the final line of dashes) of minTrailerWidth would complete the record
+					maxLength = strings.LastIndex(text, "\n-----") + minTrailerWidth - 1
 				}
-				tear := rapid.IntRange(1, last).Draw(t, "where")
-				if layout == Console { // a torn message without inserts is undetectable
-					tear = min(tear, strings.Index(text, "AMQ"))
+				tornLength := rapid.IntRange(1, maxLength).Draw(t, "where")
+				if layout == Console { // a console message that is cut before its list of inserts looks complete
+					tornLength = min(tornLength, strings.Index(text, "AMQ"))
 				}
-				log.WriteString(text[:tear])
+				log.WriteString(text[:tornLength])
 				m = drawMessage(t)
 				style.date = "01/02/06 15:04:05"
 				if layout == JSON {
@@ -88,7 +89,7 @@ func TestScanReturnsCompleteRecords(t *testing.T) {
 		}
 		got := scanAll(t, log.String())
 		if len(got.records) != len(want) {
-			t.Fatalf("%d records of %d, damage %v in\n%s", len(got.records), len(want), got.damage, log.String())
+			t.Fatalf("got %d records, want %d; damage %v in\n%s", len(got.records), len(want), got.damage, log.String())
 		}
 		for i, r := range got.records {
 			r = withoutPosition(r)
@@ -119,7 +120,7 @@ func (m testMessage) format(layout Layout, style textStyle) string {
 }
 
 // Across rotated files, the newest message of each kind wins, regardless of extent
-// numbers and file order.
+// numbers and file order. formatMark is in marks_test.go.
 func TestWatermarksReturnsNewest(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		manager := genManagerName.Draw(t, "manager")
@@ -139,7 +140,7 @@ func TestWatermarksReturnsNewest(t *testing.T) {
 			}
 			m.at = at
 			style := modernStyle
-			style.release = rapid.SampledFrom([]int{75, 91}).Draw(t, "level")
+			style.release = rapid.SampledFrom([]int{75, 91}).Draw(t, "release")
 			logs[file].WriteString(m.asText(style))
 			if strings.Contains(manager, "S0") || strings.Contains(manager, "s0") {
 				return // TestExtent covers names that look like extents

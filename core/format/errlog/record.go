@@ -29,8 +29,9 @@ func (l Layout) String() string {
 	return "unknown"
 }
 
-// Severity is the letter after a message ID: I, W, E, S or T. It is zero if absent, as it
-// is up to MQ 8.0 and when AMQ_DIAGNOSTIC_MSG_SEVERITY is 0.
+// Severity is the letter after a message ID: I (information), W (warning), E (error), S
+// (severe) or T (termination). It is zero if absent, as it is up to MQ 8.0 and when
+// AMQ_DIAGNOSTIC_MSG_SEVERITY is 0.
 type Severity byte
 
 // String returns the letter, or "" if absent.
@@ -67,14 +68,16 @@ type Record struct {
 	Host         string
 	Process      string // process ID
 	Program      string
-	Version      string // 9.1.0.0
+	Version      string // MQ version, such as 9.1.0.0
 	Module       string // source file that wrote the message
 
+	// Inserts are the values that MQ substituted into the message text. Arith holds the
+	// numeric inserts and Comment the text inserts.
 	Arith   [2]string // ArithInsert1 and 2; may be fractional, such as 14.49 in AMQ5782
 	Comment [3]string // CommentInsert1 to 3
 
-	// Text is the message including its ID, with lines joined by blanks and without
-	// explanation and action. It keeps its original encoding.
+	// Text is the message including its ID, with its lines joined by blanks. It omits the
+	// EXPLANATION and ACTION sections and keeps its original encoding.
 	Text string
 
 	Line   int   // first line, from 1
@@ -157,8 +160,8 @@ func (r *Record) setTime(stamp string) {
 }
 
 // parseMQTimestamp is a fast path for the format that MQ writes,
-// 2026-05-01T12:34:56.789Z. Every record has one, and time.Parse takes four times as
-// long.
+// 2026-05-01T12:34:56.789Z. Every record has such a timestamp, and time.Parse takes four
+// times as long.
 func parseMQTimestamp(stamp string) (time.Time, bool) {
 	const form = "0000-00-00T00:00:00.000Z"
 	if len(stamp) != len(form) {

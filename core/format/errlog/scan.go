@@ -7,6 +7,11 @@ import (
 	"iter"
 )
 
+// This file has the main loop of [Scan], which passes each line to the parser for its
+// layout: text.go, json.go or console.go. A text record spans several lines, from a header
+// to a trailer (a line of dashes), and is "pending" until its trailer has been read. A
+// record is "torn" if it was only partly written; see [DamageKind] for all kinds of damage.
+
 // Scan iterates over the records of one log in file order. A [*Damage] error describes
 // one unreadable part, and iteration continues after it. Any other error is a read error
 // and ends the iteration. The log is read once, in bounded memory.
@@ -29,7 +34,8 @@ type scanner struct {
 	pendingBuf pendingRecord  // reused storage for pending
 	inDamage   bool           // the text being skipped has already been reported
 	layout     Layout         // layout of the previous record
-	starts     []messageStart
+	// reused storage for scanConsole
+	starts []messageStart
 }
 
 func (s *scanner) run() {
@@ -55,16 +61,16 @@ func (s *scanner) finish(err error) {
 
 func (s *scanner) scanLine(l line) {
 	switch {
-	case l.hole:
+	case l.isHole:
 		s.reportHole(l)
 		return
-	case l.long:
+	case l.tooLong:
 		s.dropPending(Torn)
 		s.reportAt(TooLong, l, 0)
 		return
 	}
-	// A record can start in the middle of a line after a torn one, and can itself be torn
-	// on that line.
+	// After a torn record, the next record can start in the middle of a line. That record
+	// can itself be torn, so a line may have several headers.
 	from := 0
 	for !s.done {
 		at, end, found := findHeader(l.text[from:])
@@ -129,7 +135,7 @@ func (s *scanner) scanStandalone(l line) {
 		at := nextObject(l.text, 0)
 		s.reportStray(l, 0)
 		s.scanObjects(l, at)
-	case len(appendMessageStarts(nil, l.text)) > 0: // follows a line that is torn inside its timestamp
+	case len(appendMessageStarts(nil, l.text)) > 0: // a console record after one that was torn inside its timestamp
 		s.reportStray(l, 0)
 		s.scanConsole(l)
 	case s.layout != Console:
@@ -155,7 +161,8 @@ func (s *scanner) reportHole(l line) {
 	s.inDamage = true
 }
 
-// reportStray reports text outside any record, once for consecutive lines.
+// reportStray reports text outside any record. Consecutive lines of such text are
+// reported only once.
 func (s *scanner) reportStray(l line, at int) {
 	if !s.inDamage {
 		s.reportAt(Stray, l, at)

@@ -7,21 +7,29 @@ import (
 	"time"
 )
 
-// series is a log with its rotations: AMQERR01.LOG to AMQERR03.LOG, or the three .json
-// files beside them. When 01 is full, 02 becomes 03 and 01 becomes 02. Records of one
-// series can be ordered by position; records of different series only by time.
+// series is a log with its rotated files: AMQERR01.LOG to AMQERR03.LOG, or the three
+// .json files beside them. When file 01 is full, 02 becomes 03 and 01 becomes 02. Records
+// of one series can be ordered by position; records of different series only by time.
+//
+// The int keys of the maps are file numbers. "Damage" is an unreadable part of a file;
+// see [Damage].
 type series struct {
-	name           fileName       // with number 0
-	files          map[int]string // names by file number
-	nonEmpty       map[int]bool
-	unfinished     map[int]position // start of a file's unfinished last record
-	damages        map[int]position // last damage in each file, other than an unfinished record
-	newest         [numMeanings]newestTracker
-	rejected       [numMeanings]newestTracker
+	name  fileName       // with number 0
+	files map[int]string // names by file number
+	// files that have at least one record or damage
+	nonEmpty   map[int]bool
+	unfinished map[int]position // start of a file's unfinished last record
+	damages    map[int]position // last damage in each file, other than an unfinished record
+	// newest usable records, by [Meaning]
+	newest [numMeanings]newestTracker
+	// newest recovery point messages that cannot be used
+	rejected [numMeanings]newestTracker
+	// counts of the messages for the administrator; see [Notice]
 	notices        map[noticeKey]*noticeTally
 	seen           map[uint64]bool                // hashes of notices, for duplicate detection
-	excludedOrders map[string][numDateOrders]bool // date orders ruled out, by date separator
-	lastDate       string
+	excludedOrders map[string][numDateOrders]bool // orders of day, month and year that were ruled out, by date separator
+	// date that learnDateOrder saw last
+	lastDate string
 }
 
 const oldestFileNumber = 3
@@ -29,8 +37,8 @@ const oldestFileNumber = 3
 // fileName is a log file name split around its rotation number. A file without one has
 // number 0 and forms its own series.
 type fileName struct {
-	before, after string
-	number        int
+	prefix, extension string
+	number            int
 }
 
 var rotatedName = regexp.MustCompile(`^(?i:(.*)0([1-3])(\.(?:log|json)))$`)
@@ -38,7 +46,7 @@ var rotatedName = regexp.MustCompile(`^(?i:(.*)0([1-3])(\.(?:log|json)))$`)
 func splitName(name string) fileName {
 	parts := rotatedName.FindStringSubmatch(strings.ReplaceAll(name, `\`, "/"))
 	if parts == nil {
-		return fileName{before: name}
+		return fileName{prefix: name}
 	}
 	number, _ := strconv.Atoi(parts[2]) // the pattern allows only one digit
 	return fileName{parts[1], parts[3], number}
@@ -46,7 +54,7 @@ func splitName(name string) fileName {
 
 // withNumber returns the name of another file in the series.
 func (n fileName) withNumber(number int) string {
-	return n.before + "0" + strconv.Itoa(number) + n.after
+	return n.prefix + "0" + strconv.Itoa(number) + n.extension
 }
 
 // seriesFor returns the series of a file, creating it if necessary.
@@ -75,8 +83,9 @@ func (ser *series) newestFileNumber() int {
 	return 0
 }
 
-// gaps returns the names of missing files that must exist because an older one does.
-func (ser *series) gaps() []string {
+// missingFiles returns the names of files that were not read, but must exist because an
+// older file does.
+func (ser *series) missingFiles() []string {
 	if _, unnumbered := ser.files[0]; unnumbered {
 		return nil
 	}
@@ -134,8 +143,9 @@ const maxDateSeparators = 16
 // maxZoneOffset is slightly more than the largest time zone offset.
 const maxZoneOffset = 15 * time.Hour
 
-// learnDateOrder rules out the date orders in which the record's date is invalid or
-// contradicts its UTC time.
+// learnDateOrder helps to read dates such as 01/02/2018, whose order of day and month
+// depends on the locale. It rules out the orders in which the record's date is invalid or
+// contradicts the record's UTC time.
 func (ser *series) learnDateOrder(r Record) {
 	day, _, _ := strings.Cut(r.Date, " ")
 	if r.Date == "" || day == ser.lastDate {
@@ -163,8 +173,8 @@ func dateSeparator(date string) string {
 	return gaps[1]
 }
 
-// resolve parses a local date in the orders that the series has not ruled out.
-func (ser *series) resolve(date string) (time.Time, Clock) {
+// resolveLocalDate parses a local date in the orders that the series has not ruled out.
+func (ser *series) resolveLocalDate(date string) (time.Time, Clock) {
 	candidates := parseDate(date)
 	for order, excluded := range ser.excludedOrders[dateSeparator(date)] {
 		if excluded {

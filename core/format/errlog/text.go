@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A record in the text layout looks like this:
+// This file parses records in the text layout, which look like this:
 //
 //	12/29/2018 11:31:51 PM - Process(14223.1) User(mqm) Program(amqzmuc0)
 //	                    Host(h) Installation(Installation1)
@@ -18,8 +18,13 @@ import (
 //	EXPLANATION and ACTION, in the language of the queue manager
 //	----- amqxxxx.c : 439 ----------------------------------------
 //
-// In 7.0 the message directly follows the first line. Up to 8.0 the trailer has
-// only dashes. Windows indents by 22. Only the date is localized in the header.
+// The lines above the message are the header, EXPLANATION and ACTION are the body, and
+// the line of dashes is the trailer. VRMF is the MQ version, and an insert is a value
+// that MQ substituted into the message. A record is "torn" if it was only partly written.
+//
+// In MQ 7.0 the message directly follows the first line. Up to 8.0 the trailer has only
+// dashes. Windows indents the header by 22 blanks. Only the date is localized in the
+// header.
 
 // Minimum and usual length of the trailer line. A trailer without a line ending is
 // complete only if it has the usual length.
@@ -73,10 +78,11 @@ const (
 
 // pendingRecord is a text record that is being read.
 type pendingRecord struct {
-	line         int
-	offset       int64
-	dateIntact   bool   // the date cannot have merged with preceding text
-	text         []byte // header followed by message
+	line       int
+	offset     int64
+	dateIntact bool   // the date starts the line or follows blanks, so it has no digits of a torn record before it
+	text       []byte // header followed by message
+	// length of the date at the start of text
 	dateLen      int
 	messageStart int  // offset in text; 0 until the message starts
 	inBody       bool // the message has ended
@@ -114,7 +120,7 @@ func (p *pendingRecord) feed(l line) feedResult {
 	switch {
 	case len(l.text) > 0 && l.text[0] == '-' && isTrailer(l.text):
 		switch {
-		case !l.ended && len(l.text) < trailerWidth:
+		case !l.hasLineEnding && len(l.text) < trailerWidth:
 			return needMore
 		case p.messageStart == 0:
 			return recordTorn
@@ -146,8 +152,8 @@ func startsWithID(text []byte) bool {
 // maxSkippedBody limits how far skipBody looks ahead.
 const maxSkippedBody = 4 << 10
 
-// skipBody skips the explanation and action in one step, unless they could contain the
-// start of another record. They make up most of a log.
+// skipBody skips the explanation and action in one step, because they make up most of a
+// log. It does nothing if they could contain the start of another record.
 func (s *scanner) skipBody() {
 	rest := s.buf[s.start:min(s.end, s.start+maxSkippedBody)]
 	n := bytes.Index(rest, []byte("\n-----"))

@@ -11,11 +11,14 @@ type NameError struct{ Name string }
 // Error implements the error interface.
 func (e *NameError) Error() string { return fmt.Sprintf("%.60q is not a valid data set name", e.Name) }
 
-// Delete returns the one-line statement that deletes an archive log. NONVSAM prevents
-// deleting another kind of entry with that name, and NOPURGE protects a data set whose
-// retention period has not ended. NONVSAM is omitted for a migrated data set, because it
-// would make DFSMShsm recall the data set before deleting it (DFSMS Access Method
-// Services Commands, DELETE). The error is a [*NameError].
+// Delete returns the one-line IDCAMS statement that deletes an archive log. The error is
+// a [*NameError].
+//
+// NOPURGE protects a data set whose retention period has not ended. NONVSAM limits the
+// statement to an ordinary (non-VSAM) data set, so that it cannot delete another kind of
+// catalog entry with that name. NONVSAM is omitted if the data set is migrated, that is,
+// moved to cheaper storage by DFSMShsm, because the data set would then be recalled
+// before it is deleted (DFSMS Access Method Services Commands, DELETE).
 func Delete(name string, migrated bool) (string, error) {
 	quoted, err := Quote(name)
 	switch {
@@ -28,8 +31,8 @@ func Delete(name string, migrated bool) (string, error) {
 }
 
 // Quote returns a data set name in apostrophes, where no character has a special meaning.
-// It rejects invalid names, including those with an apostrophe and generic names, which
-// could match other data sets.
+// It rejects invalid names, including names with an apostrophe and generic (wildcard)
+// names, which could match other data sets.
 func Quote(name string) (string, error) {
 	if !isDataSetName(name) {
 		return "", &NameError{name}
@@ -37,7 +40,7 @@ func Quote(name string) (string, error) {
 	return "'" + name + "'", nil
 }
 
-// Rules for data set names.
+// Rules for data set names. A qualifier is one dot-separated part of a name.
 const (
 	qualifierChars    = "ABCDEFGHIJKLMNOPQRSTUVWXYZ@#$0123456789-"
 	invalidFirstChars = "0123456789-"

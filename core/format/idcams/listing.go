@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Listing is the parsed output of LISTCAT.
+// Listing is the parsed output of LISTCAT, the IDCAMS command that lists entries of the
+// z/OS catalog. Upper-case names in the comments of this file are fields of that output.
 type Listing struct {
 	NonVSAM  []NonVSAM
 	Clusters []Cluster
@@ -38,8 +39,11 @@ type NonVSAM struct {
 	Line       int // first line of the entry, from 1
 }
 
-// Cluster is a catalog entry of a linear VSAM data set with its data component,
-// such as a shared message data set.
+// Cluster is the catalog entry of a linear VSAM data set, such as a shared message data
+// set. VSAM is the z/OS access method for structured data sets. A cluster keeps its
+// contents in a data component, which has its own name. Its disk space is allocated in
+// contiguous areas called extents, which are unrelated to the log extents of
+// Multiplatforms.
 type Cluster struct {
 	Name       string
 	Data       string // name of the data component
@@ -51,28 +55,32 @@ type Cluster struct {
 
 	// The following fields describe the data component.
 	SpaceType string // CYLINDER, TRACK, ...
-	Primary   Number // in units of SpaceType
+	Primary   Number // size of the first allocation, in units of SpaceType
+	// size of each further allocation, in units of SpaceType
 	Secondary Number
-	Extents   Number // total, from the statistics
+	Extents   Number // number of extents on all volumes
+	// size in bytes of a control interval, the unit of I/O
 	CISize    Number
 	Allocated Number // HI-A-RBA: allocated bytes
 	Used      Number // HI-U-RBA: bytes up to the highest one in use
 	Volumes   []Volume
 
-	// Extended is the EXTENDED attribute: the format required for extent constraint
-	// removal and extended addressability. Addressable is EXT-ADDR: the data set may
-	// exceed 4 GB.
+	// Extended is the EXTENDED attribute: the data set has the format that
+	// ConstraintRemoval and Addressable require. Addressable is EXT-ADDR: the data set
+	// may exceed 4 GB.
 	Extended, Addressable YesNo
-	// ConstraintRemoval reports whether extent constraint removal is in effect. LISTCAT
-	// does not print it, so it is inferred: Yes if there are more than [MaxExtents]
-	// extents, No if the format is not extended, and otherwise Unknown.
+	// ConstraintRemoval reports whether "extent constraint removal" is in effect, which
+	// lifts the limit of [MaxExtents]. LISTCAT does not print it, so it is inferred: Yes
+	// if there are more than MaxExtents extents, No if the format is not extended, and
+	// otherwise Unknown.
 	ConstraintRemoval YesNo
 
-	ShareRegions, ShareSystems int // SHROPTNS; 0 if not printed
+	ShareRegions, ShareSystems int // the two share options in SHROPTNS(regions,systems); 0 if not printed
 	Line                       int
 }
 
-// Classes holds the SMS classes. A class is empty if it is unset or not printed.
+// Classes holds the classes that the Storage Management Subsystem (SMS) assigned to a
+// data set. A class is empty if it is unset or not printed.
 type Classes struct{ Storage, Management, Data string }
 
 // Managed reports whether SMS manages the data set.
@@ -108,8 +116,8 @@ const (
 // String returns "YES", "NO" or "".
 func (n YesNo) String() string { return [...]string{"", "NO", "YES"}[min(n, Yes)] }
 
-// Expiration is the day from which a data set can be deleted without PURGE. The zero
-// value is unknown.
+// Expiration is the day from which a data set can be deleted without the PURGE option,
+// which overrides the retention period. The zero value is unknown.
 type Expiration struct {
 	Known bool
 	Never bool      // 1999.365, 1999.366 or 9999.nnn
@@ -156,7 +164,7 @@ func (v Volume) Tape() YesNo {
 }
 
 // migratedVolumes are the placeholder volume serials of data sets that DFSMShsm or a
-// similar product has migrated.
+// similar product has migrated, that is, moved to cheaper storage.
 var migratedVolumes = map[string]bool{"MIGRAT": true, "ARCIVE": true} //nolint:misspell // ARCIVE is the real volume serial
 
 // Migrated reports whether the data set is migrated and must be recalled before it can be
@@ -170,8 +178,8 @@ func (n NonVSAM) Migrated() bool {
 	return false
 }
 
-// OnTape reports whether any volume is a tape. It returns Unknown if none is known to be
-// but one might be.
+// OnTape reports whether any volume is a tape. It returns Unknown if the data set has no
+// volumes, or if no volume is known to be a tape but some device type is unknown.
 func (n NonVSAM) OnTape() YesNo {
 	result := No
 	for _, volume := range n.Volumes {

@@ -9,6 +9,11 @@ import (
 	"unicode/utf8"
 )
 
+// This file parses the output of LISTCAT into the types of listing.go. Each catalog entry
+// starts with a line such as "NONVSAM ------- NAME". The following lines hold fields, which
+// are a name, dashes and a value (EXTENTS------250), and attributes, which are single words
+// (LINEAR). testdata has samples.
+
 // Parse parses the output of LISTCAT. It returns an [*Error] if the listing or one of its
 // lines is truncated, because values or entries could then be missing.
 func Parse(body []byte) (Listing, error) {
@@ -36,10 +41,13 @@ type parser struct {
 	listing    Listing
 	clusters   []Cluster
 	lineNumber int // from 1
-	complete   bool
+	// a completion message followed the last entry
+	complete bool
 
-	nonVSAM  *NonVSAM // current entry, if it is non-VSAM
-	cluster  *Cluster
+	nonVSAM *NonVSAM // current entry, if it is non-VSAM
+	// current entry, if it is a VSAM cluster
+	cluster *Cluster
+	// volumes of the current entry
 	volumes  *[]Volume
 	inVolume bool // fields belong to the last element of volumes
 
@@ -72,7 +80,8 @@ var (
 	notFound      = regexp.MustCompile(`\bENTRY (\S+) NOT FOUND|\bENTRY (\S+) NOT$|\bENTRY (\S+)$`)
 )
 
-// blankControlChar replaces an ASA control character in the first column by a blank.
+// blankControlChar replaces a printer (ASA) control character in the first column by a
+// blank.
 func blankControlChar(line string) string {
 	if len(line) > 1 && strings.ContainsRune("01+-", rune(line[0])) && strings.ContainsRune(" ABCDEFGHIJKLMNOPQRSTUVWXYZ", rune(line[1])) {
 		return " " + line[1:]
@@ -102,8 +111,8 @@ func splitFields(text string, buf []string) []string {
 	return buf
 }
 
-func isPageHeading(text string, words int) bool {
-	return words >= 3 && (strings.Contains(text, "IDCAMS  SYSTEM SERVICES") || strings.Contains(text, "LISTING FROM CATALOG"))
+func isPageHeading(text string, wordCount int) bool {
+	return wordCount >= 3 && (strings.Contains(text, "IDCAMS  SYSTEM SERVICES") || strings.Contains(text, "LISTING FROM CATALOG"))
 }
 
 func (p *parser) parseLine(text string) error {
@@ -156,8 +165,8 @@ func (p *parser) endEntry() error {
 }
 
 // parseEntryStart parses the first line of an entry: its kind, a separate run of dashes,
-// and its name. Lines under ASSOCIATIONS do not match, because their names directly
-// follow the dashes.
+// and its name. The lines under ASSOCIATIONS, which list related entries, do not match,
+// because their names directly follow the dashes.
 func parseEntryStart(words []string) (kind, name string, ok bool) {
 	if len(words) == 4 && words[0] == "GDG" && words[1] == "BASE" {
 		words = append([]string{"GDG"}, words[2:]...)
@@ -204,8 +213,8 @@ func (p *parser) missingValueError() error {
 	return &Error{p.pendingLine, fmt.Sprintf("line is truncated: %s has no value", p.pendingField)}
 }
 
-// LISTCAT pads each field (name, dashes, value) to fieldWidth. A shorter numeric field at
-// the end of a long line has been truncated.
+// LISTCAT pads each field (name, dashes, value) to fieldWidth. If a line has at least
+// longLine characters and ends in a shorter numeric field, the line has been truncated.
 const (
 	fieldWidth = 24
 	longLine   = 70
@@ -226,23 +235,25 @@ var fieldSpecs = map[string]fieldSpec{
 	"IN-CAT":          {set: func(r *parser, value string) { r.setCatalog(r.intern(value)) }},
 
 	"SPACE-TYPE": {set: func(r *parser, value string) { r.currentCluster().SpaceType = r.intern(value) }},
-	"SPACE-PRI":  {true, func(r *parser, value string) { r.currentCluster().Primary = parseNumber(value) }},
-	"SPACE-SEC":  {true, func(r *parser, value string) { r.currentCluster().Secondary = parseNumber(value) }},
-	"EXTENTS":    {true, func(r *parser, value string) { r.currentCluster().Extents = parseNumber(value) }},
-	"CISIZE":     {true, func(r *parser, value string) { r.currentCluster().CISize = parseNumber(value) }},
-	"HI-A-RBA":   {true, func(r *parser, value string) { *r.sizeField(true) = parseNumber(value) }},
-	"HI-U-RBA":   {true, func(r *parser, value string) { *r.sizeField(false) = parseNumber(value) }},
+	"SPACE-PRI":  {numeric: true, set: func(r *parser, value string) { r.currentCluster().Primary = parseNumber(value) }},
+	"SPACE-SEC":  {numeric: true, set: func(r *parser, value string) { r.currentCluster().Secondary = parseNumber(value) }},
+	"EXTENTS":    {numeric: true, set: func(r *parser, value string) { r.currentCluster().Extents = parseNumber(value) }},
+	"CISIZE":     {numeric: true, set: func(r *parser, value string) { r.currentCluster().CISize = parseNumber(value) }},
+	"HI-A-RBA":   {numeric: true, set: func(r *parser, value string) { *r.allocatedBytes() = parseNumber(value) }},
+	"HI-U-RBA":   {numeric: true, set: func(r *parser, value string) { *r.usedBytes() = parseNumber(value) }},
 
 	"VOLSER":        {set: func(r *parser, value string) { r.startVolume(r.intern(value)) }},
 	"DEVTYPE":       {set: func(r *parser, value string) { r.currentVolume().Device = r.intern(hexDigits(value)) }},
 	"VOLFLAG":       {set: func(r *parser, value string) { r.currentVolume().Flag = r.intern(value) }},
-	"EXTENT-NUMBER": {true, func(r *parser, value string) { r.currentVolume().Extents = parseNumber(value) }},
-	"FSEQN":         {true, func(r *parser, value string) { r.currentVolume().Sequence = parseNumber(value) }},
+	"EXTENT-NUMBER": {numeric: true, set: func(r *parser, value string) { r.currentVolume().Extents = parseNumber(value) }},
+	"FSEQN":         {numeric: true, set: func(r *parser, value string) { r.currentVolume().Sequence = parseNumber(value) }},
 }
 
 // parseFields parses the fields and attributes in a line. Lines outside an entry, such as
 // the echoed command and the totals, are ignored.
 func (p *parser) parseFields(text string, words []string) error {
+	// The previous line ended in a field without a value, so this line must start with
+	// that value.
 	if p.pendingField != "" {
 		rest := strings.TrimLeft(words[0], "-")
 		if rest == "" || rest == words[0] && !strings.ContainsRune("0123456789(", rune(rest[0])) && !strings.HasPrefix(rest, "X'") {
@@ -253,6 +264,7 @@ func (p *parser) parseFields(text string, words []string) error {
 	}
 	for i := 0; i < len(words); i++ {
 		word := words[i]
+		// Rejoin a field that has blanks around its dashes, such as "IN-CAT --- NAME".
 		if i+1 < len(words) && strings.HasPrefix(words[i+1], "-") && fieldSpecs[word].set != nil {
 			i++
 			word += " -" + words[i]
@@ -268,7 +280,8 @@ func (p *parser) parseFields(text string, words []string) error {
 	return nil
 }
 
-// parseField parses one field or attribute.
+// parseField parses word, which is one field or attribute of the line text. endsLine
+// tells whether it is the last word of the line.
 func (p *parser) parseField(text, word string, endsLine bool) error {
 	name, value := splitField(word)
 	spec := fieldSpecs[name]
@@ -303,8 +316,8 @@ func splitField(word string) (name, value string) {
 	return strings.TrimSpace(word[:dashes]), strings.TrimLeft(word[dashes:], "-")
 }
 
-// parseAttribute handles a word without a value. ATTRIBUTES lists every attribute that is
-// set, so the others are No.
+// parseAttribute handles a word without a value. The ATTRIBUTES section lists every
+// attribute that is set, so its heading resets the attributes to No.
 func (p *parser) parseAttribute(word string) {
 	c := p.cluster
 	if c == nil {
@@ -341,6 +354,7 @@ func parseShareOptions(word string) (regions, systems int, ok bool) {
 	return regions, systems, closed && comma && err == nil && systemsErr == nil
 }
 
+// creation, expiration and classes return where the current entry stores these values.
 func (p *parser) creation() *time.Time {
 	if p.nonVSAM != nil {
 		return &p.nonVSAM.Creation
@@ -391,16 +405,19 @@ func (p *parser) currentVolume() *Volume {
 	return &(*p.volumes)[len(*p.volumes)-1]
 }
 
-// sizeField returns the destination for HI-A-RBA or HI-U-RBA: the current volume if there
-// is one, otherwise the cluster.
-func (p *parser) sizeField(allocated bool) *Number {
-	switch {
-	case p.inVolume && allocated:
+// allocatedBytes returns the destination for HI-A-RBA: the current volume if there is one,
+// otherwise the cluster.
+func (p *parser) allocatedBytes() *Number {
+	if p.inVolume {
 		return &p.currentVolume().Allocated
-	case p.inVolume:
+	}
+	return &p.currentCluster().Allocated
+}
+
+// usedBytes is like allocatedBytes, but for HI-U-RBA.
+func (p *parser) usedBytes() *Number {
+	if p.inVolume {
 		return &p.currentVolume().Used
-	case allocated:
-		return &p.currentCluster().Allocated
 	}
 	return &p.currentCluster().Used
 }

@@ -22,7 +22,10 @@ func dayOfYear(year, day int) time.Time { return time.Date(year, 1, day, 0, 0, 0
 
 func number(value int64) idcams.Number { return idcams.Number{Value: value, Known: true} }
 
-// Each key names a file of LISTCAT output in testdata.
+// Each key names a file in testdata with the output of LISTCAT, the command that lists
+// z/OS catalog entries: archive logs on disk and tape, an archive log that was migrated
+// to cheaper storage, and a shared message data set (SMDS). listing.go explains the
+// fields.
 func TestParse(t *testing.T) {
 	cases := map[string]idcams.Listing{
 		"archives": {
@@ -67,6 +70,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
+// Messages and entries record the line of the listing on which they start.
 func TestParseMessages(t *testing.T) {
 	got, err := idcams.Parse(readSample(t, "archives"))
 	if err != nil || len(got.Messages) != 5 || got.Messages[0].ID != "IDC3012I" || got.Messages[0].Line != 28 || got.NonVSAM[1].Line != 20 {
@@ -74,6 +78,8 @@ func TestParseMessages(t *testing.T) {
 	}
 }
 
+// The device type tells tape (78048083) from disk (3010200F), and the volume serial
+// MIGRAT identifies a migrated data set.
 func TestVolumes(t *testing.T) {
 	got, err := idcams.Parse(readSample(t, "archives"))
 	if err != nil {
@@ -93,16 +99,16 @@ func TestVolumes(t *testing.T) {
 	}
 }
 
-// A listing does not show whether extent constraint removal is enabled. It must be if
-// there are more than 255 extents, and is reported as disabled if the data set is not in
-// extended format.
+// A listing does not show whether extent constraint removal, which lifts the limit of 255
+// extents, is enabled. It must be enabled if there are more than 255 extents, and it is
+// reported as disabled if the data set is not in extended format.
 func TestConstraintRemoval(t *testing.T) {
 	text := string(readSample(t, "smds"))
 	cases := []struct {
 		name, old, new string
 		want           idcams.YesNo
 	}{
-		{"as printed", "", "", idcams.Unknown},
+		{"unchanged sample with 250 extents", "", "", idcams.Unknown},
 		{"256 extents", "EXTENTS--------------250", "EXTENTS--------------256", idcams.Yes},
 		{"not extended", "EXTENDED     EXT-ADDR", "", idcams.No},
 	}
@@ -123,8 +129,8 @@ func TestParseErrors(t *testing.T) {
 	}{
 		{"empty input", "", 1},
 		{"a job that did not run", "IEF453I MQJOB - JOB FAILED - JCL ERROR\n", 2},
-		{"no end", strings.Replace(text, "0IDC0001I", "0", 1), 55},
-		{"an end without a code", strings.Replace(text, "CODE WAS 0", "CODE", 1), 54},
+		{"no completion message", strings.Replace(text, "0IDC0001I", "0", 1), 55},
+		{"completion message without a condition code", strings.Replace(text, "CODE WAS 0", "CODE", 1), 54},
 		{"truncated at 80 columns", truncateLines(text, 80), 31},
 		{"truncated inside a number", strings.Replace(text, "EXTENTS--------------250\n        REC-INS", "EXTENTS--------------2\n        REC-INS", 1), 31},
 		{"truncated after the dashes", strings.Replace(text, "EXTENTS--------------250", "EXTENTS--------------", 1), 31},
@@ -181,6 +187,8 @@ func TestParseCatalogFailure(t *testing.T) {
 	}
 }
 
+// For any input, an error comes with an empty listing, and every parsed entry has a valid
+// name and a line number.
 func FuzzParse(f *testing.F) {
 	for _, name := range []string{"archives", "migrated", "smds"} {
 		f.Add(readSample(f, name))

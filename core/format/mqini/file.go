@@ -14,8 +14,9 @@ type File struct {
 	Problems []Problem
 }
 
-// Stanza is a section of a file. Line is its header line and End the last line before the
-// next header, both from 1. Names such as ApiExitCommon and Service may repeat.
+// Stanza is a section of a file: a header line such as "Log:" followed by attributes.
+// Line is the header line and End the last line before the next header, both from 1.
+// Names such as ApiExitCommon and Service may repeat.
 type Stanza struct {
 	Name       string
 	Line, End  int
@@ -77,8 +78,8 @@ func (s Stanza) Get(name string) (string, bool) {
 	return "", false
 }
 
-// All returns the attributes with the given name, ignoring case. Duplicates are reported
-// as problems, because MQ does not document which one it uses.
+// All returns the attributes with the given name, ignoring case. [Parse] reports
+// duplicates as problems, because MQ does not document which of them it uses.
 func (s Stanza) All(name string) []Attribute {
 	var found []Attribute
 	for _, attribute := range s.Attributes {
@@ -135,8 +136,8 @@ func (s *stanzaSet) addProblem(line int, format string, args ...any) {
 	s.problems = append(s.problems, Problem{line, fmt.Sprintf(format, args...)})
 }
 
-// readSetting parses every occurrence of an attribute. The setting is unclear if any is
-// invalid or they disagree.
+// readSetting parses every occurrence of an attribute. The setting is unclear if an
+// occurrence is invalid or if two occurrences disagree.
 func readSetting[T comparable](s *stanzaSet, name string, parse func(string) (T, error)) Setting[T] {
 	var found Setting[T]
 	for _, stanza := range s.stanzas {
@@ -190,6 +191,7 @@ func intInRange(low, high int64) func(string) (int64, error) {
 	}
 }
 
+// nonEmpty is a parser that accepts any text except the empty one.
 func nonEmpty(text string) (string, error) {
 	if text == "" {
 		return "", errors.New("no value")

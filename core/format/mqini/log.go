@@ -8,7 +8,8 @@ import (
 // LogType is a queue manager's type of logging.
 type LogType string
 
-// Log types ("Types of logging"). Replicated is the linear log of Native HA.
+// Log types (IBM topic "Types of logging"). Replicated is the linear log of a Native HA
+// queue manager, which replicates its log to other instances.
 const (
 	Circular   LogType = "CIRCULAR"
 	Linear     LogType = "LINEAR"
@@ -18,9 +19,9 @@ const (
 // LogManagement determines who deletes the extents of a linear log.
 type LogManagement string
 
-// Log management modes, available since 9.0.2. With Manual, which is how older releases
-// behave, the administrator deletes extents. With the other two, only the queue manager
-// does.
+// Log management modes, available since MQ 9.0.2. With Manual, which is how older
+// releases behave, the administrator deletes extents. With Automatic and Archive, only
+// the queue manager deletes them.
 const (
 	Manual    LogManagement = "Manual"
 	Automatic LogManagement = "Automatic"
@@ -37,8 +38,9 @@ const (
 	TripleWrite WriteIntegrity = "TripleWrite"
 )
 
-// Documented limits ("Log stanza of the qm.ini file") for AIX and Linux, which are the
-// widest. The minimum of LogFilePages is unverified, so any positive value is accepted.
+// These are the limits for AIX and Linux (IBM topic "Log stanza of the qm.ini file"),
+// which are the widest of all platforms. The minimum of LogFilePages has not been
+// verified, so any positive value is accepted.
 const (
 	minPrimary, maxPrimary     = 2, 510
 	minSecondary, maxSecondary = 1, 509
@@ -88,7 +90,8 @@ func Log(f File) LogSettings {
 // windowsPath matches a path that starts with a drive letter or a UNC prefix.
 var windowsPath = regexp.MustCompile(`^([A-Za-z]:|\\\\)`)
 
-// joinPath joins path elements with the separator of the first one's platform.
+// joinPath joins path elements with a backslash if first is a Windows path, and with a
+// slash otherwise.
 func joinPath(first string, parts ...string) string {
 	separator := "/"
 	if windowsPath.MatchString(first) {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// qmIni is a qm.ini as written by crtmqm and then edited by hand.
+// qmIni is a queue manager's configuration file, qm.ini, as written by crtmqm and then
+// edited by hand.
 const qmIni = `#*******************************************************************#
 #* Module Name: qm.ini                                             *#
 #*******************************************************************#
@@ -55,22 +56,22 @@ func TestLog(t *testing.T) {
 	// want lists Type, Management, PrimaryFiles, SecondaryFiles, FilePages, Path and
 	// WriteIntegrity. A setting without a value appears as "not given" or "unclear".
 	tests := map[string]struct{ text, want, problems string }{
-		"usual":            {qmIni, "LINEAR Archive 3 2 4096 /var/mqm/log/ORDERS!PROD/ TripleWrite", ""},
-		"Native HA":        {nativeHA, "REPLICATED Automatic 10 10 8192 /var/mqm/log/QM1/ not given", ""},
-		"any case":         {"LOG:\nlogtype=linear\nLOGMANAGEMENT=manual\n", "LINEAR Manual not given not given not given not given not given", ""},
-		"no LogType":       {"Log:\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
-		"no stanza":        {"TCP:\n", "not given not given not given not given not given not given not given", ""},
-		"commented":        {"Log:\n#  LogType=LINEAR\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
-		"trailing comment": {"Log:\n   LogType=LINEAR # since 2019\n", "unclear not given not given not given not given not given not given", "line 2: LogType=LINEAR # since 2019: not one of [CIRCULAR LINEAR REPLICATED]"},
+		"complete qm.ini":              {qmIni, "LINEAR Archive 3 2 4096 /var/mqm/log/ORDERS!PROD/ TripleWrite", ""},
+		"Native HA":                    {nativeHA, "REPLICATED Automatic 10 10 8192 /var/mqm/log/QM1/ not given", ""},
+		"names and values ignore case": {"LOG:\nlogtype=linear\nLOGMANAGEMENT=manual\n", "LINEAR Manual not given not given not given not given not given", ""},
+		"no LogType":                   {"Log:\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
+		"no stanza":                    {"TCP:\n", "not given not given not given not given not given not given not given", ""},
+		"LogType is commented out":     {"Log:\n#  LogType=LINEAR\n   LogPath=/a\n", "not given not given not given not given not given /a not given", ""},
+		"trailing comment":             {"Log:\n   LogType=LINEAR # since 2019\n", "unclear not given not given not given not given not given not given", "line 2: LogType=LINEAR # since 2019: not one of [CIRCULAR LINEAR REPLICATED]"},
 		"conflicting types": {"Log:\n LogType=LINEAR\n LogType=CIRCULAR\n", "unclear not given not given not given not given not given not given",
 			"line 3: duplicate LogType in stanza Log, first on line 2; line 3: LogType=CIRCULAR differs from line 2"},
 		"duplicate value": {"Log:\n LogType=LINEAR\n LogType=Linear\n", "LINEAR not given not given not given not given not given not given",
 			"line 3: duplicate LogType in stanza Log, first on line 2"},
 		"two stanzas": {"Log:\n LogType=LINEAR\n LogPath=/a\nTCP:\nLog:\n LogType=REPLICATED\n", "unclear not given not given not given not given /a not given",
 			"line 5: duplicate stanza Log, first on line 1; line 6: LogType=REPLICATED differs from line 2"},
-		"empty":   {"Log:\n LogType=\n LogPath=\n", "unclear not given not given not given not given unclear not given", "line 2: LogType=: not one of [CIRCULAR LINEAR REPLICATED]; line 3: LogPath=: no value"},
-		"numbers": {"Log:\n LogPrimaryFiles=511\n LogSecondaryFiles=many\n LogFilePages=65536\n", "not given not given unclear unclear unclear not given not given", "line 2: LogPrimaryFiles=511: not between 2 and 510; line 4: LogFilePages=65536: not between 1 and 65535; line 3: LogSecondaryFiles=many: not an integer"},
-		"too many": {"Log:\n LogPrimaryFiles=500\n LogSecondaryFiles=20\n", "not given not given 500 20 not given not given not given",
+		"empty values":    {"Log:\n LogType=\n LogPath=\n", "unclear not given not given not given not given unclear not given", "line 2: LogType=: not one of [CIRCULAR LINEAR REPLICATED]; line 3: LogPath=: no value"},
+		"invalid numbers": {"Log:\n LogPrimaryFiles=511\n LogSecondaryFiles=many\n LogFilePages=65536\n", "not given not given unclear unclear unclear not given not given", "line 2: LogPrimaryFiles=511: not between 2 and 510; line 4: LogFilePages=65536: not between 1 and 65535; line 3: LogSecondaryFiles=many: not an integer"},
+		"too many files in total": {"Log:\n LogPrimaryFiles=500\n LogSecondaryFiles=20\n", "not given not given 500 20 not given not given not given",
 			"line 3: LogPrimaryFiles and LogSecondaryFiles total 520; the maximum is 511"},
 		"invalid line": {"Log:\n LogType LINEAR\n", "not given not given not given not given not given not given not given", "line 2: expected a stanza or attribute"},
 	}
@@ -79,7 +80,7 @@ func TestLog(t *testing.T) {
 			s := Log(Parse([]byte(test.text)))
 			got := strings.Join([]string{formatSetting(s.Type), formatSetting(s.Management), formatSetting(s.PrimaryFiles), formatSetting(s.SecondaryFiles), formatSetting(s.FilePages), formatSetting(s.Path), formatSetting(s.WriteIntegrity)}, " ")
 			if got != test.want {
-				t.Errorf("%s\nwant %s", got, test.want)
+				t.Errorf("got  %s\nwant %s", got, test.want)
 			}
 			checkProblems(t, s.Problems, test.problems)
 		})
@@ -102,6 +103,8 @@ func checkProblems(t *testing.T, got []Problem, want string) {
 	}
 }
 
+// A log path may be given with or without its "active" subdirectory, which holds the
+// extents. LogDir, ActiveDir and SameLog accept both forms, on UNIX and Windows.
 func TestLogDirs(t *testing.T) {
 	for _, test := range []struct{ path, dir, active string }{
 		{"/var/mqm/log/QM1/", "/var/mqm/log/QM1", "/var/mqm/log/QM1/active"},
@@ -131,7 +134,7 @@ func TestLogDirs(t *testing.T) {
 		{`C:\MQ\log\QM1`, `D:\MQ\log\QM1`, false},
 	} {
 		if got := SameLog(test.a, test.b); got != test.want {
-			t.Errorf("SameLog(%s, %s) = %v", test.a, test.b, got)
+			t.Errorf("SameLog(%s, %s) = %v, want %v", test.a, test.b, got, test.want)
 		}
 	}
 }

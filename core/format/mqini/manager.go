@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// Manager is a queue manager entry in mqs.ini or dspmqinf output. Absent attributes are
-// empty.
+// Manager is a queue manager's entry in mqs.ini, the file that lists all queue managers
+// of a host, or in the output of the dspmqinf command. Absent attributes are empty.
 type Manager struct {
-	Name             string
+	Name string
+	// MQ's data directory, such as /var/mqm
 	Prefix           string
 	Directory        string // directory name, derived from Name
 	DataPath         string // data directory, if one was specified to crtmqm
@@ -17,7 +18,7 @@ type Manager struct {
 	Line             int    // first line of the stanza
 	Problems         []Problem
 
-	unclearPath bool // Prefix, Directory or DataPath is unclear
+	unclearPath bool // Prefix, Directory or DataPath is invalid or has conflicting values
 }
 
 // Errors returned by [FindManager].
@@ -83,9 +84,10 @@ func (m Manager) DataDir() (string, bool) {
 }
 
 // MangledName returns the likely directory name of a queue manager: a period becomes !
-// and a slash becomes & ("IBM MQ file names"). It is only a guess, because crtmqm appends
-// .000 to .009 if the name is taken. Use it to find a queue manager that mqs.ini does not
-// list, never to decide where to delete; Directory and DataPath are authoritative.
+// and a slash becomes & (IBM topic "IBM MQ file names"). The result is only a guess,
+// because crtmqm appends .000 to .009 if the name is taken. Use it to find a queue
+// manager that mqs.ini does not list, never to decide where to delete; Directory and
+// DataPath are authoritative.
 func MangledName(name string) string {
 	return strings.NewReplacer(".", "!", "/", "&").Replace(name)
 }

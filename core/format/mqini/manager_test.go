@@ -7,7 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// mqsIni lists queue managers of two installations.
+// mqsIni is an mqs.ini, the file that lists the queue managers of a host. It has queue
+// managers of two installations.
 const mqsIni = `#* Module Name: mqs.ini *#
 AllQueueManagers:
    DefaultPrefix=/var/mqm
@@ -41,6 +42,8 @@ QueueManager:
    Directory=LEGACY
 `
 
+// Managers returns the name, installation and data directory of each queue manager.
+// checkProblems is in log_test.go.
 func TestManagers(t *testing.T) {
 	f := Parse([]byte(mqsIni))
 	var got [][]string
@@ -65,36 +68,37 @@ func TestManagers(t *testing.T) {
 func TestFindManager(t *testing.T) {
 	f := Parse([]byte("QueueManager:\n Name=A\n Prefix=/x\n Directory=A\nQueueManager:\n Name=B\nQueueManager:\n Name=B\n"))
 	if m, err := FindManager(f, "A"); err != nil || m.Line != 1 {
-		t.Error(m, err)
+		t.Errorf("FindManager(A) = %+v, %v; want the stanza on line 1", m, err)
 	}
 	if _, err := FindManager(f, "a"); !errors.Is(err, ErrNoManager) {
-		t.Error(err)
+		t.Errorf("FindManager(a): got %v, want ErrNoManager because names are case-sensitive", err)
 	}
 	if _, err := FindManager(f, "B"); !errors.Is(err, ErrDuplicateManager) {
-		t.Error(err)
+		t.Errorf("FindManager(B): got %v, want ErrDuplicateManager", err)
 	}
 }
 
 func TestDataDir(t *testing.T) {
 	tests := map[string]struct{ text, dir, problems string }{
-		"dspmqinf":          {"QueueManager:\n   Name=QM.NAME\n   Prefix=/var/mqm\n   Directory=QM!NAME\n   DataPath=/MQHA/qmgrs/QM!NAME\n", "/MQHA/qmgrs/QM!NAME", ""},
-		"command":           {"addmqinf -s QueueManager -v Name=QM.NAME -v Directory=QM!NAME -v Prefix=/var/mqm\n", "/var/mqm/qmgrs/QM!NAME", ""},
-		"no directory":      {"QueueManager:\n Name=A\n Prefix=/var/mqm\n", "", ""},
-		"conflicting paths": {"QueueManager:\n Name=A\n Prefix=/x\n Directory=A\n DataPath=/a\n DataPath=/b\n", "", "line 6: duplicate DataPath in stanza QueueManager, first on line 5; line 6: DataPath=/b differs from line 5"},
-		"root":              {"QueueManager:\n Name=A\n Prefix=/\n Directory=A\n", "/qmgrs/A", ""},
-		"nameless":          {"QueueManager:\n DataPath=/a\n", "/a", "line 1: QueueManager stanza has no Name"},
+		"DataPath takes precedence":    {"QueueManager:\n   Name=QM.NAME\n   Prefix=/var/mqm\n   Directory=QM!NAME\n   DataPath=/MQHA/qmgrs/QM!NAME\n", "/MQHA/qmgrs/QM!NAME", ""},
+		"addmqinf command":             {"addmqinf -s QueueManager -v Name=QM.NAME -v Directory=QM!NAME -v Prefix=/var/mqm\n", "/var/mqm/qmgrs/QM!NAME", ""},
+		"Prefix without Directory":     {"QueueManager:\n Name=A\n Prefix=/var/mqm\n", "", ""},
+		"conflicting paths":            {"QueueManager:\n Name=A\n Prefix=/x\n Directory=A\n DataPath=/a\n DataPath=/b\n", "", "line 6: duplicate DataPath in stanza QueueManager, first on line 5; line 6: DataPath=/b differs from line 5"},
+		"Prefix is the root directory": {"QueueManager:\n Name=A\n Prefix=/\n Directory=A\n", "/qmgrs/A", ""},
+		"stanza without a Name":        {"QueueManager:\n DataPath=/a\n", "/a", "line 1: QueueManager stanza has no Name"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			m := Managers(Parse([]byte(test.text)))[0]
 			if dir, ok := m.DataDir(); dir != test.dir || ok != (test.dir != "") {
-				t.Errorf("%q, %v; want %q", dir, ok, test.dir)
+				t.Errorf("DataDir() = %q, %v; want %q", dir, ok, test.dir)
 			}
 			checkProblems(t, m.Problems, test.problems)
 		})
 	}
 }
 
+// In the directory name of a queue manager, a period becomes ! and a slash becomes &.
 func TestMangledName(t *testing.T) {
 	for name, want := range map[string]string{"QM.ROH": "QM!ROH", "A/B.C": "A&B!C", "QM1": "QM1"} {
 		if got := MangledName(name); got != want {

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// MessageService is a destination for a queue manager's messages: the error log
-// (QMErrorLog), which is always active, or one added by a DiagnosticMessages stanza.
+// MessageService is a destination for a queue manager's diagnostic messages, as
+// configured in a stanza (section) of qm.ini. It is either the error log (QMErrorLog),
+// which is always active, or a destination added by a DiagnosticMessages stanza.
 type MessageService struct {
 	Stanza           string // QMErrorLog or DiagnosticMessages
 	Name             string // empty for QMErrorLog
 	Kind             string // the Service attribute in upper case: FILE or SYSLOG; FILE for QMErrorLog
 	JSON             bool
-	FilePath         string // may contain inserts such as +MQ_Q_MGR_DATA_PATH+; empty means the error log directory
+	FilePath         string // may contain placeholders such as +MQ_Q_MGR_DATA_PATH+; empty means the error log directory
 	FilePrefix       string // empty means AMQERR
 	FileSize         Setting[int64]
 	Exclude          []string // numbers of messages that are never written, such as 7234
@@ -25,7 +26,7 @@ type MessageService struct {
 	Problems         []Problem
 
 	invalidList bool // Exclude or Suppress has an entry that is not a message number
-	unclearFile bool // the destination or format is unclear
+	unclearFile bool // the destination or format is invalid or has conflicting values
 }
 
 // Limits of ErrorLogSize and FileSize ("QMErrorLog stanza").
@@ -80,7 +81,7 @@ func readService(s *stanzaSet, sizeAttribute string) MessageService {
 }
 
 // readMessageNumbers returns the message numbers in every occurrence of an attribute,
-// because MQ might use any of them.
+// because MQ might use any of the occurrences.
 func (m *MessageService) readMessageNumbers(s *stanzaSet, name string) []string {
 	var found []string
 	for _, stanza := range s.stanzas {
@@ -126,8 +127,8 @@ func (m MessageService) Hides(id string) (reason string, hides bool) {
 	return "", false
 }
 
-// severityRanks lists the severities from low to high. The words come from the
-// documentation of Severities and are not all verified.
+// severityRanks lists the severities from low to high. The words come from IBM's
+// documentation of the Severities attribute and have not all been verified.
 var severityRanks = []struct{ letter, word string }{
 	{"I", "INFORMATION"}, {"W", "WARNING"}, {"E", "ERROR"}, {"S", "SEVERE"}, {"T", "STOP"},
 }
@@ -147,6 +148,8 @@ func (m MessageService) writesSeverity(severity string) bool {
 	return false
 }
 
+// rankOf returns the index in severityRanks of a letter, or of a word that may be
+// shortened to three letters. It returns -1 for other text.
 func rankOf(text string) int {
 	for i, rank := range severityRanks {
 		if text == rank.letter || len(text) > 2 && strings.HasPrefix(rank.word, text) {
@@ -158,7 +161,7 @@ func rankOf(text string) int {
 
 // Files returns the service's log files, newest first, or none if it does not write to
 // files. qmData is the queue manager's data directory and mqData is MQ's (/var/mqm). It
-// returns false if the destination is unclear or uses an unknown insert.
+// returns false if the destination is unclear or uses an unknown placeholder.
 func (m MessageService) Files(qmData, mqData string) ([]string, bool) {
 	switch {
 	case m.unclearFile:

@@ -7,6 +7,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// A message service is a destination for a queue manager's diagnostic messages. qmIni
+// (log_test.go) configures two: the error log, which excludes and suppresses some
+// messages, and a JSON log for the severities E, S and T only. A service "hides" a
+// message that it may not write.
 func TestMessageServices(t *testing.T) {
 	services := MessageServices(Parse([]byte(qmIni)))
 	if len(services) != 2 {
@@ -41,27 +45,29 @@ func TestMessageServices(t *testing.T) {
 	}
 }
 
+// Each case checks the last message service of a qm.ini: whether it hides the
+// informational message AMQ7467I, and which file it writes to.
 func TestMessageServiceVariants(t *testing.T) {
 	tests := map[string]struct {
 		text  string
 		hides string // part of the reason why AMQ7467I is hidden
 		file  string // the first file; "" for none, "?" for unknown
 	}{
-		"no stanza":               {"Log:\n", "", "/qm/errors/AMQERR01.LOG"},
-		"excluded":                {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
-		"suppressed":              {"QMErrorLog:\n  SuppressMessage=amq7467\n", "SuppressMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
-		"named twice":             {"QMErrorLog:\n  ExcludeMessage=7234\n  ExcludeMessage=7467\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
-		"invalid list":            {"QMErrorLog:\n  ExcludeMessage=746*\n", "is invalid", "/qm/errors/AMQERR01.LOG"},
-		"JSON with a file prefix": {"DiagnosticMessages:\n Name=A\n Service=FILE\n Format=JSON\n Severities=all\n FilePrefix=QMLOG\n", "", "/qm/errors/QMLOG01.json"},
-		"warnings and above":      {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=W+\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
-		"information and above":   {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=I+\n", "", "/qm/errors/AMQERR01.LOG"},
-		"severities as words":     {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=Info, Warning\n", "", "/qm/errors/AMQERR01.LOG"},
-		"unknown severity":        {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=loud\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
-		"syslog":                  {"DiagnosticMessages:\n Name=A\n Service=Syslog\n Ident=qm\n", "", ""},
-		"MQ data path":            {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_DATA_PATH+/x\n", "", "/mq/x/AMQERR01.LOG"},
-		"unknown insert":          {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_NEW+/x\n", "", "?"},
-		"two paths":               {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=/x\n FilePath=/y\n", "", "?"},
-		"no service":              {"DiagnosticMessages:\n Name=A\n", "", "?"},
+		"no stanza":                       {"Log:\n", "", "/qm/errors/AMQERR01.LOG"},
+		"message is excluded":             {"QMErrorLog:\n  ExcludeMessage = 7467 , AMQ7468I\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"message is suppressed":           {"QMErrorLog:\n  SuppressMessage=amq7467\n", "SuppressMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"ExcludeMessage appears twice":    {"QMErrorLog:\n  ExcludeMessage=7234\n  ExcludeMessage=7467\n", "ExcludeMessage lists 7467", "/qm/errors/AMQERR01.LOG"},
+		"invalid list":                    {"QMErrorLog:\n  ExcludeMessage=746*\n", "is invalid", "/qm/errors/AMQERR01.LOG"},
+		"JSON with a file prefix":         {"DiagnosticMessages:\n Name=A\n Service=FILE\n Format=JSON\n Severities=all\n FilePrefix=QMLOG\n", "", "/qm/errors/QMLOG01.json"},
+		"warnings and above":              {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=W+\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
+		"information and above":           {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=I+\n", "", "/qm/errors/AMQERR01.LOG"},
+		"severities as words":             {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=Info, Warning\n", "", "/qm/errors/AMQERR01.LOG"},
+		"unknown severity":                {"DiagnosticMessages:\n Name=A\n Service=File\n Severities=loud\n", "excludes it", "/qm/errors/AMQERR01.LOG"},
+		"syslog":                          {"DiagnosticMessages:\n Name=A\n Service=Syslog\n Ident=qm\n", "", ""},
+		"MQ data path":                    {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_DATA_PATH+/x\n", "", "/mq/x/AMQERR01.LOG"},
+		"unknown placeholder in the path": {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=+MQ_NEW+/x\n", "", "?"},
+		"conflicting paths":               {"DiagnosticMessages:\n Name=A\n Service=File\n FilePath=/x\n FilePath=/y\n", "", "?"},
+		"no Service attribute":            {"DiagnosticMessages:\n Name=A\n", "", "?"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -69,7 +75,7 @@ func TestMessageServiceVariants(t *testing.T) {
 			last := services[len(services)-1]
 			why, hides := last.Hides("AMQ7467I")
 			if hides != (test.hides != "") || !strings.Contains(why, test.hides) {
-				t.Errorf("hides: %v, %s; want %s", hides, why, test.hides)
+				t.Errorf("Hides() = %v with reason %q; want reason %q", hides, why, test.hides)
 			}
 			files, ok := last.Files("/qm", "/mq/")
 			got := "?"

@@ -17,7 +17,8 @@ var (
 	namePattern   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 )
 
-// Parse parses a configuration file or the output of dspmqinf. It accepts any line ending
+// Parse parses a configuration file or the output of dspmqinf. Both consist of stanzas: a
+// header such as "Log:" followed by Name=Value attributes. Parse accepts any line ending
 // and indentation, in UTF-8, UTF-16 with a byte order mark, or ISO 8859-1. Lines that
 // start with # or ; are comments.
 func Parse(body []byte) File {
@@ -57,8 +58,8 @@ func (p *parser) parseLine(text string) {
 	p.addAttribute(strings.TrimSpace(name), strings.TrimSpace(value))
 }
 
-// parseHeader starts a stanza. Text after the name is reported but does not invalidate
-// the stanza, because IBM's own example has such a note.
+// parseHeader starts a stanza. Text after the name is reported as a problem but does not
+// invalidate the stanza, because an example in IBM's documentation has such text.
 func (p *parser) parseHeader(text string) {
 	match := headerPattern.FindStringSubmatch(text)
 	if match == nil {
@@ -124,7 +125,7 @@ func (p *parser) parseAddmqinf(text string) {
 		p.addProblem("unterminated quote")
 		return
 	}
-	kind := "QueueManager" // default without -s
+	stanzaName := "QueueManager" // default without -s
 	var values []string
 	for i := 1; i < len(words); i++ {
 		flag := words[i]
@@ -133,16 +134,16 @@ func (p *parser) parseAddmqinf(text string) {
 			return
 		}
 		if flag == "-s" {
-			kind = words[i]
+			stanzaName = words[i]
 		} else {
 			values = append(values, words[i])
 		}
 	}
-	if !namePattern.MatchString(kind) {
+	if !namePattern.MatchString(stanzaName) {
 		p.addProblem("invalid stanza name after -s")
 		return
 	}
-	p.startStanza(kind)
+	p.startStanza(stanzaName)
 	for _, word := range values {
 		name, value, found := strings.Cut(word, "=")
 		if !found {
