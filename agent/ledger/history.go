@@ -43,8 +43,8 @@ type Filter struct {
 // whereClause returns the filter as an SQL condition and its arguments. The query must refer to
 // the run table as r.
 func (f Filter) whereClause() (string, []any) {
-	conditions := []string{"true"}
-	var args []any // "true" keeps the clause valid if the filter is empty
+	conditions := []string{"true"} // "true" keeps the clause valid if the filter is empty
+	var args []any
 	addIf := func(isSet bool, condition string, values ...any) {
 		if isSet {
 			conditions, args = append(conditions, condition), append(args, values...)

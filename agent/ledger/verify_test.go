@@ -13,7 +13,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// These tests modify a ledger behind its back and expect [Ledger.Verify] to notice. The audit
+// These tests modify the files of a ledger directly and expect [Ledger.Verify] to notice. The audit
 // log is the SQL table "trail", whose rows are chained by hashes. The head file records the
 // end of that log outside the database. The tables run, run_target and open_intent index it.
 

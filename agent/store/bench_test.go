@@ -25,8 +25,8 @@ import (
 var corpusMiB = flag.Int("archive-mib", 256, "amount of data that BenchmarkArchive archives, in MiB")
 
 const (
-	corpusFileSize  = 64 << 20 // how often each implementation is measured
-	benchmarkRounds = 5        // per implementation, interleaved
+	corpusFileSize  = 64 << 20
+	benchmarkRounds = 5 // how often each implementation is measured
 )
 
 // BenchmarkArchive compares the time that a store needs to archive log-like files (the
