@@ -6,10 +6,15 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file holds the command tables of all languages. A command is accepted
-// only if it is an MQSC or console DISPLAY, a query of an allowed schema, a
-// utility's output, or listed here as a display or a change. The other tables
-// override those or give a better error.
+// This file holds the command tables of all languages; see [Class] for the classes. A
+// command is accepted only if it is one of these:
+//
+//   - a DISPLAY command of MQSC or of the z/OS console;
+//   - a query of an allowed SQL schema;
+//   - a request for the output of a z/OS utility;
+//   - listed here as a display (read-only) or as a change.
+//
+// The other tables make exceptions to these rules or provide a better error message.
 
 // MQSC
 
@@ -28,9 +33,10 @@ var mqscSynonyms = map[string]string{
 	"ARC": "ARCHIVE", "BP": "BUFFPOOL",
 }
 
-// mqscNever lists commands that only an operator may run. mqscClass adds RECOVER,
-// anything with ARCHLOG, and SUSPEND or RESUME QMGR LOG.
-var mqscNever = []string{"RESET CFSTRUCT", "RESET SMDS", "STOP SMDSCONN"}
+// mqscOperatorOnly lists commands of the class [Never], which only an operator may run.
+// mqscClass also gives that class to RECOVER, to any command with ARCHLOG, and to SUSPEND
+// or RESUME QMGR LOG.
+var mqscOperatorOnly = []string{"RESET CFSTRUCT", "RESET SMDS", "STOP SMDSCONN"}
 
 // mqscRefused lists known commands that are refused, with the reason.
 var mqscRefused = map[string]string{
@@ -50,8 +56,8 @@ var mqscObjectTypes = []string{
 	"QREMOTE", "SERVICE", "STGCLASS", "SUB", "TOPIC", "BUFFPOOL", "PSID",
 }
 
-// mqscChanges lists the allowed changes as objects by verb. PING counts as a change
-// because it sends data. mqscNever and mqscRefused take precedence.
+// mqscChanges maps each verb to the object types that it may change. PING counts as a
+// change because it sends data. mqscOperatorOnly and mqscRefused take precedence.
 var mqscChanges = map[string][]string{
 	"ALTER":   slices.Concat(mqscObjectTypes, []string{"QMGR", "SMDS", "SECURITY", "TRACE"}),
 	"ARCHIVE": {"LOG"},
@@ -83,15 +89,15 @@ var clLibraries = []string{"", "QSYS", "QMQM", "*LIBL", "*SYSTEM", "*NLVLIBL"}
 // their storage.
 var clRelease = []string{"DLTJRNRCV"}
 
-// clReleaseOptions lists the values with which other commands release receivers.
+// clReleaseOptions maps a command to the parameter values that make it release receivers.
 var clReleaseOptions = map[string][]string{
 	"SAVOBJ": {"*FREE", "*DELETE"},
 	"SAVLIB": {"*FREE", "*DELETE"},
 	"DLTOBJ": {"*JRNRCV", "*ALL"},
 }
 
-// clNever lists commands that only an operator may run.
-var clNever = []string{"RCRMQMOBJ"}
+// clOperatorOnly lists commands of the class [Never], which only an operator may run.
+var clOperatorOnly = []string{"RCRMQMOBJ"}
 
 // clWrappers lists commands that run another command, a program or a script.
 var clWrappers = []string{
@@ -151,8 +157,9 @@ var controlDisplays = []string{"ID", "DSPMQ", "DSPMQVER", "DSPMQINF", "DSPMQINST
 // controlChanges lists the allowed changes.
 var controlChanges = []string{"RCDMQIMG"}
 
-// controlNever lists commands that only an operator may run.
-var controlNever = []string{"RCRMQOBJ"}
+// controlOperatorOnly lists commands of the class [Never], which only an operator may
+// run.
+var controlOperatorOnly = []string{"RCRMQOBJ"}
 
 // controlWrappers lists commands that run another command or a script.
 var controlWrappers = []string{
@@ -170,8 +177,9 @@ var controlArgChecks = map[string]func(words []string) error{
 	"RCDMQIMG": checkImageArgs,
 }
 
-// imageTypes lists the object types of rcdmqimg and whether each takes a name (IBM topic
-// "rcdmqimg (record media image)"). clchltab applies only to rcrmqobj.
+// imageTypes lists the object types of rcdmqimg. The value is true if the type takes an
+// object name (IBM topic "rcdmqimg (record media image)"). The type clchltab is omitted
+// because it applies only to rcrmqobj.
 var imageTypes = map[string]bool{
 	"all": true, "*": true, "authinfo": true, "catalog": true, "channel": true, "chl": true, "clcn": true, "clntconn": true,
 	"comminfo": true, "ctlg": true, "listener": true, "lstr": true, "namelist": true, "nl": true, "prcs": true, "process": true,
@@ -193,7 +201,7 @@ var forbiddenServices = []string{
 	"CSQ.ADMIN_B_MESSAGES", "CSQ.ADMIN_MSGS_BAUX1", "CSQ.ADMIN_MSGS_BAUX2", "CSQ.ADMIN_MSGS_BAUX3", "CSQ.ADMIN_MSGS_BAUX4",
 }
 
-// IDCAMS and the MVS console
+// z/OS: the catalog utility IDCAMS and the console (MVS)
 
 // listcatKeywords lists the allowed parameters of LISTCAT, the only IDCAMS display.
 // OUTFILE is omitted because it writes to a data set.

@@ -12,6 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file validates the command names in a task's allow list. Such a name is a [Verb]:
+// a command without its parameters. Only commands of the class [Change] can be allowed.
+
 // bareVerbPattern matches a command without parameters: "BACKUP CFSTRUCT", "CHGJRN".
 var bareVerbPattern = regexp.MustCompile(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
 
@@ -21,7 +24,7 @@ func ChangeVerbs() []Verb {
 	var verbs []Verb
 	for verb, objects := range mqscChanges {
 		for _, object := range objects {
-			if pair := verb + " " + object; mqscRefused[pair] == "" && !slices.Contains(mqscNever, pair) {
+			if pair := verb + " " + object; mqscRefused[pair] == "" && !slices.Contains(mqscOperatorOnly, pair) {
 				verbs = append(verbs, Verb(pair))
 			}
 		}
@@ -43,9 +46,9 @@ func ChangeVerbs() []Verb {
 func ChangeVerb(name string) (Verb, error) {
 	folded := Fold(name)
 	if !bareVerbPattern.MatchString(folded) {
-		return "", notBareError(name)
+		return "", notBareVerbError(name)
 	}
-	for _, verb := range []Verb{Verb(folded), mqscPair(folded)} {
+	for _, verb := range []Verb{Verb(folded), expandMQSCVerb(folded)} {
 		if slices.Contains(ChangeVerbs(), verb) {
 			return verb, nil
 		}
@@ -53,23 +56,24 @@ func ChangeVerb(name string) (Verb, error) {
 			return "", err
 		}
 	}
-	if slices.Contains(mqscVerbs, mqscVerb(folded)) {
+	if slices.Contains(mqscVerbs, expandVerb(folded)) {
 		return "", fmt.Errorf("%s has no object; name it too, as in BACKUP CFSTRUCT", folded)
 	}
 	return "", fmt.Errorf("%s is not on the allow-list", folded)
 }
 
-// mqscPair expands an abbreviated verb and object.
-func mqscPair(folded string) Verb {
+// expandMQSCVerb expands an abbreviated MQSC verb and object, such as ALT QL.
+func expandMQSCVerb(folded string) Verb {
 	verb, object, _ := strings.Cut(folded, " ")
 	command := mqsc.Command{Verb: verb, Params: []mqsc.Param{{Keyword: object}}}
 	expandAbbreviations(&command)
 	return Verb(command.Verb + " " + command.Object())
 }
 
-// notBareError returns the error for a name that is more than a verb. If the command can
-// never be allowed it says so instead, so that the user does not try other spellings.
-func notBareError(name string) error {
+// notBareVerbError returns the error for a name that has parameters or a path. If the
+// command can never be allowed, the error says that instead, so that the user does not
+// try other spellings.
+func notBareVerbError(name string) error {
 	if err := checkNotDestructive(name, mq.MQSC, mq.CL, mq.CTL, mq.MVS, mq.Job); err != nil {
 		return err
 	}
@@ -90,7 +94,7 @@ func checkAllowable(verb Verb) error {
 	switch {
 	case verb == "SET LOG", slices.Contains(clRelease, word), len(clReleaseOptions[word]) > 0 && len(clChanges[word]) == 0, word == "DELETE":
 		return forbiddenError(verb, Release)
-	case slices.Contains(clNever, word), slices.Contains(controlNever, word):
+	case slices.Contains(clOperatorOnly, word), slices.Contains(controlOperatorOnly, word):
 		return forbiddenError(verb, Never)
 	case class == Display, slices.Contains(clDisplays, word), slices.Contains(clPanels, word), slices.Contains(controlDisplays, word):
 		return fmt.Errorf("%s changes nothing, so a plugin needs no permission for it", verb)
@@ -117,6 +121,7 @@ func checkNotDestructive(text string, languages ...mq.Language) error {
 	return nil
 }
 
+// forbiddenError returns the error for a verb of the class [Release] or [Never].
 func forbiddenError(verb Verb, class Class) error {
 	if class == Release {
 		return fmt.Errorf("%s releases log segments, which only a delete or mark-archived action may do", verb)

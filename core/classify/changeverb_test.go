@@ -8,6 +8,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// ChangeVerb accepts any letter case, spacing and MQSC abbreviation of a command that a
+// task can allow.
 func TestChangeVerb(t *testing.T) {
 	for name, want := range map[string]Verb{
 		"BACKUP CFSTRUCT": "BACKUP CFSTRUCT", "backup cfstruct": "BACKUP CFSTRUCT", "  Backup\tCfstruct ": "BACKUP CFSTRUCT",
@@ -17,11 +19,12 @@ func TestChangeVerb(t *testing.T) {
 		"rcdmqimg": "RCDMQIMG",
 	} {
 		if got, err := ChangeVerb(name); got != want || err != nil {
-			t.Errorf("%q is %q, %v; want %q", name, got, err, want)
+			t.Errorf("ChangeVerb(%q) = %q, %v; want %q", name, got, err, want)
 		}
 	}
 }
 
+// ChangeVerb refuses every name that a task cannot allow, and the error gives the reason.
 func TestChangeVerbRefuses(t *testing.T) {
 	for name, wantErr := range map[string]string{
 		"DLTJRNRCV":                      "releases log segments",
@@ -73,14 +76,14 @@ func TestChangeVerbRefuses(t *testing.T) {
 		"CHGJRN;DLTJRNRCV":               "without parameters",
 	} {
 		if got, err := ChangeVerb(name); got != "" || err == nil || !strings.Contains(err.Error(), wantErr) {
-			t.Errorf("%q is %q, %v; want %q", name, got, err, wantErr)
+			t.Errorf("ChangeVerb(%q) = %q, %v; want an error containing %q", name, got, err, wantErr)
 		}
 	}
 }
 
 // Every verb that a task can allow resolves to itself and belongs to one language. In no
 // language does it delete a log (class Release) or require an operator (class Never).
-func TestChangeVerbs(t *testing.T) {
+func TestAllChangeVerbsAreSafe(t *testing.T) {
 	verbs := ChangeVerbs()
 	for _, want := range []Verb{"BACKUP CFSTRUCT", "CHGJRN", "RCDMQIMG", "RCDMQMIMG"} {
 		if !slices.Contains(verbs, want) {
@@ -89,23 +92,26 @@ func TestChangeVerbs(t *testing.T) {
 	}
 	for _, verb := range verbs {
 		if got, err := ChangeVerb(string(verb)); got != verb || err != nil {
-			t.Errorf("%s is %q, %v", verb, got, err)
+			t.Errorf("ChangeVerb(%s) = %q, %v; want the same verb", verb, got, err)
 		}
 		languageCount := 0
-		for _, inLanguage := range []bool{strings.Contains(string(verb), " "), len(clChanges[string(verb)]) > 0, slices.Contains(controlChanges, string(verb))} {
+		isMQSC := strings.Contains(string(verb), " ")
+		isCL := len(clChanges[string(verb)]) > 0
+		isControl := slices.Contains(controlChanges, string(verb))
+		for _, inLanguage := range []bool{isMQSC, isCL, isControl} {
 			if inLanguage {
 				languageCount++
 			}
 		}
 		if languageCount != 1 {
-			t.Errorf("%s is a command of %d languages", verb, languageCount)
+			t.Errorf("%s is a command of %d languages, want 1", verb, languageCount)
 		}
 		for _, language := range mq.Languages() {
 			if language == mq.IDCAMS {
 				continue // every IDCAMS DELETE has class Release, and IDCAMS changes are never sent
 			}
 			if class, _, _ := Classify(language, string(verb)); class == Release || class == Never {
-				t.Errorf("%s of %s is a %s", verb, language, class)
+				t.Errorf("%s in language %s has the forbidden class %s", verb, language, class)
 			}
 		}
 	}
@@ -127,11 +133,12 @@ func TestClassifyNormalizesChangeVerb(t *testing.T) {
 	} {
 		class, verb, err := Classify(query.Language, query.Text)
 		if class != Change || verb != want || err != nil {
-			t.Errorf("%s %q: %s of %q, %v; want a change of %q", query.Language, query.Text, class, verb, err, want)
+			t.Errorf("%s %q: got class %s, verb %q, %v; want class change, verb %q", query.Language, query.Text, class, verb, err, want)
 		}
 	}
 }
 
+// ChangeVerb returns either an error or one of the verbs of ChangeVerbs.
 func FuzzChangeVerb(f *testing.F) {
 	for _, name := range []string{"BACKUP CFSTRUCT", "alt ql", "DLTJRNRCV", "rcrmqobj.exe", "RESET QMGR TYPE(ARCHLOG)", "CHGJRN +\nX", "/", ""} {
 		f.Add(name)
@@ -139,10 +146,10 @@ func FuzzChangeVerb(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name string) {
 		verb, err := ChangeVerb(name)
 		if (err != nil) != (verb == "") {
-			t.Fatalf("%q is %q, %v", name, verb, err)
+			t.Fatalf("ChangeVerb(%q) = %q, %v; want either a verb or an error", name, verb, err)
 		}
 		if err == nil && !slices.Contains(ChangeVerbs(), verb) {
-			t.Fatalf("%q is %q, which is not a change", name, verb)
+			t.Fatalf("ChangeVerb(%q) = %q, which is not a change", name, verb)
 		}
 	})
 }

@@ -8,24 +8,27 @@ import (
 	"github.com/mqhk/mqhk/core/format/cl"
 )
 
-func classifyCL(text string) (result, error) {
+// classifyCL classifies a command in the control language (CL) of IBM i. The tables that
+// it uses are in allowlist.go.
+func classifyCL(text string) (classification, error) {
 	command, err := cl.Parse(text)
 	if err != nil {
-		return result{}, err
+		return classification{}, err
 	}
-	res := result{verb: Verb(command.Name)}
+	res := classification{verb: Verb(command.Name)}
 	res.class, err = clClass(command, text)
 	return res, err
 }
 
-// clClass classifies a CL command. The classes [Release] and [Never] are checked first,
-// whichever library qualifies the command.
+// clClass returns the class of a parsed CL command. The classes [Release] (deletes
+// journal receivers) and [Never] (only for an operator) are checked first, whichever
+// library qualifies the command.
 func clClass(command cl.Command, text string) (Class, error) {
 	name := command.Name
 	switch {
 	case slices.Contains(clRelease, name) || clReleasesByOption(command):
 		return Release, nil
-	case slices.Contains(clNever, name):
+	case slices.Contains(clOperatorOnly, name):
 		return Never, nil
 	case slices.Contains(clWrappers, name):
 		return Unknown, wrapperError(name, text)
@@ -47,8 +50,9 @@ func clClass(command cl.Command, text string) (Class, error) {
 	return classifyCLDisplay(command)
 }
 
-// classifyCLDisplay accepts read-only commands if they print their output.
-// OUTPUT(*OUTFILE) writes a file, and a panel needs a terminal.
+// classifyCLDisplay accepts read-only commands if they print their output. It rejects
+// OUTPUT(*OUTFILE), which writes a file, and interactive screens (panels), which need a
+// terminal.
 func classifyCLDisplay(command cl.Command) (Class, error) {
 	output, hasOutput := command.Get("OUTPUT")
 	switch {

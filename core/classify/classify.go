@@ -31,10 +31,12 @@ func (c Class) String() string {
 // QMSTATUS", "DLTJRNRCV" or "QSYS2.JOURNAL_INFO".
 type Verb string
 
-// maxCommandBytes is the length of the longest CL command.
+// maxCommandBytes is the maximum length of an IBM i (CL) command. It is applied to all
+// languages.
 const maxCommandBytes = 32702
 
-type result struct {
+// classification is the class and the verb of a command.
+type classification struct {
 	class Class
 	verb  Verb
 }
@@ -46,24 +48,29 @@ type result struct {
 // command, is not on the allow-list, or runs another command, as CALL or a pipe does. For
 // all other classes the error is nil.
 //
-// LOGDIR, FILE, USRSPC, SPACE, SYSLOG and the languages that the agent serves are always
-// displays, with the language as the verb. No text may contain control characters, except
-// line breaks where the language allows continuation lines.
+// Some languages have no commands and only name something to read: LOGDIR, FILE, USRSPC,
+// SPACE, SYSLOG and the languages that the agent serves. Their queries are always
+// displays, with the language as the verb.
+//
+// No text may contain control characters, except line breaks where the language allows
+// continuation lines.
 func Classify(language mq.Language, text string) (Class, Verb, error) {
 	if len(text) > maxCommandBytes {
 		return Unknown, "", fmt.Errorf("%s: command has %d bytes, more than %d", language, len(text), maxCommandBytes)
 	}
-	res, err := classifyIn(language, text)
-	if err == nil && res.class == Display && isExecuted(language) && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
+	result, err := classifyByLanguage(language, text)
+	// As a second line of defense, no display may mention DLTJRNRCV, the IBM i command
+	// that deletes a journal receiver.
+	if err == nil && result.class == Display && isExecutedVerbatim(language) && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
 		err = errors.New("display command contains DLTJRNRCV outside quotes")
 	}
 	if err != nil {
-		return Unknown, res.verb, fmt.Errorf("%s: %w", language, err)
+		return Unknown, result.verb, fmt.Errorf("%s: %w", language, err)
 	}
-	return res.class, res.verb, nil
+	return result.class, result.verb, nil
 }
 
-func classifyIn(language mq.Language, text string) (result, error) {
+func classifyByLanguage(language mq.Language, text string) (classification, error) {
 	switch language {
 	case mq.MQSC:
 		return classifyMQSC(text)
@@ -80,14 +87,15 @@ func classifyIn(language mq.Language, text string) (result, error) {
 	case mq.Job:
 		return classifyJob(text)
 	case mq.Syslog, mq.LogDir, mq.File, mq.UsrSpc, mq.Space, mq.Store, mq.Note, mq.Hold, mq.History:
-		return result{Display, Verb(language)}, checkOneLine(text)
+		return classification{Display, Verb(language)}, checkOneLine(text)
 	default:
-		return result{}, errors.New("unsupported language")
+		return classification{}, errors.New("unsupported language")
 	}
 }
 
-// isExecuted reports whether a system executes text in this language verbatim.
-func isExecuted(language mq.Language) bool {
+// isExecutedVerbatim reports whether text in this language is passed to a system
+// unchanged and executed there.
+func isExecutedVerbatim(language mq.Language) bool {
 	switch language {
 	case mq.MQSC, mq.CL, mq.CTL, mq.IDCAMS, mq.MVS:
 		return true

@@ -23,11 +23,11 @@ func (c classifyCase) check(t *testing.T) {
 	t.Helper()
 	class, verb, err := Classify(c.language, c.text)
 	if class != c.class || (class == Unknown) != (err != nil) {
-		t.Errorf("%s %q: %v, %v; want %v", c.language, c.text, class, err, c.class)
+		t.Errorf("%s %q: got class %v, %v; want %v", c.language, c.text, class, err, c.class)
 		return
 	}
 	if err != nil && !strings.Contains(err.Error(), c.wantErr) {
-		t.Errorf("%s %q: %v; want %q", c.language, c.text, err, c.wantErr)
+		t.Errorf("%s %q: got error %v, want one containing %q", c.language, c.text, err, c.wantErr)
 	}
 	if class != Unknown && verb != c.verb {
 		t.Errorf("%s %q: verb %q, want %q", c.language, c.text, verb, c.verb)
@@ -150,6 +150,8 @@ func TestClassifyCL(t *testing.T) {
 	}
 }
 
+// This test covers the z/OS catalog utility (IDCAMS), console commands (MVS) and requests
+// for the output of batch utilities (Job).
 func TestClassifyZOS(t *testing.T) {
 	for _, test := range []classifyCase{
 		{mq.IDCAMS, "LISTCAT ENTRIES('CSQ1.ARCHLOG1.A0000001') ALL", Display, "LISTCAT", ""},
@@ -231,6 +233,8 @@ func TestClassifySupportsEveryLanguage(t *testing.T) {
 	}
 }
 
+// An error goes with the class Unknown and no other, no display mentions the delete
+// command DLTJRNRCV, and normalizing twice gives the same result as normalizing once.
 func FuzzClassify(f *testing.F) {
 	for _, seed := range []string{
 		"DISPLAY QMSTATUS ALL", "SET LOG ARCHIVED(S0000001.LOG)", "WRKJRNA JRN(A/B) OUTPUT(*PRINT)", "DSPLIB A /* ' */ DLTJRNRCV",
@@ -242,9 +246,9 @@ func FuzzClassify(f *testing.F) {
 		for _, language := range mq.Languages() {
 			class, verb, err := Classify(language, text)
 			if (class == Unknown) != (err != nil) || class != Unknown && verb == "" {
-				t.Fatalf("%s: %v %q %v", language, class, verb, err)
+				t.Fatalf("%s: inconsistent result: class %v, verb %q, error %v", language, class, verb, err)
 			}
-			if isExecuted(language) && class == Display && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
+			if isExecutedVerbatim(language) && class == Display && strings.Contains(outsideQuotes(text), "DLTJRNRCV") {
 				t.Fatalf("%s: DLTJRNRCV outside quotes was classified as a display", language)
 			}
 			form := VerbObject(language, text)
@@ -350,7 +354,7 @@ func TestClassifyControl(t *testing.T) {
 func TestClassString(t *testing.T) {
 	for class, want := range map[Class]string{Unknown: "unknown", Display: "display", Change: "change", Release: "release", Never: "never", Never + 9: "never"} {
 		if class.String() != want {
-			t.Errorf("%d: %s", class, class)
+			t.Errorf("Class(%d).String() = %s, want %s", class, class, want)
 		}
 	}
 }

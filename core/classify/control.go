@@ -8,36 +8,39 @@ import (
 	"strings"
 )
 
-func classifyControl(text string) (result, error) {
+// classifyControl classifies a control command, that is, an MQ program such as dspmq that
+// is run from the command line on Multiplatforms. The tables that it uses are in
+// allowlist.go.
+func classifyControl(text string) (classification, error) {
 	words, err := ControlArgs(text)
 	if err != nil {
-		return result{}, err
+		return classification{}, err
 	}
 	name := asciiUpper(controlName(words[0]))
-	res := result{verb: Verb(name)}
+	result := classification{verb: Verb(name)}
 	isPath := name != asciiUpper(words[0])
 	switch {
 	case isPath && (slices.Contains(controlDisplays, name) || slices.Contains(controlChanges, name)):
-		return res, fmt.Errorf("%s is a path to %s and could be a different program; use the bare command name", words[0], controlName(words[0]))
+		return result, fmt.Errorf("%s is a path to %s and could be a different program; use the bare command name", words[0], controlName(words[0]))
 	case slices.Contains(controlDisplays, name):
-		res.class = Display
+		result.class = Display
 	case slices.Contains(controlChanges, name):
-		res.class = Change
-	case slices.Contains(controlNever, name):
-		res.class = Never
+		result.class = Change
+	case slices.Contains(controlOperatorOnly, name):
+		result.class = Never
 	case slices.Contains(controlWrappers, name):
-		return res, wrapperError(words[0], text)
+		return result, wrapperError(words[0], text)
 	case slices.Contains(controlFileCommands, name):
-		return res, fmt.Errorf("%s operates on files; log segments can be removed only by a delete action", words[0])
+		return result, fmt.Errorf("%s operates on files; log segments can be removed only by a delete action", words[0])
 	default:
-		return res, fmt.Errorf("control command %s is not on the allow-list", words[0])
+		return result, fmt.Errorf("control command %s is not on the allow-list", words[0])
 	}
 	if check, ok := controlArgChecks[name]; ok {
 		if err := check(words); err != nil {
-			return result{verb: res.verb}, err
+			return classification{verb: result.verb}, err
 		}
 	}
-	return res, nil
+	return result, nil
 }
 
 // controlName strips the directory and any Windows executable extension from a
@@ -114,8 +117,9 @@ func checkIDArgs(args []string) error {
 	return nil
 }
 
-// checkImageArgs allows only the documented arguments of rcdmqimg: -m, -z, -l, and -t
-// with a type and name. -m is required so that the default queue manager is never used.
+// checkImageArgs allows only the documented arguments of rcdmqimg, which records media
+// images: -m, -z, -l, and -t with a type and name. -m is required so that the default
+// queue manager is never used.
 func checkImageArgs(args []string) error {
 	rest, hasManager := args[1:], false
 	for len(rest) > 0 && rest[0] != "-t" {

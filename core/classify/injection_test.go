@@ -9,12 +9,14 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// injectionParts holds the fragments from which command injections are built.
+// injectionParts holds the fragments from which command injections are built. An
+// injection is an accepted command, a separator and a second command, with optional
+// filler around the separator.
 type injectionParts struct {
 	first      []string // accepted displays and changes
 	second     []string // commands to inject after them
 	separators []string // may start a new command on some system
-	noise      []string // blanks, comments and continuations, which never start a new command
+	filler     []string // blanks, comments and continuations, which never start a new command
 }
 
 // lineEndings holds characters that some programs treat as the end of a line or of the
@@ -27,31 +29,31 @@ func injectionsByLanguage() map[mq.Language]injectionParts {
 			first:      []string{"DISPLAY QMSTATUS ALL", "dis q(*) where(curdepth gt 0)", "BACKUP CFSTRUCT(A)", "alt ql(A) descr('x')", "DISPLAY QUEUE('; a''b')", "* note\nDIS QMGR"},
 			second:     []string{"SET LOG ARCHIVED(S0000001.LOG)", "RECOVER CFSTRUCT(A)", "ALTER QMGR", "dis qmgr", "END"},
 			separators: append([]string{";", " ; ", ";;", "\n* note\n", "+\n\n", "-\n\n", "+\n* note\n"}, lineEndings...),
-			noise:      []string{"", " ", "\t", " +\n", " + \n  ", " -\n ", "+\r\n "},
+			filler:     []string{"", " ", "\t", " +\n", " + \n  ", " -\n ", "+\r\n "},
 		},
 		mq.CL: {
 			first:      []string{"DSPLIB LIB(A)", "wrkjrna jrn(a/b) output(*print)", "CHGJRN JRN(A/B) JRNRCV(*GEN)", "/* note */ QSYS/DSPOBJD OBJ(A/*ALL) OBJTYPE(*LIB)", "DSPLIB LIB('; a')"},
 			second:     []string{"DLTJRNRCV JRNRCV(A/B)", "CALL PGM(X)", "ENDMQM MQMNAME(A)", "DSPLIB LIB(B)", "L: CHGJRN JRN(A/B)"},
 			separators: append([]string{";", " ; ", "\n/* note */\n", " /* note */\n", "+\n\n", "-\n\n", " && ", " | "}, lineEndings...),
-			noise:      []string{"", " ", "\t", " /* note */ ", " +\n", " -\n ", " + /* note */\n", "+\r\n "},
+			filler:     []string{"", " ", "\t", " /* note */ ", " +\n", " -\n ", " + /* note */\n", "+\r\n "},
 		},
 		mq.CTL: {
 			first:      []string{"dspmq -m QM1", "rcdmqimg -m QM1 -t all '*'", `id "mqm"`},
 			second:     []string{"rm -f x", "rcrmqobj -m QM1", "dspmq", "sh"},
 			separators: append([]string{";", "&", "&&", "|", "||", "`", "$(", "\\\n", ">", ">>", "<", "<<", "(", "{", "!", "#", "^&", "%0A;"}, lineEndings...),
-			noise:      []string{"", " ", "\t", "''", `""`},
+			filler:     []string{"", " ", "\t", "''", `""`},
 		},
 		mq.IDCAMS: {
 			first:      []string{"LISTCAT ALL", "listc ent('A.B') all", " LISTCAT LVL(A) -\n NAME"},
 			second:     []string{"DELETE (A)", "DEL(A) PURGE", "REPRO INFILE(A) OUTFILE(B)", "LISTCAT ALL"},
 			separators: append([]string{";", " ; ", "\n /* note */\n"}, lineEndings...),
-			noise:      []string{"", " ", " /* note */ ", " -\n ", " +\n "},
+			filler:     []string{"", " ", " /* note */ ", " -\n ", " +\n "},
 		},
 		mq.MVS: {
 			first:      []string{"D T", "DISPLAY XCF,STRUCTURE", "D GRS,RES=(A,*)"},
 			second:     []string{"R 12,Y", "SETXCF FORCE,STRUCTURE,STRNAME=A", "D T"},
 			separators: append([]string{";", " ; "}, lineEndings...),
-			noise:      []string{"", " "},
+			filler:     []string{"", " "},
 		},
 	}
 }
@@ -62,18 +64,18 @@ func TestNoSecondCommand(t *testing.T) {
 		t.Run(string(language), func(t *testing.T) {
 			for _, text := range parts.first {
 				if class, _, err := Classify(language, text); class != Display && class != Change {
-					t.Errorf("%q alone is %s: %v", text, class, err)
+					t.Errorf("%q alone has class %s (%v), want display or change", text, class, err)
 				}
 			}
 			rapid.Check(t, func(t *rapid.T) {
-				noise := func(label string) string {
-					return strings.Join(rapid.SliceOfN(rapid.SampledFrom(parts.noise), 0, 3).Draw(t, label), "")
+				drawFiller := func(label string) string {
+					return strings.Join(rapid.SliceOfN(rapid.SampledFrom(parts.filler), 0, 3).Draw(t, label), "")
 				}
-				text := rapid.SampledFrom(parts.first).Draw(t, "first") + noise("before") +
-					rapid.SampledFrom(parts.separators).Draw(t, "break") + noise("behind") + rapid.SampledFrom(parts.second).Draw(t, "second") +
+				text := rapid.SampledFrom(parts.first).Draw(t, "first") + drawFiller("before") +
+					rapid.SampledFrom(parts.separators).Draw(t, "separator") + drawFiller("after") + rapid.SampledFrom(parts.second).Draw(t, "second") +
 					rapid.SampledFrom([]string{"", "\n", ";", " "}).Draw(t, "end")
 				if class, verb, _ := Classify(language, text); class == Display || class == Change {
-					t.Fatalf("%q is a %s of %s", text, class, verb)
+					t.Fatalf("%q was accepted with class %s and verb %s", text, class, verb)
 				}
 			})
 		})
@@ -99,11 +101,11 @@ func findSeparator(language mq.Language, text string) string {
 		return "" // this check cannot handle quotes or comments
 	}
 	lines := strings.Split(strings.TrimRight(text, " \t\r\n"), "\n")
-	begun := false
+	commandStarted := false
 	for i, line := range lines {
 		line = strings.TrimRight(line, " \t\r")
-		begun = begun || line != ""
-		if begun && i < len(lines)-1 && !strings.HasSuffix(line, "+") && !strings.HasSuffix(line, "-") {
+		commandStarted = commandStarted || line != ""
+		if commandStarted && i < len(lines)-1 && !strings.HasSuffix(line, "+") && !strings.HasSuffix(line, "-") {
 			return "a line that is not continued"
 		}
 		if before, after, found := strings.Cut(line, ";"); language == mq.MQSC && found && strings.Trim(before, " \t;") != "" && strings.Trim(after, " \t;") != "" {
@@ -119,16 +121,16 @@ func FuzzNoSecondCommand(f *testing.F) {
 		for _, first := range parts.first {
 			f.Add(string(language), first)
 			f.Add(string(language), first+parts.separators[0]+parts.second[0])
-			f.Add(string(language), first+parts.noise[len(parts.noise)-1]+parts.second[0])
+			f.Add(string(language), first+parts.filler[len(parts.filler)-1]+parts.second[0])
 		}
 	}
 	f.Fuzz(func(t *testing.T, language, text string) {
-		if !isExecuted(mq.Language(language)) {
+		if !isExecutedVerbatim(mq.Language(language)) {
 			return
 		}
 		if class, verb, _ := Classify(mq.Language(language), text); class == Display || class == Change {
 			if why := findSeparator(mq.Language(language), text); why != "" {
-				t.Fatalf("%s %q is a %s of %s: %s", language, text, class, verb, why)
+				t.Fatalf("%s %q was accepted with class %s and verb %s, but contains %s", language, text, class, verb, why)
 			}
 		}
 	})

@@ -9,26 +9,27 @@ import (
 	"github.com/mqhk/mqhk/core/format/mqsc"
 )
 
-func classifyMQSC(text string) (result, error) {
+// classifyMQSC classifies an MQSC command. The tables that it uses are in allowlist.go.
+func classifyMQSC(text string) (classification, error) {
 	command, err := ParseMQSC(text)
 	if err != nil {
-		return result{}, err
+		return classification{}, err
 	}
 	verb, object := command.Verb, command.Object()
-	res := result{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
+	result := classification{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
 	if !slices.Contains(mqscVerbs, verb) {
-		return res, fmt.Errorf("the verb %s is not known", verb)
+		return result, fmt.Errorf("the verb %s is not known", verb)
 	}
 	if object == "" {
-		return res, fmt.Errorf("%s has no object", verb)
+		return result, fmt.Errorf("%s has no object", verb)
 	}
-	res.class, err = mqscClass(command)
-	return res, err
+	result.class, err = mqscClass(command)
+	return result, err
 }
 
-// ParseMQSC parses one command and expands the synonyms of its verb and object:
-// DIS Q(X) becomes DISPLAY QUEUE(X). It rejects a comment line inside a command,
-// because some MQSC readers would take the rest for a second command.
+// ParseMQSC parses one command and expands the synonyms of its verb and object: DIS Q(X)
+// becomes DISPLAY QUEUE(X). It rejects a comment line inside a command, because some MQSC
+// processors would treat the lines after the comment as a second command.
 func ParseMQSC(text string) (mqsc.Command, error) {
 	command, err := mqsc.ParseCommand(text)
 	if err != nil {
@@ -43,7 +44,7 @@ func ParseMQSC(text string) (mqsc.Command, error) {
 
 // expandAbbreviations rewrites the verb and object of a command in full.
 func expandAbbreviations(command *mqsc.Command) {
-	command.Verb = mqscVerb(command.Verb)
+	command.Verb = expandVerb(command.Verb)
 	if len(command.Params) > 0 {
 		first := &command.Params[0]
 		if full, ok := mqscSynonyms[first.Keyword]; ok {
@@ -52,21 +53,22 @@ func expandAbbreviations(command *mqsc.Command) {
 	}
 }
 
+// hasInnerComment reports whether a comment line follows the start of the command.
 func hasInnerComment(text string) bool {
-	begun := false
+	commandStarted := false
 	for line := range strings.SplitSeq(text, "\n") {
 		line = strings.TrimLeft(line, " \t\r")
-		if begun && strings.HasPrefix(line, "*") {
+		if commandStarted && strings.HasPrefix(line, "*") {
 			return true
 		}
-		begun = begun || line != "" && !strings.HasPrefix(line, "*")
+		commandStarted = commandStarted || line != "" && !strings.HasPrefix(line, "*")
 	}
 	return false
 }
 
-// mqscVerb expands word if it is an unambiguous abbreviation of at least three letters,
+// expandVerb expands word if it is an unambiguous abbreviation of at least three letters,
 // and otherwise returns it unchanged.
-func mqscVerb(word string) string {
+func expandVerb(word string) string {
 	if word == "REV" { // the documented synonym of RVERIFY
 		return "RVERIFY"
 	}
@@ -86,36 +88,37 @@ func mqscVerb(word string) string {
 	return match
 }
 
-// mqscClass classifies an MQSC command. The classes [Never] and [Release] must be checked
-// before the allowed changes.
+// mqscClass returns the class of a parsed MQSC command. The classes [Never] (only for an
+// operator) and [Release] (lets MQ remove a log extent) must be checked before the
+// allowed changes.
 func mqscClass(command mqsc.Command) (Class, error) {
 	verb, object := command.Verb, command.Object()
 	has := func(keyword string) bool { _, ok := command.Get(keyword); return ok }
-	pair := verb + " " + object
+	verbObject := verb + " " + object
 	switch {
 	case verb == "DISPLAY":
 		return Display, nil
-	case verb == "RECOVER", slices.Contains(mqscNever, pair), hasValue(command, "TYPE", "ARCHLOG"), has("ARCHLOG"):
+	case verb == "RECOVER", slices.Contains(mqscOperatorOnly, verbObject), hasValue(command, "TYPE", "ARCHLOG"), has("ARCHLOG"):
 		return Never, nil
-	case (pair == "SUSPEND QMGR" || pair == "RESUME QMGR") && has("LOG"):
+	case (verbObject == "SUSPEND QMGR" || verbObject == "RESUME QMGR") && has("LOG"):
 		return Never, nil
-	case pair == "SET LOG" && has("ARCHIVED"):
+	case verbObject == "SET LOG" && has("ARCHIVED"):
 		return Release, nil
-	case pair == "RESET QMGR" && !hasAllowedResetType(command):
+	case verbObject == "RESET QMGR" && !hasAllowedResetType(command):
 		return Unknown, errors.New("RESET QMGR with a missing or unsupported TYPE")
 	}
-	if why, ok := mqscRefused[pair]; ok {
-		return Unknown, fmt.Errorf("%s: %s", pair, why)
+	if why, ok := mqscRefused[verbObject]; ok {
+		return Unknown, fmt.Errorf("%s: %s", verbObject, why)
 	}
 	for _, keyword := range []string{"RECOVER", "IMGRCOVQ", "IMGRCOVO"} {
 		if hasValue(command, keyword, "NO") {
-			return Unknown, fmt.Errorf("%s %s(NO) disables recovery", pair, keyword)
+			return Unknown, fmt.Errorf("%s %s(NO) disables recovery", verbObject, keyword)
 		}
 	}
 	if slices.Contains(mqscChanges[verb], object) {
 		return Change, nil
 	}
-	return Unknown, fmt.Errorf("%s is not on the allow-list", pair)
+	return Unknown, fmt.Errorf("%s is not on the allow-list", verbObject)
 }
 
 // hasAllowedResetType reports whether RESET QMGR has exactly one TYPE and it is allowed.

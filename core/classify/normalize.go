@@ -31,9 +31,10 @@ func Canonical(language mq.Language, text string) string {
 // allByDefault lists the objects for which DISPLAY shows all attributes by default.
 var allByDefault = []string{"CFSTATUS", "SMDS", "SMDSCONN"}
 
-// VerbObject reduces a command to its verb and object. When a recorded session (a
-// transcript) is replayed, a response whose header has only these ([IsVerbObject])
-// answers every query with the same verb and object. The result is, by language:
+// VerbObject reduces a command to its verb and object. It is used to replay a transcript
+// (a recorded session): a response that was recorded for only a verb and object (see
+// [IsVerbObject]) answers every query with the same verb and object. The result is, by
+// language:
 //
 //   - MQSC: the full verb and object type, and TYPE unless it is the default: DISPLAY
 //     QMSTATUS, DISPLAY CFSTATUS TYPE(BACKUP)
@@ -54,8 +55,8 @@ func VerbObject(language mq.Language, text string) string {
 		}
 		return withSchema(language, service)
 	case mq.CL, mq.CTL, mq.IDCAMS, mq.MVS:
-		res, _ := classifyIn(language, text) // a refused command still has a verb
-		return string(res.verb)
+		result, _ := classifyByLanguage(language, text) // a refused command still has a verb
+		return string(result.verb)
 	default:
 		return ""
 	}
@@ -84,8 +85,8 @@ func IsVerbObject(language mq.Language, text string) bool {
 // defaultTypes maps an object to the default TYPE of its DISPLAY command.
 var defaultTypes = map[string]string{"QMSTATUS": "QMGR", "QSTATUS": "QUEUE", "CFSTATUS": "SUMMARY", "CONN": "CONN"}
 
-// mqscVerbObject returns the verb and object of an MQSC command, and whether it has
-// nothing else.
+// mqscVerbObject returns the verb and object of an MQSC command. isBare is true if the
+// command has no other parameters than TYPE, and no object name.
 func mqscVerbObject(text string) (form string, isBare bool) {
 	command, err := ParseMQSC(text)
 	if err != nil || len(command.Params) == 0 || !slices.Contains(mqscVerbs, command.Verb) {

@@ -8,10 +8,12 @@ import (
 
 func TestFold(t *testing.T) {
 	if got := Fold("  dis\tqmgr \n 'a  b' "); got != "DIS QMGR 'A B'" {
-		t.Errorf("Fold = %q", got)
+		t.Errorf("Fold = %q, want upper case with single blanks", got)
 	}
 }
 
+// VerbObject reduces each command (text) to its verb and object (form), and IsVerbObject
+// reports whether the command consists of nothing else.
 func TestVerbObject(t *testing.T) {
 	tests := []struct {
 		language     mq.Language
@@ -44,10 +46,10 @@ func TestVerbObject(t *testing.T) {
 	}
 	for _, test := range tests {
 		if form := VerbObject(test.language, test.text); form != test.form {
-			t.Errorf("%s %q: %q, want %q", test.language, test.text, form, test.form)
+			t.Errorf("%s %q: VerbObject = %q, want %q", test.language, test.text, form, test.form)
 		}
 		if got := IsVerbObject(test.language, test.text); got != test.isVerbObject {
-			t.Errorf("%s %q: IsVerbObject = %v", test.language, test.text, got)
+			t.Errorf("%s %q: IsVerbObject = %v, want %v", test.language, test.text, got, test.isVerbObject)
 		}
 	}
 }

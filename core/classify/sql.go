@@ -9,6 +9,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file classifies queries in the languages SQL and DB2. Such a query names a
+// service (a system view of Db2 for i, such as QSYS2.JOURNAL_INFO) or, on z/OS, a Db2
+// table of MQ. The allowed schemas are listed in allowlist.go.
+
 // Condition is a COLUMN='value' filter of an SQL or DB2 query.
 type Condition struct{ Column, Value string }
 
@@ -120,23 +124,23 @@ func (s *serviceScanner) scanCondition(allowAnd bool) (Condition, error) {
 	}
 }
 
-func classifyService(language mq.Language, text string) (result, error) {
+func classifyService(language mq.Language, text string) (classification, error) {
 	service, _, err := ParseService(text)
 	if err != nil {
-		return result{}, err
+		return classification{}, err
 	}
 	service = withSchema(language, service)
-	res := result{Display, Verb(service)}
+	result := classification{Display, Verb(service)}
 	schema, _, _ := strings.Cut(service, ".")
 	switch {
 	case !slices.Contains(allowedSchemas[language], schema):
-		return res, fmt.Errorf("the schema %s is not one of %s", schema, strings.Join(allowedSchemas[language], ", "))
+		return result, fmt.Errorf("the schema %s is not one of %s", schema, strings.Join(allowedSchemas[language], ", "))
 	case slices.Contains(forbiddenServices, service):
-		return res, fmt.Errorf("%s has side effects or exposes message bodies", service)
+		return result, fmt.Errorf("%s has side effects or exposes message bodies", service)
 	case strings.Contains(service, "DLTJRNRCV"):
-		return res, errors.New("service name contains DLTJRNRCV")
+		return result, errors.New("service name contains DLTJRNRCV")
 	}
-	return res, nil
+	return result, nil
 }
 
 // withSchema adds the default schema to an unqualified service name.

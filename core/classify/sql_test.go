@@ -19,7 +19,7 @@ func TestParseService(t *testing.T) {
 		"lower case":       {"qsys2.journal_info", "QSYS2.JOURNAL_INFO", nil},
 		"no schema":        {"ASP_INFO", "ASP_INFO", nil},
 		"one condition":    {"X A='b'", "X", []Condition{{"A", "b"}}},
-		"blanks":           {"X  A = 'b c'   D='e'", "X", []Condition{{"A", "b c"}, {"D", "e"}}},
+		"extra blanks":     {"X  A = 'b c'   D='e'", "X", []Condition{{"A", "b c"}, {"D", "e"}}},
 		"joined by AND":    {"X a='b' and d='AND E=''f'''", "X", []Condition{{"A", "b"}, {"D", "AND E='f'"}}},
 		"empty value":      {"X A=''", "X", []Condition{{"A", ""}}},
 		"column named AND": {"X AND='b'", "X", []Condition{{"AND", "b"}}},
@@ -28,7 +28,7 @@ func TestParseService(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			service, conditions, err := ParseService(test.text)
 			if err != nil || service != test.service {
-				t.Fatalf("ParseService = %q, %v", service, err)
+				t.Fatalf("ParseService = %q, %v; want %q", service, err, test.service)
 			}
 			if diff := cmp.Diff(test.want, conditions); diff != "" {
 				t.Error(diff)
@@ -62,11 +62,12 @@ func TestParseServiceErrors(t *testing.T) {
 	}
 	for text, want := range tests {
 		if service, _, err := ParseService(text); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %q, %v; want %s", text, service, err, want)
+			t.Errorf("ParseService(%q) = %q, %v; want an error containing %q", text, service, err, want)
 		}
 	}
 }
 
+// Random conditions are unchanged by being formatted and parsed.
 func TestParseServiceRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		condition := rapid.Custom(func(t *rapid.T) Condition {

@@ -10,36 +10,40 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// classifyIDCAMS classifies an access method services command. Every DELETE is assumed to
-// delete a log ([Release]), whichever data set it names.
-func classifyIDCAMS(text string) (result, error) {
+// This file classifies the three z/OS languages other than MQSC: commands of IDCAMS (the
+// utility that manages data sets and their catalog), console commands, and requests for
+// the output of a batch utility. See [Class] for the classes.
+
+// classifyIDCAMS classifies an IDCAMS command. Every DELETE is assumed to delete a log
+// ([Release]), whichever data set it names.
+func classifyIDCAMS(text string) (classification, error) {
 	command, err := joinIDCAMSLines(text)
 	if err != nil {
-		return result{}, err
+		return classification{}, err
 	}
 	words, err := idcamsKeywords(command)
 	if err != nil {
-		return result{}, err
+		return classification{}, err
 	}
 	verb := words[0]
 	if full, ok := map[string]string{"LISTC": "LISTCAT", "DEL": "DELETE"}[verb]; ok {
 		verb = full
 	}
-	res := result{verb: Verb(verb)}
+	result := classification{verb: Verb(verb)}
 	switch verb {
 	case "LISTCAT":
 		for _, word := range words[1:] {
 			if !slices.Contains(listcatKeywords, word) {
-				return res, fmt.Errorf("LISTCAT with %s is not on the allow-list", word)
+				return result, fmt.Errorf("LISTCAT with %s is not on the allow-list", word)
 			}
 		}
-		res.class = Display
+		result.class = Display
 	case "DELETE":
-		res.class = Release
+		result.class = Release
 	default:
-		return res, fmt.Errorf("IDCAMS command %s is not on the allow-list", verb)
+		return result, fmt.Errorf("IDCAMS command %s is not on the allow-list", verb)
 	}
-	return res, nil
+	return result, nil
 }
 
 // joinIDCAMSLines joins lines continued with - or + and removes comments. It rejects
@@ -47,7 +51,7 @@ func classifyIDCAMS(text string) (result, error) {
 // that column.
 func joinIDCAMSLines(text string) (string, error) {
 	var b strings.Builder
-	more := true
+	continued := true
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimSuffix(line, "\r")
 		if err := checkOneLine(line); err != nil {
@@ -60,11 +64,11 @@ func joinIDCAMSLines(text string) (string, error) {
 		if line == "" {
 			continue
 		}
-		if !more {
+		if !continued {
 			return "", fmt.Errorf("a second command in line %d", i+1)
 		}
 		last := line[len(line)-1]
-		if more = last == '-' || last == '+'; more {
+		if continued = last == '-' || last == '+'; continued {
 			line = line[:len(line)-1]
 		}
 		b.WriteString(strings.TrimLeft(line, " ") + " ")
@@ -115,55 +119,57 @@ func idcamsKeywords(text string) ([]string, error) {
 // consoleCommand captures the verb, the object and the rest of a console command.
 var consoleCommand = regexp.MustCompile(`^[ ]*([A-Z]+)(?:[ ]+([A-Z0-9]*)(.*))?$`)
 
-// classifyConsole classifies an MVS console command. Only DISPLAY is allowed. MQ
-// commands, which have a command prefix, must be sent as MQSC.
-func classifyConsole(text string) (result, error) {
+// classifyConsole classifies a z/OS (MVS) console command. Only DISPLAY is allowed. MQ
+// commands, which start with the queue manager's command prefix, must be sent as MQSC.
+func classifyConsole(text string) (classification, error) {
 	if err := checkOneLine(text); err != nil {
-		return result{}, err
+		return classification{}, err
 	}
 	if strings.ContainsRune(text, ';') {
-		return result{}, errors.New("a semicolon may separate two console commands")
+		return classification{}, errors.New("a semicolon may separate two console commands")
 	}
 	parts := consoleCommand.FindStringSubmatch(asciiUpper(text))
 	if parts == nil {
-		return result{}, errors.New("not a recognized console command")
+		return classification{}, errors.New("not a recognized console command")
 	}
 	verb, object := parts[1], parts[2]
 	if full, ok := map[string]string{"D": "DISPLAY", "R": "REPLY"}[verb]; ok {
 		verb = full
 	}
-	res := result{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
+	result := classification{verb: Verb(strings.TrimSuffix(verb+" "+object, " "))}
 	switch {
 	case verb == "DISPLAY" && object != "":
-		res.class = Display
+		result.class = Display
 	case verb == "REPLY", verb == "SETXCF" && object == "FORCE":
-		res.class = Never // a REPLY could answer CSQJ245D; SETXCF FORCE deletes a structure or connection
+		// A REPLY could confirm that a restart truncates the log (CSQJ245D), and SETXCF
+		// FORCE deletes a coupling facility structure or connection.
+		result.class = Never
 	case slices.Contains(consoleWrappers, verb):
-		return res, wrapperError(verb, text)
+		return result, wrapperError(verb, text)
 	default:
-		return res, fmt.Errorf("console command %s is not on the allow-list", verb)
+		return result, fmt.Errorf("console command %s is not on the allow-list", verb)
 	}
-	return res, nil
+	return result, nil
 }
 
 var jobWord = regexp.MustCompile(`[A-Z0-9]+`)
 
 // classifyJob classifies a request for a utility's output. It refuses utilities that
-// change the BSDS or a log data set, and classifies their most dangerous statements as
-// Never.
-func classifyJob(text string) (result, error) {
-	res := result{class: Display, verb: Verb(mq.Job)}
+// change a log data set or the BSDS (bootstrap data set, the inventory of the logs). The
+// most dangerous utility statements have the class [Never].
+func classifyJob(text string) (classification, error) {
+	result := classification{class: Display, verb: Verb(mq.Job)}
 	if err := checkOneLine(text); err != nil {
-		return res, err
+		return result, err
 	}
 	for _, word := range jobWord.FindAllString(asciiUpper(text), -1) {
 		switch word {
 		case "FORCE", "CHECKPT", "HIGHRBA":
-			res.class = Never
-			return res, nil
+			result.class = Never
+			return result, nil
 		case "CSQJU003", "CSQJUFMT":
-			return res, fmt.Errorf("%s changes the BSDS or a log data set", word)
+			return result, fmt.Errorf("%s changes the BSDS or a log data set", word)
 		}
 	}
-	return res, nil
+	return result, nil
 }

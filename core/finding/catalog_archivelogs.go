@@ -33,9 +33,12 @@ const (
 	zosFailures  = "zos.md#failures-on-any-member"
 )
 
-// archiveLogCatalog describes the codes for z/OS archive logs. Members, page sets and
-// structures all read the same logs, so missing data about any one of them blocks
-// deletion for the whole group.
+// archiveLogCatalog describes the codes for z/OS archive logs; see [Entry] for the
+// fields. The recovery of any member, page set or structure reads the same logs, so
+// missing data about one of them blocks deletion for the whole group.
+//
+// The BSDS (bootstrap data set) is a member's inventory of its logs. RBA and LRSN are two
+// kinds of log position.
 var archiveLogCatalog = []Entry{
 	{ArchivesFrozen, Critical, "A structure with RECOVER(YES) has no usable backup, or its backup state " +
 		"is unknown: it was never backed up, has failed, or is being backed up or " +

@@ -53,6 +53,7 @@ const missingSegmentRemedy = "Keep the queue manager running until this is resol
 	"If no copy exists, record images of all objects: once the restart point has also moved past the gap, no recovery reads it. " +
 	"Until then recovery fails."
 
+// extentCatalog describes the codes for log extents; see [Entry] for the fields.
 var extentCatalog = []Entry{
 	{ReportOnly, Info, "The policy would delete extents that a running queue manager must " +
 		"have on the system. The plan is reported but never applied.",

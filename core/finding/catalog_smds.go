@@ -32,8 +32,10 @@ const (
 	smdsAccess   = "smds.md#when-one-is-not-available"
 )
 
-// dataSetCatalog describes the codes for shared message data sets. These never shrink, so
-// no remedy suggests making one smaller.
+// dataSetCatalog describes the codes for shared message data sets (SMDS), which hold the
+// messages that are offloaded from a coupling facility structure. See [Entry] for the
+// fields. These data sets never shrink, so no remedy suggests making one smaller. In this
+// file, an extent is a unit of disk space of a data set, not a log file.
 var dataSetCatalog = []Entry{
 	{DataSetExpanded, Warning, "A shared message data set expanded. This should be rare: puts of large messages " +
 		"may fail during expansion (2192), and the added space is never released.",

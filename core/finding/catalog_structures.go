@@ -35,6 +35,8 @@ const (
 	cfSet    = "cfbackup.md#a-recovery-set-for-another-site"
 )
 
+// structureCatalog describes the codes for coupling facility structures, which hold the
+// shared queues of a queue-sharing group. See [Entry] for the fields.
 var structureCatalog = []Entry{
 	{RecoverWouldFail, Critical, "If the structure failed now, RECOVER CFSTRUCT would fail because data that it needs is missing.",
 		"The finding names the missing data and its member. Fix the cause and back up the " +

@@ -92,30 +92,30 @@ func pageAnchors(t *testing.T, name string) []string {
 }
 
 func TestCatalogLinksExist(t *testing.T) {
-	known := map[string][]string{}
+	anchorsByPage := map[string][]string{}
 	for _, entry := range finding.Catalog() {
 		if len(entry.Links()) == 0 {
 			t.Errorf("%s has no documentation link", entry.Code)
 		}
 		for _, link := range entry.Links() {
 			name, section, ok := strings.Cut(link, "#")
-			if _, read := known[name]; ok && !read {
-				known[name] = pageAnchors(t, name)
+			if _, read := anchorsByPage[name]; ok && !read {
+				anchorsByPage[name] = pageAnchors(t, name)
 			}
-			if !ok || !slices.Contains(known[name], section) {
+			if !ok || !slices.Contains(anchorsByPage[name], section) {
 				t.Errorf("%s links to %q, which does not exist", entry.Code, link)
 			}
 		}
 	}
 }
 
-// Links from the docs name existing codes, and each platform page links back to every
-// code that links to it.
+// Every link from the docs to findings.md names an existing code. If a catalog entry
+// links to a platform page, that page links back to the entry's code.
 func TestDocsLinkToCodes(t *testing.T) {
 	link := regexp.MustCompile(`\(findings\.md#([a-z-]+)\)`)
 	pages, err := filepath.Glob(filepath.Join(filepath.Dir(pagePath), "*.md"))
 	if err != nil || len(pages) == 0 {
-		t.Fatal(pages, err)
+		t.Fatalf("found no pages under docs: %v", err)
 	}
 	linked := map[string]bool{}
 	for _, name := range pages {

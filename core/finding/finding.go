@@ -14,8 +14,8 @@ import (
 // Severity is the urgency of a finding. Higher values are more urgent.
 type Severity uint8
 
-// Severities. A [Critical] finding makes a run exit with status 3. In an inventory, it
-// also blocks all deletion on that target.
+// Severities. A [Critical] finding makes a run exit with status 3. If it is found while a
+// target's log is observed, it also blocks all deletion on that target.
 const (
 	Info Severity = iota
 	Warning

@@ -15,9 +15,12 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// Codes are used in alerts and file names.
+// codePattern restricts codes to lower-case words and hyphens, because codes are used in
+// alerts and file names.
 var codePattern = regexp.MustCompile(`^[a-z]+(-[a-z]+)*$`)
 
+// Every Code constant has exactly one well-formed catalog entry, and every entry has a
+// constant.
 func TestCatalogComplete(t *testing.T) {
 	seen := map[finding.Code]bool{}
 	for _, entry := range finding.Catalog() {
@@ -45,8 +48,8 @@ func TestCatalogComplete(t *testing.T) {
 	}
 }
 
-// declaredCodes parses the source for constants of type Code, which is the only way to
-// find one without a catalog entry.
+// declaredCodes returns the constants of type Code by name. It parses the source, because
+// that is the only way to find a constant that has no catalog entry.
 func declaredCodes(t *testing.T) map[string]finding.Code {
 	t.Helper()
 	codes := map[string]finding.Code{}
@@ -63,6 +66,7 @@ func declaredCodes(t *testing.T) map[string]finding.Code {
 	return codes
 }
 
+// readCodes adds the constants of type Code in file to codes.
 func readCodes(t *testing.T, file *ast.File, codes map[string]finding.Code) {
 	t.Helper()
 	ast.Inspect(file, func(node ast.Node) bool {
@@ -123,7 +127,7 @@ func TestSeverityRoundTrip(t *testing.T) {
 	}
 	untouched := finding.Warning
 	if err := untouched.UnmarshalText([]byte("fatal")); err == nil || untouched != finding.Warning {
-		t.Errorf("after invalid input: severity %s, error %v", untouched, err)
+		t.Errorf("after invalid input: severity %s, error %v; want an unchanged severity and an error", untouched, err)
 	}
 }
 
@@ -144,19 +148,19 @@ func TestMaxSeverity(t *testing.T) {
 		reached := false
 		for _, f := range findings {
 			if f.Severity > worst {
-				t.Fatalf("%s is worse than %s", f.Severity, worst)
+				t.Fatalf("a finding has severity %s, but MaxSeverity = %s", f.Severity, worst)
 			}
 			reached = reached || f.Severity == worst
 		}
 		if !reached {
-			t.Fatalf("no finding is %s", worst)
+			t.Fatalf("MaxSeverity = %s, but no finding has that severity", worst)
 		}
 	})
 }
 
-// A queue manager name may contain a percent sign.
+// A percent sign in a queue manager name is not treated as a format verb.
 func TestForTarget(t *testing.T) {
 	if got := finding.ForTarget("QM%d", finding.RunStopped, "after %d", 3).Text; got != "QM%d: after 3" {
-		t.Errorf("text = %q", got)
+		t.Errorf("text = %q, want the name unchanged before the message", got)
 	}
 }

@@ -11,6 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// A code is "shared" if mqhk can report it both on IBM i and on Multiplatforms. This file
+// finds the shared codes in the source and checks that their catalog entries give advice
+// for both platforms.
+
 var findingReference = regexp.MustCompile(`\bfinding\.([A-Z]\w+)`)
 
 // filesByConstant returns the production files that refer to each name in this package.
@@ -49,6 +53,7 @@ func sharedCodes(t *testing.T) map[finding.Code]bool {
 			}
 		}
 	}
+	// Too few codes mean that the search of the source no longer works.
 	if len(codes) < 30 {
 		t.Fatalf("only %d codes are shared", len(codes))
 	}
@@ -56,8 +61,9 @@ func sharedCodes(t *testing.T) map[finding.Code]bool {
 }
 
 // notOnMultiplatforms lists codes that appear in shared code but are never reported on
-// Multiplatforms. It has no SQL services or remote journals, its damaged-object messages
-// are not read, and it has extent codes in place of the receiver codes.
+// Multiplatforms. That platform has no SQL services or remote journals, mqhk does not
+// read its messages about damaged objects, and it has extent codes in place of the
+// receiver codes.
 var notOnMultiplatforms = map[finding.Code]bool{
 	finding.SQLServiceMissing: true, finding.RemoteJournalBehind: true, finding.ObjectDamaged: true,
 	finding.ReceiverLost: true, finding.ReceiverArchived: true, finding.ReceiverUnreadable: true,
@@ -71,7 +77,8 @@ var (
 )
 
 // splitByPlatform splits text into its common, IBM i and Multiplatforms parts. A
-// platform's part ends at the next prefix or at the enclosing parenthesis.
+// platform's part starts with "On IBM i:" or "On Multiplatforms:", and ends at the next
+// such prefix or at the enclosing parenthesis.
 func splitByPlatform(text string) (common, ibmi, multi string) {
 	part := &common
 	for {

@@ -11,8 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 )
 
-// agentQueries holds the only valid query of each language that the agent answers from
-// its own state (stored copies, holds, notes and history) instead of sending it to MQ.
+// agentQueries holds the only valid query of each language that reads agent state. Agent
+// state is the data that the agent keeps itself (stored copies, holds, notes and
+// history), so these queries are never sent to MQ. A transcript stores each response as a
+// [block].
 var agentQueries = map[mq.Language]string{
 	mq.Store:   observe.ManifestsQuery,
 	mq.Hold:    observe.HoldsQuery,
@@ -20,14 +22,15 @@ var agentQueries = map[mq.Language]string{
 	mq.History: observe.SegmentsQuery,
 }
 
-// isAgentQuery reports whether b, a block of agent state, has the query listed in
-// agentQueries or omits the query.
-func (b *block) isAgentQuery() bool {
+// hasStandardAgentQuery reports whether b, a block of agent state, has the query listed
+// in agentQueries or omits the query.
+func (b *block) hasStandardAgentQuery() bool {
 	return b.text == "" || classify.Fold(b.text) == classify.Fold(agentQueries[b.language])
 }
 
-// storedQuery returns the query under which the response to q is stored. A transcript has
-// one HISTORY block per target, whichever parts were requested.
+// storedQuery returns the query under which the response to q is stored. It differs from
+// q only for HISTORY, the agent's table of earlier measurements (samples). A query can
+// select some of the samples, but a transcript has a single HISTORY block per target.
 func storedQuery(q mq.Query) mq.Query {
 	if len(q.Selections()) > 0 {
 		q.Text = observe.SegmentsQuery
@@ -35,9 +38,9 @@ func storedQuery(q mq.Query) mq.Query {
 	return q
 }
 
-// widenHistoryQuery widens a query for parts of HISTORY to all samples of those kinds. A
-// replayed plan may select other series than the recorded one, because of another policy
-// or because pseudonyms sort differently.
+// widenHistoryQuery turns a query for selected HISTORY samples into a query for all
+// samples of the same kinds. A plan that is replayed later may select different samples,
+// because it uses another policy or because anonymised names sort differently.
 func widenHistoryQuery(q mq.Query) mq.Query {
 	var kinds []mq.Selection
 	for _, part := range q.Selections() {
@@ -51,14 +54,14 @@ func widenHistoryQuery(q mq.Query) mq.Query {
 	return q
 }
 
-// mergeRows appends the lines of more that table lacks.
-func mergeRows(table, more []byte) []byte {
+// mergeRows appends those lines of newRows that table does not contain yet.
+func mergeRows(table, newRows []byte) []byte {
 	known := map[string]bool{}
 	for line := range strings.SplitSeq(string(table), "\n") {
 		known[line] = true
 	}
 	table = slices.Clip(table)
-	for line := range strings.SplitSeq(string(more), "\n") {
+	for line := range strings.SplitSeq(string(newRows), "\n") {
 		if known[line] || line == "" {
 			continue
 		}
@@ -80,12 +83,12 @@ func (t *Transcript) HasAgentState() bool {
 }
 
 // checkAgentBlocks returns the index of the first agent-state block that would be
-// ignored, wholly or in part, and the reason; problem is empty if there is none. The
-// declared argument lists the names from QMGR, QSG and MEMBER lines.
+// ignored, wholly or in part, and the reason. problem is empty if there is no such block.
+// The declared argument lists the names from QMGR, QSG and MEMBER lines.
 //
-// If a block of MQ output is ignored, its query has no response and the plan blocks
-// deletion. But a missing block of agent state means that there are no holds, copies or
-// notes, so a typo in a hold would make the held segments eligible for deletion.
+// If a block of MQ output is ignored, its query has no response and deletion is blocked,
+// which is safe. But a missing block of agent state means that there are no holds, copies
+// or notes, so a typo in a hold would make the held segments eligible for deletion.
 func checkAgentBlocks(entries []entry, declared []string) (index int, problem string) {
 	type blockKey struct {
 		language mq.Language
@@ -99,7 +102,7 @@ func checkAgentBlocks(entries []entry, declared []string) (index int, problem st
 		}
 		key := blockKey{b.language, b.manager}
 		switch {
-		case !b.isAgentQuery():
+		case !b.hasStandardAgentQuery():
 			return i, fmt.Sprintf("unknown query %s %s: %s would be ignored; the query must be %q",
 				b.language, b.manager, b.text, agentQueries[b.language])
 		case !slices.Contains(declared, b.manager):
@@ -113,7 +116,8 @@ func checkAgentBlocks(entries []entry, declared []string) (index int, problem st
 	return 0, ""
 }
 
-// suggestName suggests the declared name that differs only in case.
+// suggestName returns a "did you mean" hint if a declared name differs from name only in
+// case, and "" otherwise.
 func suggestName(name string, declared []string) string {
 	i := slices.IndexFunc(declared, func(other string) bool { return strings.EqualFold(name, other) })
 	if i < 0 {

@@ -17,33 +17,33 @@ func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 	const declared = ">>> QMGR ORDERS ibmi\n>>> QSG QSG1 zos\n>>> MEMBER QM01 QSG1 active\n"
 	tests := map[string]struct {
 		text string
-		line int    // 0: no error
+		line int    // line of the expected error, counting the three declarations; 0 means no error
 		want string // part of the message
 	}{
-		"query spelled out":               {">>> HOLD ORDERS: holds\na\n", 0, ""},
-		"query in other case and spacing": {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
-		"query omitted":                   {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
-		"other agent languages":           {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
-		"hold on a member":                {">>> HOLD QM01: holds\na\n", 0, ""},
-		"hold on a group":                 {">>> HOLD QSG1: holds\na\n", 0, ""},
-		"comment":                         {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
-		"same twice":                      {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
-		"two queue managers":              {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
-		"another language":                {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
-		"typo":                            {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
-		"comment without space":           {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
-		"query of another language":       {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
-		"notes":                           {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
-		"history":                         {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
-		"failed and misspelt":             {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
-		"other case":                      {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
-		"undeclared":                      {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
-		"twice, not the same":             {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
-		"twice, once empty":               {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
-		"twice, once failed":              {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
-		"third, not the same":             {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
-		"BASE64, not the same":            {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
-		"BASE64, the same":                {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
+		"query spelled out":                {">>> HOLD ORDERS: holds\na\n", 0, ""},
+		"query in other case and spacing":  {">>> HOLD ORDERS:   Holds \na\n", 0, ""},
+		"query omitted":                    {">>> HOLD ORDERS\n>>> NOTE ORDERS\n>>> STORE ORDERS\n>>> HISTORY ORDERS\n", 0, ""},
+		"other agent languages":            {">>> STORE ORDERS: manifests\n>>> NOTE ORDERS: notes\n>>> HISTORY ORDERS: segments\n", 0, ""},
+		"hold on a member":                 {">>> HOLD QM01: holds\na\n", 0, ""},
+		"hold on a group":                  {">>> HOLD QSG1: holds\na\n", 0, ""},
+		"comment after the query":          {">>> HOLD ORDERS: holds # all\na\n", 0, ""},
+		"identical block twice":            {">>> HOLD ORDERS: holds\na\n\n>>> HOLD ORDERS\na\n", 0, ""},
+		"two queue managers":               {">>> HOLD ORDERS: holds\na\n>>> HOLD QM01: holds\nb\n", 0, ""},
+		"MQSC block of an undeclared name": {">>> MQSC orders: DISPLAY QMSTATUS\na\n", 0, ""},
+		"misspelt holds query":             {">>> HOLD ORDERS: hold\na\n", 4, `unknown query HOLD ORDERS: hold would be ignored; the query must be "holds"`},
+		"comment without space":            {">>> HOLD ORDERS: holds #all\na\n", 4, `unknown query HOLD ORDERS: holds #all`},
+		"query of another language":        {">>> STORE ORDERS: notes\na\n", 4, `the query must be "manifests"`},
+		"misspelt notes query":             {">>> NOTE ORDERS: note\na\n", 4, `the query must be "notes"`},
+		"wrong history query":              {">>> HISTORY ORDERS: receivers\na\n", 4, `the query must be "segments"`},
+		"misspelt query in an ERROR block": {">>> ERROR HOLD ORDERS: hold\na\n", 4, `the query must be "holds"`},
+		"name in the wrong case":           {">>> HOLD orders: holds\na\n", 4, "HOLD of orders, which no QMGR, QSG or MEMBER line declares, would be ignored; did you mean ORDERS?"},
+		"undeclared queue manager":         {">>> STORE PAYROLL\na\n", 4, "STORE of PAYROLL, which no QMGR"},
+		"two different blocks":             {">>> HOLD ORDERS: holds\na\n>>> HOLD ORDERS: holds\nb\n", 6, "HOLD ORDERS appears twice"},
+		"two blocks, one empty":            {">>> HOLD ORDERS\n>>> HOLD ORDERS: holds\nb\n", 5, "HOLD ORDERS appears twice"},
+		"two blocks, one failed":           {">>> HOLD ORDERS: holds\na\n>>> ERROR HOLD ORDERS: holds\na\n", 6, "HOLD ORDERS appears twice"},
+		"third block differs":              {">>> NOTE ORDERS\na\n>>> NOTE ORDERS\na\n>>> NOTE ORDERS: notes\nb\n", 8, "NOTE ORDERS appears twice"},
+		"two different BASE64 blocks":      {">>> HOLD ORDERS BASE64\nYQo=\n>>> HOLD ORDERS BASE64\nYgo=\n", 6, "HOLD ORDERS appears twice"},
+		"same body as text and BASE64":     {">>> HOLD ORDERS\na\n>>> HOLD ORDERS BASE64\nYQo=\n", 0, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -51,7 +51,7 @@ func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 			var syntax *SyntaxError
 			switch {
 			case test.line == 0 && err != nil:
-				t.Errorf("error %v", err)
+				t.Errorf("unexpected error: %v", err)
 			case test.line > 0 && (!errors.As(err, &syntax) || syntax.Line != test.line || !strings.Contains(err.Error(), test.want)):
 				t.Errorf("error %v, want line %d and %q", err, test.line, test.want)
 			}
@@ -59,11 +59,12 @@ func TestIgnoredAgentBlocksAreErrors(t *testing.T) {
 	}
 }
 
+// WriteTo fails for a HOLD block of a queue manager that the transcript does not declare.
 func TestWriteToRejectsIgnoredAgentBlocks(t *testing.T) {
 	transcript := &Transcript{entries: []entry{&block{language: mq.Hold, manager: "ORDERS", text: "holds"}}}
 	var out strings.Builder
 	if n, err := transcript.WriteTo(&out); err == nil || n != 0 || !strings.Contains(err.Error(), "HOLD of ORDERS") {
-		t.Errorf("%v, wrote %q", err, out.String())
+		t.Errorf("WriteTo returned %v and wrote %q; want an error about the HOLD block and no output", err, out.String())
 	}
 }
 
@@ -80,9 +81,9 @@ func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 		replies []reply
 		want    []string
 	}{
-		"changed":                 {[]reply{respond("a\n"), respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
-		"never changed":           {[]reply{respond("a\n"), respond("a\n")}, []string{`HOLD QM1: holds "a\n"`, `HOLD QM1: holds "a\n"`}},
-		"failed":                  {[]reply{respond("a\n"), failed, respond("b\n")}, []string{`ERROR HOLD QM1: holds "gone\n"`}},
+		"holds changed":           {[]reply{respond("a\n"), respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
+		"holds did not change":    {[]reply{respond("a\n"), respond("a\n")}, []string{`HOLD QM1: holds "a\n"`, `HOLD QM1: holds "a\n"`}},
+		"one query failed":        {[]reply{respond("a\n"), failed, respond("b\n")}, []string{`ERROR HOLD QM1: holds "gone\n"`}},
 		"empty third-party query": {[]reply{{q: other}, respond("b\n")}, []string{`HOLD QM1: holds "b\n"`}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,7 +97,7 @@ func TestRecorderKeepsOneAgentResponse(t *testing.T) {
 			}
 			got := slices.DeleteFunc(dumpEntries(reparsed), func(line string) bool { return !strings.Contains(line, "HOLD") })
 			if !slices.Equal(got, test.want) {
-				t.Errorf("%q, want %q", got, test.want)
+				t.Errorf("recorded HOLD blocks = %q, want %q", got, test.want)
 			}
 		})
 	}
@@ -115,7 +116,7 @@ func TestHasAgentState(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := parsed.HasAgentState(); got != want {
-			t.Errorf("%q: %v", text, got)
+			t.Errorf("HasAgentState of %q = %v, want %v", text, got, want)
 		}
 	}
 }

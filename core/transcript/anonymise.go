@@ -14,18 +14,18 @@ import (
 // libraries, queues and other objects are replaced by pseudonyms of the same length and
 // character classes.
 //
-// A name gets the same pseudonym in headers, directives, table cells, paths, attributes,
-// free text and user spaces. Names of five or more characters are also replaced inside
-// longer words. Addresses are recognised by their form. Segment names, IBM-supplied
-// names, numbers and times are kept, so the result yields the same plan apart from names.
-// A library or directory derived from a queue manager's name is derived from its
-// pseudonym in the same way. In free text, every word that is neither known nor harmless
-// is masked.
+// A name gets the same pseudonym everywhere in the transcript. Names of five or more
+// characters are also replaced inside longer words. Addresses are recognised by their
+// form. Segment names, IBM-supplied names, numbers and times are kept, so the result
+// yields the same plan apart from names. If MQ derives a library or directory name from a
+// queue manager's name, its pseudonym is derived from the queue manager's pseudonym in
+// the same way. In free text, every word that is neither a known name nor listed in
+// [vocabulary] is masked: its letters become x and its digits 0.
 //
 // Pseudonyms depend only on the key, which must not be empty, and on the names. They
 // cannot be reversed, except by guessing names when the key is known.
 //
-// A body that cannot be decoded might contain any name, so it causes an error that
+// A response that cannot be decoded might contain any name, so it causes an error that
 // identifies its query.
 func Anonymise(t *Transcript, key []byte) (*Transcript, error) {
 	out, _, err := anonymise(t, key)
@@ -37,7 +37,7 @@ func anonymise(t *Transcript, key []byte) (*Transcript, *pseudonymTable, error) 
 	if len(key) == 0 {
 		return nil, nil, errors.New("anonymising transcript: no key")
 	}
-	s := &scrubber{pseudonyms: newPseudonymTable(key), collecting: true, tokenCache: map[tokenKey]string{}}
+	s := &anonymiser{pseudonyms: newPseudonymTable(key), collecting: true, tokenCache: map[tokenKey]string{}}
 	s.pseudonyms.initZOS(t)
 	if _, err := s.rewriteTranscript(t); err != nil {
 		return nil, nil, err
@@ -51,16 +51,17 @@ func anonymise(t *Transcript, key []byte) (*Transcript, *pseudonymTable, error) 
 	return out, s.pseudonyms, err
 }
 
-// scrubber rewrites a transcript in two passes over the same code: the first only
-// collects names, the second replaces them. A "known name" is one collected in the first
-// pass.
-type scrubber struct {
+// anonymiser rewrites a transcript in two passes over the same code: the first pass only
+// collects names, and the second replaces them. A "known name" is a name that was
+// collected in the first pass.
+type anonymiser struct {
 	pseudonyms *pseudonymTable
+	// true during the first pass
 	collecting bool
 	tokenCache map[tokenKey]string // rewritten free-text tokens; logs are very repetitive
 }
 
-func (s *scrubber) rewriteTranscript(t *Transcript) (*Transcript, error) {
+func (s *anonymiser) rewriteTranscript(t *Transcript) (*Transcript, error) {
 	out := &Transcript{entries: make([]entry, 0, len(t.entries))}
 	for _, e := range t.entries {
 		switch e := e.(type) {
@@ -83,7 +84,9 @@ func (s *scrubber) rewriteTranscript(t *Transcript) (*Transcript, error) {
 	return out, nil
 }
 
-func (s *scrubber) rewriteBlock(b *block) (*block, error) {
+// rewriteBlock rewrites a query and its response. The language of the query determines
+// the format of the response.
+func (s *anonymiser) rewriteBlock(b *block) (*block, error) {
 	out := &block{language: b.language, manager: s.rewriteName(b.manager), text: s.rewriteQuery(b), failed: b.failed}
 	s.pseudonyms.addWords(b)
 	var err error
@@ -109,7 +112,7 @@ func (s *scrubber) rewriteBlock(b *block) (*block, error) {
 }
 
 // rewriteLines rewrites a text body line by line.
-func (s *scrubber) rewriteLines(body []byte, rewrite func(string) string) ([]byte, error) {
+func (s *anonymiser) rewriteLines(body []byte, rewrite func(string) string) ([]byte, error) {
 	if err := checkText(body); err != nil {
 		return nil, err
 	}
@@ -140,6 +143,7 @@ func checkText(body []byte) error {
 			nonASCII++
 		}
 	}
+	// more than one byte in eight is not ASCII
 	if nonASCII*8 > len(body) {
 		return errors.New("text in an unknown character set, so names in it cannot be found")
 	}

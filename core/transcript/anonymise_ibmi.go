@@ -19,18 +19,18 @@ const (
 )
 
 // rewriteReceiverField rewrites the blank-padded receiver field of AMQJRNINF. The
-// receiver name and the padding are kept; only a site's name that occurs inside the
-// receiver name is replaced by its pseudonym.
-func (s *scrubber) rewriteReceiverField(field string) string {
+// receiver name and the padding are kept, unless the receiver name contains a name that
+// is being anonymised; that part is replaced by its pseudonym.
+func (s *anonymiser) rewriteReceiverField(field string) string {
 	name := strings.TrimRight(field, " ")
 	return s.rewriteSegment(name) + field[len(name):]
 }
 
-// rewriteUserSpace rewrites the contents of AMQJRNINF, which are in EBCDIC or, in a
+// rewriteUserSpace anonymises the contents of AMQJRNINF, which are in EBCDIC or, in a
 // hand-written transcript, ASCII. The library is replaced by its pseudonym, and the
 // receiver and time are kept. Any data after the three fields is zeroed or, if it is
-// text, masked.
-func (s *scrubber) rewriteUserSpace(body []byte) ([]byte, error) {
+// text, masked (see [mask]).
+func (s *anonymiser) rewriteUserSpace(body []byte) ([]byte, error) {
 	if len(body) < userSpaceSize {
 		return nil, errors.New("shorter than the 37 characters of AMQJRNINF, so the library in it cannot be found")
 	}
@@ -42,7 +42,11 @@ func (s *scrubber) rewriteUserSpace(body []byte) ([]byte, error) {
 	for _, field := range []struct {
 		from, to int
 		rewrite  func(string) string
-	}{{0, libraryOffset, s.rewriteReceiverField}, {libraryOffset, timeOffset, s.rewriteName}, {timeOffset, userSpaceSize, maskLetters}} {
+	}{
+		{0, libraryOffset, s.rewriteReceiverField},
+		{libraryOffset, timeOffset, s.rewriteName},
+		{timeOffset, userSpaceSize, maskLetters},
+	} {
 		text := make([]byte, field.to-field.from)
 		for i := range text {
 			if text[i] = decode(body[field.from+i]); text[i] < ' ' || text[i] > '~' {
@@ -79,7 +83,7 @@ func maskLetters(field string) string {
 }
 
 // isEBCDIC reports whether field is EBCDIC: it has a byte above 0x7f or consists of
-// EBCDIC asterisks.
+// EBCDIC asterisks (0x5c).
 func isEBCDIC(field []byte) bool {
 	for _, b := range field {
 		if b >= 0x80 || b == 0x5c && bytes.Count(field, []byte{0x5c}) == len(field) {
@@ -89,14 +93,15 @@ func isEBCDIC(field []byte) bool {
 	return false
 }
 
-// toEBCDIC converts to CCSID 37. Of the characters in names, only $, # and @ differ
-// between EBCDIC CCSIDs.
+// toEBCDIC converts an ASCII character to EBCDIC code page 37. Of the characters in
+// names, only $, # and @ differ between EBCDIC code pages.
 func toEBCDIC(b byte) byte {
 	code, _ := charmap.CodePage037.EncodeRune(rune(b)) // pseudonyms are always encodable
 	return code
 }
 
-// fromEBCDIC converts from CCSID 37. It returns 0 for a non-ASCII character.
+// fromEBCDIC converts a character from EBCDIC code page 37. It returns 0 for a non-ASCII
+// character.
 func fromEBCDIC(b byte) byte {
 	if r := charmap.CodePage037.DecodeByte(b); r <= unicode.MaxASCII {
 		return byte(r)

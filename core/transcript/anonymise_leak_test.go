@@ -32,13 +32,15 @@ var embeddings = []string{
 var inWordEmbeddings = []string{"x%s", "%s2", "x%sy", "X%sX9", "AMQ%s", "%sAPP", "db7%s.acme", "%s%s", "\u00fc%s\u00fc"}
 
 // secrets holds randomly generated names that must not appear in an anonymised
-// transcript. The name in short has fewer than minEmbeddedLength characters.
+// transcript. The field short has fewer than minEmbeddedLength characters.
 type secrets struct{ manager, library, user, host, application, queue, short string }
 
 func (s secrets) list() []string {
 	return []string{s.manager, s.library, s.user, s.host, s.application, s.queue, s.short}
 }
 
+// drawSecrets generates random names. It skips the test if Anonymise would rightly keep
+// one of them.
 func drawSecrets(t *rapid.T) secrets {
 	word := func(name string) string { return rapid.StringMatching(`[A-Z][A-Z0-9]{5,7}`).Draw(t, name) }
 	s := secrets{
@@ -54,8 +56,8 @@ func drawSecrets(t *rapid.T) secrets {
 	return s
 }
 
-// anyCase randomises the letter case of secret.
-func anyCase(t *rapid.T, secret string) string {
+// randomCase randomises the letter case of secret.
+func randomCase(t *rapid.T, secret string) string {
 	caseBits := rapid.Uint64().Draw(t, "case")
 	return strings.Map(func(r rune) rune {
 		caseBits = caseBits>>1 | caseBits<<63
@@ -78,14 +80,14 @@ func drawText(t *rapid.T, s secrets) string {
 		form := rapid.SampledFrom(forms).Draw(t, "form")
 		filled := strings.ReplaceAll(form, "%s", "\x00")
 		for strings.Contains(filled, "\x00") {
-			filled = strings.Replace(filled, "\x00", anyCase(t, secret), 1)
+			filled = strings.Replace(filled, "\x00", randomCase(t, secret), 1)
 		}
 		out = append(out, filled)
 	}
 	return strings.Join(out, rapid.SampledFrom([]string{" ", ", ", " in "}).Draw(t, "between"))
 }
 
-// csvRow writes cells as one line.
+// csvRow formats cells as one line of CSV.
 func csvRow(cells ...string) string {
 	var out strings.Builder
 	w := csv.NewWriter(&out)
@@ -108,13 +110,13 @@ func leakyTranscript(t *rapid.T, s secrets) string {
 		csvRow("AMQ7460", freeText(), freeText(), s.user, "123456/"+s.user+"/"+s.application, s.application, freeText(), freeText(), freeText()))
 	writeLine(">>> MQSC %s: DISPLAY CONN(*) ALL", s.manager)
 	writeLine("%s\nAMQ8276I: Display Connection details.", freeText())
-	writeLine("   CONN(6F4A1568220E0021) CONNAME(%s(1414)) APPLTAG(%s) DESCR('%s')", anyCase(t, s.host), s.application, strings.ReplaceAll(freeText(), "'", "."))
-	writeLine("   STATUS(%s) QUEUE(%s) TYPE(%s) PROGRAM(%s)", anyCase(t, s.queue), s.queue, anyCase(t, s.short), anyCase(t, s.user))
-	writeLine(">>> MQSC %s: DISPLAY QSTATUS('%s') WHERE(APPLTAG EQ %s)\n%s", s.manager, s.queue, anyCase(t, s.application), freeText())
+	writeLine("   CONN(6F4A1568220E0021) CONNAME(%s(1414)) APPLTAG(%s) DESCR('%s')", randomCase(t, s.host), s.application, strings.ReplaceAll(freeText(), "'", "."))
+	writeLine("   STATUS(%s) QUEUE(%s) TYPE(%s) PROGRAM(%s)", randomCase(t, s.queue), s.queue, randomCase(t, s.short), randomCase(t, s.user))
+	writeLine(">>> MQSC %s: DISPLAY QSTATUS('%s') WHERE(APPLTAG EQ %s)\n%s", s.manager, s.queue, randomCase(t, s.application), freeText())
 	writeLine(">>> FILE %s: /QIBM/UserData/mqm/%s/mqs.ini\n# %s\nSite=%s\nQueueManager:\n   Name=%s\n%s=1\n%s",
-		s.manager, anyCase(t, s.manager), freeText(), freeText(), s.manager, anyCase(t, s.manager), freeText())
+		s.manager, randomCase(t, s.manager), freeText(), freeText(), s.manager, randomCase(t, s.manager), freeText())
 	writeLine(`>>> FILE %s: AMQERR01.json%s{"host":"%s","message":"%s","%s":"x"}`, s.manager, "\n", s.host, strings.ReplaceAll(freeText(), `\`, "/"), s.manager)
-	writeLine(">>> ERROR CL %s: DSPOBJD OBJ(%s/%s)\n%s", s.manager, s.library, anyCase(t, s.application), freeText())
+	writeLine(">>> ERROR CL %s: DSPOBJD OBJ(%s/%s)\n%s", s.manager, s.library, randomCase(t, s.application), freeText())
 	writeLine(">>> SYSLOG %s\n%s", s.manager, freeText())
 	writeLine(">>> LOGDIR %s: /var/%s/active\nS0000100.LOG 16785408 2026-05-28T02:00:00Z %s 0660", s.manager, s.user, s.user)
 	writeLine(">>> USRSPC %s: %s/AMQJRNINF BASE64\n%s", s.manager, s.library,
@@ -123,15 +125,15 @@ func leakyTranscript(t *rapid.T, s secrets) string {
 	writeLine(">>> HOLD %s: holds", s.manager)
 	out.WriteString("ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n" + csvRow(freeText(), "", "", s.library, s.library+"/AMQA000037", freeText()) + csvRow(s.user, "", "", "", freeText(), freeText()))
 	writeLine(">>> NOTE %s: notes", s.manager)
-	out.WriteString("ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n" + csvRow(s.user+"-17", "", freeText(), s.library, anyCase(t, s.short), freeText(), freeText()))
+	out.WriteString("ID,AT,KIND,LIBRARY,SEGMENT,POSITION,TEXT\n" + csvRow(s.user+"-17", "", freeText(), s.library, randomCase(t, s.short), freeText(), freeText()))
 	writeLine(">>> STORE %s: manifests", s.manager)
 	out.WriteString("STORE,QUEUE_MANAGER,SHA256\n" + csvRow(s.application, s.manager, freeText()))
 	return out.String()
 }
 
-// No name that the transcript uses as a name survives anywhere else in it, in any letter
-// case. Short names are checked only as whole words, since they can occur by chance
-// inside longer ones.
+// After anonymising, none of the generated names occurs anywhere in the transcript, in
+// any letter case. Short names are checked only as whole words, since they can occur by
+// chance inside longer words.
 func TestAnonymiseLeaksNothing(t *testing.T) {
 	testrun.Checks(t, 40, 300)
 	rapid.Check(t, func(t *rapid.T) {
@@ -139,11 +141,11 @@ func TestAnonymiseLeaksNothing(t *testing.T) {
 		text := leakyTranscript(t, s)
 		transcript, err := parseText(strings.ReplaceAll(text, "\n\\", "\n\\\\"), nil) // body lines that begin with a backslash
 		if err != nil {
-			t.Fatalf("%v in\n%s", err, text)
+			t.Fatalf("parsing failed: %v\n%s", err, text)
 		}
 		got, err := Anonymise(transcript, []byte("a key for tests"))
 		if err != nil {
-			t.Fatalf("%v of\n%s", err, text)
+			t.Fatalf("anonymising failed: %v\n%s", err, text)
 		}
 		all := strings.ToUpper(allText(t, got))
 		for _, secret := range s.list() {
@@ -211,6 +213,8 @@ func (s installation) transcript(t *rapid.T) string {
 	writeBlock := func(query, format string, args ...any) {
 		fmt.Fprintf(&out, ">>> %s\n%s\n", strings.Replace(query, " ", " "+s.manager+": ", 1), strings.TrimSuffix(fmt.Sprintf(format, args...), "\n"))
 	}
+	// The log directory has the extents 100 to 130. These two are the oldest extents
+	// needed for media recovery and for restart.
 	media := rapid.IntRange(100, 131).Draw(t, "media")
 	restart := rapid.IntRange(100, 131).Draw(t, "restart")
 	status := fmt.Sprintf(`5724-H72 (C) Copyright IBM Corp. 1994, 2024.
@@ -275,7 +279,8 @@ Channel %s of %s.
 	return out.String()
 }
 
-// No name survives in any letter case or in hexadecimal; extent names are kept.
+// After anonymising, none of the generated names occurs in any letter case or in
+// hexadecimal. Extent names and MQ keywords are kept.
 func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 	testrun.Checks(t, 40, 300)
 	rapid.Check(t, func(t *rapid.T) {
@@ -283,7 +288,7 @@ func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 		text := s.transcript(t)
 		original, err := parseText(text, nil)
 		if err != nil {
-			t.Fatalf("%v in\n%s", err, text)
+			t.Fatalf("parsing failed: %v\n%s", err, text)
 		}
 		got := strings.ToUpper(canonicalText(t, mustAnonymise(t, original)))
 		for _, secret := range s.secrets() {
@@ -295,12 +300,14 @@ func TestAnonymiseMultiplatformsLeaksNothing(t *testing.T) {
 		}
 		for _, kept := range []string{"S0000100.LOG", "R0000099.LOG", "UOWLOG(S0000112.LOG)", "MODE(ACTIVE)", "LOGMANAGEMENT=MANUAL", "SERVICE=FILE", "999(MQM)", "-RW-RW----", "AMQHLCTL.LFH 4096 - - -"} {
 			if !strings.Contains(got, kept) {
-				t.Fatalf("%s is gone from\n%s", kept, got)
+				t.Fatalf("%s was not kept in\n%s", kept, got)
 			}
 		}
 	})
 }
 
+// The anonymised transcript yields the same plan as the original, apart from names and
+// the reason of the hold (see holdReason in plan_test.go).
 func TestAnonymisePreservesMultiplatformsPlan(t *testing.T) {
 	testrun.Checks(t, 20, 300)
 	rapid.Check(t, func(t *rapid.T) {

@@ -6,6 +6,11 @@ import (
 	"strings"
 )
 
+// This file anonymises the responses that only MQ for Multiplatforms has: directory
+// listings and the output of commands. To "rewrite" text is to replace the names in it
+// by pseudonyms; see [anonymiser]. The levels strict and lenient are described at
+// [strictness].
+
 // otherProductLog matches the fixed file names that Db2 and Domino use in their log
 // directories. These names are kept, because a plan uses them to detect that a directory
 // belongs to another product.
@@ -17,7 +22,7 @@ var fileMode = regexp.MustCompile(`^[-a-zD][-rwxsStTlL]{9}[+.@]?$`)
 // rewriteDirectoryLine rewrites a "name size [mtime owner mode]" line of a log directory
 // listing (a LOGDIR response). A name or owner that contains blanks is quoted like a Go
 // string.
-func (s *scrubber) rewriteDirectoryLine(line string) string {
+func (s *anonymiser) rewriteDirectoryLine(line string) string {
 	var out strings.Builder
 	for field := 0; line != ""; field++ {
 		blanks := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
@@ -58,7 +63,7 @@ func rewriteQuoted(field string, rewrite func(string) string) string {
 }
 
 // rewriteFileName rewrites the name of a file in a log directory.
-func (s *scrubber) rewriteFileName(name string) string {
+func (s *anonymiser) rewriteFileName(name string) string {
 	if otherProductLog.MatchString(name) {
 		return s.rewriteKnownNames(name)
 	}
@@ -66,7 +71,7 @@ func (s *scrubber) rewriteFileName(name string) string {
 }
 
 // rewriteOwner rewrites a file's owner, given as "user" or "user:group".
-func (s *scrubber) rewriteOwner(owner string) string {
+func (s *anonymiser) rewriteOwner(owner string) string {
 	user, group, hasGroup := strings.Cut(owner, ":")
 	if !hasGroup {
 		return s.rewriteIfName(user)
@@ -79,10 +84,10 @@ var idField = regexp.MustCompile(`([0-9]+)\(([^()]*)\)`)
 
 // rewriteIDLine rewrites the user and group names in a line of output from the id
 // command.
-func (s *scrubber) rewriteIDLine(line string) string {
+func (s *anonymiser) rewriteIDLine(line string) string {
 	var out strings.Builder
 	end := 0
-	for _, m := range idField.FindAllStringSubmatchIndex(line, -1) {
+	for _, m := range idField.FindAllStringSubmatchIndex(line, -1) { // m[4]:m[5] is the name
 		out.WriteString(s.rewriteFreeText(line[end:m[0]], lenient))
 		out.WriteString(line[m[0]:m[4]] + s.rewriteName(line[m[4]:m[5]]) + ")")
 		end = m[1]
@@ -93,7 +98,7 @@ func (s *scrubber) rewriteIDLine(line string) string {
 
 // rewriteControlCommand rewrites the arguments of an MQ control command such as dspmq.
 // The command name and flags are kept.
-func (s *scrubber) rewriteControlCommand(text string) string {
+func (s *anonymiser) rewriteControlCommand(text string) string {
 	verb, rest := cutWord(text)
 	return s.rewriteCommandWords(verb) + notBlank.ReplaceAllStringFunc(rest, func(word string) string {
 		if strings.HasPrefix(word, "-") {

@@ -11,6 +11,11 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file anonymises queries and the structured parts of responses: attributes, ini
+// and JSON settings, paths and CSV tables. To "rewrite" text is to replace the names in
+// it by pseudonyms. See [anonymiser] for the term "known name", and [strictness] for the
+// levels lenient, strict and personal.
+
 var (
 	// structuredValue matches the structured parts of MQ output and files: an attribute
 	// with its value (which may contain one pair of parentheses, as in CONNAME), a JSON
@@ -33,7 +38,7 @@ var (
 
 // rewriteOutputLine rewrites a line of MQ output or of an MQ file. Values are rewritten
 // according to their attribute; in the surrounding prose only known names are replaced.
-func (s *scrubber) rewriteOutputLine(line string) string {
+func (s *anonymiser) rewriteOutputLine(line string) string {
 	if iniComment.MatchString(line) {
 		return s.rewriteFreeText(line, personal)
 	}
@@ -43,12 +48,12 @@ func (s *scrubber) rewriteOutputLine(line string) string {
 	if m := iniSetting.FindStringSubmatch(line); m != nil {
 		return m[1] + s.rewriteAttributeName(m[2]) + m[3] + s.rewriteSetting(m[2], m[4])
 	}
-	return s.rewriteStructuredValues(line, func(gap string) string { return s.rewriteFreeText(gap, lenient) })
+	return s.rewriteStructuredValues(line, func(between string) string { return s.rewriteFreeText(between, lenient) })
 }
 
-// rewriteAttributeName rewrites an attribute name. MQ's own are kept; in others, known
-// names are replaced.
-func (s *scrubber) rewriteAttributeName(word string) string {
+// rewriteAttributeName keeps the name of an MQ attribute. In any other attribute name, it
+// replaces the known names.
+func (s *anonymiser) rewriteAttributeName(word string) string {
 	if attributeNames[strings.ToUpper(word)] {
 		return word
 	}
@@ -56,8 +61,8 @@ func (s *scrubber) rewriteAttributeName(word string) string {
 }
 
 // rewriteStructuredValues rewrites the parts of a line that match structuredValue, and
-// applies rewriteGap to the text between them.
-func (s *scrubber) rewriteStructuredValues(line string, rewriteGap func(string) string) string {
+// applies rewriteBetween to the text between them.
+func (s *anonymiser) rewriteStructuredValues(line string, rewriteBetween func(string) string) string {
 	var out strings.Builder
 	end := 0
 	for _, m := range structuredValue.FindAllStringSubmatchIndex(line, -1) {
@@ -67,7 +72,7 @@ func (s *scrubber) rewriteStructuredValues(line string, rewriteGap func(string) 
 			}
 			return line[m[2*n]:m[2*n+1]]
 		}
-		out.WriteString(rewriteGap(line[end:m[0]]))
+		out.WriteString(rewriteBetween(line[end:m[0]]))
 		end = m[1]
 		// The groups of structuredValue are 1 and 2 for an attribute, 3 to 5 for a JSON
 		// field and 6 for a quoted word. Group n starts at m[2*n].
@@ -82,15 +87,16 @@ func (s *scrubber) rewriteStructuredValues(line string, rewriteGap func(string) 
 			out.WriteString(line[m[0]:m[1]])
 		}
 	}
-	out.WriteString(rewriteGap(line[end:]))
+	out.WriteString(rewriteBetween(line[end:]))
 	return out.String()
 }
 
 // rewriteValue rewrites an attribute's value. Any word that is not a number, a time or an
 // MQ keyword is treated as a name.
-func (s *scrubber) rewriteValue(attribute, value string) string {
+func (s *anonymiser) rewriteValue(attribute, value string) string {
 	attribute = strings.ToUpper(attribute)
-	if pseudonym, known := s.pseudonyms.pseudonym(value); known && !enumeratedAttributes[attribute] { // check first: a name with a slash would be mistaken for a path
+	// Known names come first, because a name with a slash would be mistaken for a path.
+	if pseudonym, known := s.pseudonyms.pseudonym(value); known && !enumeratedAttributes[attribute] {
 		return pseudonym
 	}
 	if id := managerID.FindStringSubmatch(value); id != nil {
@@ -109,22 +115,22 @@ func (s *scrubber) rewriteValue(attribute, value string) string {
 		return s.rewritePath(value)
 	}
 	return valueWordPattern.ReplaceAllStringFunc(value, func(word string) string {
-		folded := strings.ToUpper(word)
-		if enumeratedAttributes[attribute] && vocabulary[folded] {
+		upper := strings.ToUpper(word)
+		if enumeratedAttributes[attribute] && vocabulary[upper] {
 			return word
 		}
 		return s.rewriteValueWord(word)
 	})
 }
 
-// rewriteValueWord rewrites one word of a value.
-func (s *scrubber) rewriteValueWord(word string) string {
-	bare, port, _ := strings.Cut(word, ":")
+// rewriteValueWord rewrites one word of a value, which may be an address with a port.
+func (s *anonymiser) rewriteValueWord(word string) string {
+	host, port, _ := strings.Cut(word, ":")
 	switch {
-	case ipv4.MatchString(bare):
-		return s.rewriteName(bare) + word[len(bare):]
+	case ipv4.MatchString(host):
+		return s.rewriteName(host) + word[len(host):]
 	case port != "" && numberTimeOrMessageID.MatchString(port) && !strings.Contains(port, ":"):
-		return s.rewriteIfName(bare) + word[len(bare):]
+		return s.rewriteIfName(host) + word[len(host):]
 	case productProgram.MatchString(strings.ToUpper(word)):
 		return s.rewriteKnownNames(word)
 	}
@@ -136,24 +142,24 @@ func (s *scrubber) rewriteValueWord(word string) string {
 
 // rewriteSetting rewrites the value of an ini key or JSON field. A single word is treated
 // like an attribute's value, and longer text like a line of MQ output.
-func (s *scrubber) rewriteSetting(key, value string) string {
-	bare := strings.TrimSpace(value)
+func (s *anonymiser) rewriteSetting(key, value string) string {
+	trimmed := strings.TrimSpace(value)
 	switch {
 	case versionAttributes[strings.ToUpper(key)]:
 		return s.rewriteValue(key, value)
-	case strings.HasPrefix(bare, "/") || strings.Contains(value, `:\`):
+	case strings.HasPrefix(trimmed, "/") || strings.Contains(value, `:\`):
 		return s.rewritePath(value)
-	case namedField.MatchString(key), notBlank.FindString(value) == bare && !strings.ContainsAny(value, "()'"):
+	case namedField.MatchString(key), notBlank.FindString(value) == trimmed && !strings.ContainsAny(value, "()'"):
 		return s.rewriteValue("", value)
 	}
-	return s.rewriteStructuredValues(value, func(gap string) string { return s.rewriteFreeText(gap, lenient) })
+	return s.rewriteStructuredValues(value, func(between string) string { return s.rewriteFreeText(between, lenient) })
 }
 
 var pathPart = regexp.MustCompile(`[^/\\,'"]+`)
 
-// rewritePath rewrites the components of a path, except standard directories and QSYS.LIB
-// object types such as LIB and USRSPC.
-func (s *scrubber) rewritePath(path string) string {
+// rewritePath rewrites the components of a path. It keeps standard directories, and the
+// suffixes such as .LIB that give the object type in IBM i paths.
+func (s *anonymiser) rewritePath(path string) string {
 	return pathPart.ReplaceAllStringFunc(path, func(part string) string {
 		if standardPathParts[strings.ToUpper(strings.TrimSpace(part))] {
 			return part
@@ -168,17 +174,17 @@ func (s *scrubber) rewritePath(path string) string {
 }
 
 // rewriteQuery rewrites the text of a query according to its language.
-func (s *scrubber) rewriteQuery(b *block) string {
+func (s *anonymiser) rewriteQuery(b *block) string {
 	switch b.language {
 	case mq.SQL, mq.DB2:
 		return s.rewriteSQLQuery(b.language, b.text)
 	case mq.UsrSpc:
-		return innerPart.ReplaceAllStringFunc(b.text, s.rewriteName)
+		return pathOrHostPart.ReplaceAllStringFunc(b.text, s.rewriteName)
 	case mq.LogDir, mq.File, mq.Space:
 		return s.rewritePath(b.text)
 	}
 	if b.language.ServedByAgent() {
-		if b.isAgentQuery() {
+		if b.hasStandardAgentQuery() {
 			return b.text
 		}
 		return s.rewriteFreeText(b.text, strict)
@@ -195,18 +201,18 @@ func (s *scrubber) rewriteQuery(b *block) string {
 
 // rewriteSQLQuery rewrites a query for an SQL service. IBM's service names are kept; in
 // any other text, known names are replaced.
-func (s *scrubber) rewriteSQLQuery(language mq.Language, text string) string {
+func (s *anonymiser) rewriteSQLQuery(language mq.Language, text string) string {
 	if _, _, err := classify.Classify(language, text); err != nil {
 		text = s.rewriteFreeText(text, lenient)
 	}
 	return sqlCondition.ReplaceAllStringFunc(text, func(c string) string {
 		m := sqlCondition.FindStringSubmatch(c)
-		return m[1] + m[2] + s.rewriteCell(columnOf(m[1]), m[3]) + m[4]
+		return m[1] + m[2] + s.rewriteCell(columnKindOf(m[1]), m[3]) + m[4]
 	})
 }
 
 // rewriteCommandWords rewrites the words of a command, except its keywords.
-func (s *scrubber) rewriteCommandWords(text string) string {
+func (s *anonymiser) rewriteCommandWords(text string) string {
 	return notBlank.ReplaceAllStringFunc(text, func(word string) string {
 		if attributeNames[strings.ToUpper(word)] {
 			return word
@@ -225,13 +231,13 @@ const (
 	textColumn                       // program-generated text
 	personalColumn                   // text written by people
 	jobColumn                        // 123456/USER/JOB
-	programColumn                    // MQ's own programs are kept
+	programColumn                    // a program name; the names of MQ's own programs are kept
 	digestColumn                     // hexadecimal digits
-	identityColumn                   // key=value parts of a log identity
+	identityColumn                   // key=value pairs that identify a log; see rewriteLogIdentity
 )
 
-// columns classifies columns by their full name.
-var columns = map[string]columnKind{
+// columnKinds classifies columns by their full name.
+var columnKinds = map[string]columnKind{
 	"JOURNAL_RECEIVER_NAME": segmentColumn, "ATTACHED_JOURNAL_RECEIVER_NAME": segmentColumn,
 	"PREVIOUS_JOURNAL_RECEIVER": segmentColumn, "NEXT_JOURNAL_RECEIVER": segmentColumn, "SEGMENT": segmentColumn,
 	"LIBRARY": nameColumn, "QUEUE_MANAGER": nameColumn, "STORE": nameColumn, "INCARNATION": identityColumn,
@@ -253,9 +259,9 @@ var columnSuffixes = []struct {
 	{"_ASP_GROUP", nameColumn}, {"_TEXT", textColumn},
 }
 
-func columnOf(name string) columnKind {
+func columnKindOf(name string) columnKind {
 	name = strings.ToUpper(strings.TrimSpace(name))
-	if kind, ok := columns[name]; ok {
+	if kind, ok := columnKinds[name]; ok {
 		return kind
 	}
 	for _, s := range columnSuffixes {
@@ -267,7 +273,7 @@ func columnOf(name string) columnKind {
 }
 
 // rewriteTable rewrites a CSV response cell by cell. The first line names the columns.
-func (s *scrubber) rewriteTable(body []byte) ([]byte, error) {
+func (s *anonymiser) rewriteTable(body []byte) ([]byte, error) {
 	if len(bytes.TrimSpace(body)) == 0 {
 		return body, nil
 	}
@@ -279,7 +285,7 @@ func (s *scrubber) rewriteTable(body []byte) ([]byte, error) {
 	}
 	kinds := make([]columnKind, len(rows[0]))
 	for i, name := range rows[0] {
-		kinds[i] = columnOf(name)
+		kinds[i] = columnKindOf(name)
 		if kinds[i] == plainColumn && !columnNames[strings.ToUpper(strings.TrimSpace(name))] {
 			rows[0][i] = s.rewriteFreeText(name, lenient)
 		}
@@ -304,7 +310,7 @@ func (s *scrubber) rewriteTable(body []byte) ([]byte, error) {
 // digest matches a hexadecimal hash or message key.
 var digest = regexp.MustCompile(`^(0[xX])?[0-9A-Fa-f]*[0-9][0-9A-Fa-f]*$`)
 
-func (s *scrubber) rewriteCell(kind columnKind, cell string) string {
+func (s *anonymiser) rewriteCell(kind columnKind, cell string) string {
 	switch kind {
 	case nameColumn:
 		return s.rewriteName(cell)
@@ -335,9 +341,9 @@ func (s *scrubber) rewriteCell(kind columnKind, cell string) string {
 }
 
 // rewriteLogIdentity rewrites an INCARNATION cell: the key=value pairs that distinguish a
-// log from an earlier one of the same name. The result still matches the anonymised QMID
-// and LOGPATH. Keys and times are kept.
-func (s *scrubber) rewriteLogIdentity(cell string) string {
+// log from an earlier log of the same name. The result still matches the anonymised QMID
+// and LOGPATH attributes. Keys and times are kept.
+func (s *anonymiser) rewriteLogIdentity(cell string) string {
 	parts := strings.Split(cell, "; ")
 	for i, part := range parts {
 		switch key, value, _ := strings.Cut(part, "="); key {
@@ -352,8 +358,8 @@ func (s *scrubber) rewriteLogIdentity(cell string) string {
 	return strings.Join(parts, "; ")
 }
 
-// rewriteProgram rewrites a program or job name, keeping MQ's own.
-func (s *scrubber) rewriteProgram(name string) string {
+// rewriteProgram rewrites a program or job name. The names of MQ's own programs are kept.
+func (s *anonymiser) rewriteProgram(name string) string {
 	if productProgram.MatchString(strings.ToUpper(strings.TrimSpace(name))) {
 		return s.rewriteKnownNames(name)
 	}
@@ -362,12 +368,12 @@ func (s *scrubber) rewriteProgram(name string) string {
 
 // rewritePlainCell rewrites a cell that should hold a number, time or state. Any other
 // word is treated as a name.
-func (s *scrubber) rewritePlainCell(cell string) string {
-	bare := strings.TrimSpace(cell)
+func (s *anonymiser) rewritePlainCell(cell string) string {
+	trimmed := strings.TrimSpace(cell)
 	switch {
-	case bare == "" || vocabulary[strings.ToUpper(bare)]:
+	case trimmed == "" || vocabulary[strings.ToUpper(trimmed)]:
 		return cell
-	case strings.ContainsAny(bare, " \t\n\r/\\:@"):
+	case strings.ContainsAny(trimmed, " \t\n\r/\\:@"):
 		return s.rewriteFreeText(cell, strict)
 	}
 	return s.rewriteIfName(cell)

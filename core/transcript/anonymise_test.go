@@ -63,7 +63,8 @@ func TestAnonymiseGolden(t *testing.T) {
 	}
 }
 
-// Names are removed in any letter case, and the data that plans need is kept.
+// Names are removed in any letter case, and the data that plans need is kept. "migrates"
+// is a word from the reason of a hold.
 func TestAnonymiseHidesAndKeeps(t *testing.T) {
 	got := canonicalText(t, mustAnonymise(t, openOrders(t)))
 	for _, name := range []string{"ORDERS", "MILLER", "10.1.2.3", "migrates"} {
@@ -89,7 +90,7 @@ func TestAnonymisedNamesAreConsistent(t *testing.T) {
 	got := mustAnonymise(t, openOrders(t))
 	target := got.Targets()[0]
 	if target.Library != "QM"+target.Name || len(target.Name) != len("ORDERS") || target.Zone != "Europe/Berlin" {
-		t.Errorf("target %+v", target)
+		t.Errorf("target = %+v; want a six-letter name, the library QM+name and the original zone", target)
 	}
 	for _, name := range []string{"QSYS2.JOURNAL_INFO", "QSYS2.JOURNAL_RECEIVER_INFO"} {
 		b := findBlock(t, got, mq.SQL, name)
@@ -100,7 +101,7 @@ func TestAnonymisedNamesAreConsistent(t *testing.T) {
 		for _, row := range rows[1:] {
 			for i, column := range rows[0] {
 				if strings.HasSuffix(column, "JOURNAL_LIBRARY") && row[i] != target.Library || b.manager != target.Name {
-					t.Errorf("%s: %s is %s, the library %s", name, column, row[i], target.Library)
+					t.Errorf("%s: column %s is %s; want the target's pseudonyms (library %s)", name, column, row[i], target.Library)
 				}
 			}
 		}
@@ -111,7 +112,7 @@ func TestAnonymisedNamesAreConsistent(t *testing.T) {
 	}
 	messages := findBlock(t, got, mq.SQL, "QSYS2.MESSAGE_QUEUE_INFO")
 	if !strings.Contains(string(messages.body), "AMQA000008"+target.Library+"  20260527140535,") {
-		t.Errorf("substitution data does not name the library at its width:\n%s", messages.body)
+		t.Errorf("the message data does not have the library's pseudonym in its ten-character field:\n%s", messages.body)
 	}
 }
 
@@ -123,8 +124,9 @@ func encodeEBCDIC(text string) []byte {
 	return out
 }
 
-// The user space holds a receiver name (or ten asterisks), a library and a time. Only the
-// library is replaced; the extra bytes 1, 2, 3 after the time are zeroed.
+// The IBM i user space AMQJRNINF holds a receiver name (or ten asterisks), a library and
+// a time. Only the library is replaced; the extra bytes 1, 2, 3 after the time are
+// zeroed.
 func TestAnonymiseEBCDICUserSpace(t *testing.T) {
 	for _, name := range []string{"AMQA000008", "**********"} {
 		raw := append(encodeEBCDIC(name+"QMORDERS  20260527140535123"), 1, 2, 3)
@@ -142,6 +144,8 @@ func TestAnonymiseEBCDICUserSpace(t *testing.T) {
 	}
 }
 
+// MQ derives the library and directory of a queue manager from its name. Their pseudonyms
+// are derived in the same way, even if the name is long and contains dots.
 func TestAnonymiseLongName(t *testing.T) {
 	transcript, err := parseText(`>>> QMGR saturn.queue.manager ibmi
 >>> FILE saturn.queue.manager: /QIBM/UserData/mqm/mqs.ini
@@ -160,7 +164,7 @@ Log:
 	got := mustAnonymise(t, transcript)
 	name := got.Targets()[0].Name
 	if !regexp.MustCompile(`^[a-z]{6}\.[a-z]{5}\.[a-z]{7}$`).MatchString(name) || name == "saturn.queue.manager" {
-		t.Fatalf("name %q", name)
+		t.Fatalf("pseudonym = %q, want different letters in the same pattern", name)
 	}
 	text := canonicalText(t, got)
 	dir := strings.ReplaceAll(name, ".", "!")
@@ -171,6 +175,8 @@ Log:
 	}
 }
 
+// Names are removed from MQSC output, directory listings and error logs, and the data
+// that plans need is kept.
 func TestAnonymiseMultiplatformsOutput(t *testing.T) {
 	transcript, err := parseText(`>>> QMGR QM1 multiplatforms
 >>> MQSC QM1: DISPLAY QMSTATUS ALL
@@ -202,7 +208,7 @@ AMQ7467I: The oldest log file required to start queue manager QM1 is S0000112.LO
 		"required to start queue manager", "S0000112.LOG.", `"AMQ7467I"`, "Time(2026-03-12T06:17:41.212Z)", "/active", "Process(23841.1)",
 	} {
 		if !strings.Contains(text, word) {
-			t.Errorf("%s is gone from\n%s", word, text)
+			t.Errorf("%s was not kept in\n%s", word, text)
 		}
 	}
 }
@@ -216,7 +222,7 @@ func TestAnonymiseRejectsUnreadableBodies(t *testing.T) {
 		"unreadable library name": {language: mq.UsrSpc, manager: "Q", text: "L/AMQJRNINF", body: append([]byte("AMQA000008"), make([]byte, 27)...)},
 	} {
 		if _, err := Anonymise(&Transcript{entries: []entry{b}}, []byte("k")); err == nil || !strings.Contains(err.Error(), b.text) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want an error that names the query", name, err)
 		}
 	}
 	if _, err := Anonymise(&Transcript{}, nil); err == nil {
@@ -242,7 +248,7 @@ func TestPseudonyms(t *testing.T) {
 			pseudonym := got[i].Name
 			kept := newPseudonymTable(nil).isExempt(name)
 			if kept != (pseudonym == name) || used[pseudonym] || !kept && known[pseudonym] || characterClasses(pseudonym) != characterClasses(name) {
-				t.Fatalf("%s became %s", name, pseudonym)
+				t.Fatalf("%s became %s; want a unique pseudonym of the same form, or no change for an exempt name", name, pseudonym)
 			}
 			used[pseudonym] = true
 		}
@@ -263,13 +269,13 @@ func characterClasses(name string) string {
 }
 
 func TestPseudonymsDependOnKey(t *testing.T) {
-	one, _ := Anonymise(openOrders(t), []byte("one"))
-	same, _ := Anonymise(openOrders(t), []byte("one"))
-	two, _ := Anonymise(openOrders(t), []byte("two"))
-	if canonicalText(t, one) != canonicalText(t, same) {
+	first, _ := Anonymise(openOrders(t), []byte("one"))
+	sameKey, _ := Anonymise(openOrders(t), []byte("one"))
+	otherKey, _ := Anonymise(openOrders(t), []byte("two"))
+	if canonicalText(t, first) != canonicalText(t, sameKey) {
 		t.Error("the same key gave two results")
 	}
-	if one.Targets()[0].Name == two.Targets()[0].Name {
+	if first.Targets()[0].Name == otherKey.Targets()[0].Name {
 		t.Error("two keys gave the same pseudonym")
 	}
 }
@@ -313,7 +319,7 @@ S0000102.LOG,qmid=PAYROLL_2024-01-01_12.00.00; log=/acme/PAYROLL`+times+"\n"), n
 	qmid := result.Targets()[0].Name + "_2024-01-01_12.00.00"
 	for text, want := range map[string]bool{"QMID(" + qmid + ")": true, "qmid=" + qmid + "; log=/": true, times: true, "PAYROLL": false, "acme": false} {
 		if strings.Contains(out.String(), text) != want {
-			t.Errorf("contains %q should be %t:\n%s", text, want, &out)
+			t.Errorf("output contains %q: want %t in\n%s", text, want, &out)
 		}
 	}
 }
@@ -352,7 +358,7 @@ func TestAnonymiseHidesUnknownAddresses(t *testing.T) {
 		}
 		for secret := range strings.FieldsSeq(secrets) {
 			if strings.Contains(strings.ToUpper(got), strings.ToUpper(secret)) {
-				t.Errorf("%s became %s", line, got)
+				t.Errorf("%s became %s, which still contains %s", line, got, secret)
 			}
 		}
 	}
@@ -376,11 +382,13 @@ func TestAnonymiseKeepsKeywordsAndNumbers(t *testing.T) {
 		"all queues of the log(s)",
 	} {
 		if got := anonymiseLine(t, line); got != line {
-			t.Errorf("%s\nbecame\n%s", line, got)
+			t.Errorf("the line should be unchanged, but\n%s\nbecame\n%s", line, got)
 		}
 	}
 }
 
+// Whether a table cell is kept depends on its column and its contents. A cell that is
+// replaced keeps its length.
 func TestAnonymiseCells(t *testing.T) {
 	tests := []struct {
 		column, cell string
@@ -401,7 +409,7 @@ func TestAnonymiseCells(t *testing.T) {
 		want := test.column + "\n" + test.cell + "\n"
 		body := string(got.entries[0].(*block).body)
 		if (body == want) != test.kept || len(body) != len(want) || !strings.HasPrefix(body, test.column+"\n") {
-			t.Errorf("%q became %q", want, body)
+			t.Errorf("%q became %q; want the same heading and length, and cell kept = %t", want, body, test.kept)
 		}
 	}
 }

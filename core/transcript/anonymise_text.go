@@ -7,14 +7,18 @@ import (
 	"unicode"
 )
 
-// strictness selects how free text is treated, apart from the known names (those
-// collected in the first pass), which are always replaced.
+// This file anonymises names, words and free text. A known name is a name that the first
+// pass collected (see [anonymiser]); it is replaced by its pseudonym. Other words may be
+// masked, which means that their letters become x and their digits 0.
+
+// strictness selects which other words of free text are masked. Known names are replaced
+// at every level.
 type strictness uint8
 
 const (
-	lenient  strictness = iota // MQ's own prose: unknown words are kept
+	lenient  strictness = iota // sentences of MQ messages: unknown words are kept
 	strict                     // program-generated text: unknown words are masked
-	personal                   // text written by people: numbers other than times are masked too
+	personal                   // text written by people: unknown words and numbers other than times are masked
 )
 
 var (
@@ -23,59 +27,59 @@ var (
 	textToken = regexp.MustCompile(`[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}[.:][0-9]{2}[.:][0-9]{2}([.,][0-9]+)?|[A-Za-z][A-Za-z0-9+.-]*://[^\s"'<>()` + "`" + `]+|[\pL\pN_.$#@%!&/\\*:+~-]+`)
 	// numberTimeOrMessageID matches words that cannot be names.
 	numberTimeOrMessageID = regexp.MustCompile(`^([^\pL]*|[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:.]+(Z|[+-][0-9:]+)?|AMQ[0-9]{4,5}[A-Z]?|CSQ[A-Z0-9][0-9]{3}[A-Z]?|SQL[0-9]{4,5}[A-Z]?|SQLSTATE[0-9]{5}|(CP[A-Z]|MCH)[0-9A-F]{4})$`)
-	// wordRun matches an alphanumeric word.
-	wordRun = regexp.MustCompile(`[\pL\pN]+`)
+	// alphanumericWord matches a sequence of letters and digits.
+	alphanumericWord = regexp.MustCompile(`[\pL\pN]+`)
 	// trailingTimestamp matches a word that ends in a timestamp. The substitution data of
 	// an IBM i message has fixed-width fields, so no blank separates a ten-character
 	// library name from the time that follows it.
 	trailingTimestamp = regexp.MustCompile(`^(.*[^0-9])([0-9]{13,})$`)
 	// segmentNameForm matches an IBM i object name or a data set name.
 	segmentNameForm = regexp.MustCompile(`^[A-Za-z0-9_#$@.*]{1,44}$`)
-	// innerPart matches the text between path and port separators.
-	innerPart = regexp.MustCompile(`[^/\\:]+`)
+	// pathOrHostPart matches the text between slashes, backslashes and colons.
+	pathOrHostPart = regexp.MustCompile(`[^/\\:]+`)
 )
 
 func isLetter(r rune) bool { return unicode.IsLetter(r) }
 
 // rewriteName returns the pseudonym of a name, or collects the name in the first pass. An
 // IBM-supplied name is kept, except for known names inside it.
-func (s *scrubber) rewriteName(name string) string {
-	bare := strings.TrimSpace(name)
-	folded := strings.ToUpper(bare)
+func (s *anonymiser) rewriteName(name string) string {
+	trimmed := strings.TrimSpace(name)
+	upper := strings.ToUpper(trimmed)
 	switch {
-	case folded == "" || ibmSupplied[folded]:
+	case upper == "" || ibmSupplied[upper]:
 		return name
-	case s.pseudonyms.isExempt(folded):
+	case s.pseudonyms.isExempt(upper):
 		return s.rewriteKnownNames(name)
-	case s.pseudonyms.zos && dataSetForm.MatchString(bare):
-		return strings.Replace(name, bare, s.rewriteDataSet(bare), 1)
+	case s.pseudonyms.zos && dataSetForm.MatchString(trimmed):
+		return strings.Replace(name, trimmed, s.rewriteDataSet(trimmed), 1)
 	case s.collecting:
-		s.pseudonyms.collect(folded)
+		s.pseudonyms.collect(upper)
 		return name
 	}
-	pseudonym, _ := s.pseudonyms.pseudonym(bare)
-	return strings.Replace(name, bare, pseudonym, 1)
+	pseudonym, _ := s.pseudonyms.pseudonym(trimmed)
+	return strings.Replace(name, trimmed, pseudonym, 1)
 }
 
 // rewriteIfName rewrites a word that may or may not be a name. Numbers, times, words in
-// vocabulary and single characters are kept unless they are known names; any other word
+// [vocabulary] and single characters are kept unless they are known names. Any other word
 // is passed to rewriteName.
-func (s *scrubber) rewriteIfName(word string) string {
-	bare := strings.TrimSpace(word)
-	if pseudonym, known := s.pseudonyms.pseudonym(bare); known {
-		return strings.Replace(word, bare, pseudonym, 1)
+func (s *anonymiser) rewriteIfName(word string) string {
+	trimmed := strings.TrimSpace(word)
+	if pseudonym, known := s.pseudonyms.pseudonym(trimmed); known {
+		return strings.Replace(word, trimmed, pseudonym, 1)
 	}
-	if ipv4.MatchString(bare) {
+	if ipv4.MatchString(trimmed) {
 		return s.rewriteName(word)
 	}
-	if len([]rune(bare)) < 2 || s.pseudonyms.zos && isLogPositionOrSize(bare) || numberTimeOrMessageID.MatchString(bare) || vocabulary[strings.ToUpper(bare)] {
+	if len([]rune(trimmed)) < 2 || s.pseudonyms.zos && isLogPositionOrSize(trimmed) || numberTimeOrMessageID.MatchString(trimmed) || vocabulary[strings.ToUpper(trimmed)] {
 		return word
 	}
 	return s.rewriteName(word)
 }
 
 // rewriteKnownNames replaces only the known names in text.
-func (s *scrubber) rewriteKnownNames(text string) string {
+func (s *anonymiser) rewriteKnownNames(text string) string {
 	if s.collecting {
 		return text
 	}
@@ -84,7 +88,7 @@ func (s *scrubber) rewriteKnownNames(text string) string {
 
 // rewriteSegment rewrites the name of a receiver, extent or archive log. The name is
 // kept, except for known names inside it. The library in LIBRARY/RECEIVER is replaced.
-func (s *scrubber) rewriteSegment(text string) string {
+func (s *anonymiser) rewriteSegment(text string) string {
 	nameStart := strings.LastIndexByte(text, '/') + 1
 	qualifier, name := text[:nameStart], text[nameStart:]
 	if !segmentNameForm.MatchString(strings.TrimSpace(name)) {
@@ -93,12 +97,12 @@ func (s *scrubber) rewriteSegment(text string) string {
 	if s.collecting {
 		s.pseudonyms.segments[strings.ToUpper(strings.TrimSpace(name))] = true
 	}
-	return innerPart.ReplaceAllStringFunc(qualifier, s.rewriteName) + s.rewriteKnownNames(name)
+	return pathOrHostPart.ReplaceAllStringFunc(qualifier, s.rewriteName) + s.rewriteKnownNames(name)
 }
 
 // rewriteFreeText replaces known names, addresses and absolute paths by pseudonyms, and
 // keeps segment names and times.
-func (s *scrubber) rewriteFreeText(text string, level strictness) string {
+func (s *anonymiser) rewriteFreeText(text string, level strictness) string {
 	return textToken.ReplaceAllStringFunc(text, func(token string) string {
 		key := tokenKey{token, level}
 		rewritten, ok := s.tokenCache[key]
@@ -116,7 +120,7 @@ func (s *scrubber) rewriteFreeText(text string, level strictness) string {
 var noteTag = regexp.MustCompile(`\b(?:(?:restart|offline|pagesets|unit|copied|lrsn)=[0-9A-F]{12}(?:[0-9A-F]{4})?\b|qsg=(\S{1,4})$)`)
 
 // rewriteUserText rewrites text written by a person, and keeps its note tags.
-func (s *scrubber) rewriteUserText(text string) string {
+func (s *anonymiser) rewriteUserText(text string) string {
 	var out strings.Builder
 	end := 0
 	for _, match := range noteTag.FindAllStringSubmatchIndex(text, -1) {
@@ -137,36 +141,37 @@ type tokenKey struct {
 }
 
 // rewriteToken rewrites one token of free text.
-func (s *scrubber) rewriteToken(token string, level strictness) string {
-	bare := strings.TrimRight(token, ".:,;!-")
-	tail := token[len(bare):]
-	if strings.Contains(bare, "://") {
-		return s.rewriteURL(bare) + tail
+func (s *anonymiser) rewriteToken(token string, level strictness) string {
+	trimmed := strings.TrimRight(token, ".:,;!-")
+	punctuation := token[len(trimmed):]
+	if strings.Contains(trimmed, "://") {
+		return s.rewriteURL(trimmed) + punctuation
 	}
-	if pseudonym, known := s.pseudonyms.pseudonym(bare); known {
-		return pseudonym + tail
+	if pseudonym, known := s.pseudonyms.pseudonym(trimmed); known {
+		return pseudonym + punctuation
 	}
-	if ip, ok := s.rewriteIPv6(bare); ok {
-		return ip + tail
+	if ip, ok := s.rewriteIPv6(trimmed); ok {
+		return ip + punctuation
 	}
 	switch {
-	case numberTimeOrMessageID.MatchString(bare):
-		return s.rewriteNumber(bare, level) + tail
-	case emailAddress.MatchString(bare):
-		return s.rewriteName(bare) + tail
-	case absolutePath.MatchString(bare):
-		return s.rewritePath(bare) + tail
+	case numberTimeOrMessageID.MatchString(trimmed):
+		return s.rewriteNumber(trimmed, level) + punctuation
+	case emailAddress.MatchString(trimmed):
+		return s.rewriteName(trimmed) + punctuation
+	case absolutePath.MatchString(trimmed):
+		return s.rewritePath(trimmed) + punctuation
 	}
-	return innerPart.ReplaceAllStringFunc(bare, func(part string) string { return s.rewriteWord(part, level) }) + tail
+	return pathOrHostPart.ReplaceAllStringFunc(trimmed, func(part string) string { return s.rewriteWord(part, level) }) + punctuation
 }
 
-// rewriteNumber rewrites a time, a message ID or text without letters.
-func (s *scrubber) rewriteNumber(text string, level strictness) string {
-	letters := strings.ContainsFunc(text, isLetter)
-	if level == personal && !letters && !timestamp.MatchString(text) && !timeOfDay.MatchString(text) {
+// rewriteNumber rewrites a time, a message ID or text without letters. These are kept,
+// except for IPv4 addresses and, at the level personal, numbers that are not times.
+func (s *anonymiser) rewriteNumber(text string, level strictness) string {
+	hasLetters := strings.ContainsFunc(text, isLetter)
+	if level == personal && !hasLetters && !timestamp.MatchString(text) && !timeOfDay.MatchString(text) {
 		return mask(text)
 	}
-	if letters {
+	if hasLetters {
 		return text
 	}
 	return s.rewriteIPv4Addresses(text)
@@ -174,42 +179,43 @@ func (s *scrubber) rewriteNumber(text string, level strictness) string {
 
 // rewriteWord rewrites a word, after splitting off a leading segment name or a trailing
 // timestamp that adjoins it without a blank.
-func (s *scrubber) rewriteWord(word string, level strictness) string {
+func (s *anonymiser) rewriteWord(word string, level strictness) string {
 	if length := segmentNameLength([]rune(strings.ToUpper(word))); length > 0 && length < len(word) && isWordRune(rune(word[length])) {
 		return word[:length] + s.rewriteWord(word[length:], level)
 	}
 	if m := trailingTimestamp.FindStringSubmatch(word); m != nil {
 		return s.rewriteWord(m[1], level) + m[2]
 	}
-	return s.rewriteBareWord(word, level)
+	return s.rewriteSingleWord(word, level)
 }
 
-// rewriteBareWord rewrites a word with no adjacent fixed-width field.
-func (s *scrubber) rewriteBareWord(word string, level strictness) string {
-	bare := strings.TrimRight(word, ".!-")
-	tail := word[len(bare):]
-	if pseudonym, known := s.pseudonyms.pseudonym(bare); known {
-		return pseudonym + tail
+// rewriteSingleWord rewrites a word from which rewriteWord has split any segment name or
+// timestamp.
+func (s *anonymiser) rewriteSingleWord(word string, level strictness) string {
+	trimmed := strings.TrimRight(word, ".!-")
+	punctuation := word[len(trimmed):]
+	if pseudonym, known := s.pseudonyms.pseudonym(trimmed); known {
+		return pseudonym + punctuation
 	}
-	folded := strings.ToUpper(bare)
+	upper := strings.ToUpper(trimmed)
 	switch {
-	case numberTimeOrMessageID.MatchString(bare):
-		return s.rewriteNumber(bare, level) + tail
-	case ibmSupplied[folded], vocabulary[folded]:
+	case numberTimeOrMessageID.MatchString(trimmed):
+		return s.rewriteNumber(trimmed, level) + punctuation
+	case ibmSupplied[upper], vocabulary[upper]:
 		return word
-	case isDottedName(bare):
-		return s.rewriteName(bare) + tail
-	case s.pseudonyms.isExempt(folded), s.pseudonyms.segments[folded], level == lenient:
-		return s.rewriteKnownNames(bare) + tail
+	case isDottedName(trimmed):
+		return s.rewriteName(trimmed) + punctuation
+	case s.pseudonyms.isExempt(upper), s.pseudonyms.segments[upper], level == lenient:
+		return s.rewriteKnownNames(trimmed) + punctuation
 	case s.collecting:
 		return word
 	}
-	return s.maskUnknown(bare, level) + tail
+	return s.maskUnknown(trimmed, level) + punctuation
 }
 
 // maskUnknown replaces known names in a word and masks the rest, except for segment
 // names, vocabulary words, IBM-supplied names and (unless level is personal) numbers.
-func (s *scrubber) maskUnknown(word string, level strictness) string {
+func (s *anonymiser) maskUnknown(word string, level strictness) string {
 	var out strings.Builder
 	for _, part := range s.pseudonyms.finder.split(word) {
 		switch part.kind {
@@ -219,10 +225,10 @@ func (s *scrubber) maskUnknown(word string, level strictness) string {
 		case segmentSpan:
 			out.WriteString(part.text)
 		default:
-			out.WriteString(wordRun.ReplaceAllStringFunc(part.text, func(run string) string {
-				folded := strings.ToUpper(run)
-				number := !strings.ContainsFunc(run, isLetter)
-				if vocabulary[folded] || ibmSupplied[folded] || s.pseudonyms.segments[folded] || number && level != personal {
+			out.WriteString(alphanumericWord.ReplaceAllStringFunc(part.text, func(run string) string {
+				upper := strings.ToUpper(run)
+				isNumber := !strings.ContainsFunc(run, isLetter)
+				if vocabulary[upper] || ibmSupplied[upper] || s.pseudonyms.segments[upper] || isNumber && level != personal {
 					return run
 				}
 				return mask(run)
@@ -244,8 +250,8 @@ func mask(word string) string {
 		}
 		return r
 	}, word)
-	if len(hidden) == len(word) && strings.HasSuffix(word, journalMark) {
-		return hidden[:len(hidden)-len(journalMark)] + journalMark
+	if len(hidden) == len(word) && strings.HasSuffix(word, journalNamePart) {
+		return hidden[:len(hidden)-len(journalNamePart)] + journalNamePart
 	}
 	return hidden
 }
@@ -271,12 +277,12 @@ var (
 	absolutePath = regexp.MustCompile(`^([A-Za-z]:[\\/]|/[\pL\pN_.~-]|\\\\)`)
 )
 
-// commonSchemes are URL schemes that reveal nothing about a site.
+// commonSchemes are URL schemes that reveal nothing about an organisation.
 var commonSchemes = wordSet(`TCP TLS SSL HTTP HTTPS FTP FTPS SFTP SSH LDAP LDAPS FILE AMQP AMQPS MQTT JDBC DB2 NFS SMB WSS WS`)
 
 // rewriteURL rewrites a URL. A common scheme is kept; all other parts are treated as
 // possible names.
-func (s *scrubber) rewriteURL(text string) string {
+func (s *anonymiser) rewriteURL(text string) string {
 	scheme, rest, _ := strings.Cut(text, "://")
 	for part := range strings.SplitSeq(scheme, ":") {
 		if !commonSchemes[strings.ToUpper(part)] {
@@ -291,7 +297,7 @@ func (s *scrubber) rewriteURL(text string) string {
 var urlComponent = regexp.MustCompile(`\[[^\]]*\]|[^/?&=;:,\[\]]+`)
 
 // rewriteURLPart rewrites one word of a URL.
-func (s *scrubber) rewriteURLPart(part string) string {
+func (s *anonymiser) rewriteURLPart(part string) string {
 	if inner, ok := strings.CutPrefix(part, "["); ok {
 		ip, _ := s.rewriteIPv6(strings.TrimSuffix(inner, "]"))
 		return "[" + ip + "]"
@@ -303,40 +309,40 @@ func (s *scrubber) rewriteURLPart(part string) string {
 }
 
 // rewriteIPv6 rewrites an IPv6 address with an optional zone or prefix length. It returns
-// false if text is not one.
-func (s *scrubber) rewriteIPv6(text string) (string, bool) {
-	bare, rest := text, ""
+// false if text is not such an address.
+func (s *anonymiser) rewriteIPv6(text string) (string, bool) {
+	address, rest := text, ""
 	if i := strings.IndexAny(text, "/%"); i >= 0 {
-		bare, rest = text[:i], text[i:]
+		address, rest = text[:i], text[i:]
 	}
-	ip, err := netip.ParseAddr(bare)
+	ip, err := netip.ParseAddr(address)
 	if err != nil || !ip.Is6() || ip.IsUnspecified() {
 		return text, false
 	}
 	if zone, ok := strings.CutPrefix(rest, "%"); ok {
 		rest = "%" + s.rewriteIfName(zone)
 	}
-	return s.rewriteName(bare) + rest, true
+	return s.rewriteName(address) + rest, true
 }
 
 // rewriteIPv4Addresses rewrites the IPv4 addresses in a word without letters.
-func (s *scrubber) rewriteIPv4Addresses(word string) string {
+func (s *anonymiser) rewriteIPv4Addresses(word string) string {
 	if timestamp.MatchString(word) {
 		return word
 	}
 	return numberRun.ReplaceAllStringFunc(word, func(run string) string {
-		bare := strings.TrimRight(run, ".")
-		if !ipv4.MatchString(bare) {
+		trimmed := strings.TrimRight(run, ".")
+		if !ipv4.MatchString(trimmed) {
 			return run
 		}
-		return s.rewriteName(bare) + run[len(bare):]
+		return s.rewriteName(trimmed) + run[len(trimmed):]
 	})
 }
 
 // isDottedName reports whether a word with dots is treated as a single name.
 func isDottedName(word string) bool {
-	folded := strings.ToUpper(word)
-	first, _, _ := strings.Cut(folded, ".")
+	upper := strings.ToUpper(word)
+	first, _, _ := strings.Cut(upper, ".")
 	return dotted.MatchString(word) && strings.ContainsFunc(word, isLetter) && !dottedNonName.MatchString(word) &&
-		!standardPathParts[folded] && !ibmSupplied[first] && !ibmSuppliedForm.MatchString(folded)
+		!standardPathParts[upper] && !ibmSupplied[first] && !ibmSuppliedForm.MatchString(upper)
 }

@@ -8,6 +8,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file anonymises the names in z/OS output. A data set (a z/OS file) has a name such
+// as MQP.QMA1.LOGCOPY1, whose parts are called qualifiers. Each qualifier gets its own
+// pseudonym. To "rewrite" text is to replace the names in it; see [anonymiser].
+
 var (
 	// dataSetForm matches a z/OS data set name: qualifiers separated by dots. A qualifier
 	// may be an asterisk, as in the DSGROUP attribute of DEFINE CFSTRUCT, where it stands
@@ -22,7 +26,8 @@ var (
 
 	sizeValue = regexp.MustCompile(`^[0-9]+[KMG]$`)
 
-	// listcatField matches a LISTCAT field: label, dashes, value.
+	// listcatField matches a field in the output of LISTCAT, the command that lists the
+	// catalog of data sets. The groups are the label, the dashes and the value.
 	listcatField = regexp.MustCompile(`([A-Z][A-Z0-9/]*(?:-[A-Z0-9]+)*)( ?-{2,} ?)([^\s-]\S*)`)
 	// hardcopyLinePrefix matches the start of a line of the z/OS hardcopy log (SYSLOG).
 	// Group 2 is the system name and group 4 the job.
@@ -64,7 +69,7 @@ func (t *Transcript) groupNames() (names []string, zos bool) {
 // rewriteDataSet rewrites a data set name one qualifier at a time, so that names with a
 // common prefix still have one, and a name pattern with an asterisk still matches the
 // same data sets.
-func (s *scrubber) rewriteDataSet(name string) string {
+func (s *anonymiser) rewriteDataSet(name string) string {
 	parts := strings.Split(name, ".")
 	for i, part := range parts {
 		parts[i] = s.rewriteQualifier(part)
@@ -74,7 +79,7 @@ func (s *scrubber) rewriteDataSet(name string) string {
 
 // rewriteQualifier rewrites one qualifier. A queue manager or group name inside it gets
 // its usual pseudonym.
-func (s *scrubber) rewriteQualifier(part string) string {
+func (s *anonymiser) rewriteQualifier(part string) string {
 	switch {
 	case part == "" || genericQualifier.MatchString(part) || ibmSupplied[part] || !strings.ContainsFunc(part, isLetter):
 		return part
@@ -96,9 +101,10 @@ func (s *scrubber) rewriteQualifier(part string) string {
 	return s.pseudonyms.qualifierPseudonyms[part]
 }
 
-// collectQualifier records a qualifier that needs a pseudonym. A distinctive one is
-// replaced wherever it occurs in the transcript. A short or common one, such as PROD, is
-// replaced only in data set names, because elsewhere it is often an ordinary word.
+// collectQualifier records a qualifier that needs a pseudonym. A distinctive qualifier is
+// replaced wherever it occurs in the transcript. A short or common qualifier, such as
+// PROD, is replaced only in data set names, because elsewhere it is often an ordinary
+// word.
 func (l *pseudonymTable) collectQualifier(part string) {
 	if len(part) >= minEmbeddedLength && !vocabulary[part] && !l.isExempt(part) {
 		l.fragments[part] = true
@@ -147,10 +153,10 @@ func (l *pseudonymTable) initZOS(t *Transcript) {
 
 // rewriteListcatLine rewrites a line of a catalog listing (IDCAMS LISTCAT), in which
 // dashes join each label to its value, as in VOLSER------MQV001.
-func (s *scrubber) rewriteListcatLine(line string) string {
+func (s *anonymiser) rewriteListcatLine(line string) string {
 	var out strings.Builder
 	end := 0
-	for _, m := range listcatField.FindAllStringSubmatchIndex(line, -1) {
+	for _, m := range listcatField.FindAllStringSubmatchIndex(line, -1) { // m holds the offsets of the three groups
 		out.WriteString(s.rewriteFreeText(line[end:m[0]], lenient))
 		label, value := line[m[2]:m[3]], line[m[6]:m[7]]
 		switch {
@@ -169,7 +175,7 @@ func (s *scrubber) rewriteListcatLine(line string) string {
 
 // rewriteZOSLine rewrites the names that z/OS output identifies only by position, then
 // treats the line like any other output.
-func (s *scrubber) rewriteZOSLine(line string) string {
+func (s *anonymiser) rewriteZOSLine(line string) string {
 	if m := hardcopyLinePrefix.FindStringSubmatch(line); m != nil {
 		line = m[1] + s.rewriteIfName(m[2]) + m[3] + s.rewriteJob(m[4]) + m[5] + line[len(m[0]):]
 	}
@@ -185,16 +191,17 @@ func (s *scrubber) rewriteZOSLine(line string) string {
 }
 
 // rewriteJob rewrites a job name. A job number, such as STC01234, is kept.
-func (s *scrubber) rewriteJob(name string) string {
-	if bare := strings.TrimLeft(name, "STCJOBU"); strings.Trim(bare, "0123456789") == "" {
+func (s *anonymiser) rewriteJob(name string) string {
+	if rest := strings.TrimLeft(name, "STCJOBU"); strings.Trim(rest, "0123456789") == "" {
 		return name
 	}
 	return s.rewriteIfName(name)
 }
 
-// rewriteXCFLine rewrites coupling facility output. Structure names begin with the group
-// name; connector names consist of the group, the queue manager and a number.
-func (s *scrubber) rewriteXCFLine(line string) string {
+// rewriteXCFLine rewrites a line of output from D XCF,STR, which displays coupling
+// facility structures. Structure names begin with the group name. A connection name
+// consists of CSQE, the group, the queue manager and a number.
+func (s *anonymiser) rewriteXCFLine(line string) string {
 	line = xcfStructureField.ReplaceAllStringFunc(line, func(text string) string {
 		m := xcfStructureField.FindStringSubmatch(text)
 		return m[1] + s.rewriteXCFStructure(m[2])
@@ -212,7 +219,7 @@ func (s *scrubber) rewriteXCFLine(line string) string {
 
 // rewriteXCFStructure rewrites a structure name as the coupling facility shows it: the
 // group name, padded with @ to four characters, followed by MQ's name for the structure.
-func (s *scrubber) rewriteXCFStructure(name string) string {
+func (s *anonymiser) rewriteXCFStructure(name string) string {
 	for _, group := range s.pseudonyms.groups {
 		const groupWidth = 4
 		prefix := group + strings.Repeat("@", max(0, groupWidth-len(group)))
@@ -224,7 +231,7 @@ func (s *scrubber) rewriteXCFStructure(name string) string {
 }
 
 // rewritePaddedName rewrites a name that is padded with @.
-func (s *scrubber) rewritePaddedName(name string) string {
-	bare := strings.TrimRight(name, "@")
-	return s.rewriteName(bare) + name[len(bare):]
+func (s *anonymiser) rewritePaddedName(name string) string {
+	unpadded := strings.TrimRight(name, "@")
+	return s.rewriteName(unpadded) + name[len(unpadded):]
 }

@@ -9,6 +9,9 @@ import (
 	"unicode/utf8"
 )
 
+// This file encodes and decodes bodies. A body is the text of a response, which follows
+// its header line in a transcript file. It is written as plain lines or as BASE64.
+
 // base64Width is the line length of written BASE64 bodies, as in MIME.
 const base64Width = 76
 
@@ -26,8 +29,8 @@ func decodeBase64(text []byte) ([]byte, error) {
 	return body, nil
 }
 
-// isPlainText reports whether body round-trips as lines: UTF-8, no carriage returns, and
-// a final newline.
+// isPlainText reports whether body is unchanged by being written and read as lines. It
+// must be UTF-8, have no carriage returns, and end with a newline.
 func isPlainText(body []byte) bool {
 	return len(body) == 0 || utf8.Valid(body) && !bytes.ContainsRune(body, '\r') && bytes.HasSuffix(body, []byte("\n"))
 }

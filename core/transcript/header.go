@@ -14,10 +14,11 @@ import (
 // headerPrefix begins every header line.
 const headerPrefix = ">>>"
 
-// header is a parsed header line: its entry and, for a block, the source of its body.
+// header is a parsed header line. It starts either a directive, which has no body, or a
+// block, which is a query followed by its response (the body).
 type header struct {
 	entry      entry
-	attachment string // file next to the transcript that holds the body; empty if the body follows
+	attachment string // name of the file next to the transcript that holds the body; empty if the body follows the header
 	// the body is BASE64-encoded
 	isBase64 bool
 }
@@ -51,9 +52,9 @@ func parseHeader(line string) (header, error) {
 		return header{entry: directive}, err
 	case "ERROR":
 		language, rest := cutWord(rest)
-		return parseBlockHeader(language, rest, true)
+		return parseBlockHeader(&block{language: mq.Language(language), failed: true}, rest)
 	default:
-		return parseBlockHeader(keyword, rest, false)
+		return parseBlockHeader(&block{language: mq.Language(keyword)}, rest)
 	}
 }
 
@@ -72,12 +73,11 @@ func cutWord(line string) (word, rest string) {
 	return line, ""
 }
 
-// parseBlockHeader parses the rest of a block's header, "QM: query [= NAME] [BASE64]". failed
-// is true for an ERROR block.
-func parseBlockHeader(language, rest string, failed bool) (header, error) {
-	b := &block{language: mq.Language(language), failed: failed}
+// parseBlockHeader parses the rest of a block's header, "QM: query [= NAME] [BASE64]",
+// and stores the queue manager and the query in b.
+func parseBlockHeader(b *block, rest string) (header, error) {
 	if !b.language.Known() {
-		return header{}, fmt.Errorf("%q is neither a language nor a directive", language)
+		return header{}, fmt.Errorf("%q is neither a language nor a directive", b.language)
 	}
 	h := header{entry: b}
 	rest = strings.TrimSpace(rest)
@@ -99,13 +99,13 @@ func parseBlockHeader(language, rest string, failed bool) (header, error) {
 		return header{}, fmt.Errorf("header of %q has extra text after \"= NAME BASE64\"", b.text)
 	}
 	if b.text == "" && !isQueryOptional(b.language) {
-		return header{}, fmt.Errorf("%s %s has no query: add it after a colon", language, b.manager)
+		return header{}, fmt.Errorf("%s %s has no query: add it after a colon", b.language, b.manager)
 	}
 	return h, nil
 }
 
-// isQueryOptional reports whether a header may omit the query, as for agent state and
-// unsolicited messages.
+// isQueryOptional reports whether a header may omit the query. This is allowed for the
+// agent's own data, such as holds, and for the system log.
 func isQueryOptional(language mq.Language) bool {
 	return language.ServedByAgent() || language == mq.Syslog
 }
@@ -180,7 +180,7 @@ func describeClockError(text string, err error) string {
 }
 
 // withFixedZone returns at with the same offset in a fixed zone. An offset with seconds
-// cannot be written and becomes UTC.
+// cannot be written in a transcript, so such a time is converted to UTC.
 func withFixedZone(at time.Time) time.Time {
 	_, offset := at.Zone()
 	if offset == 0 || offset%60 != 0 {

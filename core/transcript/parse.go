@@ -15,15 +15,15 @@ import (
 	"unicode/utf8"
 )
 
-// maxSize limits a transcript and each attached file. The largest bodies, error logs, are
-// a few MiB.
+// maxSize limits the size of a transcript and of each attached file. The largest
+// responses, which are error logs, have a few MiB.
 const maxSize = 256 << 20
 
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
-// Parse reads a transcript. The name is used in messages. Attach returns the contents of
-// a file in the transcript's directory, for headers that end with "= NAME"; if it is nil,
-// such headers are errors.
+// Parse reads a transcript. The name is used in messages. The attach function returns the
+// contents of a file in the transcript's directory, for headers that end with "= NAME".
+// If attach is nil, such headers are errors.
 //
 // Invalid input yields a [SyntaxError] and never a partial transcript, because a plan
 // from incomplete data could delete too much.
@@ -61,8 +61,8 @@ func sizeOf(r io.Reader) int64 {
 // readAll reads up to maxSize+1 bytes. It allocates the expected size up front:
 // transcripts of large groups have many megabytes, and growing the buffer takes longer
 // than reading them.
-func readAll(r io.Reader, expected int64) ([]byte, error) {
-	text := make([]byte, min(expected, maxSize)+1)
+func readAll(r io.Reader, expectedSize int64) ([]byte, error) {
+	text := make([]byte, min(expectedSize, maxSize)+1)
 	for n := 0; ; {
 		if n == len(text) {
 			more, err := io.ReadAll(io.LimitReader(r, maxSize+1-int64(n)))
@@ -79,7 +79,9 @@ func readAll(r io.Reader, expected int64) ([]byte, error) {
 	}
 }
 
-// parser collects entries line by line.
+// parser collects entries line by line. An entry starts with a header line and is either
+// a directive or a block, which is a query with its response (the body). See
+// docs/transcript.md.
 type parser struct {
 	file         string
 	attach       func(name string) ([]byte, error)
@@ -89,7 +91,7 @@ type parser struct {
 
 	current          *header // the block being read; nil before the first and after a directive
 	seenBlock        bool    // after the first block, text outside a body is an error
-	body             []byte  // of the current block; overwrites input that was already consumed
+	body             []byte  // body of the current block; reuses the memory of input that was already parsed
 	endedWithNewline bool    // the last line read ended with a newline
 }
 
@@ -105,7 +107,8 @@ func (p *parser) parseLines(text []byte) error {
 			return err
 		}
 	}
-	return p.finishBlock(true)
+	const atEOF = true
+	return p.finishBlock(atEOF)
 }
 
 func (p *parser) parseLine(line int, text []byte) error {
@@ -126,7 +129,8 @@ func (p *parser) parseLine(line int, text []byte) error {
 }
 
 func (p *parser) parseHeaderLine(line int, text string) error {
-	if err := p.finishBlock(false); err != nil {
+	const atEOF = false
+	if err := p.finishBlock(atEOF); err != nil {
 		return err
 	}
 	h, err := parseHeader(text)
@@ -197,11 +201,14 @@ func (p *parser) readAttached(name string) ([]byte, error) {
 }
 
 // checkDeclarations checks that each name is declared once, that zones and members refer
-// to declared names, and that no agent-state block would be ignored. A declaration may
-// follow its use.
+// to declared names, and that no block of agent state would be ignored (see
+// [checkAgentBlocks]). A declaration may follow its use.
 func (p *parser) checkDeclarations() error {
 	names, groups := map[string]bool{}, map[string]bool{}
 	members := map[member]bool{}
+	// Each rule returns the problem with an entry, or "". A rule is applied to all
+	// entries before the next rule starts, because it collects the names that the later
+	// rules need.
 	rules := []func(e entry) string{
 		func(e entry) string {
 			d, ok := e.(*target)

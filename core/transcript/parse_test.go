@@ -38,7 +38,8 @@ func mustQuery(t *testing.T, p *Player, language mq.Language, manager, text stri
 	return string(got.Body)
 }
 
-// TestGrammar checks each rule of the format in docs/transcript.md.
+// TestGrammar checks each rule of the format in docs/transcript.md. In every case, want
+// is the body (the response) of the query for the file /etc/x.
 func TestGrammar(t *testing.T) {
 	const header = ">>> FILE QM1: /etc/x\n"
 	tests := map[string]struct {
@@ -94,28 +95,28 @@ func TestSyntaxErrors(t *testing.T) {
 		"no queue manager":                  {">>> MQSC : DISPLAY QMGR\n", 1, "names no queue manager"},
 		"two words for a name":              {">>> MQSC QM 1: DISPLAY QMGR\n", 1, "one word"},
 		"no query":                          {">>> MQSC QM1\n", 1, "has no query"},
-		"path for a file":                   {">>> FILE Q: x = a/b\n", 1, "not a plain file name"},
-		"parent for a file":                 {">>> FILE Q: x = ..\n", 1, "not a plain file name"},
-		"backslash for a file":              {">>> FILE Q: x = a\\b\n", 1, "not a plain file name"},
-		"absolute file":                     {">>> FILE Q: x = /etc/passwd\n", 1, "not a plain file name"},
-		"two files":                         {">>> FILE Q: x = A = B\n", 1, "has extra text"},
+		"attachment name with a slash":      {">>> FILE Q: x = a/b\n", 1, "not a plain file name"},
+		"attachment name is ..":             {">>> FILE Q: x = ..\n", 1, "not a plain file name"},
+		"attachment name with a backslash":  {">>> FILE Q: x = a\\b\n", 1, "not a plain file name"},
+		"absolute attachment path":          {">>> FILE Q: x = /etc/passwd\n", 1, "not a plain file name"},
+		"two attachments":                   {">>> FILE Q: x = A = B\n", 1, "has extra text"},
 		"BASE64 twice":                      {">>> FILE Q: x BASE64 BASE64\nAAH/\n", 1, "has extra text"},
-		"missing file":                      {"\n\n>>> FILE Q: x = GONE\n", 3, "file GONE: file does not exist"},
-		"body under a file":                 {">>> FILE Q: x = BODY\na\n", 2, "the body is in the file BODY"},
+		"missing attachment":                {"\n\n>>> FILE Q: x = GONE\n", 3, "file GONE: file does not exist"},
+		"inline body after an attachment":   {">>> FILE Q: x = BODY\na\n", 2, "the body is in the file BODY"},
 		"BASE64 truncated inside a group":   {">>> FILE Q: x BASE64\nAAH\n", 1, "may be truncated"},
 		"BASE64 truncated after a group":    {">>> FILE Q: x BASE64\nAAH/", 1, "ends inside this BASE64 body"},
 		"BASE64 truncated after the header": {">>> FILE Q: x BASE64\n", 1, "may be truncated"},
 		"not UTF-8":                         {">>> FILE Q: x\na\n\xff\n", 3, "not UTF-8"},
 		"unescaped backslash":               {">>> FILE Q: x\n\\a\n", 2, `escaped with another \`},
-		"two queue managers":                {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
-		"group and manager":                 {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
-		"platform":                          {">>> QMGR Q vms\n", 1, "vms"},
+		"queue manager declared twice":      {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
+		"group named like a queue manager":  {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
+		"unknown platform":                  {">>> QMGR Q vms\n", 1, "vms"},
 		"group not on zos":                  {">>> QSG Q ibmi\n", 1, "on zos"},
 		"platform missing":                  {">>> QMGR Q\n", 1, "invalid QMGR directive"},
 		"clock without offset":              {">>> CLOCK 2026-05-28T02:00:00\n", 1, "is not a time"},
 		"clock without time":                {">>> CLOCK\n", 1, "invalid CLOCK directive"},
 		"clock with invalid day":            {">>> CLOCK Q 2026-02-30T02:00:00Z\n", 1, "is not a time"},
-		"zone":                              {">>> QMGR Q ibmi\n>>> ZONE Q Europe/Nowhere\n", 2, "zone of Q"},
+		"unknown zone":                      {">>> QMGR Q ibmi\n>>> ZONE Q Europe/Nowhere\n", 2, "zone of Q"},
 		"zone Local":                        {">>> QMGR Q ibmi\n>>> ZONE Q Local\n", 2, "Local"},
 		"zone of undeclared name":           {">>> ZONE Q Europe/Berlin\n", 1, "zone of Q"},
 		"member of undeclared group":        {">>> MEMBER Q G active\n", 1, "no QSG line"},
@@ -166,11 +167,11 @@ func TestOpenReadsOnlyRegularAttachments(t *testing.T) {
 		t.Fatal(err)
 	}
 	if body := mustQuery(t, got.Player(), mq.File, "Q", "x"); body != "log\n" {
-		t.Errorf("body %q", body)
+		t.Errorf("body = %q, want the contents of AMQERR01.LOG", body)
 	}
 	for _, name := range []string{"link.mqt", "dir.mqt", "gone.mqt"} {
 		if _, err := Open(filepath.Join(dir, name)); err == nil {
-			t.Errorf("%s was read", name)
+			t.Errorf("Open(%s) succeeded, want an error", name)
 		}
 	}
 }
@@ -198,11 +199,13 @@ x
 	if diff := cmp.Diff(want, got.Targets()); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff([]Member{{"QM01", true}, {"QM02", false}}, got.Members("QSG1")); diff != "" {
+	if diff := cmp.Diff([]Member{{QueueManager: "QM01", Active: true}, {QueueManager: "QM02", Active: false}}, got.Members("QSG1")); diff != "" {
 		t.Error(diff)
 	}
 }
 
+// A queue manager's own CLOCK line takes precedence. Other queue managers use the last
+// CLOCK line without a name.
 func TestClock(t *testing.T) {
 	got, err := parseText(">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> CLOCK Q 2026-05-28T03:00:00Z\n>>> CLOCK 2026-05-28T04:00:00Z\n", nil)
 	if err != nil {
@@ -234,6 +237,8 @@ func canonicalText(t interface{ Fatal(...any) }, transcript *Transcript) string 
 	return out.String()
 }
 
+// Invalid input gives a SyntaxError. Valid input is unchanged by being written and parsed
+// again.
 func FuzzParse(f *testing.F) {
 	sample, err := os.ReadFile("testdata/orders.mqt")
 	if err != nil {
@@ -282,13 +287,13 @@ func dumpEntries(t *Transcript) []string {
 // reader splits the data.
 func TestReadAll(t *testing.T) {
 	text := []byte(strings.Repeat("0123456789", 100))
-	for _, expected := range []int64{0, 1, 999, 1000, 1001, 5000} {
+	for _, expectedSize := range []int64{0, 1, 999, 1000, 1001, 5000} {
 		for name, r := range map[string]io.Reader{
-			"whole": bytes.NewReader(text), "bytes": iotest.OneByteReader(bytes.NewReader(text)),
-			"end with data": iotest.DataErrReader(bytes.NewReader(text)),
+			"one read": bytes.NewReader(text), "one byte per read": iotest.OneByteReader(bytes.NewReader(text)),
+			"EOF with the last data": iotest.DataErrReader(bytes.NewReader(text)),
 		} {
-			if got, err := readAll(r, expected); err != nil || !bytes.Equal(got, text) {
-				t.Errorf("%s, %d expected: %d bytes, %v", name, expected, len(got), err)
+			if got, err := readAll(r, expectedSize); err != nil || !bytes.Equal(got, text) {
+				t.Errorf("%s, expected size %d: got %d bytes, %v; want the whole input", name, expectedSize, len(got), err)
 			}
 		}
 	}
@@ -296,16 +301,18 @@ func TestReadAll(t *testing.T) {
 
 // Truncated input is never mistaken for complete input.
 func TestReadAllReportsErrors(t *testing.T) {
-	for _, expected := range []int64{0, 4, 100} {
+	for _, expectedSize := range []int64{0, 4, 100} {
 		for _, readErr := range []error{io.ErrUnexpectedEOF, errors.New("the disk is gone")} {
 			r := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(readErr))
-			if _, err := readAll(r, expected); !errors.Is(err, readErr) {
-				t.Errorf("%d expected: %v instead of %v", expected, err, readErr)
+			if _, err := readAll(r, expectedSize); !errors.Is(err, readErr) {
+				t.Errorf("expected size %d: got error %v, want %v", expectedSize, err, readErr)
 			}
 		}
 	}
 }
 
+// Malformed headers and undeclared names cause warnings, and the sample transcripts cause
+// none.
 func TestWarnings(t *testing.T) {
 	got, err := parseText(strings.Join([]string{
 		">> QMGR BILLING ibmi",
@@ -329,13 +336,13 @@ func TestWarnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	header := func(line int, word string) string {
+	malformedHeaderWarning := func(line int, word string) string {
 		return fmt.Sprintf("t.mqt:%d: not a header: a header begins with >>> at the start of the line, as in >>> %s", line, word)
 	}
 	undeclared := " is not declared by a QMGR, QSG or MEMBER line, so plans ignore its data"
 	want := []string{
-		header(1, "QMGR"), "t.mqt:5: orders" + undeclared + "; did you mean ORDERS?",
-		header(7, "SQL"), header(8, "MQSC"), header(9, "ERROR"), "t.mqt:15: PAYROLL" + undeclared,
+		malformedHeaderWarning(1, "QMGR"), "t.mqt:5: orders" + undeclared + "; did you mean ORDERS?",
+		malformedHeaderWarning(7, "SQL"), malformedHeaderWarning(8, "MQSC"), malformedHeaderWarning(9, "ERROR"), "t.mqt:15: PAYROLL" + undeclared,
 	}
 	if diff := cmp.Diff(want, got.Warnings()); diff != "" {
 		t.Error(diff)
@@ -346,12 +353,13 @@ func TestWarnings(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(clean.Warnings()) > 0 {
-			t.Errorf("%s: %q", path, clean.Warnings())
+			t.Errorf("%s has unexpected warnings: %q", path, clean.Warnings())
 		}
 	}
 }
 
-// Errors show a realistic example, never Go's reference time.
+// The error for an invalid CLOCK line shows a realistic example, never Go's reference
+// time (2006-01-02).
 func TestClockErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"2026-05-28T02:00:00":       `"2026-05-28T02:00:00" is not a time: the offset from UTC is missing; write date, T, time and the offset from UTC, as in 2026-05-28T02:00:00+02:00`,
@@ -375,30 +383,32 @@ func TestParseCollectorOutput(t *testing.T) {
 	}
 	targets := got.Targets()
 	if len(targets) != 1 || targets[0].Name != "ORDERS" || targets[0].Library != "QMORDERS" || targets[0].Zone != "Europe/Berlin" {
-		t.Errorf("targets %+v", targets)
+		t.Errorf("targets = %+v, want ORDERS with library QMORDERS in Europe/Berlin", targets)
 	}
 	p := got.Player()
 	userSpace := encodeEBCDIC("AMQA000008QMORDERS  20260527140535123")
 	for range 2 {
 		if body := mustQuery(t, p, mq.UsrSpc, "ORDERS", "QMORDERS/AMQJRNINF"); body != string(userSpace) {
-			t.Errorf("user space %x", body)
+			t.Errorf("user space = %x, want %x", body, userSpace)
 		}
 	}
 	messages := mustQuery(t, p, mq.SQL, "ORDERS", "QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QMORDERS' MESSAGE_QUEUE_NAME='QMQMMSG'")
 	if strings.Count(messages, "\n") != 2 || !strings.Contains(messages, `""2026-05-27"", 14.05.35  >>> in AMQA000008 \end"`) {
-		t.Errorf("messages\n%s", messages)
+		t.Errorf("want a heading and one message with its special characters, got\n%s", messages)
 	}
 	if receivers := mustQuery(t, p, mq.SQL, "ORDERS", "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QMORDERS'"); strings.Count(receivers, "\n") != 4 {
-		t.Errorf("receivers\n%s", receivers)
+		t.Errorf("want a heading and three receivers, got\n%s", receivers)
 	}
 	if _, err := p.Query(t.Context(), mq.Query{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.REMOTE_JOURNAL_INFO"}); err == nil || !strings.Contains(err.Error(), "SQL0204") {
-		t.Errorf("a missing service: %v", err)
+		t.Errorf("query for a missing SQL service: got %v, want error SQL0204", err)
 	}
 	if renamed := mustAnonymise(t, got).Targets(); renamed[0].Library != "QM"+renamed[0].Name || renamed[0].Name == "ORDERS" {
-		t.Errorf("anonymised %+v", renamed)
+		t.Errorf("anonymised targets = %+v, want a new name and a matching library", renamed)
 	}
 }
 
+// Errors and warnings never repeat control characters from the file. Each case is named
+// after the place or the kind of the control character.
 func TestErrorsEscapeControlCharacters(t *testing.T) {
 	const escape = "\x1b[31m"
 	for name, text := range map[string]string{
@@ -420,16 +430,16 @@ func TestErrorsEscapeControlCharacters(t *testing.T) {
 	} {
 		_, err := parseText(text, nil)
 		if err == nil || strings.ContainsFunc(err.Error(), func(r rune) bool { return r != ' ' && isControl(r) || r == '\u2028' }) {
-			t.Errorf("%s: %q", name, err)
+			t.Errorf("%s: got %q, want an error without control characters", name, err)
 		}
 	}
 	_, err := Parse("na"+escape+"me", strings.NewReader(">>> X\n"), nil)
 	if want := `na\x1b[31mme:1: header: "X" is neither a language nor a directive`; err == nil || err.Error() != want {
-		t.Errorf("%q, want %q", err, want)
+		t.Errorf("got error %q, want %q", err, want)
 	}
 	got, err := Parse("na"+escape+"me", strings.NewReader(">> QMGR A ibmi\n"), nil)
 	if err != nil || len(got.Warnings()) != 1 || strings.Contains(got.Warnings()[0], escape) {
-		t.Errorf("%q, %v", got.Warnings(), err)
+		t.Errorf("got warnings %q and error %v; want one warning without control characters", got.Warnings(), err)
 	}
 }
 

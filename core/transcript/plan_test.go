@@ -32,6 +32,7 @@ func journalPlan(t *testing.T, transcript *Transcript) string {
 // text, so it is removed before plans are compared.
 var holdReason = regexp.MustCompile(`hold 7 [^})]*`)
 
+// An anonymised IBM i transcript yields the same plan as the original, apart from names.
 func TestAnonymisePreservesJournalPlan(t *testing.T) {
 	for _, path := range []string{"testdata/orders.mqt", "../collector/testdata/orders.mqt", "../../examples/orders.mqt"} {
 		original, err := Open(path)
@@ -46,6 +47,7 @@ func TestAnonymisePreservesJournalPlan(t *testing.T) {
 	}
 }
 
+// A recording of the queries for a plan, once written and parsed, yields the same plan.
 func TestRecordingReproducesPlan(t *testing.T) {
 	original := openOrders(t)
 	r := NewRecorder(original.Player(), original.Targets())

@@ -12,12 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Player answers queries from a transcript. Like a connection to a real system, it
-// classifies each query first and rejects any that is not a read-only display command.
+// Player answers queries from the blocks of a transcript; a block is a query with its
+// response. Like a connection to a real system, the player classifies each query first
+// and rejects any that is not a read-only display command.
 type Player struct {
-	exact    map[queryKey][]response // by query text
-	general  map[queryKey][]response // blocks that name only a verb and object
-	listcats map[string][]response   // LISTCAT ENTRIES blocks, by queue manager
+	exact    map[queryKey][]response // all blocks, by the full text of their query
+	general  map[queryKey][]response // blocks whose query has only a verb and an object; see generalKey
+	listcats map[string][]response   // blocks that list named z/OS data sets, by queue manager; see isListcatEntries
 
 	mu     sync.Mutex
 	counts map[queryKey]int // number of times each query was sent
@@ -30,6 +31,7 @@ type queryKey struct {
 	text     string
 }
 
+// response is a block and the time at which it was recorded.
 type response struct {
 	block *block
 	at    time.Time
@@ -49,7 +51,7 @@ func (t *Transcript) Player() *Player {
 			if key, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
 				p.general[key] = append(p.general[key], found)
 			}
-			if e.listsEntries() && !e.failed {
+			if e.isListcatEntries() && !e.failed {
 				p.listcats[e.manager] = append(p.listcats[e.manager], found)
 			}
 		}
@@ -70,19 +72,23 @@ func (b *block) generalKey() (queryKey, bool) {
 	return queryKey{language: b.language, manager: b.manager, text: classify.Fold(form)}, form != ""
 }
 
-// Query returns the body of the block with the same query text, ignoring case and white
-// space. If there is none, it uses a block that names only the verb and object, and then
-// a block without a query. If there is still none, a LISTCAT ENTRIES query gets all
-// LISTCAT ENTRIES blocks combined. A repeated query gets the next matching block each
-// time, and then the last one again. A query for parts of HISTORY gets all of it. Queue
-// manager names are case-sensitive, as in MQ.
+// Query returns the body of the block that matches q. It tries these in order:
 //
-// Response.At is the time of the last preceding CLOCK line for the queue manager, else of
-// the last one without a name, else zero.
+//   - a block with the same query text, ignoring case and white space;
+//   - a block that names only the same verb and object;
+//   - a block of the same language without a query;
+//   - for a LISTCAT ENTRIES query, all LISTCAT ENTRIES blocks combined.
+//
+// A repeated query gets the next matching block each time, and then the last block again.
+// A query for some HISTORY samples gets the whole HISTORY block. Queue manager names are
+// case-sensitive, as in MQ.
+//
+// Response.At is the time of the last preceding CLOCK line for the queue manager. If
+// there is none, it is the time of the last CLOCK line without a name, or zero.
 //
 // The error is [mq.RefusedError] for a query that is not a display, [mq.QueryError] for
 // an ERROR block, and [mq.NoResponseError] if no block matches. An unmatched query for
-// agent state gets an empty response instead.
+// agent state, such as holds, gets an empty response instead.
 func (p *Player) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if err := ctx.Err(); err != nil {
 		return mq.Response{}, fmt.Errorf("querying %s: %w", q, err)
@@ -114,8 +120,8 @@ func checkDisplay(q mq.Query) error {
 	return nil
 }
 
-// next returns the next response to q. Each query text has its own counter, so two forms
-// that share a general block both start with its first response.
+// next returns the next response to q. Each query text has its own counter, so two
+// different queries that match the same blocks both start with the first of them.
 func (p *Player) next(q mq.Query) (response, bool) {
 	query := block{language: q.Language, manager: q.QueueManager, text: q.Text}
 	key := query.key()
@@ -126,7 +132,7 @@ func (p *Player) next(q mq.Query) (response, bool) {
 	if len(responses) == 0 {
 		responses = p.exact[queryKey{language: q.Language, manager: q.QueueManager}]
 	}
-	if listed := p.listcats[q.QueueManager]; len(responses) == 0 && len(listed) > 0 && query.listsEntries() {
+	if listed := p.listcats[q.QueueManager]; len(responses) == 0 && len(listed) > 0 && query.isListcatEntries() {
 		return combine(listed), true
 	}
 	if len(responses) == 0 {
@@ -139,13 +145,15 @@ func (p *Player) next(q mq.Query) (response, bool) {
 	return responses[index], true
 }
 
-// listcatEntries matches a LISTCAT that names its data sets.
+// listcatEntries matches a LISTCAT command that names its data sets. LISTCAT lists the
+// z/OS catalog.
 var listcatEntries = regexp.MustCompile(`(?i)^\s*LISTC(AT)?\s+ENT(RIES|RY)?\s*\(`)
 
-// listsEntries reports whether b is a LISTCAT of named data sets. Such blocks can be
-// combined: the grouping of names into commands is arbitrary, and a listing states
-// whether each name is cataloged, so an unlisted name is not mistaken for a missing one.
-func (b *block) listsEntries() bool {
+// isListcatEntries reports whether b is a LISTCAT of named data sets. Such blocks can be
+// combined, because it does not matter how the names were divided among commands. A
+// listing says explicitly when a data set is not cataloged, so a name that no listing
+// mentions is not mistaken for a missing data set.
+func (b *block) isListcatEntries() bool {
 	return b.language == mq.IDCAMS && listcatEntries.MatchString(b.text)
 }
 

@@ -11,6 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// playerTranscript has repeated queries, queries with and without parameters, and CLOCK
+// lines between them. Each line that starts with >>> is a header, and the text after a
+// query is its response.
 const playerTranscript = `>>> QMGR QM1 multiplatforms
 >>> MQSC QM1: DISPLAY QMSTATUS
 any form
@@ -33,6 +36,9 @@ held
 noted
 `
 
+// The player returns the matching responses in order and then repeats the last. A query
+// without an exact match uses the block that has only its verb and object. A query for
+// agent state without a matching block gets an empty response.
 func TestPlayer(t *testing.T) {
 	transcript, err := parseText(playerTranscript, nil)
 	if err != nil {
@@ -58,7 +64,7 @@ func TestPlayer(t *testing.T) {
 		p := transcript.Player()
 		for i, want := range test.want {
 			if got := mustQuery(t, p, test.language, "QM1", test.text); got != want {
-				t.Errorf("%s %q time %d: %q, want %q", test.language, test.text, i+1, got, want)
+				t.Errorf("%s %q, response %d = %q, want %q", test.language, test.text, i+1, got, want)
 			}
 		}
 	}
@@ -74,7 +80,7 @@ func TestQueryFormsHaveSeparateCounters(t *testing.T) {
 	p := transcript.Player()
 	for _, text := range []string{"QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='A'", "QSYS2.JOURNAL_INFO JOURNAL_LIBRARY='B'"} {
 		if got := mustQuery(t, p, mq.SQL, "QM1", text); got != "first\n" {
-			t.Errorf("%s: %q", text, got)
+			t.Errorf("%s: got %q, want the first response", text, got)
 		}
 	}
 }
@@ -91,7 +97,7 @@ func TestPlayerErrors(t *testing.T) {
 	}
 	var failed *mq.QueryError
 	if err := query(mq.MQSC, "QM1", "DISPLAY LOG"); !errors.As(err, &failed) || string(failed.Body) != "AMQ8405I: syntax\n" {
-		t.Errorf("ERROR block: %v", err)
+		t.Errorf("ERROR block: got %v, want a QueryError with the block's body", err)
 	}
 	var unanswered *mq.NoResponseError
 	for _, manager := range []string{"QM2", "qm1"} {
@@ -109,10 +115,12 @@ func TestPlayerErrors(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := p.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled context: %v", err)
+		t.Errorf("cancelled context: got %v, want context.Canceled", err)
 	}
 }
 
+// A response has the time of the last CLOCK line before its block. A queue manager's own
+// CLOCK line takes precedence over a line without a name.
 func TestResponseTimes(t *testing.T) {
 	transcript, err := parseText(playerTranscript+">>> MQSC QM2: DISPLAY QMSTATUS\nx\n", nil)
 	if err != nil {
@@ -122,16 +130,17 @@ func TestResponseTimes(t *testing.T) {
 	for _, test := range []struct{ manager, text, want string }{
 		{"QM1", "DISPLAY QMSTATUS LOG", "0001-01-01T00:00:00Z"}, // before any CLOCK
 		{"QM1", "DISPLAY QMSTATUS LOG", "2026-05-28T02:00:00Z"}, // the CLOCK without a name
+		// an ERROR block, whose time is not checked
 		{"QM1", "DISPLAY LOG", ""},
 		{"QM2", "DISPLAY QMSTATUS", "2026-05-28T04:00:00Z"},
 	} {
 		got, err := p.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: test.manager, Text: test.text})
 		if test.want != "" && (err != nil || got.At.Format(time.RFC3339) != test.want) {
-			t.Errorf("%v: at %s, %v", test, got.At, err)
+			t.Errorf("%s %s: got time %s, %v; want %s", test.manager, test.text, got.At, err, test.want)
 		}
 	}
 	if got, err := p.Query(context.Background(), mq.Query{Language: mq.Hold, QueueManager: "QM1", Text: "holds"}); err != nil || got.At.Hour() != 3 {
-		t.Errorf("QM1's own clock: %s, %v", got.At, err)
+		t.Errorf("got time %s, %v; want 03:00 from QM1's own CLOCK line", got.At, err)
 	}
 }
 
@@ -166,6 +175,6 @@ func TestPlayerIsSafeForConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 	if seen["log 1\n"] != 1 || seen["log 2\n"] != 19 {
-		t.Errorf("response counts: %v", seen)
+		t.Errorf("response counts = %v, want the first response once and the second 19 times", seen)
 	}
 }

@@ -23,10 +23,12 @@ type Recorder struct {
 	events []event
 }
 
-// event is one query and its outcome.
+// event is one query and its outcome. The embedded block holds the query and the
+// response.
 type event struct {
 	block
-	at         time.Time
+	at time.Time
+	// the query was refused or got no response
 	unanswered bool
 }
 
@@ -35,8 +37,8 @@ func NewRecorder(querier mq.Querier, targets []mq.Target) *Recorder {
 	return &Recorder{querier: querier, targets: targets}
 }
 
-// Query forwards q and returns the result unchanged. A query for parts of HISTORY is
-// widened to all samples of those kinds.
+// Query forwards q and returns the result unchanged. A query for selected HISTORY samples
+// is widened to all samples of those kinds (see [widenHistoryQuery]).
 func (r *Recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	got, err := r.querier.Query(ctx, widenHistoryQuery(q))
 	if e, ok := newEvent(storedQuery(q), got, err); ok {
@@ -49,11 +51,11 @@ func (r *Recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return got, err
 }
 
-// mergeHistory merges part into the last HISTORY response. It returns false if there is
-// none.
+// mergeHistory merges the rows of a partial HISTORY response into the last recorded
+// HISTORY response. It returns false if none was recorded.
 func (r *Recorder) mergeHistory(part event) bool {
 	for i := range slices.Backward(r.events) {
-		if e := &r.events[i]; e.language == part.language && e.manager == part.manager && e.isAgentQuery() && !e.failed && !e.unanswered {
+		if e := &r.events[i]; e.language == part.language && e.manager == part.manager && e.hasStandardAgentQuery() && !e.failed && !e.unanswered {
 			e.body = mergeRows(e.body, part.body)
 			return true
 		}
@@ -61,8 +63,8 @@ func (r *Recorder) mergeHistory(part event) bool {
 	return false
 }
 
-// newEvent records an outcome. It returns false if the context ended, which says nothing
-// about the system.
+// newEvent returns the event for the outcome of q. It returns false if the context was
+// cancelled or expired, because that outcome says nothing about the system.
 func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
 	e := event{block: block{language: q.Language, manager: q.QueueManager, text: oneLine(q.Text)}}
 	var (
@@ -94,22 +96,24 @@ func oneLine(text string) string {
 // Transcript returns the recording so far, with a CLOCK line wherever the response time
 // changes.
 //
-// The format has only one kind of error, so a timeout replays as a failure. A refused or
-// unanswered query is omitted and replays as unanswered; if another block would match it,
-// it becomes an ERROR block, so that it never appears answered. If agent state changed,
-// only the last response or the last failure is kept, because [Parse] rejects conflicting
-// ones.
+// The format has only one kind of error, so a timeout is replayed as a failure. A refused
+// or unanswered query is omitted and is replayed as unanswered. However, if a player
+// would answer that query from another block, it is written as an ERROR block, so that it
+// never appears to be answered.
+//
+// If agent state, such as the holds, changed during the recording, only the last response
+// or the last failure is kept, because [Parse] rejects conflicting blocks.
 func (r *Recorder) Transcript() *Transcript {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := &Transcript{entries: declarations(r.targets)}
-	answered, listed := map[queryKey]bool{}, map[string]bool{}
+	answered, hasListcat := map[queryKey]bool{}, map[string]bool{}
 	for _, e := range r.events {
 		if e.unanswered {
 			continue
 		}
 		answered[e.key()] = true
-		listed[e.manager] = listed[e.manager] || e.listsEntries()
+		hasListcat[e.manager] = hasListcat[e.manager] || e.isListcatEntries()
 		if key, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
 			answered[key] = true
 		}
@@ -120,7 +124,7 @@ func (r *Recorder) Transcript() *Transcript {
 			continue
 		}
 		if e.unanswered {
-			if matchesListing := listed[e.manager] && e.listsEntries(); !matchesListing && !wouldMatch(answered, e.block) {
+			if matchesListcat := hasListcat[e.manager] && e.isListcatEntries(); !matchesListcat && !wouldMatch(answered, e.block) {
 				continue
 			}
 			e.failed, e.body = true, []byte("not answered\n")
@@ -142,11 +146,11 @@ func (r *Recorder) Transcript() *Transcript {
 // response is empty, because a missing block also replays as empty.
 func (r *Recorder) shouldKeepAgentEvent(i int) bool {
 	e := r.events[i]
-	if !e.isAgentQuery() {
+	if !e.hasStandardAgentQuery() {
 		return e.failed || len(bytes.TrimSpace(e.body)) > 0
 	}
 	for j, other := range r.events {
-		sameQuery := other.language == e.language && other.manager == e.manager && other.isAgentQuery() && !other.unanswered
+		sameQuery := other.language == e.language && other.manager == e.manager && other.hasStandardAgentQuery() && !other.unanswered
 		if sameQuery && !sameResponse(&other.block, &e.block) && (other.failed && !e.failed || j > i && other.failed == e.failed) {
 			return false
 		}
@@ -161,11 +165,12 @@ func sameClock(a, b time.Time) bool {
 	return a.Equal(b) && x == y
 }
 
-// wouldMatch reports whether a player would answer b's query from some block.
+// wouldMatch reports whether a player would answer b's query from a block whose key is in
+// answered.
 func wouldMatch(answered map[queryKey]bool, b block) bool {
-	all := queryKey{language: b.language, manager: b.manager}
+	withoutQuery := queryKey{language: b.language, manager: b.manager}
 	general, ok := b.generalKey()
-	return answered[b.key()] || answered[all] || ok && answered[general]
+	return answered[b.key()] || answered[withoutQuery] || ok && answered[general]
 }
 
 // declarations returns the directives that declare targets. All members are declared

@@ -20,6 +20,7 @@ type fakeQuerier struct {
 	next    int
 }
 
+// reply is a query and its outcome: either a response body with its time, or an error.
 type reply struct {
 	q    mq.Query
 	body []byte
@@ -51,9 +52,9 @@ func drawReply(t *rapid.T) reply {
 		rapid.Map(rapid.StringMatching(`(>>>|\\|a| )*\n`), func(s string) []byte { return []byte(s) }),
 	).Draw(t, "body")
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
-	case 0:
+	case 0: // the query fails
 		r.err = &mq.QueryError{Query: q, Body: body}
-	case 1:
+	case 1: // the query gets no response
 		if !q.Language.ServedByAgent() {
 			r.err = &mq.NoResponseError{Query: q}
 		}
@@ -108,33 +109,36 @@ func withConstantAgentState(replies []reply) []reply {
 	return replies
 }
 
+// checkReply checks that a replayed response and error match the recorded reply.
 func checkReply(t *rapid.T, want reply, got mq.Response, err error) {
-	var failed, wanted *mq.QueryError
+	var gotErr, wantErr *mq.QueryError
 	switch {
 	case want.err == nil:
 		if err != nil || !bytes.Equal(got.Body, want.body) || !got.At.Equal(want.at) {
 			t.Fatalf("%s: %q at %s, %v; want %q at %s", want.q, got.Body, got.At, err, want.body, want.at)
 		}
-	case errors.As(want.err, &wanted):
-		if !errors.As(err, &failed) || !bytes.Equal(failed.Body, wanted.Body) {
+	case errors.As(want.err, &wantErr):
+		if !errors.As(err, &gotErr) || !bytes.Equal(gotErr.Body, wantErr.Body) {
 			t.Fatalf("%s: %v, want %v", want.q, err, want.err)
 		}
 	case err == nil:
-		t.Fatalf("%s: %q, but it was not answered", want.q, got.Body)
+		t.Fatalf("%s: replay returned %q, but the recorded query had no response", want.q, got.Body)
 	}
 }
 
+// The recorder returns responses and errors unchanged. It records a lost connection and a
+// timeout as ERROR blocks, and does not record a cancelled query.
 func TestRecorderPassesThrough(t *testing.T) {
 	lost := errors.New("connection lost")
 	q := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}
 	querier := &fakeQuerier{replies: []reply{{body: []byte("x\n")}, {err: lost}, {err: context.Canceled}, {err: &mq.TimeoutError{Query: q, After: time.Second}}}}
 	r := NewRecorder(querier, []mq.Target{{Name: "G", Platform: mq.ZOS, Group: true, Members: []string{"QM1"}}})
 	if got, err := r.Query(context.Background(), q); err != nil || string(got.Body) != "x\n" {
-		t.Errorf("%q, %v", got.Body, err)
+		t.Errorf("Query = %q, %v; want the response unchanged", got.Body, err)
 	}
 	for _, want := range []error{lost, context.Canceled} {
 		if _, err := r.Query(context.Background(), q); !errors.Is(err, want) {
-			t.Errorf("%v, want %v", err, want)
+			t.Errorf("got error %v, want %v", err, want)
 		}
 	}
 	_, _ = r.Query(context.Background(), q)
@@ -175,7 +179,7 @@ func TestRecorderMergesHistory(t *testing.T) {
 	}
 	for _, text := range []string{"segments", "samples b:largest"} {
 		if got := mustQuery(t, r.Transcript().Player(), mq.History, "QSG1", text); got != "AT,KIND\n1,a\n2,b\n" {
-			t.Errorf("%s: %q", text, got)
+			t.Errorf("%s: got %q, want the merged table", text, got)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// groupExample is a sample transcript of a z/OS queue-sharing group.
 const groupExample = "../../examples/qsg1.mqt"
 
 // readGroup reads the state of the only queue-sharing group in a transcript.
@@ -57,8 +58,8 @@ func valuesWithoutNames(g zos.Group) []string {
 }
 
 // Anonymising removes the names of queue managers, structures, data sets, volumes,
-// systems and connectors, but keeps all values and the relations between names: data sets
-// still match their structure's generic name, and structures the group's name.
+// systems and connections, but keeps all values and the relations between names. For
+// example, the name prefix of a member's archive logs still contains the member's name.
 func TestAnonymiseGroup(t *testing.T) {
 	source, err := transcript.Open(groupExample)
 	if err != nil {
@@ -78,14 +79,14 @@ func TestAnonymiseGroup(t *testing.T) {
 	}
 	before, after := readGroup(t, source), readGroup(t, anonymised)
 	for _, f := range after.Findings {
-		t.Errorf("%s: %s", f.Code, f.Text)
+		t.Errorf("unexpected finding after anonymising: %s: %s", f.Code, f.Text)
 	}
 	if diff := cmp.Diff(valuesWithoutNames(before), valuesWithoutNames(after)); diff != "" {
 		t.Error(diff)
 	}
 	for i, m := range after.Members {
 		if !slices.ContainsFunc(m.Searched, func(prefix string) bool { return strings.Contains(prefix, "."+m.Name+".") }) || len(m.Archives.NonVSAM) != len(before.Members[i].Archives.NonVSAM) {
-			t.Errorf("member %d: archives under %v", i, m.Searched)
+			t.Errorf("member %d: searched the prefixes %v; want the member's name in a prefix and as many archive logs as before", i, m.Searched)
 		}
 	}
 	if len(after.Allocated) != len(before.Allocated) {
@@ -93,7 +94,7 @@ func TestAnonymiseGroup(t *testing.T) {
 	}
 }
 
-// A recording of a group replays to the same observations.
+// Replaying the recording of a group gives the same observations as the original.
 func TestRecordGroup(t *testing.T) {
 	source, err := transcript.Open(groupExample)
 	if err != nil {
@@ -115,7 +116,7 @@ func TestRecordGroup(t *testing.T) {
 	}
 	after := readGroup(t, reparsed)
 	if diff := cmp.Diff(valuesWithoutNames(before), valuesWithoutNames(after)); diff != "" || len(after.Findings) > 0 {
-		t.Errorf("%v %s", after.Findings, diff)
+		t.Errorf("replay has findings %v or different values:\n%s", after.Findings, diff)
 	}
 	if diff := cmp.Diff([]string{"QMA1", "QMA2", "QMBK"}, reparsed.Targets()[0].Members); diff != "" {
 		t.Error(diff)

@@ -22,9 +22,10 @@ type entry any
 type block struct {
 	language mq.Language
 	manager  string
-	text     string // empty matches every query of the language
-	failed   bool   // an ERROR block
-	body     []byte
+	text     string // the query; if empty, the block matches every query of the language
+	failed   bool   // the query failed; the header starts with ERROR
+	// the response
+	body []byte
 }
 
 func (b *block) query() mq.Query {
@@ -74,9 +75,10 @@ func (t *Transcript) Members(group string) []Member {
 }
 
 // Targets returns the declared targets in file order, with their members and time zones.
-// A group without a zone inherits that of its members if they agree. An IBM i queue
-// manager's library is taken from its AMQJRNINF block, if any, so that a non-standard
-// library works on replay.
+// A group without a zone inherits the zone of its members if they all have the same zone.
+//
+// The library of an IBM i queue manager is taken from the query for its AMQJRNINF user
+// space, if there is one, so that a non-standard library works on replay.
 func (t *Transcript) Targets() []mq.Target {
 	zones := t.zones()
 	var targets []mq.Target
@@ -100,8 +102,8 @@ func (t *Transcript) Targets() []mq.Target {
 	return targets
 }
 
-// Clock returns the time of the last CLOCK line for a queue manager, else of the last one
-// without a name. It returns false if there is neither.
+// Clock returns the time of the last CLOCK line for a queue manager or, if there is none,
+// of the last CLOCK line without a name. It returns false if there is neither.
 func (t *Transcript) Clock(manager string) (time.Time, bool) {
 	clocks := clocks{}
 	for _, e := range t.entries {
@@ -113,7 +115,8 @@ func (t *Transcript) Clock(manager string) (time.Time, bool) {
 	return at, !at.IsZero()
 }
 
-// clocks holds the last CLOCK time by queue manager. The empty name applies to all.
+// clocks holds the last CLOCK time by queue manager. The empty name applies to all queue
+// managers.
 type clocks map[string]time.Time
 
 func (c clocks) of(manager string) time.Time {
@@ -147,8 +150,9 @@ func commonZone(members []string, zones map[string]string) string {
 	return found[0]
 }
 
-// library returns the library of the queue manager's AMQJRNINF, or "" if the transcript
-// has none or several.
+// library returns the library named in the queue manager's queries for LIBRARY/AMQJRNINF,
+// the IBM i object that holds its recovery point. It returns "" if the queries name no
+// library or several.
 func (t *Transcript) library(manager string) string {
 	found := ""
 	for _, e := range t.entries {

@@ -10,9 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Warnings returns likely mistakes that are not errors: malformed headers, blocks for
-// undeclared queue managers, and group displays that plans ignore. They are in file order
-// and begin with file:line. A recorded transcript has none.
+// Warnings returns likely mistakes in the transcript file that are not errors: malformed
+// header lines, responses of undeclared queue managers, and responses that the plan for a
+// queue-sharing group would ignore. The warnings are in file order and begin with
+// file:line. A transcript made by a [Recorder] has no warnings.
 func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
 
 // malformedHeader matches a header prefix that is indented, contains blanks or lacks one
@@ -65,10 +66,10 @@ func (p *parser) warnUndeclared(declared []string) {
 // by [classify.Canonical], and captures the object name.
 var structureDisplay = regexp.MustCompile(`^DISPLAY (?:CFSTRUCT|CFSTATUS|SMDSCONN|SMDS|USAGE)\b(?:\(([^)]*)\))?`)
 
-// warnIgnoredGroupBlocks warns of blocks that a plan for a queue-sharing group would
-// never read. Such a plan queries all structures together with (*), so it ignores a block
-// for a single structure. It also sends each query only once, so it ignores a second
-// response.
+// warnIgnoredGroupBlocks warns of blocks (queries with their responses) that a plan for a
+// queue-sharing group would never read. Such a plan queries all coupling facility
+// structures together with (*), so it ignores a block for a single structure. It also
+// sends each query only once, so it ignores a second response.
 func (p *parser) warnIgnoredGroupBlocks() {
 	first := map[queryKey]*block{}
 	for i, e := range p.entries {
@@ -78,7 +79,7 @@ func (p *parser) warnIgnoredGroupBlocks() {
 		}
 		key := b.key()
 		switch found := structureDisplay.FindStringSubmatch(key.text); {
-		case found == nil && b.language == mq.MQSC:
+		case found == nil && b.language == mq.MQSC: // other MQSC queries are not checked
 		case len(found) > 1 && strings.Trim(found[1], "'*") != "":
 			p.warn(p.headerLines[i], fmt.Sprintf("the bundled plugins query (*) and ignore this block; change the header to %s", classify.VerbObject(b.language, b.text)))
 		case first[key] == nil:

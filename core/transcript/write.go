@@ -14,9 +14,11 @@ import (
 const title = "# mqhk transcript\n"
 
 // WriteTo writes the transcript in canonical form, which [Parse] reads back unchanged.
-// All bodies are inline, as text if that is lossless and otherwise as BASE64. It writes
-// nothing and returns an error if a query cannot be represented in a header (for example,
-// it contains " # ") or if Parse would reject an agent-state block.
+// Every response is written inline, as text if that is lossless and otherwise as BASE64.
+//
+// WriteTo writes nothing and returns an error if a query cannot be represented in a
+// header line (for example, it contains " # "), or if Parse would reject a block of agent
+// state (see [checkAgentBlocks]).
 func (t *Transcript) WriteTo(w io.Writer) (int64, error) {
 	if _, problem := checkAgentBlocks(t.entries, declaredNames(t.entries)); problem != "" {
 		return 0, fmt.Errorf("writing transcript: %s", escapeControls(problem))

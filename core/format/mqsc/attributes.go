@@ -5,23 +5,28 @@ import (
 	"strings"
 )
 
-// runState is the result of scanning a run of attributes.
-type runState uint8
+// This file scans the attributes in one line of a response. An attribute is NAME(value)
+// or a bare NAME, and an attribute list is a sequence of attributes separated by blanks,
+// such as "QUEUE(A) CURDEPTH(0)".
+
+// listState says how the scan of an attribute list ended.
+type listState uint8
 
 const (
-	runInvalid      runState = iota // the text is not a run of attributes
-	runComplete                     // ended at the end of the text or at the next message
-	runUnterminated                 // ended inside a value: the line is wrapped or truncated
+	listInvalid      listState = iota // the text is not an attribute list
+	listComplete                      // the list ends at the end of the text or at the next message
+	listUnterminated                  // the text ends inside a value: the line is wrapped or truncated
 )
 
-// attributeRun is a blank-separated sequence of NAME(value) and NAME.
-type attributeRun struct {
+// attributeList is the result of [scanAttributeList].
+type attributeList struct {
 	attributes     []Attribute
-	rest           string // text from the next message on
-	state          runState
+	rest           string // the remaining text, which starts with the next message
+	state          listState
 	unterminatedAt int // offset of the unterminated attribute
 }
 
+// nextMessage matches a message ID at the start of the text.
 var nextMessage = regexp.MustCompile(`^(AMQ[0-9]{4}[A-Z]?:|CSQ[A-Z0-9][0-9]{3}[A-Z] )`)
 
 func isNextMessage(text string) bool {
@@ -38,57 +43,61 @@ func attributeName(text string) string {
 	return text[:end]
 }
 
-// scanRun parses a run at the start of text, appending to buf. Any word that is not an
-// upper-case attribute name makes the run invalid.
-func scanRun(text string, buf []Attribute) attributeRun {
-	found := attributeRun{attributes: buf}
+// scanAttributeList parses the attribute list at the start of text and appends the
+// attributes to buf. Any word that is not an upper-case attribute name makes the list
+// invalid.
+func scanAttributeList(text string, buf []Attribute) attributeList {
+	list := attributeList{attributes: buf}
 	for i := 0; ; {
 		for i < len(text) && (text[i] == ' ' || text[i] == '\t') {
 			i++
 		}
 		if i == len(text) || isNextMessage(text[i:]) {
-			found.rest, found.state = text[i:], runComplete
-			return found
+			list.rest, list.state = text[i:], listComplete
+			return list
 		}
 		name := attributeName(text[i:])
-		after := i + len(name)
+		nameEnd := i + len(name)
 		if len(name) < 2 {
-			return attributeRun{}
+			return attributeList{}
 		}
-		if after == len(text) || text[after] != '(' {
-			if after < len(text) && text[after] != ' ' && text[after] != '\t' {
-				return attributeRun{}
+		if nameEnd == len(text) || text[nameEnd] != '(' {
+			if nameEnd < len(text) && text[nameEnd] != ' ' && text[nameEnd] != '\t' {
+				return attributeList{}
 			}
-			found.attributes = append(found.attributes, Attribute{Name: name, Bare: true})
-			i = after
+			list.attributes = append(list.attributes, Attribute{Name: name, Bare: true})
+			i = nameEnd
 			continue
 		}
-		value, end, ok := scanValue(text[after:])
+		value, end, ok := scanValue(text[nameEnd:])
 		switch {
 		case !ok:
-			return attributeRun{}
+			return attributeList{}
 		case end == 0:
-			found.state, found.unterminatedAt = runUnterminated, i
-			return found
+			list.state, list.unterminatedAt = listUnterminated, i
+			return list
 		}
-		found.attributes = append(found.attributes, Attribute{Name: name, Value: value})
-		i = after + end
+		list.attributes = append(list.attributes, Attribute{Name: name, Value: value})
+		i = nameEnd + end
 	}
 }
 
-// hasValue reports whether the run has at least one NAME(value).
-func (r attributeRun) hasValue() bool {
+// hasValue reports whether the list has at least one NAME(value).
+func (r attributeList) hasValue() bool {
 	for _, attribute := range r.attributes {
 		if !attribute.Bare {
 			return true
 		}
 	}
-	return r.state == runUnterminated
+	return r.state == listUnterminated
 }
 
-// scanValue parses (value) and returns its end, or 0 if it is unterminated. ok is false
-// if text follows without a blank. A quoted value may contain any parentheses, but
-// runmqsc prints text unquoted, so a leading apostrophe may also be part of the value.
+// scanValue parses the "(value)" at the start of text. end is the offset after the
+// closing parenthesis, or 0 if that parenthesis is missing. ok is false if more text
+// follows without a blank.
+//
+// A quoted value may contain unbalanced parentheses. However, runmqsc prints text without
+// quotes, so a leading apostrophe may also be part of the value.
 func scanValue(text string) (value string, end int, ok bool) {
 	inner := text[1:]
 	for inner != "" && isBlank(inner[0]) {
@@ -114,7 +123,8 @@ func scanValue(text string) (value string, end int, ok bool) {
 	return "", 0, true
 }
 
-// scanQuoted parses 'value' and the closing parenthesis, and returns their end or 0.
+// scanQuoted parses "'value')" at the start of text. It returns the value and the offset
+// after the parenthesis, or 0 if text does not have this form.
 func scanQuoted(text string) (string, int) {
 	for i := 1; i < len(text); i++ {
 		if text[i] != '\'' {
@@ -137,8 +147,8 @@ func scanQuoted(text string) (string, int) {
 func isAttributeEnd(text string) bool { return text == "" || text[0] == ' ' || text[0] == '\t' }
 
 // secondColumn is the zero-based character offset at which runmqsc prints the second
-// attribute of a line. The first is indented by three blanks; if it is too long, it has
-// the line to itself.
+// attribute of a line. The first attribute is indented by three blanks. An attribute that
+// is too long for the first column is printed alone on its line.
 const secondColumn = 43
 
 // cellPattern matches an attribute that fills a column. The value is everything between
@@ -148,12 +158,13 @@ var cellPattern = regexp.MustCompile(`^([A-Z][A-Z0-9]+)(?:\((.*)\))?$`)
 // nextAttribute matches text that could be the start of another attribute.
 var nextAttribute = regexp.MustCompile(`\)[ \t]+[A-Z][A-Z0-9]+\(`)
 
-// scanColumns parses a line of runmqsc by column position. Values are unquoted, so one
-// like DESCR(Orders :-)) cannot be parsed by matching parentheses.
-func scanColumns(line string) attributeRun {
+// scanColumns parses a line of runmqsc output by column position. This is needed because
+// runmqsc does not quote values, so a value such as DESCR(Orders :-)) cannot be parsed by
+// matching parentheses.
+func scanColumns(line string) attributeList {
 	text, indented := strings.CutPrefix(line, "   ")
 	if !indented || strings.HasPrefix(text, " ") {
-		return attributeRun{}
+		return attributeList{}
 	}
 	var attributes []Attribute
 	ok := false
@@ -164,9 +175,9 @@ func scanColumns(line string) attributeRun {
 		attributes, ok = parseCells(text)
 	}
 	if !ok {
-		return attributeRun{}
+		return attributeList{}
 	}
-	return attributeRun{attributes: attributes, state: runComplete}
+	return attributeList{attributes: attributes, state: listComplete}
 }
 
 // parseCells parses one attribute from each column.

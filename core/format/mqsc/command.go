@@ -57,7 +57,8 @@ func (c Command) Get(keyword string) ([]string, bool) {
 	return nil, false
 }
 
-// String formats the command on one line. [ParseCommand] reads it back unchanged.
+// String formats the command on one line. Parsing that line with [ParseCommand] returns
+// an equal command.
 func (c Command) String() string {
 	var b strings.Builder
 	b.WriteString(c.Verb)

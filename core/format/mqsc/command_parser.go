@@ -31,7 +31,8 @@ func ParseCommand(text string) (Command, error) {
 	return found, nil
 }
 
-// forEachCommand calls visit with each command and its offset in the logical line.
+// forEachCommand calls visit with each command and its offset in the [logicalLine] that
+// contains it.
 func forEachCommand(text string, visit func(*commandParser, Command, int) error) error {
 	for _, line := range joinLines(text, false) {
 		if line.err != nil {
@@ -52,11 +53,13 @@ func forEachCommand(text string, visit func(*commandParser, Command, int) error)
 	return nil
 }
 
-// commandParser parses the commands in one logical line.
+// commandParser parses the commands in one logical line, that is, a line joined with its
+// continuation lines.
 type commandParser struct {
 	logicalLine
+	// index in text of the next character
 	pos    int
-	script bool // commas count as blanks, and non-ASCII letters need no quotes
+	script bool // use the lenient rules for script files: commas count as blanks, and non-ASCII letters need no quotes
 }
 
 // next skips blanks and semicolons and reports whether a command follows.
@@ -118,7 +121,8 @@ func (p *commandParser) parseKeyword() (string, error) {
 	return b.String(), nil
 }
 
-// parseValues parses ( value ... ), separated by blanks or single commas.
+// parseValues parses a list of values in parentheses. The values are separated by blanks
+// or single commas.
 func (p *commandParser) parseValues() ([]string, error) {
 	open := p.pos
 	p.pos++
@@ -151,6 +155,8 @@ func (p *commandParser) parseValues() ([]string, error) {
 	}
 }
 
+// parseValue parses a quoted or unquoted value. An unquoted value is converted to upper
+// case and may contain balanced parentheses.
 func (p *commandParser) parseValue() (string, error) {
 	if p.peek() == '\'' {
 		return p.parseQuoted()
@@ -179,7 +185,8 @@ func (p *commandParser) parseValue() (string, error) {
 	return b.String(), nil
 }
 
-// parseQuoted parses a quoted string, in which a doubled quote stands for one.
+// parseQuoted parses a quoted string, in which two quotes in a row stand for a single
+// quote.
 func (p *commandParser) parseQuoted() (string, error) {
 	open := p.pos
 	var b strings.Builder
@@ -206,8 +213,8 @@ func (p *commandParser) peek() rune {
 }
 
 // skipBlanks skips blanks and reports whether there were any. In a script, an unquoted
-// comma counts as a blank ("Rules for using MQSC commands"); in a command to be sent, it
-// may only separate values.
+// comma counts as a blank (IBM topic "Rules for using MQSC commands"). Outside a script,
+// a comma may only separate values.
 func (p *commandParser) skipBlanks() bool {
 	start := p.pos
 	for p.pos < len(p.text) && (isBlankRune(p.text[p.pos]) || p.script && p.text[p.pos] == ',') {
@@ -233,27 +240,30 @@ type position struct{ line, column int }
 type logicalLine struct {
 	text      []rune
 	positions []position
-	end       position
-	err       *Error // first error in the line, or nil
+	// position after the last character
+	end position
+	err *Error // first error in the line, or nil
 }
 
 // lineJoiner joins physical lines into logical ones.
 type lineJoiner struct {
-	script   bool // use the lenient rules for script files
-	done     []logicalLine
-	current  logicalLine
-	inQuotes bool
-	sign     rune // + or - if the previous line is continued, else 0
+	script       bool // use the lenient rules for script files
+	completed    []logicalLine
+	current      logicalLine
+	inQuotes     bool
+	continuation rune // + or - if the previous line is continued, else 0
 }
 
 // joinLines splits text into non-blank logical lines. A line that ends in + continues at
-// the first non-blank character of the next line; one that ends in - continues at its
-// first column. A line that starts with an asterisk is a comment, even between continued
-// lines, where dmpmqcfg writes read-only attributes ("Rules for using MQSC commands").
+// the first non-blank character of the next line. A line that ends in - continues at the
+// first column of the next line. A line that starts with an asterisk is a comment, even
+// between continued lines, where dmpmqcfg writes read-only attributes (IBM topic "Rules
+// for using MQSC commands").
 //
-// In a script, blank lines between continued lines are skipped ("MQSC input file syntax")
-// and comments are not validated. In a command to be sent, a blank line ends the command,
-// because not every MQSC processor continues past it.
+// If script is true, blank lines between continued lines are skipped (IBM topic "MQSC
+// input file syntax") and comments are not validated. Otherwise the text is a command
+// that may be sent to a queue manager. A blank line then ends the command, because not
+// every MQSC processor continues past a blank line.
 func joinLines(text string, script bool) []logicalLine {
 	if !utf8.ValidString(text) {
 		return []logicalLine{{err: &Error{1, 1, "invalid UTF-8"}}}
@@ -262,20 +272,21 @@ func joinLines(text string, script bool) []logicalLine {
 	for i, line := range strings.Split(text, "\n") {
 		j.add([]rune(strings.TrimSuffix(line, "\r")), i+1)
 	}
-	if j.sign != 0 {
+	if j.continuation != 0 {
 		j.recordError(j.current.end, "missing continuation line")
 		j.finish()
 	}
-	return j.done
+	return j.completed
 }
 
+// add processes one physical line.
 func (j *lineJoiner) add(line []rune, lineNumber int) {
 	start, end := 0, len(line)
 	for start < len(line) && isBlankRune(line[start]) {
 		start++
 	}
-	comment := start < len(line) && line[start] == '*' && !j.inQuotes
-	if j.script && (comment || start == len(line) && j.sign != 0) {
+	isComment := start < len(line) && line[start] == '*' && !j.inQuotes
+	if j.script && (isComment || start == len(line) && j.continuation != 0) {
 		return
 	}
 	for i, c := range line {
@@ -284,21 +295,21 @@ func (j *lineJoiner) add(line []rune, lineNumber int) {
 			break
 		}
 	}
-	if comment {
-		if j.current.err != nil && j.sign == 0 { // the error is in the comment itself
+	if isComment {
+		if j.current.err != nil && j.continuation == 0 { // the error is in the comment itself
 			j.finish()
 		}
 		return
 	}
-	if j.sign != '+' {
+	if j.continuation != '+' {
 		start = 0
 	}
 	for end > 0 && isBlankRune(line[end-1]) {
 		end--
 	}
-	j.sign = 0
+	j.continuation = 0
 	if end > start && (line[end-1] == '+' || line[end-1] == '-') {
-		j.sign = line[end-1]
+		j.continuation = line[end-1]
 		end--
 	} else {
 		end = len(line)
@@ -314,7 +325,7 @@ func (j *lineJoiner) appendText(line []rune, start, end, lineNumber int) {
 		j.current.positions = append(j.current.positions, position{lineNumber, i + 1})
 	}
 	j.current.end = position{lineNumber, len(line) + 1}
-	if j.sign == 0 {
+	if j.continuation == 0 {
 		j.finish()
 	}
 }
@@ -326,9 +337,10 @@ func (j *lineJoiner) recordError(at position, text string) {
 	}
 }
 
+// finish ends the current logical line. A blank line without an error is dropped.
 func (j *lineJoiner) finish() {
 	if j.current.err != nil || strings.Trim(string(j.current.text), " \t") != "" {
-		j.done = append(j.done, j.current)
+		j.completed = append(j.completed, j.current)
 	}
 	j.current, j.inQuotes = logicalLine{}, false
 }

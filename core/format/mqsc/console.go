@@ -9,19 +9,20 @@ import (
 // ConsoleLine is a line of a z/OS console or console log, split into its prefix fields
 // and text.
 type ConsoleLine struct {
-	Line         int    // from 1
+	Line         int    // 1-based line number
 	Stamp        string // date and time as printed, such as "26148 02:00:01.10"; may be empty
 	System       string // z/OS image; may be empty
 	Job          string // such as STC00123; may be empty
-	Text         string // without trailing blanks
-	Continuation bool   // continues the previous message
-	Connect      string // connect ID: the number that links a continuation line to the first line of its message, which ends with it
+	Text         string // the text after the prefix fields, without trailing blanks
+	Continuation bool   // the line continues the previous message
+	Connect      string // connect ID: a number that ends the first line of a multiline message and is repeated on its continuation lines
 }
 
 var (
-	// hardcopyFirst matches the first line of a message in SYSLOG or OPERLOG: record
-	// type, request type, routing codes, system, date, time, job and flags (z/OS MVS
-	// Planning: Operations, "Format of the hardcopy log").
+	// hardcopyFirst matches the first line of a message in the hardcopy log, which is the
+	// z/OS system log (SYSLOG or OPERLOG). The fields are record type, request type,
+	// routing codes, system, date, time, job and flags (z/OS MVS Planning: Operations,
+	// "Format of the hardcopy log").
 	hardcopyFirst = regexp.MustCompile(`^[ ]?[NMWXO][A-Z]? *[0-9A-F]{7,8} +([A-Z0-9@#$]{1,8}) +([0-9]{5,7} [0-9]{2}:[0-9]{2}:[0-9]{2}\.[0-9]{2}) +(?:([A-Z0-9@#$*]{1,8}) +)?[0-9A-F]{8} ?(.*)$`)
 
 	// hardcopyContinuation matches a data or end line of a multiline message, with its
@@ -32,13 +33,14 @@ var (
 	// optional date, a time and an optional job.
 	terminalLine = regexp.MustCompile(`^[ ]*((?:[0-9]{4}-[0-9]{2}-[0-9]{2}[ T]|[0-9]{5,7} )?[0-9]{2}[.:][0-9]{2}[.:][0-9]{2}(?:\.[0-9]{1,6})?)(?: +((?:STC|JOB|TSU|[SJT])[0-9]{5,7}))? +(\S.*)$`)
 
-	// jobLogContinuation is a continuation line in a JES2 job log: the connect ID
-	// replaces the time and job ID. Blanks beyond that margin align the columns of a
-	// report.
+	// jobLogContinuation matches a continuation line in a job log. The line has the
+	// connect ID and a margin of blanks in place of the time and job ID. Blanks beyond
+	// that margin are kept, because they align the columns of a report.
 	jobLogContinuation = regexp.MustCompile(`^ {0,4}([0-9]{3})(?:( {1,13})(.*))?$`)
 
-	// sdsfResponse is the prefix that SDSF adds to a command response. The system
-	// name is omitted where SDSF wraps a line.
+	// sdsfResponse matches the prefix that SDSF (the z/OS tool for viewing logs and
+	// entering commands) adds to a command response. The system name is omitted where
+	// SDSF wraps a line.
 	sdsfResponse = regexp.MustCompile(`^ ?RESPONSE=(?:[A-Z0-9@#$][A-Z0-9@#$ ]{7}  )?`)
 
 	// actionMarker matches the asterisk or reply number before a message that needs
@@ -120,7 +122,7 @@ func (c *consoleReader) stripJobLogMargin(line *ConsoleLine) {
 // parseConsoleLine parses one line. Hardcopy continuation lines are recognized only
 // inside a hardcopy message, because table rows can look the same.
 func parseConsoleLine(text string, inHardcopy bool) ConsoleLine {
-	if !mayBeStamped(text) {
+	if !mayHaveLogPrefix(text) {
 		return ConsoleLine{Text: text, Continuation: !isSystemMessage(text)}
 	}
 	if parts := hardcopyFirst.FindStringSubmatch(text); parts != nil {
@@ -135,18 +137,18 @@ func parseConsoleLine(text string, inHardcopy bool) ConsoleLine {
 	return ConsoleLine{Text: text, Continuation: !isSystemMessage(text)}
 }
 
-// mayBeStamped reports whether a line could start with a time or a hardcopy record type.
-// It avoids running the regular expressions on most lines.
-func mayBeStamped(text string) bool {
-	bare := trimLeft(text, ' ')
+// mayHaveLogPrefix reports whether a line could start with a time or a hardcopy record
+// type. This quick test avoids running the regular expressions on most lines.
+func mayHaveLogPrefix(text string) bool {
+	trimmed := trimLeft(text, ' ')
 	switch {
-	case bare == "":
+	case trimmed == "":
 		return false
-	case isDigit(bare[0]):
+	case isDigit(trimmed[0]):
 		return true
-	case len(bare) > 9 && bare[9] == ' ' && strings.IndexByte("NMWXO", bare[0]) >= 0:
-		return true // MR0000000: no blank between the request type and the routing codes
+	case len(trimmed) > 9 && trimmed[9] == ' ' && strings.IndexByte("NMWXO", trimmed[0]) >= 0:
+		return true // for example MR0000000, with no blank between the request type and the routing codes
 	default:
-		return len(bare) > 2 && (bare[1] == ' ' || bare[2] == ' ')
+		return len(trimmed) > 2 && (trimmed[1] == ' ' || trimmed[2] == ' ')
 	}
 }

@@ -35,8 +35,10 @@ func MatchName(pattern, name string) bool {
 	return pattern == name
 }
 
-// operators are described under "DISPLAY QUEUE". CT, EX, CTG and EXG apply to
-// comma-separated lists.
+// operators are the comparisons that WHERE supports (IBM topic "DISPLAY QUEUE"). In each
+// function, a is the value of the attribute and b is the value in the filter. LK means
+// "like" and NL "not like". CT (contains) and EX (excludes) apply to comma-separated
+// lists, and CTG and EXG do the same with a pattern.
 var operators = map[string]func(value, wanted string) bool{
 	"EQ":  func(a, b string) bool { return compareValues(a, b) == 0 },
 	"NE":  func(a, b string) bool { return compareValues(a, b) != 0 },

@@ -6,18 +6,21 @@ import (
 	"strings"
 )
 
-// Reply is the response of one queue manager. A command with CMDSCOPE can produce
-// several.
+// Reply is the part of a z/OS response that comes from one queue manager. A command with
+// the CMDSCOPE parameter runs on other members of a queue-sharing group, so its response
+// can contain several replies.
 type Reply struct {
 	Response
 
-	// QueueManager is the name in CSQN121I. If it is empty, the reply is from the queue
-	// manager that received the command, unless Prefix indicates another.
+	// QueueManager is the name in message CSQN121I ("command responses from ..."). If it
+	// is empty, the reply is from the queue manager that received the command, unless
+	// Prefix identifies a different queue manager.
 	QueueManager string
-	// Prefix is the command prefix in the messages, if any.
+	// Prefix is the command prefix in the messages, if any. A command prefix, such as
+	// !QMA1, identifies a queue manager on the console.
 	Prefix string
 	// Failed is set if the command ended abnormally on this queue manager (CSQ9023E) or
-	// its reply set has failure codes.
+	// the [ReplySet] that contains the reply has failure codes.
 	Failed bool
 }
 
@@ -36,16 +39,18 @@ type ZOSResponse struct {
 	// Failed is set if a command ended abnormally on any queue manager (CSQ9023E,
 	// CSQN123E) or a reply set has failure codes.
 	Failed bool
-	// Utility describes the CSQUTIL output around the replies.
+	// Utility describes the lines that IBM's batch utility CSQUTIL printed around the
+	// replies.
 	Utility Utility
 	// More is set if the last reply set announces further sets, so the response is
 	// incomplete.
 	More bool
 }
 
-// ReplySet holds the values of CSQN205I, which starts every set of replies.
+// ReplySet describes a reply set: a batch of messages from the command server. The values
+// come from message CSQN205I, which starts every set.
 type ReplySet struct {
-	Count          int // number of replies, including this one
+	Count          int // number of messages in the set, including CSQN205I
 	Return, Reason uint32
 }
 
@@ -60,8 +65,8 @@ func (s ReplySet) Succeeded() bool {
 const moreFollows = 4
 
 var (
-	replySet = regexp.MustCompile(`COUNT= *([0-9]+), *RETURN=([0-9A-Fa-f]{8}), *REASON=([0-9A-Fa-f]{8})`)
-	sentTo   = regexp.MustCompile(`(?i)SENT TO ([0-9]+)`)
+	replySetHeader = regexp.MustCompile(`COUNT= *([0-9]+), *RETURN=([0-9A-Fa-f]{8}), *REASON=([0-9A-Fa-f]{8})`)
+	sentToCount    = regexp.MustCompile(`(?i)SENT TO ([0-9]+)`)
 	// responder matches the queue manager name at the end of CSQN121I, CSQN132E and
 	// CSQN135E.
 	responder = regexp.MustCompile(`(?i)(?:FROM|MANAGER|TO) +([A-Z][A-Z0-9]{0,3})\b`)
@@ -72,33 +77,38 @@ var (
 // lines of a multiline message). Errors are those of [ParseResponse], with line numbers
 // relative to body.
 func ParseReplies(body []byte) (ZOSResponse, error) {
-	p := replySplitter{result: ZOSResponse{SentTo: -1}}
-	body, p.result.Utility = stripUtilityOutput(body)
+	splitter := replySplitter{result: ZOSResponse{SentTo: -1}}
+	body, splitter.result.Utility = stripUtilityOutput(body)
 	lines := consoleReader{rest: validText(body)}
 	for line := (ConsoleLine{}); lines.next(&line); {
-		p.addLine(line.Text, line.Line)
+		splitter.addLine(line.Text, line.Line)
 	}
-	err := p.finish()
-	if n := len(p.result.Sets); n > 0 {
-		p.result.More = p.result.Sets[n-1].Reason == moreFollows && p.result.Sets[n-1].Return == 0
+	err := splitter.finishReply()
+	if n := len(splitter.result.Sets); n > 0 {
+		splitter.result.More = splitter.result.Sets[n-1].Reason == moreFollows && splitter.result.Sets[n-1].Return == 0
 	}
-	return p.result, err
+	return splitter.result, err
 }
 
 // replySplitter groups lines into replies.
 type replySplitter struct {
-	result      ZOSResponse
-	manager     string // named by CSQN121I
-	prefix      string
+	result  ZOSResponse
+	manager string // queue manager of the current reply, as named by CSQN121I
+	// command prefix of the current reply
+	prefix string
+	// lines of the current reply
 	lines       []string
 	lineNumbers []int // position of each of lines in the input
-	err         error
-	failed      bool // the current reply failed
-	setFailed   bool // the current reply set has failure codes
+	// first parse error
+	err       error
+	failed    bool // the current reply failed
+	setFailed bool // the current reply set has failure codes
 
 	attributes attributeStore
 }
 
+// addLine adds a line to the current reply, or starts a new reply if the line comes from
+// a different queue manager. number is the line number in the input.
 func (s *replySplitter) addLine(line string, number int) {
 	from, to, ok := findMessageID(line)
 	if !ok {
@@ -124,23 +134,23 @@ func (s *replySplitter) addLine(line string, number int) {
 // handleMessage handles the messages that identify the responder or report the outcome.
 func (s *replySplitter) handleMessage(id, text, prefix string) {
 	switch baseID(id) {
-	case "CSQN205":
+	case "CSQN205": // start of a reply set
 		s.switchTo("", "")
 		s.startSet(text)
-	case "CSQN121":
+	case "CSQN121": // the following messages come from the named queue manager
 		s.switchTo(responderOf(text), prefix)
-	case "CSQN122", "CSQN123":
+	case "CSQN122", "CSQN123": // normal and abnormal end of a CMDSCOPE command
 		s.switchTo("", prefix)
 		s.result.Failed = s.result.Failed || baseID(id) == "CSQN123"
-	case "CSQN137", "CSQN138":
-		if parts := sentTo.FindStringSubmatch(text); parts != nil {
+	case "CSQN137", "CSQN138": // the command was sent to a number of queue managers
+		if parts := sentToCount.FindStringSubmatch(text); parts != nil {
 			s.result.SentTo, _ = strconv.Atoi(parts[1])
 		}
-	case "CSQN132", "CSQN135":
+	case "CSQN132", "CSQN135": // a queue manager did not reply
 		if name := responderOf(text); name != "" {
 			s.result.Unresponsive = append(s.result.Unresponsive, name)
 		}
-	case "CSQ9023":
+	case "CSQ9023": // abnormal completion
 		s.result.Failed, s.failed = true, true
 	}
 }
@@ -151,16 +161,16 @@ func (s *replySplitter) appendLine(line string, number int) {
 
 // startSet records the codes in CSQN205I.
 func (s *replySplitter) startSet(text string) {
-	parts := replySet.FindStringSubmatch(text)
+	parts := replySetHeader.FindStringSubmatch(text)
 	if parts == nil {
 		return
 	}
 	count, _ := strconv.Atoi(parts[1])
 	code, _ := strconv.ParseUint(parts[2], 16, 32)
 	reason, _ := strconv.ParseUint(parts[3], 16, 32)
-	found := ReplySet{count, uint32(code), uint32(reason)}
-	s.result.Sets = append(s.result.Sets, found)
-	s.setFailed = !found.Succeeded()
+	set := ReplySet{count, uint32(code), uint32(reason)}
+	s.result.Sets = append(s.result.Sets, set)
+	s.setFailed = !set.Succeeded()
 	s.failed = s.failed && len(s.lines) > 0 || s.setFailed
 	s.result.Failed = s.result.Failed || s.setFailed
 }
@@ -171,13 +181,15 @@ func (s *replySplitter) switchTo(manager, prefix string) {
 		s.prefix = prefix
 		return
 	}
-	if err := s.finish(); err != nil && s.err == nil {
+	if err := s.finishReply(); err != nil && s.err == nil {
 		s.err = err
 	}
 	s.manager, s.prefix = manager, prefix
 }
 
-func (s *replySplitter) finish() error {
+// finishReply parses the collected lines as one reply. It returns the first parse error
+// so far.
+func (s *replySplitter) finishReply() error {
 	if len(s.lines) == 0 {
 		return s.err
 	}
@@ -185,7 +197,7 @@ func (s *replySplitter) finish() error {
 	if syntaxErr, ok := err.(*Error); ok { //nolint:errorlint // parseLines does not wrap its errors
 		err = &Error{s.lineNumbers[min(syntaxErr.Line, len(s.lineNumbers))-1], syntaxErr.Column, syntaxErr.Text}
 	}
-	s.add(Reply{Response: response, QueueManager: s.manager, Prefix: s.prefix, Failed: s.failed})
+	s.addReply(Reply{Response: response, QueueManager: s.manager, Prefix: s.prefix, Failed: s.failed})
 	s.failed = s.setFailed
 	s.lines, s.lineNumbers = s.lines[:0], s.lineNumbers[:0]
 	if s.err == nil {
@@ -194,9 +206,9 @@ func (s *replySplitter) finish() error {
 	return s.err
 }
 
-// add appends a reply, merging it with the previous one if both are from the same queue
+// addReply appends a reply, merging it with the previous one if both are from the same queue
 // manager.
-func (s *replySplitter) add(reply Reply) {
+func (s *replySplitter) addReply(reply Reply) {
 	if n := len(s.result.Replies); n > 0 {
 		last := &s.result.Replies[n-1]
 		if last.QueueManager == reply.QueueManager && last.Prefix == reply.Prefix {

@@ -9,7 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// scopedResponse is the command server's response to a command with CMDSCOPE(*).
+// scopedResponse is the command server's response to a command with CMDSCOPE(*), which
+// runs on all members of a queue-sharing group. It has four reply sets, each starting
+// with CSQN205I. The members QMA1 and QMA2 reply.
 const scopedResponse = `CSQN205I   COUNT=       3, RETURN=00000000, REASON=00000004
 CSQN137I !QMA1 CSQNDISP 'DISPLAY SMDSCONN' accepted for CMDSCOPE(*), sent to 3
 CSQ9022I !QMA1 CSQNDISP ' DISPLAY SMDSCONN' NORMAL COMPLETION
@@ -33,8 +35,8 @@ CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000
 CSQN122I !QMA1 CSQNRQST 'DISPLAY SMDSCONN' command for CMDSCOPE(*) normal completion
 `
 
-// formatReplies formats every object as "QMGR/PREFIX: " followed by the text from
-// formatObjects.
+// formatReplies formats every object as "QMGR/PREFIX: " (queue manager name and command
+// prefix), followed by the text from formatObjects in response_test.go.
 func formatReplies(response ZOSResponse) []string {
 	var lines []string
 	for _, reply := range response.Replies {
@@ -50,17 +52,19 @@ func TestParseReplies(t *testing.T) {
 		"QMA1/!QMA1: CSQM201I SMDSCONN=QMA1 CFSTRUCT=APPSTR1 STATUS=OPEN",
 		"QMA2/!QMA2: CSQM201I SMDSCONN=QMA1 CFSTRUCT=APPSTR1 STATUS=ALLOCFAIL",
 	}
+	// The console adds a connect ID, here 284, to the first line of a multiline message.
+	// The console log also adds a prefix to each line and has no CSQN205I.
 	console := strings.NewReplacer("DETAILS\nSMDSCONN", "DETAILS 284\nSMDSCONN").Replace(scopedResponse)
-	log := strings.Builder{}
+	consoleLog := strings.Builder{}
 	for line := range strings.Lines(console) {
 		switch {
 		case strings.HasPrefix(line, "CSQN205I"):
 		case strings.HasPrefix(line, "CSQ"):
-			log.WriteString("N 4000000 SYSA     26148 02:00:01.10 STC00123 00000090  " + line)
+			consoleLog.WriteString("N 4000000 SYSA     26148 02:00:01.10 STC00123 00000090  " + line)
 		case strings.HasPrefix(line, "END"):
-			log.WriteString("E                                         284 00000090  " + line)
+			consoleLog.WriteString("E                                         284 00000090  " + line)
 		default:
-			log.WriteString("D                                         284 00000090  " + line)
+			consoleLog.WriteString("D                                         284 00000090  " + line)
 		}
 	}
 	unscoped := "CSQM201I M60A CSQMDRTC DIS CFSTATUS DETAILS 284\nCFSTATUS(APLC4)\nTYPE(BACKUP)\nEND CFSTATUS DETAILS\nCSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"
@@ -75,23 +79,23 @@ func TestParseReplies(t *testing.T) {
 		failed       bool
 		more         bool
 	}{
-		"command server":     {body: scopedResponse, want: bothMembers, sets: 4, sentTo: 3},
-		"console":            {body: console, want: bothMembers, sets: 4, sentTo: 3},
-		"console log":        {body: log.String(), want: bothMembers, sentTo: 3},
-		"capitals":           {body: strings.ToUpper(scopedResponse), want: bothMembers, sets: 4, sentTo: 3},
-		"carriage returns":   {body: strings.ReplaceAll(scopedResponse, "\n", "\r\n"), want: bothMembers, sets: 4, sentTo: 3},
-		"a highlighted line": {body: strings.Replace(scopedResponse, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: bothMembers, sets: 4, sentTo: 3},
-		"one queue manager":  {body: unscoped, want: []string{"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},
+		"command server":            {body: scopedResponse, want: bothMembers, sets: 4, sentTo: 3},
+		"console":                   {body: console, want: bothMembers, sets: 4, sentTo: 3},
+		"console log":               {body: consoleLog.String(), want: bothMembers, sentTo: 3},
+		"upper case":                {body: strings.ToUpper(scopedResponse), want: bothMembers, sets: 4, sentTo: 3},
+		"carriage returns":          {body: strings.ReplaceAll(scopedResponse, "\n", "\r\n"), want: bothMembers, sets: 4, sentTo: 3},
+		"asterisk before a message": {body: strings.Replace(scopedResponse, "CSQM201I !QMA2", "*CSQM201I !QMA2", 1), want: bothMembers, sets: 4, sentTo: 3},
+		"one queue manager":         {body: unscoped, want: []string{"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},
 		"members identified by prefix": {body: unscoped + strings.ReplaceAll(unscoped, "M60A", "M60B"), want: []string{
 			"/M60A: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP", "/M60B: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP",
 		}, sentTo: -1},
 		"no prefix":             {body: strings.ReplaceAll(unscoped, "M60A ", ""), want: []string{"/: CSQM201I CFSTATUS=APLC4 TYPE=BACKUP"}, sentTo: -1},
 		"truncated after a set": {body: scopedResponse[:strings.Index(scopedResponse, "CSQN205I   COUNT=       2")], want: bothMembers, sets: 3, sentTo: 3, more: true},
-		"a member that ended": {body: "CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000\n" +
+		"member is not active": {body: "CSQN205I   COUNT=       2, RETURN=00000000, REASON=00000000\n" +
 			"CSQN132E !QMA1 CSQNRQST CMDSCOPE(QMBK) not allowed, not active, sent to QMBK\n", sets: 1, sentTo: -1, unresponsive: "QMBK"},
-		"refused": {body: "CSQN205I   COUNT=       4, RETURN=0000000C, REASON=00000008\nCSQM090E +CSQ1 CSQMUQLC FAILURE REASON CODE X'00D44002'\n" +
+		"command failed": {body: "CSQN205I   COUNT=       4, RETURN=0000000C, REASON=00000008\nCSQM090E +CSQ1 CSQMUQLC FAILURE REASON CODE X'00D44002'\n" +
 			"CSQ9023E +CSQ1 CSQMUQLC ' DISPLAY QUEUE' ABNORMAL COMPLETION\n", sets: 1, sentTo: -1, failed: true},
-		"nothing": {sentTo: -1},
+		"empty response": {sentTo: -1},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -103,7 +107,8 @@ func TestParseReplies(t *testing.T) {
 				t.Error(diff)
 			}
 			if len(got.Sets) != test.sets || got.SentTo != test.sentTo || got.Failed != test.failed || got.More != test.more {
-				t.Errorf("%d sets, sent to %d, failed %v, more %v", len(got.Sets), got.SentTo, got.Failed, got.More)
+				t.Errorf("got %d sets, sent to %d, failed %v, more %v; want %d, %d, %v, %v",
+					len(got.Sets), got.SentTo, got.Failed, got.More, test.sets, test.sentTo, test.failed, test.more)
 			}
 			if unresponsive := strings.Join(got.Unresponsive, " "); unresponsive != test.unresponsive {
 				t.Errorf("unresponsive %q, want %q", unresponsive, test.unresponsive)
@@ -112,15 +117,19 @@ func TestParseReplies(t *testing.T) {
 	}
 }
 
+// The error for a truncated value has the line number in the whole response, not in the
+// single reply.
 func TestTruncatedReplies(t *testing.T) {
 	body := strings.Replace(scopedResponse, "STATUS(ALLOCFAIL)", "STATUS(ALLOC", 1)
 	_, err := ParseReplies([]byte(body))
 	var syntaxErr *Error
 	if want := strings.Count(body[:strings.Index(body, "STATUS(ALLOC")], "\n") + 1; !errors.As(err, &syntaxErr) || syntaxErr.Line != want {
-		t.Errorf("%v, want line %d", err, want)
+		t.Errorf("got error %v, want a syntax error in line %d", err, want)
 	}
 }
 
+// Errors have a valid line number, adjacent replies come from different queue managers,
+// and none of the report parsers panics.
 func FuzzParseReplies(f *testing.F) {
 	for _, seed := range []string{scopedResponse, logReport, consoleResponse, utilityListing, withControlChars(utilityListing), "CSQN121I X from \nQUEUE(A", "E 284 0090  SMDS(A\n) B(C)"} {
 		f.Add([]byte(seed))

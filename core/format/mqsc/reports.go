@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// This file parses the free-text reports that z/OS prints for commands such as DISPLAY
+// LOG and DISPLAY USAGE. Positions in the log are given as an RBA (relative byte address)
+// or, in a queue-sharing group, as an LRSN (log record sequence number).
+
 // Setting is a parameter in a DISPLAY LOG, ARCHIVE or SYSTEM report: its initial value
 // and the value from a SET command, if any.
 type Setting struct {
@@ -29,8 +33,8 @@ var (
 	setHeading = regexp.MustCompile(`(?i)\bSET[ \t]+VALUE`)
 )
 
-// Settings parses the CSQJ322I report. If a row has a single value, its column determines
-// whether it is the initial or the SET value.
+// Settings parses the parameter report (CSQJ322I). If a row has a single value, the
+// column of that value determines whether it is the initial or the SET value.
 func (m Message) Settings() []Setting {
 	var settings []Setting
 	setColumn := -1 // offset of the SET value column
@@ -47,32 +51,34 @@ func (m Message) Settings() []Setting {
 		if parts == nil || dashes.MatchString(line) || parts[4] < 0 {
 			continue
 		}
-		found := Setting{Name: line[parts[2]:parts[3]], Initial: line[parts[4]:parts[5]]}
+		setting := Setting{Name: line[parts[2]:parts[3]], Initial: line[parts[4]:parts[5]]}
 		switch {
 		case parts[6] >= 0:
-			found.Set, found.Changed = line[parts[6]:parts[7]], true
+			setting.Set, setting.Changed = line[parts[6]:parts[7]], true
 		case setColumn >= 0 && parts[4] >= setColumn:
-			found.Initial, found.Set, found.Changed = "", found.Initial, true
+			setting.Initial, setting.Set, setting.Changed = "", setting.Initial, true
 		}
-		settings = append(settings, found)
+		settings = append(settings, setting)
 	}
 	return settings
 }
 
-// LogStatus is the CSQJ370I report. Values are as printed, and empty if absent.
+// LogStatus is the log status report of DISPLAY LOG (CSQJ370I). Values are as printed,
+// and empty if absent.
 type LogStatus struct {
 	Copies     []LogCopy
-	Restarted  string // local date and time
+	Restarted  string // local date and time of the last restart
 	RestartRBA string
 	LatestRBA  string
-	Offload    string // AVAILABLE, BUSY, ...
+	Offload    string // state of the task that archives full logs: AVAILABLE, BUSY, ...
 	ToOffload  string // number of full logs that are not archived yet
-	Total      string
-	Suspended  bool // by SUSPEND QMGR LOG
+	// total number of active logs
+	Total     string
+	Suspended bool // logging was suspended by SUSPEND QMGR LOG
 }
 
-// LogCopy is one copy of the current active log. DataSet is empty if the copy is
-// inactive.
+// LogCopy is one copy of the current active log. Copy is its number (1 or 2), and Full is
+// the percentage in use. DataSet is empty if the copy is inactive.
 type LogCopy struct{ Copy, Full, DataSet string }
 
 var (
@@ -121,13 +127,16 @@ func logDataSet(rest string) string {
 	return words[len(words)-1]
 }
 
-// DataSetUse is the oldest log position and data set that a row of CSQI070I requires.
+// DataSetUse is the oldest log position that one kind of recovery needs, and the log data
+// set that contains it. The values come from a row of the data set report (CSQI070I).
 type DataSetUse struct {
 	From    string // an RBA or LRSN; empty if not printed
 	DataSet string
 }
 
-// Kinds of row in CSQI070I ("DISPLAY USAGE", TYPE(DATASET)).
+// Kinds of row in CSQI070I (IBM topic "DISPLAY USAGE", TYPE(DATASET)). Each row names the
+// oldest log that is needed for an active unit of work, for page set recovery or for
+// coupling facility structure recovery.
 const (
 	OldestUnit      = "unit of work"
 	OldestPageSet   = "page set"
@@ -159,9 +168,11 @@ type DataSetRow struct {
 }
 
 // DataSetRows parses the CSQI070I report. The log position of a wrapped row is on the
-// next line. The wording of the rows is unverified, so an unrecognized line that mentions
-// an oldest log or has a log position is an error: skipping it would make that log look
-// unneeded.
+// next line.
+//
+// The wording of the rows has not been verified on a real system. An unrecognized line
+// that mentions an oldest log or has a log position is therefore an error: skipping the
+// line would make that log look unneeded.
 func (m Message) DataSetRows() ([]DataSetRow, error) {
 	var rows []DataSetRow
 	for _, line := range m.Lines {
@@ -186,8 +197,8 @@ func (m Message) DataSetRows() ([]DataSetRow, error) {
 	return rows, nil
 }
 
-// RestartRBA returns the RBA after the equals sign in CSQI024I or CSQI025I, which may be
-// on a wrapped line, or "".
+// RestartRBA returns the RBA after the equals sign in CSQI024I or CSQI025I, or "" if
+// there is none. The RBA may be on a wrapped line.
 func (m Message) RestartRBA() string {
 	parts := restartRBA.FindStringSubmatch(m.Text + " " + strings.Join(m.Lines, " "))
 	if parts == nil {

@@ -7,7 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// logReport is in the layout of "DISPLAY LOG".
+// logReport is a response to DISPLAY LOG, in the layout of IBM's documentation. An RBA
+// (relative byte address) is a position in the log.
 const logReport = `CSQJ322I +CSQ1 DISPLAY LOG report ...
 Parameter   Initial value          SET value
 ----------- ---------------------- ----------
@@ -31,12 +32,12 @@ CSQ9022I +CSQ1 CSQJC001 ' DISPLAY LOG' NORMAL COMPLETION
 func TestSettings(t *testing.T) {
 	response, err := ParseReplies([]byte(logReport))
 	if err != nil || len(response.Replies) != 1 {
-		t.Fatalf("%v, %d replies", err, len(response.Replies))
+		t.Fatalf("got error %v and %d replies, want one reply", err, len(response.Replies))
 	}
 	message, _ := response.Replies[0].Message("CSQJ322")
 	want := []Setting{
-		{Name: "INBUFF", Initial: "60"}, {Name: "OUTBUFF", Initial: "4000"}, {"MAXARCH", "500", "1000", true},
-		{Name: "COMPLOG", Initial: "NONE"}, {"DEALLCT", "", "9", true},
+		{Name: "INBUFF", Initial: "60"}, {Name: "OUTBUFF", Initial: "4000"}, {Name: "MAXARCH", Initial: "500", Set: "1000", Changed: true},
+		{Name: "COMPLOG", Initial: "NONE"}, {Name: "DEALLCT", Set: "9", Changed: true},
 	}
 	if diff := cmp.Diff(want, message.Settings()); diff != "" {
 		t.Error(diff)
@@ -61,17 +62,17 @@ func TestLogStatus(t *testing.T) {
 		body string
 		want LogStatus
 	}{
-		"as in the manual": {logReport, complete},
-		"in capitals":      {strings.ToUpper(logReport), complete},
+		"documented layout": {logReport, complete},
+		"upper case":        {strings.ToUpper(logReport), complete},
 		"RBAs of 12 digits": {strings.ReplaceAll(logReport, "RBA=0000", "RBA="), modified(func(s *LogStatus) {
 			s.RestartRBA, s.LatestRBA = "000012345000", "000012390ADD"
 		})},
-		"wrapped": {strings.Replace(logReport, " using RBA=", "\nusing RBA=", 1), complete},
-		"a copy inactive": {strings.Replace(logReport, "2     68   MQM2.LOGCOPY2.DS01", "2      0   Inactive", 1), modified(func(s *LogStatus) {
+		"wrapped restart line": {strings.Replace(logReport, " using RBA=", "\nusing RBA=", 1), complete},
+		"second log copy is inactive": {strings.Replace(logReport, "2     68   MQM2.LOGCOPY2.DS01", "2      0   Inactive", 1), modified(func(s *LogStatus) {
 			s.Copies = []LogCopy{{"1", "68", "MQM2.LOGCOPY1.DS01"}, {"2", "0", ""}}
 		})},
 		"more columns": {strings.ReplaceAll(logReport, "68   MQM2", "68   NO          NO        MQM2"), complete},
-		"offloading": {strings.Replace(logReport, "is AVAILABLE", "is BUSY, allocating archive data set", 1), modified(func(s *LogStatus) {
+		"offload task is busy": {strings.Replace(logReport, "is AVAILABLE", "is BUSY, allocating archive data set", 1), modified(func(s *LogStatus) {
 			s.Offload = "BUSY, ALLOCATING ARCHIVE DATA SET"
 		})},
 		"offload status of two words": {strings.Replace(logReport, "is AVAILABLE", "is ALLOCATING ARCHIVE", 1), modified(func(s *LogStatus) {
@@ -85,7 +86,7 @@ func TestLogStatus(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			response, err := ParseReplies([]byte(test.body))
 			if err != nil || len(response.Replies) != 1 {
-				t.Fatalf("%v, %d replies", err, len(response.Replies))
+				t.Fatalf("got error %v and %d replies, want one reply", err, len(response.Replies))
 			}
 			message, _ := response.Replies[0].Message("CSQJ370")
 			if diff := cmp.Diff(test.want, message.LogStatus()); diff != "" {
@@ -95,12 +96,14 @@ func TestLogStatus(t *testing.T) {
 	}
 }
 
+// DataSetRows returns the log position and data set of each row in the report of DISPLAY
+// USAGE TYPE(DATASET).
 func TestDataSetRows(t *testing.T) {
 	tests := map[string]struct {
 		lines string
 		want  map[string]DataSetUse
 	}{
-		"wide": {"Data set  RBA/LRSN          DSName\n" +
+		"one line per row": {"Data set  RBA/LRSN          DSName\n" +
 			"Log, oldest with active unit of work     0000000012340000  MQM2.LOGCOPY1.DS01\n" +
 			"Log, oldest for page set recovery        0000000012000000  MQM2.LOGCOPY1.DS02\n" +
 			"Log, oldest for CF structure recovery    B7133C7222C5      MQM2.ARC1.A0000007\nEnd of data set report",
@@ -112,7 +115,7 @@ func TestDataSetRows(t *testing.T) {
 		"wrapped, upper case": {"LOG, OLDEST WITH ACTIVE UNIT OF WORK\n  000012340000  MQM2.LOGCOPY1.DS01\nLOG, OLDEST FOR PAGE SET RECOVERY\nEND OF DATA SET REPORT\n000000000001 X.Y",
 			map[string]DataSetUse{OldestUnit: {"000012340000", "MQM2.LOGCOPY1.DS01"}, OldestPageSet: {}}},
 		"invalid position": {"Log, oldest for page set recovery  00001200  A.B", map[string]DataSetUse{OldestPageSet: {}}},
-		"nothing":          {"", map[string]DataSetUse{}},
+		"empty report":     {"", map[string]DataSetUse{}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -139,7 +142,7 @@ func TestRestartRBA(t *testing.T) {
 		"+CSQ1 CSQIDUSE Restart RBA including offline page sets=12AB":          "",
 	} {
 		if got := (Message{Text: text}).RestartRBA(); got != want {
-			t.Errorf("%s: %q, want %q", text, got, want)
+			t.Errorf("RestartRBA of %q = %q, want %q", text, got, want)
 		}
 	}
 }

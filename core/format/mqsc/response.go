@@ -2,8 +2,9 @@ package mqsc
 
 import "strings"
 
-// Response is the output of a queue manager: the objects it displayed and all its
-// messages, including those that introduce an object, in order.
+// Response is the parsed output of a command: the objects that the queue manager
+// displayed and all its messages, in order. Messages includes the messages that introduce
+// an object.
 type Response struct {
 	Objects  []Object
 	Messages []Message
@@ -23,8 +24,9 @@ type Attribute struct {
 	Bare        bool
 }
 
-// Message is a message: its ID as printed, the rest of its first line, and any following
-// lines that are not attributes, such as the tables of DISPLAY USAGE.
+// Message is one message of a queue manager. ID is as printed, and Text is the rest of
+// the first line. Lines are the following lines that are not attributes, such as the
+// tables of DISPLAY USAGE.
 type Message struct {
 	ID    string
 	Text  string
@@ -80,6 +82,6 @@ func (r Response) hasAny(ids ...string) bool {
 func (r Response) NotFound() bool { return r.hasAny("AMQ8147", "AMQ8420", "AMQ8884", "CSQM297") }
 
 // SyntaxError reports whether the queue manager could not parse the command: AMQ8405
-// (despite its severity I) or AMQ8406. Older releases respond this way to attributes that
-// they do not support.
+// (although its severity is I, for information) or AMQ8406. Older releases respond this
+// way to attributes that they do not support.
 func (r Response) SyntaxError() bool { return r.hasAny("AMQ8405", "AMQ8406") }

@@ -31,7 +31,9 @@ const statusWant = "QMNAME=ORDERS TYPE=QMGR STATUS=RUNNING ARCHLOG=S0000104.LOG 
 	"LOGEXTSZ=16392 LOGFSSZ=SHARED LOGPATH=/var/mqm/log/ORDERS/active/ LOGPRIM=3 LOGSTRDA=2026-05-26 LOGSTRL=<0:0:8:65136> " +
 	"LOGSTRTI=11:32:56 LOGTYPE=LINEAR MEDIALOG=S0000104.LOG MEDIASZ=416 RECLOG=S0000112.LOG REUSESZ=0 STANDBY=NOPERMIT STARTDA=2026-05-27"
 
-// Parsing relies only on message IDs and attribute names, not on the language.
+// The same status is parsed from output in every language, because parsing relies only on
+// message IDs and attribute names. Each case gives the text before the message (head),
+// the message line (title) and the text after the attributes (tail).
 func TestStatusInEveryLanguage(t *testing.T) {
 	const echoed = "\n\n     1 : DISPLAY QMSTATUS ALL\n"
 	tests := map[string]struct{ head, title, tail string }{
@@ -44,7 +46,7 @@ func TestStatusInEveryLanguage(t *testing.T) {
 		"Japanese, Shift JIS": {"\x83L\x83\x85\x81[\x81E\x83}\x83l\x81[\x83W\x83\x83\x81[ ORDERS\n" + echoed, "AMQ8705I: \x83L\x83\x85\x81[\x8f\xf3\x8b\xb5\x82\xcc\x95\\\x8e\xa6\x81B\n", "MQSC \x83R\x83}\x83\x93\x83h\n"},
 		"Chinese":             {"正在启动队列管理器 ORDERS 的 MQSC。\n" + echoed, "AMQ8705I: 显示队列管理器状态的详细信息。\n", "读取了一条 MQSC 命令。\n所有有效的 MQSC 命令都已处理。\n"},
 		"no echo, no banner":  {"", "AMQ8705I: Display Queue Manager Status Details.\n", ""},
-		"7.x":                 {"5724-H72 (C) Copyright IBM Corp. 1994, 2011.  ALL RIGHTS RESERVED.\nStarting MQSC for queue manager ORDERS.\n" + echoed, "AMQ8705: Display Queue Manager Status Details.\n", "One MQSC command read.\n"},
+		"MQ 7.x":              {"5724-H72 (C) Copyright IBM Corp. 1994, 2011.  ALL RIGHTS RESERVED.\nStarting MQSC for queue manager ORDERS.\n" + echoed, "AMQ8705: Display Queue Manager Status Details.\n", "One MQSC command read.\n"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -59,7 +61,7 @@ func TestStatusInEveryLanguage(t *testing.T) {
 					t.Error(diff)
 				}
 				if len(response.Messages) != 1 {
-					t.Errorf("messages %v", response.Messages)
+					t.Errorf("got messages %v, want exactly one", response.Messages)
 				}
 			}
 		})
@@ -86,10 +88,10 @@ func onePerLine(body string) string {
 func TestMultiplatformsResponses(t *testing.T) {
 	tests := map[string]struct {
 		body string
-		// one per object; see formatObjects in response_test.go
+		// the expected objects, in the notation of formatObjects (response_test.go)
 		want []string
 	}{
-		"circular, or stopped logs": {"AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(ORDERS)                          CURRLOG( )\n   LOGTYPE(CIRCULAR)                       MEDIALOG( )\n   RECLOG( )\n",
+		"circular logging without extent names": {"AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(ORDERS)                          CURRLOG( )\n   LOGTYPE(CIRCULAR)                       MEDIALOG( )\n   RECLOG( )\n",
 			[]string{"AMQ8705I QMNAME=ORDERS CURRLOG= LOGTYPE=CIRCULAR MEDIALOG= RECLOG="}},
 		"connections": {"AMQ8276I: Display Connection details.\n   CONN(6147BA6800DD0740)                \n   EXTCONN(414D5143514D31202020202020202020)\n   TYPE(CONN)                            \n   PID(3079)                               TID(15) \n" +
 			"   APPLTAG(pay (batch) run)                CONNAME(10.10.10.2)                  \n   CONNOPTS(MQCNO_HANDLE_SHARE_BLOCK,MQCNO_SHARED_BINDING,MQCNO_RECONNECT)\n   UOWLOG(S0000112.LOG)                    UOWLOGDA(2026-05-27)\n" +
@@ -111,11 +113,11 @@ func TestMultiplatformsResponses(t *testing.T) {
 			[]string{"AMQ8705I QMNAME=A RECLOG=S0000001.LOG", "AMQ8705I QMNAME=A RECLOG=S0000002.LOG"}},
 
 		// Text is printed without quotes, so its parentheses may be unbalanced.
-		"extra closing parenthesis":       {"AMQ8409I: x\n   QUEUE(A)                                TYPE(QLOCAL)\n   DESCR(Orders :-))                       CURDEPTH(12)\n   MAXDEPTH(5000)\n", []string{"AMQ8409I QUEUE=A TYPE=QLOCAL DESCR=Orders :-) CURDEPTH=12 MAXDEPTH=5000"}},
-		"extra opening parenthesis":       {"AMQ8409I: x\n   QUEUE(A)                                TYPE(QLOCAL)\n   DESCR(Orders :-()                       CURDEPTH(12)\n   MAXDEPTH(5000)\n", []string{"AMQ8409I QUEUE=A TYPE=QLOCAL DESCR=Orders :-( CURDEPTH=12 MAXDEPTH=5000"}},
-		"unbalanced in the second column": {"AMQ8409I: x\n   QUEUE(A)                                DESCR(a) or (b)\n   CURDEPTH(12)\n", []string{"AMQ8409I QUEUE=A DESCR=a) or (b CURDEPTH=12"}},
-		"unbalanced on its own line":      {"AMQ8409I: x\n   QUEUE(A)\n   DESCR(((( a text longer than a column of runmqsc)\n   CURDEPTH(12)\n", []string{"AMQ8409I QUEUE=A DESCR=((( a text longer than a column of runmqsc CURDEPTH=12"}},
-		"not in columns":                  {"AMQ8409I: x\n   QUEUE(A)\n   DESCR(a)) b)  MEDIALOG(S0000001.LOG)\n   CURDEPTH(12)\n", []string{"AMQ8409I QUEUE=A CURDEPTH=12"}},
+		"extra closing parenthesis":                  {"AMQ8409I: x\n   QUEUE(A)                                TYPE(QLOCAL)\n   DESCR(Orders :-))                       CURDEPTH(12)\n   MAXDEPTH(5000)\n", []string{"AMQ8409I QUEUE=A TYPE=QLOCAL DESCR=Orders :-) CURDEPTH=12 MAXDEPTH=5000"}},
+		"extra opening parenthesis":                  {"AMQ8409I: x\n   QUEUE(A)                                TYPE(QLOCAL)\n   DESCR(Orders :-()                       CURDEPTH(12)\n   MAXDEPTH(5000)\n", []string{"AMQ8409I QUEUE=A TYPE=QLOCAL DESCR=Orders :-( CURDEPTH=12 MAXDEPTH=5000"}},
+		"unbalanced in the second column":            {"AMQ8409I: x\n   QUEUE(A)                                DESCR(a) or (b)\n   CURDEPTH(12)\n", []string{"AMQ8409I QUEUE=A DESCR=a) or (b CURDEPTH=12"}},
+		"unbalanced on its own line":                 {"AMQ8409I: x\n   QUEUE(A)\n   DESCR(((( a text longer than a column of runmqsc)\n   CURDEPTH(12)\n", []string{"AMQ8409I QUEUE=A DESCR=((( a text longer than a column of runmqsc CURDEPTH=12"}},
+		"unbalanced line without columns is skipped": {"AMQ8409I: x\n   QUEUE(A)\n   DESCR(a)) b)  MEDIALOG(S0000001.LOG)\n   CURDEPTH(12)\n", []string{"AMQ8409I QUEUE=A CURDEPTH=12"}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

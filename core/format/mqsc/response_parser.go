@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	maxWrappedLines = 100 // per value
-	maxCandidates   = 64  // positions in a message's text that are tried as the start of its attributes
+	maxWrappedLines    = 100 // number of lines that one value may be wrapped onto
+	maxAttributeStarts = 64  // number of positions in a message's text that are tried as the start of its attributes
 )
 
 var (
@@ -19,6 +19,7 @@ var (
 	// consolePrefix matches the prefix that a console log adds to continuation lines.
 	consolePrefix = regexp.MustCompile(`^\s*(?:[A-Z]{1,2}\s+)?(?:[0-9][0-9:.]*\s+)+`)
 
+	// attributeStart matches "NAME(" at the start of a word.
 	attributeStart = regexp.MustCompile(`(?:^|[ \t])[A-Z][A-Z0-9]+\(`)
 )
 
@@ -43,8 +44,11 @@ func parseLines(lines []string, store *attributeStore) (Response, error) {
 	return p.response, nil
 }
 
+// responseParser builds a Response line by line. A line holds a message, an attribute
+// list (see [attributeList]) or plain text that belongs to the previous message.
 type responseParser struct {
-	lines    []string
+	lines []string
+	// index of the current line
 	pos      int
 	response Response
 	id       string // ID of the current message, or empty
@@ -72,8 +76,7 @@ func (p *responseParser) parseLine(text string) error {
 	return nil
 }
 
-// parsePart parses one message or one run (a blank-separated sequence) of attributes and
-// returns the rest of the line.
+// parsePart parses one message or one attribute list and returns the rest of the line.
 func (p *responseParser) parsePart(text string) (string, error) {
 	if from, to, ok := findMessageID(text); ok {
 		return p.startMessage(text[from:to], text[to:])
@@ -82,15 +85,15 @@ func (p *responseParser) parsePart(text string) (string, error) {
 		p.inObject = false
 		return "", nil
 	}
-	found, err := p.parseRun(text)
+	list, err := p.parseAttributeList(text)
 	if err != nil {
 		return "", err
 	}
-	if p.textOnly || !p.addRun(found) {
+	if p.textOnly || !p.addAttributes(list) {
 		p.addTextLine(text)
 		return "", nil
 	}
-	return found.rest, nil
+	return list.rest, nil
 }
 
 // startMessage starts a message. Attributes may follow its text on the same line.
@@ -101,14 +104,14 @@ func (p *responseParser) startMessage(id, text string) (string, error) {
 	message := &p.response.Messages[len(p.response.Messages)-1]
 	text = trimBlanks(strings.TrimPrefix(text, ":"))
 	if !p.textOnly && strings.IndexByte(text, '(') >= 0 {
-		for _, match := range attributeStart.FindAllStringIndex(text, maxCandidates) {
-			found, err := p.parseRun(text[match[0]:])
+		for _, match := range attributeStart.FindAllStringIndex(text, maxAttributeStarts) {
+			list, err := p.parseAttributeList(text[match[0]:])
 			if err != nil {
 				return "", err
 			}
-			if p.addRun(found) {
+			if p.addAttributes(list) {
 				message.Text = strings.TrimRight(text[:match[0]], " \t")
-				return found.rest, nil
+				return list.rest, nil
 			}
 		}
 	}
@@ -116,38 +119,39 @@ func (p *responseParser) startMessage(id, text string) (string, error) {
 	return "", nil
 }
 
-// parseRun parses a run of attributes, including the lines it wraps onto.
-func (p *responseParser) parseRun(text string) (attributeRun, error) {
-	found := p.scan(text)
-	if found.state == runInvalid && mayHaveConsolePrefix(text) {
+// parseAttributeList parses the attribute list in text. If a value is wrapped, it also
+// consumes the following lines.
+func (p *responseParser) parseAttributeList(text string) (attributeList, error) {
+	list := p.scan(text)
+	if list.state == listInvalid && mayHaveConsolePrefix(text) {
 		if prefix := consolePrefix.FindString(text); prefix != "" {
 			text = text[len(prefix):]
-			found = p.scan(text)
+			list = p.scan(text)
 		}
 	}
 	switch {
-	case p.textOnly, found.state == runComplete:
-		return found, nil
-	case found.state == runInvalid:
-		return p.scanColumnsOr(text, found), nil
+	case p.textOnly, list.state == listComplete:
+		return list, nil
+	case list.state == listInvalid:
+		return p.scanColumnsOr(text, list), nil
 	}
-	first, joined := text, 0
-	for found.state == runUnterminated {
-		next := p.pos + joined + 1
-		if next == len(p.lines) || joined == maxWrappedLines || cannotContinueValue(p.lines[next]) {
-			if byColumn := p.scanColumnsOr(first, attributeRun{}); byColumn.state == runComplete {
+	firstLine, joinedLines := text, 0
+	for list.state == listUnterminated {
+		next := p.pos + joinedLines + 1
+		if next == len(p.lines) || joinedLines == maxWrappedLines || cannotContinueValue(p.lines[next]) {
+			if byColumn := p.scanColumnsOr(firstLine, attributeList{}); byColumn.state == listComplete {
 				return byColumn, nil
 			}
-			return attributeRun{}, p.unterminatedError(first, found)
+			return attributeList{}, p.unterminatedError(firstLine, list)
 		}
 		text += lineSeparator(text) + strings.TrimLeft(p.lines[next], " \t")
-		joined++
-		found = p.scan(text)
+		joinedLines++
+		list = p.scan(text)
 	}
-	if found.state == runComplete {
-		p.pos += joined
+	if list.state == listComplete {
+		p.pos += joinedLines
 	}
-	return found, nil
+	return list, nil
 }
 
 // lineSeparator returns the text that replaces a line break in the unclosed value
@@ -160,30 +164,32 @@ func lineSeparator(text string) string {
 	return ""
 }
 
-// scan parses a run into the reused row buffer. The result is valid until the next call.
-func (p *responseParser) scan(text string) attributeRun {
-	found := scanRun(text, p.row[:0])
-	if cap(found.attributes) > cap(p.row) {
-		p.row = found.attributes
+// scan parses an attribute list into the reused row buffer. The result is valid until the
+// next call.
+func (p *responseParser) scan(text string) attributeList {
+	list := scanAttributeList(text, p.row[:0])
+	if cap(list.attributes) > cap(p.row) {
+		p.row = list.attributes
 	}
-	return found
+	return list
 }
 
-// scanColumnsOr parses a line with unbalanced parentheses by column position, provided
-// that it follows a message. Otherwise it returns fallback.
-func (p *responseParser) scanColumnsOr(text string, fallback attributeRun) attributeRun {
+// scanColumnsOr parses a line with unbalanced parentheses by column position. It returns
+// fallback if that fails, if no message precedes the line, or if text is only part of the
+// line.
+func (p *responseParser) scanColumnsOr(text string, fallback attributeList) attributeList {
 	if p.id == "" || text != p.lines[p.pos] {
 		return fallback
 	}
-	if found := scanColumns(text); found.state == runComplete {
-		return found
+	if list := scanColumns(text); list.state == listComplete {
+		return list
 	}
 	return fallback
 }
 
-// cannotContinueValue reports whether a line cannot be the rest of a wrapped value. A
-// complete run of attributes cannot, because the rest of a value has an extra closing
-// parenthesis.
+// cannotContinueValue reports whether a line cannot be the rest of a wrapped value. This
+// includes a complete attribute list, because the rest of a value would have an extra
+// closing parenthesis.
 func cannotContinueValue(line string) bool {
 	if trimBlanks(line) == "" || isEcho(line) || isEndDetails(line) {
 		return true
@@ -191,8 +197,8 @@ func cannotContinueValue(line string) bool {
 	if _, _, isMessage := findMessageID(line); isMessage {
 		return true
 	}
-	next := scanRun(line, nil)
-	return next.state == runComplete && next.hasValue()
+	next := scanAttributeList(line, nil)
+	return next.state == listComplete && next.hasValue()
 }
 
 // isEcho reports whether a line echoes a command.
@@ -211,30 +217,31 @@ func isEcho(line string) bool {
 // mayHaveConsolePrefix is a fast test that rules out most lines that do not match
 // consolePrefix.
 func mayHaveConsolePrefix(line string) bool {
-	bare := strings.TrimLeft(line, " \t\f\r\n")
+	rest := strings.TrimLeft(line, " \t\f\r\n")
 	for range 2 {
-		if bare != "" && isUpper(bare[0]) {
-			bare = bare[1:]
+		if rest != "" && isUpper(rest[0]) {
+			rest = rest[1:]
 		}
 	}
-	return bare != "" && !isUpper(bare[0])
+	return rest != "" && !isUpper(rest[0])
 }
 
-func (p *responseParser) unterminatedError(text string, found attributeRun) error {
+func (p *responseParser) unterminatedError(text string, list attributeList) error {
 	line := p.lines[p.pos]
-	at := max(0, len(line)-len(text)) + min(found.unterminatedAt, len(text))
+	at := max(0, len(line)-len(text)) + min(list.unterminatedAt, len(text))
 	column := utf8.RuneCountInString(line[:min(at, len(line))]) + 1
 	return &Error{p.pos + 1, column, "unterminated value"}
 }
 
-// addRun adds a run to the current object, or starts one, and reports whether it did.
-// Repeating the first attribute of an object starts the next object. A line of only bare
-// names is treated as prose, except for a single name inside an object.
-func (p *responseParser) addRun(found attributeRun) bool {
-	if found.state != runComplete || !found.hasValue() && (!p.inObject || len(found.attributes) != 1) {
+// addAttributes adds the attributes to the current object, or starts an object, and
+// reports whether it accepted them. Repeating the first attribute of an object starts the
+// next object. A line of only bare names is rejected as plain text, except for a single
+// name inside an object.
+func (p *responseParser) addAttributes(list attributeList) bool {
+	if list.state != listComplete || !list.hasValue() && (!p.inObject || len(list.attributes) != 1) {
 		return false
 	}
-	for _, attribute := range found.attributes {
+	for _, attribute := range list.attributes {
 		if n := len(p.response.Objects); !p.inObject || p.response.Objects[n-1].Attributes[0].Name == attribute.Name {
 			p.response.Objects = append(p.response.Objects, Object{Message: p.id})
 			p.inObject = true
@@ -268,7 +275,8 @@ type attributeStore struct {
 	chunk []Attribute // ends with the attributes of the last object
 }
 
-// add appends an attribute to object, which must be the last one.
+// add appends an attribute to the attributes of an object, which must be the most
+// recently added object, and returns the extended slice.
 func (s *attributeStore) add(object []Attribute, attribute Attribute) []Attribute {
 	if len(s.chunk) == cap(s.chunk) {
 		size := max(minChunk, min(maxChunk, 2*cap(s.chunk)), 2*len(object))

@@ -8,6 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// runmqscResponse is the output of runmqsc for three commands, of which the last finds no
+// object.
 const runmqscResponse = `5724-H72 (C) Copyright IBM Corp. 1994, 2024.
 Starting MQSC for queue manager QM1.
 
@@ -30,6 +32,7 @@ No commands have a syntax error.
 One valid MQSC command could not be processed.
 `
 
+// consoleResponse is a z/OS response with two objects.
 const consoleResponse = `CSQN205I   COUNT=       4, RETURN=00000000, REASON=00000000
 CSQM293I !QMA1 CSQMDRTC 2 CFSTATUS FOUND MATCHING REQUEST CRITERIA
 CSQM201I !QMA1 CSQMDRTC DIS CFSTATUS DETAILS 284
@@ -51,8 +54,8 @@ CSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION
 func TestParseResponse(t *testing.T) {
 	tests := map[string]struct {
 		body string
-		want []string // formatted by formatObjects
-		ids  string   // message IDs
+		want []string // the expected objects, in the notation of formatObjects
+		ids  string   // the expected message IDs, separated by blanks
 	}{
 		"runmqsc": {runmqscResponse, []string{
 			"AMQ8417I CHANNEL=TO.QM2 CHLTYPE=SDR CONNAME=10.0.0.42(1414) CURRENT RQMNAME=QM2 STATUS=RUNNING SUBSTATE= XMITQ=QM2",
@@ -67,22 +70,22 @@ func TestParseResponse(t *testing.T) {
 			[]string{"CSQM201I SMDS=QMA1 CFSTRUCT=APPL1"}, "CSQM201I"},
 		"command server": {"CSQM416I !MQ21 CHANNEL(A) CHLTYPE(SDR) CURRENT\nCSQM416I !MQ21 CHANNEL(B) CHLTYPE(SDR)\n",
 			[]string{"CSQM416I CHANNEL=A CHLTYPE=SDR CURRENT", "CSQM416I CHANNEL=B CHLTYPE=SDR"}, "CSQM416I CSQM416I"},
-		"7.x": {"AMQ8409: Display Queue details.\r\n   QUEUE(A)\r\n   CURDEPTH(0)\r\n",
+		"MQ 7.x without severity letters": {"AMQ8409: Display Queue details.\r\n   QUEUE(A)\r\n   CURDEPTH(0)\r\n",
 			[]string{"AMQ8409 QUEUE=A CURDEPTH=0"}, "AMQ8409"},
-		"one line, headers": {"AMQ8408I: Display Queue Manager details.   QMNAME(QM1)      PLATFORM(UNIX)  AMQ8409I: Display Queue details.   QUEUE(A)",
+		"two messages on one line": {"AMQ8408I: Display Queue Manager details.   QMNAME(QM1)      PLATFORM(UNIX)  AMQ8409I: Display Queue details.   QUEUE(A)",
 			[]string{"AMQ8408I QMNAME=QM1 PLATFORM=UNIX", "AMQ8409I QUEUE=A"}, "AMQ8408I AMQ8409I"},
-		"one line, bare": {"QUEUE(A) CURDEPTH(1) QUEUE(B) CURDEPTH(2)", []string{" QUEUE=A CURDEPTH=1", " QUEUE=B CURDEPTH=2"}, ""},
-		"no header":      {"QMNAME(QM1)  LOGTYPE(LINEAR)\nMEDIALOG(S0000104.LOG)", []string{" QMNAME=QM1 LOGTYPE=LINEAR MEDIALOG=S0000104.LOG"}, ""},
-		"bare on a line": {"CHANNEL(A)\nCURRENT\nSTATUS(RUNNING)", []string{" CHANNEL=A CURRENT STATUS=RUNNING"}, ""},
-		"handles": {"AMQ8276I: Display Connection details.\n   CONN(1)     TYPE(HANDLE)\n \n   OBJNAME(A)   OBJTYPE(QUEUE)\n\n   OBJNAME(B)  OBJTYPE(QUEUE)",
+		"two objects on one line":              {"QUEUE(A) CURDEPTH(1) QUEUE(B) CURDEPTH(2)", []string{" QUEUE=A CURDEPTH=1", " QUEUE=B CURDEPTH=2"}, ""},
+		"attributes without a message":         {"QMNAME(QM1)  LOGTYPE(LINEAR)\nMEDIALOG(S0000104.LOG)", []string{" QMNAME=QM1 LOGTYPE=LINEAR MEDIALOG=S0000104.LOG"}, ""},
+		"name without a value on its own line": {"CHANNEL(A)\nCURRENT\nSTATUS(RUNNING)", []string{" CHANNEL=A CURRENT STATUS=RUNNING"}, ""},
+		"connection with two handles": {"AMQ8276I: Display Connection details.\n   CONN(1)     TYPE(HANDLE)\n \n   OBJNAME(A)   OBJTYPE(QUEUE)\n\n   OBJNAME(B)  OBJTYPE(QUEUE)",
 			[]string{"AMQ8276I CONN=1 TYPE=HANDLE OBJNAME=A OBJTYPE=QUEUE OBJNAME=B OBJTYPE=QUEUE"}, "AMQ8276I"},
-		"wrapped":         {"QMNAME(QM1)\n   LOGPATH(/var/mqm/log/\n      QM1/active/)  LOGPRIM(3)", []string{" QMNAME=QM1 LOGPATH=/var/mqm/log/QM1/active/ LOGPRIM=3"}, ""},
-		"quote unclosed":  {"QUEUE(A) DESCR('tis) CURDEPTH(1)", []string{" QUEUE=A DESCR='tis CURDEPTH=1"}, ""},
-		"quoted bracket":  {"QUEUE(A) DESCR('a) b (') CURDEPTH(1)", []string{" QUEUE=A DESCR=a) b ( CURDEPTH=1"}, ""},
-		"syntax error":    {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QLOCAL(X) FOO\n\nAMQ8427I: Valid syntax for the MQSC command:\n   QLOCAL(X) ALL\n", nil, "AMQ8405I AMQ8427I"},
-		"not found, z/OS": {"CSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\n", nil, "CSQM297I"},
-		"prose":           {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPL1) NOW HAS STATUS(FAILED)\nFOO(BAR) is none\nsee AMQ7467I: text", nil, "CSQE241I"},
-		"nothing":         {"", nil, ""},
+		"wrapped value":                      {"QMNAME(QM1)\n   LOGPATH(/var/mqm/log/\n      QM1/active/)  LOGPRIM(3)", []string{" QMNAME=QM1 LOGPATH=/var/mqm/log/QM1/active/ LOGPRIM=3"}, ""},
+		"value starts with an apostrophe":    {"QUEUE(A) DESCR('tis) CURDEPTH(1)", []string{" QUEUE=A DESCR='tis CURDEPTH=1"}, ""},
+		"parentheses inside quotes":          {"QUEUE(A) DESCR('a) b (') CURDEPTH(1)", []string{" QUEUE=A DESCR=a) b ( CURDEPTH=1"}, ""},
+		"syntax error":                       {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nDISPLAY QLOCAL(X) FOO\n\nAMQ8427I: Valid syntax for the MQSC command:\n   QLOCAL(X) ALL\n", nil, "AMQ8405I AMQ8427I"},
+		"not found, z/OS":                    {"CSQM297I !QMA1 CSQMDRTC NO CFSTATUS FOUND MATCHING REQUEST CRITERIA\n", nil, "CSQM297I"},
+		"attributes mentioned in a sentence": {"CSQE241I !QMA1 SMDS(QMA1) CFSTRUCT(APPL1) NOW HAS STATUS(FAILED)\nFOO(BAR) is none\nsee AMQ7467I: text", nil, "CSQE241I"},
+		"empty response":                     {"", nil, ""},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -121,10 +124,11 @@ func formatObjects(response Response) []string {
 	return lines
 }
 
+// A value without its closing parenthesis is an error. want is "line:column: message".
 func TestTruncatedResponse(t *testing.T) {
 	tests := map[string]struct{ body, want string }{
 		"at the end":               {"AMQ8705I: Status.\n   QMNAME(QM1)      RECLOG(S00001", "2:21: unterminated value"},
-		"at a header":              {"CSQM201I !QMA1 DIS X\nLOGS(QMA1,\nCSQ9022I !QMA1 OK", "2:1: unterminated value"},
+		"before the next message":  {"CSQM201I !QMA1 DIS X\nLOGS(QMA1,\nCSQ9022I !QMA1 OK", "2:1: unterminated value"},
 		"before another attribute": {"QMNAME(QM1\n  RECLOG(S0000001.LOG)\n", "1:1: unterminated value"},
 	}
 	for name, test := range tests {
@@ -132,7 +136,7 @@ func TestTruncatedResponse(t *testing.T) {
 			_, err := ParseResponse([]byte(test.body))
 			var syntaxErr *Error
 			if !errors.As(err, &syntaxErr) || err.Error() != test.want {
-				t.Errorf("%v, want %s", err, test.want)
+				t.Errorf("got error %v, want %s", err, test.want)
 			}
 		})
 	}
@@ -145,36 +149,40 @@ func TestResponseAccessors(t *testing.T) {
 	}
 	channel, backup := response.Objects[0], response.Objects[2]
 	if value, ok := channel.Get("substate"); !ok || value != "" {
-		t.Errorf("SUBSTATE( ) is %q, %v", value, ok)
+		t.Errorf("SUBSTATE( ) is %q, %v; want an empty value", value, ok)
 	}
 	if value, ok := channel.Get("CURRENT"); !ok || value != "" {
-		t.Errorf("CURRENT is %q, %v", value, ok)
+		t.Errorf("CURRENT is %q, %v; want an empty value", value, ok)
 	}
 	if value, ok := channel.Get("BATCHES"); ok {
-		t.Errorf("BATCHES is %q", value)
+		t.Errorf("BATCHES is %q, want no such attribute", value)
 	}
 	if diff := cmp.Diff([]string{"M60A", "QMA1"}, backup.List("LOGS")); diff != "" || len(backup.List("FAILTIME")) != 0 {
 		t.Error(diff)
 	}
 	if message, ok := response.Message("AMQ8147"); !ok || message.Text != "IBM MQ object NONE not found." || !response.NotFound() || response.SyntaxError() {
-		t.Errorf("Message(AMQ8147) = %v, %v", message, ok)
+		t.Errorf("Message(AMQ8147) = %v, %v; want the not-found message and no syntax error", message, ok)
 	}
 }
 
+// The lines of a report are kept as text in Message.Lines, even if they look like
+// attributes.
 func TestMessageLines(t *testing.T) {
 	body := "CSQI070I +CSQ1 Data set usage ...\nData set  RBA/LRSN          DSName\nLog, oldest for page set recovery  000000056000  CSQ1.LOG(1) \n" +
 		"FULL(2) OF(8)\nEnd of data set report\nCSQ9022I +CSQ1 CSQIDUSE ' DISPLAY USAGE' NORMAL COMPLETION\n"
 	response, err := ParseResponse([]byte(body))
 	if err != nil || len(response.Objects) != 0 {
-		t.Fatalf("%v, %v", response, err)
+		t.Fatalf("ParseResponse = %v, %v; want no objects", response, err)
 	}
 	report, _ := response.Message("CSQI070I")
 	want := []string{"Data set  RBA/LRSN          DSName", "Log, oldest for page set recovery  000000056000  CSQ1.LOG(1)", "FULL(2) OF(8)", "End of data set report"}
 	if diff := cmp.Diff(want, report.Lines); diff != "" || report.Text != "+CSQ1 Data set usage ..." {
-		t.Errorf("%q %s", report.Text, diff)
+		t.Errorf("wrong text or lines: text %q, lines (-want +got):\n%s", report.Text, diff)
 	}
 }
 
+// Errors have a position, every object has attributes, and every message has an ID and a
+// one-line text.
 func FuzzParseResponse(f *testing.F) {
 	for _, seed := range []string{runmqscResponse, consoleResponse, "QUEUE(A) DESCR('a) b (') CURDEPTH(1)\nFOO( )", "AMQ8405I: x\nDIS Q(", "E 284 0090  SMDS(A\n) B(C)"} {
 		f.Add([]byte(seed))
@@ -194,7 +202,7 @@ func FuzzParseResponse(f *testing.F) {
 		}
 		for _, message := range response.Messages {
 			if message.ID == "" || strings.Contains(message.Text, "\n") {
-				t.Fatalf("message %v", message)
+				t.Fatalf("message %v has no ID or has a line break in its text", message)
 			}
 		}
 	})

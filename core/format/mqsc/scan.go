@@ -8,12 +8,13 @@ import (
 // The functions in this file classify lines. They avoid regular expressions because
 // responses are long; scan_test.go compares them with the equivalent expressions.
 
-// maxIDPrefix is the number of characters allowed before a message ID, for a time, job or
-// reply number.
+// maxIDPrefix is the number of characters allowed before a message ID. They may hold a
+// time, a job ID or a reply number.
 const maxIDPrefix = 64
 
 // findMessageID returns the start and end of the message ID in a line. The ID may follow
-// a time, job or reply number, but not prose.
+// a time, job ID or reply number, but not prose (see [hasProse]). Both kinds of ID,
+// AMQ... and CSQ..., have a Q as their third letter.
 func findMessageID(line string) (from, to int, found bool) {
 	for at := 2; at < len(line); at++ {
 		if line[at] != 'Q' {
@@ -64,7 +65,8 @@ func canPrecedeID(text string) bool {
 	return !hasProse(text) && (len(text) <= maxIDPrefix || utf8.RuneCountInString(text) <= maxIDPrefix)
 }
 
-// hasProse reports whether text has lower-case letters, parentheses or quotes.
+// hasProse reports whether text looks like part of a sentence: it has lower-case letters,
+// parentheses or quotes.
 func hasProse(text string) bool {
 	for i := range len(text) {
 		switch c := text[i]; {
@@ -100,19 +102,19 @@ func isSystemMessage(line string) bool {
 	if text != "" && (text[0] == '*' || text[0] == '@') {
 		text = text[1:]
 	}
-	letters, last := 0, -1
+	letters, lastIndex := 0, -1
 	for letters < len(text) && isUpper(text[letters]) {
 		letters++
 	}
-	for last+1 < len(text) && isUpperOrDigit(text[last+1]) {
-		last++
+	for lastIndex+1 < len(text) && isUpperOrDigit(text[lastIndex+1]) {
+		lastIndex++
 	}
-	if letters < 3 || last < 0 || !isUpper(text[last]) || last+1 < len(text) && isWordByte(text[last+1]) {
+	if letters < 3 || lastIndex < 0 || !isUpper(text[lastIndex]) || lastIndex+1 < len(text) && isWordByte(text[lastIndex+1]) {
 		return false
 	}
 	for first := 3; first <= min(letters, 4); first++ {
 		for digits := 3; digits <= 4; digits++ {
-			if between := last - first - digits; (between == 1 || between == 2) && areDigits(text[last-digits:last]) {
+			if between := lastIndex - first - digits; (between == 1 || between == 2) && areDigits(text[lastIndex-digits:lastIndex]) {
 				return true
 			}
 		}
@@ -120,8 +122,9 @@ func isSystemMessage(line string) bool {
 	return false
 }
 
-// withoutConnectID removes the connect ID (blanks and three digits) from the end of a
-// message's first line, so that it is not mistaken for a value.
+// withoutConnectID removes the connect ID from the end of a message's first line, so that
+// it is not mistaken for a value. A connect ID is a three-digit number with which the
+// z/OS console links the lines of a multiline message.
 func withoutConnectID(text string) string {
 	end := len(text) - len("284")
 	if end < 1 || text[end-1] != ' ' || !areDigits(text[end:]) {
@@ -130,9 +133,10 @@ func withoutConnectID(text string) string {
 	return trimRight(text[:end], ' ')
 }
 
-// commandPrefix returns the command prefix at the start of a message's text, or "" if the
-// text starts with a CSECT name or prose. A prefix has at most eight characters, and the
-// first may be any punctuation.
+// commandPrefix returns the command prefix at the start of a message's text. A command
+// prefix, such as !QMA1, identifies a z/OS queue manager. It has at most eight
+// characters, and the first may be any punctuation. The result is "" if the text starts
+// with prose or with the name of a program module (CSECT), such as CSQMDRTC.
 func commandPrefix(text string) string {
 	end := 0
 	for end < len(text) && text[end] != ' ' {

@@ -20,6 +20,7 @@ var (
 	csectPattern         = regexp.MustCompile(`^CSQ[A-Z0-9]{5}$`)
 )
 
+// prefixByPattern is the equivalent of commandPrefix.
 func prefixByPattern(text string) string {
 	parts := prefixPattern.FindStringSubmatch(text)
 	if parts == nil || csectPattern.MatchString(parts[1]) || strings.ContainsAny(parts[1], "='()") {
@@ -28,7 +29,8 @@ func prefixByPattern(text string) string {
 	return parts[1]
 }
 
-// checkAgainstPatterns compares each function with its regular expression.
+// checkAgainstPatterns checks that each function in scan.go gives the same result for
+// line as its regular expression.
 func checkAgainstPatterns(t interface {
 	Helper()
 	Errorf(format string, args ...any)
@@ -62,13 +64,15 @@ func checkAgainstPatterns(t interface {
 		t.Errorf("prefix of %q: got %q, want %q", line, got, want)
 	}
 	if isEcho(line) != echoedCommand.MatchString(line) {
-		t.Errorf("echo of %q: got %t", line, isEcho(line))
+		t.Errorf("isEcho(%q) = %t, but echoedCommand gives the opposite", line, isEcho(line))
 	}
 	if consolePrefix.FindString(line) != "" && !mayHaveConsolePrefix(line) {
 		t.Errorf("mayHaveConsolePrefix(%q) = false, but the line has a prefix", line)
 	}
 }
 
+// sampleLines are typical lines and edge cases. The lines that start with É are just
+// over and just within maxIDPrefix characters.
 var sampleLines = []string{
 	"", " ", "CSQM201I !QMA1 CSQMDRTC DIS SMDSCONN DETAILS 284", "AMQ8409I: Display Queue details.", "AMQ8409", "AMQ8405I: Syntax error", "AMQ84091",
 	"END SMDSCONN DETAILS", "END DETAILS  ", "END CFSTATUS DETAILS\v", "BEND A DETAILS", "END END A DETAILS", " 14.02.01 STC00123  CSQY000I +CSQ1 text", "(CSQM201I", "xCSQM201I CSQM201I",

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
-// Statement is a command in a script. Line and Column are the position of its verb and
-// Last is its last line, all from 1.
+// Statement is a command in a script. Line and Column are the position of its verb, and
+// Last is the number of its last line. All three are 1-based.
 type Statement struct {
 	Command
 	Line, Column, Last int
@@ -23,7 +23,8 @@ const CommandAfterEnd = "unexpected command after END"
 // exitCommands end runmqsc. Only END is documented.
 var exitCommands = []string{"END", "EXIT", "QUIT"}
 
-// controlCommands are written by dmpmqcfg instead of MQSC with some -o options.
+// controlCommands are operating system commands. With some -o options, dmpmqcfg (IBM's
+// configuration dump tool) writes them instead of MQSC.
 var controlCommands = []string{"SETMQAUT", "GRTMQMAUT"}
 
 // Script iterates over the commands in dmpmqcfg output or a runmqsc input file. An
@@ -64,7 +65,7 @@ func (l logicalLine) yieldStatements(ended *bool, yield func(Statement, error) b
 		case slices.Contains(controlCommands, parser.verbAt(start)):
 			parser.pos = start
 			syntaxErr = parser.errorHere(parser.verbAt(start) + " is a control command, not MQSC; check the -o option of dmpmqcfg")
-		case errors.As(err, &syntaxErr):
+		case errors.As(err, &syntaxErr): // syntaxErr is reported below
 		case slices.Contains(exitCommands, command.Verb) && len(command.Params) == 0:
 			*ended = true
 			continue

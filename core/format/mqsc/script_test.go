@@ -26,7 +26,9 @@ func formatScript(body []byte) []string {
 	return lines
 }
 
-// The files imitate dmpmqcfg output and handwritten scripts.
+// The files in testdata imitate handwritten scripts and the output of dmpmqcfg, IBM's
+// configuration dump tool. Each file is also parsed with CRLF line endings, and with the
+// byte order mark and Ctrl-Z of Windows editors.
 func TestScriptFiles(t *testing.T) {
 	tests := map[string][]string{
 		"dmpmqcfg.mqsc": {
@@ -73,30 +75,32 @@ func TestScriptFiles(t *testing.T) {
 	}
 }
 
-func TestScriptContinuesAfterError(t *testing.T) {
+// Script reports each invalid statement, continues after it, and accepts the lenient
+// syntax of runmqsc. See formatScript for the notation of want.
+func TestScriptErrorsAndLenientSyntax(t *testing.T) {
 	tests := map[string]struct {
 		text string
 		want []string
 	}{
-		"bad line":          {"DEF QL(A)\nDEF QL(\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-2: ! 2:7: missing closing parenthesis", "3-3: DEF QL(B)"}},
-		"bad, same line":    {"DEF QL(A)) x ';' ; DEF QL(B)", []string{"1-1: ! 1:10: expected a keyword", "1-1: DEF QL(B)"}},
-		"open string":       {"DEF QL(A) DESCR('x; DEF QL(B)\nDEF QL(C)", []string{"1-1: ! 1:17: unterminated string", "2-2: DEF QL(C)"}},
-		"forgotten plus":    {"DEF QL(A)\n   DESCR('x') +\n   REPLACE\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-3: ! 2:9: missing blank after the verb", "4-4: DEF QL(B)"}},
-		"banner":            {"5724-H72 (C) Copyright IBM Corp.\nDEF QL(A)\nAMQ8006I: IBM MQ queue created.", []string{"1-1: ! 1:1: expected a keyword", "2-2: DEF QL(A)", "3-3: ! 3:9: missing blank after the verb"}},
-		"password":          {"s3cret!\nDEF QL(A)", []string{"1-1: ! 1:7: missing blank after the verb", "2-2: DEF QL(A)"}},
-		"duplicate keyword": {"DEF QL(A) DESCR('a') descr('b'); DEF QL(B)", []string{"1-1: ! 1:1: duplicate keyword DESCR", "1-1: DEF QL(B)"}},
-		"control character": {"DEF QL(A) +\n DESCR('\x01') +\n REPLACE\n* \x02\nDEF QL(B)", []string{"1-3: ! 2:9: unexpected control character", "5-5: DEF QL(B)"}},
-		"truncated":         {"DEF QL(A)\nDEF QL(B) +\n", []string{"1-1: DEF QL(A)", "2-2: ! 2:12: missing continuation line"}},
-		"blank lines":       {"DEF QL(A) +\n\n  \t\n   REPLACE", []string{"1-4: DEF QL(A) REPLACE"}},
-		"semicolon ends":    {"DEF QL(A) +\n;\nDEF QL(B)", []string{"1-2: DEF QL(A)", "3-3: DEF QL(B)"}},
-		"commas":            {",DEF, QL (A,) ,,NAMES(,B,,C ,)", []string{"1-1: DEF QL(A) NAMES(B,C)"}},
-		"end":               {"DEF QL(A)\nend\n* note\n\n", []string{"1-1: DEF QL(A)"}},
-		"command after END": {"END\nDEF QL(A)\nDEF QL(B)", []string{"2-2: ! 2:1: unexpected command after END"}},
-		"Windows-1252":      {"DEF QL(A) DESCR('Gr\xfc\x80')\nDEF QL(B) DESCR('ü')", []string{"1-1: DEF QL(A) DESCR('Grü€')", "2-2: DEF QL(B) DESCR('ü')"}},
-		"no quotes":         {"DEF QL(A) DESCR(Grün)", []string{"1-1: DEF QL(A) DESCR('GRüN')"}},
-		"long line":         {"DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')", []string{"1-1: DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')"}},
-		"IBM i form":        {"GRTMQMAUT OBJ(A)\n", []string{"1-1: ! 1:1: GRTMQMAUT is a control command, not MQSC; check the -o option of dmpmqcfg"}},
-		"nothing":           {"", nil},
+		"invalid line between valid lines":      {"DEF QL(A)\nDEF QL(\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-2: ! 2:7: missing closing parenthesis", "3-3: DEF QL(B)"}},
+		"invalid and valid command on one line": {"DEF QL(A)) x ';' ; DEF QL(B)", []string{"1-1: ! 1:10: expected a keyword", "1-1: DEF QL(B)"}},
+		"unterminated string":                   {"DEF QL(A) DESCR('x; DEF QL(B)\nDEF QL(C)", []string{"1-1: ! 1:17: unterminated string", "2-2: DEF QL(C)"}},
+		"missing continuation character":        {"DEF QL(A)\n   DESCR('x') +\n   REPLACE\nDEF QL(B)", []string{"1-1: DEF QL(A)", "2-3: ! 2:9: missing blank after the verb", "4-4: DEF QL(B)"}},
+		"runmqsc output in the script":          {"5724-H72 (C) Copyright IBM Corp.\nDEF QL(A)\nAMQ8006I: IBM MQ queue created.", []string{"1-1: ! 1:1: expected a keyword", "2-2: DEF QL(A)", "3-3: ! 3:9: missing blank after the verb"}},
+		"password is not quoted in the error":   {"s3cret!\nDEF QL(A)", []string{"1-1: ! 1:7: missing blank after the verb", "2-2: DEF QL(A)"}},
+		"duplicate keyword":                     {"DEF QL(A) DESCR('a') descr('b'); DEF QL(B)", []string{"1-1: ! 1:1: duplicate keyword DESCR", "1-1: DEF QL(B)"}},
+		"control character":                     {"DEF QL(A) +\n DESCR('\x01') +\n REPLACE\n* \x02\nDEF QL(B)", []string{"1-3: ! 2:9: unexpected control character", "5-5: DEF QL(B)"}},
+		"last line is continued":                {"DEF QL(A)\nDEF QL(B) +\n", []string{"1-1: DEF QL(A)", "2-2: ! 2:12: missing continuation line"}},
+		"blank lines inside a command":          {"DEF QL(A) +\n\n  \t\n   REPLACE", []string{"1-4: DEF QL(A) REPLACE"}},
+		"semicolon ends a continued command":    {"DEF QL(A) +\n;\nDEF QL(B)", []string{"1-2: DEF QL(A)", "3-3: DEF QL(B)"}},
+		"commas count as blanks":                {",DEF, QL (A,) ,,NAMES(,B,,C ,)", []string{"1-1: DEF QL(A) NAMES(B,C)"}},
+		"comment after END":                     {"DEF QL(A)\nend\n* note\n\n", []string{"1-1: DEF QL(A)"}},
+		"command after END":                     {"END\nDEF QL(A)\nDEF QL(B)", []string{"2-2: ! 2:1: unexpected command after END"}},
+		"Windows-1252":                          {"DEF QL(A) DESCR('Gr\xfc\x80')\nDEF QL(B) DESCR('ü')", []string{"1-1: DEF QL(A) DESCR('Grü€')", "2-2: DEF QL(B) DESCR('ü')"}},
+		"unquoted non-ASCII letter":             {"DEF QL(A) DESCR(Grün)", []string{"1-1: DEF QL(A) DESCR('GRüN')"}},
+		"long line":                             {"DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')", []string{"1-1: DEF QL(A) DESCR('" + strings.Repeat("x", 4000) + "')"}},
+		"IBM i control command":                 {"GRTMQMAUT OBJ(A)\n", []string{"1-1: ! 1:1: GRTMQMAUT is a control command, not MQSC; check the -o option of dmpmqcfg"}},
+		"empty script":                          {"", nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -110,7 +114,7 @@ func TestScriptContinuesAfterError(t *testing.T) {
 func TestScriptStopsOnBreak(t *testing.T) {
 	for statement := range Script([]byte("DEF QL(A); DEF QL(B)\nDEF QL(C)")) {
 		if statement.Name() != "A" {
-			t.Fatal(statement)
+			t.Fatalf("first statement = %v, want the definition of A", statement)
 		}
 		break
 	}
@@ -136,6 +140,8 @@ func formatLikeDump(t *rapid.T, command Command) string {
 	return b.String() + rapid.SampledFrom([]string{"\n", "\r\n", ";\n", "\n\n* x\n"}).Draw(t, "end")
 }
 
+// Random commands that are formatted like dmpmqcfg output are parsed unchanged. The verbs
+// have more than four letters, so that none is END, EXIT or QUIT.
 func TestScriptRoundTrip(t *testing.T) {
 	keyword := rapid.StringMatching(`[A-Z][A-Z0-9]{0,11}`)
 	value := rapid.OneOf(rapid.StringMatching(`[A-Z0-9._/%*]{1,20}`), rapid.StringMatching(`[ -~]{0,20}`), rapid.StringMatching(`[äöü '()*+;,-]{1,8}`))
@@ -161,6 +167,8 @@ func TestScriptRoundTrip(t *testing.T) {
 	})
 }
 
+// Errors have a position, statements are in line order, and a valid statement is
+// unchanged by formatting and parsing it again.
 func FuzzScript(f *testing.F) {
 	for _, name := range []string{"dmpmqcfg.mqsc", "dmpmqcfg_1line.mqsc", "setmqaut.txt", "site.mqsc"} {
 		body, err := os.ReadFile(filepath.Join("testdata", name))
@@ -171,21 +179,21 @@ func FuzzScript(f *testing.F) {
 	}
 	f.Add([]byte("DEF QL(\xfc) DESCR('a'; END\nA\x00 +"))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		last := 0
+		previousLine := 0
 		for statement, err := range Script(body) {
 			var syntaxErr *Error
 			switch {
 			case err != nil && (!errors.As(err, &syntaxErr) || syntaxErr.Line < 1 || syntaxErr.Column < 1):
 				t.Fatalf("error has no position: %v", err)
-			case statement.Line < last || statement.Last < statement.Line:
-				t.Fatalf("%+v after line %d", statement, last)
+			case statement.Line < previousLine || statement.Last < statement.Line:
+				t.Fatalf("statement %+v has line numbers out of order; the previous statement is in line %d", statement, previousLine)
 			case err == nil:
 				again, err := ParseCommand(statement.String())
 				if err != nil || !cmp.Equal(statement.Command, again) {
 					t.Fatalf("%q reads back differently: %v\n%s", statement.Command, err, cmp.Diff(statement.Command, again))
 				}
 			}
-			last = statement.Line
+			previousLine = statement.Line
 		}
 	})
 }

@@ -27,12 +27,15 @@ type tableColumn struct {
 var (
 	dashes = regexp.MustCompile(`^[ \t]*-{2,}[- \t]*$`)
 	// frameLine matches the unbroken line of dashes above and below the table of DISPLAY
-	// GROUP. A ruler, in contrast, has gaps between columns.
+	// GROUP. It differs from a ruler, which is the line of dashes under the headings and
+	// has gaps between the columns.
 	frameLine = regexp.MustCompile(`^[ \t]*-{2,}[ \t]*$`)
 	tableEnd  = regexp.MustCompile(`(?i)^[ \t]*END OF\b`)
-	// rowMarker matches the underscore that precedes a row in the manual's samples.
+	// rowMarker matches the underscore that precedes a row in the samples of IBM's
+	// documentation.
 	rowMarker = regexp.MustCompile(`^( *)_(\S| )`)
-	// groupHeading matches a heading that spans several columns and names none of them.
+	// groupHeading matches a heading such as "--- Buffers ---", which spans several
+	// columns and is not part of any column's name.
 	groupHeading = regexp.MustCompile(`-{2,} *[A-Za-z][A-Za-z ]*-{2,}`)
 	// numericCell matches a number with an optional unit, which cannot be a heading.
 	numericCell = regexp.MustCompile(`^[-+]?[0-9][0-9,.]*[KMG%]?$`)
@@ -41,8 +44,8 @@ var (
 // ReadTable parses the table in the message's lines. It returns false if there is no row
 // or heading, or if the cells cannot be matched to the headings.
 func (m Message) ReadTable() (Table, bool) {
-	head, rows, ruler := splitTable(m.Lines)
-	if len(head) == 0 || len(rows) == 0 {
+	headings, rows, ruler := splitTable(m.Lines)
+	if len(headings) == 0 || len(rows) == 0 {
 		return Table{}, false
 	}
 	var t Table
@@ -55,12 +58,12 @@ func (m Message) ReadTable() (Table, bool) {
 		return Table{}, false
 	}
 	aligned := true
-	for i, line := range head {
+	for i, line := range headings {
 		fits := t.addHeading(line)
-		aligned = aligned && (fits || i < len(head)-1)
+		aligned = aligned && (fits || i < len(headings)-1)
 	}
-	unnamed := slices.ContainsFunc(t.columns, func(c tableColumn) bool { return len(c.words) == 0 })
-	if (!aligned || unnamed) && !t.applyDocumentedLayout(m.ID, head) {
+	hasUnnamedColumn := slices.ContainsFunc(t.columns, func(c tableColumn) bool { return len(c.words) == 0 })
+	if (!aligned || hasUnnamedColumn) && !t.applyDocumentedLayout(m.ID, headings) {
 		return Table{}, false
 	}
 	for _, row := range rows {
@@ -75,23 +78,23 @@ func (m Message) ReadTable() (Table, bool) {
 
 // splitTable returns the heading lines, the rows, and the ruler of dashes between them,
 // if any. Without a ruler, a row is any line with a numeric cell.
-func splitTable(lines []string) (head, rows []string, ruler *string) {
+func splitTable(lines []string) (headings, rows []string, ruler *string) {
 	lines = slices.DeleteFunc(slices.Clone(lines), frameLine.MatchString)
 	if at := slices.IndexFunc(lines, func(line string) bool { return dashes.MatchString(line) }); at >= 0 {
-		head, ruler, lines = lines[:at], &lines[at], lines[at+1:]
+		headings, ruler, lines = lines[:at], &lines[at], lines[at+1:]
 	}
 	for _, line := range lines {
 		line = rowMarker.ReplaceAllString(line, "$1 $2")
 		switch {
 		case tableEnd.MatchString(line):
-			return head, rows, ruler
+			return headings, rows, ruler
 		case ruler != nil, isRow(line):
 			rows = append(rows, line)
 		case len(rows) == 0:
-			head = append(head, groupHeading.ReplaceAllStringFunc(line, func(group string) string { return strings.Repeat(" ", len(group)) }))
+			headings = append(headings, groupHeading.ReplaceAllStringFunc(line, func(group string) string { return strings.Repeat(" ", len(group)) }))
 		}
 	}
-	return head, rows, ruler
+	return headings, rows, ruler
 }
 
 func isRow(line string) bool {
@@ -166,9 +169,9 @@ func (t *Table) addHeading(line string) (aligned bool) {
 	return aligned
 }
 
-// tableLayouts lists the columns of reports in the manual's order ("DISPLAY USAGE"). They
-// are used for tables whose blanks were collapsed, so that headings no longer line up
-// with their cells.
+// tableLayouts lists the columns of each report, by message ID, in the documented order
+// (IBM topic "DISPLAY USAGE"). The layouts are used for tables whose blanks were
+// collapsed, so that headings no longer line up with their cells.
 var tableLayouts = map[string][]string{
 	"CSQI010": {
 		"PAGE SET", "BUFFER POOL", "TOTAL PAGES", "UNUSED PAGES", "PERSISTENT DATA PAGES", "NONPERSIST DATA PAGES", "EXPANSION", "COUNT",
@@ -180,20 +183,20 @@ var tableLayouts = map[string][]string{
 }
 
 // applyDocumentedLayout names the columns from tableLayouts. It returns false unless the
-// heading words and the number of columns match exactly, because the order could
-// otherwise differ.
-func (t *Table) applyDocumentedLayout(id string, head []string) bool {
+// heading words and the number of columns match the layout exactly, because a table with
+// other headings might also have another column order.
+func (t *Table) applyDocumentedLayout(id string, headings []string) bool {
 	layout := tableLayouts[baseID(id)]
-	words := strings.Fields(strings.Join(layout, " "))
-	var found []string
-	for _, word := range strings.Fields(strings.ToUpper(strings.Join(head, " "))) {
+	wantWords := strings.Fields(strings.Join(layout, " "))
+	var gotWords []string
+	for _, word := range strings.Fields(strings.ToUpper(strings.Join(headings, " "))) {
 		if strings.Trim(word, "-.") != "" {
-			found = append(found, word)
+			gotWords = append(gotWords, word)
 		}
 	}
-	slices.Sort(words)
-	slices.Sort(found)
-	if len(layout) != len(t.columns) || !slices.Equal(words, found) {
+	slices.Sort(wantWords)
+	slices.Sort(gotWords)
+	if len(layout) != len(t.columns) || !slices.Equal(wantWords, gotWords) {
 		return false
 	}
 	for i, column := range layout {

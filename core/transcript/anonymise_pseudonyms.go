@@ -14,17 +14,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// pseudonymTable holds the names of one transcript and their pseudonyms. Names are stored in
-// upper case, because paths and headers may spell a queue manager differently.
+// pseudonymTable holds the names that [Anonymise] collects from one transcript, and their
+// pseudonyms. Names are stored in upper case, because paths and headers may spell a queue
+// manager differently.
 type pseudonymTable struct {
+	// secret from which the pseudonyms are derived
 	key        []byte
 	names      map[string]bool   // names to replace
 	fragments  map[string]bool   // parts of names, replaced only as whole words
-	segments   map[string]bool   // segment names; only a name embedded in one is replaced
+	segments   map[string]bool   // segment names, which are kept except for any collected name inside them
 	words      map[string]bool   // every word of the transcript; pseudonyms avoid these
 	pseudonyms map[string]string // by name
 	assigned   map[string]bool   // pseudonyms in use
-	finder     *finder           // searches for names and fragments; built once all are collected
+	finder     *nameFinder       // searches for names and fragments; built once all are collected
 
 	// z/OS only: whether any target is on z/OS, the group names, and the queue manager
 	// and group names that may occur inside data set names.
@@ -34,14 +36,14 @@ type pseudonymTable struct {
 	// managersLongestFirst lists the keys of managers, longest first.
 	managersLongestFirst []string
 
-	qualifiers          map[string]bool // short data set qualifiers, not replaced elsewhere
+	qualifiers          map[string]bool // short or common parts of data set names, which are replaced only in data set names
 	qualifierPseudonyms map[string]string
 }
 
 func newPseudonymTable(key []byte) *pseudonymTable {
 	return &pseudonymTable{
 		key: key, names: map[string]bool{}, fragments: map[string]bool{}, segments: map[string]bool{}, words: map[string]bool{},
-		pseudonyms: map[string]string{}, assigned: map[string]bool{}, finder: &finder{},
+		pseudonyms: map[string]string{}, assigned: map[string]bool{}, finder: &nameFinder{},
 		managers: map[string]bool{}, qualifiers: map[string]bool{}, qualifierPseudonyms: map[string]string{},
 	}
 }
@@ -59,8 +61,8 @@ func (l *pseudonymTable) isExempt(name string) bool {
 	return ibmSupplied[name] || ibmSuppliedForm.MatchString(name)
 }
 
-// collect adds an upper-case name and those of its parts that are long enough to be
-// revealing, such as SIEMENS in TO.SIEMENS.
+// collect adds an upper-case name. It also adds, as fragments, the parts of the name that
+// are long enough to identify someone, such as SIEMENS in TO.SIEMENS.
 func (l *pseudonymTable) collect(name string) {
 	l.names[name] = true
 	parts := strings.FieldsFunc(name, func(r rune) bool { return !isWordRune(r) })
@@ -112,43 +114,48 @@ func (l *pseudonymTable) assignAll(t *Transcript) error {
 func (l *pseudonymTable) buildFinder() {
 	for name := range l.names {
 		if !l.isExempt(name) {
-			l.finder.add(name, false)
+			const isFragment = false
+			l.finder.add(name, isFragment)
 		}
 	}
 	for name := range l.fragments {
-		l.finder.add(name, true)
+		const isFragment = true
+		l.finder.add(name, isFragment)
 	}
 }
 
-// managers maps the upper-case names of all queue managers and groups to whether they are
-// on IBM i and so have a library.
+// managers returns the upper-case names of all queue managers and groups. The value for a
+// name is true if the queue manager is on IBM i and therefore has a library.
 func (t *Transcript) managers() map[string]bool {
 	found := map[string]bool{}
-	add := func(name string, hasLibrary bool) {
+	add := func(name string, platform mq.Platform) {
 		name = strings.ToUpper(name)
-		found[name] = found[name] || hasLibrary
+		found[name] = found[name] || platform == mq.IBMi
 	}
+	var undeclared mq.Platform
 	for _, e := range t.entries {
 		switch e := e.(type) {
 		case *target:
-			add(e.name, e.platform == mq.IBMi)
+			add(e.name, e.platform)
 		case *member:
-			add(e.manager, false)
-			add(e.group, false)
+			add(e.manager, mq.ZOS)
+			add(e.group, mq.ZOS)
 		case *block:
-			add(e.manager, false)
+			add(e.manager, undeclared)
 		}
 	}
 	delete(found, "")
 	return found
 }
 
-// assignManager assigns a queue manager's pseudonym and derives those of its library and
-// directory from it, as MQ derives the real names.
+// assignManager assigns a queue manager's pseudonym. It derives the pseudonyms of the
+// library and the directory from that pseudonym, in the same way as MQ derives the real
+// names.
 func (l *pseudonymTable) assignManager(manager string) error {
 	hasLibrary := l.names[libraryOf(manager)] && l.pseudonyms[libraryOf(manager)] == "" && !l.isExempt(libraryOf(manager))
 	err := l.assignName(manager, func(pseudonym string) bool {
-		return !hasLibrary || l.isFree(libraryOf(manager), libraryOf(pseudonym), true)
+		const avoidWords = true
+		return !hasLibrary || l.isFree(libraryOf(manager), libraryOf(pseudonym), avoidWords)
 	})
 	if err != nil || l.pseudonyms[manager] == "" {
 		return err
@@ -172,8 +179,9 @@ func (l *pseudonymTable) assignManager(manager string) error {
 // taken (IBM Docs "Understanding queue manager names").
 var collisionSuffix = regexp.MustCompile(`^\.[0-9]{3}$`)
 
-// libraryOf returns the library that CRTMQM MQMLIB(*AUTO) derives from a name if there is
-// no collision. IBM Docs example: saturn.queue.manager has QMSATURN.Q.
+// libraryOf returns the default library of an IBM i queue manager, as CRTMQM
+// MQMLIB(*AUTO) derives it if there is no collision. In IBM's example,
+// saturn.queue.manager has the library QMSATURN.Q.
 func libraryOf(manager string) string { return "QM" + manager[:min(8, len(manager))] }
 
 // directoryOf returns a queue manager's directory name, with "!" for "." and "&" for "/"
@@ -196,8 +204,8 @@ func (l *pseudonymTable) replaceKnownNames(text string) string {
 }
 
 // Limits on the search for a free pseudonym. The first strictAttempts candidates are
-// rejected if they already occur as a word in the transcript. Later ones are not, because
-// for a short name every candidate may be such a word.
+// rejected if they already occur as a word in the transcript. Later candidates may occur
+// there, because for a short name every candidate may be such a word.
 const (
 	maxAttempts    = 2000
 	strictAttempts = 1000
@@ -219,22 +227,24 @@ func (l *pseudonymTable) assignName(name string, accept func(string) bool) error
 }
 
 // isFree reports whether a pseudonym is unused, contains no real name and has no special
-// meaning.
+// meaning. If avoidWords is true, it must also differ from every word in the transcript.
 func (l *pseudonymTable) isFree(name, pseudonym string, avoidWords bool) bool {
 	return pseudonym != name && !l.names[pseudonym] && !l.fragments[pseudonym] && !l.assigned[pseudonym] && !l.segments[pseudonym] &&
 		!l.isExempt(pseudonym) && !vocabulary[pseudonym] && !(avoidWords && l.words[pseudonym]) && !l.finder.containsName(pseudonym) &&
-		strings.Contains(pseudonym, journalMark) == strings.Contains(name, journalMark) && segmentNameLength([]rune(pseudonym)) == 0
+		strings.Contains(pseudonym, journalNamePart) == strings.Contains(name, journalNamePart) && segmentNameLength([]rune(pseudonym)) == 0
 }
 
 func (l *pseudonymTable) assign(name, pseudonym string) {
 	l.pseudonyms[name], l.assigned[pseudonym] = pseudonym, true
 }
 
-// journalMark is kept in every pseudonym, because plans use it to recognise messages
-// about journals (CPI70E3).
-const journalMark = "JRN"
+// journalNamePart is kept in the pseudonym of a name that contains it, because plans use
+// these letters to recognise messages about journals (CPI70E3).
+const journalNamePart = "JRN"
 
-// generate derives a pseudonym with the name's length and character classes from the key.
+// generate derives a pseudonym from the key. The pseudonym has the same length as name,
+// with letters and digits in the same positions. Each attempt gives a different
+// candidate.
 func (l *pseudonymTable) generate(name string, attempt uint32) string {
 	sum := hmac.New(sha256.New, l.key)
 	sum.Write([]byte(name))
@@ -253,8 +263,8 @@ func (l *pseudonymTable) generate(name string, attempt uint32) string {
 			out[i] = '0' + b%10
 		}
 	}
-	if i := strings.Index(name, journalMark); i >= 0 && len(name) > len(journalMark) {
-		copy(out[len([]rune(name[:i])):], []rune(journalMark))
+	if i := strings.Index(name, journalNamePart); i >= 0 && len(name) > len(journalNamePart) {
+		copy(out[len([]rune(name[:i])):], []rune(journalNamePart))
 	}
 	return string(out)
 }

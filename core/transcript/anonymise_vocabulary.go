@@ -5,8 +5,11 @@ import (
 	"strings"
 )
 
+// This file holds the word lists that tell [Anonymise] which words to keep and how to
+// treat the value of an attribute.
+
 // vocabulary lists the upper-case words that are kept in free text and values, because
-// they carry meaning and identify no site or person. It includes the states and types
+// they carry meaning and identify no company or person. It includes the states and types
 // printed by MQSC and the Db2 for i services.
 var vocabulary = wordSet(`
 	A AN AND AS AT BY FOR FROM HAS IN IS IT NOT OF ON OR SINCE THE TO UNTIL WAS WITH NO YES NONE ALL S ES IES
@@ -65,8 +68,9 @@ var attributeNames = wordSet(`QMNAME STATUS STATE TYPE LOGTYPE CURRLOG RECLOG ME
 // namedField matches JSON fields and ini keys that hold a single name.
 var namedField = regexp.MustCompile(`(?i)(host|user|name|server|qmgr|queuemanager|owner|principal|address|library|directory|qmgrid|insert[0-9]?|installation)`)
 
-// columnNames lists the plain columns of the Db2 for i services and agent tables, whose
-// headings are kept.
+// columnNames lists the column headings that are kept in the tables of the Db2 for i
+// services and of the agent. It omits the columns that have a special kind in
+// anonymise_output.go.
 var columnNames = wordSet(`STATUS SIZE THRESHOLD ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER
 	NUMBER_OF_JOURNAL_ENTRIES RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE REMOTE_JOURNAL_STATE ESTIMATED_TIME_BEHIND
 	NUMBER_ENTRIES_BEHIND ENTRIES_BEHIND JOURNAL_TYPE JOURNAL_STATE MANAGE_RECEIVER_OPTION MANAGE_RECEIVER_DELAY DELETE_RECEIVER_OPTION

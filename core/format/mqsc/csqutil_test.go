@@ -9,9 +9,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// utilityListing is the output of CSQUTIL COMMAND as a job listing shows it, without the
-// control character column. It follows published output of V9.2.5: replies start in
-// column 1 and the utility's own lines in column 2.
+// utilityListing is the output of the z/OS batch utility CSQUTIL for one DISPLAY command,
+// without the column of printer control characters. It follows published output of
+// V9.2.5: replies start in column 1 and the utility's own lines in column 2.
 const utilityListing = ` CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5
  CSQU001I CSQUTIL Queue Manager Utility - 2026-05-28 02:00:00
   COMMAND DDNAME(CMDS)
@@ -36,8 +36,9 @@ CSQ9022I !QMA1 CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION
  CSQU148I CSQUTIL Utility completed, return code=0
 `
 
-// withControlChars returns a listing as it is stored in a file: with ASA control
-// characters, an initial page break and trailing blanks.
+// withControlChars returns a listing as it is stored in a file: each line starts with a
+// printer control character (see controlChars in csqutil.go) and is padded with blanks.
+// The first line starts a page.
 func withControlChars(text string) string {
 	var b strings.Builder
 	for i, line := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
@@ -57,17 +58,17 @@ func TestUtilityOutput(t *testing.T) {
 	page := "1CSQU000I CSQUTIL IBM MQ for z/OS V9.2.5                PAGE  2\n-\n"
 	asFile := withControlChars(utilityListing)
 	for name, body := range map[string]string{
-		"listing":                        utilityListing,
-		"file":                           asFile,
-		"carriage returns":               strings.ReplaceAll(asFile, "\n", "\r\n"),
-		"capitals":                       strings.ToUpper(utilityListing),
-		"page break inside the response": strings.Replace(asFile, " TYPE(BACKUP)  ", page+" TYPE(BACKUP)  ", 1),
-		"two empty lines":                strings.Replace(asFile, " CSQM201I", "-CSQM201I", 1),
-		"bold":                           strings.Replace(asFile, " TYPE(BACKUP)  ", " TYPE(BACKUP)\n+TYPE(BACKUP)  ", 1),
-		"a comment":                      strings.Replace(utilityListing, "  DISPLAY", "* BACKUP STATUS -\n  DISPLAY", 1),
-		"highlighted":                    strings.Replace(utilityListing, "CSQM201I", "*CSQM201I", 1),
-		"abbreviated verb":               strings.Replace(utilityListing, "  DISPLAY", "  dis", 1),
-		"other page heading":             strings.Replace(asFile, "1 CSQU000I", "1 z/OS 28 MAY 2026 PAGE 1\n0 CSQU000I", 1),
+		"listing":                          utilityListing,
+		"file":                             asFile,
+		"carriage returns":                 strings.ReplaceAll(asFile, "\n", "\r\n"),
+		"upper case":                       strings.ToUpper(utilityListing),
+		"page break inside the response":   strings.Replace(asFile, " TYPE(BACKUP)  ", page+" TYPE(BACKUP)  ", 1),
+		"two empty lines":                  strings.Replace(asFile, " CSQM201I", "-CSQM201I", 1),
+		"line printed twice for bold type": strings.Replace(asFile, " TYPE(BACKUP)  ", " TYPE(BACKUP)\n+TYPE(BACKUP)  ", 1),
+		"a comment":                        strings.Replace(utilityListing, "  DISPLAY", "* BACKUP STATUS -\n  DISPLAY", 1),
+		"asterisk before a message":        strings.Replace(utilityListing, "CSQM201I", "*CSQM201I", 1),
+		"abbreviated verb":                 strings.Replace(utilityListing, "  DISPLAY", "  dis", 1),
+		"other page heading":               strings.Replace(asFile, "1 CSQU000I", "1 z/OS 28 MAY 2026 PAGE 1\n0 CSQU000I", 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := ParseReplies([]byte(body))
@@ -78,7 +79,7 @@ func TestUtilityOutput(t *testing.T) {
 				t.Error(diff)
 			}
 			if fault := got.Fault(); fault != "" || !got.Utility.Ended || len(got.Sets) != 1 {
-				t.Errorf("fault %q, %+v, %d sets", fault, got.Utility, len(got.Sets))
+				t.Errorf("got fault %q, %+v, %d sets; want no fault, a completion message and one set", fault, got.Utility, len(got.Sets))
 			}
 		})
 	}
@@ -88,7 +89,7 @@ func TestUtilityOutput(t *testing.T) {
 func TestNonUtilityOutput(t *testing.T) {
 	for _, body := range []string{scopedResponse, logReport, consoleResponse, "CSQM201I X DIS QUEUE DETAILS\nQUEUE(CSQU000I)\nDESCR(CSQU148I RETURN CODE=12)\nEND QUEUE DETAILS\n"} {
 		if got, utility := stripUtilityOutput([]byte(body)); string(got) != body || utility.Printed {
-			t.Errorf("%+v\n%s", utility, got)
+			t.Errorf("input was treated as CSQUTIL output: %+v\n%s", utility, got)
 		}
 	}
 }
@@ -118,8 +119,8 @@ func TestUtilityFaults(t *testing.T) {
 			fault: "CSQUTIL: CSQU009E MQCONN for QSG1 failed. MQCC=2 MQRC=2059; CSQU147I CSQUTIL Utility terminated, return code=12"},
 		"in another language": {body: strings.Replace(utilityListing, "Utility completed, return code=0", "kanryou, modoshi =12", 1),
 			fault: "CSQUTIL ended with return code 12"},
-		"nothing at all": {empty: true},
-		"only blanks":    {body: "    \n\n", empty: true},
+		"empty output": {empty: true},
+		"only blanks":  {body: "    \n\n", empty: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, body := range []string{test.body, withControlChars(test.body)} {
@@ -128,7 +129,8 @@ func TestUtilityFaults(t *testing.T) {
 					t.Fatal(err)
 				}
 				if got.Fault() != test.fault || got.Failed != test.failed || got.Empty() != test.empty {
-					t.Errorf("fault %q, failed %v, empty %v in\n%s", got.Fault(), got.Failed, got.Empty(), body)
+					t.Errorf("got fault %q, failed %v, empty %v; want %q, %v, %v for\n%s",
+						got.Fault(), got.Failed, got.Empty(), test.fault, test.failed, test.empty, body)
 				}
 			}
 		})
@@ -141,7 +143,7 @@ func TestTruncatedUtilityOutput(t *testing.T) {
 	_, err := ParseReplies([]byte(body))
 	var syntaxErr *Error
 	if want := strings.Count(body[:strings.Index(body, "LOGS(")], "\n") + 1; !errors.As(err, &syntaxErr) || syntaxErr.Line != want {
-		t.Errorf("%v, want line %d", err, want)
+		t.Errorf("got error %v, want a syntax error in line %d", err, want)
 	}
 }
 
@@ -160,7 +162,7 @@ func TestUtilityTables(t *testing.T) {
 		message, ok := got.Replies[len(got.Replies)-1].Message("CSQJ370I")
 		want := []LogCopy{{"1", "68", "MQM2.LOGCOPY1.DS01"}, {"2", "68", "MQM2.LOGCOPY2.DS01"}}
 		if diff := cmp.Diff(want, message.LogStatus().Copies); !ok || diff != "" {
-			t.Error(ok, diff)
+			t.Errorf("CSQJ370I found: %v; log copies (-want +got):\n%s", ok, diff)
 		}
 	}
 }

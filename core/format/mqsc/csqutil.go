@@ -8,18 +8,19 @@ import (
 	"strings"
 )
 
-// Utility describes the output that the COMMAND function of CSQUTIL prints around the
-// responses.
+// Utility describes the lines that CSQUTIL prints around the responses. CSQUTIL is IBM's
+// batch utility for z/OS; its COMMAND function runs MQSC commands and prints a listing.
 type Utility struct {
 	Printed bool     // the response is CSQUTIL output
-	Ended   bool     // it has a completion message (CSQU148I or CSQU147I)
+	Ended   bool     // the output has a completion message (CSQU148I or CSQU147I)
 	Code    int      // return code, if printed
 	Faults  []string // the utility's error messages, in order
 }
 
-// failedCode is the return code with which FAILURE(CONTINUE) and FAILURE(STOP)
-// end when a command failed ("Using the COMMAND function of CSQUTIL").
-const failedCode = 8
+// commandFailedCode is the return code of CSQUTIL when a command failed and the option
+// FAILURE(CONTINUE) or FAILURE(STOP) is set (IBM topic "Using the COMMAND function of
+// CSQUTIL").
+const commandFailedCode = 8
 
 // Fault describes why CSQUTIL output is unreliable, or returns "". A failed command is
 // not a fault; its reply reports the failure.
@@ -31,7 +32,7 @@ func (z ZOSResponse) Fault() string {
 		return "CSQUTIL: " + strings.Join(u.Faults, "; ")
 	case !u.Ended:
 		return "CSQUTIL output is truncated: no completion message"
-	case u.Code > failedCode, u.Code == failedCode && !z.Failed:
+	case u.Code > commandFailedCode, u.Code == commandFailedCode && !z.Failed:
 		return fmt.Sprintf("CSQUTIL ended with return code %d", u.Code)
 	}
 	return ""
@@ -57,11 +58,9 @@ var (
 	echoedStatement = regexp.MustCompile(`(?i)^ *(COMMAND|DISPLAY|DIS) `)
 )
 
-// The next two functions use a fast test before the regular expression, because the
-// output is long.
-
 // matchUtilityMessage returns the submatches of a utility message (ID, severity and
-// text), or nil.
+// text), or nil. A quick test comes before the regular expression, because listings are
+// long.
 func matchUtilityMessage(line string) []string {
 	if !strings.Contains(line, "CSQU") {
 		return nil
@@ -69,12 +68,16 @@ func matchUtilityMessage(line string) []string {
 	return utilityMessage.FindStringSubmatch(line)
 }
 
-func isStatement(line string) bool {
-	bare := strings.TrimLeft(line, " ")
-	return bare != "" && strings.IndexByte("CDcd", bare[0]) >= 0 && echoedStatement.MatchString(line)
+// isEchoedStatement reports whether the line matches echoedStatement. It tests the first
+// letter before it runs the regular expression.
+func isEchoedStatement(line string) bool {
+	trimmed := strings.TrimLeft(line, " ")
+	return trimmed != "" && strings.IndexByte("CDcd", trimmed[0]) >= 0 && echoedStatement.MatchString(line)
 }
 
-// controlChars are the ASA control characters in the first column of a listing.
+// controlChars are the printer control characters (ASA characters) in the first column of
+// a listing: blank, 0 and - advance by one to three lines, 1 starts a page, and + prints
+// over the previous line.
 const controlChars = " 01-+"
 
 // stripUtilityOutput removes CSQUTIL's own output and ASA control characters. Removed
@@ -111,8 +114,9 @@ type utilityFilter struct {
 	last       string // previous line of the response
 }
 
-// filterLine returns text if it is part of a response, and "" otherwise. It drops lines
-// that are overprinted for bold type.
+// filterLine returns text if it is part of a response, and "" otherwise. A listing
+// produces bold type by printing a line twice in the same place; the overprinted copy is
+// dropped.
 func (f *utilityFilter) filterLine(text string, overprinted bool) string {
 	if parts := matchUtilityMessage(text); parts != nil {
 		f.handleMessage(parts[1], parts[2], parts[3])
@@ -120,7 +124,7 @@ func (f *utilityFilter) filterLine(text string, overprinted bool) string {
 	}
 	_, _, isMessage := findMessageID(text)
 	switch {
-	case f.continued, isStatement(text):
+	case f.continued, isEchoedStatement(text):
 		f.continued = strings.HasSuffix(text, "+") || strings.HasSuffix(text, "-")
 		return ""
 	case !isMessage && strings.HasPrefix(strings.TrimLeft(text, " "), "*"): // a comment among the statements
@@ -135,8 +139,8 @@ func (f *utilityFilter) filterLine(text string, overprinted bool) string {
 	return text
 }
 
-// handleMessage handles a message of the utility itself. Page headings can appear inside
-// a response; any other message ends it.
+// handleMessage handles a message of the utility itself. Page headings (CSQU000I and
+// CSQU001I) can appear inside a response; any other message ends the response.
 func (f *utilityFilter) handleMessage(id, severity, text string) {
 	switch id {
 	case "CSQU000I", "CSQU001I":
@@ -148,7 +152,7 @@ func (f *utilityFilter) handleMessage(id, severity, text string) {
 		}
 	}
 	f.inResponse = false
-	if severity != "I" || id == "CSQU147I" { // terminated
+	if severity != "I" || id == "CSQU147I" { // CSQU147I means that the utility was terminated
 		f.utility.Faults = append(f.utility.Faults, strings.TrimSpace(id+" "+strings.Join(strings.Fields(text), " ")))
 	}
 }

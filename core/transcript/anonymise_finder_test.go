@@ -8,13 +8,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestFinderSplit(t *testing.T) {
-	f := &finder{}
+// split finds the added names in any letter case and recognises segment names. Names
+// without letters, such as 4711, are never matched.
+func TestNameFinderSplit(t *testing.T) {
+	const wholeName, fragment = false, true
+	f := &nameFinder{}
 	for _, name := range []string{"ACMEBANK", "ACMEBANK.IN", "AB", "QMACMEBANK", "4711", "10.1.2.3"} {
-		f.add(name, false)
+		f.add(name, wholeName)
 	}
-	// SIEMENS is added as a fragment of a name, so it matches only as a whole word.
-	f.add("SIEMENS", true)
+	// A fragment of a name matches only as a whole word.
+	f.add("SIEMENS", fragment)
+	markers := map[spanKind]struct{ left, right string }{knownName: {"<", ">"}, segmentSpan: {"[", "]"}}
 	// In the expected text, <...> marks a known name and [...] a segment name.
 	for text, want := range map[string]string{
 		"acmebank":             "<acmebank>",
@@ -33,8 +37,7 @@ func TestFinderSplit(t *testing.T) {
 	} {
 		var got strings.Builder
 		for _, part := range f.split(text) {
-			got.WriteString(map[spanKind][2]string{knownName: {"<", ">"}, segmentSpan: {"[", "]"}}[part.kind][0] + part.text)
-			got.WriteString(map[spanKind][2]string{knownName: {"<", ">"}, segmentSpan: {"[", "]"}}[part.kind][1])
+			got.WriteString(markers[part.kind].left + part.text + markers[part.kind].right)
 		}
 		if got.String() != want {
 			t.Errorf("%q was split as %s, want %s", text, got.String(), want)
@@ -42,9 +45,9 @@ func TestFinderSplit(t *testing.T) {
 	}
 }
 
-func TestFinderSplitIsLossless(t *testing.T) {
+func TestNameFinderSplitIsLossless(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		f := &finder{}
+		f := &nameFinder{}
 		for _, name := range rapid.SliceOf(rapid.StringMatching(`[AB.]{1,6}`)).Draw(t, "names") {
 			f.add(name, rapid.Bool().Draw(t, "is fragment"))
 		}

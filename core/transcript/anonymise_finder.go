@@ -5,12 +5,12 @@ import (
 	"unicode"
 )
 
-// finder is a trie of upper-case names that finds them in text, ignoring case. A name
-// matches between non-alphanumeric characters; one of five or more characters also
-// matches inside a longer word.
-type finder struct {
-	next  map[rune]*finder
-	match matchMode // for the name that ends at this node
+// nameFinder finds the names that [Anonymise] must replace in text, ignoring case. It is
+// a trie of upper-case names. A name matches between non-alphanumeric characters. A name
+// of five or more characters also matches inside a longer word.
+type nameFinder struct {
+	next  map[rune]*nameFinder
+	match matchMode // how the name that ends at this node matches; noMatch if none ends here
 }
 
 // matchMode says where a name may match.
@@ -29,17 +29,17 @@ const minEmbeddedLength = 5
 // add inserts an upper-case name. A name without letters is ignored, since it would match
 // numbers. If isFragment is true, name is only part of a name (SIEMENS of TO.SIEMENS) and
 // matches only as a whole word.
-func (f *finder) add(name string, isFragment bool) {
+func (f *nameFinder) add(name string, isFragment bool) {
 	if !strings.ContainsFunc(name, unicode.IsLetter) {
 		return
 	}
 	node, length := f, 0
 	for _, r := range name {
 		if node.next == nil {
-			node.next = map[rune]*finder{}
+			node.next = map[rune]*nameFinder{}
 		}
 		if node.next[r] == nil {
-			node.next[r] = &finder{}
+			node.next[r] = &nameFinder{}
 		}
 		node, length = node.next[r], length+1
 	}
@@ -65,21 +65,21 @@ const (
 )
 
 // split divides text into spans, preferring the longest match at each position. A segment
-// name needs no word boundary after it, because fixed-width fields of message
-// substitution data are adjacent.
-func (f *finder) split(text string) []span {
-	runes, folded := []rune(text), []rune(strings.ToUpper(text))
+// name needs no word boundary after it, because IBM i messages contain fixed-width fields
+// with no blanks between them.
+func (f *nameFinder) split(text string) []span {
+	runes, upper := []rune(text), []rune(strings.ToUpper(text))
 	var out []span
-	done, segmentEnd := 0, 0
+	emitted, segmentEnd := 0, 0
 	emit := func(from, to int, kind spanKind) {
 		if from < to {
 			out = append(out, span{string(runes[from:to]), kind})
 		}
 	}
-	for i := 0; i < len(folded); {
-		atWordStart := i == segmentEnd || !isWordRune(folded[i-1])
-		length, kind := f.longest(folded, i, atWordStart), knownName
-		if segmentLen := segmentNameLength(folded[i:]); atWordStart && segmentLen >= length && segmentLen > 0 {
+	for i := 0; i < len(upper); {
+		atWordStart := i == segmentEnd || !isWordRune(upper[i-1])
+		length, kind := f.longestMatch(upper, i, atWordStart), knownName
+		if segmentLen := segmentNameLength(upper[i:]); atWordStart && segmentLen >= length && segmentLen > 0 {
 			length, kind = segmentLen, segmentSpan
 			segmentEnd = i + segmentLen
 		}
@@ -87,17 +87,17 @@ func (f *finder) split(text string) []span {
 			i++
 			continue
 		}
-		emit(done, i, otherText)
+		emit(emitted, i, otherText)
 		emit(i, i+length, kind)
 		i += length
-		done = i
+		emitted = i
 	}
-	emit(done, len(runes), otherText)
+	emit(emitted, len(runes), otherText)
 	return out
 }
 
-// longest returns the length of the longest name at text[from:], or 0.
-func (f *finder) longest(text []rune, from int, atWordStart bool) int {
+// longestMatch returns the length of the longest name at text[from:], or 0.
+func (f *nameFinder) longestMatch(text []rune, from int, atWordStart bool) int {
 	found, node := 0, f
 	for i := from; i < len(text); i++ {
 		if node = node.next[text[i]]; node == nil {
@@ -112,7 +112,7 @@ func (f *finder) longest(text []rune, from int, atWordStart bool) int {
 }
 
 // containsName reports whether text contains a known name.
-func (f *finder) containsName(text string) bool {
+func (f *nameFinder) containsName(text string) bool {
 	for _, part := range f.split(text) {
 		if part.kind == knownName {
 			return true
