@@ -1,11 +1,16 @@
 // Package cfbackup implements the plugin that backs up the coupling facility structures
-// of a queue-sharing group. From the data that core/observe/zos collects, it determines
+// of a queue-sharing group. A structure holds the messages of shared queues. BACKUP
+// CFSTRUCT copies its persistent messages to the log of one member (queue manager) of the
+// group; this copy is called the image. RECOVER CFSTRUCT restores the image and then
+// replays what the members have logged since.
+//
+// From the data that core/observe/zos collects, the plugin determines
 //
 //   - whether RECOVER CFSTRUCT would succeed now, and if not, why (readiness.go);
 //   - which structures to back up, on which member, and whether that member's active logs
 //     have space for the images (schedule.go, member.go, size.go);
-//   - whether a backup has completed (confirm.go), which the command's acceptance
-//     (CSQ9022I) does not show.
+//   - whether a backup has completed (confirm.go). MQ's reply to the command (CSQ9022I)
+//     only shows that the command was accepted.
 //
 // The plugin never plans RECOVER CFSTRUCT. It only reports the logs and time that a
 // recovery would need.
@@ -59,7 +64,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	}
 	host.Progress(0, 0, "reading the group "+request.Target.Name)
 	target := request.Target
-	target.Backup = backupMember(request) // so that its connected applications are queried
+	target.Backup = backupMember(request) // zos.Read also lists the applications that are connected to the backup member.
 	group, err := zos.Read(ctx, host, target, requiredData)
 	if err != nil {
 		return plugins.Plan{}, err
@@ -85,7 +90,8 @@ type planner struct {
 	group   *zos.Group
 	request plugins.Request
 	clock   clock
-	// by structure; omits those defined as not recoverable
+	// readiness holds, by structure name, whether a recovery would succeed now. It omits
+	// structures that are defined as not recoverable.
 	readiness map[string]readiness
 }
 
@@ -104,15 +110,16 @@ func newPlanner(group *zos.Group, request plugins.Request) planner {
 	return pl
 }
 
-// clock holds the observation time and the zone of local timestamps. All members of a
-// group share the sysplex time.
+// clock converts the local timestamps that MQ prints. It holds the time at which the
+// group was observed and the group's time zone. All members of a group use the same
+// clock.
 type clock struct {
 	now  time.Time // zero if unknown
 	zone *time.Location
 }
 
-// newClock uses the named zone, or the observation time's offset if the zone is empty or
-// invalid.
+// newClock returns a clock for the named time zone. If the name is empty or invalid, the
+// clock uses the location of now.
 func newClock(now time.Time, zone string) clock {
 	c := clock{now, now.Location()}
 	if zone != "" {
@@ -131,8 +138,8 @@ func (c clock) toTime(s mq.Timestamp) time.Time {
 	return zos.StampTime(s, c.zone)
 }
 
-// maxClockSkew is the tolerated difference between the clocks of the group and the
-// observer.
+// maxClockSkew is the tolerated difference between the group's clock and the clock that
+// recorded the observation time.
 const maxClockSkew = 2 * time.Minute
 
 // age returns the age of a local timestamp. It returns false if the observation time is
@@ -146,5 +153,5 @@ func (c clock) age(s mq.Timestamp) (time.Duration, bool) {
 	return max(age, 0), age >= -maxClockSkew
 }
 
-// toStamp converts a time to the group's local time.
-func (c clock) toStamp(at time.Time) mq.Timestamp { return mq.LocalTimestamp(at.In(c.zone)) }
+// toTimestamp converts a time to the group's local time.
+func (c clock) toTimestamp(at time.Time) mq.Timestamp { return mq.LocalTimestamp(at.In(c.zone)) }

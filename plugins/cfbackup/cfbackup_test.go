@@ -25,6 +25,8 @@ func TestConformance(t *testing.T) {
 	})
 }
 
+// Describe must document every setting, and its schema must reject unknown settings and
+// values out of range.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !slices.Equal(d.Platforms, []mq.Platform{mq.ZOS}) || !slices.Equal(d.Actions, []plugins.Kind{plugins.KindCommand}) {
@@ -37,11 +39,13 @@ func TestDescribe(t *testing.T) {
 	}
 	for _, invalid := range []map[string]any{{"interval": 25 * time.Hour}, {"exclint": 29 * time.Second}, {"exclint": 601 * time.Second}, {"nearly_empty": int64(0)}, {"recover": true}} {
 		if _, err := schema.New(d.Schema, invalid); err == nil {
-			t.Errorf("%v is accepted", invalid)
+			t.Errorf("the invalid settings %v were accepted", invalid)
 		}
 	}
 }
 
+// A backup window includes its start, excludes its end and may span midnight. Check must
+// reject a malformed window.
 func TestWindow(t *testing.T) {
 	for text, want := range map[string][3]bool{ // whether the window contains 21:59, 22:00 and 04:59
 		"22:00-05:00": {false, true, true}, "21:00-22:00": {true, false, false}, " 4:00 - 5:00 ": {false, false, true},
@@ -49,7 +53,7 @@ func TestWindow(t *testing.T) {
 		w, err := parseWindow(text)
 		got := [3]bool{w.contains(21*time.Hour + 59*time.Minute), w.contains(22 * time.Hour), w.contains(4*time.Hour + 59*time.Minute)}
 		if err != nil || got != want {
-			t.Errorf("%q: %v, %v", text, got, err)
+			t.Errorf("window %q: contains = %v, error %v; want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"22:00", "22-05", "22:00-22:00", "24:00-05:00", "night", "-"} {
@@ -59,7 +63,7 @@ func TestWindow(t *testing.T) {
 		}
 		diagnostics := Plugin{}.Check(t.Context(), plugins.Request{Config: config})
 		if len(diagnostics) != 1 || diagnostics[0].Path != "window" {
-			t.Errorf("%q: %v", text, diagnostics)
+			t.Errorf("window %q: diagnostics %v, want one for the window setting", text, diagnostics)
 		}
 	}
 }
@@ -80,7 +84,7 @@ func (h countingHost) Query(ctx context.Context, q mq.Query) (mq.Response, error
 }
 
 // Each query is sent once, is read-only and uses a language that Describe lists.
-func TestQueries(t *testing.T) {
+func TestQueriesAreReadOnlyAndSentOnce(t *testing.T) {
 	tr := plantest.Parse(t, exampleText(t))
 	host := countingHost{plantest.NewHost(tr.Player()), t, map[mq.Query]int{}}
 	plan, err := Plugin{}.Plan(t.Context(), newRequest(t, tr, withBackupMember(nil)), host)
@@ -96,7 +100,7 @@ func TestQueries(t *testing.T) {
 }
 
 // If any query fails, the plan has a finding, and its verdict on whether the group's
-// structures can be recovered is never "yes".
+// structures can be recovered (Objects[0]) is never "yes".
 func TestFailedQuery(t *testing.T) {
 	example := exampleText(t)
 	for _, header := range []string{
@@ -105,7 +109,7 @@ func TestFailedQuery(t *testing.T) {
 	} {
 		plan := planText(t, strings.Replace(example, ">>> "+header, ">>> ERROR "+header, 1), withBackupMember(nil))
 		if plan.Objects[0].Verdict == "yes" || len(plan.Findings) == 0 {
-			t.Errorf("%s: %s\n%s", header, plan.Objects[0].Verdict, dumpPlan(plan))
+			t.Errorf("with %s failing: verdict %s, want another verdict and a finding\n%s", header, plan.Objects[0].Verdict, dumpPlan(plan))
 		}
 	}
 	plan := planText(t, ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n", withBackupMember(nil))
@@ -116,7 +120,7 @@ func TestFailedQuery(t *testing.T) {
 
 // The plan must be the same for every layout in which the simulated z/OS commands and
 // utilities can print their output.
-func TestLayouts(t *testing.T) {
+func TestPlanIsIndependentOfOutputLayout(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 4, Archives: 8})
 	want := ""
 	for _, layout := range zostest.Layouts() {
@@ -131,6 +135,8 @@ func TestLayouts(t *testing.T) {
 	}
 }
 
+// With the default interval of one hour, a backup is reported as late from an age of two
+// hours, and with a separate finding from an age of one day.
 func TestOverdueBackup(t *testing.T) {
 	for age, want := range map[time.Duration]finding.Code{
 		time.Hour: "", 119 * time.Minute: "", 2 * time.Hour: finding.BackupLate, 23*time.Hour + 59*time.Minute: finding.BackupLate, day: finding.BackupDayOld,
@@ -145,13 +151,13 @@ func TestOverdueBackup(t *testing.T) {
 			}
 		}
 		if got != want {
-			t.Errorf("%s: %q, want %q", age, got, want)
+			t.Errorf("backup age %s: finding %q, want %q", age, got, want)
 		}
 	}
 }
 
-// Cancellation gives an error, never a partial plan. A stand-alone queue manager has
-// nothing to back up.
+// Cancellation gives an error, never a partial plan. The plan for a stand-alone queue
+// manager is empty, because it has no structures to back up.
 func TestCancelledOrStandalone(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -16,6 +16,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
+// This file determines whether a planned command has taken effect, by comparing the group
+// with the [baseline] stored in the action. DISPLAY CFSTATUS identifies a structure's
+// last backup by the member that took it (QMNAME) and by its start and end in that
+// member's log (BKUPSRBA, BKUPERBA). These positions are relative byte addresses (RBAs).
+
 // pollInterval is the time between checks of a running backup. Each check issues several
 // DISPLAY commands.
 const pollInterval = 30 * time.Second
@@ -55,6 +60,8 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	return result, nil
 }
 
+// checkBackup returns the outcome of a BACKUP CFSTRUCT action. It compares the
+// structure's last backup with the one recorded in the baseline.
 func (b baseline) checkBackup(g *zos.Group, action plugins.Action) plugins.Result {
 	name := action.Object
 	s, ok := g.Structure(name)
@@ -84,14 +91,17 @@ func (b baseline) checkBackup(g *zos.Group, action plugins.Action) plugins.Resul
 	return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence}
 }
 
-// sameBackup reports whether a and b are the same backup. It ignores the RBA width,
-// because CSQJUCNV may have converted the BSDS to 8-byte RBAs in between.
+// sameBackup reports whether a and b are the same backup. It ignores the width of the
+// RBAs, because the utility CSQJUCNV may have converted the log from 6-byte to 8-byte
+// RBAs since the action was planned.
 func sameBackup(a, b zos.Backup) bool {
 	return a.QueueManager == b.QueueManager && a.Start.Wide() == b.Start.Wide() && a.End.Wide() == b.End.Wide()
 }
 
-// checkChangedBackup checks that a changed backup is newer than the baseline: by RBA on
-// the same member, otherwise by end time. A restored Db2 backup table shows an older one.
+// checkChangedBackup checks that the structure's last backup, which differs from the
+// baseline's, is the newer of the two. It compares RBAs if the same member took both, and
+// end times otherwise. An older backup can reappear if the Db2 table in which MQ records
+// backups was restored.
 func (b baseline) checkChangedBackup(current zos.Backup, member string) plugins.Result {
 	mayBeOlder := current.EndedAt.Before(b.backup.EndedAt.Time) || b.backup.QueueManager != "" && (current.EndedAt.IsZero() || b.backup.EndedAt.IsZero())
 	if b.backup.QueueManager == current.QueueManager {
@@ -111,7 +121,7 @@ func (b baseline) checkChangedBackup(current zos.Backup, member string) plugins.
 // checkFailure looks for a failure message that the member logged after planning.
 // Messages can be suppressed, so the absence of one proves nothing.
 func (b baseline) checkFailure(g *zos.Group, s *zos.Structure, member string) (plugins.Result, bool) {
-	newFailures := slices.DeleteFunc(failureMessages(g, s.Name, member), func(e zos.Event) bool { return e.At.Format(stampLayout) <= b.lastFailure })
+	newFailures := slices.DeleteFunc(failureMessages(g, s.Name, member), func(e zos.Event) bool { return e.At.Format(timestampLayout) <= b.lastFailureAt })
 	if len(newFailures) == 0 {
 		return plugins.Result{}, false
 	}
@@ -133,11 +143,11 @@ func describeBackup(b zos.Backup) string {
 	return fmt.Sprintf("%s %s to %s", b.QueueManager, b.Start, b.End)
 }
 
-// checkArchiveLog checks whether a member has switched its active log and offloaded all
-// full data sets.
+// checkArchiveLog checks whether a member has switched to its next active log and has
+// copied (offloaded) all full active logs to archive logs.
 func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.Result {
 	m, ok := g.Member(action.QueueManager)
-	if !ok || !m.Log.Known || len(b.logs) == 0 {
+	if !ok || !m.Log.Known || len(b.activeLogs) == 0 {
 		return plugins.Result{State: plugins.Unknown, Evidence: "the state of the log of " + action.QueueManager + " is unknown" + firstCritical(g)}
 	}
 	var current []string
@@ -146,8 +156,8 @@ func (b baseline) checkArchiveLog(g *zos.Group, action plugins.Action) plugins.R
 			current = append(current, c.DataSet)
 		}
 	}
-	evidence := fmt.Sprintf("%s is writing to %s and was writing to %s", m.Name, strings.Join(current, " and "), strings.Join(b.logs, " and "))
-	switched := len(current) > 0 && !slices.ContainsFunc(current, func(name string) bool { return slices.Contains(b.logs, name) })
+	evidence := fmt.Sprintf("%s is writing to %s and was writing to %s", m.Name, strings.Join(current, " and "), strings.Join(b.activeLogs, " and "))
+	switched := len(current) > 0 && !slices.ContainsFunc(current, func(name string) bool { return slices.Contains(b.activeLogs, name) })
 	switch {
 	case !switched:
 		return plugins.Result{State: plugins.Pending, PollAfter: pollInterval, Evidence: evidence}
@@ -169,48 +179,51 @@ func firstCritical(g *zos.Group) string {
 }
 
 // baseline records the group's state at the time an action was planned. It is stored in
-// the action's Items, because nothing else survives a crashed run. It omits the planning
-// time so that, while nothing changes, a later plan produces the same action and the
-// agent does not resend one whose outcome is unknown.
+// the action's Items, because only the action is still available after a crash.
+//
+// It deliberately omits the planning time. While the group does not change, a later plan
+// therefore produces an identical action, and the agent does not resend an action whose
+// outcome is unknown.
 type baseline struct {
 	group   string
 	members []string
 	zone    string
 
-	backup      zos.Backup // the last backup; QueueManager is empty if there was none
-	lastFailure string     // time of the last backup failure message
+	backup        zos.Backup // the last backup; QueueManager is empty if there was none
+	lastFailureAt string     // time of the last backup failure message
 
-	logs []string // for ARCHIVE LOG: the current active log data sets
+	activeLogs []string // for ARCHIVE LOG: the current active log data sets
 }
 
 // Keys of the action's items. A backup is identified by its member and RBA range, not by
 // its time. The time only orders backups taken by different members.
 const (
-	itemGroup   = "group"
-	itemMembers = "members"
-	itemZone    = "zone"
-	itemMember  = "qmname"
-	itemStart   = "bkupsrba"
-	itemEnd     = "bkuperba"
-	itemEnded   = "ended"
-	itemFailed  = "failed"
-	itemLogs    = "writing"
+	itemGroup       = "group"
+	itemMembers     = "members"
+	itemZone        = "zone"
+	itemMember      = "qmname"
+	itemStart       = "bkupsrba"
+	itemEnd         = "bkuperba"
+	itemEnded       = "ended"
+	itemLastFailure = "failed"
+	itemActiveLogs  = "writing"
 )
 
+// items encodes the baseline for an action's Items.
 func (b baseline) items() []string {
 	return recoverypoint.EncodeItems(itemGroup, b.group, itemMembers, strings.Join(b.members, ","), itemZone, b.zone,
 		itemMember, b.backup.QueueManager, itemStart, b.backup.Start.String(), itemEnd, b.backup.End.String(),
-		itemEnded, formatStamp(b.backup.EndedAt), itemFailed, b.lastFailure, itemLogs, strings.Join(b.logs, ","))
+		itemEnded, formatTimestamp(b.backup.EndedAt), itemLastFailure, b.lastFailureAt, itemActiveLogs, strings.Join(b.activeLogs, ","))
 }
 
 // parseBaseline is the inverse of [baseline.items].
 func parseBaseline(items []string) (baseline, error) {
 	values := recoverypoint.DecodeItems(items)
-	b := baseline{group: values[itemGroup], zone: values[itemZone], lastFailure: values[itemFailed]}
+	b := baseline{group: values[itemGroup], zone: values[itemZone], lastFailureAt: values[itemLastFailure]}
 	if b.group == "" {
 		return baseline{}, fmt.Errorf("the action does not name a queue-sharing group")
 	}
-	b.members, b.logs = splitList(values[itemMembers]), splitList(values[itemLogs])
+	b.members, b.activeLogs = splitList(values[itemMembers]), splitList(values[itemActiveLogs])
 	if b.backup.QueueManager = values[itemMember]; b.backup.QueueManager == "" {
 		return b, nil
 	}
@@ -242,8 +255,9 @@ func (b baseline) target() mq.Target {
 	return mq.Target{Name: b.group, Platform: mq.ZOS, Group: true, Members: b.members, Zone: b.zone}
 }
 
-// failureMessages returns a member's messages, in order, that a backup of a structure
-// failed or was refused because the structure was in use.
+// failureMessages returns, in log order, a member's dated messages which say that a
+// backup of the structure failed (CSQE106E) or was refused because the structure was in
+// use (CSQE101I).
 func failureMessages(g *zos.Group, structure, member string) []zos.Event {
 	var found []zos.Event
 	for _, e := range g.EventsOf("CSQE106", "CSQE101") {
@@ -262,26 +276,26 @@ func lastFailureTime(g *zos.Group, structure, member string) string {
 			newest = e.At
 		}
 	}
-	return formatStamp(newest)
+	return formatTimestamp(newest)
 }
 
-// formatStamp formats a timestamp for an action item, or returns "" if it is zero.
-func formatStamp(s mq.Timestamp) string {
+// formatTimestamp formats a timestamp for an action item, or returns "" if it is zero.
+func formatTimestamp(s mq.Timestamp) string {
 	if s.IsZero() {
 		return ""
 	}
-	return s.Format(stampLayout)
+	return s.Format(timestampLayout)
 }
 
-// stampLayout keeps full precision and sorts chronologically as a string.
-const stampLayout = "2006-01-02T15:04:05.000"
+// timestampLayout keeps full precision and sorts chronologically as a string.
+const timestampLayout = "2006-01-02T15:04:05.000"
 
 // failureCause explains a reason code of CSQE106E.
 type failureCause struct{ meaning, remedy string }
 
 // failureCauses lists the reason codes of failed backups (IBM MQ reason codes X'C5' and
-// X'D1', APAR PH56833, IBM technote 707913). None is retried within the run: the cause
-// must be fixed first.
+// X'D1', APAR PH56833, IBM technote 707913). A backup that failed for one of these
+// reasons is not retried within the run, because an operator must fix the cause first.
 var failureCauses = map[string]failureCause{
 	"00C50D00": {"a shared message data set is unavailable", "issue START SMDSCONN(*) CFSTRUCT({structure}) CMDSCOPE({member}), and see CSQE222E for why the allocation failed"},
 	"00C50006": {"the queue manager is not connected to Db2", "check Db2, and issue RESUME QMGR FACILITY(DB2) if the connection was suspended"},
@@ -293,6 +307,7 @@ var failureCauses = map[string]failureCause{
 	"00C510AB": {"not enough private storage; a backup needs 63 MB", "enlarge the region of {member} (message data in Db2 is read in blocks of 63 MB, and intra-group queuing takes 100 MB)"},
 }
 
+// explainReason returns the meaning of a CSQE106E reason code and its remedy.
 func explainReason(reason, structure, member string) string {
 	c, ok := failureCauses[strings.ToUpper(reason)]
 	if !ok {

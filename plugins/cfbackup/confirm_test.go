@@ -22,13 +22,16 @@ func findAction(t *testing.T, plan plugins.Plan, prefix string) plugins.Action {
 }
 
 const (
-	// Fragments of the example transcript that the tests replace.
+	// Fragments of the example transcript that the tests replace. backupRow and
+	// summaryRow are the DISPLAY CFSTATUS output for the structure APPSTR1: its last
+	// backup and its status. syslogEnd is the header of the block that follows the system
+	// log.
 	backupRow  = "QMNAME(QMBK)\nBKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)\nBKUPSIZE(0)\nBKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)"
 	syslogEnd  = ">>> HISTORY QSG1"
 	summaryRow = "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
 )
 
-// shiftRBAs moves a backup to other RBAs.
+// shiftRBAs moves the backup in row to later log positions (RBAs).
 func shiftRBAs(row string) string { return strings.ReplaceAll(row, "0000001C03", "0000001C05") }
 
 // syslogLine returns a SYSLOG line followed by syslogEnd. Replacing syslogEnd with the
@@ -46,28 +49,27 @@ func TestConfirmBackup(t *testing.T) {
 	failed := "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00"
 	inUse := "CSQE101I !QMBK CSQERCFT Unable to backup or recover structure APPSTR1, structure in use"
 	tests := map[string]struct {
-		// alternating old and new text in the example
-		changes  []string
+		changes  []string // pairs of old and new text to replace in the example transcript
 		state    plugins.State
 		evidence string
 	}{
-		"unchanged":                            {nil, plugins.Pending, "is unchanged"},
-		"only accepted":                        {[]string{syslogEnd, syslogLine("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, plugins.Pending, ""},
+		"the last backup is unchanged":         {nil, plugins.Pending, "is unchanged"},
+		"the command was only accepted":        {[]string{syslogEnd, syslogLine("02:00:10", "CSQ9022I !QMBK CSQELRBK ' BACKUP CFSTRUCT' NORMAL COMPLETION")}, plugins.Pending, ""},
 		"only the time changed":                {[]string{"BKUPTIME(01.57.00)", "BKUPTIME(02.00.40)"}, plugins.Pending, ""},
 		"new backup":                           {[]string{backupRow, newBackupRow}, plugins.Done, "QMBK 0000001C03900000 to 0000001C03990000"},
 		"new backup in the same second":        {[]string{backupRow, strings.Replace(newBackupRow, "02.00.40", "01.57.00", 1)}, plugins.Done, ""},
-		"another member took it":               {[]string{backupRow, strings.Replace(newBackupRow, "QMBK", "QMA1", 1)}, plugins.Done, "taken by QMA1 instead of QMBK"},
+		"new backup by another member":         {[]string{backupRow, strings.Replace(newBackupRow, "QMBK", "QMA1", 1)}, plugins.Done, "taken by QMA1 instead of QMBK"},
 		"older backup by another member":       {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", "00.57.00").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
-		"another member, no time":              {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(shiftRBAs(backupRow))}, plugins.Unknown, "may have reverted"},
+		"undated backup by another member":     {[]string{backupRow, strings.NewReplacer("QMBK", "QMA1", "01.57.00", " ").Replace(shiftRBAs(backupRow))}, plugins.Unknown, "may have reverted"},
 		"older backup":                         {[]string{backupRow, strings.NewReplacer("1C03551EAC", "1C03451EAC", "1C035A8504", "1C034A8504").Replace(backupRow)}, plugins.Unknown, "reverted to an older one"},
-		"running":                              {[]string{summaryRow, strings.Replace(summaryRow, "ACTIVE", "INBACKUP", 1), syslogEnd, syslogLine("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, plugins.Pending, "QMBK has been backing it up since 2026-05-28 02:00:10"},
-		"failed":                               {[]string{syslogEnd, syslogLine("02:00:10", failed)}, plugins.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
+		"the backup is running":                {[]string{summaryRow, strings.Replace(summaryRow, "ACTIVE", "INBACKUP", 1), syslogEnd, syslogLine("02:00:10", "CSQE120I !QMBK CSQELBK1 Backup of structure APPSTR1 started at RBA=0000001C03900000")}, plugins.Pending, "QMBK has been backing it up since 2026-05-28 02:00:10"},
+		"the backup failed":                    {[]string{syslogEnd, syslogLine("02:00:10", failed)}, plugins.Failed, "START SMDSCONN(*) CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"},
 		"another structure failed":             {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "APPSTR1", "CSQSYSAPPL", 1))}, plugins.Pending, ""},
 		"unknown reason code":                  {[]string{syslogEnd, syslogLine("02:00:10", strings.Replace(failed, "00C50D00", "00C5FFFF", 1))}, plugins.Failed, "00C5FFFF; see the IBM MQ documentation"},
 		"structure was in use":                 {[]string{syslogEnd, syslogLine("02:00:10", inUse)}, plugins.Retry, "no longer in use"},
 		"structure still in use":               {[]string{syslogEnd, syslogLine("02:00:10", inUse), summaryRow, strings.Replace(summaryRow, "ACTIVE", "INRECOVER", 1)}, plugins.Failed, "INRECOVER"},
 		"the member failed":                    {[]string{"QMBK   3 !QMBK    ACTIVE", "QMBK   3 !QMBK    FAILED"}, plugins.Failed, "00C510AB"},
-		"no response":                          {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "did not report"},
+		"DISPLAY CFSTATUS fails":               {[]string{">>> MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)", ">>> ERROR MQSC QSG1: DISPLAY CFSTATUS(*) TYPE(BACKUP)"}, plugins.Unknown, "did not report"},
 		"new backup despite a failure message": {[]string{backupRow, newBackupRow, syslogEnd, syslogLine("02:00:10", failed)}, plugins.Done, ""},
 		"different RBA width":                  {[]string{"BKUPSRBA(0000001C03551EAC)\nBKUPERBA(0000001C035A8504)", "BKUPSRBA(001C03551EAC)\nBKUPERBA(001C035A8504)"}, plugins.Pending, ""},
 		"upper-case message":                   {[]string{syslogEnd, syslogLine("02:00:10", strings.ToUpper(failed))}, plugins.Failed, "00C50D00"},
@@ -77,7 +79,7 @@ func TestConfirmBackup(t *testing.T) {
 			tr := plantest.Parse(t, exampleText(t, test.changes...))
 			got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(tr.Player()))
 			if err != nil || got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || got.Action != action.ID {
-				t.Errorf("Confirm = %+v, %v", got, err)
+				t.Errorf("Confirm = %+v, %v; want state %s with evidence %q", got, err, test.state, test.evidence)
 			}
 			if got.State == plugins.Pending && got.PollAfter <= 0 {
 				t.Error("pending result has no poll interval")
@@ -87,9 +89,9 @@ func TestConfirmBackup(t *testing.T) {
 }
 
 // A failure message from before planning does not fail the action. The action's Items
-// include that message but not the planning time. The agent resends an action with
-// unknown outcome only if its Items have changed, so a new failure allows a retry and the
-// mere passing of time does not.
+// record the time of that message, but not the planning time. This matters because the
+// agent resends an action whose outcome is unknown only if its Items have changed: a new
+// failure must allow a retry, and the mere passing of time must not.
 func TestConfirmIgnoresOldFailure(t *testing.T) {
 	old := syslogLine("01:59:00", "CSQE106E !QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50006")
 	before := exampleText(t, syslogEnd, old)
@@ -108,7 +110,8 @@ func TestConfirmIgnoresOldFailure(t *testing.T) {
 	}
 }
 
-// ARCHIVE LOG is done when the log has switched and all full data sets are offloaded.
+// ARCHIVE LOG is done when the member writes to the next active log (DS02 instead of
+// DS01) and all full active logs have been archived (offloaded).
 func TestConfirmArchiveLog(t *testing.T) {
 	plan := planText(t, exampleText(t), withBackupMember(map[string]any{"recovery_set": true}))
 	action := findAction(t, plan, "ARCHIVE LOG CMDSCOPE(QMA1)")
@@ -118,14 +121,14 @@ func TestConfirmArchiveLog(t *testing.T) {
 		changes []string
 		state   plugins.State
 	}{
-		"not switched": {nil, plugins.Pending},
-		"switched":     {logSwitch, plugins.Done},
-		"not archived": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, logSwitch...), plugins.Pending},
-		"no response":  {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, plugins.Unknown},
+		"the log has not switched":                     {nil, plugins.Pending},
+		"the log has switched and is archived":         {logSwitch, plugins.Done},
+		"the log has switched but is not archived yet": {append([]string{"Full logs to offload - 0 of 4", "Full logs to offload - 1 of 4"}, logSwitch...), plugins.Pending},
+		"DISPLAY LOG fails":                            {[]string{">>> MQSC QSG1: DISPLAY LOG CMDSCOPE(*)", ">>> ERROR MQSC QSG1: DISPLAY LOG CMDSCOPE(*)"}, plugins.Unknown},
 	} {
 		got, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(plantest.Parse(t, exampleText(t, test.changes...)).Player()))
 		if err != nil || got.State != test.state {
-			t.Errorf("%s: %+v, %v", name, got, err)
+			t.Errorf("%s: Confirm = %+v, %v; want state %s", name, got, err, test.state)
 		}
 	}
 }
@@ -144,7 +147,7 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		a := valid
 		change(&a)
 		if got, err := (Plugin{}).Confirm(t.Context(), a, plantest.NewHost(plantest.Parse(t, exampleText(t)).Player())); err == nil {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s: Confirm = %+v, want an error", name, got)
 		}
 	}
 }

@@ -10,6 +10,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
+// This file turns the readiness checks (readiness.go) and the backup schedule
+// (schedule.go) into findings. An image is the copy of a structure that a backup writes
+// to a member's log. The dedicated member is the one configured to take the backups (see
+// member.go).
+
+// findings returns all findings of the plugin about the group.
 func (pl planner) findings(sched schedule) []finding.Finding {
 	var found []finding.Finding
 	for _, plan := range sched.structures {
@@ -27,6 +33,9 @@ func (pl planner) newFinding(code finding.Code, format string, args ...any) find
 	return finding.ForTarget(pl.group.Name, code, format, args...)
 }
 
+// structureFindings reports on one structure: whether it could be recovered, how old its
+// backup is, and what prevents a new backup. It returns nothing for a structure that is
+// defined as not recoverable.
 func (pl planner) structureFindings(plan structurePlan) []finding.Finding {
 	s := plan.structure
 	r, ok := pl.readiness[s.Name]
@@ -60,10 +69,10 @@ func (pl planner) structureFindings(plan structurePlan) []finding.Finding {
 	return append(found, pl.backupFailureFindings(s)...)
 }
 
-// backupFailureFindings reports the newest failed backup since the last successful one.
-// This comes from console messages, because DISPLAY CFSTATUS keeps showing the old
-// backup. An undated message counts unless the same member later logged a completed
-// backup.
+// backupFailureFindings reports the newest failed backup (CSQE106E) since the last
+// successful one. It reads console messages, because after a failure DISPLAY CFSTATUS
+// keeps showing the previous backup. A failure message without a date is reported unless
+// the same member later logged a completed backup (CSQE121I).
 func (pl planner) backupFailureFindings(s zos.Structure) []finding.Finding {
 	var dated, undated zos.Event
 	for _, e := range pl.group.EventsOf("CSQE106", "CSQE121") {
@@ -90,8 +99,9 @@ func (pl planner) backupFailureFindings(s zos.Structure) []finding.Finding {
 		s.Name, last.Member, when, explainReason(last.Values["REASON"], s.Name, last.Member))}
 }
 
-// structureFailureFindings reports a failed structure or shared message data set, with
-// the cost of a RECOVER, which is for the operator to decide.
+// structureFailureFindings reports a failed structure or shared message data set. The
+// finding states what RECOVER CFSTRUCT would cost, because the operator must decide
+// whether to issue it.
 func (pl planner) structureFailureFindings(s zos.Structure, r readiness) []finding.Finding {
 	failed := failedDataSetOwners(pl.group, s.Name)
 	if s.Status != zos.Failed && len(failed) == 0 {
@@ -100,8 +110,8 @@ func (pl planner) structureFailureFindings(s zos.Structure, r readiness) []findi
 	cost := "it reads the logs since the last backup, on one system"
 	if r.hasBytes {
 		var names []string
-		for _, read := range r.reads {
-			names = append(names, read.member)
+		for _, memberLog := range r.requiredLogs {
+			names = append(names, memberLog.member)
 		}
 		cost = fmt.Sprintf("it reads %s from the logs of %s in about %s minutes, on one system", recoverypoint.BytesRoundedUp(r.bytes), strings.Join(names, ", "), formatMinutes(r.duration))
 	}
@@ -120,8 +130,9 @@ func (pl planner) structureFailureFindings(s zos.Structure, r readiness) []findi
 		s.Name, s.Status, strings.Join(failed, ", "), pl.recoverCommand(s), cost, r.answer, autoRecovery)}
 }
 
-// coverageFindings lists the structures that are and are not recoverable. BACKUP
-// CFSTRUCT(*) skips the latter silently.
+// coverageFindings lists which structures the backups protect and which are defined as
+// not recoverable. An operator could otherwise miss these, because BACKUP CFSTRUCT(*)
+// skips them without a message.
 func (pl planner) coverageFindings(sched schedule) []finding.Finding {
 	var excluded, covered []string
 	for _, plan := range sched.structures {
@@ -186,6 +197,7 @@ func (pl planner) memberFindings(sched schedule) []finding.Finding {
 	return found
 }
 
+// describeDedicated returns the dedicated member's name for use in a message.
 func describeDedicated(name string) string {
 	if name == "" {
 		return "a dedicated member (none is configured)"
@@ -230,6 +242,8 @@ func (pl planner) riskFindings() []finding.Finding {
 	return found
 }
 
+// intervalAdvice returns the longest advisable backup interval as a message suffix, or
+// "".
 func (pl planner) intervalAdvice() string {
 	interval, ok := maxBackupInterval(pl.group)
 	if !ok || interval <= 0 {
@@ -238,12 +252,12 @@ func (pl planner) intervalAdvice() string {
 	return "; back up at least every " + formatDuration(interval)
 }
 
-// recoverySetFindings reports on the last shipped recovery set and on the one that this
-// run creates.
+// recoverySetFindings reports on the recovery set that was last shipped to the disaster
+// recovery site, and on the set that this run creates (see recoveryset.go).
 func (pl planner) recoverySetFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
 	if set, ok := pl.shippedSet(); ok && set.valid == no {
-		found = append(found, pl.newFinding(finding.RecoverySetInvalid, "copied at %s: %s", set.copied.In(pl.clock.zone).Format(stampLayout[:16]), set.reason))
+		found = append(found, pl.newFinding(finding.RecoverySetInvalid, "copied at %s: %s", set.copied.In(pl.clock.zone).Format(timestampLayout[:16]), set.reason))
 	}
 	if !pl.request.Config.Bool("recovery_set") {
 		return append(found, pl.unarchivedImageFindings()...)
@@ -269,8 +283,9 @@ func (pl planner) recoverySetFindings(sched schedule) []finding.Finding {
 	return found
 }
 
-// unarchivedImageFindings reports images that are still only in active logs, as happens
-// on a member with too little work to trigger an offload.
+// unarchivedImageFindings reports images that are still only in active logs after two
+// backup intervals. This happens on a member that logs too little to fill an active log,
+// so that nothing is archived.
 func (pl planner) unarchivedImageFindings() []finding.Finding {
 	byMember := map[string][]string{}
 	for _, s := range pl.group.Structures {

@@ -16,20 +16,19 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// plannedCommands matches the only commands the plugin may plan: one command, for one
-// member, with valid MQ names.
-var plannedCommands = regexp.MustCompile(`^(BACKUP CFSTRUCT\([A-Z][A-Z0-9]{0,11}\) CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\) EXCLINT\(30\)|ARCHIVE LOG CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\))$`)
+// allowedCommand matches the only commands that the plugin may plan: a single BACKUP
+// CFSTRUCT or ARCHIVE LOG, for one member, with valid MQ names.
+var allowedCommand = regexp.MustCompile(`^(BACKUP CFSTRUCT\([A-Z][A-Z0-9]{0,11}\) CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\) EXCLINT\(30\)|ARCHIVE LOG CMDSCOPE\(([A-Z][A-Z0-9]{0,3})\))$`)
 
 // For any transcript, Plan and Confirm must be deterministic and must not panic. Backups
 // may run only on the configured members, and RECOVER is never planned.
 func FuzzPlan(f *testing.F) {
-	for _, name := range []string{filepath.Join("testdata", "qsg6.mqt")} {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(string(text), false)
+	sample, err := os.ReadFile(filepath.Join("testdata", "qsg6.mqt"))
+	if err != nil {
+		f.Fatal(err)
 	}
+	// The second argument of each seed is the recovery_set setting.
+	f.Add(string(sample), false)
 	g := zostest.Group(zostest.Size{Members: 2, Structures: 2, Archives: 3})
 	for _, layout := range zostest.Layouts() {
 		text := string(zostest.Transcript(g, layout))
@@ -60,27 +59,27 @@ func FuzzPlan(f *testing.F) {
 		if err := plugins.ValidateCharts(plan.Charts); err != nil {
 			t.Error(err)
 		}
-		earlier := map[string]bool{}
+		seenIDs := map[string]bool{}
 		for _, a := range plan.Actions {
 			// parts[2] is the member of a BACKUP command, parts[3] that of an ARCHIVE
 			// LOG.
-			parts := plannedCommands.FindStringSubmatch(a.Command.Text)
-			if parts == nil || parts[2]+parts[3] != a.QueueManager || a.Command.QueueManager != a.QueueManager || earlier[a.ID] {
+			parts := allowedCommand.FindStringSubmatch(a.Command.Text)
+			if parts == nil || parts[2]+parts[3] != a.QueueManager || a.Command.QueueManager != a.QueueManager || seenIDs[a.ID] {
 				t.Fatalf("invalid or duplicate action: %+v", a)
 			}
 			if parts[2] != "" && parts[2] != "QMBK" && parts[2] != "M60A" {
 				t.Errorf("%s runs on a member that is not configured", a.Command.Text)
 			}
 			for _, id := range a.DependsOn {
-				if !earlier[id] {
-					t.Errorf("%s is after %s, which does not come before it", a.ID, id)
+				if !seenIDs[id] {
+					t.Errorf("%s depends on %s, which is not an earlier action", a.ID, id)
 				}
 			}
-			earlier[a.ID] = true
+			seenIDs[a.ID] = true
 			first, err := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(tr.Player()))
 			second, errAgain := Plugin{}.Confirm(t.Context(), a, plantest.NewHost(tr.Player()))
 			if diff := cmp.Diff(first, second); err != nil || errAgain != nil || diff != "" {
-				t.Errorf("%s: %v, %v, %s", a.ID, err, errAgain, diff)
+				t.Errorf("confirming %s twice: errors %v and %v, difference %s", a.ID, err, errAgain, diff)
 			}
 			if first.State == plugins.Done && strings.HasPrefix(a.Command.Text, "BACKUP") {
 				t.Errorf("%s is confirmed although nothing has changed: %s", a.ID, first.Evidence)

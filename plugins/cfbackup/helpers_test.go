@@ -19,7 +19,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// examplePath is the transcript used in the README.
+// examplePath is the example transcript: the recorded command output of the queue-sharing
+// group QSG1. Its members are QMA1, QMA2 and QMBK, which is dedicated to backups.
 const examplePath = "../../examples/qsg1.mqt"
 
 // withBackupMember returns the given settings plus backup_queue_manager = "QMBK".
@@ -31,8 +32,8 @@ func withBackupMember(more map[string]any) map[string]any {
 	return settings
 }
 
-// exampleText returns the example with replacements applied. pairs alternates old and new
-// text.
+// exampleText returns the example transcript with replacements applied. pairs alternates
+// old and new text.
 func exampleText(tb testing.TB, pairs ...string) string {
 	tb.Helper()
 	text, err := os.ReadFile(examplePath)
@@ -58,6 +59,7 @@ func newRequest(tb testing.TB, tr *transcript.Transcript, settings map[string]an
 	return plugins.Request{Target: tr.Targets()[0], Config: config, Round: 1}
 }
 
+// planText returns the plugin's plan for the transcript in text.
 func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {
 	tb.Helper()
 	tr := plantest.Parse(tb, text)
@@ -71,7 +73,7 @@ func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan 
 	return plan
 }
 
-// plannerFor returns a planner for g, bypassing observation.
+// plannerFor returns a planner that uses g directly, without sending queries.
 func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) planner {
 	tb.Helper()
 	config, err := schema.New(Plugin{}.Describe().Schema, settings)
@@ -82,10 +84,12 @@ func plannerFor(tb testing.TB, g *zos.Group, settings map[string]any) planner {
 	return newPlanner(g, plugins.Request{Target: target, Config: config, Round: 1})
 }
 
-// newGroup returns a group with three members, including QMBK, and three structures.
+// newGroup returns a healthy group. Its members are QMA1, QMA2 and QMBK, and its
+// structures are APP1, APP2 and CSQSYSAPPL, in this order.
 func newGroup() zos.Group { return zostest.Group(zostest.Size{LogSize: 4 << 20}) }
 
-// currentLog returns the active log of copy 1 that is being written.
+// currentLog returns the active log that is being written, from the first of the two log
+// copies.
 func currentLog(report *bsds.Report) bsds.Log { return report.Containing(report.HighestWritten)[0].Log }
 
 // formatCommands lists a plan's commands as "MEMBER: COMMAND after ID ...", where the IDs
@@ -124,6 +128,7 @@ func findObject(tb testing.TB, plan plugins.Plan, kind, name string) plugins.Obj
 	return plugins.Object{}
 }
 
+// dumpPlan formats a whole plan for comparisons and failure messages.
 func dumpPlan(plan plugins.Plan) string {
 	var b strings.Builder
 	for _, o := range plan.Objects {
@@ -141,7 +146,8 @@ func dumpPlan(plan plugins.Plan) string {
 	return b.String()
 }
 
-// bsdsWithRate returns a BSDS whose archive logs were written at the given hourly rate.
+// bsdsWithRate returns a BSDS (a member's log inventory) whose archive logs were written
+// at the given hourly rate.
 func bsdsWithRate(perHour int) *bsds.Report {
 	report := &bsds.Report{Version: 2}
 	period := time.Hour / time.Duration(perHour)

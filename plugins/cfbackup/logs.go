@@ -12,7 +12,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// answerOf converts the state of a log range to an answer.
+// This file checks that the logs which a recovery reads are available now and will last
+// until the next backup. Each member lists its active and archive logs in its bootstrap
+// data set (BSDS). An LRSN (log record sequence number) is a log position based on time,
+// which is valid in the logs of all members.
+
+// answerOf converts the state of a log range to the answer to "is this range readable?".
 func answerOf(state logmap.State) answer {
 	switch state {
 	case logmap.Readable:
@@ -24,115 +29,117 @@ func answerOf(state logmap.State) answer {
 	}
 }
 
-// logRead is the part of one member's log that a recovery reads.
-type logRead struct {
+// requiredLog describes the part of one member's log that a recovery reads.
+type requiredLog struct {
 	member   string
-	state    answer
-	reason   string
-	dataSets []bsds.Entry // archives first
+	state    answer       // whether this part of the log is readable
+	reason   string       // why state is not yes
+	dataSets []bsds.Entry // the data sets that hold it, archive logs first
 	bytes    int64
-	hasBytes bool
-	risks    []string
-	expires  map[string]time.Time // data sets that expire before the next backup, by name
+	hasBytes bool                 // whether bytes is known
+	risks    []string             // how this part may be lost before the next backup
+	expires  map[string]time.Time // expiration dates of the data sets at risk, by name
 }
 
-// readKey identifies a cached logRead.
-type readKey struct {
+// requiredLogKey identifies a cached requiredLog.
+type requiredLogKey struct {
 	member string
 	from   bsds.LRSN
 }
 
-// checkLog checks a member's log from the start of a recovery. The answer is yes if all
-// log that may be needed is readable, and no only if log that is certainly needed is
-// missing.
-func (rc *readinessChecker) checkLog(name string, start logmap.Start) logRead {
+// checkLog checks whether a member's log is readable from the point where a recovery
+// starts. That point is only known to lie between start.Earliest and start.Latest. The
+// state is therefore yes if the log is readable from Earliest, no if log after Latest is
+// missing, and notKnown otherwise.
+func (rc *readinessChecker) checkLog(name string, start logmap.Start) requiredLog {
 	log := rc.logs.Members[name]
 	if log == nil {
-		read := logRead{member: name, state: notKnown, reason: "its BSDS was not read"}
+		required := requiredLog{member: name, state: notKnown, reason: "its BSDS was not read"}
 		if _, ok := rc.group.Member(name); !ok {
-			read.reason = "the member is no longer in the group"
+			required.reason = "the member is no longer in the group"
 		}
-		return read
+		return required
 	}
-	read := rc.checkLogFrom(log, start.Earliest)
-	if read.state != no {
-		return read
+	required := rc.checkLogFrom(log, start.Earliest)
+	if required.state != no {
+		return required
 	}
-	certainRead := rc.checkLogFrom(log, start.Latest)
-	if read.dataSets == nil && certainRead.dataSets != nil { // the BSDS does not reach back to Earliest
-		reason := read.reason
-		if read = certainRead; certainRead.state == yes {
-			read.reason = reason
+	fromLatest := rc.checkLogFrom(log, start.Latest)
+	if required.dataSets == nil && fromLatest.dataSets != nil { // the BSDS does not reach back to Earliest
+		reason := required.reason
+		if required = fromLatest; fromLatest.state == yes {
+			required.reason = reason
 		}
 	}
-	if certainRead.state != no {
-		read.state = notKnown
+	if fromLatest.state != no {
+		required.state = notKnown
 	}
-	return read
+	return required
 }
 
 // checkLogFrom checks the log from an LRSN. Results are cached, because most structures
 // are backed up at about the same time.
-func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) logRead {
-	key := readKey{log.Member.Name, from}
-	if read, ok := rc.reads[key]; ok {
-		return read
+func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) requiredLog {
+	key := requiredLogKey{log.Member.Name, from}
+	if cached, ok := rc.logCache[key]; ok {
+		return cached
 	}
 	availability := log.FromLRSN(from)
-	read := logRead{member: key.member, state: answerOf(availability.State), reason: availability.Reason, dataSets: slices.Concat(availability.Archives, availability.Actives)}
+	required := requiredLog{member: key.member, state: answerOf(availability.State), reason: availability.Reason, dataSets: slices.Concat(availability.Archives, availability.Actives)}
 	end := availability.Range.To
 	if latest := log.Member.Log.Latest; end.Before(latest) {
 		end = latest
 	}
 	if order, ok := availability.Range.From.Compare(end); ok && order <= 0 {
-		read.bytes, read.hasBytes = int64(min(end.Value()-availability.Range.From.Value(), 1<<62)), true //nolint:gosec // bounded
+		required.bytes, required.hasBytes = int64(min(end.Value()-availability.Range.From.Value(), 1<<62)), true //nolint:gosec // bounded
 	}
-	rc.checkExpiration(log, availability.Coverage, &read)
-	rc.reads[key] = read
-	return read
+	rc.checkExpiration(log, availability.Coverage, &required)
+	rc.logCache[key] = required
+	return required
 }
 
 // checkExpiration records a risk if a needed log range exists only in archive data sets
 // that expire before the next backup or have already expired.
-func (rc *readinessChecker) checkExpiration(memberLog *logmap.Map, required bsds.Coverage, read *logRead) {
+func (rc *readinessChecker) checkExpiration(memberLog *logmap.Map, coverage bsds.Coverage, required *requiredLog) {
 	if rc.clock.now.IsZero() {
 		return
 	}
-	nextBackup := rc.clock.toStamp(rc.clock.now.Add(rc.options.interval))
-	read.expires = map[string]time.Time{}
-	for _, entry := range required.Archives {
+	nextBackup := rc.clock.toTimestamp(rc.clock.now.Add(rc.options.interval))
+	required.expires = map[string]time.Time{}
+	for _, entry := range coverage.Archives {
 		if date, ok := logmap.Expires(memberLog.Entry(entry.Log.DataSet)); ok && !date.After(nextBackup.Time) {
-			read.expires[entry.Log.DataSet] = date
+			required.expires[entry.Log.DataSet] = date
 		}
 	}
-	if len(read.expires) == 0 {
+	if len(required.expires) == 0 {
 		return
 	}
 	remaining := memberLog.Filter(func(state logmap.State, log *bsds.Log) bool {
-		_, expires := read.expires[log.DataSet]
+		_, expires := required.expires[log.DataSet]
 		return state != logmap.Missing && !expires
 	})
-	cover, _ := remaining.Cover(required.Range.From, required.Range.To)
+	cover, _ := remaining.Cover(coverage.Range.From, coverage.Range.To)
 	if len(cover.Gaps) == 0 {
-		read.expires = nil
+		required.expires = nil
 		return
 	}
 	for _, entry := range memberLog.BSDS.Containing(cover.Gaps[0].From) {
-		if date, expires := read.expires[entry.Log.DataSet]; expires {
-			read.risks = append(read.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", entry.Log.DataSet, memberLog.Member.Name, date.Format(time.DateOnly)))
+		if date, expires := required.expires[entry.Log.DataSet]; expires {
+			required.risks = append(required.risks, fmt.Sprintf("%s of %s expires on %s, before the next backup", entry.Log.DataSet, memberLog.Member.Name, date.Format(time.DateOnly)))
 			return
 		}
 	}
 }
 
-// lifetime is one limit on how long a member's archive logs remain usable.
+// lifetime is a limit on how long a member's archive logs remain usable.
 type lifetime struct {
 	duration time.Duration
-	source   string
+	source   string // the cause of the limit, worded as the subject of a message
 }
 
-// lifetimes returns the limits on the life of a member's archive logs: ARCRETN and the
-// capacity of the BSDS.
+// lifetimes returns the limits on the life of a member's archive logs: their retention
+// period in days (ARCRETN), and the time after which a full BSDS overwrites their
+// entries.
 func lifetimes(m zos.Member, now time.Time) []lifetime {
 	var found []lifetime
 	if days := m.ArchiveRetention(); days.Known && (days.Value > 0 || days.Value == 0 && !cataloguedOnDisk(m)) {
@@ -148,14 +155,15 @@ func lifetimes(m zos.Member, now time.Time) []lifetime {
 
 // cataloguedOnDisk reports whether a member catalogs its archive logs and has none on
 // tape. With ARCRETN(0) such data sets have no expiration date and stay until they are
-// deleted, whereas a tape may be scratched at once.
+// deleted, whereas a tape may be reused at once.
 func cataloguedOnDisk(m zos.Member) bool {
 	return m.Archive.Flag("CATALOG") == zos.Yes &&
 		!slices.ContainsFunc(m.Archives.NonVSAM, func(entry idcams.NonVSAM) bool { return !entry.Migrated() && entry.OnTape() != idcams.No })
 }
 
-// retentionRisks lists the members whose archive logs do not last until the structure's
-// next backup. For ARCRETN this needs no BSDS.
+// retentionRisks describes the members whose archive logs do not last until the
+// structure's next backup. A retention period that is too short is found even if the
+// member's BSDS was not read.
 func (rc *readinessChecker) retentionRisks(s zos.Structure) []string {
 	age, known := rc.clock.age(s.Backup.EndedAt)
 	if !known {

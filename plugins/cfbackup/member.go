@@ -9,26 +9,32 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// check is the result of one precondition for taking backups.
-type check struct {
+// This file checks which members can take backups. A backup writes a copy of the
+// structure, the image, to the log of the member that takes it. The dedicated member is
+// the one configured for this work. The fallback members, listed in the stand_in setting,
+// are used when it cannot take a backup.
+
+// precondition is the result of checking one requirement for taking backups.
+type precondition struct {
 	name   string
-	state  answer
+	state  answer // whether the requirement is met
 	detail string
 }
 
 // candidate is a member evaluated for taking backups.
 type candidate struct {
 	name   string
-	checks []check
+	checks []precondition
 	space  logSpace
-	// unreadable explains, by structure, why the member cannot read one of its data sets.
-	unreadable map[string]string
+	// whyUnreadable explains, by structure name, why the member cannot read one of the
+	// structure's shared message data sets.
+	whyUnreadable map[string]string
 }
 
-// isEligible reports whether all checks passed. Unknown counts as failed, because images
-// that overrun the active logs would stop the member.
+// isEligible reports whether all preconditions are met. An unknown result counts as not
+// met, because an image that fills all active logs would stop the member.
 func (ca candidate) isEligible() bool {
-	return !slices.ContainsFunc(ca.checks, func(c check) bool { return c.state != yes })
+	return !slices.ContainsFunc(ca.checks, func(c precondition) bool { return c.state != yes })
 }
 
 // problems describes the failed checks.
@@ -45,15 +51,15 @@ func (ca candidate) problems() string {
 // evaluateMember checks that a member is in the group, active and connected to Db2, that
 // its command server responds, and that its log is not suspended and has free space.
 func (pl planner) evaluateMember(name string) candidate {
-	c := candidate{name: name, unreadable: map[string]string{}}
+	c := candidate{name: name, whyUnreadable: map[string]string{}}
 	m, ok := pl.group.Member(name)
 	isListed := func(m zos.Member) bool { return m.Number.Known || m.Status != zos.MemberUnknown }
 	if !ok || !isListed(*m) && slices.ContainsFunc(pl.group.Members, isListed) {
-		c.checks = []check{{"member", no, fmt.Sprintf("DISPLAY GROUP does not list %s", name)}}
+		c.checks = []precondition{{"member", no, fmt.Sprintf("DISPLAY GROUP does not list %s", name)}}
 		return c
 	}
 	c.space = activeLogSpace(m)
-	c.checks = []check{
+	c.checks = []precondition{
 		{"state", stateIs(string(m.Status), string(zos.MemberActive), string(zos.MemberUnknown)), string(m.Status)},
 		checkCommandServer(m),
 		{"Db2", stateIs(m.DB2Connection, db2Active, ""), orNotKnown(m.DB2Connection)},
@@ -61,15 +67,15 @@ func (pl planner) evaluateMember(name string) candidate {
 	}
 	for i := range pl.group.DataSets {
 		d := &pl.group.DataSets[i]
-		if reason := whyUnreadable(d, name); reason != "" && c.unreadable[d.Structure] == "" {
-			c.unreadable[d.Structure] = reason
+		if reason := whyUnreadable(d, name); reason != "" && c.whyUnreadable[d.Structure] == "" {
+			c.whyUnreadable[d.Structure] = reason
 		}
 	}
 	return c
 }
 
-// stateIs compares a state with the wanted one. An empty state, or the one given as
-// unknown, yields notKnown.
+// stateIs answers whether state equals want. It returns notKnown if state is empty or
+// equals the argument unknown.
 func stateIs(state, want, unknown string) answer {
 	switch state {
 	case want:
@@ -80,18 +86,20 @@ func stateIs(state, want, unknown string) answer {
 	return no
 }
 
-// checkCommandServer checks that the member's command server responds; CMDSCOPE depends
-// on it. If members were queried individually, any response from the member proves this.
-func checkCommandServer(m *zos.Member) check {
+// checkCommandServer checks that the member's command server responds, which is needed to
+// route a command to the member with CMDSCOPE. If the members were queried one by one,
+// the member's response to DISPLAY LOG proves that it does.
+func checkCommandServer(m *zos.Member) precondition {
 	switch {
 	case m.CommandServer == zos.Yes, m.CommandServer == zos.FlagUnknown && m.Log.Known:
-		return check{"command server", yes, "responding"}
+		return precondition{"command server", yes, "responding"}
 	case m.CommandServer == zos.No:
-		return check{"command server", no, "not responding"}
+		return precondition{"command server", no, "not responding"}
 	}
-	return check{"command server", notKnown, "not queried"}
+	return precondition{"command server", notKnown, "not queried"}
 }
 
+// orNotKnown returns text, or "not known" if text is empty.
 func orNotKnown(text string) string {
 	if text == "" {
 		return "not known"
@@ -100,8 +108,8 @@ func orNotKnown(text string) string {
 }
 
 // checkActiveLog checks the log that the images would be written to.
-func (pl planner) checkActiveLog(m *zos.Member, space logSpace) check {
-	c := check{"log", yes, "free: " + space.String()}
+func (pl planner) checkActiveLog(m *zos.Member, space logSpace) precondition {
+	c := precondition{"log", yes, "free: " + space.String()}
 	switch {
 	case !m.Log.Known:
 		c.state, c.detail = notKnown, "not known"
@@ -193,7 +201,8 @@ func backupMember(request plugins.Request) string {
 	return request.Target.Backup
 }
 
-// candidates evaluates the dedicated member and then those listed in stand_in.
+// candidates evaluates the dedicated member and then the fallback members, in order of
+// preference.
 func (pl planner) candidates() []candidate {
 	var all []candidate
 	for _, name := range append([]string{pl.dedicatedMember()}, pl.request.Config.Strings("stand_in")...) {

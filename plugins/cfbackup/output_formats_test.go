@@ -18,13 +18,14 @@ func readSample(t *testing.T) string {
 	return string(text)
 }
 
-// testdata/qsg6.mqt contains a published DISPLAY CFSTATUS sample verbatim: 12-digit RBAs,
-// a 3.449 MB backup shown as BKUPSIZE(3), and one name in LOGS. The verdict "yes" means
-// that the structures can be recovered.
+// testdata/qsg6.mqt contains a published sample of DISPLAY CFSTATUS output, unchanged. It
+// has 12-digit log positions (RBAs), a 3.449 MB backup shown as BKUPSIZE(3), and one
+// member in LOGS. The plan must report these values, with the verdict "yes": the
+// structures can be recovered.
 func TestPublishedBackup(t *testing.T) {
 	plan := planText(t, readSample(t), map[string]any{"backup_queue_manager": "M60A"})
 	if summary := plan.Objects[0]; summary.Name != "QSG6" || summary.Verdict != "yes" {
-		t.Errorf("%s: %s\n%s", summary.Verdict, summary.Reason, dumpPlan(plan))
+		t.Errorf("group verdict %s (%s), want yes\n%s", summary.Verdict, summary.Reason, dumpPlan(plan))
 	}
 	s := findObject(t, plan, kindStructure, "APLC4")
 	for name, want := range map[string]string{
@@ -33,11 +34,11 @@ func TestPublishedBackup(t *testing.T) {
 		"image_estimate": "4.0 MiB (from the last BKUPSIZE)", "recover_now": "not failed, so RECOVER does not apply (CSQE102E)",
 	} {
 		if s.Attributes[name] != want {
-			t.Errorf("%s %q, want %q", name, s.Attributes[name], want)
+			t.Errorf("attribute %s = %q, want %q", name, s.Attributes[name], want)
 		}
 	}
 	if got := formatCommands(plan); got != "M60A: BACKUP CFSTRUCT(APLC4) CMDSCOPE(M60A) EXCLINT(30)" {
-		t.Errorf("%s\n%s", got, dumpPlan(plan))
+		t.Errorf("planned commands: %s, want one backup on M60A\n%s", got, dumpPlan(plan))
 	}
 	if got := findingText(plan, finding.BackupFailed) + findingText(plan, finding.RecoverWouldFail) + findingText(plan, finding.RecoverabilityUnknown); got != "" {
 		t.Errorf("unexpected findings: %q", got)
@@ -48,12 +49,12 @@ func TestPublishedBackup(t *testing.T) {
 func TestPublishedBackupInOtherForms(t *testing.T) {
 	want := planText(t, readSample(t), map[string]any{"backup_queue_manager": "M60A"})
 	for name, changes := range map[string][]string{
-		"no connect id":   {"DETAILS 284", "DETAILS"},
-		"no blanks":       {"LOGS( M60A )", "LOGS(M60A)"},
-		"two names":       {"LOGS( M60A )", "LOGS( M60A,M60A )"},
-		"one line":        {"QMNAME(M60A)\nBKUPTIME(15.56.15)\n", "QMNAME(M60A) BKUPTIME(15.56.15) "},
-		"mixed case":      {"QUEUE MANAGERS IN GROUP", "Queue managers in group", "LOG STATUS REPORT", "Log status report"},
-		"carriage return": {"\n", "\r\n"},
+		"no connect id":              {"DETAILS 284", "DETAILS"},
+		"no blanks in LOGS":          {"LOGS( M60A )", "LOGS(M60A)"},
+		"two names in LOGS":          {"LOGS( M60A )", "LOGS( M60A,M60A )"},
+		"two attributes on one line": {"QMNAME(M60A)\nBKUPTIME(15.56.15)\n", "QMNAME(M60A) BKUPTIME(15.56.15) "},
+		"mixed case":                 {"QUEUE MANAGERS IN GROUP", "Queue managers in group", "LOG STATUS REPORT", "Log status report"},
+		"CRLF line endings":          {"\n", "\r\n"},
 	} {
 		text := readSample(t)
 		for i := 0; i < len(changes); i += 2 {
@@ -80,18 +81,20 @@ CFSTATUS(APPSTR1) TYPE(BACKUP) STATUS(ACTIVE) QMNAME(QMBK) BKUPTIME(20.00.00) BK
 BKUPSIZE(3) BKUPSRBA(000000529193) BKUPERBA(00000089C1E1) LOGS( QMBK,QMA1 )
 `
 
-// Lines in a started task's job log have no date.
+// A failed backup must also be found in a queue manager's job log. Its lines have only a
+// time; the date comes from a preceding date line, if there is one. An empty want means
+// that no failure is reported.
 func TestFailedBackupInJobLog(t *testing.T) {
 	const (
 		failed = "01.30.01 STC00123  CSQE106E +QMBK CSQELBK1 Unable to backup structure APPSTR1, reason=00C50D00\n"
 		done   = "01.40.00 STC00123  CSQE121I +QMBK CSQELBK1 Backup of structure APPSTR1 completed at RBA=00000089C1E1, size 3 MB\n"
 	)
 	for name, test := range map[string]struct{ log, want string }{
-		"failure without a date":             {failed, "on an unknown date"},
-		"failure after a successful backup":  {done + failed, "START SMDSCONN"},
-		"failure before a successful backup": {failed + done, ""},
-		"after a date line":                  {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
-		"before the last backup":             {"00.00.00 STC00123 ---- MONDAY,    25 MAY 2026 ----\n" + failed, ""},
+		"failure without a date":               {failed, "on an unknown date"},
+		"failure after a successful backup":    {done + failed, "START SMDSCONN"},
+		"failure before a successful backup":   {failed + done, ""},
+		"failure after a date line":            {"00.00.00 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n" + failed, "failed at 2026-05-28 01:30:01"},
+		"failure dated before the last backup": {"00.00.00 STC00123 ---- MONDAY,    25 MAY 2026 ----\n" + failed, ""},
 	} {
 		got := findingText(planText(t, minimalTranscript+">>> SYSLOG QMBK\n"+test.log, withBackupMember(nil)), finding.BackupFailed)
 		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
@@ -100,7 +103,9 @@ func TestFailedBackupInJobLog(t *testing.T) {
 	}
 }
 
-// No BSDS is needed to see that ARCRETN(1) is too short for a 30-hour-old backup.
+// Archive logs that are retained for one day (ARCRETN(1)) expire too soon for a
+// 30-hour-old backup. This must be reported even without the member's log inventory
+// (BSDS).
 func TestShortRetentionWithoutBSDS(t *testing.T) {
 	plan := planText(t, minimalTranscript+`>>> MQSC QMA1: DISPLAY ARCHIVE
 CSQJ322I +QMA1 DISPLAY ARCHIVE report ...
@@ -119,15 +124,15 @@ End of ARCHIVE report
 func TestCorruptOutputIsNeverYes(t *testing.T) {
 	const entry = "NONVSAM ------- MQP.QMA2.ARC2.A0000001\n"
 	for name, change := range map[string][]string{
-		"listed and not found":                        {entry, "IDC3012I ENTRY MQP.QMA2.ARC2.A0000001 NOT FOUND\n" + entry},
-		"no heading of archives":                      {"ARCHIVE LOG COPY 2 DATA SETS", ""},
-		"no status of active logs":                    {"STATUS=NOT REUSABLE", ""},
+		"a data set is both listed and not found":     {entry, "IDC3012I ENTRY MQP.QMA2.ARC2.A0000001 NOT FOUND\n" + entry},
+		"the heading of the archive logs is missing":  {"ARCHIVE LOG COPY 2 DATA SETS", ""},
+		"the status of the active logs is missing":    {"STATUS=NOT REUSABLE", ""},
 		"active log is both STOPPED and NOT REUSABLE": {"STATUS=NOT REUSABLE", "STATUS=STOPPED, NOT REUSABLE"},
 		"no status of CSQ_ADMIN":                      {"CFTYPE(ADMIN)\nSTATUS(ACTIVE)", "CFTYPE(ADMIN)"},
 		"RBAs of different widths":                    {"Latest RBA=0000", "Latest RBA="},
 	} {
 		if summary := planText(t, exampleText(t, change...), withBackupMember(nil)).Objects[0]; summary.Verdict == yes.String() {
-			t.Errorf("%s: %s", name, summary.Reason)
+			t.Errorf("%s: the verdict is yes (%s), want another verdict", name, summary.Reason)
 		}
 	}
 }

@@ -12,7 +12,16 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// answer is a three-valued result. The values are ordered so that min combines them.
+// This file determines whether RECOVER CFSTRUCT would succeed. A recovery looks up the
+// last backup in a Db2 table, reads the backup image from one member's log, and replays
+// the logs of all members that have used the structure since.
+//
+// Each member lists its log data sets in its bootstrap data set (BSDS). An RBA is a byte
+// position in one member's log. An LRSN is a position based on time, which is valid in
+// the logs of all members.
+
+// answer is a three-valued result. The values are ordered from worst to best, so the
+// minimum of several answers is their logical AND.
 type answer uint8
 
 const (
@@ -26,29 +35,28 @@ func (a answer) String() string { return [...]string{"no", "not known", "yes"}[m
 
 // readiness describes whether RECOVER CFSTRUCT would succeed if a structure failed now.
 type readiness struct {
-	answer  answer
-	reasons []string // why the answer is not yes; failures first
-	stuck   string   // why the structure seems permanently in use, or ""; see stuckInUse
+	answer      answer
+	reasons     []string // why the answer is not yes; certain failures first
+	stuckReason string   // why the structure seems permanently in use, or ""; see stuckInUse
 
-	age    time.Duration // of the last backup
+	age    time.Duration // age of the last backup
 	hasAge bool
 
-	from  bsds.LRSN // where recovery starts in every member's log; zero if unknown
-	reads []logRead // sorted by member
-	// log data sets that hold the backup image
-	image    []bsds.Entry
-	bytes    int64         // amount of log to read
-	duration time.Duration // estimated from recovery_rate
-	// hasBytes is true if bytes and duration are known for all members.
-	hasBytes bool
+	from         bsds.LRSN     // where recovery starts in every member's log; zero if unknown
+	requiredLogs []requiredLog // the log that is required from each member, sorted by member
+	image        []bsds.Entry  // the log data sets that hold the backup image
 
-	// risks lists logs that are available now but may be lost before the next backup.
+	bytes    int64         // amount of log to read
+	duration time.Duration // time to read it, estimated from the recovery_rate setting
+	hasBytes bool          // whether bytes and duration are known for all members
+
+	// risks describes logs that are available now but may be lost before the next backup.
 	risks []string
 }
 
 // checkOptions holds the task settings used by a readinessChecker.
 type checkOptions struct {
-	interval   time.Duration // until the next backup
+	interval   time.Duration // time until the next backup
 	stuckAfter time.Duration // see stuckInUse
 	rate       int64         // bytes of log that a recovery reads per second
 }
@@ -56,6 +64,7 @@ type checkOptions struct {
 // problemList collects the reasons why an answer is no or unknown.
 type problemList struct{ failures, unknowns []string }
 
+// add records a reason for the answer a. It ignores duplicates and the answer yes.
 func (l *problemList) add(a answer, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	switch {
@@ -66,6 +75,7 @@ func (l *problemList) add(a answer, format string, args ...any) {
 	}
 }
 
+// answer returns the worst answer that was added, or yes if there are no problems.
 func (l *problemList) answer() answer {
 	switch {
 	case len(l.failures) > 0:
@@ -83,26 +93,26 @@ type readinessChecker struct {
 	clock         clock
 	options       checkOptions
 	logs          *logmap.Group
-	reads         map[readKey]logRead
+	logCache      map[requiredLogKey]requiredLog
 	lifetimes     map[string][]lifetime      // by member
-	rows          map[string][]zos.BackupRow // rows of the Db2 backup table, by structure
-	groupProblems []finding.Finding
+	backupRows    map[string][]zos.BackupRow // rows of the Db2 backup table, by structure
+	groupProblems []finding.Finding          // findings that make the data about the whole group unreliable
 }
 
 func newReadinessChecker(group *zos.Group, clock clock, options checkOptions) *readinessChecker {
-	rc := &readinessChecker{group: group, clock: clock, options: options, logs: logmap.NewGroup(group), reads: map[readKey]logRead{},
-		lifetimes: map[string][]lifetime{}, rows: map[string][]zos.BackupRow{}, groupProblems: logmap.BlockingFindings(group)}
+	rc := &readinessChecker{group: group, clock: clock, options: options, logs: logmap.NewGroup(group), logCache: map[requiredLogKey]requiredLog{},
+		lifetimes: map[string][]lifetime{}, backupRows: map[string][]zos.BackupRow{}, groupProblems: logmap.BlockingFindings(group)}
 	for _, m := range group.Members {
 		rc.lifetimes[m.Name] = lifetimes(m, group.Observed)
 	}
 	for _, row := range group.Repository {
-		rc.rows[row.Structure] = append(rc.rows[row.Structure], row)
+		rc.backupRows[row.Structure] = append(rc.backupRows[row.Structure], row)
 	}
 	return rc
 }
 
-// check checks everything that RECOVER needs for a structure. Anything missing makes the
-// answer no; anything unobserved makes it unknown.
+// check checks everything that RECOVER needs for a structure. The answer is no if
+// something is known to be missing, and notKnown if something could not be observed.
 func (rc *readinessChecker) check(s zos.Structure) readiness {
 	var r readiness
 	var problems problemList
@@ -124,8 +134,8 @@ func (rc *readinessChecker) check(s zos.Structure) readiness {
 	}
 	rc.checkState(&problems, s)
 	rc.checkFailedRecover(&problems, s)
-	if r.stuck = stuckInUse(rc.group, s, rc.options.stuckAfter); r.stuck != "" {
-		problems.add(notKnown, "%s", r.stuck)
+	if r.stuckReason = stuckInUse(rc.group, s, rc.options.stuckAfter); r.stuckReason != "" {
+		problems.add(notKnown, "%s", r.stuckReason)
 	}
 	rc.checkDB2(&problems)
 	r.answer, r.reasons = problems.answer(), slices.Concat(problems.failures, problems.unknowns)
@@ -148,7 +158,7 @@ func (rc *readinessChecker) checkState(problems *problemList, s zos.Structure) {
 			problems.add(notKnown, "RECOVER must write to the disabled data set of %s; first issue RESET SMDS(%[1]s) CFSTRUCT(%s) ACCESS(ENABLED)", ds.Owner, s.Name)
 		}
 	}
-	if len(rc.groupProblems) > 0 { // one is enough, since it is repeated for every structure
+	if len(rc.groupProblems) > 0 { // report only the first, because it is repeated for every structure
 		problems.add(notKnown, "%s", rc.groupProblems[0].Text)
 	}
 }
@@ -195,31 +205,33 @@ func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s z
 	}
 	r.from, r.hasBytes = from.Earliest, true
 	for _, name := range rc.requiredMembers(s) {
-		read := rc.checkLog(name, from)
-		r.reads = append(r.reads, read)
-		r.bytes += read.bytes
-		r.hasBytes = r.hasBytes && read.hasBytes
-		r.risks = append(r.risks, read.risks...)
-		state := read.state
+		memberLog := rc.checkLog(name, from)
+		r.requiredLogs = append(r.requiredLogs, memberLog)
+		r.bytes += memberLog.bytes
+		r.hasBytes = r.hasBytes && memberLog.hasBytes
+		r.risks = append(r.risks, memberLog.risks...)
+		state := memberLog.state
 		if state == no && !b.Needs(name) {
-			state = notKnown // connected to the structure but not listed in LOGS, so possibly not needed
+			// The member is connected to the structure, but DISPLAY CFSTATUS does
+			// not list it in LOGS, so its log may not be needed.
+			state = notKnown
 		}
 		if state != yes {
-			problems.add(state, "the log of %s: %s", name, read.reason)
+			problems.add(state, "the log of %s: %s", name, memberLog.reason)
 		}
 	}
 	r.duration = time.Duration(float64(r.bytes) / float64(max(rc.options.rate, 1)) * float64(time.Second))
 }
 
-// checkBackupTable compares the backup with the Db2 table in which RECOVER looks it up
-// (CSQE109E). DISPLAY CFSTATUS reads the same table, but a restored table shows an older
-// backup.
+// checkBackupTable compares the last backup that DISPLAY CFSTATUS shows with the Db2
+// table in which RECOVER looks it up. The two can differ if the table was restored from
+// an older copy.
 func (rc *readinessChecker) checkBackupTable(problems *problemList, s zos.Structure) {
 	if !rc.group.HasRepository {
 		problems.add(notKnown, "%s was not read", zos.BackupTable)
 		return
 	}
-	rows := rc.rows[s.Name]
+	rows := rc.backupRows[s.Name]
 	if len(rows) == 0 {
 		problems.add(no, "%s has no row for it, so RECOVER would find no backup (CSQE109E)", zos.BackupTable)
 		return
@@ -233,9 +245,10 @@ func (rc *readinessChecker) checkBackupTable(problems *problemList, s zos.Struct
 	}
 }
 
-// requiredMembers returns the members whose logs a recovery reads: those in LOGS, the one
-// that took the backup, and any other that has connected, since getting messages also
-// writes log records. If LOGS is empty, it returns all members.
+// requiredMembers returns the members whose logs a recovery reads: the member that took
+// the backup, those that DISPLAY CFSTATUS lists in LOGS, and any other that has connected
+// to the structure, since getting messages also writes log records. If LOGS is empty, it
+// returns all members.
 func (rc *readinessChecker) requiredMembers(s zos.Structure) []string {
 	names := append([]string{s.Backup.QueueManager}, s.Backup.Logs...)
 	for _, c := range s.Connections {
@@ -252,19 +265,17 @@ func (rc *readinessChecker) requiredMembers(s zos.Structure) []string {
 	return slices.Compact(names)
 }
 
-// groupReadiness combines the readiness of all structures.
+// groupReadiness returns the worst answer among all structures, and a summary of the
+// reasons.
 func (pl planner) groupReadiness() (answer, string) {
 	overall := yes
-	// structure names, indexed by the answers no and notKnown
-	var names [yes][]string
+	names := map[answer][]string{} // structure names by answer
 	for _, s := range pl.group.Structures {
 		r, ok := pl.readiness[s.Name]
 		if !ok {
 			continue
 		}
-		if r.answer != yes {
-			names[r.answer] = append(names[r.answer], s.Name)
-		}
+		names[r.answer] = append(names[r.answer], s.Name)
 		overall = min(overall, r.answer)
 	}
 	var parts []string
@@ -286,17 +297,19 @@ func (pl planner) groupReadiness() (answer, string) {
 }
 
 // hasDefinitions reports whether the structure definitions were read. Every group has at
-// least one structure besides the administration structure.
+// least one application structure, so finding no definition means that the data is
+// missing.
 func (pl planner) hasDefinitions() bool {
 	return slices.ContainsFunc(pl.group.Structures, func(s zos.Structure) bool { return s.Defined.Known })
 }
 
 // checkFailedRecover looks for a RECOVER that failed since the last successful backup or
-// recovery. It can fail although all logs appear to be present: if a queue manager was
-// not re-added to the group (CSQ5PQSG ended with CSQU527E), its log and BSDS cannot be
-// read (CSQJ077E, APAR PH63327). A repair cannot be observed, so the answer is unknown.
+// recovery. RECOVER can fail although all logs appear to be present. For example, the log
+// and BSDS of a queue manager that was not correctly added to the group cannot be read
+// (CSQJ077E, APAR PH63327). The plugin cannot observe whether the cause has been fixed,
+// so the answer is notKnown.
 func (rc *readinessChecker) checkFailedRecover(problems *problemList, s zos.Structure) {
-	failures := sinceLastSuccess(rc.group, s, "CSQE158", "CSQE112")
+	failures := eventsSinceLastSuccess(rc.group, s, "CSQE158", "CSQE112")
 	if len(failures) == 0 {
 		return
 	}
@@ -308,8 +321,8 @@ func (rc *readinessChecker) checkFailedRecover(problems *problemList, s zos.Stru
 	problems.add(notKnown, "RECOVER failed on %s %s (%s%s)%s; it is unknown whether the cause has been fixed", failed.Member, failed.When(), failed.ID, reason, rc.logReadError(failed))
 }
 
-// logReadError describes the CSQJ077E that the same member logged in the minute before a
-// failed RECOVER, or returns "".
+// logReadError describes the log read error (CSQJ077E) that the same member reported in
+// the minute before a failed RECOVER, or returns "".
 func (rc *readinessChecker) logReadError(failed zos.Event) string {
 	var last zos.Event
 	for _, e := range rc.group.EventsOf("CSQJ077") {
@@ -325,11 +338,12 @@ func (rc *readinessChecker) logReadError(failed zos.Event) string {
 		"without CSQU527E, APAR PH63327), and check SHAREOPTIONS(2 3) and READ authority", last.ID, last.Text)
 }
 
-// sinceLastSuccess returns the messages with the given IDs, oldest first, that no
-// completed backup or recovery of the structure is known to follow. A message that
-// was truncated before the structure name counts for every structure.
-func sinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.Event {
-	var candidates, successes []int
+// eventsSinceLastSuccess returns the structure's console messages with the given IDs,
+// oldest first. It omits those that are known to precede a completed backup (CSQE121I) or
+// recovery (CSQE131I). A message that was truncated before the structure name counts for
+// every structure.
+func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.Event {
+	var candidates, successes []int // indexes in g.Log
 	for i := range g.Log {
 		switch e := &g.Log[i]; {
 		case e.Structure == s.Name && e.Is("CSQE121", "CSQE131"):
@@ -348,12 +362,13 @@ func sinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.Event 
 	return events
 }
 
-// stuckInUse describes a structure for which BACKUP or RECOVER has been refused
-// (CSQE101I) over at least the given period, or returns "". A leftover enqueue has
-// this effect even with STATUS(ACTIVE) (APAR PH63327). Restarting its holder releases
-// it, so refusals before the latest restart of any member are ignored.
+// stuckInUse returns a description if MQ has been refusing BACKUP or RECOVER with
+// "structure in use" (CSQE101I) for at least the given period, and "" otherwise. A z/OS
+// lock (enqueue) that was never released has this effect even with STATUS(ACTIVE) (APAR
+// PH63327). Restarting the member that holds the lock releases it, so refusals before the
+// latest restart of any member are ignored.
 func stuckInUse(g *zos.Group, s zos.Structure, period time.Duration) string {
-	refusals := slices.DeleteFunc(sinceLastSuccess(g, s, "CSQE101"), func(e zos.Event) bool {
+	refusals := slices.DeleteFunc(eventsSinceLastSuccess(g, s, "CSQE101"), func(e zos.Event) bool {
 		return e.At.IsZero() || e.Structure == "" ||
 			slices.ContainsFunc(g.Members, func(m zos.Member) bool { return m.Log.StartedAt.After(e.At.Time) })
 	})

@@ -12,13 +12,17 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
+// This file compares the readiness check with a simple model, on randomly damaged groups.
+// A BSDS lists the logs of one member. An LRSN is a log position based on time, which is
+// valid in the logs of all members.
+
 // model is a queue-sharing group together with the facts that the plugin has to infer
 // from it: which logs are readable and where each structure's recovery starts.
 type model struct {
 	group         zos.Group
 	logs          map[string][]logRange // by member, oldest first
 	backupStart   map[string]bsds.LRSN  // start of each structure's backup
-	recoveryStart map[string]bsds.LRSN  // start of its recovery, which is earlier by EXCLINT
+	recoveryStart map[string]bsds.LRSN  // start of its recovery, up to 600 seconds earlier (the backup's EXCLINT)
 }
 
 // logRange is a range of a member's log.
@@ -27,9 +31,7 @@ type logRange struct {
 	readable   bool
 }
 
-// drawModel draws a group and damages its logs: data sets missing from the catalog or
-// BSDS, in one or both copies, the oldest or at random, and BSDS prints missing
-// altogether.
+// drawModel generates a random group and damages its logs; see damageLogs.
 func drawModel(rt *rapid.T) model {
 	md := model{logs: map[string][]logRange{}, backupStart: map[string]bsds.LRSN{}, recoveryStart: map[string]bsds.LRSN{}}
 	md.group = zostest.Group(zostest.Size{Members: 3, Structures: 3, Archives: 8})
@@ -72,7 +74,8 @@ func (md *model) takeBackup(rt *rapid.T, s *zos.Structure) {
 	}
 }
 
-// drawUsage decides at random which members report the oldest backup's LRSN.
+// drawUsage decides at random which members report the LRSN of the oldest backup in their
+// DISPLAY USAGE output.
 func (md *model) drawUsage(rt *rapid.T) {
 	var oldest bsds.LRSN
 	for _, from := range md.backupStart {
@@ -90,12 +93,16 @@ func (md *model) drawUsage(rt *rapid.T) {
 // readable.
 func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
 	report := m.BSDS
-	// 0 and 1: no damage. 2: the oldest archive logs are dropped from the BSDS. 3: random ones
-	// are missing from the catalog. 4: as 3, and full active logs may be STOPPED. 5: random
-	// ones are missing from the BSDS.
-	damage := rapid.IntRange(0, 5).Draw(rt, "damage")
+	// The values 0 and 1 mean no damage.
+	const (
+		oldestDropped          = 2 // the oldest archive logs are dropped from the BSDS
+		uncatalogued           = 3 // random archive logs are missing from the catalog
+		uncataloguedAndStopped = 4 // in addition, full active logs may be STOPPED
+		missingFromBSDS        = 5 // random archive logs are missing from the BSDS
+	)
+	damage := rapid.IntRange(0, missingFromBSDS).Draw(rt, "damage")
 	dropped := 0
-	if damage == 2 {
+	if damage == oldestDropped {
 		dropped = rapid.IntRange(1, 6).Draw(rt, "dropped")
 	}
 	logs := slices.Clone(report.Archive[0])
@@ -103,20 +110,20 @@ func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
 	for c := range bsds.Copies {
 		report.Archive[c] = report.Archive[c][dropped:]
 		for _, log := range report.Archive[c] {
-			if damage >= 3 && rapid.IntRange(0, 3).Draw(rt, "gone") == 0 {
+			if damage >= uncatalogued && rapid.IntRange(0, 3).Draw(rt, "gone") == 0 {
 				lost[log.DataSet] = true
 			}
 		}
 	}
 	switch damage {
-	case 3, 4:
+	case uncatalogued, uncataloguedAndStopped:
 		md.uncatalogue(m, lost)
-	case 5:
+	case missingFromBSDS:
 		for c := range bsds.Copies {
 			report.Archive[c] = slices.DeleteFunc(slices.Clone(report.Archive[c]), func(log bsds.Log) bool { return lost[log.DataSet] })
 		}
 	}
-	stopped := damage == 4 && rapid.Bool().Draw(rt, "stopped")
+	stopped := damage == uncataloguedAndStopped && rapid.Bool().Draw(rt, "stopped")
 	for _, log := range logs {
 		span := logRange{start: log.StartLRSN, end: log.EndLRSN}
 		for c := range bsds.Copies {
@@ -133,11 +140,12 @@ func (md *model) damageLogs(rt *rapid.T, m *zos.Member) {
 		md.logs[m.Name] = append(md.logs[m.Name], span)
 	}
 	md.logs[m.Name] = append(md.logs[m.Name], logRange{start: currentLog(report).StartLRSN, readable: true})
-	if rapid.IntRange(0, 9).Draw(rt, "print") == 0 {
+	if rapid.IntRange(0, 9).Draw(rt, "BSDS not read") == 0 {
 		m.BSDS = nil
 	}
 }
 
+// uncatalogue removes the data sets named in lost from the member's catalog listing.
 func (md *model) uncatalogue(m *zos.Member, lost map[string]bool) {
 	m.Archives.NonVSAM = slices.DeleteFunc(slices.Clone(m.Archives.NonVSAM), func(e idcams.NonVSAM) bool {
 		if lost[e.Name] {
@@ -183,7 +191,7 @@ func TestReadinessMatchesModel(t *testing.T) {
 		}
 	})
 	if seen[yes] == 0 || seen[no] == 0 || seen[notKnown] == 0 {
-		t.Errorf("not every answer came up: %v", seen)
+		t.Errorf("the generated groups did not give all three answers: %v", seen)
 	}
 	t.Log(seen)
 }
@@ -193,7 +201,7 @@ func TestHealthyGroupIsRecoverable(t *testing.T) {
 		g := zostest.Group(size)
 		pl := plannerFor(t, &g, nil)
 		if overall, reason := pl.groupReadiness(); overall != yes {
-			t.Errorf("%+v: %s: %s; %v", size, overall, reason, pl.readiness)
+			t.Errorf("group of size %+v: answer %s (%s), want yes; structures: %v", size, overall, reason, pl.readiness)
 		}
 	}
 }

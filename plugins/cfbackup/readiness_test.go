@@ -46,14 +46,16 @@ func uncatalogue(m *zos.Member, n int) {
 	}
 }
 
-// Each case changes a healthy group and gives the expected answer to whether RECOVER
-// CFSTRUCT would succeed for the first structure. Members[2] is QMBK, which took the
-// backup. Repository holds the rows of the Db2 backup table, CSQ.ADMIN_B_STRBACKUP.
+// Each case changes a healthy group (see newGroup) and gives the expected answer to
+// whether RECOVER CFSTRUCT would succeed for the first structure. Members[2] is QMBK,
+// which took the backup. Repository holds the rows of the Db2 table in which MQ records
+// backups. The backup is in QMBK's sixth-newest archive log, so the fifth-newest is
+// needed and the twelfth-newest is not. readiness.go explains BSDS, RBA and LRSN.
 func TestReadiness(t *testing.T) {
 	tests := map[string]struct {
 		change func(*zos.Group, *zos.Structure)
 		want   answer
-		reason string
+		reason string // substring of the reasons
 	}{
 		"healthy":                           {func(*zos.Group, *zos.Structure) {}, yes, ""},
 		"never backed up":                   {func(_ *zos.Group, s *zos.Structure) { s.Backup = zos.Backup{Known: true, Status: zos.None} }, no, "never backed up"},
@@ -150,7 +152,7 @@ func TestReadiness(t *testing.T) {
 			pl := plannerFor(t, &g, nil)
 			r := pl.readiness[s.Name]
 			if r.answer != test.want || !strings.Contains(strings.Join(r.reasons, "; "), test.reason) {
-				t.Errorf("%s %v, want %s %q", r.answer, r.reasons, test.want, test.reason)
+				t.Errorf("answer %s with reasons %v, want %s with a reason that contains %q", r.answer, r.reasons, test.want, test.reason)
 			}
 			if overall, _ := pl.groupReadiness(); overall > r.answer {
 				t.Errorf("the group's answer %s is better than the structure's", overall)
@@ -176,19 +178,22 @@ func TestExpiringLogsAreARisk(t *testing.T) {
 		}
 	}
 	for name, test := range map[string]struct {
-		day   time.Time
-		never bool
-		risk  bool
+		day      time.Time
+		never    bool
+		wantRisk bool
 	}{
-		"today": {today, false, true}, "long ago": {today.AddDate(-1, 0, 0), false, true}, "tomorrow": {today.AddDate(0, 0, 1), false, false},
-		"none": {time.Time{}, false, false}, "never": {today, true, false},
+		"the logs expire today":            {day: today, wantRisk: true},
+		"the logs expired a year ago":      {day: today.AddDate(-1, 0, 0), wantRisk: true},
+		"the logs expire tomorrow":         {day: today.AddDate(0, 0, 1)},
+		"the logs have no expiration date": {},
+		"the logs never expire":            {day: today, never: true},
 	} {
 		g := newGroup()
 		s := moveBackupToArchive(&g)
 		setExpiration(&g, test.day, test.never)
 		r := plannerFor(t, &g, nil).readiness[s.Name]
-		if r.answer != yes || strings.Contains(strings.Join(r.risks, "; "), "expires on") != test.risk {
-			t.Errorf("%s: %s, risks %v", name, r.answer, r.risks)
+		if r.answer != yes || strings.Contains(strings.Join(r.risks, "; "), "expires on") != test.wantRisk {
+			t.Errorf("%s: answer %s, risks %v; want yes, and a risk only if the logs expire by today", name, r.answer, r.risks)
 		}
 	}
 	g := newGroup() // the images are in active logs, so the expiring logs are not needed
@@ -198,23 +203,25 @@ func TestExpiringLogsAreARisk(t *testing.T) {
 	}
 }
 
-// The duration is the log size divided by recovery_rate, rounded up to minutes.
+// A recovery's estimated duration is the amount of log divided by the recovery_rate
+// setting. The report rounds it up to minutes.
 func TestRecoveryDuration(t *testing.T) {
 	g := newGroup()
 	name := g.Structures[0].Name
 	slow, quick := plannerFor(t, &g, map[string]any{"recovery_rate": int64(1 << 20)}).readiness[name], plannerFor(t, &g, map[string]any{"recovery_rate": int64(10 << 20)}).readiness[name]
 	if !slow.hasBytes || slow.bytes <= 0 || slow.duration < 9*quick.duration || slow.duration > 11*quick.duration {
-		t.Errorf("%s and %s for %d bytes", slow.duration, quick.duration, slow.bytes)
+		t.Errorf("durations %s at 1 MB/s and %s at 10 MB/s for %d bytes, want a ratio of about 10", slow.duration, quick.duration, slow.bytes)
 	}
 	for d, want := range map[time.Duration]string{0: "0", time.Second: "1", 60 * time.Second: "1", 61 * time.Second: "2"} {
 		if got := formatMinutes(d); got != want {
-			t.Errorf("%s: %s", d, got)
+			t.Errorf("formatMinutes(%s) = %s, want %s", d, got, want)
 		}
 	}
 }
 
-// An ambiguous timestamp at the end of daylight saving time counts as the earlier time.
-// Without a zone, the observation's offset is used.
+// When daylight saving time ends, 02:30 occurs twice. The clock must take such a
+// timestamp as the earlier of the two times. Without a valid zone, it uses the UTC offset
+// of the observation time.
 func TestClock(t *testing.T) {
 	parseTime := func(text string) time.Time {
 		when, err := time.Parse(time.RFC3339, text)
@@ -230,7 +237,7 @@ func TestClock(t *testing.T) {
 	now := parseTime("2026-10-25T03:00:00+01:00")
 	for zone, want := range map[string]time.Duration{"Europe/Berlin": 90 * time.Minute, "": 30 * time.Minute, "No/Where": 30 * time.Minute} {
 		if age, ok := newClock(now, zone).age(stamp); age != want || !ok {
-			t.Errorf("%q: %s, %v", zone, age, ok)
+			t.Errorf("zone %q: age = %s, %v; want %s, true", zone, age, ok, want)
 		}
 	}
 	if _, ok := newClock(time.Time{}, "Europe/Berlin").age(stamp); ok {
@@ -241,8 +248,9 @@ func TestClock(t *testing.T) {
 	}
 }
 
-// After a failed RECOVER the verdict is unknown even if all logs are available (APAR
-// PH63327), until the next successful recovery or backup.
+// After a failed RECOVER (CSQE158E) the verdict is "not known" even if all logs are
+// available (APAR PH63327), until the next successful recovery or backup. Each case adds
+// messages to the system log of the example transcript, whose last backup ended at 01:57.
 func TestRecoverFailed(t *testing.T) {
 	line := func(at, text string) string {
 		return fmt.Sprintf("N 4000000 SYSA     2026148 %s STC00123 00000090  %s\n", at, text)
@@ -250,26 +258,26 @@ func TestRecoverFailed(t *testing.T) {
 	const failed = "CSQE158E !QMA1 CSQERCFT Recovery of structure APPSTR1 failed, reason=00D10901"
 	readError := line("01:59:01.00", "CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2, REASON CODE=00D10901")
 	for name, test := range map[string]struct{ log, verdict, reason string }{
-		"none":                 {"", "yes", ""},
-		"failed":               {readError + line("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
-		"without CSQJ077E":     {line("01:59:01.10", failed), "not known", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
-		"another structure":    {readError + line("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
-		"before the backup":    {readError + line("01:50:00.00", failed), "yes", ""},
-		"wrapped in a job log": {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "not known", "01:59:00 (CSQE158E, reason 00D10901)"},
-		"no date":              {failed + "\n", "not known", "at an unknown time"},
-		"no date, recovered":   {failed + "\nCSQE131I !QMA1 Recovery of structure APPSTR1 completed\n", "yes", ""},
-		"continuation lost":    {line("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "not known", "CSQE158E"},
-		"succeeded later":      {line("01:59:01.10", failed) + line("01:59:30.00", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed"), "yes", ""},
-		"succeeded earlier":    {line("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + line("01:59:30.00", failed), "not known", "CSQE158E"},
+		"no failure":                            {"", "yes", ""},
+		"failure after a log read error":        {readError + line("01:59:01.10", failed), "not known", "RECOVER failed on QMA1 at 2026-05-28 01:59:01.100 (CSQE158E, reason 00D10901): CSQJ077E !QMA1 LOG OR BSDS READ ERROR FOR QMGR QMA2"},
+		"failure without a log read error":      {line("01:59:01.10", failed), "not known", "(CSQE158E, reason 00D10901); it is unknown whether the cause has been fixed"},
+		"failure of another structure":          {readError + line("01:59:01.10", strings.Replace(failed, "APPSTR1", "APPSTR2", 1)), "yes", ""},
+		"failure before the last backup":        {readError + line("01:50:00.00", failed), "yes", ""},
+		"message wrapped in a job log":          {"00.00.01 STC00123 ---- THURSDAY,  28 MAY 2026 ----\n01.59.00 STC00123  " + strings.Replace(failed, " APPSTR1", "  521\n   521             APPSTR1", 1) + "\n", "not known", "01:59:00 (CSQE158E, reason 00D10901)"},
+		"undated failure":                       {failed + "\n", "not known", "at an unknown time"},
+		"undated failure, then a success":       {failed + "\nCSQE131I !QMA1 Recovery of structure APPSTR1 completed\n", "yes", ""},
+		"message cut before the structure name": {line("01:59:01.10", "CSQE158E !QMA1 CSQERCFT Recovery of structure 521"), "not known", "CSQE158E"},
+		"failure, then a success":               {line("01:59:01.10", failed) + line("01:59:30.00", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed"), "yes", ""},
+		"success, then a failure":               {line("01:58:01.10", "CSQE131I !QMA1 CSQERCF2 Recovery of structure APPSTR1 completed") + line("01:59:30.00", failed), "not known", "CSQE158E"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := planText(t, exampleText(t, ">>> SYSLOG QMA1   # unsolicited messages\n", ">>> SYSLOG QMA1   # unsolicited messages\n"+test.log), withBackupMember(nil))
 			s := findObject(t, plan, kindStructure, "APPSTR1")
 			if s.Verdict != test.verdict || test.reason != "" && !strings.Contains(s.Reason, test.reason) {
-				t.Errorf("%s: %s", s.Verdict, s.Reason)
+				t.Errorf("verdict %s (%s), want %s (%s)", s.Verdict, s.Reason, test.verdict, test.reason)
 			}
 			if got := findingText(plan, finding.RecoverabilityUnknown); (got == "") != (test.verdict == "yes") {
-				t.Errorf("finding %q", got)
+				t.Errorf("RecoverabilityUnknown finding %q; want one exactly if the verdict is not yes", got)
 			}
 		})
 	}
@@ -282,16 +290,18 @@ func TestStructureStuckInUse(t *testing.T) {
 	refusalAt := func(at string) string {
 		return "2026-05-28 " + at + " CSQE101I !QMBK CSQELRBK Unable to back up or recover structure APPSTR1, structure in use\n"
 	}
+	// started is the members' start time in the example transcript. Its last backup ended
+	// at 01:57, and the test moves its clock to 04:30.
 	const header, started = ">>> SYSLOG QMBK\n", "2026-01-28 02:00:00"
 	for name, test := range map[string]struct {
 		log, started string
 		stuck        bool
 	}{
-		"for hours":         {refusalAt("02:10:00") + refusalAt("04:29:00"), started, true},
-		"once":              {refusalAt("02:10:00"), started, false},
-		"briefly":           {refusalAt("02:10:00") + refusalAt("02:15:00"), started, false},
-		"backup in between": {refusalAt("01:10:00") + refusalAt("04:29:00"), started, false},
-		"member restarted":  {refusalAt("02:10:00") + refusalAt("04:10:00"), "2026-05-28 04:20:00", false},
+		"refused for hours":        {refusalAt("02:10:00") + refusalAt("04:29:00"), started, true},
+		"refused once":             {refusalAt("02:10:00"), started, false},
+		"refused for five minutes": {refusalAt("02:10:00") + refusalAt("02:15:00"), started, false},
+		"backup in between":        {refusalAt("01:10:00") + refusalAt("04:29:00"), started, false},
+		"member restarted":         {refusalAt("02:10:00") + refusalAt("04:10:00"), "2026-05-28 04:20:00", false},
 	} {
 		plan := planText(t, exampleText(t, header, header+test.log, started, test.started, "CLOCK 2026-05-28T02:00", "CLOCK 2026-05-28T04:30"), withBackupMember(nil))
 		alerted := findingText(plan, finding.BackupStuck) != ""

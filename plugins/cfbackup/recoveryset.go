@@ -13,6 +13,14 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
+// A recovery set is what a disaster recovery site needs to restore a group: page set
+// backups, archive logs that include a backup of every structure, and a copy of the Db2
+// table in which MQ records those backups. The operator sends (ships) the set to that
+// site and records this with "mqhk note shipped".
+//
+// This file checks whether a run can create a set, and whether the last shipped set is
+// still valid. readiness.go explains BSDS, RBA and LRSN.
+
 // backsUpAll reports whether the run backs up every recoverable structure. A recovery set
 // requires this (IBM's "Alternative site recovery", step 3).
 func (pl planner) backsUpAll(sched schedule) bool {
@@ -56,17 +64,17 @@ func whyNotArchivable(m zos.Member) string {
 // recoverySet describes the page sets, archive logs and Db2 backup table that were
 // shipped to another site, according to the notes.
 type recoverySet struct {
-	valid  answer
+	valid  answer // whether the logs that the shipped backups need are still available
 	reason string
 
-	shipped  map[string]zos.Note // the newest note of each member
-	copied   time.Time           // time of the oldest of those notes, when the table was copied
-	fromLRSN bsds.LRSN           // the backups in the table need the logs from here
+	shipped  map[string]zos.Note // the newest "shipped" note of each member
+	copied   time.Time           // when the backup table was copied: the time of the oldest of those notes
+	fromLRSN bsds.LRSN           // the position from which the shipped backups need the members' logs
 }
 
-// shippedSet checks the last shipped recovery set, and returns false if none was noted.
-// Newer backups allow logs to be deleted that the shipped backups still need; the table
-// and archive logs must then be copied again.
+// shippedSet checks the last shipped recovery set. It returns false if no note records a
+// shipment. A set becomes invalid when newer backups allow logs to be deleted that the
+// shipped backups still need. The operator must then ship a new set.
 func (pl planner) shippedSet() (recoverySet, bool) {
 	set := recoverySet{shipped: map[string]zos.Note{}}
 	pageSets := map[string][]zos.Note{}
@@ -104,7 +112,8 @@ func (pl planner) shippedSet() (recoverySet, bool) {
 	return set, true
 }
 
-// checkMember checks that a member's part of the set is available.
+// checkMember checks that a member's part of the set is available. pageSets holds, by
+// member, the notes that record page set backups.
 func (s *recoverySet) checkMember(m *zos.Member, pageSets map[string][]zos.Note, problems *problemList) {
 	note, ok := s.shipped[m.Name]
 	if !ok {

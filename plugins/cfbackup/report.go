@@ -14,6 +14,10 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
+// This file builds the objects and the chart that describe a plan in the report. An image
+// is the copy of a structure that a backup writes to a member's log. readiness.go
+// explains BSDS and RBA.
+
 // Kinds of report object.
 const (
 	kindRecovery    = "recovery" // summary for the whole group
@@ -60,6 +64,8 @@ func (m attributeMap) addNumber(name string, n zos.Number) {
 	}
 }
 
+// structureObject returns the report object of a structure. Its verdict says whether a
+// recovery would succeed now.
 func (pl planner) structureObject(plan structurePlan) plugins.Object {
 	s := plan.structure
 	attrs := attributeMap{}
@@ -70,7 +76,7 @@ func (pl planner) structureObject(plan structurePlan) plugins.Object {
 	attrs.add("status", string(s.Status))
 	attrs.addNumber("size_used", s.SizeUsed)
 	attrs.addNumber("entries_used", s.EntriesUsed)
-	isFirstRound := pl.request.Round <= 1 // a later round only reports the result of the backups
+	isFirstRound := pl.request.Round <= 1 // a later round of the run only reports the result of the backups
 	if isFirstRound {
 		attrs.add("this_run", string(plan.disposition))
 	}
@@ -111,8 +117,8 @@ func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r rea
 	attrs.add("image_in", imageLocation(r))
 	attrs.add("logs_from", r.from.String())
 	var names []string
-	for _, read := range r.reads {
-		names = append(names, read.member)
+	for _, memberLog := range r.requiredLogs {
+		names = append(names, memberLog.member)
 	}
 	attrs.add("logs_of", strings.Join(names, ","))
 	if r.hasBytes {
@@ -122,7 +128,8 @@ func (pl planner) addBackupAttributes(attrs attributeMap, s zos.Structure, r rea
 	attrs.add("risk", strings.Join(r.risks, "; "))
 }
 
-// formatMinutes rounds up, so that the recovery time is never understated.
+// formatMinutes returns d in whole minutes. It rounds up, so that the recovery time is
+// never understated.
 func formatMinutes(d time.Duration) string {
 	return strconv.FormatInt(int64((d+time.Minute-1)/time.Minute), 10)
 }
@@ -178,6 +185,8 @@ func (pl planner) recoverCommand(s zos.Structure) string {
 	return fmt.Sprintf("RECOVER CFSTRUCT(%s) TYPE(NORMAL)", s.Name)
 }
 
+// memberObject returns the report object of a member that is configured to take backups.
+// isDedicated is false for a fallback member.
 func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Object {
 	attrs := attributeMap{}
 	for _, c := range member.checks {
@@ -196,6 +205,7 @@ func (pl planner) memberObject(member candidate, isDedicated bool) plugins.Objec
 	return object
 }
 
+// object returns the report object of a shipped recovery set.
 func (s recoverySet) object(group string) plugins.Object {
 	attrs := attributeMap{"copied": s.copied.Format(time.RFC3339)}
 	attrs.add("logs_from", s.fromLRSN.String())
@@ -210,7 +220,8 @@ func (s recoverySet) object(group string) plugins.Object {
 	return object
 }
 
-// maxSpans limits a member's chart row to its newest spans.
+// maxSpans limits a member's chart row to its newest spans. A span is the bar that shows
+// one log data set.
 const maxSpans = 100
 
 // charts returns a timeline of what a recovery would read: the time since each
@@ -220,22 +231,22 @@ func (pl planner) charts() []plugins.Chart {
 		return nil
 	}
 	chart := plugins.Chart{Kind: plugins.ChartWindow, Title: "Logs needed to recover all structures", To: pl.group.Observed}
-	longest := map[string]logRead{} // by member
+	longest := map[string]requiredLog{} // by member, the longest part of its log that any structure requires
 	for _, s := range pl.group.Structures {
 		r, ok := pl.readiness[s.Name]
 		if !ok {
 			continue
 		}
 		chart.Rows = append(chart.Rows, pl.structureRow(s, r))
-		for _, read := range r.reads {
-			if previous, ok := longest[read.member]; !ok || len(read.dataSets) > len(previous.dataSets) {
-				longest[read.member] = read
+		for _, memberLog := range r.requiredLogs {
+			if previous, ok := longest[memberLog.member]; !ok || len(memberLog.dataSets) > len(previous.dataSets) {
+				longest[memberLog.member] = memberLog
 			}
 		}
 	}
 	for _, m := range pl.group.Members {
-		if read, ok := longest[m.Name]; ok {
-			chart.Rows = append(chart.Rows, pl.logRow(read))
+		if memberLog, ok := longest[m.Name]; ok {
+			chart.Rows = append(chart.Rows, pl.logRow(memberLog))
 		}
 	}
 	if len(chart.Rows) == 0 {
@@ -272,14 +283,14 @@ func (pl planner) structureRow(s zos.Structure, r readiness) plugins.ChartRow {
 // logRow returns the chart row of a member's needed log data sets. A range that is also
 // in an active log is shown as active, because it is not overwritten before it is
 // archived.
-func (pl planner) logRow(read logRead) plugins.ChartRow {
-	row := plugins.ChartRow{Kind: "log", Name: read.member, Text: read.state.String()}
-	if read.reason != "" {
-		row.Text += ": " + read.reason
+func (pl planner) logRow(memberLog requiredLog) plugins.ChartRow {
+	row := plugins.ChartRow{Kind: "log", Name: memberLog.member, Text: memberLog.state.String()}
+	if memberLog.reason != "" {
+		row.Text += ": " + memberLog.reason
 	}
 	spanIndex := map[bsds.RBA]int{} // by start RBA
-	for _, entry := range read.dataSets {
-		span := plugins.ChartSpan{From: entry.Log.StartTime, To: entry.Log.EndTime, State: pl.spanState(read, entry), Text: entry.Log.DataSet}
+	for _, entry := range memberLog.dataSets {
+		span := plugins.ChartSpan{From: entry.Log.StartTime, To: entry.Log.EndTime, State: pl.spanState(memberLog, entry), Text: entry.Log.DataSet}
 		if i, ok := spanIndex[entry.Log.Start]; ok {
 			row.Spans[i] = betterSpan(row.Spans[i], span)
 			continue
@@ -305,24 +316,26 @@ func (pl planner) localTime(at time.Time) time.Time {
 	return at.In(pl.clock.zone)
 }
 
-func (pl planner) spanState(read logRead, entry bsds.Entry) plugins.SpanState {
+// spanState returns how a log data set is shown in the chart.
+func (pl planner) spanState(memberLog requiredLog, entry bsds.Entry) plugins.SpanState {
 	if !entry.Archived {
 		return plugins.SpanActive
 	}
-	m, ok := pl.group.Member(read.member)
+	m, ok := pl.group.Member(memberLog.member)
 	if !ok {
 		return plugins.SpanMissing
 	}
 	if slices.Contains(m.Archives.Missing, entry.Log.DataSet) && entry.Log.Catalogued != bsds.No {
 		return plugins.SpanMissing
 	}
-	if _, expires := read.expires[entry.Log.DataSet]; expires {
+	if _, expires := memberLog.expires[entry.Log.DataSet]; expires {
 		return plugins.SpanExpiring
 	}
 	return plugins.SpanArchive
 }
 
-// betterSpan returns the more available of two spans; either copy is enough for recovery.
+// betterSpan takes the spans of two copies of the same log range and returns the more
+// available one, because a recovery needs only one copy.
 func betterSpan(a, b plugins.ChartSpan) plugins.ChartSpan {
 	order := []plugins.SpanState{plugins.SpanMissing, plugins.SpanExpiring, plugins.SpanArchive, plugins.SpanActive}
 	if slices.Index(order, b.State) > slices.Index(order, a.State) {

@@ -14,7 +14,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// The example must give the results that its comments describe.
+// Most tests in this file plan a modified copy of the example transcript (see
+// helpers_test.go). In it, the member QMBK takes the backups, and the structures APPSTR1
+// and CSQSYSAPPL are recoverable. A BSDS is a member's inventory of logs, and ARCRETN is
+// the retention period of its archive logs in days.
+
+// The example transcript must give the results that its comments describe.
 func TestExample(t *testing.T) {
 	plan := planText(t, exampleText(t), withBackupMember(nil))
 	summary := plan.Objects[0]
@@ -32,7 +37,7 @@ func TestExample(t *testing.T) {
 		"image_estimate": "345.6 KiB (from the last backup's RBA range)", "backed_up_on": "QMBK", "recover_now": "not failed, so RECOVER does not apply (CSQE102E)",
 	} {
 		if s.Attributes[name] != want {
-			t.Errorf("%s %q, want %q", name, s.Attributes[name], want)
+			t.Errorf("attribute %s = %q, want %q", name, s.Attributes[name], want)
 		}
 	}
 	if len(plan.Charts) != 1 || len(plan.Charts[0].Rows) != 5 {
@@ -48,8 +53,9 @@ func TestNoBackupMemberConfigured(t *testing.T) {
 	}
 }
 
-// If QMBK cannot open a data set, that structure is skipped and START SMDSCONN is
-// suggested. The other structure is still backed up.
+// If QMBK cannot open one of a structure's shared message data sets, that structure is
+// skipped and the command that reconnects it (START SMDSCONN) is suggested. The other
+// structure is still backed up. With a fallback member (the stand_in setting), both are.
 func TestDataSetUnavailable(t *testing.T) {
 	healthy := "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(READONLY)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
 	broken := strings.NewReplacer("STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(healthy)
@@ -83,12 +89,13 @@ func TestFailedBackupIsReported(t *testing.T) {
 	}
 }
 
-// Unrecoverable structures are listed but are no error. CSQ_ADMIN is never mentioned.
+// Structures that are defined as not recoverable are listed, but are no error. The
+// administration structure CSQ_ADMIN, which MQ rebuilds itself, is never mentioned.
 func TestUnrecoverableStructures(t *testing.T) {
 	plan := planText(t, exampleText(t), withBackupMember(nil))
 	for _, name := range []string{"APPSTR2", "APPSTR3"} {
 		if got := findObject(t, plan, kindStructure, name).Verdict; got != "not recoverable" {
-			t.Errorf("%s: %s", name, got)
+			t.Errorf("verdict for %s = %q, want not recoverable", name, got)
 		}
 	}
 	coverage := findingText(plan, finding.NotRecoverable)
@@ -100,21 +107,22 @@ func TestUnrecoverableStructures(t *testing.T) {
 	}
 	for _, f := range plan.Findings {
 		if f.Severity == finding.Critical {
-			t.Errorf("%+v", f)
+			t.Errorf("unexpected critical finding: %+v", f)
 		}
 	}
 }
 
-// EXCLINT ranges from 30 to 600 seconds.
+// The exclint setting is passed to BACKUP CFSTRUCT in seconds. Values outside MQ's range
+// of 30 to 600 seconds are rejected.
 func TestExclintRange(t *testing.T) {
 	for value, want := range map[time.Duration]string{30 * time.Second: "EXCLINT(30)", 10 * time.Minute: "EXCLINT(600)"} {
 		if got := formatCommands(planText(t, exampleText(t), withBackupMember(map[string]any{"exclint": value}))); strings.Count(got, want) != 2 {
-			t.Errorf("%s: %s", value, got)
+			t.Errorf("exclint %s: planned commands %s, want two with %s", value, got, want)
 		}
 	}
 	for _, value := range []time.Duration{10 * time.Second, 15 * time.Minute, 0} {
 		if _, err := schema.New(Plugin{}.Describe().Schema, map[string]any{"exclint": value}); err == nil {
-			t.Errorf("%s is accepted", value)
+			t.Errorf("exclint %s was accepted", value)
 		}
 	}
 }
@@ -129,15 +137,16 @@ func TestArchiveLogLifetimes(t *testing.T) {
 	for i, want := range []string{"ARCRETN(1) keeps the archive logs of QMA1 for 24 h", "1000 archive logs, at 60.0 an hour, keeps the archive logs of QMA2 for 16.7 h", ""} {
 		got := strings.Join(shortLifetimes(g.Members[i].Name, lifetimes(g.Members[i], g.Observed), age+time.Hour), "; ")
 		if want == "" && got != "" || !strings.Contains(got, want) {
-			t.Errorf("%s: %q", g.Members[i].Name, got)
+			t.Errorf("risks for %s: %q, want %q", g.Members[i].Name, got, want)
 		}
 	}
 	if interval, ok := maxBackupInterval(&g); !ok || formatDuration(interval) != "8.3 h" {
-		t.Errorf("every %s, %v", interval, ok)
+		t.Errorf("maxBackupInterval = %s, %v; want 8.3 h", interval, ok)
 	}
 }
 
-// Every member that used the structure is checked, not only the one that took the backup.
+// The retention of archive logs is checked on every member that used the structure, not
+// only on the member that took the backup.
 func TestRetentionCheckedOnAllMembers(t *testing.T) {
 	plan := planText(t, exampleText(t, "BKUPTIME(01.57.00)\nBKUPDATE(2026-05-28)", "BKUPTIME(20.00.00)\nBKUPDATE(2026-05-26)"), withBackupMember(nil))
 	got := findingText(plan, finding.NeededLogsExpire)
@@ -149,8 +158,9 @@ func TestRetentionCheckedOnAllMembers(t *testing.T) {
 	}
 }
 
-// RECOVER is never planned. With one failed data set it would discard messages from a
-// working structure; with no failure it would be refused.
+// The plugin never plans RECOVER CFSTRUCT; it only explains the command's effect. Here
+// one data set of APPSTR1 has failed, so RECOVER would discard nonpersistent messages
+// from a working structure. CSQSYSAPPL has not failed, so MQ would refuse RECOVER.
 func TestRecoverIsNeverPlanned(t *testing.T) {
 	row := "CFSTATUS(APPSTR1)\nTYPE(SMDS)\nSMDS(QMA2)\nSTATUS(ACTIVE)"
 	plan := planText(t, exampleText(t, row, strings.Replace(row, "ACTIVE", "FAILED", 1)), withBackupMember(nil))
@@ -161,11 +171,11 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 		}
 	}
 	if strings.Contains(formatCommands(plan), "RECOVER") || strings.Contains(formatCommands(plan), "APPSTR1") {
-		t.Error(formatCommands(plan))
+		t.Errorf("planned commands %q, want no RECOVER and none for APPSTR1", formatCommands(plan))
 	}
 	other := findObject(t, plan, kindStructure, "CSQSYSAPPL").Attributes["recover_now"]
 	if other != "not failed, so RECOVER does not apply (CSQE102E)" {
-		t.Error(other)
+		t.Errorf("recover_now of CSQSYSAPPL = %q, want that RECOVER does not apply", other)
 	}
 }
 
@@ -174,6 +184,8 @@ func TestRecoverIsNeverPlanned(t *testing.T) {
 // each member. The set becomes invalid once archive logs that its backups need are
 // missing.
 func TestShippedRecoverySet(t *testing.T) {
+	// shippedNotes returns one note per member as a CSV row. lrsn is the log position
+	// from which the shipped backups need the logs.
 	shippedNotes := func(lrsn string) string {
 		var b strings.Builder
 		for _, m := range [][2]string{{"QMA1", "0000002FC0007000"}, {"QMA2", "0000001320007000"}, {"QMBK", "0000001BC0007000"}} {
@@ -200,9 +212,9 @@ func TestShippedRecoverySet(t *testing.T) {
 	}
 }
 
-// CSQE222E 02540000 is followed by CSQE106E 00C50D00, and the data set shows
-// STATUS(ALLOCFAIL) AVAIL(ERROR). The last good backup of APPSTR1 is unchanged. A new one
-// needs START SMDSCONN, which is suggested but not issued. The other structure is still
+// A backup of APPSTR1 fails (CSQE106E) because QMBK cannot allocate a shared message data
+// set (CSQE222E). Confirm must report the failure. The next plan must still show the last
+// good backup and suggest START SMDSCONN without issuing it. The other structure is still
 // backed up.
 func TestBackupFailsOnAllocationError(t *testing.T) {
 	const healthy = "CSQM201I !QMBK CSQMDRTC DIS SMDSCONN DETAILS\nSMDSCONN(QMBK)\nCFSTRUCT(APPSTR1)\nOPENMODE(UPDATE)\nSTATUS(OPEN)\nAVAIL(NORMAL)"
@@ -223,7 +235,7 @@ func TestBackupFailsOnAllocationError(t *testing.T) {
 		t.Errorf("BackupFailed findings: %q", got)
 	}
 	s := findObject(t, plan, kindStructure, "APPSTR1")
-	if s.Attributes["backup_end"] != "0000001C035A8504" || s.Attributes["backup_age"] != "33 min" { // it was 3 min
+	if s.Attributes["backup_end"] != "0000001C035A8504" || s.Attributes["backup_age"] != "33 min" { // the age was 3 min before the clock moved
 		t.Errorf("attributes after the failed backup: %v", s.Attributes)
 	}
 	if got := formatCommands(plan); got != "QMBK: BACKUP CFSTRUCT(CSQSYSAPPL) CMDSCOPE(QMBK) EXCLINT(30)" {
@@ -246,8 +258,8 @@ func TestLowCFLevelIsNotRecoverable(t *testing.T) {
 	}
 }
 
-// setArchiveLogs replaces a member's archive logs, in both copies, with a series that
-// ends now. The active logs are unchanged.
+// setArchiveLogs replaces a member's archive logs, in both copies, with count logs that
+// were written at the given hourly rate until now. The active logs are unchanged.
 func setArchiveLogs(m *zos.Member, count, perHour int, now time.Time) {
 	report := m.BSDS
 	period := time.Hour / time.Duration(perHour)
@@ -301,7 +313,9 @@ func TestLogsExpireBeforeNextBackup(t *testing.T) {
 	}
 }
 
-// With MAXARCH(10) on the quietest member, only that member is reported.
+// MAXARCH limits how many archive logs a member's BSDS lists. With MAXARCH(10), even
+// QMA2, which writes only one log an hour, loses logs that the 30-hour-old backup needs.
+// Only that member is reported.
 func TestSmallMaxArchOnQuietMember(t *testing.T) {
 	g := newGroup()
 	setBackupAge(&g, 0, 30*time.Hour)
@@ -333,8 +347,8 @@ func TestApplications(t *testing.T) {
 	}
 	done := "CSQ9022I !QMBK CSQMDRTC ' DIS CONN' NORMAL COMPLETION\n"
 	for name, test := range map[string]struct{ block, applications, traffic string }{
-		"not answered":            {"", "not known", ""},
-		"none":                    {header + "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\n" + done, "none", ""},
+		"no response":             {"", "not known", ""},
+		"no connections":          {header + "CSQM297I !QMBK CSQMDRTC NO CONN FOUND MATCHING REQUEST CRITERIA\n" + done, "none", ""},
 		"system connections only": {header + connectionRow("1", "SYSTEM", "QMBKMSTR", " ") + connectionRow("2", "CHINIT", "QMBKCHIN", " ") + done, "none", ""},
 		"CICS and client connections": {header + connectionRow("1", "CICS", "CICSP01", " ") + connectionRow("2", "CHINIT", "QMBKCHIN", "APP.SVRCONN") + connectionRow("3", "CHINIT", "QMBKCHIN", "APP.SVRCONN") + done,
 			"APP.SVRCONN (channel) 2 times, CICSP01 (CICS)", "connected to QMBK: APP.SVRCONN (channel) 2 times, CICSP01 (CICS)"},
@@ -345,7 +359,7 @@ func TestApplications(t *testing.T) {
 				t.Errorf("applications %q, want %q", got, test.applications)
 			}
 			if got := findingText(plan, finding.BackupMemberHasTraffic); test.traffic == "" && strings.Contains(got, "connected") || !strings.Contains(got, test.traffic) {
-				t.Errorf("%q, want %q", got, test.traffic)
+				t.Errorf("BackupMemberHasTraffic finding %q, want %q", got, test.traffic)
 			}
 			if !strings.HasPrefix(formatCommands(plan), "QMBK: BACKUP") {
 				t.Errorf("connected applications blocked the backups: %s", formatCommands(plan))

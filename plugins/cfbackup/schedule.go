@@ -11,18 +11,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// disposition is what a run does with a structure.
+// This file decides which structures a run backs up and on which member, and builds the
+// commands. A backup writes a copy of the structure, the image, to the active logs of
+// that member, so the images of a run must fit there.
+
+// disposition is the decision on what this run does with a structure.
 type disposition string
 
 // The values appear in JSON reports.
 const (
 	backUp         disposition = "back up"
-	postponed      disposition = "wait"            // until the backup window, or until there is log space
+	postponed      disposition = "wait"            // waits for the backup window or for log space
 	busy           disposition = "busy"            // a backup or recovery is running
 	stuck          disposition = "stuck"           // a backup has been running for too long
-	blocked        disposition = "can't now"       // needs a repair first
-	notRecoverable disposition = "not recoverable" // by its definition; not an error
-	undetermined   disposition = "not known"
+	blocked        disposition = "can't now"       // an operator must first remove the obstacle
+	notRecoverable disposition = "not recoverable" // defined as not recoverable, which is no error
+	undetermined   disposition = "not known"       // the data needed for a decision is missing
 )
 
 // structurePlan is the decision for one structure.
@@ -30,17 +34,18 @@ type structurePlan struct {
 	structure   zos.Structure
 	disposition disposition
 	reason      string
-	image       imageSize
-	member      string // the member that takes the backup
+	image       imageSize // estimated size of the backup
+	member      string    // the member that takes the backup
 }
 
 // schedule holds the decisions for all structures.
 type schedule struct {
-	structures []structurePlan  // those to back up first, most urgent first
-	candidates []candidate      // the dedicated member first
-	imageBytes map[string]int64 // planned bytes per member
+	structures []structurePlan  // those to back up come first, in order of urgency
+	candidates []candidate      // the dedicated backup member, then the fallback members
+	imageBytes map[string]int64 // total size of the planned images, by member
 }
 
+// candidate returns the candidate with the given name, or the zero value.
 func (sched schedule) candidate(name string) candidate {
 	for _, c := range sched.candidates {
 		if c.name == name {
@@ -88,7 +93,8 @@ func (pl planner) urgency(s zos.Structure) time.Duration {
 	return never - 1
 }
 
-// planStructure decides on one structure, ignoring the other images of the run.
+// planStructure decides whether to back up one structure, and on which member. It ignores
+// the other images of the run; applyBudget accounts for them.
 func (pl planner) planStructure(s zos.Structure, candidates []candidate) structurePlan {
 	plan := structurePlan{structure: s, image: estimateImage(pl.group, s)}
 	plan.disposition, plan.reason = pl.checkState(s)
@@ -99,12 +105,14 @@ func (pl planner) planStructure(s zos.Structure, candidates []candidate) structu
 		return plan
 	}
 	reason := "no member can back it up"
-	withSpace := "" // the first member whose log has space for the image
+	// Choose the first candidate whose log has space for the image, or else the first that
+	// can read the structure. The loop runs backward, so that earlier candidates win.
+	withSpace := ""
 	for _, m := range slices.Backward(candidates) {
 		switch {
 		case !m.isEligible():
-		case m.unreadable[s.Name] != "":
-			reason = m.unreadable[s.Name]
+		case m.whyUnreadable[s.Name] != "":
+			reason = m.whyUnreadable[s.Name]
 		case plan.image.bytes <= m.space.free || pl.request.Config.Bool("exceed_active_logs"):
 			withSpace = m.name
 		default:
@@ -117,8 +125,8 @@ func (pl planner) planStructure(s zos.Structure, candidates []candidate) structu
 	return plan
 }
 
-// checkState returns backUp if the structure's state allows a backup, and otherwise the
-// reason.
+// checkState returns backUp if the structure's state allows a backup. Otherwise it
+// returns another disposition and the reason.
 func (pl planner) checkState(s zos.Structure) (disposition, string) {
 	isRecoverable, known := s.Recoverable()
 	switch {
@@ -128,8 +136,8 @@ func (pl planner) checkState(s zos.Structure) (disposition, string) {
 		return undetermined, "CFLEVEL or RECOVER was not reported"
 	case s.Status == zos.InRecover || s.Backup.Status == zos.InRecover:
 		return busy, "a recovery is running"
-	case pl.readiness[s.Name].stuck != "":
-		return stuck, pl.readiness[s.Name].stuck
+	case pl.readiness[s.Name].stuckReason != "":
+		return stuck, pl.readiness[s.Name].stuckReason
 	case s.Status == zos.InBackup || s.Backup.Status == zos.InBackup:
 		return pl.checkRunningBackup(s)
 	case s.Status == zos.Failed:
@@ -142,8 +150,9 @@ func (pl planner) checkState(s zos.Structure) (disposition, string) {
 	return backUp, ""
 }
 
-// isIncomplete reports whether a backup has a member but no RBA range, or the reverse. If
-// it has neither, it was never taken.
+// isIncomplete reports whether MQ reported a backup's member without its log range
+// (RBAs), or the range without the member. If both are absent, the structure was never
+// backed up.
 func isIncomplete(b zos.Backup) bool {
 	if b.QueueManager == "" {
 		return b.Start.Known() && !b.Start.Zero() || b.End.Known() && !b.End.Zero()
@@ -158,8 +167,9 @@ func explainUnrecoverable(s zos.Structure) string {
 	return fmt.Sprintf("CFLEVEL(%d): backups require level 3 or higher", s.Defined.Level.Value)
 }
 
-// checkRunningBackup describes a backup in progress. STATUS(INBACKUP) shows neither the
-// member nor the start time, so these come from console messages.
+// checkRunningBackup decides whether a backup in progress is busy or stuck.
+// STATUS(INBACKUP) shows neither the member nor the start time, so these come from
+// console messages.
 func (pl planner) checkRunningBackup(s zos.Structure) (disposition, string) {
 	start, ok := unfinishedBackup(pl.group, s.Name)
 	if !ok {
@@ -198,8 +208,9 @@ func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
 	return newest, !newest.At.IsZero()
 }
 
-// checkDue returns backUp if a backup is due. The window never postpones a backup that
-// has reached the interval.
+// checkDue returns backUp if a backup is due and postponed if not, with the reason. Once
+// the last backup is as old as the interval setting, a new one is due even outside the
+// backup window.
 func (pl planner) checkDue(s zos.Structure) (disposition, string) {
 	config := pl.request.Config
 	age, known := pl.clock.age(s.Backup.EndedAt)
@@ -219,7 +230,7 @@ func (pl planner) checkDue(s zos.Structure) (disposition, string) {
 	if err != nil || !backupWindow.isSet() {
 		return backUp, fmt.Sprintf("its backup is %s old", formatDuration(age))
 	}
-	if !backupWindow.contains(sinceMidnight(pl.clock.toStamp(pl.clock.now).Time)) {
+	if !backupWindow.contains(sinceMidnight(pl.clock.toTimestamp(pl.clock.now).Time)) {
 		return postponed, fmt.Sprintf("its backup is %s old, and the backup window is closed", formatDuration(age))
 	}
 	percent, isKnown := percentUsed(pl.group, s)
@@ -248,9 +259,9 @@ func percentUsed(g *zos.Group, s zos.Structure) (int64, bool) {
 	return percent, known
 }
 
-// applyBudget postpones backups whose images, added to the earlier ones, would exceed
-// image_bytes or the member's free active log space. The first image is exempt from
-// image_bytes, so that every run makes progress.
+// applyBudget postpones backups whose images, added to the earlier ones, would exceed the
+// image_bytes setting or the member's free active log space. The first image is exempt
+// from image_bytes, so that every run makes progress.
 func (pl planner) applyBudget(sched *schedule) {
 	runLimit, mayExceedLogs := pl.request.Config.Int("image_bytes"), pl.request.Config.Bool("exceed_active_logs")
 	var total int64
@@ -277,20 +288,24 @@ func (pl planner) applyBudget(sched *schedule) {
 	}
 }
 
-// checkOverdue checks a backup's age: twice the interval is a warning, and 24 hours, when
-// the queue managers issue CSQE041E, is critical.
+// checkOverdue rates the age of a structure's last backup. Twice the interval is a
+// warning. An age of 24 hours is critical; MQ itself then issues CSQE041E.
 func (pl planner) checkOverdue(s zos.Structure) (warn, critical bool) {
 	age, ok := pl.clock.age(s.Backup.EndedAt)
 	return ok && s.Backup.Taken() && age >= 2*pl.request.Config.Duration("interval"), ok && s.Backup.Taken() && age >= day
 }
 
-// archiveTimeout is the time allowed for offloading an active log.
+// archiveTimeout is the time allowed for ARCHIVE LOG to copy an active log to an archive
+// log.
 const archiveTimeout = 30 * time.Minute
 
-// actions returns the backups followed, for a recovery set, by ARCHIVE LOG on each
-// member. The agent runs and confirms commands one at a time, so only one image is
-// written at once; in a generated job they start a few minutes apart. Backups do not
+// actions returns the backup commands. If the task creates a recovery set (see
+// recoveryset.go), they are followed by ARCHIVE LOG on each member. The backups do not
 // depend on each other, so a failed one does not block the rest.
+//
+// The agent runs and confirms commands one at a time, so only one image is written at
+// once. If the plan is written as a z/OS job instead, the backups start a few minutes
+// apart.
 func (pl planner) actions(sched schedule) []plugins.Action {
 	var actions []plugins.Action
 	var ids []string
@@ -316,7 +331,7 @@ func (pl planner) actions(sched schedule) []plugins.Action {
 func (pl planner) backupAction(seq int, plan structurePlan) plugins.Action {
 	s := plan.structure
 	base := pl.newBaseline()
-	base.lastFailure = lastFailureTime(pl.group, s.Name, plan.member)
+	base.lastFailureAt = lastFailureTime(pl.group, s.Name, plan.member)
 	if s.Backup.Taken() {
 		base.backup = s.Backup
 	}
@@ -342,7 +357,7 @@ func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) plugi
 	base := pl.newBaseline()
 	for _, c := range m.Log.Copies {
 		if c.DataSet != "" {
-			base.logs = append(base.logs, c.DataSet)
+			base.activeLogs = append(base.activeLogs, c.DataSet)
 		}
 	}
 	return plugins.Action{
@@ -358,6 +373,7 @@ func (pl planner) archiveAction(seq int, m zos.Member, dependsOn []string) plugi
 	}
 }
 
+// newBaseline returns the part of a [baseline] that all actions have in common.
 func (pl planner) newBaseline() baseline {
 	b := baseline{group: pl.group.Name, zone: pl.request.Target.Zone}
 	for _, m := range pl.group.Members {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
+// setBackupAge sets the age of the last backup of the structure with index i.
 func setBackupAge(g *zos.Group, i int, age time.Duration) {
 	g.Structures[i].Backup.EndedAt = mq.Timestamp{Time: g.Now.Add(-age)}
 }
@@ -27,15 +28,19 @@ func formatSchedule(sched schedule) string {
 	return strings.Join(list, ", ")
 }
 
+// Each case changes a healthy group (see newGroup) and gives the expected decisions in
+// the notation of formatSchedule. The structures 0, 1 and 2 are APP1, APP2 and
+// CSQSYSAPPL. The default backup interval is one hour.
 func TestSchedule(t *testing.T) {
-	// window returns settings for a backup window. The current time in the test is 02:00.
+	// window returns settings for a backup window, in which a structure is backed up
+	// early if it is at most 10% full. The current time in the test is 02:00.
 	window := func(hours string) map[string]any { return map[string]any{"window": hours, "nearly_empty": int64(10)} }
 	tests := map[string]struct {
 		settings map[string]any
 		change   func(*zos.Group)
 		want     string
 	}{
-		"the oldest first": {nil, func(g *zos.Group) {
+		"the oldest backup is renewed first": {nil, func(g *zos.Group) {
 			setBackupAge(g, 0, 20*time.Minute)
 			setBackupAge(g, 1, 50*time.Minute)
 			setBackupAge(g, 2, 5*time.Minute)
@@ -53,13 +58,13 @@ func TestSchedule(t *testing.T) {
 			setBackupAge(g, 2, time.Hour)
 		},
 			"CSQSYSAPPL back up, APP2 back up, APP1 wait"},
-		"outside the window only if due": {window("03:00-05:00"), func(g *zos.Group) {
+		"outside the window, only due backups are taken": {window("03:00-05:00"), func(g *zos.Group) {
 			setBackupAge(g, 0, time.Hour)
 			setBackupAge(g, 1, 59*time.Minute)
 			setBackupAge(g, 2, 10*time.Minute)
 		},
 			"APP1 back up, APP2 wait, CSQSYSAPPL wait"},
-		"inside the window if nearly empty": {window("22:00-05:00"), func(g *zos.Group) {
+		"inside the window, nearly empty structures are backed up": {window("22:00-05:00"), func(g *zos.Group) {
 			used := []int64{5, 60, 10}
 			for i := range g.Structures {
 				setBackupAge(g, i, time.Duration(30-i)*time.Minute)
@@ -68,7 +73,7 @@ func TestSchedule(t *testing.T) {
 			for i := range g.DataSets {
 				g.DataSets[i].Usage.UsedPercent = zos.KnownNumber(3)
 			}
-			g.DataSets[len(g.DataSets)-1].Usage.UsedPercent = zos.KnownNumber(80) // of CSQSYSAPPL
+			g.DataSets[len(g.DataSets)-1].Usage.UsedPercent = zos.KnownNumber(80) // this data set belongs to CSQSYSAPPL
 		}, "APP1 back up, APP2 wait, CSQSYSAPPL wait"},
 		"a recovery set backs up all structures": {map[string]any{"recovery_set": true, "window": "03:00-05:00", "skip_younger": time.Hour}, func(g *zos.Group) {
 			setBackupAge(g, 0, 3*time.Minute)
@@ -102,8 +107,8 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// If the last backup is only partly reported, a new one could not be confirmed and is not
-// planned.
+// If MQ reports the last backup only in part, a new backup could not be confirmed and is
+// therefore not planned. RBAs are the log positions where the backup starts and ends.
 func TestIncompleteBackupData(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*zos.Backup)
@@ -121,11 +126,12 @@ func TestIncompleteBackupData(t *testing.T) {
 		g := newGroup()
 		test.change(&g.Structures[0].Backup)
 		if got, reason := plannerFor(t, &g, withBackupMember(nil)).checkState(g.Structures[0]); got != test.want || (reason == "") != (got == backUp) {
-			t.Errorf("%s: %s, %s", name, got, reason)
+			t.Errorf("%s: disposition %q (%s), want %q", name, got, reason, test.want)
 		}
 	}
 }
 
+// sortList sorts a comma-separated list.
 func sortList(list string) string {
 	parts := strings.Split(list, ", ")
 	slices.Sort(parts)
@@ -140,9 +146,9 @@ func TestBusyOrStuck(t *testing.T) {
 		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
 	}
 	for name, test := range map[string]struct {
-		change func(*zos.Group)
-		want   disposition
-		why    string
+		change     func(*zos.Group)
+		want       disposition
+		wantReason string
 	}{
 		"no message":                      {func(*zos.Group) {}, busy, "no message shows"},
 		"member known":                    {func(g *zos.Group) { logEvent(g, time.Minute, "CSQE105I"); logEvent(g, time.Minute/2, "CSQE120I") }, busy, "QMA1 has been backing it up"},
@@ -157,8 +163,8 @@ func TestBusyOrStuck(t *testing.T) {
 		g.Structures[0].Status = zos.InBackup
 		test.change(&g)
 		got, reason := plannerFor(t, &g, withBackupMember(nil)).checkState(g.Structures[0])
-		if got != test.want || !strings.Contains(reason, test.why) {
-			t.Errorf("%s: %s, %s", name, got, reason)
+		if got != test.want || !strings.Contains(reason, test.wantReason) {
+			t.Errorf("%s: disposition %q (%s), want %q (%s)", name, got, reason, test.want, test.wantReason)
 		}
 	}
 }
@@ -206,27 +212,28 @@ func TestMemberSelection(t *testing.T) {
 	}
 }
 
-// A member can back up a structure only if it can read the shared message data sets of
-// all owners. Each case changes the state of QMA1's data set or of a connection to it.
+// Each member owns one shared message data set per structure. A member can back up a
+// structure only if it can read all of them. Each case changes QMA1's data set or a
+// connection to it, and gives the reason why QMBK cannot read it, or "" if it can.
 func TestUnreadableDataSet(t *testing.T) {
 	for name, test := range map[string]struct {
-		change func(*zos.DataSet)
-		why    string
+		change     func(*zos.DataSet)
+		wantReason string
 	}{
-		"open":                     {func(*zos.DataSet) {}, ""},
-		"closed":                   {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "CLOSED" }, ""},
-		"no answer":                {func(ds *zos.DataSet) { ds.Connections = nil }, ""},
-		"failed":                   {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "OPENFAIL" }, "START SMDSCONN(QMA1) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
-		"stopped":                  {func(ds *zos.DataSet) { connection(ds, "QMBK").Available = "STOPPED" }, "AVAIL(STOPPED)"},
-		"failed on another member": {func(ds *zos.DataSet) { connection(ds, "QMA2").Status = "OPENFAIL" }, ""},
-		"suspended":                {func(ds *zos.DataSet) { ds.Access = "SUSPENDED" }, "ACCESS(SUSPENDED)"},
-		"being recovered":          {func(ds *zos.DataSet) { ds.Status = zos.InRecover }, "STATUS(INRECOVER)"},
+		"the connection is open":             {func(*zos.DataSet) {}, ""},
+		"the connection is closed":           {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "CLOSED" }, ""},
+		"no connection is reported":          {func(ds *zos.DataSet) { ds.Connections = nil }, ""},
+		"the connection failed":              {func(ds *zos.DataSet) { connection(ds, "QMBK").Status = "OPENFAIL" }, "START SMDSCONN(QMA1) CFSTRUCT(APP1) CMDSCOPE(QMBK)"},
+		"the connection is stopped":          {func(ds *zos.DataSet) { connection(ds, "QMBK").Available = "STOPPED" }, "AVAIL(STOPPED)"},
+		"another member's connection failed": {func(ds *zos.DataSet) { connection(ds, "QMA2").Status = "OPENFAIL" }, ""},
+		"the data set is suspended":          {func(ds *zos.DataSet) { ds.Access = "SUSPENDED" }, "ACCESS(SUSPENDED)"},
+		"the data set is being recovered":    {func(ds *zos.DataSet) { ds.Status = zos.InRecover }, "STATUS(INRECOVER)"},
 	} {
 		g := newGroup()
 		ds, _ := g.DataSet("APP1", "QMA1")
 		test.change(ds)
-		if got := plannerFor(t, &g, nil).evaluateMember("QMBK").unreadable["APP1"]; (got == "") != (test.why == "") || !strings.Contains(got, test.why) {
-			t.Errorf("%s: %q", name, got)
+		if got := plannerFor(t, &g, nil).evaluateMember("QMBK").whyUnreadable["APP1"]; (got == "") != (test.wantReason == "") || !strings.Contains(got, test.wantReason) {
+			t.Errorf("%s: reason %q, want %q", name, got, test.wantReason)
 		}
 	}
 }
@@ -247,7 +254,7 @@ func connection(ds *zos.DataSet, member string) *zos.DataSetConnection {
 // fits in the free space is planned even if it exceeds image_bytes.
 func TestBudget(t *testing.T) {
 	// setImageSizes returns a change that sets each structure's estimated image size in
-	// MB.
+	// MB. The estimate is one more than the size that MQ reports for the last backup.
 	setImageSizes := func(mb ...int64) func(*zos.Group) {
 		return func(g *zos.Group) {
 			for i := range g.Structures {
@@ -307,7 +314,7 @@ func TestEstimateImage(t *testing.T) {
 	}
 	end, _ := bsds.ParseRBA("00000089C1E1")
 	start, _ := bsds.ParseRBA("000000529193")
-	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.KnownNumber(3)} // the published sample
+	s.Backup = zos.Backup{Known: true, Status: zos.Active, QueueManager: "M60A", Start: start, End: end, SizeMB: zos.KnownNumber(3)} // values from testdata/qsg6.mqt
 	if got := estimateImage(&g, s); got.bytes != 4<<20 || got.bytes < int64(end.Value()-start.Value()) {
 		t.Errorf("with a backup: %+v", got)
 	}
@@ -338,10 +345,10 @@ func TestRecoverySet(t *testing.T) {
 	summary := "CFSTATUS(APPSTR1)\nTYPE(SUMMARY)\nCFTYPE(APPL)\nSTATUS(ACTIVE)"
 	plan = planText(t, exampleText(t, summary, strings.Replace(summary, "ACTIVE", "INBACKUP", 1)), settings)
 	if strings.Contains(formatCommands(plan), "ARCHIVE LOG") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "not every structure") {
-		t.Errorf("%s; %s", formatCommands(plan), plantest.Codes(plan))
+		t.Errorf("with a busy structure: commands %s, findings %s; want no ARCHIVE LOG and an incomplete set", formatCommands(plan), plantest.Codes(plan))
 	}
 	plan = planText(t, exampleText(t, "QMA2   2 !QMA2    ACTIVE", "QMA2   2 !QMA2    INACTIVE"), settings)
 	if strings.Contains(formatCommands(plan), "CMDSCOPE(QMA2)") || !strings.Contains(findingText(plan, "recovery-set-incomplete"), "QMA2 is INACTIVE") {
-		t.Errorf("%s; %s", formatCommands(plan), plantest.Codes(plan))
+		t.Errorf("with QMA2 inactive: commands %s, findings %s; want none on QMA2 and an incomplete set", formatCommands(plan), plantest.Codes(plan))
 	}
 }

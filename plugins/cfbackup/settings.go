@@ -13,7 +13,8 @@ import (
 
 const day = 24 * time.Hour
 
-// The range of EXCLINT that BACKUP CFSTRUCT accepts.
+// The range of EXCLINT that BACKUP CFSTRUCT accepts. EXCLINT (exclusion interval) is the
+// period of most recent activity that a backup leaves out.
 const (
 	minExclint = 30 * time.Second
 	maxExclint = logmap.MaxExclint
@@ -66,7 +67,8 @@ func configSchema() schema.Schema {
 	}
 }
 
-// Check validates the window setting, which the schema cannot.
+// Check implements [plugins.Checker]. It validates the format of the window setting,
+// which the schema cannot express.
 func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
 	if _, err := parseWindow(request.Config.String("window")); err != nil {
 		return []plugins.Diagnostic{{Path: "window", Text: err.Error()}}
@@ -74,7 +76,8 @@ func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diag
 	return nil
 }
 
-// window is a daily time range. The zero value means that no window is set.
+// window is the daily time range in which backups are preferably taken. from and to are
+// times since midnight. The zero value means that no window is set.
 type window struct{ from, to time.Duration }
 
 // parseWindow parses a range such as "22:00-05:00". Equal times are rejected as

@@ -62,7 +62,7 @@ func (g simGroup) advance(d time.Duration) {
 	g.must(err)
 }
 
-func (g simGroup) fault(target, name string, args ...string) {
+func (g simGroup) injectFault(target, name string, args ...string) {
 	g.t.Helper()
 	_, err := g.InjectFault(g.t.Context(), target, name, args...)
 	g.must(err)
@@ -98,25 +98,26 @@ func (g simGroup) apply(plan plugins.Plan) {
 	}
 }
 
-// A structure whose backlog does not fit in the active logs is not backed up. Backups
-// must resume once it is drained, although its last backup was too large.
+// A structure that holds more messages than fit in the active logs is not backed up.
+// Backups must resume once its queue is drained, although its last backup was too large.
 func TestBackupsResumeAfterBacklog(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{LogSize: 1 << 20})
 	g.must(g.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
 	g.apply(g.plan(nil))
 	// Put 60 messages of 128 KB on the queue.
-	g.fault("QSG1", "spike", "BACKLOG", "60", "128")
+	g.injectFault("QSG1", "spike", "BACKLOG", "60", "128")
 	g.advance(5 * time.Minute)
 	g.apply(g.plan(nil))
 	if got := formatCommands(g.plan(nil)); strings.Contains(got, "(APP1)") {
 		t.Errorf("a 7 MiB image was planned for 6 MiB of active logs: %s", got)
 	}
-	g.fault("QSG1", "drain", "BACKLOG")
+	g.injectFault("QSG1", "drain", "BACKLOG")
 	if plan := g.plan(nil); !strings.Contains(formatCommands(plan), "(APP1)") {
 		t.Errorf("the drained structure is not backed up:\n%s", dumpPlan(plan))
 	}
 }
 
+// simStructures lists the recoverable structures of the simulated group.
 var simStructures = []string{"APP1", "CSQSYSAPPL"}
 
 // runRandomHistory runs traffic, backups, log switches and member failures for about a
@@ -142,19 +143,19 @@ func (g simGroup) runRandomHistory(r *rand.Rand) {
 		case 4:
 			g.runMQSC(member, "ARCHIVE LOG")
 		case 5:
-			g.fault(member, "crash")
+			g.injectFault(member, "crash")
 			g.advance(time.Duration(r.IntN(60)) * time.Minute)
 			g.runMQSC(member, "START QMGR")
 		}
 	}
 	g.advance(time.Duration(2+r.IntN(240)) * time.Minute)
 	if r.IntN(5) == 0 {
-		g.fault("QM02", "crash")
+		g.injectFault("QM02", "crash")
 	}
 }
 
-// removeArchives deletes files of archive logs: the oldest ones, as a retention period
-// would, and a few others in one or both copies.
+// removeArchives deletes archive log files at random: the oldest ones, as a retention
+// period would, and a few others in one or both log copies.
 func (g simGroup) removeArchives(r *rand.Rand) {
 	for _, member := range g.Targets()[0].Members {
 		var copies [2][]string
@@ -197,7 +198,7 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 			plan := g.plan(nil)
 			for _, name := range simStructures {
 				report := findObject(t, plan, kindStructure, name)
-				g.fault("QSG1", "fail-structure", name)
+				g.injectFault("QSG1", "fail-structure", name)
 				got := outcome{report.Verdict, g.runMQSC("QMBK", "RECOVER CFSTRUCT(%s)", name)}
 				count[got]++
 				if got == (outcome{yes.String(), false}) || got == (outcome{no.String(), true}) {
@@ -214,19 +215,20 @@ func TestVerdictMatchesSimulatedRecover(t *testing.T) {
 	if predicted == 0 || count[outcome{no.String(), false}] == 0 {
 		t.Error("the histories do not include both outcomes")
 	}
-	// The small default sample may contain one miss by chance.
+	// At most 5% of the successful recoveries may be reported as not known. One is always
+	// allowed, because the default sample is small.
 	if missed > max(1, (predicted+missed)/20) {
 		t.Errorf("%d of %d successful recoveries were reported as not known; the limit is 5%%", missed, predicted+missed)
 	}
 }
 
-// RECOVER fails while a data set has ACCESS(DISABLED). The plan must show the command
-// that enables it.
+// RECOVER fails while a shared message data set has ACCESS(DISABLED). The plan must show
+// the command that enables the data set.
 func TestDisabledDataSetBlocksRecovery(t *testing.T) {
 	g := newSimGroup(t, simzos.Spec{})
 	g.apply(g.plan(nil))
 	g.runMQSC("QM01", "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(DISABLED)")
-	g.fault("QSG1", "fail-structure", "APP1")
+	g.injectFault("QSG1", "fail-structure", "APP1")
 	if text := dumpPlan(g.plan(nil)); g.runMQSC("QMBK", "RECOVER CFSTRUCT(APP1)") || !strings.Contains(text, "RESET SMDS(QM02) CFSTRUCT(APP1) ACCESS(ENABLED)") {
 		t.Errorf("RECOVER succeeded, or the plan does not say why it fails:\n%s", text)
 	}

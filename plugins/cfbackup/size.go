@@ -10,12 +10,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
+// This file estimates the size of an image, which is the copy of a structure that a
+// backup writes to the log, and the free space in a member's active logs.
+
 const megabyte = 1 << 20
 
 // imageSize estimates how much log a backup writes.
 type imageSize struct {
 	bytes  int64
-	source string // basis of the estimate
+	source string // what the estimate is based on, for messages
 	known  bool
 }
 
@@ -26,9 +29,10 @@ func (i imageSize) String() string {
 	return recoverypoint.BytesRoundedUp(i.bytes) + " (" + i.source + ")"
 }
 
-// estimateImage estimates a structure's image. It uses the size of the last backup
-// (BKUPSIZE, truncated to megabytes), unless the structure now holds less. Otherwise one
-// backup of a backlog that exceeds the active logs would block all later backups.
+// estimateImage estimates the size of a structure's next image. It normally uses the size
+// of the last backup (BKUPSIZE, which MQ rounds down to megabytes). If the structure now
+// holds less than that, it uses the current content instead. Otherwise a single backup
+// that was larger than the active logs would block all later backups.
 func estimateImage(g *zos.Group, s zos.Structure) imageSize {
 	b := s.Backup
 	if !b.Taken() || !b.SizeMB.Known || b.SizeMB.Value < 0 || b.SizeMB.Value >= 1<<40 {
@@ -38,14 +42,16 @@ func estimateImage(g *zos.Group, s zos.Structure) imageSize {
 	if b.SizeMB.Value == 0 && b.Start.Before(b.End) && b.End.Value()-b.Start.Value() < megabyte {
 		return imageSize{int64(b.End.Value()-b.Start.Value()) + 1, "from the last backup's RBA range", true} //nolint:gosec // below 1 MB
 	}
-	s.SizeUsed.Value++ // SIZEUSED is truncated
+	s.SizeUsed.Value++ // MQ rounds the percentage down
 	if current := contentSize(g, s); current.known && current.bytes < last.bytes-megabyte && isOffloadMeasured(g, s) {
 		return current
 	}
 	return last
 }
 
-// isOffloadMeasured reports whether contentSize includes all offloaded messages.
+// isOffloadMeasured reports whether contentSize includes all messages that are stored
+// outside the structure (offloaded). It does if there are none, or if they are in shared
+// message data sets (SMDS) whose usage is known.
 func isOffloadMeasured(g *zos.Group, s zos.Structure) bool {
 	if s.OffloadUse != "SMDS" {
 		return s.OffloadUse == "NONE"
@@ -81,9 +87,9 @@ func contentSize(g *zos.Group, s zos.Structure) imageSize {
 	return imageSize{bytes + bytes/10, source, true}
 }
 
-// backlogFindings warns of images that are expected to fit but may not, because a backlog
-// has built up since the last backup. An image is bounded by the structure's content, and
-// by the last image plus the log written since.
+// backlogFindings warns of images whose estimate fits in the active logs, but which may
+// be larger because messages have accumulated since the last backup. An image can exceed
+// neither the structure's content nor the last image plus the log written since.
 func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 	var found []finding.Finding
 	for _, plan := range sched.structures {
@@ -103,10 +109,12 @@ func (pl planner) backlogFindings(sched schedule) []finding.Finding {
 	return found
 }
 
-// activeLogs returns the number of active logs per copy and the number awaiting offload.
-// IBM does not document whether DISPLAY LOG counts both copies, so the total is capped by
-// the BSDS. All waiting logs are assumed to belong to the same copy.
-func activeLogs(m *zos.Member) (total, waiting int64) {
+// countActiveLogs returns a member's number of active logs and how many of them are full
+// and not yet archived. A member can write two copies of its log. IBM does not document
+// whether DISPLAY LOG counts both, so the total is capped at the number that the BSDS
+// (the member's log inventory) lists for the first copy. To be safe, all waiting logs are
+// assumed to belong to one copy.
+func countActiveLogs(m *zos.Member) (total, waiting int64) {
 	total = m.Log.Total.Value
 	if m.BSDS != nil && len(m.BSDS.Active[0]) > 0 {
 		total = min(total, int64(len(m.BSDS.Active[0])))
@@ -116,14 +124,14 @@ func activeLogs(m *zos.Member) (total, waiting int64) {
 
 // onLastLog reports whether a member may have no free active log to switch to.
 func onLastLog(m *zos.Member) bool {
-	total, waiting := activeLogs(m)
+	total, waiting := countActiveLogs(m)
 	return m.Log.Total.Known && m.Log.ToOffload.Known && waiting >= total-1
 }
 
 // logSpace is the space in a member's active logs.
 type logSpace struct {
-	free  int64 // bytes that can be written without an offload
-	size  int64 // of all data sets
+	free  int64 // bytes that can be written before an active log must be archived
+	size  int64 // total size of the active logs of one copy
 	known bool
 }
 
@@ -134,15 +142,16 @@ func (s logSpace) String() string {
 	return fmt.Sprintf("%s of %s", humanize.Bytes(s.free), humanize.Bytes(s.size))
 }
 
-// activeLogSpace adds up the offloaded data sets and the rest of the current one, less
-// half a data set as a reserve. The queue manager warns when its last data set is 5% full
+// activeLogSpace returns the space in a member's active logs. The free space consists of
+// the data sets that are already archived and the rest of the current one, less half a
+// data set as a reserve. The queue manager warns when its last data set is 5% full
 // (CSQJ110E) and stops when it is full (CSQJ111A).
 func activeLogSpace(m *zos.Member) logSpace {
 	log := m.Log
 	if m.BSDS == nil || !log.Known || !log.Total.Known || !log.ToOffload.Known || len(log.Copies) == 0 {
 		return logSpace{}
 	}
-	var logSize int64 // of the smallest data set; unused ones show no size
+	var logSize int64 // size of the smallest data set; the BSDS shows no size for unused ones
 	for _, active := range m.BSDS.Active[0] {
 		if active.Status == bsds.New || active.Start.Zero() && active.End.Zero() {
 			continue
@@ -164,7 +173,7 @@ func activeLogSpace(m *zos.Member) logSpace {
 		}
 		percentFull = max(percentFull, c.Full.Value)
 	}
-	total, waiting := activeLogs(m)
+	total, waiting := countActiveLogs(m)
 	free := max(total-1-waiting, 0)*logSize + max(100-percentFull, 0)*(logSize/100) - logSize/2
 	return logSpace{max(free, 0), total * logSize, true}
 }

@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// Free space is the offloaded data sets plus the unused part of the current one, less a
-// reserve of half a data set. Each case starts with three active logs of logSize bytes.
+// A member's free active log space consists of the logs that are already archived
+// (offloaded) and the unused part of the current log, less a reserve of half a log. Each
+// case starts with a BSDS (log inventory) that lists three active logs of logSize bytes.
 func TestActiveLogSpace(t *testing.T) {
 	const (
 		logSize          = 100 << 20
@@ -104,8 +105,9 @@ func TestActiveLogSpace(t *testing.T) {
 	}
 }
 
-// An image that does not fit in the dedicated member's active logs is written by the
-// fallback member (the stand_in setting). The other images stay on the dedicated member.
+// A backup image that does not fit in the active logs of the dedicated backup member is
+// written by the fallback member (the stand_in setting). The other images stay on the
+// dedicated member.
 func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	g := newGroup()
 	dedicated, large := &g.Members[2], &g.Structures[0]
@@ -120,9 +122,9 @@ func TestFallbackMemberTakesLargeImage(t *testing.T) {
 	}
 }
 
-// A well-filled structure gets the warning that its image may not fit only if much log
-// was written since its last backup. Otherwise its messages must be nonpersistent, and an
-// image excludes those.
+// A structure that is half full gets the warning that its image may not fit only if much
+// log was written since its last backup. If little was logged, the new messages must be
+// nonpersistent, and an image excludes those.
 func TestImageMayNotFitAfterBacklog(t *testing.T) {
 	g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
 	g.Structures[0].SizeMaxKB, g.Structures[0].SizeUsed = zos.KnownNumber(8<<20), zos.KnownNumber(50)

@@ -15,13 +15,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Confirm reports whether a CHGJRN or RCDMQMIMG command planned by [Plugin.Plan] has
-// taken effect; that the system accepted it does not prove this. Confirm uses only the
-// action, because nothing else survives a crashed run. The result is:
+// Confirm reports whether a command planned by [Plugin.Plan] has taken effect; that the
+// system accepted the command does not prove this. There are two commands: CHGJRN
+// attaches a new journal receiver, and RCDMQMIMG records media images. Confirm relies
+// only on the action, because nothing else is available after a crash. The result is:
 //
 //   - done, if another receiver is attached (CHGJRN), or the media recovery point is in a
-//     receiver attached after planning (RCDMQMIMG);
-//   - failed, if that is not so and the queue manager is not running;
+//     receiver that was attached after planning (RCDMQMIMG);
+//   - failed, if the command is not done and the queue manager is not running;
 //   - unknown, if the journal cannot be read;
 //   - pending otherwise: the job may still be running.
 //
@@ -38,7 +39,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
-	facts, err := ibmi.ReadJournal(ctx, host, baseline.target(action.QueueManager))
+	state, err := ibmi.ReadJournal(ctx, host, baseline.target(action.QueueManager))
 	if err != nil {
 		return plugins.Result{}, fmt.Errorf("confirming %s: %w", action.ID, err)
 	}
@@ -46,7 +47,7 @@ func (p Plugin) Confirm(ctx context.Context, action plugins.Action, host plugins
 	if command.Name == "RCDMQMIMG" {
 		check = baseline.checkImages
 	}
-	result := commandResult(facts, check)
+	result := commandResult(state, check)
 	result.Action = action.ID
 	return result, nil
 }
@@ -56,16 +57,16 @@ var ignorableCodes = []finding.Code{finding.QueueManagerNotRunning, finding.Reco
 
 // commandResult returns the result of a command. check returns the evidence and whether
 // the command has taken effect.
-func commandResult(facts ibmi.JournalState, check func(recovery.Inventory) (string, bool)) plugins.Result {
-	observation := recoverypoint.Observation{Findings: facts.Inventory.Findings, Stopped: finding.QueueManagerNotRunning, Ignorable: ignorableCodes}
+func commandResult(state ibmi.JournalState, check func(recovery.Inventory) (string, bool)) plugins.Result {
+	observation := recoverypoint.Observation{Findings: state.Inventory.Findings, Stopped: finding.QueueManagerNotRunning, Ignorable: ignorableCodes}
 	result := observation.Result(func() (plugins.State, string) {
-		evidence, done := check(facts.Inventory)
+		evidence, done := check(state.Inventory)
 		if !done {
 			return plugins.Pending, evidence
 		}
 		return plugins.Done, evidence
 	})
-	for _, f := range facts.Inventory.Findings {
+	for _, f := range state.Inventory.Findings {
 		if result.State == plugins.Pending && (f.Code == finding.JournalingStopped || f.Code == finding.NameClash) {
 			result.Evidence += "; " + f.Text // explains the delay
 		}
@@ -73,6 +74,8 @@ func commandResult(facts ibmi.JournalState, check func(recovery.Inventory) (stri
 	return result
 }
 
+// checkNewReceiver reports, with evidence, whether a receiver was attached after
+// planning.
 func (b imageBaseline) checkNewReceiver(inventory recovery.Inventory) (string, bool) {
 	for _, s := range inventory.Segments {
 		if s.State == recovery.Current {
@@ -82,9 +85,10 @@ func (b imageBaseline) checkNewReceiver(inventory recovery.Inventory) (string, b
 	return "no receiver is attached", false
 }
 
-// checkImages reports whether the media recovery point is in a receiver attached after
-// planning, which is the purpose of the preceding CHGJRN. If it has moved less far, not
-// all objects have a new image.
+// checkImages reports, with evidence, whether the media recovery point is in a receiver
+// that was attached after planning. The preceding CHGJRN ensures that the images are
+// written to such a receiver. If the point is in an older one, some objects have no new
+// image yet.
 func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) {
 	media, _, known := recoverypoint.Oldest(inventory, recovery.Media)
 	if !known {
@@ -93,7 +97,8 @@ func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) 
 	position := media.From
 	for _, s := range inventory.Segments {
 		if s.ID.Name == media.Name {
-			position = max(position, s.From) // after a timestamp tie, From points to the previous receiver
+			// If two receivers share a timestamp, media.From points to the earlier one.
+			position = max(position, s.From)
 		}
 	}
 	return fmt.Sprintf("the media recovery point is in %s (%s)", media.Name, media.Source), b.precedes(inventory, position)
@@ -102,15 +107,15 @@ func (b imageBaseline) checkImages(inventory recovery.Inventory) (string, bool) 
 // imageBaseline records the attached receiver at the time media images were planned. It
 // is stored in the action's Items, so that Confirm can tell what has changed since.
 type imageBaseline struct {
-	journal    recovery.SegmentID // library and name
+	journal    recovery.SegmentID // the journal's library and name
 	receiver   recovery.SegmentID // the attached receiver
 	attachedAt string             // its attach time, as in [recovery.Segment].Opened
 	zone       string             // time zone of the target; empty if unknown
 }
 
-func newBaseline(facts ibmi.JournalState, target mq.Target) imageBaseline {
-	b := imageBaseline{journal: recovery.SegmentID{Library: facts.Journal.Library, Name: facts.Journal.Name}, zone: target.Zone}
-	for _, s := range facts.Inventory.Segments {
+func newBaseline(state ibmi.JournalState, target mq.Target) imageBaseline {
+	b := imageBaseline{journal: recovery.SegmentID{Library: state.Journal.Library, Name: state.Journal.Name}, zone: target.Zone}
+	for _, s := range state.Inventory.Segments {
 		if s.State == recovery.Current {
 			b.receiver, b.attachedAt = s.ID, s.Opened
 		}
@@ -160,8 +165,9 @@ func (b imageBaseline) target(queueManager string) mq.Target {
 	return mq.Target{Name: queueManager, Platform: mq.IBMi, Library: b.journal.Library, Zone: b.zone}
 }
 
-// precedes reports whether the baseline receiver precedes a position in the chain. If
-// that receiver has been deleted since, attach times are compared instead.
+// precedes reports whether the baseline's receiver is older than the receiver at the
+// given position in the chain. If the baseline's receiver has been deleted since, attach
+// times are compared instead.
 func (b imageBaseline) precedes(inventory recovery.Inventory, position recovery.Position) bool {
 	attachedAt, _ := mq.ParseTimestamp(b.attachedAt)
 	later := false

@@ -18,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// confirmAction confirms action n of the plan for images.mqt against the transcript in
-// text.
+// confirmAction takes the action with index n from the plan for images.mqt, and confirms
+// it against the transcript in text.
 func confirmAction(t *testing.T, text string, n int) plugins.Result {
 	t.Helper()
 	tr, err := transcript.Parse("now.mqt", strings.NewReader(text), nil)
@@ -38,10 +38,12 @@ func confirmAction(t *testing.T, text string, n int) plugins.Result {
 // command was accepted is not enough. The plan has two commands: CHGJRN attaches a new
 // receiver, and RCDMQMIMG records the media images.
 func TestConfirm(t *testing.T) {
-	// indexes in the plan's actions
+	// The indexes of the two commands in the plan's actions.
 	const attach, record = 0, 1
 	planned, after := readTestdata(t, "images.mqt"), readTestdata(t, "images_after.mqt")
-	switched := edit(t, edit(t, edit(t, after, // only CHGJRN has run
+	// switched is the state after CHGJRN but before RCDMQMIMG. It is derived from the final
+	// state by removing the new recovery point messages and resetting the media recovery point.
+	switched := edit(t, edit(t, edit(t, after,
 		"QMQM1,QMQMMSG,AMQ7460,2026-05-21-12.10.00.200000,journal information,AMQA000051QMQM1     20260521120900000\n", ""),
 		"QMQM1,QMQMMSG,AMQ7462,2026-05-21-12.10.00.210000,journal information,AMQA000051QMQM1     20260521120100000\n", ""),
 		"AMQA000051QMQM1     20260521120100000", "AMQA000044QMQM1     20260519181000000")
@@ -53,7 +55,7 @@ func TestConfirm(t *testing.T) {
 		state    plugins.State
 		evidence string
 	}{
-		{"not started", planned, attach, plugins.Pending, "QMQM1/AMQA000050 has been attached since 2026-05-21 06:00:00"},
+		{"CHGJRN has not run yet", planned, attach, plugins.Pending, "QMQM1/AMQA000050 has been attached since 2026-05-21 06:00:00"},
 		{"new receiver attached", switched, attach, plugins.Done, "QMQM1/AMQA000051 has been attached since 2026-05-21 12:00:30"},
 		{"new receiver attached, old one deleted", strings.Replace(edit(t, switched, "NO,9,0", "NO,1,0"), switched[strings.Index(switched, "QMQM1,AMQA000043,1"):strings.Index(switched, "QMQM1,AMQA000051,1")], "", 1),
 			attach, plugins.Done, "QMQM1/AMQA000051"},
@@ -73,12 +75,14 @@ func TestConfirm(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			got := confirmAction(t, test.text, test.action)
 			if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
-				t.Errorf("%+v, want %s: %s", got, test.state, test.evidence)
+				t.Errorf("Confirm = %+v, want state %s with evidence %q", got, test.state, test.evidence)
 			}
 		})
 	}
 }
 
+// Confirm must return an error for an action that the plugin did not plan or whose items
+// are damaged, and when its context is cancelled.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	valid := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1]
 	for name, change := range map[string]func(*plugins.Action){
@@ -95,13 +99,13 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 		action := valid
 		change(&action)
 		if result, err := (Plugin{}).Confirm(t.Context(), action, plantest.SilentHost()); err == nil || !strings.Contains(err.Error(), action.ID) {
-			t.Errorf("%s: %+v, %v", name, result, err)
+			t.Errorf("%s: Confirm = %+v, %v; want an error that names the action", name, result, err)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := (Plugin{}).Confirm(ctx, valid, plantest.SilentHost()); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("Confirm with a cancelled context: %v, want context.Canceled", err)
 	}
 }
 
@@ -120,7 +124,8 @@ func TestBaselineRoundTrip(t *testing.T) {
 	})
 }
 
-// Items are read back from the ledger, so they may contain anything.
+// An action's items are read back from the ledger, so they may contain anything. A
+// baseline that parses must survive being encoded and parsed again.
 func FuzzParseBaseline(f *testing.F) {
 	f.Add("journal QMQM1/AMQAJRN\nattached QMQM1/AMQA000050\nsince 2026-05-21 06:00:00\nzone Europe/Berlin")
 	f.Add("journal a\nattached /\nsince")

@@ -18,33 +18,34 @@ import (
 )
 
 // journalFindings returns findings about the journal's configuration and health.
-func journalFindings(facts ibmi.JournalState, request plugins.Request) []finding.Finding {
+func journalFindings(state ibmi.JournalState, request plugins.Request) []finding.Finding {
 	var found []finding.Finding
 	add := func(code finding.Code, format string, args ...any) {
 		found = append(found, finding.ForTarget(request.Target.Name, code, format, args...))
 	}
-	journal := facts.Journal.Library + "/" + facts.Journal.Name
-	if facts.Journal.SystemDeletes {
+	journal := state.Journal.Library + "/" + state.Journal.Name
+	if state.Journal.SystemDeletes {
 		add(finding.SystemDeletesReceivers, "%s has DLTRCV(*YES): the system deletes receivers that MQ may need", journal)
 	}
-	if limit := request.Config.Int("long_chain"); limit > 0 && int64(len(facts.Receivers)) > limit {
-		add(finding.ChainLong, "%s has %d receivers", journal, len(facts.Receivers))
+	if limit := request.Config.Int("long_chain"); limit > 0 && int64(len(state.Receivers)) > limit {
+		add(finding.ChainLong, "%s has %d receivers", journal, len(state.Receivers))
 	}
-	for _, text := range facts.Messages.Damaged {
+	for _, text := range state.Messages.Damaged {
 		add(finding.ObjectDamaged, "%s", text)
 	}
-	if text := checkSequenceNumber(facts); text != "" {
+	if text := checkSequenceNumber(state); text != "" {
 		add(finding.SequenceNearEnd, "%s: %s", journal, text)
 	}
 	return found
 }
 
-// sequenceLimits lists, by receiver size option, the sequence number at which IBM i
-// advises a reset (CPF7019) and the maximum at which journaling stops. The first entry
-// applies if no option is set.
+// sequenceLimits lists the limits on the sequence numbers of journal entries. They depend
+// on the journal's receiver size option (RCVSIZOPT). The first entry applies if no option
+// is set.
 var sequenceLimits = []struct {
-	options      []string // of RCVSIZOPT
-	advised, max uint64
+	options []string // values of RCVSIZOPT
+	advised uint64   // above this number, IBM i advises a reset (CPF7019)
+	max     uint64   // at this number, journaling stops
 }{
 	{nil, 2000000000, 2147483136},
 	{[]string{"MAXOPT1", "MAXOPT2", "SYSDFT"}, 9500000000, 9999999999},
@@ -54,16 +55,16 @@ var sequenceLimits = []struct {
 // checkSequenceNumber returns a warning if the newest receiver's sequence number is near
 // or at its maximum, and "" otherwise. If the size option is unknown, limits that the
 // number has already passed are ruled out.
-func checkSequenceNumber(facts ibmi.JournalState) string {
-	if len(facts.Receivers) == 0 {
+func checkSequenceNumber(state ibmi.JournalState) string {
+	if len(state.Receivers) == 0 {
 		return ""
 	}
-	newest := facts.Receivers[len(facts.Receivers)-1]
+	newest := state.Receivers[len(state.Receivers)-1]
 	number := max(newest.First, newest.Last)
 	limit := sequenceLimits[0]
 	for _, l := range sequenceLimits[1:] {
-		if slices.ContainsFunc(l.options, func(o string) bool { return strings.Contains(facts.Journal.SizeOption, o) }) ||
-			facts.Journal.SizeOption == "" && number > limit.max {
+		if slices.ContainsFunc(l.options, func(o string) bool { return strings.Contains(state.Journal.SizeOption, o) }) ||
+			state.Journal.SizeOption == "" && number > limit.max {
 			limit = l
 		}
 	}
@@ -76,9 +77,10 @@ func checkSequenceNumber(facts ibmi.JournalState) string {
 	return fmt.Sprintf("sequence number %d in %s is near the maximum; journaling stops at %d", number, newest.ID, limit.max)
 }
 
-// pointFindings reports recovery points that lag behind, and the units of work or queues
-// that hold them back.
-func pointFindings(ctx context.Context, facts ibmi.JournalState, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
+// recoveryPointFindings reports recovery points that lag behind, and the units of work or
+// queues that hold them back. A recovery point is the oldest journal position that a
+// restart or a media recovery needs.
+func recoveryPointFindings(ctx context.Context, state ibmi.JournalState, manager recovery.ManagerDecision, request plugins.Request, host plugins.Host) []finding.Finding {
 	var found []finding.Finding
 	var pins []observe.Pin
 	for _, kind := range []recovery.RangeKind{recovery.Restart, recovery.Media} {
@@ -86,7 +88,7 @@ func pointFindings(ctx context.Context, facts ibmi.JournalState, manager recover
 		if !ok {
 			continue
 		}
-		text, isLagging := checkLag(facts, required, behind, request)
+		text, isLagging := checkLag(state, required, behind, request)
 		if !isLagging {
 			continue
 		}
@@ -104,15 +106,16 @@ func pointFindings(ctx context.Context, facts ibmi.JournalState, manager recover
 }
 
 // checkLag describes a recovery point's position and reports whether it lags too far
-// behind, by number of receivers or by the age of its journal entry.
-func checkLag(facts ibmi.JournalState, required recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
+// behind, by number of receivers or by the age of its journal entry. behind is the number
+// of receivers that are newer than the one that holds the point.
+func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind int, request plugins.Request) (string, bool) {
 	text := fmt.Sprintf("the %s is %s behind the attached receiver (%s, %s)", pointName(required.Kind), humanize.Count(behind, terms.Segment), required.Name, required.Source)
 	limit := request.Config.Int("behind")
-	age, known := entryAge(facts, required)
+	age, known := entryAge(state, required)
 	maxAge := request.Config.Duration("not_moving")
 	if known && maxAge > 0 && age > maxAge {
 		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
-		if since, ok := recoverypoint.UnchangedSince(facts.PastPoints, required); ok {
+		if since, ok := recoverypoint.UnchangedSince(state.PastPoints, required); ok {
 			text += fmt.Sprintf(" and it has not moved since %s", since.Format(time.RFC3339))
 		}
 		return text, behind > 0
@@ -120,6 +123,7 @@ func checkLag(facts ibmi.JournalState, required recovery.RequiredRange, behind i
 	return text, limit > 0 && int64(behind) > limit
 }
 
+// pointName returns the IBM i term for a kind of recovery point.
 func pointName(kind recovery.RangeKind) string {
 	switch kind {
 	case recovery.Restart:
@@ -132,17 +136,18 @@ func pointName(kind recovery.RangeKind) string {
 }
 
 // entryAge returns the age of a recovery point's journal entry by the target's clock.
-// RECLOG and MEDIALOG have no timestamp, so the one in AMQJRNINF is used if it refers to
+// DISPLAY QMSTATUS names only a receiver (RECLOG, MEDIALOG) and gives no time. In that
+// case the time that MQ publishes in the user space AMQJRNINF is used, if it refers to
 // the same receiver.
-func entryAge(facts ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
+func entryAge(state ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
 	text := required.Entry
-	for _, other := range facts.Inventory.Required {
+	for _, other := range state.Inventory.Required {
 		if text == "" && other.Kind == recovery.Published && other.From == required.From {
 			text = other.Entry
 		}
 	}
 	entry, err := mq.ParseTimestamp(text)
-	observed := facts.Inventory.Observed
+	observed := state.Inventory.Observed
 	if err != nil || entry.IsZero() || observed.IsZero() {
 		return 0, false
 	}

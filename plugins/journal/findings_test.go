@@ -11,8 +11,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Each case changes the transcript or a setting, and lists the plugin's own findings as
-// "code: substring of the text".
+// Each case changes ordersTranscript (see journal_test.go) or a setting, and lists the
+// expected findings as "code: substring of the text". In DISPLAY QMSTATUS, RECLOG names
+// the receiver with the startup recovery point and MEDIALOG the one with the media
+// recovery point. The "behind" setting is the number of receivers by which they may lag.
 func TestFindings(t *testing.T) {
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}
 	messagesHeader := ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TEXT\n"
@@ -24,12 +26,12 @@ func TestFindings(t *testing.T) {
 		want     []string
 	}{
 		{"healthy", ordersTranscript, nil, nil},
-		{"DLTRCV(*YES)", edit(t, ordersTranscript, "QSYS,NO,", "QSYS,YES,"), nil, []string{"system-deletes-receivers: QM1: QMQM1/AMQAJRN has DLTRCV(*YES)"}},
+		{"the system deletes receivers", edit(t, ordersTranscript, "QSYS,NO,", "QSYS,YES,"), nil, []string{"system-deletes-receivers: QM1: QMQM1/AMQAJRN has DLTRCV(*YES)"}},
 		{"chain at the limit", ordersTranscript, map[string]any{"long_chain": int64(6)}, nil},
 		{"chain over the limit", ordersTranscript, map[string]any{"long_chain": int64(5)}, []string{"chain-long: QMQM1/AMQAJRN has 6 receivers"}},
-		{"CPI70E3", ordersTranscript + messagesHeader + "QSYS,QSYSOPR,CPI70E3,2026-05-27-16.00.00,AMQAJRN in QMQM1\n", nil,
+		{"a message reports a receiver name clash", ordersTranscript + messagesHeader + "QSYS,QSYSOPR,CPI70E3,2026-05-27-16.00.00,AMQAJRN in QMQM1\n", nil,
 			[]string{"name-clash: CPI70E3 on QSYS/QSYSOPR at 2026-05-27 16:00:00: AMQAJRN in QMQM1"}},
-		{"AMQ7472", ordersTranscript + messagesHeader + "QMQM1,QMQMMSG,AMQ7472,2026-05-27-16.00.00,object Q1 damaged\n", nil, []string{"object-damaged: AMQ7472 sent 2026-05-27 16:00:00 object Q1 damaged"}},
+		{"a message reports a damaged object", ordersTranscript + messagesHeader + "QMQM1,QMQMMSG,AMQ7472,2026-05-27-16.00.00,object Q1 damaged\n", nil, []string{"object-damaged: AMQ7472 sent 2026-05-27 16:00:00 object Q1 damaged"}},
 
 		{"lag at the limit", ordersTranscript, map[string]any{"behind": int64(3)}, nil},
 		{"media recovery point lags", ordersTranscript, map[string]any{"behind": int64(2)}, []string{
@@ -43,13 +45,13 @@ func TestFindings(t *testing.T) {
 			"startup-point-not-moving: startup recovery point is 3 receivers behind",
 			"pinned-by-unit-of-work: the startup recovery point is held at AMQA000003 by unit of work of connection A1B2 (order.exe, started 2026-05-27 14.30.00)",
 			"media-point-not-moving: ", "pinned-by-queue: the media recovery point"}},
-		{"entry too old", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13 * time.Hour}, []string{
+		{"the recovery point is older than not_moving", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13 * time.Hour}, []string{
 			"media-point-not-moving: the recovery point is 3 receivers behind the attached receiver (AMQA000003, AMQJRNINF in QMQM1); its journal entry is 13h30m old", "pinned-by-queue: the media recovery point"}},
-		{"entry days old", edit(t, ordersTranscript, "CLOCK 2026-05-28", "CLOCK 2026-06-08"), nil, []string{
+		{"the recovery point is days old", edit(t, ordersTranscript, "CLOCK 2026-05-28", "CLOCK 2026-06-08"), nil, []string{
 			"media-point-not-moving: MEDIALOG of DISPLAY QMSTATUS); its journal entry is 11 days old", "pinned-by-queue: the media recovery point"}},
-		{"not old enough", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13*time.Hour + 30*time.Minute}, nil},
-		{"old, but in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"not_moving": time.Hour}, nil},
-		{"no clock", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"not_moving": time.Hour}, nil},
+		{"the recovery point is exactly as old as not_moving", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"not_moving": 13*time.Hour + 30*time.Minute}, nil},
+		{"an old recovery point is in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000", "AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"not_moving": time.Hour}, nil},
+		{"the current time is unknown", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"not_moving": time.Hour}, nil},
 		{"with history of earlier runs", ordersTranscript + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
 			historyHeader + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"not_moving": 13 * time.Hour}, []string{
 			"media-point-not-moving: its journal entry is 13h30m old and it has not moved since 2026-05-27T20:00:00Z",
@@ -73,6 +75,9 @@ func TestFindings(t *testing.T) {
 	}
 }
 
+// The maximum journal sequence number depends on the receiver size option; see
+// sequenceLimits. A warning is due once the number passes the value at which IBM i
+// advises a reset.
 func TestCheckSequenceNumber(t *testing.T) {
 	tests := []struct {
 		option string
@@ -97,22 +102,22 @@ func TestCheckSequenceNumber(t *testing.T) {
 		{"", 2000000001, "journaling stops at 2147483136"}, // unknown option: assume none
 		{"", 2147483137, ""}, // past the lowest maximum, so an option is set
 		{"", 9500000001, "journaling stops at 9999999999"},
-		{"", 10000000000, ""}, // MAXOPT3
+		{"", 10000000000, ""}, // only MAXOPT3 allows this number
 		{"", 18446600000000000001, "journaling stops at 18446744073709551600"},
 	}
 	for _, test := range tests {
-		facts := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
+		state := ibmi.JournalState{Journal: ibmi.Journal{SizeOption: test.option}, Receivers: []ibmi.Receiver{
 			{First: 18446744073709551600}, {ID: recovery.SegmentID{Library: "L", Name: "AMQA000002"}, First: 1, Last: test.number}}}
-		got := checkSequenceNumber(facts)
+		got := checkSequenceNumber(state)
 		if (got == "") != (test.want == "") || !strings.HasSuffix(got, test.want) {
-			t.Errorf("%s %d: %q, want %s", test.option, test.number, got, test.want)
+			t.Errorf("option %q, number %d: warning %q, want suffix %q", test.option, test.number, got, test.want)
 		}
-		facts.Receivers[1].First, facts.Receivers[1].Last = test.number, 0 // the attached receiver may have no last sequence number
-		if again := checkSequenceNumber(facts); again != got {
-			t.Errorf("%s: first %d: %q", test.option, test.number, again)
+		state.Receivers[1].First, state.Receivers[1].Last = test.number, 0 // the attached receiver may have no last sequence number
+		if again := checkSequenceNumber(state); again != got {
+			t.Errorf("option %q, first number %d: warning %q differs from that for the same last number", test.option, test.number, again)
 		}
 	}
 	if got := checkSequenceNumber(ibmi.JournalState{}); got != "" {
-		t.Error(got)
+		t.Errorf("warning without receivers: %q", got)
 	}
 }

@@ -16,34 +16,40 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// attachTimeout is the time allowed for CHGJRN, which at worst waits for locks.
+// attachTimeout is the time allowed for CHGJRN to attach a new receiver. The command is
+// quick unless it has to wait for locks.
 const attachTimeout = 10 * time.Minute
 
-func newImagePlanner(ctx context.Context, facts ibmi.JournalState, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
+// newImagePlanner supplies the IBM i parts of planning media images. A media image is a
+// copy of an MQ object in the journal. Recording new images advances the media recovery
+// point, so that older receivers are no longer needed.
+func newImagePlanner(ctx context.Context, state ibmi.JournalState, request plugins.Request, host plugins.Host) recoverypoint.ImagePlanner {
 	return recoverypoint.ImagePlanner{
 		Terms: terms,
-		// With any of these, images fail or leave the media recovery point where it is.
+		// With any of these findings, recording images would fail or would not move the
+		// media recovery point.
 		Blockers:    []finding.Code{finding.ObjectDamaged, finding.JournalingStopped, finding.SequenceNearEnd},
-		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(facts, media) },
+		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
 		Space: func() (observe.PoolSpace, error) {
-			attached := facts.Receivers[len(facts.Receivers)-1]
+			attached := state.Receivers[len(state.Receivers)-1]
 			return ibmi.ReadSpace(ctx, host, request.Target, attached.ASP)
 		},
-		Actions: func(reason string) ([]plugins.Action, error) { return imageActions(facts, request, reason) },
+		Actions: func(reason string) ([]plugins.Action, error) { return imageActions(state, request, reason) },
 	}
 }
 
-// receiversSinceMoved counts the receivers attached since a run first saw the media
-// recovery point in its current receiver. If no run saw it move, all receivers count.
-func receiversSinceMoved(facts ibmi.JournalState, required recovery.RequiredRange) int {
-	seen, known := recoverypoint.UnchangedSince(facts.PastPoints, required)
-	hasMoved := slices.ContainsFunc(facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != required.Name })
+// receiversSinceMoved counts the receivers that were attached since a run first saw the
+// media recovery point in the receiver where it is now. If no run has seen the point
+// move, all receivers count.
+func receiversSinceMoved(state ibmi.JournalState, required recovery.RequiredRange) int {
+	seen, known := recoverypoint.UnchangedSince(state.PastPoints, required)
+	hasMoved := slices.ContainsFunc(state.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != required.Name })
 	if !known || !hasMoved {
-		return len(facts.Receivers)
+		return len(state.Receivers)
 	}
-	at := mq.LocalTimestamp(seen.In(facts.Inventory.Observed.Location()))
+	at := mq.LocalTimestamp(seen.In(state.Inventory.Observed.Location()))
 	count := 0
-	for _, r := range facts.Receivers {
+	for _, r := range state.Receivers {
 		if r.Attach.After(at.Time) {
 			count++
 		}
@@ -51,10 +57,10 @@ func receiversSinceMoved(facts ibmi.JournalState, required recovery.RequiredRang
 	return count
 }
 
-// imageActions returns CHGJRN followed by RCDMQMIMG, so that the images are written to
-// a new receiver. Both carry the baseline that Confirm needs.
-func imageActions(facts ibmi.JournalState, request plugins.Request, reason string) ([]plugins.Action, error) {
-	attach, err := cl.GenerateReceiver(facts.Journal.Library, facts.Journal.Name)
+// imageActions returns two commands: CHGJRN attaches a new receiver, and RCDMQMIMG then
+// records the images in it. Both carry the [imageBaseline] that Confirm needs.
+func imageActions(state ibmi.JournalState, request plugins.Request, reason string) ([]plugins.Action, error) {
+	attach, err := cl.GenerateReceiver(state.Journal.Library, state.Journal.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -66,10 +72,10 @@ func imageActions(facts ibmi.JournalState, request plugins.Request, reason strin
 		return plugins.Action{
 			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, n), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
 			Command: plugins.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
-			Object:  object, Items: newBaseline(facts, request.Target).items(), Reason: reason, Timeout: timeout,
+			Object:  object, Items: newBaseline(state, request.Target).items(), Reason: reason, Timeout: timeout,
 		}
 	}
-	first := command(1, attach, facts.Journal.Library+"/"+facts.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
+	first := command(1, attach, state.Journal.Library+"/"+state.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
 	second := command(2, record, request.Target.Name, reason, request.Config.Duration("images_within"))
 	second.DependsOn = []string{first.ID}
 	return []plugins.Action{first, second}, nil

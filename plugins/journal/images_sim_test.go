@@ -69,6 +69,8 @@ func (fx *fixture) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	return fx.sim.Query(ctx, q)
 }
 
+// runWorkload runs simulated traffic that keeps a queue deep, for the given number of
+// days.
 func (fx *fixture) runWorkload(days int, seed uint64) {
 	fx.Helper()
 	p, err := workload.BundledProfile("deep")
@@ -81,6 +83,7 @@ func (fx *fixture) runWorkload(days int, seed uint64) {
 	fx.must(fx.sim.StopWorkload("ORDERS"))
 }
 
+// plan plans the given round of a run that records media images.
 func (fx *fixture) plan(round int) plugins.Plan {
 	fx.Helper()
 	config, err := schema.New(configSchema(), map[string]any{"record_images": true})
@@ -97,6 +100,7 @@ func (fx *fixture) runCL(text string) {
 	}
 }
 
+// confirm fails the test unless Confirm reports the wanted state for the action.
 func (fx *fixture) confirm(action plugins.Action, want plugins.State) {
 	fx.Helper()
 	result, err := Plugin{}.Confirm(fx.ctx, action, plantest.NewHost(fx))
@@ -116,11 +120,13 @@ func (fx *fixture) runDeletes(plan plugins.Plan) {
 
 func (fx *fixture) journalBytes() int64 { return fx.sim.Status().Managers[0].Bytes }
 
-// Images must advance the media recovery point and stay within both estimates: bytes
-// written and receivers freed. The remaining journal must suffice for a restart.
+// Recording media images must advance the media recovery point. The bytes written and the
+// receivers freed must not exceed the plugin's estimates. The remaining journal must
+// suffice for a restart.
 func TestImagesOnSimulator(t *testing.T) {
 	for seed := range testrun.Pick[uint64](2, 60) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			// Even seeds have unlimited storage, and odd seeds have 4 GiB.
 			fx := newFixture(t, int64(seed%2)*4<<30)
 			fx.runWorkload(1+int(seed%2), seed)
 			fx.rule.KeepNewest = int(seed % 4)
@@ -132,8 +138,8 @@ func TestImagesOnSimulator(t *testing.T) {
 }
 
 // runBothRounds plans, executes and checks a run that records media images. Round 1
-// records the images; round 2 deletes the receivers that they freed. It then crashes and
-// restarts the queue manager.
+// records the images; round 2 deletes the receivers that are no longer needed as a
+// result. It then crashes and restarts the queue manager.
 func (fx *fixture) runBothRounds() {
 	first := fx.plan(1)
 	manager := first.Decision.Managers[0]
@@ -167,7 +173,8 @@ func (fx *fixture) runBothRounds() {
 	}
 }
 
-// recordImages runs the plan's two commands and checks Confirm before and after each.
+// recordImages runs the plan's two commands, which attach a new receiver and record the
+// images. It checks Confirm before and after each.
 func (fx *fixture) recordImages(plan plugins.Plan) {
 	size, err := recoverypoint.EstimateImageSize(fx.ctx, fx, fx.sim.Targets()[0], plan.Decision.Managers[0].Inventory, "receiver")
 	fx.must(err)
@@ -203,7 +210,8 @@ func TestNoImagesWhenPoolIsFull(t *testing.T) {
 	fx.expectNoImages(finding.ImageWouldNotFit, "media images skipped: they would write up to ")
 }
 
-// Images free nothing while a unit of work holds the startup recovery point.
+// No images are recorded while a long unit of work holds the startup recovery point back,
+// because they would make no receiver eligible for deletion.
 func TestNoImagesDuringLongUnitOfWork(t *testing.T) {
 	fx := newFixture(t, 0)
 	fx.runCL("CRTMQMQ QNAME(PARKED) QTYPE(*LCL) MQMNAME(ORDERS)")
@@ -220,6 +228,6 @@ func (fx *fixture) expectNoImages(code finding.Code, text string) {
 	found := imageFindings(plan)
 	if plan.Replan || len(found) != 1 || found[0].Code != code || !strings.Contains(found[0].Text, text) ||
 		slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind == plugins.KindCommand }) {
-		fx.Errorf("%v, want %s: %s", found, code, text)
+		fx.Errorf("findings %v, want no commands and the finding %s: %s", found, code, text)
 	}
 }

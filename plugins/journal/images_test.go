@@ -27,7 +27,8 @@ func readTestdata(t *testing.T, file string) string {
 	return string(text)
 }
 
-// planWithImages plans the transcript in text with record_images set.
+// planWithImages plans the transcript in text with the record_images setting. round is 1
+// for the first plan of a run, and 2 for the plan made after the images.
 func planWithImages(t *testing.T, text string, round int, settings map[string]any) plugins.Plan {
 	t.Helper()
 	tr, err := transcript.Parse("images.mqt", strings.NewReader(text), nil)
@@ -51,6 +52,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 	return plan
 }
 
+// imageFindings returns the plan's findings about media images.
 func imageFindings(plan plugins.Plan) []finding.Finding {
 	return slices.DeleteFunc(slices.Clone(plan.Findings), func(f finding.Finding) bool {
 		return !slices.Contains([]finding.Code{finding.AfterImages, finding.NoImages, finding.ImageWouldNotFit, finding.ImageSizeUnknown}, f.Code)
@@ -58,7 +60,8 @@ func imageFindings(plan plugins.Plan) []finding.Finding {
 }
 
 // The commands come first: CHGJRN attaches a new receiver, then RCDMQMIMG records the
-// media images. Receivers that are already eligible are deleted without waiting for them.
+// media images. The deletion of receivers that are already eligible does not wait for
+// these commands.
 func TestImagesPrecedeDeletes(t *testing.T) {
 	plan := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil)
 	if len(plan.Actions) != 3 || !plan.Replan {
@@ -71,7 +74,7 @@ func TestImagesPrecedeDeletes(t *testing.T) {
 			t.Errorf("command action: %+v", a)
 		}
 		if class, _, err := classify.Classify(a.Command.Language, a.Command.Text); class != classify.Change || err != nil {
-			t.Errorf("%s is %s, %v", a.Command.Text, class, err)
+			t.Errorf("%s is classified as %s, %v; want a change command", a.Command.Text, class, err)
 		}
 	}
 	if attach.ID != "command-1" || attach.Command.Text != "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)" || attach.Object != "QMQM1/AMQAJRN" || len(attach.DependsOn) > 0 {
@@ -105,7 +108,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 			t.Errorf("%s: replan %v, verdicts %s, want %s", file, plan.Replan, got, want)
 		}
 		if slices.ContainsFunc(plan.Actions, func(a plugins.Action) bool { return a.Kind != plugins.KindDelete }) {
-			t.Errorf("%s: %+v", file, plan.Actions)
+			t.Errorf("%s: actions %+v, want only deletes", file, plan.Actions)
 		}
 	}
 }
@@ -114,6 +117,7 @@ func TestNoImagesInSecondRound(t *testing.T) {
 // gives the finding that must explain why.
 func TestImagesSkipped(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
+	// withoutBlock returns the transcript without the block that has the given header.
 	withoutBlock := func(block string) string {
 		t.Helper()
 		head, rest, ok := strings.Cut(text, ">>> "+block+"\n")
@@ -131,12 +135,12 @@ func TestImagesSkipped(t *testing.T) {
 		code     finding.Code
 		want     string
 	}{
-		{"disabled", text, map[string]any{"record_images": false}, "", ""},
+		{"record_images is off", text, map[string]any{"record_images": false}, "", ""},
 		{"lag below the threshold", text, map[string]any{"images_when_behind": int64(7)}, finding.NoImages, "the media recovery point is 6 receivers behind the attached receiver, 6 of them new since it last moved; images_when_behind is 7"},
 		{"lag caused by the previous images", text + ">>> HISTORY QM1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION\n2026-05-19T22:30:00Z,media,QMQM1,AMQA000040,\n2026-05-20T22:30:00Z,media,QMQM1,AMQA000044,\n2026-05-21T03:00:00Z,media,QMQM1,AMQA000044,\n", nil,
 			finding.NoImages, "6 receivers behind the attached receiver, 1 of them new since"},
-		{"already recorded", readTestdata(t, "images_after.mqt"), nil, finding.NoImages, "the media recovery point is 0 receivers behind"},
-		{"startup point older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.NoImages, "the startup recovery point is older than the media recovery point (AMQA000043,"},
+		{"the images are already recorded", readTestdata(t, "images_after.mqt"), nil, finding.NoImages, "the media recovery point is 0 receivers behind"},
+		{"the startup recovery point is older", edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000043QMQM1     20260519120500000"), nil, finding.NoImages, "the startup recovery point is older than the media recovery point (AMQA000043,"},
 		{"unit of work in the same receiver", edit(t, edit(t, text, "AMQA000049QMQM1     20260521053000000", "AMQA000044QMQM1     20260519181100000"), "UOWLOG( )", "UOWLOG(AMQA000044)"), nil,
 			finding.NoImages, "the startup recovery point is as old as the media recovery point and is held by unit of work of connection A1B2"},
 		{"a hold keeps the oldest needed receiver", text + ">>> HOLD QM1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-20T08:00:00Z,,QMQM1,AMQA000044,case 4711\n", nil, finding.NoImages, "hold 7 case 4711 is at least as old as"},
@@ -145,9 +149,9 @@ func TestImagesSkipped(t *testing.T) {
 		{"not enough space", edit(t, text, "free 32212254720", "free 10738000000"), nil, finding.ImageWouldNotFit,
 			"they would write up to 27.6 MiB uncompressed (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12); 10.0 GiB free, of which 10.0 GiB is reserved"},
 		{"larger reserve", text, map[string]any{"images_leave_free": int64(30)}, finding.ImageWouldNotFit, "30.0 GiB is reserved"},
-		{"depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
-		{"sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImageSizeUnknown, "neither queue file sizes (CURFSIZE) nor"},
-		{"pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImageSizeUnknown, "auxiliary storage pool is not known"},
+		{"queue depths unknown", withoutBlock("MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImageSizeUnknown, "no response: MQSC QM1: DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
+		{"queue and receiver sizes unknown", strings.ReplaceAll(noSizes, "AMQA000045,1,SAVED,100400", "AMQA000045,1,SAVED,"), nil, finding.ImageSizeUnknown, "neither queue file sizes (CURFSIZE) nor"},
+		{"storage pool unknown", edit(t, text, "JOURNAL_RECEIVER_ASP_NUMBER", "OTHER"), nil, finding.ImageSizeUnknown, "auxiliary storage pool is not known"},
 		{"free space unknown", withoutBlock("SPACE QM1: *SYSTEM"), nil, finding.ImageSizeUnknown, "no response: SPACE QM1: *SYSTEM"},
 		{"space not readable", edit(t, text, "free 32212254720", "free much"), nil, finding.ImageSizeUnknown, "free space \"much\""},
 	}
@@ -166,6 +170,7 @@ func TestImagesSkipped(t *testing.T) {
 			}
 		})
 	}
+	// Images are still planned if the missing data is available from another source.
 	if plan := planWithImages(t, noSizes, 1, nil); !plan.Replan || !strings.Contains(plan.Actions[1].Reason, "up to 798.0 MiB") {
 		t.Errorf("the journal size was not used as an upper bound: %+v", plan.Actions[1])
 	}

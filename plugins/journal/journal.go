@@ -43,36 +43,40 @@ func (p Plugin) Describe() plugins.Description {
 	}
 }
 
-// Plan reads the target's journal and plans which receivers to archive and delete. If the
-// task records media images, the first round plans them ahead of the deletes, which do
-// not wait for them, and requests a second round. That round reads the journal again and
-// plans the deletes that the images made possible.
+// Plan reads the target's journal and plans which receivers to archive and delete.
+//
+// If the task records media images, the run has two rounds, each with its own call of
+// Plan. The first plan records the images, deletes the receivers that are already
+// eligible, and requests a second round. The second plan deletes the receivers that the
+// images have made eligible.
 func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	host.Progress(0, 0, "reading the journal of "+request.Target.Name)
-	facts, err := ibmi.ReadJournal(ctx, host, request.Target)
+	state, err := ibmi.ReadJournal(ctx, host, request.Target)
 	if err != nil {
 		return plugins.Plan{}, err
 	}
-	host.Log().Debug("journal read", "receivers", len(facts.Receivers), "open", len(facts.Inventory.Findings))
-	facts.Inventory.Findings = append(facts.Inventory.Findings, journalFindings(facts, request)...)
-	decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, request.Retention)
-	images := newImagePlanner(ctx, facts, request, host).Plan(ctx, decision, request, host)
+	host.Log().Debug("journal read", "receivers", len(state.Receivers), "open", len(state.Inventory.Findings))
+	state.Inventory.Findings = append(state.Inventory.Findings, journalFindings(state, request)...)
+	decision := recovery.Decide([]recovery.Inventory{state.Inventory}, request.Retention)
+	images := newImagePlanner(ctx, state, request, host).Plan(ctx, decision, request, host)
 	plan := plugins.Plan{
 		Decision: decision,
 		Actions:  append(images.Actions, deleteActions(decision.Managers[0], request)...),
 		Replan:   len(images.Actions) > 0,
 	}
-	plan.Findings = append(plan.Findings, facts.Inventory.Findings...)
-	plan.Findings = append(plan.Findings, pointFindings(ctx, facts, decision.Managers[0], request, host)...)
+	plan.Findings = append(plan.Findings, state.Inventory.Findings...)
+	plan.Findings = append(plan.Findings, recoveryPointFindings(ctx, state, decision.Managers[0], request, host)...)
 	plan.Findings = append(plan.Findings, images.Findings...)
 	host.Progress(1, 1, "planned")
 	return plan, ctx.Err()
 }
 
+// deleteActions returns the actions that archive and delete the eligible receivers.
 func deleteActions(manager recovery.ManagerDecision, request plugins.Request) []plugins.Action {
 	return recoverypoint.ActionBuilder{Store: request.Store, Object: recovery.SegmentID.String}.DeleteActions(manager)
 }
 
+// terms holds the IBM i terminology for messages that all platforms share.
 var terms = recoverypoint.Terms{
 	Segment:      "receiver",
 	Current:      "the attached receiver",
@@ -82,12 +86,13 @@ var terms = recoverypoint.Terms{
 
 // configSchema describes a task's config block.
 func configSchema() schema.Schema {
+	const minImageLag = 2 // the lowest valid value of images_when_behind
 	return schema.Schema{
 		Doc: "Thresholds for findings, and recording of media images. These settings do not change which receivers are retained.",
 		Fields: slices.Concat(
 			terms.LagFields("Report a recovery point whose journal entry is older than this."),
 			[]schema.Field{{Name: "long_chain", Kind: schema.Int, Default: int64(200), Min: 2, Max: 1000000,
 				Doc: "Report a receiver chain with more receivers than this."}},
-			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", 2)),
+			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", minImageLag)),
 	}
 }

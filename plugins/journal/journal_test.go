@@ -79,9 +79,10 @@ func planText(t *testing.T, text string, rule recovery.RetentionRule, settings m
 	return plan
 }
 
-// A receiver is deleted only after it is archived and its predecessor is deleted. Actions
-// are written as ID, the last three digits of the receiver, and the store and
-// dependencies, if any.
+// A receiver is deleted only after it is archived and the previous receiver is deleted.
+// In want, "archive-2 002 to vault" is the action with the ID archive-2, which copies
+// receiver AMQA000002 to the store "vault". "after" lists the actions that an action
+// waits for.
 func TestActions(t *testing.T) {
 	tests := []struct {
 		name string
@@ -120,8 +121,8 @@ func TestActions(t *testing.T) {
 	}
 }
 
-// checkAction checks that a refers to a deletable segment as observed, has a kind that
-// Describe lists, and depends only on earlier actions.
+// checkAction checks that the action matches a receiver whose verdict allows deletion,
+// has a kind that Describe lists, and depends only on the earlier actions in seen.
 func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[string]bool) {
 	t.Helper()
 	manager := plan.Decision.Managers[0]
@@ -143,6 +144,8 @@ func checkAction(t *testing.T, a plugins.Action, plan plugins.Plan, seen map[str
 	}
 }
 
+// Describe must document every setting, and its schema must reject unknown settings and
+// values out of range.
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || !slices.Equal(d.Platforms, []mq.Platform{mq.IBMi}) {
@@ -166,7 +169,7 @@ func TestDescribe(t *testing.T) {
 	for _, invalid := range []map[string]any{{"behind": int64(0)}, {"long_chain": int64(1)}, {"not_moving": minute - 1}, {"keep": int64(3)}, {"behind": "20"},
 		{"images_when_behind": int64(1)}, {"images_leave_free": int64(0)}, {"images_leave_free": int64(91)}, {"images_within": day + 1}} {
 		if _, err := schema.New(d.Schema, invalid); err == nil {
-			t.Errorf("%v is accepted", invalid)
+			t.Errorf("the invalid settings %v were accepted", invalid)
 		}
 	}
 }
@@ -182,7 +185,8 @@ func (h recordingHost) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return h.Host.Query(ctx, q)
 }
 
-// The host rejects queries in languages that Describe does not list.
+// The plugin must send queries only in languages that Describe lists, because the agent
+// rejects any others.
 func TestLanguagesAreDescribed(t *testing.T) {
 	for _, text := range []string{ordersTranscript, readTestdata(t, "images.mqt")} {
 		tr, err := transcript.Parse("orders.mqt", strings.NewReader(text), nil)
@@ -208,7 +212,7 @@ func TestLanguagesAreDescribed(t *testing.T) {
 
 // A missing SQL service or column gives a critical finding that names the query, and no
 // actions.
-func TestServicesMissing(t *testing.T) {
+func TestMissingSQLServiceBlocksDeletion(t *testing.T) {
 	for name, text := range map[string]string{
 		"no JOURNAL_INFO":          edit(t, ordersTranscript, ">>> SQL QM1: QSYS2.JOURNAL_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_INFO\nSQL0204 JOURNAL_INFO in QSYS2 type *FILE not found.\n"),
 		"no JOURNAL_RECEIVER_INFO": edit(t, ordersTranscript, ">>> SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n", ">>> ERROR SQL QM1: QSYS2.JOURNAL_RECEIVER_INFO\n[SQL0204] JOURNAL_RECEIVER_INFO in QSYS2 type *FILE not found.\n"),
@@ -227,14 +231,15 @@ func TestServicesMissing(t *testing.T) {
 	}
 }
 
-// A receiver saved while attached, or in the second it was detached, does not count as
-// saved. It and all later receivers are held.
+// A receiver that was saved while still attached, in the second in which it was detached,
+// or at an unknown time does not count as saved, because the copy may be incomplete. It
+// is therefore not deleted.
 func TestSavedWhileAttached(t *testing.T) {
 	text := readTestdata(t, "images.mqt")
 	for _, saved := range []string{"2026-05-19-17.00.00", "2026-05-19-18.00.00", ""} {
 		plan := planText(t, edit(t, text, "2026-05-19-18.00.00,2026-05-20-01.00.00", "2026-05-19-18.00.00,"+saved), recovery.RetentionRule{Strategy: recovery.Conservative}, nil)
 		if got := plantest.Verdicts(plan); got != "043 hold, 044-050 keep" || !strings.Contains(plantest.Codes(plan), "not-saved save-doubtful") || len(plan.Actions) > 0 {
-			t.Errorf("%q: %s, %s", saved, got, plantest.Codes(plan))
+			t.Errorf("saved at %q: verdicts %s, findings %s; want the receiver held as not saved", saved, got, plantest.Codes(plan))
 		}
 	}
 }

@@ -35,9 +35,9 @@ func planFile(t *testing.T, file string, rule recovery.RetentionRule) plugins.Pl
 	return plan
 }
 
-// Each transcript describes its scenario in its comments. vector_*.mqt is the example
-// published with IBM's jrnmaint sample; figure1.mqt is Figure 1 of the article on journal
-// housekeeping.
+// Each transcript in testdata describes its scenario in its comments. vector_*.mqt is the
+// example published with IBM's jrnmaint sample program. figure1.mqt reproduces Figure 1
+// of a published article on MQ journal housekeeping.
 //
 // Verdicts name receivers by their last three digits: "006-007 delete". "***" stands for
 // missing receivers whose names are unknown.
@@ -103,10 +103,9 @@ func TestLostReceivers(t *testing.T) {
 	tests := []struct {
 		file           string
 		verdicts       string
-		restart, media int // number of missing receivers needed
-		// number of receiver-not-listed findings
-		notListed int
-		lost      string // substring of the receiver-lost finding
+		restart, media int    // how many missing receivers a restart and a media recovery need
+		notListed      int    // number of receiver-not-listed findings
+		lost           string // substring of the receiver-lost finding
 	}{
 		{"lost_two_receivers.mqt", "AMQA000003 lost, AMQA000021 lost, AMQA000022-AMQA000024 keep", 1, 2, 2,
 			"at least 2 segments from LIBA/AMQA000003 to LIBA/AMQA000021 are needed by the"},
@@ -137,7 +136,7 @@ func TestLostReceivers(t *testing.T) {
 					}
 				}
 				if notListed != test.notListed || !strings.Contains(lost, test.lost) || len(plan.Actions) > 0 {
-					t.Errorf("%d not listed, %d actions, %s", notListed, len(plan.Actions), lost)
+					t.Errorf("%d receiver-not-listed findings, %d actions, receiver-lost finding %q; want %d, no actions and %q", notListed, len(plan.Actions), lost, test.notListed, test.lost)
 				}
 			})
 		}

@@ -12,8 +12,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// mqName matches valid member and structure names (DEFINE CFSTRUCT). Other text is never
-// inserted into a command.
+// This file builds the remedies that findings suggest for a shared message data set
+// (SMDS), and the commands that the plugin plans itself. A data set's owner is the queue
+// manager that writes to it. growth.go explains extents and expansion, and buffers.go the
+// buffer pool.
+
+// mqName matches valid member and structure names (see DEFINE CFSTRUCT). Names are
+// checked before they are inserted into a command, to prevent command injection.
 var mqName = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$_]{0,11}$`)
 
 // alterSMDS returns the command that sets an attribute of a data set, or "" if a name is
@@ -31,6 +36,7 @@ func expandAgainAdvice(d zos.DataSet) string {
 	return fmt.Sprintf("first remove the cause: %s; then issue %s", addSpaceAdvice(d), alterSMDS(d, "DSEXPAND(YES)"))
 }
 
+// addSpaceAdvice explains how to make disk space available to a data set.
 func addSpaceAdvice(d zos.DataSet) string {
 	name := d.Name + ".DATA"
 	if d.Catalog != nil && d.Catalog.Data != "" {
@@ -53,8 +59,9 @@ func reallocateAdvice(d zos.DataSet) string {
 		"and rename; then issue RESET SMDS(%[1]s) CFSTRUCT(%[2]s) ACCESS(ENABLED)", d.Owner, d.Structure)
 }
 
-// preallocateAdvice explains how to enlarge a data set before a peak. During an
-// expansion, puts can fail with reason 2192.
+// preallocateAdvice explains how to enlarge a data set before a peak. This is better than
+// an expansion under load, during which puts can fail with reason 2192
+// (MQRC_STORAGE_MEDIUM_FULL).
 const preallocateAdvice = "expand it before the peak by filling a queue in the structure and then " +
 	"draining or deleting the queue (the data set never shrinks), or " +
 	"reallocate it with a primary quantity large enough for the peak"
@@ -67,6 +74,8 @@ func (p bufferPool) describeWaits() string {
 	return text
 }
 
+// describeStorage describes the memory that the pool needs for the given number of
+// buffers.
 func (p bufferPool) describeStorage(buffers int64) string {
 	return fmt.Sprintf("%d x %s = %s of storage", buffers, recoverypoint.BytesRoundedUp(p.blockSize.Value), recoverypoint.BytesRoundedUp(buffers*p.blockSize.Value))
 }
@@ -83,8 +92,8 @@ func (s *dataSetState) bufferAdvice(resize poolResize) string {
 	return text
 }
 
-// actions returns the commands that the task's settings enable: raising DSBUFS and
-// setting DSEXPAND(YES).
+// actions returns the commands that the task's settings enable: raising the number of
+// buffers (DSBUFS) and turning on automatic expansion (DSEXPAND).
 func actions(g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action {
 	var list []plugins.Action
 	add := func(s *dataSetState, attribute, value, reason string) {
@@ -100,7 +109,7 @@ func actions(g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action 
 		})
 	}
 	for _, s := range dataSets {
-		if resize, ok := s.pool.resize(c.bufferStorage); ok && c.alterBuffers && resize.buffers > s.pool.buffers.Value {
+		if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && c.alterBuffers && resize.buffers > s.pool.buffers.Value {
 			add(s, "DSBUFS", strconv.FormatInt(resize.buffers, 10), s.pool.describeWaits()+"; "+s.pool.describeStorage(resize.buffers))
 		}
 		switch {
@@ -127,8 +136,8 @@ func (s *dataSetState) whyNotEnableExpansion() string {
 	return ""
 }
 
-// commandMember returns the member that issues ALTER SMDS: the owner if it is active,
-// otherwise any active member. The command has no CMDSCOPE.
+// commandMember returns the member that issues ALTER SMDS: the data set's owner if it is
+// active, otherwise any active member, or "" if there is none.
 func commandMember(g *zos.Group, owner string) string {
 	if m, ok := g.Member(owner); ok && m.Status == zos.MemberActive {
 		return owner
@@ -142,8 +151,9 @@ func commandMember(g *zos.Group, owner string) string {
 }
 
 // raiseThresholdAdvice suggests raising the active offload rule's threshold to that of
-// the next rule, which relieves the data sets.
-func (o offload) raiseThresholdAdvice(structure string) string {
+// the next rule, so that fewer messages are moved to the data sets (see offload.go). It
+// returns "" if no rule is active or the structure itself is nearly full.
+func (o offloadState) raiseThresholdAdvice(structure string) string {
 	if o.active == nil || o.percentUsed.Value >= expandPercent || !mqName.MatchString(structure) {
 		return ""
 	}

@@ -6,21 +6,24 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// maxBuffers is the highest DSBUFS that ALTER SMDS accepts.
+// maxBuffers is the highest number of buffers (DSBUFS) that ALTER SMDS accepts.
 const maxBuffers = 9999
 
 // bufferPool describes a queue manager's buffers for one structure, through which it
 // accesses all of the structure's data sets.
 type bufferPool struct {
-	buffers         zos.Number // DSBUFS
-	measuredBuffers zos.Number // DSBUFS when lowestFree was measured
+	buffers         zos.Number // number of buffers (DSBUFS)
+	measuredBuffers zos.Number // number of buffers when lowestFree was measured
 	blockSize       zos.Number // bytes per buffer
-	lowestFree      zos.Number // if negative, the number of requests that waited at once
-	waitPercent     zos.Number
+	// lowestFree is the lowest number of free buffers that MQ has seen. A value of -n
+	// means that n requests were waiting for a buffer at the same time.
+	lowestFree  zos.Number
+	waitPercent zos.Number // percentage of requests that had to wait
 }
 
-// poolOf returns the pool of a data set's owner. The defined DSBUFS takes precedence over
-// the one in DISPLAY USAGE, which may be older.
+// poolOf returns the buffer pool of the queue manager that owns a data set. The number of
+// buffers in the definition takes precedence over the number in DISPLAY USAGE, which may
+// be older. s is nil if the structure was not reported.
 func poolOf(s *zos.Structure, d zos.DataSet) bufferPool {
 	p := bufferPool{buffers: d.Buffers.Total, measuredBuffers: d.Buffers.Total, blockSize: d.Buffers.BlockBytes, lowestFree: d.Buffers.LowestFree, waitPercent: d.Buffers.WaitRate}
 	if s == nil {
@@ -49,10 +52,10 @@ type poolResize struct {
 	shortfall int64 // buffers that are needed but exceed the limit
 }
 
-// resize adds one buffer for each request that waited, within maxStorage. It returns
-// false if no request waited, the data is missing, or DSBUFS has already been raised
-// enough.
-func (p bufferPool) resize(maxStorage int64) (poolResize, bool) {
+// recommendResize recommends one more buffer for each request that waited, as far as
+// maxStorage bytes allow. It returns false if no request waited, the data is missing, or
+// DSBUFS has already been raised enough.
+func (p bufferPool) recommendResize(maxStorage int64) (poolResize, bool) {
 	if !p.buffers.Known || !p.blockSize.Known || p.blockSize.Value <= 0 || !p.lowestFree.Known || p.lowestFree.Value >= 0 {
 		return poolResize{}, false
 	}
@@ -65,19 +68,22 @@ func (p bufferPool) resize(maxStorage int64) (poolResize, bool) {
 	return resize, true
 }
 
-// minBlockSize is the smallest recommended DSBLOCK. With less, each message takes several
-// blocks, and the space map of a large data set needs more than one.
+// minBlockSize is the smallest recommended block size (DSBLOCK). With smaller blocks,
+// each message takes several of them, and the space map of a large data set needs more
+// than one block. The space map is the part of a data set that records which blocks are
+// in use.
 const minBlockSize = 64 << 10
 
-// mapHeader is the overhead of a space map block. The rest has one byte per data block.
+// mapHeader is the size of the header of a space map block. The rest of the block has one
+// byte per data block.
 const mapHeader = 4 << 10
 
 // mapBlockCoverage returns the bytes of data that one space map block covers: 63 GB for
 // 256 KB blocks (APAR PI40571).
 func mapBlockCoverage(blockSize int64) int64 { return max(0, blockSize-mapHeader) * blockSize }
 
-// exceedsOneMapBlock reports whether a data set has small blocks and more than one space
-// map block. An old defect overwrote messages in that situation.
+// exceedsOneMapBlock reports whether a data set has small blocks and needs more than one
+// space map block. In that situation a defect in old MQ releases overwrote messages.
 func exceedsOneMapBlock(blockSize zos.Number, dataBlocks zos.Number) bool {
 	return blockSize.Known && dataBlocks.Known && blockSize.Value < minBlockSize && totalSize(dataBlocks.Value, blockSize.Value).Value > mapBlockCoverage(blockSize.Value)
 }

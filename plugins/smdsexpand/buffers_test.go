@@ -12,14 +12,14 @@ import (
 func TestPoolResize(t *testing.T) {
 	const block256K, block1M = 256 << 10, 1 << 20
 	known := zos.KnownNumber
+	// The pools are {buffers, measuredBuffers, blockSize, lowestFree, waitPercent}, and the
+	// wanted results are {buffers, shortfall}.
 	tests := []struct {
 		name       string
 		pool       bufferPool
 		maxStorage int64
 		want       poolResize
 		wantOK     bool
-		// The pools are {buffers, measuredBuffers, blockSize, lowestFree, waitPercent}; the
-		// results are {buffers, shortfall}.
 	}{
 		{"twelve requests waited", bufferPool{known(100), known(100), known(block256K), known(-12), known(3)}, 1 << 30, poolResize{112, 0}, true},
 		{"twelve waited, wait rate 0%", bufferPool{known(100), known(100), known(block256K), known(-12), known(0)}, 1 << 30, poolResize{112, 0}, true},
@@ -35,16 +35,17 @@ func TestPoolResize(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got, ok := test.pool.resize(test.maxStorage)
+			got, ok := test.pool.recommendResize(test.maxStorage)
 			if got != test.want || ok != test.wantOK {
-				t.Errorf("%+v %v, want %+v %v", got, ok, test.want, test.wantOK)
+				t.Errorf("recommendResize = %+v, %v; want %+v, %v", got, ok, test.want, test.wantOK)
 			}
 		})
 	}
 }
 
-// The data set's DSBUFS overrides the structure's.
-func TestPool(t *testing.T) {
+// The number of buffers (DSBUFS) comes from the data set's definition, else from the
+// structure's definition, else from the usage statistics.
+func TestPoolOf(t *testing.T) {
 	s := &zos.Structure{Defined: zos.Definition{DSBufs: zos.KnownNumber(100), DSBlock: zos.KnownNumber(64 << 10)}}
 	d := zos.DataSet{Buffers: zos.BufferUsage{Total: zos.KnownNumber(80), BlockBytes: zos.KnownNumber(64 << 10)}}
 	if p := poolOf(s, d); p.buffers != zos.KnownNumber(100) || p.storage() != zos.KnownNumber(6400<<10) {
@@ -62,10 +63,12 @@ func TestPool(t *testing.T) {
 	}
 }
 
+// The table maps block sizes in KB to the bytes of data that one space map block covers.
+// With 8 KB blocks, that is 4096 data blocks.
 func TestMapBlockCoverage(t *testing.T) {
 	for block, want := range map[int64]int64{8: 32 << 20, 16: 192 << 20, 32: 896 << 20, 64: 3840 << 20, 128: 15872 << 20, 256: 63 << 30, 512: 254 << 30, 1024: 1020 << 30} {
 		if got := mapBlockCoverage(block << 10); got != want {
-			t.Errorf("%dK: %d, want %d", block, got, want)
+			t.Errorf("mapBlockCoverage(%d KB) = %d, want %d", block, got, want)
 		}
 	}
 	if !exceedsOneMapBlock(zos.KnownNumber(8<<10), zos.KnownNumber(4097)) || exceedsOneMapBlock(zos.KnownNumber(8<<10), zos.KnownNumber(4096)) || exceedsOneMapBlock(zos.KnownNumber(64<<10), zos.KnownNumber(1<<30)) || exceedsOneMapBlock(zos.Number{}, zos.KnownNumber(5)) {

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Keys of the action's items.
+// Keys in an action's Items, which record the alteration for [Plugin.Confirm].
 const (
 	itemGroup     = "group"
 	itemStructure = "structure"
@@ -21,7 +21,9 @@ const (
 	itemValue     = "value"
 )
 
-// alteration is the change that an action makes.
+// alteration is the change that an ALTER SMDS action makes: it sets an attribute of a
+// shared message data set (SMDS). The data set is identified by its structure and by the
+// queue manager that owns it.
 type alteration struct{ group, structure, owner, attribute, value string }
 
 var errUnknownCommand = errors.New("not a command of this plugin")

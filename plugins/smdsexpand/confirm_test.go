@@ -11,7 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
 )
 
-// bufferAction returns the action that raises QMBK's DSBUFS to 112.
+// bufferAction returns the action planned for the example transcript, which raises the
+// number of buffers (DSBUFS) of QMBK's data set to 112.
 func bufferAction(t *testing.T) plugins.Action {
 	t.Helper()
 	plan := planText(t, exampleText(t), map[string]any{"alter_buffers": true})
@@ -31,10 +32,10 @@ func TestConfirm(t *testing.T) {
 		name, text string
 		want       plugins.State
 	}{
-		{"changed", edit(t, text, before, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Done},
-		{"unchanged", text, plugins.Failed},
-		{"another number", edit(t, text, before, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), plugins.Failed},
-		{"not answered", edit(t, text, header, ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(OTHER) ALL\n"), plugins.Unknown},
+		{"the new value is shown", edit(t, text, before, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Done},
+		{"the old value is shown", text, plugins.Failed},
+		{"another value is shown", edit(t, text, before, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), plugins.Failed},
+		{"the query gets no response", edit(t, text, header, ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(OTHER) ALL\n"), plugins.Unknown},
 		{"the data set is not shown", edit(t, text, before, "SMDS(QMB2)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Unknown},
 	}
 	action := bufferAction(t)
@@ -43,7 +44,7 @@ func TestConfirm(t *testing.T) {
 			querier, _ := replay(t, test.text)
 			result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(querier))
 			if err != nil || result.State != test.want || result.Action != action.ID || result.Evidence == "" {
-				t.Errorf("%+v %v, want %s", result, err, test.want)
+				t.Errorf("Confirm = %+v, %v; want state %s", result, err, test.want)
 			}
 		})
 	}
@@ -72,7 +73,8 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	}
 }
 
-// No input may yield an alteration with empty names.
+// Whatever the action contains, parseAlteration must not accept it with an empty group,
+// structure or owner.
 func TestParseAlterationArbitraryInput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		action := plugins.Action{
@@ -80,7 +82,7 @@ func TestParseAlterationArbitraryInput(t *testing.T) {
 			Command: plugins.Command{Language: mq.MQSC, Text: rapid.String().Draw(t, "text")},
 		}
 		if a, err := parseAlteration(action); err == nil && (a.group == "" || a.structure == "" || a.owner == "") {
-			t.Fatalf("%+v", a)
+			t.Fatalf("accepted an alteration with an empty name: %+v", a)
 		}
 	})
 }

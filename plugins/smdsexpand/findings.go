@@ -13,6 +13,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
+// This file produces the findings about shared message data sets and their structures. A
+// data set's owner is the queue manager that writes to it. DSEXPAND says whether the data
+// set expands automatically, and EXPANDST whether an expansion has failed or reached the
+// limit. growth.go explains extents and expansion.
+
 // findingList collects the findings of one plan.
 type findingList struct {
 	group string
@@ -24,31 +29,34 @@ func (fl *findingList) add(code finding.Code, object, format string, args ...any
 	fl.list = append(fl.list, finding.New(code, "%s: %s: %s", fl.group, object, fmt.Sprintf(format, args...)))
 }
 
-// addResolved adds a finding with warning severity for a failure that has ended.
+// addResolved adds a finding about a failure that has since ended, and lowers its
+// severity to warning.
 func (fl *findingList) addResolved(code finding.Code, object, format string, args ...any) {
 	fl.add(code, object, format, args...)
 	fl.list[len(fl.list)-1].Severity = finding.Warning
 }
 
-// expandedAfter reports whether the owner logged a successful expansion after e.
+// expandedAfter reports whether the data set's owner logged a successful expansion after
+// the message e.
 func (s *dataSetState) expandedAfter(e zos.Event) bool {
 	return slices.ContainsFunc(s.events.expansions, func(later zos.Event) bool { return !e.At.IsZero() && later.At.After(e.At.Time) })
 }
 
-// checkDataSet adds a data set's findings and records their highest severity.
-func (fl *findingList) checkDataSet(s *dataSetState, history series, g *zos.Group, c config) {
+// checkDataSet adds a data set's findings and records their highest severity in s, which
+// decides whether the data set is charted.
+func (fl *findingList) checkDataSet(s *dataSetState, history seriesMap, g *zos.Group, c config) {
 	before := len(fl.list)
 	fl.checkAccess(s)
 	fl.checkExpansions(s, history, g)
 	fl.checkUsage(s, c)
 	fl.checkExtents(s, c)
 	fl.checkDemand(s, c)
-	s.worst, s.hasFindings = finding.MaxSeverity(fl.list[before:])
-	fl.checkBuffers(s, c) // after worst, because charts do not show buffers
+	s.maxSeverity, s.hasFindings = finding.MaxSeverity(fl.list[before:])
+	fl.checkBuffers(s, c) // not counted in the severity, because charts do not show buffers
 }
 
 // checkExpansions reports successful and failed expansions.
-func (fl *findingList) checkExpansions(s *dataSetState, history series, g *zos.Group) {
+func (fl *findingList) checkExpansions(s *dataSetState, history seriesMap, g *zos.Group) {
 	for _, e := range s.events.expansions {
 		fl.add(finding.DataSetExpanded, dataSetKey(s.DataSet), "it expanded %s by %s pages to %s in all; %s", formatEventTime(e), formatNumber(e.Number("PAGES")), formatNumber(e.Number("TOTAL")), s.describeExtents())
 	}
@@ -89,7 +97,7 @@ func (s *dataSetState) describeExtents() string {
 func (fl *findingList) checkUsage(s *dataSetState, c config) {
 	advice := ""
 	if s.structure != nil {
-		advice = offloadOf(*s.structure).raiseThresholdAdvice(s.Structure)
+		advice = offloadStateOf(*s.structure).raiseThresholdAdvice(s.Structure)
 	}
 	for _, e := range s.events.full {
 		if s.percentUsed.Known && s.percentUsed.Value < expandPercent {
@@ -112,6 +120,8 @@ func (fl *findingList) checkUsage(s *dataSetState, c config) {
 	}
 }
 
+// describeNextExpansion says how much the next expansion adds, or why there can be none.
+// It returns "" if that is unknown.
 func (s *dataSetState) describeNextExpansion() string {
 	if blocker := s.expansionBlocker(); blocker != "" {
 		return "it cannot expand: " + blocker
@@ -119,7 +129,7 @@ func (s *dataSetState) describeNextExpansion() string {
 	if !s.hasGrowth || !s.size.Known {
 		return ""
 	}
-	step := s.growth.step(s.size.Value)
+	step := s.growth.nextIncrement(s.size.Value)
 	text := fmt.Sprintf("the next expansion, at %d%%, adds %s", expandPercent, humanize.Bytes(step))
 	if s.growth.secondary == 0 {
 		text += ", a tenth of its size, since it has no secondary quantity"
@@ -140,7 +150,7 @@ func (fl *findingList) checkExtents(s *dataSetState, c config) {
 }
 
 func (s *dataSetState) describeExtentLimit(l limits) string {
-	return fmt.Sprintf("it has %d of at most %d (%s), enough for %s", s.headroom.extents, s.headroom.maxExtents, s.headroom.extentLimit, s.describeExpansionsLeft(l))
+	return fmt.Sprintf("it has %d of at most %d (%s), enough for %s", s.headroom.extents, s.headroom.maxExtents, s.headroom.extentLimitText, s.describeExpansionsLeft(l))
 }
 
 func (s *dataSetState) describeExpansionsLeft(l limits) string {
@@ -151,7 +161,8 @@ func (s *dataSetState) describeExpansionsLeft(l limits) string {
 	return fmt.Sprintf("%d to %d expansions", fewest, most)
 }
 
-// checkDemand reports expected growth and whether the data set can accommodate it.
+// checkDemand reports the growth that is expected (see [demand]) and whether the data set
+// can grow that far.
 func (fl *findingList) checkDemand(s *dataSetState, c config) {
 	demand, ok := s.expectedDemand(c)
 	switch {
@@ -169,7 +180,7 @@ func (fl *findingList) checkDemand(s *dataSetState, c config) {
 
 // checkBuffers reports a buffer pool that is too small or too large.
 func (fl *findingList) checkBuffers(s *dataSetState, c config) {
-	if resize, ok := s.pool.resize(c.bufferStorage); ok {
+	if resize, ok := s.pool.recommendResize(c.bufferStorage); ok {
 		fl.add(finding.TooFewBuffers, dataSetKey(s.DataSet), "%s", s.bufferAdvice(resize))
 	}
 	if storage := s.pool.storage(); storage.Known && storage.Value > c.bufferStorage {
@@ -207,7 +218,7 @@ func (fl *findingList) checkAccess(s *dataSetState) {
 func findings(g *zos.Group, state groupState, c config) []finding.Finding {
 	fl := &findingList{group: g.Name}
 	for _, s := range state.dataSets {
-		fl.checkDataSet(s, state.history.series, g, c)
+		fl.checkDataSet(s, state.history.seriesMap, g, c)
 		if c.isListedInExpandAgain(s.DataSet) {
 			if reason := s.whyNotEnableExpansion(); reason != "" {
 				fl.add(finding.ExpansionOff, dataSetKey(s.DataSet), "it is listed in expand_again, but no command is issued: %s", reason)
@@ -226,14 +237,14 @@ func findings(g *zos.Group, state groupState, c config) []finding.Finding {
 // structureState is a structure with totals over its data sets.
 type structureState struct {
 	*zos.Structure
-	bytes            int64
-	hasLargeSpaceMap bool // see exceedsOneMapBlock
-	outlook          outlook
+	usedBytes        int64
+	hasLargeSpaceMap bool    // see exceedsOneMapBlock
+	outlook          outlook // forecast of the structure's usage
 }
 
-// forecastNextRule describes when the next offload rule may take effect, or returns "" if
-// not within the forecast horizon.
-func (s structureState) forecastNextRule(o offload) string {
+// describeNextRuleForecast describes when the next offload rule (see offload.go) may take
+// effect. It returns "" if the forecast does not reach the rule's threshold.
+func (s structureState) describeNextRuleForecast(o offloadState) string {
 	if o.next == nil || !s.outlook.hasForecast {
 		return ""
 	}
@@ -246,7 +257,7 @@ func (s structureState) forecastNextRule(o offload) string {
 
 // structureStates returns the structures that have data sets. dataSets must be sorted by
 // structure.
-func structureStates(dataSets []*dataSetState, history series, now time.Time, c config) []structureState {
+func structureStates(dataSets []*dataSetState, history seriesMap, now time.Time, c config) []structureState {
 	var list []structureState
 	for _, s := range dataSets {
 		if s.structure == nil {
@@ -256,12 +267,14 @@ func structureStates(dataSets []*dataSetState, history series, now time.Time, c 
 			list = append(list, structureState{Structure: s.structure, outlook: history.forecastStructure(*s.structure, now, c.horizon)})
 		}
 		last := &list[len(list)-1]
-		last.bytes += s.usedBytes()
+		last.usedBytes += s.usedBytes()
 		last.hasLargeSpaceMap = last.hasLargeSpaceMap || exceedsOneMapBlock(s.blockSize, s.Usage.Data)
 	}
 	return list
 }
 
+// checkStructure reports a block size that is too small, offload rules that are or will
+// soon be in effect, and data sets that are large enough to need more frequent backups.
 func (fl *findingList) checkStructure(s structureState, c config) {
 	if block := s.Defined.DSBlock; block.Known && block.Value < minBlockSize {
 		text := "DSBLOCK(%dK) is below the recommended minimum of %dK; it cannot be changed once a data set has been opened"
@@ -270,17 +283,17 @@ func (fl *findingList) checkStructure(s structureState, c config) {
 		}
 		fl.add(finding.BlockSizeSmall, s.Name, text, block.Value>>10, minBlockSize>>10)
 	}
-	o := offloadOf(*s.Structure)
+	o := offloadStateOf(*s.Structure)
 	switch {
 	case o.active != nil || o.next != nil && o.next.threshold-o.percentUsed.Value <= c.offloadNear:
-		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; offloading %s; next rule: %s", o.percentUsed.Value, o.describeActive(), joinClauses(o.describeNext(), s.forecastNextRule(o)))
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; offloading %s; next rule: %s", o.percentUsed.Value, o.describeActive(), joinClauses(o.describeNext(), s.describeNextRuleForecast(o)))
 	case o.lacksRules(s.Defined):
 		fl.add(finding.OffloadRules, s.Name, "it is %d%% full, and no rule offloads messages of up to 63 KB; issue ALTER CFSTRUCT(%s) %s", o.percentUsed.Value, s.Name, defaultRules)
-	case s.forecastNextRule(o) != "":
-		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", o.percentUsed.Value, o.describeNext(), s.forecastNextRule(o))
+	case s.describeNextRuleForecast(o) != "":
+		fl.add(finding.OffloadRules, s.Name, "it is %d%% full; next rule: %s; %s", o.percentUsed.Value, o.describeNext(), s.describeNextRuleForecast(o))
 	}
-	if s.bytes >= c.backupAdviceBytes && s.Defined.Recover == zos.Yes {
-		fl.add(finding.BackupLarge, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.bytes), describeLastBackup(s.Backup))
+	if s.usedBytes >= c.backupAdviceBytes && s.Defined.Recover == zos.Yes {
+		fl.add(finding.BackupLarge, s.Name, "its data sets hold %s; %s", humanize.Bytes(s.usedBytes), describeLastBackup(s.Backup))
 	}
 }
 
@@ -327,8 +340,9 @@ func (fl *findingList) checkHistory(dataSets []*dataSetState) {
 	}
 }
 
-// checkEmptyRefreshes reports, in one finding, CSQE219I messages with zero or negative
-// pages added.
+// checkEmptyRefreshes reports, in one finding, the "extents refreshed" messages
+// (CSQE219I) in which the number of added pages is zero or negative. They look like
+// expansions, but the data set has not grown.
 func (fl *findingList) checkEmptyRefreshes(refreshes []zos.Event) {
 	if len(refreshes) == 0 {
 		return

@@ -10,6 +10,11 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
+// Most tests in this file plan a modified copy of the example transcript (see
+// exampleText). In it, QMA1's data set for the structure APPSTR1 is 91% full. DSEXPAND
+// says whether a data set expands automatically, and EXPANDST whether an expansion has
+// failed or reached the limit.
+
 // syslogHeader starts QMA1's SYSLOG block in the example.
 const syslogHeader = ">>> SYSLOG QMA1   # unsolicited messages\n"
 
@@ -23,8 +28,9 @@ func exampleWithMessage(t *testing.T, message string) string {
 // connection to its own data set for APPSTR1.
 const ownerConnection = "SMDSCONN(QMA1)\nCFSTRUCT(APPSTR1)\nOPENMODE(UPDATE)\nSTATUS(OPEN)\nAVAIL(NORMAL)\nEXPANDST(NORMAL)"
 
-// A failed expansion is critical. The advice is to remove the cause first and then alter
-// DSEXPAND.
+// A data set that failed to expand, or is full, gives a critical finding with advice.
+// Each case adds a console message to the example transcript or changes an attribute in
+// it.
 func TestFailedExpansions(t *testing.T) {
 	const advice = "first remove the cause: free space on its volumes or add volumes (IDCAMS ALTER MQP.QMA1.APPSTR1.SMDS.DATA ADDVOLUMES(*)); " +
 		"then issue ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSEXPAND(YES)"
@@ -34,11 +40,11 @@ func TestFailedExpansions(t *testing.T) {
 		want       string // substring of the finding
 		verdict    string
 	}{
-		{"CSQE218E", exampleWithMessage(t, "CSQE218E !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS expansion was unsuccessful"),
+		{"an expansion was unsuccessful", exampleWithMessage(t, "CSQE218E !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS expansion was unsuccessful"),
 			finding.ExpansionFailed, "an expansion failed at 2026-05-28 01:10:00 (CSQE218E); " + advice, "expands"},
-		{"CSQE215I", exampleWithMessage(t, "CSQE215I !QMA1 CSQEDSS2 Further expansion of SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS is not possible because the maximum number of extents have been allocated"),
+		{"the maximum number of extents is reached", exampleWithMessage(t, "CSQE215I !QMA1 CSQEDSS2 Further expansion of SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS is not possible because the maximum number of extents have been allocated"),
 			finding.ExpansionFailed, "copy it to a data set with larger extents: close it on all members with RESET SMDS(QMA1)", "expands"},
-		{"CSQE239I", exampleWithMessage(t, "CSQE239I !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS has become full so new large messages can no longer be stored in it"),
+		{"the data set has become full", exampleWithMessage(t, "CSQE239I !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS has become full so new large messages can no longer be stored in it"),
 			finding.DataSetFull, "it became full at 2026-05-28 01:10:00 (CSQE239I)", "expands"},
 		{"EXPANDST(FAILED)", edit(t, exampleText(t), ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(FAILED)", 1)),
 			finding.ExpansionFailed, "EXPANDST(FAILED); " + advice, "full"},
@@ -54,10 +60,10 @@ func TestFailedExpansions(t *testing.T) {
 			plan := planText(t, test.text, nil)
 			got := findingTexts(plan, test.code)
 			if len(got) != 1 || !strings.HasPrefix(got[0], "APPSTR1/QMA1: ") || !strings.Contains(got[0], test.want) {
-				t.Errorf("%q, want %q", got, test.want)
+				t.Errorf("findings %q, want one that contains %q", got, test.want)
 			}
 			if worst, _ := finding.MaxSeverity(plan.Findings); worst != finding.Critical {
-				t.Errorf("highest severity is %s", worst)
+				t.Errorf("highest severity is %s, want critical", worst)
 			}
 			if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != test.verdict {
 				t.Errorf("verdict %s (%s), want %s", o.Verdict, o.Reason, test.verdict)
@@ -82,16 +88,16 @@ func TestOldFailureIsNotReported(t *testing.T) {
 	}
 }
 
-// For a data set listed in the expand_again setting, a command to re-enable expansion is
-// planned only if DSEXPAND is NO and extents are left. Otherwise a finding says that no
-// command is issued.
+// For a data set listed in the expand_again setting, a command to turn expansion on again
+// is planned only if it is off (DSEXPAND is NO) and extents are left. Otherwise a finding
+// says that no command is issued.
 func TestExpandAgain(t *testing.T) {
 	expansionOff := edit(t, exampleText(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(NO)")
 	tests := []struct {
 		name, text, listed, want string
 	}{
-		{"not listed", expansionOff, "APPSTR1/QMA2", ""},
-		{"listed", expansionOff, "APPSTR1/QMA1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSEXPAND(YES)"},
+		{"another data set is listed", expansionOff, "APPSTR1/QMA2", ""},
+		{"the data set is listed", expansionOff, "APPSTR1/QMA1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSEXPAND(YES)"},
 		{"expansion already enabled", exampleText(t), "APPSTR1/QMA1", ""},
 		{"no extents left", edit(t, expansionOff, ownerConnection, strings.Replace(ownerConnection, "EXPANDST(NORMAL)", "EXPANDST(MAXIMUM)", 1)), "APPSTR1/QMA1", ""},
 	}
@@ -103,11 +109,11 @@ func TestExpandAgain(t *testing.T) {
 				got = append(got, a.Command.Text)
 			}
 			if strings.Join(got, ";") != test.want {
-				t.Errorf("%q, want %q", got, test.want)
+				t.Errorf("planned commands %q, want %q", got, test.want)
 			}
 			isReported := strings.Contains(strings.Join(findingTexts(plan, finding.ExpansionOff), ";"), "it is listed in expand_again, but no command is issued")
 			if isReported != (test.want == "") {
-				t.Errorf("reported %v", isReported)
+				t.Errorf("finding that no command is issued: %v; want it only if none is planned", isReported)
 			}
 		})
 	}
@@ -124,10 +130,13 @@ func TestAlterExpand(t *testing.T) {
 		fullPercent int64
 		actions     int
 	}{
-		"filling": {expansionOff, true, 1, 1}, "alter_expand is off": {expansionOff, false, 1, 0}, "not full": {expansionOff, true, 100, 0}, "expansion failed": {failed, true, 1, 0},
+		"the data set is filling":     {text: expansionOff, enabled: true, fullPercent: 1, actions: 1},
+		"alter_expand is off":         {text: expansionOff, enabled: false, fullPercent: 1, actions: 0},
+		"usage is below full_percent": {text: expansionOff, enabled: true, fullPercent: 100, actions: 0},
+		"an expansion has failed":     {text: failed, enabled: true, fullPercent: 1, actions: 0},
 	} {
 		if plan := planText(t, test.text, map[string]any{"alter_expand": test.enabled, "full_percent": test.fullPercent}); len(plan.Actions) != test.actions {
-			t.Errorf("%s: %+v", name, plan.Actions)
+			t.Errorf("%s: actions %+v, want %d", name, plan.Actions, test.actions)
 		}
 	}
 }
@@ -149,7 +158,7 @@ func TestExpansionWithoutMessage(t *testing.T) {
 }
 
 // Failed data sets, and members that cannot use a data set, are reported.
-func TestUnavailable(t *testing.T) {
+func TestUnavailableDataSet(t *testing.T) {
 	text := edit(t, exampleText(t), ownerConnection, strings.NewReplacer("STATUS(OPEN)", "STATUS(ALLOCFAIL)", "AVAIL(NORMAL)", "AVAIL(ERROR)").Replace(ownerConnection))
 	plan := planText(t, text, nil)
 	if got := findingTexts(plan, finding.DataSetUnavailable); len(got) != 1 ||
@@ -169,6 +178,8 @@ func TestUnavailable(t *testing.T) {
 	}
 }
 
+// Each case changes the structure APPSTR1 in the example transcript, or a setting, and
+// gives the resulting finding. offload.go explains the offload rules.
 func TestStructureFindings(t *testing.T) {
 	tests := []struct {
 		name, text string
@@ -178,11 +189,11 @@ func TestStructureFindings(t *testing.T) {
 	}{
 		{"small blocks", edit(t, exampleText(t), "DSGROUP(MQP.*.APPSTR1.SMDS)\nDSBLOCK(256K)", "DSGROUP(MQP.*.APPSTR1.SMDS)\nDSBLOCK(32K)"), nil,
 			finding.BlockSizeSmall, "APPSTR1: DSBLOCK(32K) is below the recommended minimum of 64K; it cannot be changed once a data set has been opened"},
-		{"rule active", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)"), nil,
+		{"an offload rule is active", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)"), nil,
 			finding.OffloadRules, "APPSTR1: it is 75% full; offloading messages of 32 KB or more, by OFFLD1SZ(32K) OFFLD1TH(70); next rule: OFFLD2SZ(4K) OFFLD2TH(80), 5 percentage points away"},
-		{"rule about to take effect", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(66)"), nil,
+		{"an offload rule is about to take effect", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(66)"), nil,
 			finding.OffloadRules, "APPSTR1: it is 66% full; offloading messages over 63 KB; next rule: OFFLD1SZ(32K) OFFLD1TH(70), 4 percentage points away"},
-		{"no rule is used", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)", "OFFLD1TH(70)", "OFFLD1TH(100)", "OFFLD2TH(80)", "OFFLD2TH(100)", "OFFLD3TH(90)", "OFFLD3TH(100)"), nil,
+		{"all offload rules are disabled", edit(t, exampleText(t), "SIZEUSED(43)", "SIZEUSED(75)", "OFFLD1TH(70)", "OFFLD1TH(100)", "OFFLD2TH(80)", "OFFLD2TH(100)", "OFFLD3TH(90)", "OFFLD3TH(100)"), nil,
 			finding.OffloadRules, "APPSTR1: it is 75% full, and no rule offloads messages of up to 63 KB; issue ALTER CFSTRUCT(APPSTR1) " + defaultRules},
 		{"large data sets", exampleText(t), map[string]any{"backup_data": int64(3 << 30)},
 			finding.BackupLarge, "CSQSYSAPPL: its data sets hold 3.7 GiB; it was last backed up at 2026-05-28 01:58:00, 0 MB"},
@@ -224,6 +235,8 @@ func TestNoResponses(t *testing.T) {
 	}
 }
 
+// Only the queue manager that owns a data set reports its usage. If that member is not
+// active, the usage is reported as unknown.
 func TestOwnerNotActive(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 2, Days: 6})
 	g.Members[0].Status = zos.MemberInactive
@@ -237,7 +250,8 @@ func TestOwnerNotActive(t *testing.T) {
 	}
 }
 
-// Without the catalog the extents are unknown and are left out of the forecast.
+// Without the catalog listing (LISTCAT), a data set's extents are unknown. The plan says
+// so and makes no claim about its capacity.
 func TestWithoutCatalog(t *testing.T) {
 	text := exampleText(t)
 	from := strings.Index(text, ">>> IDCAMS QSG1: LISTCAT")
@@ -252,6 +266,8 @@ func TestWithoutCatalog(t *testing.T) {
 	}
 }
 
+// A member that has run out of active log space (CSQJ111A), with a full log still waiting
+// to be archived, must give a critical finding.
 func TestMemberFailureIsReported(t *testing.T) {
 	const header = ">>> SYSLOG QMA2\n"
 	plan := planText(t, edit(t, exampleText(t), header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), nil)

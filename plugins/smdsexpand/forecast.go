@@ -9,8 +9,12 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// maxForecasts limits the forecasts per plan to the data sets with the highest peak
-// usage. A group can have two thousand, most of them nearly empty.
+// This file forecasts the usage of data sets and structures from the samples that earlier
+// runs recorded (see samples.go).
+
+// maxForecasts limits the number of forecasts in one plan; only the data sets with the
+// highest peak usage get one. A group can have two thousand data sets, most of them
+// nearly empty.
 const maxForecasts = 100
 
 // outlook is a usage forecast, or the reason why there is none.
@@ -18,7 +22,7 @@ type outlook struct {
 	hasForecast  bool
 	forecast     forecast.Forecast
 	reason       string // why there is no forecast
-	lacksHistory bool
+	lacksHistory bool   // the reason is that earlier runs recorded too few samples
 }
 
 // forecastPoints returns the samples followed by the current value.
@@ -33,9 +37,9 @@ func forecastPoints(samples []sample, current zos.Number, now time.Time) []forec
 	return points
 }
 
-// forecastDataSet forecasts the used blocks. There is no ceiling, since the data set can
-// expand.
-func (s series) forecastDataSet(d zos.DataSet, now time.Time, horizon time.Duration) outlook {
+// forecastDataSet forecasts the number of used blocks in a data set, up to horizon after
+// now. The forecast has no ceiling, since the data set can expand.
+func (s seriesMap) forecastDataSet(d zos.DataSet, now time.Time, horizon time.Duration) outlook {
 	samples := s.forDataSet(zos.UsedBlocks, d)
 	if len(samples) == 0 {
 		return outlook{reason: "too little history: no samples from earlier runs", lacksHistory: true}
@@ -44,7 +48,7 @@ func (s series) forecastDataSet(d zos.DataSet, now time.Time, horizon time.Durat
 }
 
 // forecastStructure forecasts a structure's usage in percent.
-func (s series) forecastStructure(structure zos.Structure, now time.Time, horizon time.Duration) outlook {
+func (s seriesMap) forecastStructure(structure zos.Structure, now time.Time, horizon time.Duration) outlook {
 	samples := s[seriesKey{zos.StructureUsed, structure.Name, ""}]
 	if len(samples) == 0 {
 		return outlook{reason: "no samples from earlier runs"}
@@ -63,8 +67,8 @@ func newOutlook(history []forecast.Point, horizon time.Duration, options forecas
 	return outlook{hasForecast: true, forecast: result}
 }
 
-// leadTimes returns the lead times to forecast. There are few because each is
-// expensive.
+// leadTimes returns how far ahead each step of a forecast looks; the last step is at
+// horizon. There are few steps because each is expensive to compute.
 func leadTimes(horizon time.Duration) []time.Duration {
 	var list []time.Duration
 	for _, lead := range []time.Duration{6 * time.Hour, day, 2 * day} {

@@ -14,7 +14,8 @@ import (
 
 var now = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
-// hourlySamples returns hourly used-block samples for a data set of APPSTR1, ending now.
+// hourlySamples returns hourly samples of the used blocks in a data set of the structure
+// APPSTR1. The last sample is taken at now.
 func hourlySamples(owner string, hours int, value func(hour int) int64) []zos.Sample {
 	all := make([]zos.Sample, 0, hours)
 	for h := range hours {
@@ -23,11 +24,13 @@ func hourlySamples(owner string, hours int, value func(hour int) int64) []zos.Sa
 	return all
 }
 
-// The prediction interval covers steady growth. One day of history gives no forecast.
+// QMA1's data set has grown by 10 blocks an hour for ten days, to 3390 blocks. The
+// prediction interval must contain the value that continued growth gives. QMA2's data set
+// has only one day of history and gets no forecast.
 func TestForecastDataSet(t *testing.T) {
 	g := &zos.Group{History: hourlySamples("QMA1", 10*24, func(h int) int64 { return 1000 + int64(h)*10 })}
 	g.History = append(g.History, hourlySamples("QMA2", 24, func(int) int64 { return 5 })...)
-	history := seriesOf(slices.Values(g.History))
+	history := groupSamples(slices.Values(g.History))
 	growing := zos.DataSet{Structure: "APPSTR1", Owner: "QMA1", Usage: zos.SpaceUsage{Known: true, Used: zos.KnownNumber(3390)}}
 	got := history.forecastDataSet(growing, now, 2*day)
 	last := got.forecast.Steps[len(got.forecast.Steps)-1]
@@ -45,19 +48,19 @@ func TestForecastDataSet(t *testing.T) {
 	}
 }
 
-func TestForecastSteps(t *testing.T) {
+func TestLeadTimes(t *testing.T) {
 	for horizon, want := range map[time.Duration]string{
 		6 * time.Hour: "[6h0m0s]", day: "[6h0m0s 24h0m0s]", 7 * day: "[6h0m0s 24h0m0s 48h0m0s 168h0m0s]",
 	} {
 		if got := fmt.Sprint(leadTimes(horizon)); got != want {
-			t.Errorf("%s: %s, want %s", horizon, got, want)
+			t.Errorf("leadTimes(%s) = %s, want %s", horizon, got, want)
 		}
 	}
 }
 
 // exampleWithHistory returns the example transcript with its recorded samples replaced by
-// a series of the given kind. The series covers the given number of days, grows by daily
-// each day and ends at current.
+// a series of the given kind. The series covers the given number of days and ends at the
+// value current. daily is its growth per day.
 func exampleWithHistory(t *testing.T, kind, owner string, current, daily int64, days int) string {
 	t.Helper()
 	text := exampleText(t)
@@ -83,8 +86,8 @@ func TestForecastGrowthFindings(t *testing.T) {
 	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "expands" {
 		t.Errorf("verdict %s (%s), want expands", o.Verdict, o.Reason)
 	}
-	// With a limit of 16 extents, only one five-extent expansion is certain, which is not
-	// enough.
+	// The data set has 11 extents, and one expansion can take five. With a limit of 16
+	// extents, only one more expansion is certain, which is not enough.
 	plan = planText(t, growing, map[string]any{"extents": int64(16)})
 	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 1 || !strings.Contains(got[0], "its remaining extents allow 1 expansion (16 in total without extent constraint removal); copy it") {
 		t.Errorf("DataSetCapacityLow findings: %q", got)
@@ -92,14 +95,16 @@ func TestForecastGrowthFindings(t *testing.T) {
 	if o := findObject(t, plan, "data-set", "APPSTR1", "QMA1"); o.Verdict != "runs-out" {
 		t.Errorf("verdict %s (%s), want runs-out", o.Verdict, o.Reason)
 	}
-	// Without extended addressability, the finding names the size limit.
+	// Without extended addressability (EXT-ADDR), a data set is limited to 4 GB, and the
+	// finding names that limit.
 	plan = planText(t, edit(t, exampleText(t), "EXTENDED     EXT-ADDR", "EXTENDED"), map[string]any{"expect": int64(5 << 30)})
 	if got := findingTexts(plan, finding.DataSetCapacityLow); len(got) != 6 || !strings.Contains(got[0], "its catalog entry does not show EXT-ADDR") {
 		t.Errorf("DataSetCapacityLow findings: %q", got)
 	}
 }
 
-// The forecast shows when a filling structure reaches its next offload rule.
+// A structure that is 43% full and grows by 4 percentage points a day gets a finding that
+// says when it will reach the threshold of its next offload rule.
 func TestStructureForecast(t *testing.T) {
 	plan := planText(t, exampleWithHistory(t, zos.StructureUsed, "", 43, 4, 8), nil)
 	got := findingTexts(plan, finding.OffloadRules)
@@ -131,6 +136,8 @@ func TestCharts(t *testing.T) {
 			}
 		}
 	}
+	// The example's data set has 6634 of 7291 blocks in use and expands at 90%, or 6561.
+	// The current value is followed by four forecast values.
 	if forecasts != 4 || chart.Values[len(chart.Values)-5].Value != 6634 {
 		t.Errorf("%d forecast values after the current value %+v", forecasts, chart.Values[len(chart.Values)-5])
 	}

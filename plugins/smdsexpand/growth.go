@@ -10,27 +10,33 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
+// This file calculates how far a shared message data set can grow. When the data set is
+// nearly full, MQ expands it by its secondary quantity, an amount chosen when it was
+// allocated. Each expansion takes one or more extents, which are contiguous areas on a
+// disk volume. z/OS limits the number of extents and the total size. The z/OS catalog
+// shows a data set's current allocation.
+
 // Automatic expansion, as documented for DSEXPAND in DEFINE CFSTRUCT.
 const (
 	expandPercent = 90 // usage at which a data set expands
 	growthDivisor = 10 // without a secondary quantity, it grows by a tenth
 )
 
-// Allocation units of a linear data set on a 3390: twelve 4 KB control intervals per
-// track, fifteen tracks per cylinder.
+// Disk allocation units in bytes, for the IBM 3390 disk layout that z/OS uses. A track
+// holds twelve 4 KB blocks, and a cylinder has fifteen tracks.
 const (
 	track    = 12 * 4096
 	cylinder = 15 * track
 )
 
-// maxPlausibleSize is well above the 16 TB limit of a data set. Larger values are treated
-// as unknown.
+// maxPlausibleSize is a size in bytes well above the 16 TB limit of a data set. Larger
+// values are treated as unknown.
 const maxPlausibleSize = 1 << 50
 
 // growth describes how a data set expands. Sizes are in bytes.
 type growth struct {
-	unit      int64 // allocation unit
-	secondary int64 // secondary quantity; if 0, each expansion adds a tenth
+	unit      int64 // sizes are rounded up to this unit: a track or a cylinder
+	secondary int64 // the secondary quantity; if 0, each expansion adds a tenth of the size
 }
 
 // growthOf returns the growth defined by a catalog entry, or false if its secondary
@@ -58,8 +64,9 @@ func growthOf(c *idcams.Cluster) (growth, bool) {
 
 func roundUp(bytes, unit int64) int64 { return (bytes + unit - 1) / unit * unit }
 
-// step returns the bytes that the next expansion adds.
-func (g growth) step(size int64) int64 {
+// nextIncrement returns the bytes that the next expansion adds to a data set of the given
+// size.
+func (g growth) nextIncrement(size int64) int64 {
 	if g.secondary > 0 {
 		return g.secondary
 	}
@@ -77,7 +84,7 @@ func (g growth) expansionsToExceed(size, wanted int64) int64 {
 	}
 	var count int64
 	for ; size <= wanted; count++ {
-		size += g.step(size)
+		size += g.nextIncrement(size)
 	}
 	return count
 }
@@ -91,7 +98,7 @@ func (g growth) sizeAfter(size, expansions, limit int64) int64 {
 		return size + expansions*g.secondary
 	}
 	for range expansions {
-		next := size + g.step(size)
+		next := size + g.nextIncrement(size)
 		if next > limit {
 			return max(size, limit)
 		}
@@ -100,14 +107,18 @@ func (g growth) sizeAfter(size, expansions, limit int64) int64 {
 	return size
 }
 
-// sizeToHold returns the smallest size at which bytes stays below the expansion
-// threshold.
+// sizeToHold returns the smallest data set size in which the given bytes stay below
+// expandPercent.
 func sizeToHold(bytes int64) int64 {
 	return bytes/expandPercent*100 + bytes%expandPercent*100/expandPercent + 1
 }
 
-// limits holds the DFSMS limits on a data set (see "DFSMS Using Data Sets"). They are
-// settings because a DFSMS release or a site may change them.
+// limits holds the limits that DFSMS, the storage management of z/OS, puts on a data set
+// (see IBM's "DFSMS Using Data Sets"). They are settings because they may differ between
+// releases and installations.
+//
+// Two DFSMS options raise them: extent constraint removal allows more extents, and
+// extended addressability allows a size above 4 GB.
 type limits struct {
 	maxExtents             int64 // extents without extent constraint removal
 	maxExtentsPerVolume    int64 // extents on one volume
@@ -120,58 +131,61 @@ type limits struct {
 
 // headroom describes how far a data set can still grow. The zero value is unknown.
 type headroom struct {
-	known       bool
-	extents     int64 // extents in use
-	left        int64 // extents still available
-	isExhausted bool  // only reserved extents are left
-	maxExtents  int64
-	extentLimit string // describes the limit behind maxExtents
+	known           bool
+	extents         int64 // extents in use
+	left            int64 // extents still available
+	isExhausted     bool  // only reserved extents are left
+	maxExtents      int64
+	extentLimitText string // says which limit determines maxExtents
 
-	maxBytes  int64
-	sizeLimit string // describes the limit behind maxBytes
+	maxBytes      int64
+	sizeLimitText string // says which limit determines maxBytes
 }
 
-// minExpansions returns how many expansions fit if each takes the most extents possible.
+// minExpansions returns how many more expansions are possible if each takes the maximum
+// number of extents.
 func (h headroom) minExpansions(l limits) int64 { return h.left / max(1, l.maxExtentsPerExpansion) }
 
-// maxExpansions returns how many expansions fit if each takes one extent. These cannot
-// use the reserved extents.
+// maxExpansions returns how many more expansions are possible if each takes one extent.
+// Such expansions cannot use the reserved extents.
 func (h headroom) maxExpansions(l limits) int64 { return max(0, h.left-l.reservedExtents) }
 
-// placement holds allocation details that the catalog does not show.
-type placement struct {
+// allocationOptions holds the options of a data set that the catalog does not show. They
+// come from the task's settings.
+type allocationOptions struct {
 	constraintRemoved bool  // the data class has extent constraint removal
-	volumes           int64 // volumes it may use; 0 means those in the catalog
+	volumes           int64 // number of volumes that the data set may use; 0 means those in the catalog
 }
 
 // headroomOf returns a data set's headroom. Where data is missing it assumes the lower
 // limit: no extent constraint removal, no additional volumes and no extended
 // addressability.
-func (l limits) headroomOf(c *idcams.Cluster, p placement) headroom {
+func (l limits) headroomOf(c *idcams.Cluster, p allocationOptions) headroom {
 	if c == nil || !c.Extents.Known {
 		return headroom{}
 	}
-	h := headroom{known: true, extents: c.Extents.Value, maxExtents: l.maxExtents, extentLimit: fmt.Sprintf("%d in total without extent constraint removal", l.maxExtents)}
+	h := headroom{known: true, extents: c.Extents.Value, maxExtents: l.maxExtents, extentLimitText: fmt.Sprintf("%d in total without extent constraint removal", l.maxExtents)}
 	if p.constraintRemoved || c.ConstraintRemoval == idcams.Yes {
 		h.maxExtents = l.maxExtentsPerVolume * l.maxVolumes
-		h.extentLimit = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.maxExtentsPerVolume, l.maxVolumes)
+		h.extentLimitText = fmt.Sprintf("%d on each of %d volumes with extent constraint removal", l.maxExtentsPerVolume, l.maxVolumes)
 	}
 	h.left = max(0, h.maxExtents-h.extents)
 	if onVolumes, count := l.extentsLeftOnVolumes(c, p); onVolumes < h.left {
 		h.left, h.maxExtents = onVolumes, h.extents+onVolumes
-		h.extentLimit = fmt.Sprintf("%d per volume, and it has %s", l.maxExtentsPerVolume, humanize.Count(count, "volume"))
+		h.extentLimitText = fmt.Sprintf("%d per volume, and it has %s", l.maxExtentsPerVolume, humanize.Count(count, "volume"))
 	}
 	h.isExhausted = h.maxExpansions(l) == 0
-	h.maxBytes, h.sizeLimit = l.maxBytes, "its catalog entry does not show EXT-ADDR"
+	h.maxBytes, h.sizeLimitText = l.maxBytes, "its catalog entry does not show EXT-ADDR"
 	if c.Addressable == idcams.Yes || c.Allocated.Value > l.maxBytes {
-		h.maxBytes, h.sizeLimit = l.maxBytesExtended, "maximum data set size"
+		h.maxBytes, h.sizeLimitText = l.maxBytesExtended, "maximum data set size"
 	}
 	return h
 }
 
 // extentsLeftOnVolumes returns the extents still available on a data set's volumes, and
-// the number of volumes. A data set never returns to an earlier volume.
-func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p placement) (left, count int64) {
+// the number of volumes. Only the last used volume and the unused ones count, because a
+// data set never returns to an earlier volume.
+func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p allocationOptions) (left, count int64) {
 	usedVolumes, extentsOnLast := int64(0), int64(0)
 	for _, v := range c.Volumes {
 		count++
@@ -187,8 +201,9 @@ func (l limits) extentsLeftOnVolumes(c *idcams.Cluster, p placement) (left, coun
 	return max(0, l.maxExtentsPerVolume-extentsOnLast) + (count-usedVolumes)*l.maxExtentsPerVolume, count
 }
 
-// guaranteedSize returns the size a data set can reach even if every expansion takes the
-// most extents possible. Free space on the volumes is not observed.
+// guaranteedSize returns the size that a data set can reach even if every expansion takes
+// the maximum number of extents. It assumes that the volumes have enough free space,
+// which the plugin does not observe.
 func (h headroom) guaranteedSize(l limits, g growth, size int64) int64 {
 	return g.sizeAfter(size, h.minExpansions(l), h.maxBytes)
 }
@@ -196,9 +211,9 @@ func (h headroom) guaranteedSize(l limits, g growth, size int64) int64 {
 // firstLimit describes the limit that the data set reaches first.
 func (h headroom) firstLimit(l limits, g growth, size int64) string {
 	if g.sizeAfter(size, h.maxExpansions(l), h.maxBytes) < h.maxBytes {
-		return h.extentLimit
+		return h.extentLimitText
 	}
-	return h.sizeLimit
+	return h.sizeLimitText
 }
 
 // allocatedBytes returns a data set's size from the catalog, or else from its block
@@ -221,13 +236,13 @@ func totalSize(count, size int64) zos.Number {
 	return zos.KnownNumber(count * size)
 }
 
-// demand is the space a data set will need, according to the forecast or the expect
-// setting.
+// demand is the space that a data set will need, according to the forecast or to the
+// task's "expect" setting.
 type demand struct {
 	bytes      int64
-	source     string
-	expansions int64 // needed to get below the expansion threshold; -1 if unknown or impossible
-	fits       bool  // the data set can certainly grow that far
+	source     string // where the figure comes from, for messages
+	expansions int64  // expansions needed to hold bytes; -1 if unknown or impossible
+	fits       bool   // the data set can certainly grow that far
 }
 
 // expectedDemand returns the demand on a data set. It returns false if the data set need

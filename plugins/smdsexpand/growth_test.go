@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// Without a secondary quantity, each expansion adds a tenth of the current size: from
-// 1000 cylinders, 16 expansions reach 4608. All sizes are in cylinders.
+// The secondary quantity is the amount by which a data set expands. If it is 0, each
+// expansion adds a tenth of the current size: from 1000 cylinders, 16 expansions reach
+// 4608. All sizes are in cylinders. growth.go explains the other terms in this file.
 func TestExpansionsToExceed(t *testing.T) {
 	tests := []struct {
 		name                    string
@@ -38,23 +39,25 @@ func TestExpansionsToExceed(t *testing.T) {
 	}
 }
 
+// The number of expansions that expansionsToExceed returns must be enough, and one fewer
+// must not be. sizeAfter must respect its size limit.
 func TestExpansionsToExceedIsMinimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := growth{unit: rapid.SampledFrom([]int64{track, cylinder}).Draw(t, "unit")}
 		g.secondary = rapid.Int64Range(0, 500).Draw(t, "secondary") * g.unit
-		size := rapid.Int64Range(1, 5000).Draw(t, "from") * g.unit
-		wanted := rapid.Int64Range(1, 1<<40).Draw(t, "past")
+		size := rapid.Int64Range(1, 5000).Draw(t, "size") * g.unit
+		wanted := rapid.Int64Range(1, 1<<40).Draw(t, "wanted")
 		const unlimited = 1 << 60
 		n := g.expansionsToExceed(size, wanted)
 		if got := g.sizeAfter(size, n, unlimited); got <= wanted {
-			t.Fatalf("%d expansions give %d, which does not pass %d", n, got, wanted)
+			t.Fatalf("%d expansions give %d bytes, want more than %d", n, got, wanted)
 		}
 		if n > 0 && g.sizeAfter(size, n-1, unlimited) > wanted {
 			t.Fatalf("%d expansions are one too many", n)
 		}
 		bound := rapid.Int64Range(1, 1<<40).Draw(t, "bound")
 		if got := g.sizeAfter(size, n, bound); got < size || got > max(size, bound) {
-			t.Fatalf("from %d to %d over the bound %d", size, got, bound)
+			t.Fatalf("sizeAfter grew %d bytes to %d with a limit of %d", size, got, bound)
 		}
 	})
 }
@@ -66,11 +69,14 @@ func TestSizeToHoldIsMinimal(t *testing.T) {
 		bytes := rapid.Int64Range(0, 1<<50).Draw(t, "bytes")
 		size := sizeToHold(bytes)
 		if bytes*100 >= size*expandPercent || size > 1 && bytes*100 < (size-1)*expandPercent {
-			t.Fatalf("%d bytes in %d", bytes, size)
+			t.Fatalf("sizeToHold(%d) = %d, which is not the smallest sufficient size", bytes, size)
 		}
 	})
 }
 
+// growthOf converts the catalog's secondary quantity to bytes, rounded up to whole
+// tracks. A track has 49152 bytes and a cylinder 737280. A quantity in records cannot be
+// converted.
 func TestGrowthOf(t *testing.T) {
 	number := func(value int64) idcams.Number { return idcams.Number{Value: value, Known: true} }
 	tests := []struct {
@@ -92,7 +98,7 @@ func TestGrowthOf(t *testing.T) {
 	for _, test := range tests {
 		got, known := growthOf(&idcams.Cluster{SpaceType: test.kind, Secondary: test.secondary})
 		if got != test.want || known != test.known {
-			t.Errorf("%s %v: %+v %v, want %+v %v", test.kind, test.secondary, got, known, test.want, test.known)
+			t.Errorf("growthOf(%s, %v) = %+v, %v; want %+v, %v", test.kind, test.secondary, got, known, test.want, test.known)
 		}
 	}
 	if _, known := growthOf(nil); known {
@@ -125,51 +131,52 @@ func entryWithExtents(extents int64) *idcams.Cluster {
 	return &idcams.Cluster{Extents: idcams.Number{Value: extents, Known: true}}
 }
 
-// DFSMS allows 255 extents in total and 123 per volume; with extent constraint removal,
-// 123 on each of 59 volumes, or 7257.
+// z/OS allows a data set 255 extents in total and 123 per volume. With the option "extent
+// constraint removal", it allows 123 on each of 59 volumes, or 7257.
 func TestHeadroom(t *testing.T) {
 	withConstraintRemoval := func(c *idcams.Cluster, answer idcams.YesNo) *idcams.Cluster { c.ConstraintRemoval = answer; return c }
 	// Case names start with the number of extents in use, where it matters.
 	tests := []struct {
 		name                         string
 		entry                        *idcams.Cluster
-		placement                    placement
+		options                      allocationOptions
 		left, maxExtents             int64
 		minExpansions, maxExpansions int64
 	}{
-		{"250 of 255", entryOnVolumes(123, 123, 4), placement{}, 5, 255, 1, 1},
-		{"250, volumes not printed", entryWithExtents(250), placement{}, 5, 255, 1, 1},
-		{"250, constraint removed", entryOnVolumes(123, 123, 4), placement{constraintRemoved: true, volumes: 59}, 7007, 7257, 1401, 7003},
-		{"250, constraint removed, three volumes", entryOnVolumes(123, 123, 4), placement{constraintRemoved: true}, 119, 369, 23, 115},
-		{"300, constraint not known to be removed", entryOnVolumes(123, 123, 54), placement{volumes: 59}, 0, 255, 0, 0},
-		{"300, constraint removed in the catalog", withConstraintRemoval(entryOnVolumes(123, 123, 54), idcams.Yes), placement{volumes: 59}, 6957, 7257, 1391, 6953},
-		{"one volume", entryOnVolumes(11), placement{}, 112, 123, 22, 108},
-		{"one volume, full", entryOnVolumes(123), placement{}, 0, 123, 0, 0},
-		{"one volume, full, and a candidate", entryOnVolumes(123, 0), placement{}, 123, 246, 24, 119},
-		{"two volumes, the first ran out of space at 20 extents", entryOnVolumes(20, 10), placement{}, 113, 143, 22, 109},
-		{"volumes configured", entryOnVolumes(11), placement{volumes: 4}, 244, 255, 48, 240},
-		{"volumes above the maximum", entryOnVolumes(11), placement{constraintRemoved: true, volumes: 1000}, 7246, 7257, 1449, 7242},
-		{"123, volumes not printed", entryWithExtents(123), placement{}, 0, 123, 0, 0},
-		{"124, volumes not printed", entryWithExtents(124), placement{}, 122, 246, 24, 118},
-		{"251: the last four are reserved", entryOnVolumes(123, 123, 5), placement{}, 4, 255, 0, 0},
-		{"246 on two full volumes, with a third configured", entryOnVolumes(123, 123), placement{volumes: 3}, 9, 255, 1, 5},
+		{"250 of 255", entryOnVolumes(123, 123, 4), allocationOptions{}, 5, 255, 1, 1},
+		{"250, volumes not printed", entryWithExtents(250), allocationOptions{}, 5, 255, 1, 1},
+		{"250, constraint removed", entryOnVolumes(123, 123, 4), allocationOptions{constraintRemoved: true, volumes: 59}, 7007, 7257, 1401, 7003},
+		{"250, constraint removed, three volumes", entryOnVolumes(123, 123, 4), allocationOptions{constraintRemoved: true}, 119, 369, 23, 115},
+		{"300, constraint not known to be removed", entryOnVolumes(123, 123, 54), allocationOptions{volumes: 59}, 0, 255, 0, 0},
+		{"300, constraint removed in the catalog", withConstraintRemoval(entryOnVolumes(123, 123, 54), idcams.Yes), allocationOptions{volumes: 59}, 6957, 7257, 1391, 6953},
+		{"one volume", entryOnVolumes(11), allocationOptions{}, 112, 123, 22, 108},
+		{"one volume, full", entryOnVolumes(123), allocationOptions{}, 0, 123, 0, 0},
+		{"one volume, full, and a candidate", entryOnVolumes(123, 0), allocationOptions{}, 123, 246, 24, 119},
+		{"two volumes, the first ran out of space at 20 extents", entryOnVolumes(20, 10), allocationOptions{}, 113, 143, 22, 109},
+		{"volumes configured", entryOnVolumes(11), allocationOptions{volumes: 4}, 244, 255, 48, 240},
+		{"volumes above the maximum", entryOnVolumes(11), allocationOptions{constraintRemoved: true, volumes: 1000}, 7246, 7257, 1449, 7242},
+		{"123, volumes not printed", entryWithExtents(123), allocationOptions{}, 0, 123, 0, 0},
+		{"124, volumes not printed", entryWithExtents(124), allocationOptions{}, 122, 246, 24, 118},
+		{"251: the last four are reserved", entryOnVolumes(123, 123, 5), allocationOptions{}, 4, 255, 0, 0},
+		{"246 on two full volumes, with a third configured", entryOnVolumes(123, 123), allocationOptions{volumes: 3}, 9, 255, 1, 5},
 	}
 	l := defaultConfig(t).limits
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got := l.headroomOf(test.entry, test.placement)
+			got := l.headroomOf(test.entry, test.options)
 			if !got.known || got.left != test.left || got.maxExtents != test.maxExtents || got.minExpansions(l) != test.minExpansions || got.maxExpansions(l) != test.maxExpansions {
 				t.Errorf("%d left of %d for %d to %d expansions, want %d of %d for %d to %d (%s)",
-					got.left, got.maxExtents, got.minExpansions(l), got.maxExpansions(l), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, got.extentLimit)
+					got.left, got.maxExtents, got.minExpansions(l), got.maxExpansions(l), test.left, test.maxExtents, test.minExpansions, test.maxExpansions, got.extentLimitText)
 			}
 		})
 	}
-	if l.headroomOf(nil, placement{}).known || l.headroomOf(&idcams.Cluster{}, placement{}).known {
+	if l.headroomOf(nil, allocationOptions{}).known || l.headroomOf(&idcams.Cluster{}, allocationOptions{}).known {
 		t.Error("headroom is known without an extent count")
 	}
 }
 
-// The limit is 4 GB without extended addressability. A larger data set must have it,
+// A data set is limited to 4 GB unless it has extended addressability (EXT-ADDR in the
+// catalog), which allows 16 TB. A data set that is already larger must have that option,
 // whatever its catalog entry shows.
 func TestSizeLimit(t *testing.T) {
 	sized := func(allocated int64, answer idcams.YesNo) *idcams.Cluster {
@@ -182,14 +189,14 @@ func TestSizeLimit(t *testing.T) {
 		entry *idcams.Cluster
 		want  int64
 	}{
-		{"not shown", sized(1<<30, idcams.Unknown), 4 << 30},
-		{"not extended", sized(1<<30, idcams.No), 4 << 30},
-		{"EXT-ADDR", sized(1<<30, idcams.Yes), 16 << 40},
-		{"not shown, over 4 GB", sized(5<<30, idcams.Unknown), 16 << 40},
+		{"the catalog does not show the option", sized(1<<30, idcams.Unknown), 4 << 30},
+		{"without extended addressability", sized(1<<30, idcams.No), 4 << 30},
+		{"with extended addressability", sized(1<<30, idcams.Yes), 16 << 40},
+		{"option not shown, but already over 4 GB", sized(5<<30, idcams.Unknown), 16 << 40},
 	}
 	for _, test := range tests {
-		if got := defaultConfig(t).limits.headroomOf(test.entry, placement{}).maxBytes; got != test.want {
-			t.Errorf("%s: %d, want %d", test.name, got, test.want)
+		if got := defaultConfig(t).limits.headroomOf(test.entry, allocationOptions{}).maxBytes; got != test.want {
+			t.Errorf("%s: size limit %d, want %d", test.name, got, test.want)
 		}
 	}
 }
@@ -200,14 +207,14 @@ func TestMissingDataNeverAddsHeadroom(t *testing.T) {
 		volumes := rapid.SliceOfN(rapid.Int64Range(1, 123), 1, 59).Draw(t, "volumes")
 		candidates := rapid.IntRange(0, 5).Draw(t, "candidates")
 		known := entryOnVolumes(append(volumes, make([]int64, candidates)...)...)
-		p := placement{constraintRemoved: rapid.Bool().Draw(t, "removed"), volumes: rapid.Int64Range(0, 59).Draw(t, "configured volumes")}
+		p := allocationOptions{constraintRemoved: rapid.Bool().Draw(t, "removed"), volumes: rapid.Int64Range(0, 59).Draw(t, "configured volumes")}
 		got := l.headroomOf(known, p)
 		if got.left < 0 || got.minExpansions(l) > got.maxExpansions(l) || got.maxExpansions(l) > got.left {
-			t.Fatalf("%+v: %d to %d", got, got.minExpansions(l), got.maxExpansions(l))
+			t.Fatalf("inconsistent headroom %+v: %d to %d expansions", got, got.minExpansions(l), got.maxExpansions(l))
 		}
 		for name, withLessData := range map[string]headroom{
-			"constraint removal unknown": l.headroomOf(known, placement{volumes: p.volumes}),
-			"volume count unknown":       l.headroomOf(known, placement{constraintRemoved: p.constraintRemoved}),
+			"constraint removal unknown": l.headroomOf(known, allocationOptions{volumes: p.volumes}),
+			"volume count unknown":       l.headroomOf(known, allocationOptions{constraintRemoved: p.constraintRemoved}),
 		} {
 			if withLessData.left > got.left {
 				t.Fatalf("%s: %d extents left, but only %d with complete data", name, withLessData.left, got.left)
@@ -219,14 +226,16 @@ func TestMissingDataNeverAddsHeadroom(t *testing.T) {
 	})
 }
 
+// The settings replace the default limits. With 20 extents per volume and 15 on the last
+// volume, 5 are left.
 func TestConfiguredLimits(t *testing.T) {
 	value, err := schema.New(configSchema(), map[string]any{"extents": int64(100), "extents_on_volume": int64(20), "extents_kept": int64(0), "extents_at_once": int64(2)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	l := configOf(value).limits
-	got := l.headroomOf(entryOnVolumes(20, 20, 20, 15), placement{})
-	if got.left != 5 || got.minExpansions(l) != 2 || got.maxExpansions(l) != 5 || !strings.Contains(got.extentLimit, "20 per volume") {
+	got := l.headroomOf(entryOnVolumes(20, 20, 20, 15), allocationOptions{})
+	if got.left != 5 || got.minExpansions(l) != 2 || got.maxExpansions(l) != 5 || !strings.Contains(got.extentLimitText, "20 per volume") {
 		t.Errorf("headroom: %+v", got)
 	}
 }

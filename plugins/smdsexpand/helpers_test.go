@@ -14,6 +14,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// exampleText returns the example transcript: the recorded command output of the
+// queue-sharing group QSG1. Its members QMA1, QMA2 and QMBK each own one data set for
+// each of the structures APPSTR1 and CSQSYSAPPL.
 func exampleText(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "examples", "qsg1.mqt"))
@@ -23,7 +26,8 @@ func exampleText(t *testing.T) string {
 	return string(text)
 }
 
-// edit replaces all occurrences of each old text, which must exist.
+// edit returns text with replacements applied. oldNew alternates old and new text. Each
+// old text must occur, and all its occurrences are replaced.
 func edit(t *testing.T, text string, oldNew ...string) string {
 	t.Helper()
 	for i := 0; i < len(oldNew); i += 2 {
@@ -45,6 +49,7 @@ func replay(tb testing.TB, text string) (mq.Querier, mq.Target) {
 	return tr.Player(), tr.Targets()[0]
 }
 
+// planText returns the plugin's plan for the transcript in text.
 func planText(tb testing.TB, text string, settings map[string]any) plugins.Plan {
 	tb.Helper()
 	querier, target := replay(tb, text)

@@ -6,32 +6,39 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
+// MQ offloads large messages: it stores them in a shared message data set instead of the
+// coupling facility structure. Messages over 63 KB are always offloaded. A structure also
+// has three offload rules. Each offloads messages from a given size (OFFLDnSZ) once the
+// structure's usage reaches a threshold (OFFLDnTH).
+
+// Either of these values disables a rule.
 const (
-	unusedSize      = 64 << 10 // OFFLDnSZ(64K): the rule is not used
-	unusedThreshold = 100      // OFFLDnTH(100): likewise
+	unusedSize      = 64 << 10 // OFFLDnSZ(64K)
+	unusedThreshold = 100      // OFFLDnTH(100)
 )
 
-// rule is an enabled offload rule.
-type rule struct {
-	number          int // 1 to 3
-	size, threshold int64
+// offloadRule is an enabled offload rule.
+type offloadRule struct {
+	number    int   // 1 to 3
+	size      int64 // size in bytes from which messages are offloaded
+	threshold int64 // structure usage in percent from which the rule applies
 }
 
 // String formats the rule as in DEFINE CFSTRUCT.
-func (r rule) String() string {
+func (r offloadRule) String() string {
 	return fmt.Sprintf("OFFLD%dSZ(%dK) OFFLD%dTH(%d)", r.number, r.size>>10, r.number, r.threshold)
 }
 
-// offload describes which offload rules apply at a structure's current usage. MQ
+// offloadState describes which offload rules apply at a structure's current usage. MQ
 // evaluates them on each put, so data sets grow faster as the structure fills.
-type offload struct {
+type offloadState struct {
 	percentUsed zos.Number
-	active      *rule // the rule that offloads the smallest messages; nil if only those over 63 KB are offloaded
-	next        *rule // the next rule to take effect, if any
+	active      *offloadRule // the rule that offloads the smallest messages; nil if only those over 63 KB are offloaded
+	next        *offloadRule // the next rule to take effect, if any
 }
 
-// structureUsage returns the higher of a structure's space and entry usage, in percent.
-// Puts fail with reason 2192 when either runs out.
+// structureUsage returns the higher of two percentages: how much of a structure's space
+// and how many of its entries are in use. Puts fail when either runs out.
 func structureUsage(s zos.Structure) zos.Number {
 	percent := s.SizeUsed
 	if s.EntriesUsed.Known && s.EntriesMax.Known && s.EntriesMax.Value > 0 {
@@ -42,10 +49,10 @@ func structureUsage(s zos.Structure) zos.Number {
 	return percent
 }
 
-// offloadOf returns the active and the next rule. A rule that offloads fewer messages
-// than the active one has no effect.
-func offloadOf(s zos.Structure) offload {
-	o := offload{percentUsed: structureUsage(s)}
+// offloadStateOf finds a structure's active rule and its next rule. A rule that would
+// offload fewer messages than the active one has no effect and is ignored.
+func offloadStateOf(s zos.Structure) offloadState {
+	o := offloadState{percentUsed: structureUsage(s)}
 	if !o.percentUsed.Known {
 		return o
 	}
@@ -66,15 +73,15 @@ func offloadOf(s zos.Structure) offload {
 	return o
 }
 
-// enabledRules returns the rules that can offload messages to data sets; there are none
-// with OFFLOAD(DB2).
-func enabledRules(d zos.Definition) []rule {
-	var rules []rule
+// enabledRules returns the rules that can offload messages to data sets. There are none
+// with OFFLOAD(DB2), which offloads to a database instead.
+func enabledRules(d zos.Definition) []offloadRule {
+	var rules []offloadRule
 	for i, r := range d.Rules {
 		if d.Offload == "DB2" || !r.Size.Known || !r.Threshold.Known || r.Size.Value >= unusedSize || r.Threshold.Value >= unusedThreshold {
 			continue
 		}
-		rules = append(rules, rule{i + 1, r.Size.Value, r.Threshold.Value})
+		rules = append(rules, offloadRule{i + 1, r.Size.Value, r.Threshold.Value})
 	}
 	return rules
 }
@@ -86,12 +93,12 @@ const defaultRules = "OFFLD1SZ(32K) OFFLD1TH(70) OFFLD2SZ(4K) OFFLD2TH(80) OFFLD
 const defaultThreshold = 70
 
 // lacksRules reports whether a structure is filling up with all offload rules disabled.
-func (o offload) lacksRules(d zos.Definition) bool {
+func (o offloadState) lacksRules(d zos.Definition) bool {
 	return o.percentUsed.Known && o.percentUsed.Value >= defaultThreshold && d.Offload == "SMDS" && d.Rules[0].Size.Known && len(enabledRules(d)) == 0
 }
 
 // describeActive describes which messages are offloaded now.
-func (o offload) describeActive() string {
+func (o offloadState) describeActive() string {
 	switch {
 	case !o.percentUsed.Known:
 		return "not known"
@@ -104,7 +111,8 @@ func (o offload) describeActive() string {
 	}
 }
 
-func (o offload) describeNext() string {
+// describeNext describes the next rule and how far away its threshold is.
+func (o offloadState) describeNext() string {
 	switch {
 	case !o.percentUsed.Known:
 		return "not known"

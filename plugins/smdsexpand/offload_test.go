@@ -45,8 +45,8 @@ func TestOffloadRules(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			o := offloadOf(zos.Structure{SizeUsed: zos.KnownNumber(test.percentUsed), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
-			number := func(r *rule) int {
+			o := offloadStateOf(zos.Structure{SizeUsed: zos.KnownNumber(test.percentUsed), Defined: zos.Definition{Offload: "SMDS", Rules: test.rules}})
+			number := func(r *offloadRule) int {
 				if r == nil {
 					return 0
 				}
@@ -57,10 +57,10 @@ func TestOffloadRules(t *testing.T) {
 			}
 		})
 	}
-	if o := offloadOf(zos.Structure{Defined: zos.Definition{Rules: defaults}}); o.active != nil || o.next != nil || o.describeActive() != notKnown {
+	if o := offloadStateOf(zos.Structure{Defined: zos.Definition{Rules: defaults}}); o.active != nil || o.next != nil || o.describeActive() != notKnown {
 		t.Error("a rule applies although usage is unknown")
 	}
-	if o := offloadOf(zos.Structure{SizeUsed: zos.KnownNumber(95), Defined: zos.Definition{Offload: "DB2", Rules: defaults}}); o.active != nil {
+	if o := offloadStateOf(zos.Structure{SizeUsed: zos.KnownNumber(95), Defined: zos.Definition{Offload: "DB2", Rules: defaults}}); o.active != nil {
 		t.Error("a rule applies with OFFLOAD(DB2)")
 	}
 }
@@ -79,19 +79,20 @@ func TestStructureUsage(t *testing.T) {
 	}
 	for _, test := range tests {
 		if got := structureUsage(zos.Structure{SizeUsed: test.sizeUsed, EntriesUsed: test.entriesUsed, EntriesMax: test.entriesMax}); got != test.want {
-			t.Errorf("%v: %v", test, got)
+			t.Errorf("case %v: structureUsage = %v, want the last value", test, got)
 		}
 	}
 }
 
-// The active rule has the smallest size among those whose threshold is reached; the next
-// rule's size is smaller still.
+// Among the rules whose threshold is reached, the active rule is the one with the
+// smallest message size. The next rule must have a higher threshold and a smaller size
+// still.
 func TestOffloadRulesInOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(label string, limit int64) int64 { return rapid.Int64Range(0, limit).Draw(t, label) }
 		all := offloadRules(draw("s1", 64), draw("t1", 100), draw("s2", 64), draw("t2", 100), draw("s3", 64), draw("t3", 100))
 		s := zos.Structure{SizeUsed: zos.KnownNumber(draw("fill", 100)), Defined: zos.Definition{Offload: "SMDS", Rules: all}}
-		o := offloadOf(s)
+		o := offloadStateOf(s)
 		smallest := int64(unusedSize)
 		for _, r := range enabledRules(s.Defined) {
 			if r.threshold <= s.SizeUsed.Value {
@@ -102,7 +103,7 @@ func TestOffloadRulesInOrder(t *testing.T) {
 			t.Fatalf("active rule %+v, want size %d", o.active, smallest)
 		}
 		if o.next != nil && (o.next.threshold <= s.SizeUsed.Value || o.next.size >= smallest) {
-			t.Fatalf("next %+v", o.next)
+			t.Fatalf("next rule %+v is already reached or offloads no more than the active rule", o.next)
 		}
 	})
 }

@@ -14,9 +14,14 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// Kinds of report object. The agent records some of their attributes as samples for later
-// forecasts, so these must be plain numbers: used_blocks, data_blocks, extents, hi_a_rba
-// and lowest_free, and for structures size_used and entries_used.
+// This file builds the objects and charts that describe shared message data sets and
+// their structures in the report. growth.go explains extents and expansion, and
+// offload.go the offload rules.
+
+// Kinds of report object. The agent stores some attributes of these objects as samples,
+// from which later runs forecast usage. Those attributes must therefore be plain numbers:
+// used_blocks, data_blocks, extents, hi_a_rba (allocated bytes) and lowest_free for a
+// data set, and size_used and entries_used for a structure.
 const (
 	dataSetKind   = "data-set"
 	structureKind = "structure"
@@ -59,11 +64,11 @@ func (s *dataSetState) attributes(c config) map[string]string {
 	if s.headroom.known {
 		attrs["extents"] = strconv.FormatInt(s.headroom.extents, 10)
 		attrs["extents_left"] = strconv.FormatInt(s.headroom.left, 10)
-		attrs["extents_limit"] = fmt.Sprintf("%d (%s)", s.headroom.maxExtents, s.headroom.extentLimit)
+		attrs["extents_limit"] = fmt.Sprintf("%d (%s)", s.headroom.maxExtents, s.headroom.extentLimitText)
 		attrs["expansions_left"] = fmt.Sprintf("%d to %d", s.headroom.minExpansions(c.limits), s.headroom.maxExpansions(c.limits))
 	}
 	if s.hasGrowth && s.size.Known {
-		attrs["next_expansion"] = humanize.Bytes(s.growth.step(s.size.Value))
+		attrs["next_expansion"] = humanize.Bytes(s.growth.nextIncrement(s.size.Value))
 		if s.headroom.known {
 			attrs["largest"] = humanize.Bytes(s.headroom.guaranteedSize(c.limits, s.growth, s.size.Value))
 		}
@@ -93,7 +98,8 @@ func (s *dataSetState) describeConnections() string {
 	return fmt.Sprintf("%d of %d usable", usable, len(s.Connections))
 }
 
-// verdict returns the verdict and reason of a data set's report object.
+// verdict returns the verdict and reason of a data set's report object. The cases are
+// ordered from most to least severe.
 func (s *dataSetState) verdict(c config) (verdict, reason string) {
 	blocker := s.expansionBlocker()
 	switch d, grows := s.expectedDemand(c); {
@@ -128,17 +134,17 @@ func structureObject(s structureState) plugins.Object {
 			attrs[name] = strconv.FormatInt(n.Value, 10)
 		}
 	}
-	o := offloadOf(*s.Structure)
+	o := offloadStateOf(*s.Structure)
 	addNumber("size_used", s.SizeUsed)
 	addNumber("entries_used", s.EntriesUsed)
 	addNumber("entries_max", s.EntriesMax)
 	addNumber("size_max_kb", s.SizeMaxKB)
 	addNumber("fill_percent", o.percentUsed)
 	attrs["offloaded_now"], attrs["offload_next"] = o.describeActive(), o.describeNext()
-	if when := s.forecastNextRule(o); when != "" {
+	if when := s.describeNextRuleForecast(o); when != "" {
 		attrs["offload_next_when"] = when
 	}
-	attrs["in_data_sets"] = recoverypoint.BytesRoundedUp(s.bytes)
+	attrs["in_data_sets"] = recoverypoint.BytesRoundedUp(s.usedBytes)
 	if s.OffloadUse != "" {
 		attrs["offlduse"] = s.OffloadUse
 	}
@@ -159,31 +165,32 @@ const maxChartValues = 200
 func charts(ctx context.Context, g *zos.Group, state groupState, c config) []plugins.Chart {
 	selected := slices.Clone(state.dataSets)
 	slices.SortStableFunc(selected, func(a, b *dataSetState) int {
-		return cmp.Or(cmp.Compare(b.priority(), a.priority()), cmp.Compare(b.percentUsed.Value, a.percentUsed.Value))
+		return cmp.Or(cmp.Compare(b.chartPriority(), a.chartPriority()), cmp.Compare(b.percentUsed.Value, a.percentUsed.Value))
 	})
 	selected = selected[:min(len(selected), int(c.charts))]
 	state.history.loadSeries(ctx, selected, zos.UsedBlocks, zos.ExtentCount)
 	var list []plugins.Chart
 	for _, s := range selected {
-		if chart := s.usageChart(state.history.series, g.Observed); len(chart.Values) > 1 {
+		if chart := s.usageChart(state.history.seriesMap, g.Observed); len(chart.Values) > 1 {
 			list = append(list, chart)
 		}
-		if chart := s.extentsChart(state.history.series, g.Observed, c.limits); varies(chart.Values) {
+		if chart := s.extentsChart(state.history.seriesMap, g.Observed, c.limits); varies(chart.Values) {
 			list = append(list, chart)
 		}
 	}
 	return list
 }
 
-// priority ranks a data set by its most severe finding.
-func (s *dataSetState) priority() int {
+// chartPriority ranks a data set by its most severe finding.
+func (s *dataSetState) chartPriority() int {
 	if !s.hasFindings {
 		return -1
 	}
-	return int(s.worst)
+	return int(s.maxSeverity)
 }
 
-func (s *dataSetState) usageChart(history series, now time.Time) plugins.Chart {
+// usageChart returns a chart of the data set's used blocks, past and forecast.
+func (s *dataSetState) usageChart(history seriesMap, now time.Time) plugins.Chart {
 	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": blocks in use", Unit: "blocks"}
 	chart.Values = chartValues(history.forDataSet(zos.UsedBlocks, s.DataSet), s.Usage.Used, now)
 	for _, step := range s.outlook.forecast.Steps {
@@ -198,7 +205,8 @@ func (s *dataSetState) usageChart(history series, now time.Time) plugins.Chart {
 	return chart
 }
 
-func (s *dataSetState) extentsChart(history series, now time.Time, l limits) plugins.Chart {
+// extentsChart returns a chart of the data set's number of extents, past and forecast.
+func (s *dataSetState) extentsChart(history seriesMap, now time.Time, l limits) plugins.Chart {
 	chart := plugins.Chart{Kind: plugins.ChartSeries, Title: dataSetKey(s.DataSet) + ": extents", Unit: "extents"}
 	chart.Values = chartValues(history.forDataSet(zos.ExtentCount, s.DataSet), zos.Number{Value: s.headroom.extents, Known: s.headroom.known}, now)
 	for _, step := range s.outlook.forecast.Steps {
@@ -214,8 +222,8 @@ func (s *dataSetState) extentsChart(history series, now time.Time, l limits) plu
 	return chart
 }
 
-// extentsFor returns the extent count once the data set holds blocks, if each expansion
-// takes perExpansion extents.
+// extentsFor returns the number of extents that the data set will have once it holds the
+// given number of blocks, if each expansion takes perExpansion extents.
 func (s *dataSetState) extentsFor(blocks float64, perExpansion int64) float64 {
 	wanted := min(sizeToHold(totalSize(int64(blocks), s.blockSize.Value).Value), s.headroom.maxBytes)
 	return float64(s.headroom.extents + perExpansion*s.growth.expansionsToExceed(s.size.Value, wanted-1))

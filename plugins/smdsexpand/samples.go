@@ -11,30 +11,34 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// sampleCache loads the samples recorded by earlier runs on demand. A group can have two
-// thousand data sets; only those that are forecast or charted need their full series.
+// sampleCache loads samples on demand. A sample is a measurement that an earlier run
+// recorded, such as the number of used blocks in a data set. A series is all samples of
+// one kind for one data set or structure. A group can have two thousand data sets, so the
+// full series is loaded only for those that are forecast or charted.
 type sampleCache struct {
-	series
+	seriesMap
 	group      *zos.Group
 	querier    mq.Querier
 	isComplete bool               // all series are fully loaded
 	loaded     map[seriesKey]bool // fully loaded series
 }
 
-// loadSamples loads each data set's peak usage and last extent count, and the full usage
-// series of the structures.
+// loadSamples returns a cache that holds each data set's peak usage and last extent
+// count, and the full usage series of the structures.
 func loadSamples(ctx context.Context, querier mq.Querier, g *zos.Group) *sampleCache {
 	c := &sampleCache{group: g, querier: querier, loaded: map[seriesKey]bool{}}
 	extents := mq.Selection{Kind: zos.ExtentCount, Selector: mq.SelectBefore, Before: g.Observed}
 	if g.Observed.IsZero() { // without an observation time, SelectBefore would match nothing
 		extents.Selector = mq.SelectLargest
 	}
-	c.series = seriesOf(g.ReadSamples(ctx, querier,
+	c.seriesMap = groupSamples(g.ReadSamples(ctx, querier,
 		mq.Selection{Kind: zos.UsedBlocks, Selector: mq.SelectLargest},
 		extents,
 		mq.Selection{Kind: zos.StructureUsed, Selector: mq.SelectAll},
 	))
-	for key, values := range c.series { // extra values mean that the agent ignored the selection and returned everything
+	// One sample per data set was requested. If there are more, the agent has ignored the
+	// selection and returned every sample.
+	for key, values := range c.seriesMap {
 		c.isComplete = c.isComplete || key.kind != zos.StructureUsed && len(values) > 1
 	}
 	return c
@@ -46,7 +50,7 @@ func (c *sampleCache) loadSeries(ctx context.Context, dataSets []*dataSetState, 
 	var selections []mq.Selection
 	for _, s := range dataSets {
 		for _, kind := range kinds {
-			if key := (seriesKey{kind, s.Structure, s.Owner}); !c.isComplete && !c.loaded[key] && len(c.series[key]) > 0 {
+			if key := (seriesKey{kind, s.Structure, s.Owner}); !c.isComplete && !c.loaded[key] && len(c.seriesMap[key]) > 0 {
 				c.loaded[key] = true
 				// The sample history has no columns for structure and owner, so it reuses
 				// Library for the structure and Segment for the owning queue manager.
@@ -54,22 +58,23 @@ func (c *sampleCache) loadSeries(ctx context.Context, dataSets []*dataSetState, 
 			}
 		}
 	}
-	maps.Copy(c.series, seriesOf(c.group.ReadSamples(ctx, c.querier, selections...)))
+	maps.Copy(c.seriesMap, groupSamples(c.group.ReadSamples(ctx, c.querier, selections...)))
 }
 
-// series holds the samples of earlier runs, oldest first.
-type series map[seriesKey][]sample
+// seriesMap holds series of samples, each sorted oldest first.
+type seriesMap map[seriesKey][]sample
 
 type sample struct {
 	at    time.Time
 	value int64
 }
 
+// seriesKey identifies a series. owner is empty for a series of a structure.
 type seriesKey struct{ kind, structure, owner string }
 
-// seriesOf groups samples into series and sorts them by time.
-func seriesOf(samples iter.Seq[zos.Sample]) series {
-	all := series{}
+// groupSamples groups samples into series and sorts them by time.
+func groupSamples(samples iter.Seq[zos.Sample]) seriesMap {
+	all := seriesMap{}
 	for s := range samples {
 		if s.Value.Known {
 			key := seriesKey{s.Kind, s.Structure, s.Owner}
@@ -82,12 +87,12 @@ func seriesOf(samples iter.Seq[zos.Sample]) series {
 	return all
 }
 
-func (s series) forDataSet(kind string, d zos.DataSet) []sample {
+func (s seriesMap) forDataSet(kind string, d zos.DataSet) []sample {
 	return s[seriesKey{kind, d.Structure, d.Owner}]
 }
 
-// peak returns the highest number of used blocks, including the current value.
-func (s series) peak(d zos.DataSet) int64 {
+// peakUsedBlocks returns the highest number of used blocks, including the current value.
+func (s seriesMap) peakUsedBlocks(d zos.DataSet) int64 {
 	largest := d.Usage.Used.Value
 	for _, sample := range s.forDataSet(zos.UsedBlocks, d) {
 		largest = max(largest, sample.value)
@@ -96,7 +101,7 @@ func (s series) peak(d zos.DataSet) int64 {
 }
 
 // lastBefore returns the last sample before now.
-func (s series) lastBefore(kind string, d zos.DataSet, now time.Time) (sample, bool) {
+func (s seriesMap) lastBefore(kind string, d zos.DataSet, now time.Time) (sample, bool) {
 	samples := s.forDataSet(kind, d)
 	for i := len(samples) - 1; i >= 0; i-- {
 		if samples[i].at.Before(now) {

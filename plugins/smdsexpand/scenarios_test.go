@@ -21,7 +21,8 @@ func sortedCodes(plan plugins.Plan) string {
 	return strings.Join(slices.Compact(codes), " ")
 }
 
-// The example must give the results that its comments describe.
+// The example transcript (see exampleText) must give the results that its comments
+// describe.
 func TestExample(t *testing.T) {
 	plan := planText(t, exampleText(t), nil)
 	if got, want := sortedCodes(plan), "buffers-short data-set-expanded data-set-filling expansion-ahead extents-refreshed too-little-history"; got != want {
@@ -67,8 +68,9 @@ func TestExample(t *testing.T) {
 	}
 }
 
-// Fragments of the LISTCAT output for QMA1's data set of APPSTR1: its only volume as
-// shown in the example, and a replacement statistics line with 250 extents.
+// Fragments of the catalog listing (LISTCAT) for QMA1's data set of APPSTR1. oneVolume is
+// its only volume as shown in the example. manyExtents is a replacement statistics line
+// with 250 extents.
 const (
 	oneVolume = `      VOLUME
         VOLSER------------MQV000     PHYREC-SIZE---------4096     HI-A-RBA------1911767040     EXTENT-NUMBER---------11
@@ -91,8 +93,9 @@ func exampleWith250Extents(t *testing.T) string {
 		"        REC-DELETED------------0     SPLITS-CA--------------0     EXTENTS---------------11\n", manyExtents)
 }
 
-// 250 of 255 extents is a warning, unless the data class has extent constraint removal. A
-// data set cannot shrink, so no finding may suggest it.
+// A data set that uses 250 of its 255 extents gives a warning, unless the option "extent
+// constraint removal" raises the limit. A data set cannot shrink, so no finding may
+// suggest shrinking it.
 func TestFewExtentsLeft(t *testing.T) {
 	text := exampleWith250Extents(t)
 	plan := planText(t, text, nil)
@@ -126,7 +129,7 @@ func TestExpectSetting(t *testing.T) {
 		}
 	}
 	if len(texts) != 1 || !strings.Contains(texts[0], "it is expected to hold 3.1 GiB, which requires 17 expansions;") {
-		t.Errorf("%q", texts)
+		t.Errorf("findings for APPSTR1/QMA2: %q, want one with 17 expansions", texts)
 	}
 }
 
@@ -162,8 +165,9 @@ func TestAlterBuffers(t *testing.T) {
 	}
 }
 
-// CSQE219I with zero or negative pages gives one warning and is not counted as an
-// expansion.
+// A member issues CSQE219I ("extents refreshed") when it notices that another member's
+// data set has expanded. Such messages with zero or negative pages give one warning and
+// are not counted as an expansion.
 func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
 	const line = "0 pages added, total pages 466740\n"
 	again := line + "N 4000000 SYSA     2026147 23:03:00.00 STC00123 00000090  CSQE219I !QMA2 CSQEDSS4 Extents refreshed for SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS, -180 pages added, total pages 466740\n"
@@ -181,11 +185,11 @@ func TestExtentsRefreshedIsNotExpansion(t *testing.T) {
 	}
 	plan = planText(t, edit(t, exampleText(t), "CSQE217I !QMA1", "CSQE217I !QMA2"), nil)
 	if got := findingTexts(plan, finding.DataSetExpanded); got != nil {
-		t.Errorf("another member's message counts: %q", got)
+		t.Errorf("an expansion message from a member other than the owner was counted: %q", got)
 	}
 	plan = planText(t, edit(t, exampleText(t), ", 42480 pages added", ", 0 pages added"), nil)
 	if got := findingTexts(plan, finding.DataSetExpanded); got != nil {
-		t.Errorf("nothing was added: %q", got)
+		t.Errorf("an expansion by 0 pages was counted: %q", got)
 	}
 }
 
@@ -203,9 +207,9 @@ func TestOneObjectPerDataSet(t *testing.T) {
 	}
 }
 
-// The data set has a primary of 1000 cylinders, no secondary quantity, DSEXPAND(YES), 91%
-// usage and 250 extents. It expands at 90%, by a tenth. It has 5 of 255 extents left, or
-// 7007 of 59 x 123 with extent constraint removal.
+// The data set has no secondary quantity, so it expands by a tenth of its size when 90%
+// is in use. It is 91% full and has 250 extents. That leaves 5 of 255 extents, or 7007 of
+// 7257 (123 on each of 59 volumes) with extent constraint removal.
 func TestGrowthWithoutSecondaryQuantity(t *testing.T) {
 	text := edit(t, exampleWith250Extents(t), "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(DEFAULT)", "SMDS(QMA1)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)\nDSEXPAND(YES)")
 	plan := planText(t, text, nil)
@@ -267,8 +271,8 @@ func TestPagesAddedInUpperCase(t *testing.T) {
 	}
 }
 
-// The advice needs only DISPLAY USAGE. Once DSBUFS has been raised, the same statistics
-// do not repeat it.
+// The advice to add buffers needs only the output of DISPLAY USAGE. Once the number of
+// buffers (DSBUFS) has been raised, the old statistics must not cause the advice again.
 func TestBufferAdviceFromUsageOnly(t *testing.T) {
 	const usageOnly = `>>> QSG QSG1 zos
 >>> MEMBER QMA1 QSG1 active

@@ -33,7 +33,8 @@ func sizeField(name string, defaultValue, minValue, maxValue int64, doc string) 
 	return schema.Field{Name: name, Kind: schema.Size, Default: defaultValue, Min: minValue, Max: maxValue, Doc: doc}
 }
 
-// limitFields returns the settings for the DFSMS limits on a data set's growth.
+// limitFields returns the settings for the limits that z/OS puts on a data set's growth;
+// see [limits].
 func limitFields() []schema.Field {
 	return []schema.Field{
 		intField("extents", idcams.MaxExtents, 1, 100000, "Maximum extents per data set without extent constraint removal."),
@@ -119,19 +120,21 @@ func configOf(v schema.Value) config {
 	}
 }
 
-// placementOf returns the allocation details of a data set that come from the settings.
-func (c config) placementOf(d zos.DataSet) placement {
-	return placement{constraintRemoved: d.Catalog != nil && slices.Contains(c.constraintRemoved, d.Catalog.Classes.Data), volumes: c.volumes}
+// allocationOptionsOf returns the options of a data set that come from the settings.
+func (c config) allocationOptionsOf(d zos.DataSet) allocationOptions {
+	return allocationOptions{constraintRemoved: d.Catalog != nil && slices.Contains(c.constraintRemoved, d.Catalog.Classes.Data), volumes: c.volumes}
 }
 
 func (c config) isListedInExpandAgain(d zos.DataSet) bool {
 	return slices.Contains(c.expandAgain, dataSetKey(d))
 }
 
-// dataSetKey identifies a data set by structure and owner, whichever member reported it.
+// dataSetKey identifies a data set as STRUCTURE/OWNER, where OWNER is the queue manager
+// that writes to it.
 func dataSetKey(d zos.DataSet) string { return d.Structure + "/" + d.Owner }
 
-// Check validates what the schema cannot: data set names and contradictory limits.
+// Check implements [plugins.Checker]. It validates what the schema cannot: the data set
+// names in expand_again, and limits that contradict each other.
 func (p Plugin) Check(_ context.Context, request plugins.Request) []plugins.Diagnostic {
 	var diagnostics []plugins.Diagnostic
 	add := func(path, format string, args ...any) {

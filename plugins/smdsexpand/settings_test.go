@@ -9,7 +9,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// The default limits are those of DFSMS.
+// Describe must document every setting, and its schema must reject unknown settings and
+// values out of range. The default limits are those of z/OS; see [limits].
 func TestDescribe(t *testing.T) {
 	d := Plugin{Version: "1.2.3"}.Describe()
 	if d.Name != Name || d.Version != "1.2.3" || !strings.HasSuffix(d.Doc, ".") || len(d.Platforms) != 1 || d.Platforms[0] != mq.ZOS {
@@ -33,11 +34,12 @@ func TestDescribe(t *testing.T) {
 		{"expand_again": "APPSTR1/QMA1"}, {"shrink": true},
 	} {
 		if _, err := schema.New(d.Schema, invalid); err == nil {
-			t.Errorf("%v is accepted", invalid)
+			t.Errorf("the invalid settings %v were accepted", invalid)
 		}
 	}
 }
 
+// Check must name the invalid setting; an empty want means that the settings are valid.
 func TestCheck(t *testing.T) {
 	tests := []struct {
 		settings map[string]any
@@ -57,7 +59,7 @@ func TestCheck(t *testing.T) {
 			paths = append(paths, diagnostic.Path)
 		}
 		if got := strings.Join(paths, " "); got != test.want {
-			t.Errorf("%v: %q, want %q", test.settings, got, test.want)
+			t.Errorf("settings %v: diagnostics for %q, want %q", test.settings, got, test.want)
 		}
 	}
 }

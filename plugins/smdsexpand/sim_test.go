@@ -28,6 +28,7 @@ type simHost struct {
 	samples []usedSample
 }
 
+// usedSample is the number of used blocks that a plan reported at a given time.
 type usedSample struct {
 	at     time.Time
 	blocks string
@@ -115,7 +116,8 @@ func (h *simHost) runBacklog(r *rand.Rand, perDay, days int) (warnedAfter, fullA
 	return warnedAfter, 0
 }
 
-// smallDataSet holds 160 blocks and reaches the limit of 123 extents at about 520.
+// smallDataSet initially holds 160 blocks. It reaches the limit of 123 extents on its
+// single volume at about 520 blocks.
 var smallDataSet = simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 10 << 20, Secondary: 192 << 10, Volumes: 1}
 
 // The plugin must warn at least a day before a growing backlog fills the data set and
@@ -145,7 +147,7 @@ func TestNoWarningWithoutGrowth(t *testing.T) {
 		t.Skip("long and sequential")
 	}
 	if warned, full := newSimHost(t, smallDataSet).runBacklog(testrun.Rand(0), 0, testrun.Pick(7, 60)); warned != 0 || full != 0 {
-		t.Errorf("warning after %s, reason 2192 after %s", warned, full)
+		t.Errorf("warning after %s, full after %s; want neither (0s)", warned, full)
 	}
 }
 
@@ -155,7 +157,9 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 	h := newSimHost(t, simzos.SMDSSpec{BlockSize: 64 << 10, Primary: 2 << 20})
 	config, err := schema.New(Plugin{}.Describe().Schema, nil)
 	h.must(err)
-	severityAfterFault := func(fault ...string) finding.Severity {
+	// severityAfter injects a simulator fault, given as its name and arguments, and
+	// returns the highest severity in the next plan.
+	severityAfter := func(fault ...string) finding.Severity {
 		_, err := h.InjectFault(t.Context(), "QSG1", fault[0], fault[1:]...)
 		h.must(err)
 		_, err = h.Advance(t.Context(), 5*time.Minute, nil)
@@ -165,16 +169,16 @@ func TestRepairedDataSetIsNotCritical(t *testing.T) {
 		worst, _ := finding.MaxSeverity(plan.Findings)
 		return worst
 	}
-	severityAfterFault("fill-volumes", "APP1")
-	// put 100 messages of 64 KB on the queue
-	if got := severityAfterFault("spike", "BACKLOG", "100", "64"); got != finding.Critical {
-		t.Errorf("full and unable to expand: %s", got)
+	severityAfter("fill-volumes", "APP1")
+	// Put 100 messages of 64 KB on the queue.
+	if got := severityAfter("spike", "BACKLOG", "100", "64"); got != finding.Critical {
+		t.Errorf("full and unable to expand: severity %s, want critical", got)
 	}
-	severityAfterFault("add-volume", "APP1")
+	severityAfter("add-volume", "APP1")
 	_, err = h.Group("QSG1").Console("QM01", "ALTER SMDS(QM01) CFSTRUCT(APP1) DSEXPAND(YES)")
 	h.must(err)
-	severityAfterFault("add-volume", "APP1")
-	if got := severityAfterFault("drain", "BACKLOG"); got != finding.Warning {
-		t.Errorf("expanded and drained: %s", got)
+	severityAfter("add-volume", "APP1")
+	if got := severityAfter("drain", "BACKLOG"); got != finding.Warning {
+		t.Errorf("expanded and drained: severity %s, want warning", got)
 	}
 }

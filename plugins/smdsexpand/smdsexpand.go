@@ -1,11 +1,15 @@
 // Package smdsexpand implements the plugin that monitors the shared message data sets
-// (SMDS) of queue-sharing groups: their usage, remaining growth, buffers and offload
-// rules. It gets its data from core/observe/zos and its forecasts from core/forecast.
+// (SMDS) of queue-sharing groups. These files hold the messages that are too large for a
+// coupling facility structure. Each member of the group owns one data set per structure.
+// The plugin reports their usage, remaining growth, buffers and offload rules. It gets
+// its data from core/observe/zos and its forecasts from core/forecast.
 //
-// A data set never shrinks and has a limited number of extents, and a failed expansion
-// stops puts of large messages. Every expansion is therefore a finding, and a failed one
-// is critical. Findings include the command that fixes them. If the task enables it, the
-// plugin plans two of these itself: raising DSBUFS and setting DSEXPAND(YES).
+// A data set expands by adding extents (contiguous areas on disk). It never shrinks and
+// its number of extents is limited, and after a failed expansion large messages can no
+// longer be put. Every expansion is therefore a finding, and a failed one is critical.
+// Findings include the command that fixes them. If the task allows it, the plugin plans
+// two of these commands itself: raising the number of buffers (DSBUFS) and turning on
+// automatic expansion (DSEXPAND).
 //
 // To keep the load on the group low, each query is sent once, and DISPLAY USAGE is
 // restricted to TYPE(SMDS).
@@ -65,7 +69,7 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	c := configOf(request.Config)
 	state := newGroupState(ctx, &group, loadSamples(ctx, host, &group), c)
 	found := findings(&group, state, c)
-	chartList := charts(ctx, &group, state, c) // may add to group.Open
+	chartList := charts(ctx, &group, state, c) // loads samples, which may add to group.Findings
 	plan := plugins.Plan{
 		Decision: emptyDecision(&group, request),
 		Objects:  objects(state, c),
@@ -77,8 +81,8 @@ func (p Plugin) Plan(ctx context.Context, request plugins.Request, host plugins.
 	return plan, ctx.Err()
 }
 
-// emptyDecision records only the observation time; this plugin decides on no log
-// segments.
+// emptyDecision returns a decision that records only the observation time, because this
+// plugin deletes no logs.
 func emptyDecision(g *zos.Group, request plugins.Request) recovery.Decision {
 	inventory := recovery.Inventory{QueueManager: g.Name, Observed: g.Observed}
 	return recovery.Decision{Rule: request.Retention, Managers: []recovery.ManagerDecision{{Inventory: inventory}}}

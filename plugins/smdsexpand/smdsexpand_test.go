@@ -39,7 +39,7 @@ func (c *countingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, e
 
 // To limit load, each query is sent once, DISPLAY USAGE is restricted to TYPE(SMDS), and
 // there are only two queries per structure.
-func TestQueries(t *testing.T) {
+func TestQueriesAreSentOnce(t *testing.T) {
 	querier, target := replay(t, exampleText(t))
 	counter := &countingQuerier{Querier: querier, count: map[mq.Query]int{}}
 	planTarget(t, counter, target, nil)
@@ -72,11 +72,11 @@ func TestQueries(t *testing.T) {
 
 // The plan must be the same for every layout in which the simulated z/OS commands and
 // utilities can print their output.
-func TestLayouts(t *testing.T) {
+func TestPlanIsIndependentOfOutputLayout(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 3, Structures: 3, Days: 6})
 	first := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), nil)
 	if len(first.Objects) != 12 {
-		t.Fatalf("%d objects", len(first.Objects))
+		t.Fatalf("%d objects, want 12: 9 data sets and 3 structures", len(first.Objects))
 	}
 	for _, layout := range zostest.Layouts() {
 		plan := planText(t, string(zostest.Transcript(g, layout)), nil)
@@ -118,7 +118,7 @@ func TestLargeGroup(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
 	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || plugins.ValidateCharts(plan.Charts) != nil {
-		t.Errorf("%d objects, %d charts", len(plan.Objects), len(plan.Charts))
+		t.Errorf("%d objects and %d charts; want 260 objects and at most 200 valid charts", len(plan.Objects), len(plan.Charts))
 	}
 	forecasts := 0
 	for _, o := range plan.Objects {
@@ -127,11 +127,11 @@ func TestLargeGroup(t *testing.T) {
 		}
 	}
 	if forecasts == 0 || forecasts > maxForecasts {
-		t.Errorf("%d forecasts", forecasts)
+		t.Errorf("%d forecasts, want between 1 and maxForecasts", forecasts)
 	}
 }
 
-func BenchmarkLargest(b *testing.B) {
+func BenchmarkPlanLargestGroup(b *testing.B) {
 	tr, target := largestGroup(b)
 	runtime.GC()
 	b.ReportAllocs()
@@ -140,7 +140,7 @@ func BenchmarkLargest(b *testing.B) {
 	}
 }
 
-// BenchmarkGroupState measures planning without observation.
+// BenchmarkGroupState measures planning alone, without reading the group.
 func BenchmarkGroupState(b *testing.B) {
 	tr, target := largestGroup(b)
 	g, err := zos.Read(b.Context(), tr.Player(), target, requiredData)
@@ -155,7 +155,7 @@ func BenchmarkGroupState(b *testing.B) {
 	}
 }
 
-func TestCancelled(t *testing.T) {
+func TestCancelledPlanFails(t *testing.T) {
 	querier, target := replay(t, exampleText(t))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	cancel()
@@ -164,7 +164,8 @@ func TestCancelled(t *testing.T) {
 	}
 }
 
-// No reported number may make planning fail, loop forever or request too many buffers.
+// Whatever numbers the target reports, planning must not fail, loop forever or request
+// too many buffers.
 func TestImplausibleNumbers(t *testing.T) {
 	c := defaultConfig(t)
 	c.alterBuffers = true
@@ -189,13 +190,13 @@ func TestImplausibleNumbers(t *testing.T) {
 			Structures: []zos.Structure{{Name: "APPSTR1", SizeUsed: number("fill"), EntriesUsed: number("entries"), EntriesMax: number("most entries")}},
 			History:    hourlySamples("QMA1", 60, func(h int) int64 { return value.Draw(t, "sample") }),
 		}
-		state := newGroupState(t.Context(), g, &sampleCache{series: seriesOf(slices.Values(g.History)), group: g, isComplete: true}, c)
+		state := newGroupState(t.Context(), g, &sampleCache{seriesMap: groupSamples(slices.Values(g.History)), group: g, isComplete: true}, c)
 		_, _ = findings(g, state, c), objects(state, c)
 		if err := plugins.ValidateCharts(charts(t.Context(), g, state, c)); err != nil {
 			t.Fatal(err)
 		}
 		for _, s := range state.dataSets {
-			if resize, ok := s.pool.resize(c.bufferStorage); ok && resize.buffers > max(maxBuffers, s.pool.buffers.Value) {
+			if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && resize.buffers > max(maxBuffers, s.pool.buffers.Value) {
 				t.Fatalf("too many buffers requested: %+v", resize)
 			}
 		}

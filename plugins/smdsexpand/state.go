@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// dataSetState is an observed data set with the values derived from it.
+// dataSetState is an observed shared message data set, together with the values that the
+// plugin derives from it. growth.go explains how data sets expand.
 type dataSetState struct {
 	zos.DataSet
 	structure *zos.Structure // nil if the structure was not reported
@@ -18,23 +19,23 @@ type dataSetState struct {
 	blockSize   zos.Number // in bytes
 	size        zos.Number // allocated bytes
 	percentUsed zos.Number
-	expands     zos.Flag // effective DSEXPAND
+	expands     zos.Flag // whether automatic expansion is on (DSEXPAND of the data set or its structure)
 
 	headroom  headroom
 	growth    growth
-	hasGrowth bool // growth is known
+	hasGrowth bool // whether growth is known
 	pool      bufferPool
 	events    growthEvents
-	outlook   outlook
+	outlook   outlook // usage forecast
 
-	hasFindings bool             // other than about buffers
-	worst       finding.Severity // among those findings
+	hasFindings bool             // whether the data set has findings, not counting those about buffers
+	maxSeverity finding.Severity // the highest severity among those findings
 }
 
 // groupState holds the derived state of a group.
 type groupState struct {
 	dataSets       []*dataSetState  // sorted by structure and owner
-	structures     []structureState // those with data sets
+	structures     []structureState // the structures that have data sets
 	history        *sampleCache
 	emptyRefreshes []zos.Event // CSQE219I messages that report no added pages
 }
@@ -43,7 +44,7 @@ func newGroupState(ctx context.Context, g *zos.Group, history *sampleCache, c co
 	events, emptyRefreshes := recentEvents(g, c.recentWindow)
 	state := groupState{history: history, emptyRefreshes: emptyRefreshes}
 	for _, d := range g.DataSets {
-		s := &dataSetState{DataSet: d, headroom: c.limits.headroomOf(d.Catalog, c.placementOf(d))}
+		s := &dataSetState{DataSet: d, headroom: c.limits.headroomOf(d.Catalog, c.allocationOptionsOf(d))}
 		s.structure, _ = g.Structure(d.Structure)
 		s.blockSize = d.Buffers.BlockBytes
 		if s.structure != nil {
@@ -62,10 +63,11 @@ func newGroupState(ctx context.Context, g *zos.Group, history *sampleCache, c co
 		state.dataSets = append(state.dataSets, s)
 	}
 	state.addForecasts(ctx, g, c)
-	state.structures = structureStates(state.dataSets, history.series, g.Observed, c)
+	state.structures = structureStates(state.dataSets, history.seriesMap, g.Observed, c)
 	return state
 }
 
+// dataSetUsage returns the percentage of a data set that is in use.
 func dataSetUsage(u zos.SpaceUsage) zos.Number {
 	switch {
 	case u.UsedPercent.Known:
@@ -81,7 +83,7 @@ func (state groupState) addForecasts(ctx context.Context, g *zos.Group, c config
 	history, byPeak := state.history, slices.Clone(state.dataSets)
 	peaks := make(map[*dataSetState]int64, len(byPeak))
 	for _, s := range byPeak {
-		peaks[s] = s.permille(history.peak(s.DataSet))
+		peaks[s] = s.permille(history.peakUsedBlocks(s.DataSet))
 	}
 	slices.SortStableFunc(byPeak, func(a, b *dataSetState) int { return cmp.Compare(peaks[b], peaks[a]) })
 	history.loadSeries(ctx, byPeak[:min(len(byPeak), maxForecasts)], zos.UsedBlocks)
@@ -99,7 +101,8 @@ func (state groupState) addForecasts(ctx context.Context, g *zos.Group, c config
 	}
 }
 
-// permille returns blocks as thousandths of the data set's capacity.
+// permille returns blocks as thousandths of the data set's capacity, or blocks itself if
+// the capacity is unknown.
 func (s *dataSetState) permille(blocks int64) int64 {
 	if s.Usage.Data.Value <= 0 {
 		return blocks
@@ -107,8 +110,8 @@ func (s *dataSetState) permille(blocks int64) int64 {
 	return blocks * 1000 / s.Usage.Data.Value
 }
 
-// expandStatus returns EXPANDST, or "" if unknown. MAXIMUM or FAILED on any member takes
-// precedence.
+// expandStatus returns the data set's expansion status (EXPANDST), or "" if it is
+// unknown. Each member reports its own value; MAXIMUM takes precedence, then FAILED.
 func (s *dataSetState) expandStatus() string {
 	status := ""
 	for _, c := range s.Connections {
@@ -134,9 +137,9 @@ func (s *dataSetState) expansionBlocker() string {
 	case s.expands == zos.No:
 		return "DSEXPAND(NO)"
 	case s.headroom.isExhausted:
-		return "no extent is left for an expansion: " + s.headroom.extentLimit
-	case s.headroom.known && s.size.Known && s.hasGrowth && s.size.Value+s.growth.step(s.size.Value) > s.headroom.maxBytes:
-		return "size limit reached: " + s.headroom.sizeLimit
+		return "no extent is left for an expansion: " + s.headroom.extentLimitText
+	case s.headroom.known && s.size.Known && s.hasGrowth && s.size.Value+s.growth.nextIncrement(s.size.Value) > s.headroom.maxBytes:
+		return "size limit reached: " + s.headroom.sizeLimitText
 	}
 	return ""
 }
@@ -152,21 +155,22 @@ func (s *dataSetState) usedBytes() int64 {
 // Console messages about data set growth.
 const (
 	msgExpanded         = "CSQE217I" // the owner added pages
-	msgExpansionFailed  = "CSQE218E" // also sets DSEXPAND(NO)
+	msgExpansionFailed  = "CSQE218E" // an expansion failed; MQ then sets DSEXPAND(NO)
 	msgMaxExtents       = "CSQE215I" // no further expansion is possible
 	msgExtentsRefreshed = "CSQE219I" // another member noticed an expansion; not counted as one
 	msgFull             = "CSQE239I" // large messages can no longer be stored
 )
 
-// growthEvents holds the owner's messages about one data set.
+// growthEvents holds the console messages that a data set's owner has issued about it.
 type growthEvents struct {
 	expansions []zos.Event
 	failures   []zos.Event
 	full       []zos.Event
 }
 
-// recentEvents returns the owners' recent messages by data set, and the CSQE219I messages
-// that report no added pages.
+// recentEvents returns the owners' messages that are no older than recent, keyed as by
+// dataSetKey. It also returns the msgExtentsRefreshed messages that report no added
+// pages.
 func recentEvents(g *zos.Group, recent time.Duration) (map[string]*growthEvents, []zos.Event) {
 	found := map[string]*growthEvents{}
 	var emptyRefreshes []zos.Event

@@ -27,7 +27,7 @@ func (Host) Progress(int64, int64, string) {}
 // Log implements [plugins.Host].
 func (Host) Log() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// SilentHost returns a Host that answers no query.
+// SilentHost returns a Host on which every query fails with [mq.NoResponseError].
 func SilentHost() Host { return Host{silentQuerier{}} }
 
 type silentQuerier struct{}
@@ -47,7 +47,7 @@ var Bundled = [3]plugins.Request{
 	{Retention: recovery.RetentionRule{Strategy: recovery.Aggressive, Unsaved: recovery.SaveUnsaved, MaxDeletes: 500}, Store: "vault"},
 }
 
-// Parse parses a transcript that has no attached files.
+// Parse parses a transcript that includes no other files.
 func Parse(tb testing.TB, text string) *transcript.Transcript {
 	tb.Helper()
 	tr, err := transcript.Parse("text.mqt", strings.NewReader(text), nil)
@@ -71,7 +71,7 @@ func Codes(plan plugins.Plan) string {
 	return strings.Join(codes, " ")
 }
 
-// Text returns the text of the first finding with a code, or "" if there is none.
+// Text returns the text of the first finding with the given code, or "" if there is none.
 func Text(plan plugins.Plan, code finding.Code) string {
 	for _, f := range Findings(plan) {
 		if f.Code == code {
@@ -81,8 +81,8 @@ func Text(plan plugins.Plan, code finding.Code) string {
 	return ""
 }
 
-// Severity returns the highest severity of the findings with a code, or "" if there
-// are none.
+// Severity returns the highest severity of the findings with the given code, or "" if
+// there are none.
 func Severity(plan plugins.Plan, code finding.Code) string {
 	severity, ok := finding.MaxSeverity(slices.DeleteFunc(Findings(plan), func(f finding.Finding) bool { return f.Code != code }))
 	if !ok {
@@ -106,6 +106,7 @@ func VerdictsByName(plan plugins.Plan) string {
 	return formatVerdicts(plan, func(name string) string { return name })
 }
 
+// formatVerdicts joins consecutive segments with the same verdict into ranges.
 func formatVerdicts(plan plugins.Plan, format func(name string) string) string {
 	var ranges []string
 	manager := plan.Decision.Managers[0]
@@ -124,7 +125,9 @@ func formatVerdicts(plan plugins.Plan, format func(name string) string) string {
 	return strings.Join(ranges, ", ")
 }
 
-// Actions lists a plan's actions in order: "archive-1 104; delete-2 104 after archive-1".
+// Actions lists a plan's actions in order, each with its ID, the short name of its
+// segment and the actions that it waits for: "archive-1 104; delete-2 104 after
+// archive-1".
 func Actions(plan plugins.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {
@@ -140,8 +143,9 @@ func Actions(plan plugins.Plan) string {
 	return strings.Join(list, "; ")
 }
 
-// ArchiveLogs lists the z/OS archive logs of member QMA1 that have an action, as
-// copy:number: "2:1 2:2".
+// ArchiveLogs lists the z/OS archive logs of member QMA1 that have an action. Each is
+// written as its log copy (1 or 2) and its sequence number: "2:1 2:2" means the first two
+// archive logs of copy 2.
 func ArchiveLogs(plan plugins.Plan) string {
 	var list []string
 	for _, a := range plan.Actions {

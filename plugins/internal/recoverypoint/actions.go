@@ -10,8 +10,8 @@ import (
 // ActionBuilder builds a numbered list of actions on log segments.
 type ActionBuilder struct {
 	Store   string                          // destination of archive actions
-	Object  func(recovery.SegmentID) string // full name of a segment, which the agent checks
-	Actions []plugins.Action
+	Object  func(recovery.SegmentID) string // returns a segment's full name, which the agent checks before acting
+	Actions []plugins.Action                // the actions added so far
 }
 
 // Add appends an action that waits for the actions in dependsOn, and returns its ID.

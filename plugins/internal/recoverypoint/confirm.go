@@ -12,19 +12,20 @@ import (
 // PollInterval is the time between attempts to confirm a pending command.
 const PollInterval = 5 * time.Second
 
-// Observation holds the findings from reading a log again to confirm a command.
+// Observation holds the findings that arose when a plugin read the log again to check
+// whether a command has taken effect.
 type Observation struct {
 	Findings []finding.Finding
-	// Stopped is the finding code for a queue manager that is not running. A pending
-	// command can then no longer complete.
+	// Stopped is the finding code that means that the queue manager is not running. A
+	// pending command can then no longer complete.
 	Stopped finding.Code
 	// Ignorable lists critical findings that do not prevent confirmation.
 	Ignorable []finding.Code
 }
 
-// Result returns the command's result. check returns the state visible in the log (done,
-// pending or unknown) and its evidence. It is not called if a critical finding makes the
-// observation unreliable.
+// Result returns the outcome of the command. The function check looks for the command's
+// effect in the log, and returns done, pending or unknown with its evidence. It is not
+// called if a critical finding makes the observation unreliable.
 func (o Observation) Result(check func() (plugins.State, string)) plugins.Result {
 	stopped := ""
 	for _, f := range o.Findings {
@@ -46,7 +47,8 @@ func (o Observation) Result(check func() (plugins.State, string)) plugins.Result
 }
 
 // EncodeItems encodes key-value pairs as action items of the form "key value", omitting
-// empty values. Items are all that Confirm knows about a command after a crash.
+// empty values. Plugins store in the items whatever Confirm needs, because only the
+// action is still available after a crash.
 func EncodeItems(keysAndValues ...string) []string {
 	var items []string
 	for pair := range slices.Chunk(keysAndValues, 2) {

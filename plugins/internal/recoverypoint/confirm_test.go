@@ -12,6 +12,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// Each case gives the findings from reading the log and the state that the command's
+// check returns, always with the evidence "x". A critical finding makes the result
+// unknown unless it is ignorable. A stopped queue manager turns pending into failed.
 func TestObservationResult(t *testing.T) {
 	stopped, ignorable := finding.New(finding.NotRunningOnThisHost, "it has ended"), finding.New(finding.NameClash, "two of a name")
 	unreadable, info := finding.New(finding.ResponseInvalid, "torn"), finding.New(finding.NotChecked, "not checked")
@@ -20,23 +23,25 @@ func TestObservationResult(t *testing.T) {
 		state    plugins.State
 		want     plugins.Result
 	}{
-		"done":                   {nil, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
-		"done, then stopped":     {[]finding.Finding{stopped, info}, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
-		"pending":                {[]finding.Finding{ignorable}, plugins.Pending, plugins.Result{State: plugins.Pending, PollAfter: 5 * time.Second, Evidence: "x"}},
-		"stopped while pending":  {[]finding.Finding{stopped}, plugins.Pending, plugins.Result{State: plugins.Failed, Evidence: "x; it has ended"}},
-		"unknown":                {[]finding.Finding{stopped}, plugins.Unknown, plugins.Result{State: plugins.Unknown, Evidence: "x"}},
-		"unreadable":             {[]finding.Finding{unreadable}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
-		"unreadable and stopped": {[]finding.Finding{stopped, unreadable}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"the command is done":                              {nil, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
+		"done although the queue manager has stopped":      {[]finding.Finding{stopped, info}, plugins.Done, plugins.Result{State: plugins.Done, Evidence: "x"}},
+		"pending despite an ignorable finding":             {[]finding.Finding{ignorable}, plugins.Pending, plugins.Result{State: plugins.Pending, PollAfter: 5 * time.Second, Evidence: "x"}},
+		"the queue manager stopped while pending":          {[]finding.Finding{stopped}, plugins.Pending, plugins.Result{State: plugins.Failed, Evidence: "x; it has ended"}},
+		"an unknown state stays unknown":                   {[]finding.Finding{stopped}, plugins.Unknown, plugins.Result{State: plugins.Unknown, Evidence: "x"}},
+		"a response is unreadable":                         {[]finding.Finding{unreadable}, plugins.Done, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
+		"unreadable response from a stopped queue manager": {[]finding.Finding{stopped, unreadable}, plugins.Pending, plugins.Result{State: plugins.Unknown, Evidence: "torn"}},
 	}
 	for name, test := range tests {
 		observation := Observation{Findings: test.findings, Stopped: finding.NotRunningOnThisHost, Ignorable: []finding.Code{finding.NameClash}}
 		got := observation.Result(func() (plugins.State, string) { return test.state, "x" })
 		if diff := cmp.Diff(test.want, got); diff != "" {
-			t.Errorf("%s: %s", name, diff)
+			t.Errorf("%s: result differs (-want +got):\n%s", name, diff)
 		}
 	}
 }
 
+// DecodeItems must return the values given to EncodeItems, and empty values must produce
+// no item.
 func TestItemsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.MapOf(rapid.StringMatching(`[a-z]{1,8}`), rapid.StringMatching(`[ -~ü]{0,12}`)).Draw(t, "values")

@@ -12,19 +12,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// ImagePlanner decides whether to record media images of all objects. Its fields
-// supply the platform-specific parts.
+// ImagePlanner decides whether to record media images of all objects. A media image is a
+// copy of an object in the log. New images advance the media recovery point, so that
+// older segments can be deleted. The fields supply the platform-specific parts.
 type ImagePlanner struct {
 	Terms
-	// Blockers lists warnings that rule out images. Critical findings always do.
+	// Blockers lists the codes of warnings that prevent images. Critical findings always
+	// prevent them.
 	Blockers []finding.Code
 	// Unsupported, if set, explains why images do not apply to this log.
 	Unsupported string
-	// NewSegments counts the segments started since a run first saw the media recovery
-	// point in its current position. Images of deep queues fill several segments and
-	// the recovery point is at their start, so those must not trigger new images.
+	// NewSegments counts the segments that were started since a run first saw the media
+	// recovery point in its current position. Only these count as lag. The images of deep
+	// queues themselves fill several segments after the recovery point, and those must
+	// not trigger new images.
 	NewSegments func(media recovery.RequiredRange) int
-	// Space returns the space of the storage that holds the log.
+	// Space returns the size and free space of the storage that holds the log.
 	Space func() (observe.PoolSpace, error)
 	// Actions returns the commands that record the images.
 	Actions func(reason string) ([]plugins.Action, error)
@@ -37,8 +40,8 @@ type ImagePlan struct {
 }
 
 // Plan returns the commands that record media images, or a finding that explains why
-// there are none. Images are planned only in the first round of a run, even if they
-// failed: repeating them would fill the disk.
+// there are none. Images are planned only in the first round of a run. They are not
+// retried in a later round, because repeated attempts would fill the disk.
 func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) ImagePlan {
 	if !request.Config.Bool("record_images") || request.Round > 1 {
 		return ImagePlan{}
@@ -94,15 +97,15 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 			humanize.Count(behind, p.Segment), p.Current, newSegments, threshold)
 	}
 
-	// Images free nothing if something else needs the log from as far back. Holds and
-	// replays do not move, and the restart recovery point moves with the images'
-	// checkpoint only as far as the oldest unit of work.
+	// Images free no segment if something else needs the log from at least as far back.
+	// Images do not move the ranges of holds and replays. They do take a checkpoint, but
+	// that advances the restart recovery point only up to the oldest open unit of work.
 	for _, required := range inventory.Required {
 		switch {
-		case required.From > media.From:
+		case required.From > media.From: // newer than the media recovery point
 		case required.Kind == recovery.Hold || required.Kind == recovery.Replay:
 			return required.Source + " is at least as old as the media recovery point"
-		case required.Kind != recovery.Restart && required.Kind != recovery.UnitOfWork:
+		case required.Kind != recovery.Restart && required.Kind != recovery.UnitOfWork: // advanced by the images
 		case required.From < media.From:
 			return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, required.Name, required.Source)
 		default:
@@ -116,7 +119,8 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 	return ""
 }
 
-// freedByImages reports how much can be deleted now, and at most after the images.
+// freedByImages returns a finding that says how much can be deleted now, and how much at
+// most after the images are recorded.
 func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.Request) finding.Finding {
 	if manager.Inventory.Remover != recovery.ByHousekeeper {
 		return finding.New(finding.AfterImages, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
@@ -140,16 +144,20 @@ func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.R
 }
 
 // DecideAfterImages returns an upper bound on what can be deleted after media images are
-// recorded. It assumes that every recovery starts in a new segment that holds the images.
-// Recording also takes a checkpoint, which advances the restart recovery point as far as
-// units of work allow (see IBM's "Checkpoints in WebSphere MQ logging"), and those may
-// have ended by then. Holds and findings about missing data still apply. Unless more
-// segments are saved meanwhile, no later plan deletes a segment that this decision keeps.
+// recorded. Unless more segments are saved meanwhile, no later plan deletes a segment
+// that this decision keeps.
 //
-// Delete limits are ignored because they apply per run, and margin and keep_newest
-// because the images may fill several segments. Except under the conservative strategy,
-// unsaved segments are not held: one that a recovery still needs is archived and then
-// deleted.
+// It assumes the best case, in which every recovery starts in a new segment that holds
+// the images. This includes a restart: recording images takes a checkpoint, and the units
+// of work that hold the restart recovery point back may have ended by then. Holds and
+// findings about missing data still apply.
+//
+// Three parts of the rule are relaxed:
+//
+//   - The delete limits are ignored, because they apply per run.
+//   - Margin and KeepNewest are ignored, because the images may fill several segments.
+//   - Unless the strategy is conservative, unsaved segments are archived and deleted
+//     instead of held.
 func DecideAfterImages(inventory recovery.Inventory, rule recovery.RetentionRule) recovery.ManagerDecision {
 	inventory.Segments = slices.Clone(inventory.Segments)
 	inventory.Required = slices.Clone(inventory.Required)

@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// drawInventory draws a journal with segments in any state, the newest attached, and
-// random recovery points, holds and copies.
+// drawInventory generates a random journal. Its segments are in any state except that the
+// newest is the current one, and it has random recovery points, holds and archived
+// copies.
 func drawInventory(t *rapid.T) recovery.Inventory {
 	states := []recovery.State{recovery.Online, recovery.Saved, recovery.Saved, recovery.Freed, recovery.Partial, recovery.Absent, recovery.StateUnknown}
 	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true}
@@ -35,6 +36,7 @@ func drawInventory(t *rapid.T) recovery.Inventory {
 		inv.Segments = append(inv.Segments, recovery.Segment{ID: recovery.SegmentID{Name: "EMPTY"}, From: recovery.Position(n + 1), To: recovery.Position(n + 1), State: recovery.Empty})
 	}
 	kinds := []recovery.RangeKind{recovery.Restart, recovery.Media, recovery.Published, recovery.Restart, recovery.Media, recovery.UnitOfWork, recovery.Hold}
+	// Use a random part of kinds that always includes its third element.
 	for _, kind := range kinds[rapid.IntRange(0, 2).Draw(t, "first kind"):rapid.IntRange(3, len(kinds)).Draw(t, "last kind")] {
 		inv.Required = append(inv.Required, recovery.RequiredRange{Kind: kind, From: recovery.Position(rapid.IntRange(1, n).Draw(t, kind.String()))})
 	}
@@ -51,14 +53,17 @@ func drawRule(t *rapid.T) recovery.RetentionRule {
 	}
 }
 
-// However the recovery points move and whatever is attached or deleted meanwhile, no plan
-// deletes a segment that DecideAfterImages keeps.
+// DecideAfterImages predicts the most that can be deleted once media images are recorded.
+// However the recovery points then move, and whichever segments are added or deleted, no
+// plan may delete a segment that the prediction keeps.
 func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 	casesWithGain := 0
 	rapid.Check(t, func(t *rapid.T) {
 		inv, rule := drawInventory(t), drawRule(t)
 		bound := Deletable(DecideAfterImages(inv, rule))
 		now := Deletable(recovery.Decide([]recovery.Inventory{inv}, rule).Managers[0])
+		// later is a possible inventory after the images: some eligible segments are
+		// deleted, new segments are added, and the recovery points have advanced.
 		later := inv
 		later.Segments, later.Required = nil, nil
 		for _, s := range inv.Segments {
@@ -101,13 +106,13 @@ func TestDecideAfterImagesIsUpperBound(t *testing.T) {
 	}
 }
 
-func TestDecideAfterImagesKeepsInput(t *testing.T) {
+func TestDecideAfterImagesDoesNotModifyInput(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		inv := drawInventory(t)
 		before := fmt.Sprintf("%+v", inv)
 		DecideAfterImages(inv, drawRule(t))
 		if after := fmt.Sprintf("%+v", inv); after != before {
-			t.Fatalf("%s\nbecame %s", before, after)
+			t.Fatalf("the inventory\n%s\nwas changed to\n%s", before, after)
 		}
 	})
 }

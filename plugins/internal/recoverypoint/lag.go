@@ -21,20 +21,22 @@ func hasRecords(s recovery.Segment) bool {
 	return s.State != recovery.Empty && s.State != recovery.Reuse
 }
 
-// Oldest returns the oldest required range of a kind and the number of segments it lags
-// behind the current one. If the queue manager publishes only the older of its two
-// recovery points, that is taken as the media recovery point, since the restart recovery
-// point is rarely older.
+// Oldest returns the oldest required range of the given kind, which starts at that kind's
+// recovery point. behind is the number of newer segments.
+//
+// Some queue managers publish only the older of their two recovery points, without saying
+// which it is ([recovery.Published]). Oldest takes that as the media recovery point,
+// since the restart recovery point is rarely older.
 func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (required recovery.RequiredRange, behind int, known bool) {
-	for _, n := range inventory.Required {
-		if n.Kind == kind && (!known || n.From < required.From) {
-			required, known = n, true
+	for _, candidate := range inventory.Required {
+		if candidate.Kind == kind && (!known || candidate.From < required.From) {
+			required, known = candidate, true
 		}
 	}
 	if !known && kind == recovery.Media {
-		for _, n := range inventory.Required {
-			if n.Kind == recovery.Published {
-				required, known = n, true
+		for _, candidate := range inventory.Required {
+			if candidate.Kind == recovery.Published {
+				required, known = candidate, true
 			}
 		}
 	}
@@ -47,7 +49,7 @@ func Oldest(inventory recovery.Inventory, kind recovery.RangeKind) (required rec
 }
 
 // UnchangedSince returns the time since which earlier runs have seen a recovery point in
-// its current segment.
+// its current segment. seen lists their observations, oldest first.
 func UnchangedSince(seen []observe.PastPoint, required recovery.RequiredRange) (time.Time, bool) {
 	var since time.Time
 	for i := len(seen) - 1; i >= 0; i-- {
@@ -77,9 +79,9 @@ func FormatAge(d time.Duration) string {
 // maxListed is the number of queues or units of work named in a message.
 const maxListed = 5
 
-// PinFindings reports what holds a lagging recovery point back: units of work for restart
-// recovery, queues for media recovery. pointName is the platform's term, such as "startup
-// recovery point".
+// PinFindings reports what holds a lagging recovery point back. These causes are called
+// pins: units of work for restart recovery, and queues for media recovery. pointName is
+// the platform's term, such as "startup recovery point".
 func PinFindings(target, pointName string, kind recovery.RangeKind, required recovery.RequiredRange, pins []observe.Pin) []finding.Finding {
 	matching := slices.DeleteFunc(slices.Clone(pins), func(p observe.Pin) bool { return p.Kind != kind || p.Segment != required.Name })
 	if len(matching) == 0 {
@@ -92,8 +94,8 @@ func PinFindings(target, pointName string, kind recovery.RangeKind, required rec
 	return []finding.Finding{finding.New(code, "%s: the %s is held at %s by %s", target, pointName, required.Name, strings.Join(names, ", "))}
 }
 
-// listQueues lists queues, deepest first. If there are many, empty ones are only counted,
-// since their images cost nothing.
+// listQueues lists queues, deepest first. If there are more than maxListed, the empty
+// ones are only counted, since recording their images costs almost nothing.
 func listQueues(pins []observe.Pin) []string {
 	slices.SortStableFunc(pins, func(a, b observe.Pin) int { return cmp.Compare(b.Depth, a.Depth) })
 	if len(pins) <= maxListed {

@@ -14,12 +14,15 @@ func TestFormatAge(t *testing.T) {
 		0: "less than a minute", 29 * time.Second: "less than a minute", 31 * time.Second: "1m", 90 * time.Minute: "1h30m", 47 * time.Hour: "47h0m", 50 * time.Hour: "2 days",
 	} {
 		if got := FormatAge(d); got != want {
-			t.Errorf("%s: %q, want %q", d, got, want)
+			t.Errorf("FormatAge(%s) = %q, want %q", d, got, want)
 		}
 	}
 }
 
-// The deepest queues are named; if there are many, empty ones are only counted.
+// A pin is a queue or unit of work that holds a recovery point back. The finding must
+// name only the pins of the right kind in the recovery point's segment, deepest queue
+// first. It names at most five and counts the rest; if there are more than five queues,
+// empty ones are only counted. A depth of -1 means unknown.
 func TestPinFindings(t *testing.T) {
 	queue := func(name string, depth int) observe.Pin {
 		return observe.Pin{Kind: recovery.Media, Segment: "AMQA000003", Description: name, Depth: depth}
@@ -33,7 +36,7 @@ func TestPinFindings(t *testing.T) {
 		kind recovery.RangeKind
 		pins []observe.Pin
 		code finding.Code
-		want string // empty for no finding
+		want string // the list of pins in the finding; empty if there is no finding
 	}{
 		{recovery.Media, []observe.Pin{queue("a", 0), queue("b", 7), unit("u"), inOtherSegment}, finding.PinnedByQueue, "b, a"},
 		{recovery.Media, empty, finding.PinnedByQueue, "e1, e2, e3, e4, e5"},
@@ -53,7 +56,7 @@ func TestPinFindings(t *testing.T) {
 		}
 		want := finding.New(test.code, "QM1: the media recovery point is held at AMQA000003 by %s", test.want)
 		if len(found) != 1 || found[0] != want {
-			t.Errorf("%v\nwant %v", found, want)
+			t.Errorf("findings %v\nwant %v", found, want)
 		}
 	}
 }

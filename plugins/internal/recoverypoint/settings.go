@@ -7,13 +7,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
+// Defaults of the settings behind, not_moving and images_leave_free.
 const (
-	defaultBehind    = 20
+	defaultBehind    = 20 // segments
 	defaultNotMoving = 7 * day
-	defaultLeaveFree = 10
+	defaultLeaveFree = 10 // percent
 )
 
-// Terms holds a platform's terminology for messages and setting descriptions.
+// Terms holds a platform's terminology for messages and setting descriptions. The
+// comments give the values for Multiplatforms as examples.
 type Terms struct {
 	Segment      string // "extent"
 	Current      string // "the current extent"
@@ -21,8 +23,9 @@ type Terms struct {
 	Storage      string // "log file system"
 }
 
-// LagFields returns the settings that control when a lagging recovery point is
-// reported. Platforms measure not_moving differently, so the caller documents it.
+// LagFields returns the settings that control when a lagging recovery point is reported.
+// Each platform measures the age for the not_moving setting differently, so the caller
+// passes that setting's description.
 func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 	return []schema.Field{
 		{Name: "behind", Kind: schema.Int, Default: int64(defaultBehind), Min: 1, Max: 1000000,
@@ -31,8 +34,8 @@ func (t Terms) LagFields(notMovingDoc string) []schema.Field {
 	}
 }
 
-// ImageFields returns the settings for recording media images. recordDoc documents
-// record_images; minLag is the lowest valid value of images_when_behind.
+// ImageFields returns the settings for recording media images. recordDoc is the
+// description of record_images; minLag is the lowest valid value of images_when_behind.
 func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 	return []schema.Field{
 		{Name: "record_images", Kind: schema.Bool, Default: false, Doc: recordDoc},

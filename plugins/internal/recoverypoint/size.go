@@ -13,16 +13,20 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// IBM does not document how much media images write in addition to message bodies. These
+// A media image is a copy of an MQ object that is written to the log. IBM does not
+// document how many bytes images take in addition to the message bodies, so these
 // estimates are deliberately high.
 const (
-	perMessage    = 1 << 10 // message descriptor, transmission header
-	perQueue      = 8 << 10 // the definition and the log records around the image
-	perFile       = 1 << 20 // messages still in memory
-	fixedOverhead = 1 << 20 // channels, processes, the object catalogue, the checkpoint
+	perMessage    = 1 << 10 // message descriptor and transmission header
+	perQueue      = 8 << 10 // the queue's definition and the log records around its image
+	perFile       = 1 << 20 // messages that are in memory but not yet in the queue file
+	fixedOverhead = 1 << 20 // channels, processes, the object catalogue and the checkpoint
 	marginDivisor = 4       // adds 25% for journal entry headers and concurrent puts
-	maxSize       = 1 << 60 // larger than any disk; arithmetic saturates here
-	unknownSize   = int64(-1)
+)
+
+const (
+	maxSize     = 1 << 60   // larger than any disk; sizes are capped at this value
+	unknownSize = int64(-1) // stands for a size that could not be determined
 )
 
 // ImageSize estimates how much recording media images of all objects writes to the log.
@@ -50,8 +54,8 @@ func EstimateImageSize(ctx context.Context, querier mq.Querier, target mq.Target
 		return ImageSize{}, fmt.Errorf("neither queue file sizes (CURFSIZE) nor maximum message lengths (MAXMSGL) are "+
 			"available, and some %ss since the media recovery point are missing or have no size", noun)
 	}
-	bytes = sum(bytes, fixedOverhead, product(int64(len(loads)), perQueue))
-	size := ImageSize{Bytes: sum(bytes, bytes/marginDivisor)}
+	bytes = saturatingSum(bytes, fixedOverhead, saturatingProduct(int64(len(loads)), perQueue))
+	size := ImageSize{Bytes: saturatingSum(bytes, bytes/marginDivisor)}
 	for _, q := range loads {
 		if q.Depth > 0 {
 			size.queues = append(size.queues, q)
@@ -71,15 +75,15 @@ func queueBound(loads []observe.QueueLoad) int64 {
 		}
 		bound := unknownSize
 		if q.FileBytes >= 0 {
-			bound = sum(q.FileBytes, perFile)
+			bound = saturatingSum(q.FileBytes, perFile)
 		}
 		if q.MaxMsgLen >= 0 {
-			bound = minKnown(bound, product(q.Depth, sum(q.MaxMsgLen, perMessage)))
+			bound = minKnown(bound, saturatingProduct(q.Depth, saturatingSum(q.MaxMsgLen, perMessage)))
 		}
 		if bound == unknownSize {
 			return unknownSize
 		}
-		total = sum(total, bound)
+		total = saturatingSum(total, bound)
 	}
 	return total
 }
@@ -99,7 +103,7 @@ func logBound(inventory recovery.Inventory) int64 {
 		if !s.State.Readable() || s.Bytes <= 0 {
 			return unknownSize
 		}
-		total = sum(total, s.Bytes)
+		total = saturatingSum(total, s.Bytes)
 	}
 	return total
 }
@@ -115,9 +119,9 @@ func minKnown(a, b int64) int64 {
 	return min(a, b)
 }
 
-// sum and product saturate at maxSize, so that values reported by a target cannot cause
-// an overflow.
-func sum(parts ...int64) int64 {
+// saturatingSum adds sizes and caps the result at maxSize, so that values reported by a
+// target cannot cause an overflow.
+func saturatingSum(parts ...int64) int64 {
 	total := int64(0)
 	for _, part := range parts {
 		total = min(total+min(part, maxSize), maxSize)
@@ -125,7 +129,8 @@ func sum(parts ...int64) int64 {
 	return total
 }
 
-func product(count, bytes int64) int64 {
+// saturatingProduct multiplies a size and caps the result at maxSize.
+func saturatingProduct(count, bytes int64) int64 {
 	if count == 0 || bytes == 0 {
 		return 0
 	}
@@ -154,9 +159,10 @@ func (s ImageSize) String() string {
 	return text + strings.Join(append(names, countItem(len(s.queues)-len(names), "more queue", "")...), ", ")
 }
 
-// imageSpace is the disk space available for media images, less a reserve. A full disk
-// stops the log and with it the queue manager: IBM i warns (CPF0907) and slows down at
-// 90%, and on Multiplatforms the next extent cannot be formatted (AMQ6708).
+// imageSpace is the disk space available for media images, less a reserve. The reserve is
+// needed because a full disk stops the log and with it the queue manager. IBM i warns
+// (CPF0907) and slows down when the disk is 90% full. On Multiplatforms, the next extent
+// cannot be formatted (AMQ6708).
 type imageSpace struct {
 	observe.PoolSpace
 	reserve int64 // bytes that must stay free

@@ -11,6 +11,9 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// queueBound limits each queue by its file size plus 1 MB, or by its depth times the
+// maximum message length plus 1024 bytes, whichever is smaller. A value of -1 means
+// unknown.
 func TestQueueBound(t *testing.T) {
 	tests := []struct {
 		name  string
@@ -22,16 +25,18 @@ func TestQueueBound(t *testing.T) {
 		{"bounded by the maximum message length", []observe.QueueLoad{{Depth: 2, FileBytes: 8 << 20, MaxMsgLen: 1000}}, 2 * 2024},
 		{"maximum message length unknown", []observe.QueueLoad{{Depth: 2, FileBytes: 0, MaxMsgLen: -1}}, 1 << 20},
 		{"two queues", []observe.QueueLoad{{Depth: 1, FileBytes: -1, MaxMsgLen: 0}, {Depth: 1, FileBytes: -1, MaxMsgLen: 76}}, 2124},
-		{"one without size information", []observe.QueueLoad{{Depth: 1, FileBytes: 1, MaxMsgLen: 1}, {Depth: 1, FileBytes: -1, MaxMsgLen: -1}}, unknownSize},
+		{"one of two queues has no size information", []observe.QueueLoad{{Depth: 1, FileBytes: 1, MaxMsgLen: 1}, {Depth: 1, FileBytes: -1, MaxMsgLen: -1}}, unknownSize},
 		{"overflow", []observe.QueueLoad{{Depth: 1 << 62, FileBytes: -1, MaxMsgLen: 1 << 62}, {Depth: 3, FileBytes: -1, MaxMsgLen: 1 << 61}}, maxSize},
 	}
 	for _, test := range tests {
 		if got := queueBound(test.loads); got != test.want {
-			t.Errorf("%s: %d, want %d", test.name, got, test.want)
+			t.Errorf("%s: queueBound = %d, want %d", test.name, got, test.want)
 		}
 	}
 }
 
+// logBound adds up the segments from the media recovery point, which is in the second
+// segment. The segments have 1, 2, 4, ... bytes, so the sum shows which were counted.
 func TestLogBound(t *testing.T) {
 	segments := func(states ...recovery.State) []recovery.Segment {
 		var list []recovery.Segment
@@ -50,12 +55,12 @@ func TestLogBound(t *testing.T) {
 		{"older segments are ignored", recovery.Inventory{Segments: segments(recovery.Absent, recovery.Online, recovery.Current), Required: media}, 2 + 4},
 		{"missing segment", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Absent, recovery.Current), Required: media}, unknownSize},
 		{"segment with freed storage", recovery.Inventory{Segments: segments(recovery.Saved, recovery.Freed, recovery.Current), Required: media}, unknownSize},
-		{"one has no size", recovery.Inventory{Segments: []recovery.Segment{{From: 2, State: recovery.Current}}, Required: media}, unknownSize},
-		{"no media point", recovery.Inventory{Segments: segments(recovery.Current), Required: media[1:]}, unknownSize},
+		{"a segment has no size", recovery.Inventory{Segments: []recovery.Segment{{From: 2, State: recovery.Current}}, Required: media}, unknownSize},
+		{"no media recovery point", recovery.Inventory{Segments: segments(recovery.Current), Required: media[1:]}, unknownSize},
 	}
 	for _, test := range tests {
 		if got := logBound(test.inv); got != test.want {
-			t.Errorf("%s: %d, want %d", test.name, got, test.want)
+			t.Errorf("%s: logBound = %d, want %d", test.name, got, test.want)
 		}
 	}
 }
@@ -73,7 +78,7 @@ func TestImageSizeString(t *testing.T) {
 		7: "up to 1.5 MiB uncompressed (estimate); 7 queues hold messages: A (depth 9), B (depth 8), C (depth 7), D (depth 6), E (depth 5), 2 more queues",
 	} {
 		if got := (ImageSize{3 << 19, queues(n)}).String(); got != want {
-			t.Errorf("%s\nwant %s", got, want)
+			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
 }
@@ -82,22 +87,23 @@ func TestArithmeticSaturates(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		number := rapid.Int64Range(0, 1<<63-1)
 		a, b := number.Draw(t, "a"), number.Draw(t, "b")
-		if got := sum(a, b); got < min(a, maxSize) || got > maxSize {
-			t.Fatalf("sum %d", got)
+		if got := saturatingSum(a, b); got < min(a, maxSize) || got > maxSize {
+			t.Fatalf("saturatingSum = %d, which is out of range", got)
 		}
-		if got := product(a, b); got < 0 || got > max(maxSize, a, b) || a > 0 && got < min(b, maxSize) {
-			t.Fatalf("product %d", got)
+		if got := saturatingProduct(a, b); got < 0 || got > max(maxSize, a, b) || a > 0 && got < min(b, maxSize) {
+			t.Fatalf("saturatingProduct = %d, which is out of range", got)
 		}
 	})
 }
 
+// Each size is formatted by humanize.Bytes, which rounds down, and by BytesRoundedUp.
 func TestByteRounding(t *testing.T) {
 	for bytes, want := range map[int64][2]string{
 		0: {"0 B", "0 B"}, 1023: {"1023 B", "1023 B"}, 1024: {"1.0 KiB", "1.0 KiB"}, 1025: {"1.0 KiB", "1.1 KiB"},
 		1<<20 - 1: {"1023.9 KiB", "1024.0 KiB"}, 1 << 20: {"1.0 MiB", "1.0 MiB"}, 30 << 30: {"30.0 GiB", "30.0 GiB"}, maxSize: {"1048576.0 TiB", "1048576.0 TiB"},
 	} {
 		if got := [2]string{humanize.Bytes(bytes), BytesRoundedUp(bytes)}; got != want {
-			t.Errorf("%d: %v, want %v", bytes, got, want)
+			t.Errorf("%d bytes are formatted as %v, want %v", bytes, got, want)
 		}
 	}
 }
