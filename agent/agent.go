@@ -36,7 +36,7 @@ type Agent struct {
 
 // StopTimeoutError means that runs were still in progress when the stop timeout expired.
 type StopTimeoutError struct {
-	Runs    []string // task and key
+	Runs    []string // one entry for each run: the task name and the run's key
 	Timeout time.Duration
 }
 
@@ -49,8 +49,9 @@ func (e *StopTimeoutError) Error() string {
 // Serve logs the schedules and runs the tasks until ctx is cancelled. Runs in progress
 // may then finish their current action.
 //
-// It returns a [*StopTimeoutError] if they do not finish in time, or an error if the
-// ledger cannot be read at startup. Any other failure is logged and affects only one run.
+// Serve returns a [*StopTimeoutError] if those runs do not finish in time, or another
+// error if the ledger cannot be read at startup. Any other failure is logged and affects
+// only one run.
 func (a *Agent) Serve(ctx context.Context) error {
 	h := newHandler(a)
 	entries, err := h.loadEntries(ctx)
@@ -62,7 +63,7 @@ func (a *Agent) Serve(ctx context.Context) error {
 	go func() {
 		defer close(done)
 		schedule.Loop(ctx, entries, a.Clock, h)
-		h.writes.Wait()
+		h.pendingWrites.Wait()
 	}()
 	<-ctx.Done()
 	a.Log.Info("agent stopping", "why", context.Cause(ctx), "runs", strings.Join(h.activeRuns(), ", "))
@@ -124,7 +125,8 @@ type ScheduledRun struct {
 // returns. If the process dies, its claims expire after [LeaseTTL].
 type Runner func(ctx context.Context, scheduled ScheduledRun) (record.Record, error)
 
-// LeaseTTL is how long a claim lasts unless it is renewed.
+// LeaseTTL is how long a claim, which the ledger stores as a lease on the target, lasts
+// unless it is renewed.
 const LeaseTTL = 2 * time.Minute
 
 // Ledger is the part of [ledger.Ledger] that the agent uses.
@@ -136,8 +138,8 @@ type Ledger interface {
 	RecordMissed(ctx context.Context, scheduled ledger.ScheduledRun, reason string) error
 }
 
-// lateTolerance is how late a run may start and still count as on time. The loop reads
-// the clock once a minute.
+// lateTolerance is how late a run may start and still count as on time. It allows for
+// [schedule.Loop] reading the clock only once a minute.
 const lateTolerance = 2 * time.Minute
 
 func (t Task) newScheduledRun(due schedule.Due, now time.Time) ScheduledRun {

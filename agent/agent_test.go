@@ -17,15 +17,18 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// checkLines compares got with the wanted lines. The tests in this file start at
-// 2000-01-01 00:00 UTC on a fake clock and compare two kinds of line:
+// checkLines compares got with the wanted lines. The tests in this file use the helpers
+// in helpers_test.go, start at 2000-01-01 00:00 UTC on a fake clock, and compare two
+// kinds of line:
 //
-//   - fakeRunner.runs has one for each run that started, such as "01T05:30:00
+//   - fakeRunner.runs has a line for each run that started, such as "01T05:30:00
 //     2000-01-01T03:00 late 2h30m0s coalesced": the day of the month and time of the
-//     start, the run's key (its scheduled time), any delay, and "coalesced" if it
+//     start, the run's key (its scheduled time), any delay, and "coalesced" if the run
 //     replaces earlier missed runs.
-//   - ledgerRows has one for each run in the ledger, such as "2000-01-01T01:00 done
-//     planned": the key, the state, and the outcome or the reason why the run was missed.
+//   - ledgerRows returns a line for each run in the ledger, such as "2000-01-01T01:00
+//     done planned": the key, the state, and the outcome or the reason why the run was
+//     missed. "missed missed" is a run that was due while the agent was down, and "missed
+//     overlapped" is a run that was due while another was in progress.
 func checkLines(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -40,7 +43,7 @@ func TestOneRunPerNight(t *testing.T) {
 timezone = "Europe/Berlin"
 jitter = "10m"`)
 	runner := &fakeRunner{duration: time.Minute}
-	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		days := 366
 		if testing.Short() {
 			days = 100 // includes the clock change in March
@@ -96,6 +99,9 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	})
 }
 
+// The agent is down during the runs at 02:00 and 03:00. When it starts again at 05:30, it
+// catches up on the newer run if the schedule allows that, and records the rest as
+// missed.
 func TestMissedRuns(t *testing.T) {
 	const times = `cron = "0 1,2,3 * * *"
 timezone = "UTC"
@@ -104,10 +110,10 @@ catch_up_within = `
 		schedule   string
 		runs, rows []string
 	}{
-		"caught up once": {times + `"3h"`,
+		"newest missed run is within the catch-up window": {times + `"3h"`,
 			[]string{"01T01:00:00 2000-01-01T01:00", "01T05:30:00 2000-01-01T03:00 late 2h30m0s coalesced", "02T01:00:00 2000-01-02T01:00"},
 			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 done planned", "2000-01-02T01:00 done planned"}},
-		"too late": {times + `"2h"`,
+		"newest missed run is too old to catch up": {times + `"2h"`,
 			[]string{"01T01:00:00 2000-01-01T01:00", "02T01:00:00 2000-01-02T01:00"},
 			[]string{"2000-01-01T01:00 done planned", "2000-01-01T02:00 missed missed", "2000-01-01T03:00 missed missed", "2000-01-02T01:00 done planned"}},
 		"catch-up disabled": {`cron = "0 1,2,3 * * *"
@@ -119,7 +125,7 @@ catch_up = "skip"`,
 		t.Run(name, func(t *testing.T) {
 			tasks := nightlyTasks(t, test.schedule)
 			runner := &fakeRunner{duration: time.Minute}
-			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 				serveFor := func(d time.Duration) {
 					if err := serve(t, d, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 						t.Error(err)
@@ -138,13 +144,14 @@ catch_up = "skip"`,
 	}
 }
 
-// Only the newest of many missed runs are recorded.
-func TestManyMissed(t *testing.T) {
+// After the agent was down for a day, only the newest maxRecordedSkips of the missed runs
+// are recorded.
+func TestOnlyNewestMissedRunsAreRecorded(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "* * * * *"
 timezone = "UTC"
 catch_up_within = "1h"`)
 	runner := &fakeRunner{duration: time.Second}
-	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		a := &Agent{Tasks: tasks, Ledger: db, Run: runner.run}
 		for range 2 {
 			if err := serve(t, 80*time.Second, a); err != nil {
@@ -156,11 +163,14 @@ catch_up_within = "1h"`)
 		// The rows are the first run, the recorded skips, the catch-up run and the next
 		// regular run.
 		if len(rows) != 1+maxRecordedSkips+1+1 || !strings.HasSuffix(rows[1], "missed missed; earlier runs were skipped too") || !strings.HasSuffix(rows[2], "missed missed") {
-			t.Errorf("%d rows, the first %q", len(rows), rows[:min(3, len(rows))])
+			t.Errorf("got %d ledger rows starting with %q; want maxRecordedSkips+3 "+
+				"rows, of which the second mentions earlier skipped runs", len(rows), rows[:min(3, len(rows))])
 		}
 	})
 }
 
+// Runs are due every 5 minutes but take 12. The overlap setting "skip" drops the runs
+// that are due meanwhile, and "queue" starts the newest of them afterwards.
 func TestOverlap(t *testing.T) {
 	const times = `cron = "0,5,10 1 * * *"
 timezone = "UTC"
@@ -176,7 +186,7 @@ overlap = `
 		t.Run(overlap, func(t *testing.T) {
 			tasks := nightlyTasks(t, times+`"`+overlap+`"`)
 			runner := &fakeRunner{duration: 12 * time.Minute}
-			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 				if err := serve(t, 2*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 					t.Error(err)
 				}
@@ -193,7 +203,7 @@ func TestRunRepeatedAfterCrash(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
 	runner := &fakeRunner{name: "old", duration: time.Minute, keepsLeases: true}
-	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		if err := serve(t, time.Hour+time.Minute+10*time.Second, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 			t.Error(err)
 		}
@@ -207,8 +217,9 @@ timezone = "UTC"`)
 	})
 }
 
-// A lease left by a dead process only delays the run. A lease that stays held makes the
-// agent record the run as missed.
+// A manual run (the holder "hand") takes the target's lease one second before the
+// scheduled run. If the lease expires soon, as that of a dead process does, the scheduled
+// run is only delayed. If the lease stays held, the agent records the run as missed.
 func TestTargetLocked(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
@@ -216,12 +227,12 @@ timezone = "UTC"`)
 		leaseTTL   time.Duration
 		runs, rows []string
 	}{
-		"by a dead process": {time.Minute, []string{"01T01:02:01 2000-01-01T01:00 late 2m1s"}, []string{"2000-01-01T01:00 done planned"}},
-		"by a live process": {time.Hour, nil, []string{"2000-01-01T01:00 missed overlapped: held by hand until 2000-01-01T01:59:59Z"}},
+		"lease of a dead process expires":    {time.Minute, []string{"01T01:02:01 2000-01-01T01:00 late 2m1s"}, []string{"2000-01-01T01:00 done planned"}},
+		"lease of a live process stays held": {time.Hour, nil, []string{"2000-01-01T01:00 missed overlapped: held by hand until 2000-01-01T01:59:59Z"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runner := &fakeRunner{}
-			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 				time.AfterFunc(time.Hour-time.Second, func() {
 					_, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Holder: "hand", TTL: test.leaseTTL})
 					if err != nil {
@@ -238,13 +249,13 @@ timezone = "UTC"`)
 	}
 }
 
-// If one of two targets has a stale lease, the other runs at once and the locked one
-// later, each exactly once.
+// If one of two targets has a lease left by a dead process, the task runs on the free
+// target at once and on the locked target later, exactly once on each.
 func TestOneOfTwoTargetsLocked(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	runner := &fakeRunner{duration: time.Second}
-	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		time.AfterFunc(time.Hour-time.Second, func() {
 			if _, err := db.Claim(t.Context(), ledger.ScheduledRun{Target: "STOCK", Task: "nightly/receivers", Holder: "hand", TTL: LeaseTTL}); err != nil {
 				t.Error(err)
@@ -260,39 +271,41 @@ timezone = "UTC"`, orders, mq.Target{Name: "STOCK", Platform: mq.IBMi})
 	})
 }
 
-// When stopped during a run, Serve waits for it and names it if it does not end in time.
+// The agent is stopped at 01:10, during a run that began at 01:00. Serve waits up to
+// DefaultStopTimeout for the run, and names the run in its error if it does not end in
+// time.
 func TestStop(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"`)
 	cause := errors.New("terminated")
 	for name, test := range map[string]struct {
-		duration      time.Duration
-		ignoresCancel bool
-		endTime       string
-		want          string
+		duration      time.Duration // of the run
+		ignoresCancel bool          // the run is in an action that cannot be interrupted
+		endTime       string        // when Serve returns
+		wantErr       string
 	}{
-		"between actions":  {time.Hour, false, "01:10:01", "<nil>"},
-		"during an action": {10*time.Minute + 20*time.Second, true, "01:10:20", "<nil>"},
+		"stop arrives between actions":  {time.Hour, false, "01:10:01", "<nil>"},
+		"stop arrives during an action": {10*time.Minute + 20*time.Second, true, "01:10:20", "<nil>"},
 		"action never ends": {2 * time.Hour, true, "01:11:00", "runs still in progress 1m0s after the stop request: nightly/receivers " +
 			"2000-01-01T01:00; the next run reconciles their unfinished actions from the ledger"},
-		"ends just in time": {10*time.Minute + 59*time.Second, true, "01:10:59", "<nil>"},
+		"action ends just before the stop timeout": {10*time.Minute + 59*time.Second, true, "01:10:59", "<nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runner := &fakeRunner{duration: test.duration, ignoresCancel: test.ignoresCancel}
-			withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+			withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 				var logs logBuffer
 				ctx, stop := context.WithCancelCause(t.Context())
 				time.AfterFunc(time.Hour+10*time.Minute, func() { stop(cause) })
 				a := &Agent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger(), Clock: schedule.SystemClock()}
 				err := a.Serve(ctx)
-				if got := time.Now().UTC().Format(time.TimeOnly); got != test.endTime || fmt.Sprint(err) != test.want {
-					t.Errorf("ended at %s with %v", got, err)
+				if got := time.Now().UTC().Format(time.TimeOnly); got != test.endTime || fmt.Sprint(err) != test.wantErr {
+					t.Errorf("Serve returned at %s with error %v, want %s and %s", got, err, test.endTime, test.wantErr)
 				}
 				if len(logs.lines("agent stopping", "why=terminated", `runs="nightly/receivers 2000-01-01T01:00"`)) != 1 {
-					t.Errorf("log: %q", logs.lines())
+					t.Errorf("want one \"agent stopping\" line that names the run, got log %q", logs.lines())
 				}
 				if !test.ignoresCancel && len(logs.lines("level=WARN", "run stopped", "context canceled: terminated")) != 1 {
-					t.Errorf("log: %q", logs.lines())
+					t.Errorf("want one \"run stopped\" warning, got log %q", logs.lines())
 				}
 				time.Sleep(3 * time.Hour) // let the stuck run end; synctest fails if goroutines remain
 			})
@@ -300,12 +313,12 @@ timezone = "UTC"`)
 	}
 }
 
-// A panic affects only one run.
-func TestPanic(t *testing.T) {
+// A run that panics is logged as an error, and the next run still happens.
+func TestPanicAffectsOnlyOneRun(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1,2 * * *"
 timezone = "UTC"`)
 	runner := &fakeRunner{}
-	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
 		a := &Agent{Tasks: tasks, Ledger: db, Log: logs.logger(), Run: func(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 			if strings.HasSuffix(scheduled.Key, "T01:00") {
@@ -318,23 +331,24 @@ timezone = "UTC"`)
 		}
 		checkLines(t, runner.runs, "01T02:00:00 2000-01-01T02:00")
 		if len(logs.lines("level=ERROR", "run panicked", "policy=nightly", "target=ORDERS", "task=receivers", "key=2000-01-01T01:00", "no such queue manager")) != 1 {
-			t.Errorf("log: %q", logs.lines())
+			t.Errorf("want one \"run panicked\" line, got log %q", logs.lines())
 		}
 	})
 }
 
+// A run that exceeds the schedule's timeout is cancelled and logged as failed.
 func TestRunTimeout(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 1 * * *"
 timezone = "UTC"
 timeout = "20m"`)
 	runner := &fakeRunner{duration: time.Hour}
-	withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 		var logs logBuffer
 		if err := serve(t, 3*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run, Log: logs.logger()}); err != nil {
 			t.Error(err)
 		}
 		if len(logs.lines("level=ERROR", "run failed", "dur=20m1s", "the run exceeded the schedule's timeout of 20m0s")) != 1 {
-			t.Errorf("log: %q", logs.lines())
+			t.Errorf("want one \"run failed\" line that names the timeout, got log %q", logs.lines())
 		}
 	})
 }
@@ -348,12 +362,13 @@ timezone = "UTC"`)
 	}
 	err := serve(t, time.Hour, &Agent{Tasks: tasks, Ledger: runner.db, Run: runner.run})
 	if err == nil || !strings.Contains(err.Error(), "reading the run history of nightly/receivers on ibmi/ORDERS") {
-		t.Error(err)
+		t.Errorf("Serve returned %v, want an error about reading the run history", err)
 	}
 }
 
-// Tasks that apply on one target at the same time run one after the other.
-// Dry runs do not wait.
+// Three tasks in apply mode that are due on one target at the same time run one after the
+// other. Dry runs do not wait. Each run takes 10 minutes, and the table lists the minute
+// at which each task starts.
 func TestSimultaneousTasks(t *testing.T) {
 	for mode, starts := range map[string][]string{"apply": {"00", "10", "20"}, "plan": {"00", "00", "00"}} {
 		var tasks []Task
@@ -364,7 +379,7 @@ func TestSimultaneousTasks(t *testing.T) {
 			tasks, want = append(tasks, task), append(want, "01T02:"+start+":00 2000-01-01T02:00")
 		}
 		runner := &fakeRunner{duration: 10 * time.Minute}
-		withLedger(t, tasks, runner, func(t *testing.T, db *ledger.Ledger) {
+		withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
 			if err := serve(t, 12*time.Hour, &Agent{Tasks: tasks, Ledger: db, Run: runner.run}); err != nil {
 				t.Error(err)
 			}

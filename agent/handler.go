@@ -16,17 +16,23 @@ import (
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
-// handler implements [schedule.Handler].
+// handler implements [schedule.Handler]: it executes the runs that [schedule.Loop]
+// starts, and records the runs that the loop skips (see history.go).
+//
+// A run is identified by its key, which is derived from its scheduled time. Two kinds of
+// lock keep runs on one target apart: a lease in the ledger excludes other processes and
+// expires after [LeaseTTL], and targetLocks makes the tasks of this agent wait for each
+// other.
 type handler struct {
 	*Agent
-	tasks       map[string]Task
-	unfinished  map[string][]string            // by task: keys of runs that were unfinished at startup
-	targetLocks map[string]*semaphore.Weighted // by target: held during an apply
-	writes      sync.WaitGroup                 // pending ledger writes
+	tasks         map[string]Task                // by task name
+	unfinished    map[string][]string            // by task name: keys of the runs that were unfinished at startup
+	targetLocks   map[string]*semaphore.Weighted // by target name: held during a run in apply mode
+	pendingWrites sync.WaitGroup                 // goroutines that record skipped runs in the ledger
 
 	mu            sync.Mutex
 	active        []string                 // runs in progress, as "task key"
-	skipsRecorded map[string]chan struct{} // by task: closed when its skipped runs are in the ledger
+	skipsRecorded map[string]chan struct{} // by task name: closed when the task's skipped runs are in the ledger
 }
 
 func newHandler(a *Agent) *handler {
@@ -142,13 +148,13 @@ func (h *handler) runOnce(ctx context.Context, scheduled ScheduledRun) record.Re
 // An on-time run that has appeared in the ledger since startup is not retried: another
 // agent is executing it or has recorded it as missed.
 func (h *handler) shouldRetry(ctx context.Context, scheduled ScheduledRun, rec record.Record) bool {
-	late := scheduled.Late > 0 || slices.Contains(h.unfinished[scheduled.Task.Name()], scheduled.Key)
+	lateOrResumed := scheduled.Late > 0 || slices.Contains(h.unfinished[scheduled.Task.Name()], scheduled.Key)
 	return ctx.Err() == nil && slices.ContainsFunc(lockedTargets(rec), func(s record.Skipped) bool {
-		return late || !h.isRecorded(ctx, scheduled, s.Target)
+		return lateOrResumed || !h.isRecorded(ctx, scheduled, s.Target)
 	})
 }
 
-// isRecorded reports whether the ledger has the run for a target.
+// isRecorded reports whether the ledger has a row for the scheduled run on a target.
 func (h *handler) isRecorded(ctx context.Context, scheduled ScheduledRun, target string) bool {
 	rows, err := h.Ledger.ScheduledRuns(ctx, target, scheduled.Task.Name(), keySearchLimit)
 	return err == nil && slices.ContainsFunc(rows, func(row ledger.ScheduledRunStatus) bool { return row.Key == scheduled.Key })
@@ -160,8 +166,9 @@ func (h *handler) OnPanic(due schedule.Due, err error) {
 	h.Log.Error("run panicked; this is a bug in mqhk", append(t.logAttrs(), "key", due.Occurrence.Key, "err", err)...)
 }
 
-// lockedTargets returns the targets that a run skipped because they were locked, as
-// opposed to those on which the same scheduled run had already completed.
+// lockedTargets returns the targets that a run skipped because another process held their
+// lease. It omits the targets that were skipped because the same scheduled run had
+// already completed on them.
 func lockedTargets(rec record.Record) []record.Skipped {
 	return slices.DeleteFunc(slices.Clone(rec.Run.Skipped), func(s record.Skipped) bool { return s.AlreadyRun })
 }

@@ -26,10 +26,11 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// orders is the default target of the tests: a queue manager on IBM i.
 var orders = mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 
-// nightlyTasks returns the single task "nightly/receivers" with the given schedule block
-// body.
+// nightlyTasks returns the single task "nightly/receivers". schedule is the HCL body of
+// its schedule block. If no targets are given, the task runs on orders.
 func nightlyTasks(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "nightly.hcl")
@@ -73,13 +74,14 @@ func openLedger(t *testing.T, dir string) *ledger.Ledger {
 	return db
 }
 
-// fakeRunner claims targets like a real Runner and then only waits.
+// fakeRunner provides a [Runner], its method run, that claims the targets in the ledger
+// as a real Runner does and then only waits.
 type fakeRunner struct {
 	db            *ledger.Ledger
-	name          string
-	duration      time.Duration
-	ignoresCancel bool
-	keepsLeases   bool // simulates a crash
+	name          string        // recorded as the holder of the leases
+	duration      time.Duration // of each run
+	ignoresCancel bool          // a cancelled run still takes the full duration
+	keepsLeases   bool          // the leases are never released, as after a crash
 
 	mu   sync.Mutex
 	runs []string // one line per run; see recordStart
@@ -203,7 +205,7 @@ func serve(t *testing.T, duration time.Duration, a *Agent) error {
 
 // withLedger calls test with a new ledger, which the runner also uses. It runs under
 // synctest, so the clock is fake and starts at 2000-01-01 00:00 UTC.
-func withLedger(t *testing.T, tasks []Task, runner *fakeRunner, test func(*testing.T, *ledger.Ledger)) {
+func withLedger(t *testing.T, runner *fakeRunner, test func(*testing.T, *ledger.Ledger)) {
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
@@ -230,7 +232,8 @@ func ledgerRows(t *testing.T, db *ledger.Ledger, target string) []string {
 	return lines
 }
 
-// fakeLedger is a read-only Ledger with fixed rows by target.
+// fakeLedger is a Ledger with fixed rows by target name. Reading an unknown target fails,
+// and so does every write.
 type fakeLedger map[string][]ledger.ScheduledRunStatus
 
 func (l fakeLedger) ScheduledRuns(_ context.Context, target, _ string, _ int) ([]ledger.ScheduledRunStatus, error) {

@@ -10,12 +10,18 @@ import (
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
+// This file reads and writes the run history in the ledger, which has one row for each
+// scheduled run and target. A run is identified by its key, which is derived from its
+// scheduled time. A process claims a run by writing its row before executing it. A run that
+// is skipped gets a row in the state "missed".
+
 const (
 	// historyRows is the number of ledger rows searched for the latest run. Rows written
 	// while the clock was ahead are ignored.
 	historyRows = 100
-	// keySearchLimit is the number of recent occurrences or ledger rows searched for a
-	// key. A run is normally claimed before the next one is due.
+	// keySearchLimit is the number of recent scheduled times or ledger rows that are
+	// searched for a run's key. A few are enough, because a run is normally claimed
+	// before the next run is due.
 	keySearchLimit = 64
 )
 
@@ -23,13 +29,15 @@ const (
 type taskHistory struct {
 	// last is the scheduled time up to which runs were executed or recorded as missed on
 	// all targets, ignoring targets that have no rows in the ledger. It is zero if no
-	// target has any, in which case nothing was missed.
+	// target has a row, in which case no run counts as missed.
 	last time.Time
 	// unfinished holds the keys of runs that were started but did not end. Another agent
 	// is executing them, or their process died.
 	unfinished []string
 }
 
+// loadHistory reads the task's latest run on each of its targets. It ignores rows dated
+// after now.
 func (t Task) loadHistory(ctx context.Context, db Ledger, now time.Time) (taskHistory, error) {
 	var history taskHistory
 	for _, target := range t.Targets {
@@ -74,13 +82,13 @@ func handledUntil(sched schedule.Schedule, row ledger.ScheduledRunStatus) time.T
 	return at
 }
 
-// maxRecordedSkips limits how many skipped runs are recorded, newest first. Each costs a
-// durable ledger write per target.
+// maxRecordedSkips limits how many runs of a series of skipped runs are recorded; the
+// newest are chosen. Each run costs a durable ledger write per target.
 const maxRecordedSkips = 100
 
-// OnSkip records skipped runs in the ledger, in order and in the background, since the
-// loop must not block. The task's next run waits for the writes (see
-// [handler.waitForSkips]), so its newest ledger row is always its newest run.
+// OnSkip records skipped runs in the ledger, in order and in the background, since
+// [schedule.Loop] must not be blocked. The task's next run waits for the writes (see
+// [handler.waitForSkips]), so the task's newest ledger row is always its newest run.
 func (h *handler) OnSkip(skipped schedule.Skipped) {
 	t := h.tasks[skipped.Entry]
 	first, last := skipped.Occurrences[0], skipped.Occurrences[len(skipped.Occurrences)-1]
@@ -89,7 +97,7 @@ func (h *handler) OnSkip(skipped schedule.Skipped) {
 	defer h.mu.Unlock()
 	previous, done := h.skipsRecorded[skipped.Entry], make(chan struct{})
 	h.skipsRecorded[skipped.Entry] = done
-	h.writes.Go(func() {
+	h.pendingWrites.Go(func() {
 		defer close(done)
 		if previous != nil {
 			<-previous
@@ -142,10 +150,11 @@ func (h *handler) waitForSkips(ctx context.Context, entry string) bool {
 }
 
 // recordMissedOnLockedTargets records the run as missed on the targets that another
-// process kept locked. If that process executed this same run, the ledger already has it
-// and is unchanged. A run that failed before claiming any target is not recorded as
-// missed, so an agent that starts within the schedule's catch_up_within setting retries
-// it.
+// process kept locked. If that process executed the same scheduled run, the ledger
+// already has a row for the run and is not changed.
+//
+// A run that failed before claiming any target is not recorded as missed. An agent that
+// starts within the schedule's catch_up_within setting therefore retries that run.
 func (h *handler) recordMissedOnLockedTargets(ctx context.Context, scheduled ScheduledRun, rec record.Record) {
 	for _, s := range lockedTargets(rec) {
 		h.recordMissed(ctx, scheduled.Task, s.Target, scheduled.Key, fmt.Sprintf("%s: %.200s", schedule.Overlapped, s.Reason))

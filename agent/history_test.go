@@ -11,8 +11,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// If a run is claimed before the next one is due, its scheduled time can be recovered
-// from its key, in any zone and across clock changes.
+// A run's key is derived from its scheduled time, but its ledger row stores only the time
+// at which the run was claimed (started). If the claim precedes the next run,
+// handledUntil recovers the scheduled time from the key, in any zone and across clock
+// changes. A run that never ended is due again.
 func TestHandledUntil(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		expression := rapid.SampledFrom([]string{"30 2 * * *", "0 0 * * *", "*/20 * * * *", "15 1,2,3 * * *", "0 3 * * 0", "@every 90m", "0 0 29 2 *", "* * * * *"}).Draw(t, "cron")
@@ -21,7 +23,7 @@ func TestHandledUntil(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// a time from 2010 to 2030
+		// from is a time between 2010 and 2030.
 		from := time.Unix(rapid.Int64Range(1262304000, 1893456000).Draw(t, "from"), 0)
 		occurrence, ok := sched.Next(from)
 		next, more := sched.Next(occurrence.At)
@@ -35,15 +37,18 @@ func TestHandledUntil(t *testing.T) {
 		}
 		row.State = ledger.StateRunning
 		if again, _ := sched.Next(handledUntil(sched, row)); again.Key != occurrence.Key {
-			t.Errorf("%s %s: %s never ended, and %s is next", expression, zone, occurrence.Key, again.Key)
+			t.Errorf("%s %s: run %s never ended and should be due again, but the next run is %s", expression, zone, occurrence.Key, again.Key)
 		}
 	})
 }
 
+// loadHistory finds the scheduled time up to which a task was handled on both of its
+// targets, ORDERS and STOCK, and any run that never ended. The task runs daily at 01:00,
+// and the current time is 4 January 2000.
 func TestLoadHistory(t *testing.T) {
 	at := func(day, hour int) time.Time { return time.Date(2000, 1, day, hour, 0, 0, 0, time.UTC) }
-	row := func(key string, at time.Time, state string) ledger.ScheduledRunStatus {
-		return ledger.ScheduledRunStatus{Key: key, At: at, State: state}
+	row := func(key string, claimed time.Time, state string) ledger.ScheduledRunStatus {
+		return ledger.ScheduledRunStatus{Key: key, At: claimed, State: state}
 	}
 	done := row("2000-01-03T01:00", at(3, 1), ledger.StateDone)
 	for name, test := range map[string]struct {
@@ -51,13 +56,13 @@ func TestLoadHistory(t *testing.T) {
 		last       time.Time
 		unfinished string
 	}{
-		"no history":                {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
-		"a new target":              {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
-		"one is behind":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
-		"clock was ahead":           {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
-		"only rows from the future": {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
-		"schedule has changed":      {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},
-		"run never ended":           {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
+		"no history":                                             {fakeLedger{"ORDERS": {}, "STOCK": {}}, time.Time{}, ""},
+		"a target without rows is ignored":                       {fakeLedger{"ORDERS": {done}, "STOCK": {}}, at(3, 1), ""},
+		"the target that is furthest behind decides":             {fakeLedger{"ORDERS": {done}, "STOCK": {row("2000-01-02T01:00", at(2, 5), ledger.StateMissed)}}, at(2, 1), ""},
+		"a row from the future is ignored":                       {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone), done}, "STOCK": {}}, at(3, 1), ""},
+		"only rows from the future":                              {fakeLedger{"ORDERS": {row("2099-01-01T01:00", time.Date(2099, 1, 1, 1, 0, 0, 0, time.UTC), ledger.StateDone)}, "STOCK": {}}, time.Time{}, ""},
+		"a key from an old schedule gives the time of the claim": {fakeLedger{"ORDERS": {row("2000-01-03T01:17", at(3, 2), ledger.StateDone)}, "STOCK": {}}, at(3, 2), ""},
+		"run never ended":                                        {fakeLedger{"ORDERS": {row("2000-01-03T01:00", at(3, 1), ledger.StateRunning)}, "STOCK": {}}, at(3, 1).Add(-1), "2000-01-03T01:00"},
 	} {
 		sched, err := schedule.Parse("0 1 * * *", "UTC")
 		if err != nil {
@@ -72,7 +77,7 @@ func TestLoadHistory(t *testing.T) {
 			unfinished = history.unfinished[0]
 		}
 		if err != nil || !history.last.Equal(test.last) || unfinished != test.unfinished || len(history.unfinished) > 1 {
-			t.Errorf("%s: last %s, unfinished %q, %v", name, history.last, history.unfinished, err)
+			t.Errorf("%s: got last %s, unfinished %q, error %v; want last %s, unfinished %q", name, history.last, history.unfinished, err, test.last, test.unfinished)
 		}
 	}
 }

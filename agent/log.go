@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// runResult is the result of one scheduled run, as it is logged.
 type runResult struct {
 	record  record.Record
 	err     error

@@ -74,12 +74,13 @@ policy "late" {
 	checkGolden(t, "log.txt", strings.ReplaceAll(logs.text.String(), dir, ""))
 }
 
-// cannedResults returns one result of each kind, by run key.
+// cannedResults returns one run result of each kind. The map is indexed by the run's key,
+// which is its scheduled time.
 func cannedResults() map[string]runResult {
-	rec := func(outcome string, targets ...record.Target) record.Record {
+	newRecord := func(outcome string, targets ...record.Target) record.Record {
 		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 	}
-	lost := record.Target{Name: "ORDERS", Findings: []finding.Finding{
+	withFindings := record.Target{Name: "ORDERS", Findings: []finding.Finding{
 		{Severity: finding.Warning, Code: "not-saved", Text: "two receivers are not saved"},
 		{Severity: finding.Critical, Code: "receiver-lost", Text: "AMQA000007 is needed, and nowhere"},
 	}}
@@ -90,20 +91,20 @@ func cannedResults() map[string]runResult {
 		},
 		ReadBack: &record.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
 	}
-	locked := rec(run.Skipped)
+	locked := newRecord(run.Skipped)
 	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
-	alreadyRun := rec(run.Skipped)
+	alreadyRun := newRecord(run.Skipped)
 	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
 	return map[string]runResult{
-		"2000-01-01T00:15:00Z": {record: rec(run.Planned)},
-		"2000-01-01T00:30:00Z": {record: rec(run.Partial, lost)},
-		"2000-01-01T00:45:00Z": {record: rec(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
+		"2000-01-01T00:15:00Z": {record: newRecord(run.Planned)},
+		"2000-01-01T00:30:00Z": {record: newRecord(run.Partial, withFindings)},
+		"2000-01-01T00:45:00Z": {record: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
 		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
 		"2000-01-01T01:15:00Z": {record: locked},
 		"2000-01-01T01:30:00Z": {record: alreadyRun},
 		// The run succeeded but could not be recorded, so it counts as failed.
-		"2000-01-01T01:45:00Z": {record: rec(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
+		"2000-01-01T01:45:00Z": {record: newRecord(run.Applied, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
 		// A partial apply logs its counts and warnings.
-		"2000-01-01T02:37": {record: rec(run.Partial, partial)},
+		"2000-01-01T02:37": {record: newRecord(run.Partial, partial)},
 	}
 }

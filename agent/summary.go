@@ -33,6 +33,7 @@ func Summarize(rec record.Record) RunSummary {
 				}
 			}
 		}
+		// ReadBack is the result of observing the target again after the apply.
 		if target.ReadBack != nil {
 			summary.BytesFreed += target.ReadBack.BytesFreed
 		}

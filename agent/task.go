@@ -23,16 +23,17 @@ type Task struct {
 	Schedule policies.Schedule // the task's schedule, or else the policy's
 	Targets  []mq.Target       // matching targets; if there are none, the task never runs
 
-	parsed schedule.Schedule
+	parsed schedule.Schedule // the parsed cron expression and time zone of Schedule
 }
 
 // Tasks returns the scheduled tasks in policy order, each with its matching targets.
 //
-// It returns ErrNoSchedule if there are none and ErrNoTarget if none matches a target.
-// Two tasks with the same name are an error, because runs are claimed by name.
+// It returns ErrNoSchedule if no task has a schedule, and ErrNoTarget if no scheduled
+// task matches a target. Two tasks with the same name are an error, because the ledger
+// identifies a task's runs by that name.
 func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 	var tasks []Task
-	names := make(map[string]policies.Position)
+	definedAt := make(map[string]policies.Position)
 	matched := false
 	for _, p := range policyList {
 		for _, t := range p.Tasks {
@@ -43,10 +44,10 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 			case !ok:
 				continue
 			}
-			if first, isDuplicate := names[task.Name()]; isDuplicate {
+			if first, isDuplicate := definedAt[task.Name()]; isDuplicate {
 				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name(), first)
 			}
-			names[task.Name()] = t.At
+			definedAt[task.Name()] = t.At
 			matched = matched || len(task.Targets) > 0
 			tasks = append(tasks, task)
 		}
@@ -80,7 +81,8 @@ func newTask(policy policies.Policy, t policies.Task, targets []mq.Target) (Task
 	return task, true, nil
 }
 
-// Name returns "policy/task", which identifies the task in the loop and in the ledger.
+// Name returns "policy/task", which identifies the task in [schedule.Loop] and in the
+// ledger.
 func (t Task) Name() string { return schedule.Name(t.Policy.Name, t.Policy.Tasks[0].Name) }
 
 // Mode returns connect.Apply only if the schedule's mode is "apply".
@@ -106,6 +108,8 @@ func (t Task) targetNames() string {
 	return strings.Join(names, ",")
 }
 
+// overlap returns what to do when a run is due while the task's previous run is still in
+// progress.
 func (t Task) overlap() schedule.Overlap {
 	if t.Schedule.Overlap == policies.QueueRun {
 		return schedule.Queue

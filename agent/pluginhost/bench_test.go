@@ -23,7 +23,8 @@ import (
 )
 
 // BenchmarkStart measures launch, mutual TLS, Describe and stop of one plugin. The
-// executable is hashed only once.
+// executable is hashed only once. The strings passed to fakeSource and startPlugin in
+// this file select a behaviour of fakePlugin (see main_test.go).
 func BenchmarkStart(b *testing.B) {
 	for b.Loop() {
 		p, err := Start(b.Context(), fakeSource("nothing"), Settings{})
@@ -56,7 +57,7 @@ func BenchmarkHash(b *testing.B) {
 func BenchmarkQuery(b *testing.B) {
 	p := startPlugin(b, "sequential queries", Settings{})
 	r := testRequest
-	r.Round = b.N
+	r.Round = b.N // the plugin sends Round queries
 	queries := 0
 	countingQuerier := querierFunc(func(_ context.Context, q mq.Query) (mq.Response, error) {
 		queries++
@@ -86,9 +87,9 @@ func BenchmarkInventoryStream(b *testing.B) {
 	}
 }
 
-// envStarter makes the test binary start builtInCount plugins and print the elapsed time.
-// Its value is the mode; see startAll.
-const envStarter = "MQHK_TEST_STARTER"
+// envStartMode makes the test binary start builtInCount plugins and print the elapsed
+// time. Its value is the mode; see startAll.
+const envStartMode = "MQHK_TEST_STARTER"
 
 // builtInCount is the number of plugins built into mqhk.
 const builtInCount = 4
@@ -104,7 +105,7 @@ const builtInCount = 4
 func BenchmarkStartBuiltins(b *testing.B) {
 	measure := func(mode string) time.Duration {
 		cmd := exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), envStarter+"="+mode)
+		cmd.Env = append(os.Environ(), envStartMode+"="+mode)
 		out, err := cmd.Output()
 		if err != nil {
 			b.Fatalf("%s: %v: %s", mode, err, out)

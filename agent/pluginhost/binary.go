@@ -12,19 +12,21 @@ import (
 	"syscall"
 )
 
-// binary is an executable that has been opened and hashed. On Linux the host runs an
-// immutable copy of the hashed bytes (see sealedCopy). Elsewhere it runs the path, after
-// checking that it still refers to the same file.
+// binary is a plugin's executable that has been opened and hashed. The plugin must run
+// exactly the bytes that were hashed. On Linux the host therefore runs an immutable copy
+// of those bytes (see sealedCopy). Elsewhere it runs the file by its path, after checking
+// that the path still refers to the same file.
 type binary struct {
 	path   string
 	file   *os.File
-	sha256 string // for the agent's own executable, may be filled in later
-	shared bool   // reused by later starts, so never closed
+	sha256 string // for the agent's own executable, this may be empty until the plugin has started
+	shared bool   // the file is reused by later starts, so it is never closed
 }
 
-// ownBinary returns the running executable. It is opened only once, because a replacement
-// on disk would be a different program. Its hash is only recorded, not verified, so it is
-// computed while the plugin starts (see SelfHash).
+// ownBinary returns the running executable, which also serves the built-in plugins. The
+// file is opened only once, because a replacement on disk would be a different program.
+// Its hash is only recorded, not verified, so the hash is computed while the plugin
+// starts (see SelfHash).
 var ownBinary = sync.OnceValues(func() (binary, error) {
 	path, err := os.Executable()
 	if err != nil {
@@ -37,8 +39,8 @@ var ownBinary = sync.OnceValues(func() (binary, error) {
 	return binary{path: path, file: file, shared: true}, nil
 })
 
-// SelfHash returns the SHA-256 of the running executable. Tests that start the
-// executable many times replace it with the known result.
+// SelfHash returns the SHA-256 of the running executable. Tests that start the executable
+// many times replace this function with one that returns a precomputed hash.
 var SelfHash = sync.OnceValues(func() (string, error) {
 	running, err := ownBinary()
 	if err != nil {
@@ -51,10 +53,10 @@ var SelfHash = sync.OnceValues(func() (string, error) {
 	return sum, nil
 })
 
-// openSource opens and hashes the executable of source; tempDir may hold the copy. The
-// agent's own executable is hashed only if source specifies a hash, and is never copied:
-// the system prevents writes to a running executable, and replacing its path does not
-// affect the open file.
+// openSource opens and hashes the executable of source. On Linux, the immutable copy may
+// be created in tempDir. The agent's own executable is hashed only if source specifies a
+// hash, and is never copied: the system prevents writes to a running executable, and
+// replacing its path does not affect the open file.
 func openSource(source Source, tempDir string) (executable binary, err error) {
 	if source.Path == "" {
 		executable, err = ownBinary()

@@ -9,10 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sealedCopy returns an anonymous, immutable copy of file, so that a user with write
-// access to the original cannot change it between hashing and execution. The copy is a
-// sealed memfd or, where those cannot be executed (vm.memfd_noexec), an unnamed file in
-// tempDir.
+// sealedCopy returns an anonymous, immutable copy of a plugin's executable, so that a
+// user with write access to the original cannot change it between hashing and execution.
+// The copy is a memfd (a file in memory; see memfd_create(2)) that is sealed against
+// writes. Where the kernel forbids executing a memfd (vm.memfd_noexec), the copy is an
+// unnamed file in tempDir.
 func sealedCopy(file *os.File, tempDir string) (*os.File, error) {
 	// The copy is always executable, so check the original's mode and noexec mount
 	// option.

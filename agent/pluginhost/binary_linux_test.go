@@ -37,7 +37,7 @@ func TestFileRewrittenInPlace(t *testing.T) {
 
 func testRewrittenInPlace(t *testing.T) {
 	dir := t.TempDir()
-	path, ranFile := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof")
+	path, ranFile := filepath.Join(dir, "plugin"), filepath.Join(dir, "proof") // ranFile exists only if the tampered script ran
 	tampered := fmt.Appendf(nil, "#!/bin/sh\n: > %s; exit 5\n", ranFile)
 	approved := []byte("#!/bin/sh\nexit 4 #")
 	approved = append(approved, bytes.Repeat([]byte("."), len(tampered)-len(approved))...) // same length, so one write replaces everything
@@ -84,7 +84,7 @@ func testRewrittenInPlace(t *testing.T) {
 		case errors.As(err, &startErr) && startErr.Exit == "exit status 4":
 			ran++
 		default:
-			t.Errorf("got %v", err)
+			t.Errorf("Start returned %v, want a HashError or the approved script's exit status 4", err)
 		}
 	}
 	close(done)
@@ -113,13 +113,13 @@ func TestCopyIsImmutable(t *testing.T) {
 	}
 	var content bytes.Buffer
 	if err := copyContents(&content, opened.file); err != nil || !bytes.Equal(content.Bytes(), first) {
-		t.Errorf("copy contains %q, %v", content.Bytes(), err)
+		t.Errorf("the copy contains %q (error %v), want the original content", content.Bytes(), err)
 	}
 	if _, err := opened.file.WriteAt([]byte("x"), 0); !errors.Is(err, unix.EPERM) {
-		t.Errorf("writing to the copy: %v", err)
+		t.Errorf("writing to the copy: got %v, want EPERM", err)
 	}
 	if err := opened.file.Truncate(0); !errors.Is(err, unix.EPERM) {
-		t.Errorf("truncating the copy: %v", err)
+		t.Errorf("truncating the copy: got %v, want EPERM", err)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestNotExecutable(t *testing.T) {
 	}
 	_, err := openBinary(path, t.TempDir())
 	if !errors.Is(err, unix.EACCES) || !strings.Contains(err.Error(), path) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want EACCES with the file's path", err)
 	}
 }
 
@@ -146,6 +146,6 @@ func TestOpenFailsWithoutCopy(t *testing.T) {
 	}
 	_, err := openBinary(path, filepath.Join(t.TempDir(), "absent"))
 	if !errors.Is(err, unix.EACCES) || !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want both EACCES (memory) and ErrNotExist (disk)", err)
 	}
 }

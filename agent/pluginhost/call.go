@@ -19,6 +19,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// This file implements the calls to a running plugin. Check is a single gRPC request. Plan,
+// Confirm and Perform each open a bidirectional stream, on which the plugin sends queries,
+// progress and log records, and finally its plan or result. Package wire defines the
+// messages.
+
 // Check validates a configuration. It returns no diagnostics if the plugin does not
 // implement Check.
 //
@@ -42,10 +47,11 @@ func (p *Process) Check(ctx context.Context, request plugins.Request) ([]plugins
 	return wire.DecodeDiagnostics(reply), nil
 }
 
-// Plan asks the plugin to plan for one target. Queries go to querier, which must honour
-// its context and refuse anything but display commands. Queries in a language that the
-// plugin did not declare are refused before that. A failed query fails the plan only if
-// the plugin returns the error. A plan with an undeclared kind of action is an error.
+// Plan asks the plugin to plan for one target. The plugin's queries go to querier, which
+// must honour its context and refuse anything but display commands. A query in a language
+// that the plugin did not declare is refused without reaching querier. A failed query
+// fails the plan only if the plugin returns the error. A plan with an undeclared kind of
+// action is an error.
 func (p *Process) Plan(ctx context.Context, request plugins.Request, querier mq.Querier, events Events) (plugins.Plan, error) {
 	message, err := wire.EncodeRequest(request)
 	if err != nil {
@@ -76,10 +82,10 @@ func (p *Process) Confirm(ctx context.Context, action plugins.Action, querier mq
 }
 
 // Perform asks the plugin to run a custom action. The plugin may send the action's exact
-// command through do, and no other. See [Process.Performs].
-func (p *Process) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, do CommandFunc, events Events) (plugins.Result, error) {
+// command, which is passed to runCommand, and no other command. See [Process.Performs].
+func (p *Process) Perform(ctx context.Context, action plugins.Action, querier mq.Querier, runCommand CommandFunc, events Events) (plugins.Result, error) {
 	c := p.newCall("Perform", querier, events, action.QueueManager)
-	c.dispatcher.do, c.dispatcher.command = do, action.Command
+	c.dispatcher.runCommand, c.dispatcher.command = runCommand, action.Command
 	return c.runAction(ctx, p.service.Perform, action)
 }
 
@@ -99,6 +105,8 @@ func (p *Process) newCall(name string, querier mq.Querier, events Events, target
 	return c
 }
 
+// runAction runs a Confirm or Perform call and checks that the result is for the given
+// action.
 func (c *call) runAction(ctx context.Context, open streamOpener, action plugins.Action) (plugins.Result, error) {
 	stringTable, message := wire.EncodeAction(action)
 	if err := c.run(ctx, open, &wire.Start{Strings: stringTable, Action: message}, nil); err != nil {
@@ -115,8 +123,9 @@ func (c *call) runAction(ctx context.Context, open streamOpener, action plugins.
 	return *c.result, nil
 }
 
-// rowCost is the memory charged for each row of a plan in addition to its encoded size,
-// which is only two bytes for an empty row.
+// rowCost is the number of bytes counted against Settings.MaxPlanSize for each row of a
+// plan (a segment, verdict, action and so on), in addition to the row's encoded size. An
+// empty row is encoded in only two bytes, but takes more memory.
 const rowCost = 128
 
 // callStream is the host's end of one stream.
@@ -131,7 +140,7 @@ type call struct {
 	dispatcher *dispatcher
 	events     *eventForwarder
 	plan       wire.PlanDecoder
-	planSize   int64 // bytes charged so far
+	planSize   int64 // bytes counted against Settings.MaxPlanSize so far
 	result     *plugins.Result
 }
 
@@ -209,9 +218,9 @@ func (c *call) handle(ctx context.Context, message *wire.FromPlugin) (done bool,
 	case *wire.FromPlugin_Cancel:
 		c.dispatcher.cancel(m.Cancel.GetId())
 	case *wire.FromPlugin_Progress:
-		c.events.progress(m.Progress)
+		c.events.forwardProgress(m.Progress)
 	case *wire.FromPlugin_LogRecord:
-		c.events.record(ctx, m.LogRecord)
+		c.events.forwardLogRecord(ctx, m.LogRecord)
 	case *wire.FromPlugin_Plan:
 		return c.addPlanPart(m.Plan)
 	case *wire.FromPlugin_Result:
@@ -266,8 +275,9 @@ func pastDeadline(ctx context.Context) bool {
 // since it uses its own timer.
 const maxTimerSkew = time.Second
 
-// awaitDeadline waits for ctx to expire if it is about to. The caller then sees its own
-// context as done and does not blame the plugin for the run's timeout.
+// awaitDeadline waits for ctx to expire if its deadline is less than maxTimerSkew away.
+// The caller then sees its own context as done and does not blame the plugin for the
+// run's timeout.
 func awaitDeadline(ctx context.Context) {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < maxTimerSkew {
 		<-ctx.Done()
@@ -298,7 +308,7 @@ func (p *Process) callError(ctx context.Context, name string, startTime time.Tim
 		return err
 	}
 	if status.Code(err) == codes.Unavailable || errors.Is(err, io.ErrUnexpectedEOF) {
-		exit, _ := p.child.Load().waitExit(exitWait)
+		exit, _ := p.child.Load().waitExit(crashExitWait)
 		return &CrashError{Plugin: p.source.Name, Call: name, Exit: exit, Stderr: p.log.tail(), Err: err}
 	}
 	if errors.Is(err, io.EOF) {

@@ -25,19 +25,24 @@ import (
 // descendant may hold the pipe open indefinitely.
 const drainTimeout = 200 * time.Millisecond
 
-// child is the operating system process of one plugin. It implements go-plugin's
-// runner.Runner, but reads standard error itself.
+// child is the operating system process of one plugin. It implements the runner.Runner
+// interface of the library hashicorp/go-plugin, but reads standard error itself.
+//
+// The process is the leader of its own process group. Its first line of standard output
+// is the handshake, which tells go-plugin where to connect. The lifeline is a pipe that
+// the host holds open: when it closes, for example because the host died, the plugin
+// exits.
 type child struct {
 	cmd    *exec.Cmd
 	binary binary
 	dir    string // socket directory
-	log    *stderrLog
+	log    *outputLog
 	name   string
 	tree   *processTree
 
-	stdout        *os.File // read ends
-	stderr        *os.File
-	lifeline      *os.File      // write end; closing it tells the plugin to exit
+	stdout        *os.File      // the host's read end
+	stderr        *os.File      // the host's read end
+	lifeline      *os.File      // the host's write end; closing it tells the plugin to exit
 	stderrDone    chan struct{} // closed at EOF on standard error
 	stdoutDone    chan struct{} // closed at EOF on standard output
 	stdoutOnce    sync.Once
@@ -46,14 +51,15 @@ type child struct {
 
 	mu          sync.Mutex
 	pid         int
-	killPending bool // killed before it started
+	killPending bool // a kill was requested before the process started
 	reaped      bool
 	exited      chan struct{} // closed when the process has been reaped
 	exit        string        // exit status; valid once exited is closed
 }
 
-// newChild prepares a process. It inherits no variables other than env.
-func newChild(source Source, b binary, env []string, dir string, log *stderrLog, tree *processTree) *child {
+// newChild prepares a process, without starting it. The process inherits no environment
+// variables other than env.
+func newChild(source Source, b binary, env []string, dir string, log *outputLog, tree *processTree) *child {
 	return &child{
 		cmd: &exec.Cmd{
 			Path: b.path,
@@ -103,8 +109,9 @@ func (c *child) start() (err error) {
 	return nil
 }
 
-// run starts the process and waits for it. It stays locked to its thread, because Linux
-// sends the parent-death signal when the starting thread exits.
+// run starts the process and waits for it to exit. The goroutine stays locked to its
+// thread, because Linux sends the parent-death signal, which kills the plugin, when the
+// starting thread exits.
 func (c *child) run(started chan<- error, childEnds []*os.File) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -122,9 +129,9 @@ func (c *child) run(started chan<- error, childEnds []*os.File) {
 	if err != nil {
 		return
 	}
-	// Kill the rest of the process group before reaping the leader, while its PID cannot
-	// be reused. On platforms that cannot wait without reaping, do so immediately
-	// afterwards.
+	// Kill the rest of the process group before reaping the leader, while the leader's
+	// PID cannot be reused. On platforms that cannot wait without reaping, kill the group
+	// immediately after reaping.
 	unreaped := waitWithoutReaping(c.pid)
 	if unreaped {
 		c.killGroup()
@@ -213,7 +220,9 @@ func closeFiles(files []*os.File) {
 	}
 }
 
-func lifelineEnv(spec string) string { return serve.EnvLifeline + "=" + spec }
+// lifelineEnv returns the environment variable that tells the plugin where its lifeline
+// is: a descriptor number or "stdin".
+func lifelineEnv(location string) string { return serve.EnvLifeline + "=" + location }
 
 // The methods below implement go-plugin's runner.Runner.
 
@@ -277,8 +286,8 @@ func (c *child) HostToPlugin(network, address string) (string, string, error) {
 	return network, address, nil
 }
 
-// handshakeReader reads standard output and signals EOF. It is used by a single
-// goroutine.
+// handshakeReader passes the plugin's standard output to go-plugin, and closes stdoutDone
+// at EOF. It is used by a single goroutine.
 type handshakeReader struct{ *child }
 
 func (r handshakeReader) Read(buffer []byte) (int, error) {

@@ -9,19 +9,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// deathSignal is sent to a plugin when the host dies. Tests of the lifeline disable it.
+// deathSignal is the parent-death signal, which Linux sends to a plugin when the host
+// dies. Tests of the lifeline (see [child.prepare]) disable it.
 var deathSignal = syscall.SIGKILL
 
-// prepare gives the process its own session and process group, the lifeline as descriptor
-// 3 and its executable as descriptor 4. The process is executed through that descriptor,
-// because the path may have changed. The descriptor stays open in the child so that a
-// script's interpreter can reopen it. This needs /proc; without it, only the agent's own
-// executable is run by path.
+// prepare sets up the plugin's command before it is started. The process gets its own
+// session and process group, and two extra descriptors:
+//
+//   - Descriptor 3 is the lifeline, the read end of a pipe that the host holds open. When
+//     the pipe closes, the plugin exits.
+//   - Descriptor 4 is the verified executable. The process is executed through this
+//     descriptor, because the path may refer to another file by now. The descriptor stays
+//     open in the child so that a script's interpreter can reopen it.
+//
+// Executing a descriptor needs /proc. Without /proc, only the agent's own executable can
+// be started, by its path.
 func (c *child) prepare(lifeline *os.File) error {
 	c.cmd.ExtraFiles = []*os.File{lifeline}
 	c.cmd.Env = append(c.cmd.Env, lifelineEnv("3"))
-	// The signal is tied to the starting thread, which run keeps alive. The lifeline is
-	// an independent mechanism for plugins that watch it.
+	// The signal is tied to the starting thread, which [child.run] keeps alive. The
+	// lifeline is a second, independent way for a plugin to notice that the host has
+	// died.
 	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: deathSignal}
 	if _, err := os.Stat("/proc/self/fd"); err != nil {
 		if !c.binary.shared {

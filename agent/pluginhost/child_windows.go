@@ -23,7 +23,8 @@ func (c *child) prepare(lifeline *os.File) error {
 // executable.
 func executablePath(path string) string { return path }
 
-// waitWithoutReaping returns false, because Windows has no equivalent.
+// waitWithoutReaping returns false. Linux can wait for a process to exit while keeping
+// its PID reserved, but Windows has no equivalent call.
 func waitWithoutReaping(int) bool { return false }
 
 // killGroup kills only the process itself, because Windows cannot kill a group.

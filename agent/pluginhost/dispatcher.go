@@ -23,25 +23,26 @@ const querierGracePeriod = time.Second
 // maxPendingQueries limits the running and queued queries of one call.
 const maxPendingQueries = 1024
 
-// dispatcher serves the queries of one call concurrently. Queries beyond the concurrency
-// limit are queued and can be cancelled. When the queue is full, the host stops reading
-// the plugin's stream.
+// dispatcher serves, concurrently, the queries and commands that a plugin sends during
+// one call (Plan, Confirm or Perform). Queries beyond the concurrency limit are queued
+// and can be cancelled. When the queue is full, the host stops reading the plugin's
+// stream.
 type dispatcher struct {
-	plugin       string
-	call         string
-	languages    []mq.Language
-	queries      int // count so far; used only by the stream's reader
+	plugin       string        // the plugin's name, for errors
+	call         string        // the call's name, for errors
+	languages    []mq.Language // the query languages that the plugin declared
+	queryCount   int           // queries so far; used only by the goroutine that reads the stream
 	maxQueries   int
 	querier      mq.Querier
 	command      plugins.Command // the only command that the plugin may send
-	do           CommandFunc     // nil if the plugin may send no command
+	runCommand   CommandFunc     // nil if the plugin may send no command
 	send         func(*wire.FromHost) error
 	runningSlots chan struct{} // semaphore for running queries
 	pendingSlots chan struct{} // semaphore for running and queued queries
 
 	workers sync.WaitGroup
 	mu      sync.Mutex
-	cancels map[uint64]context.CancelFunc
+	cancels map[uint64]context.CancelFunc // by ID of a running or queued query
 }
 
 // query starts serving a query. Errors of the query itself are sent to the plugin. The
@@ -73,8 +74,8 @@ func (d *dispatcher) refuse(query mq.Query, reason string) error {
 // or malicious.
 type RefusalObserver interface{ RecordRefusal(*mq.RefusedError) }
 
-// refusalReason returns why a query must be refused, or "". The querier classifies the
-// text again, as it does for every caller.
+// refusalReason returns why a query must be refused, or "" if it is allowed. The querier
+// checks again that the query is read-only, as it does for every caller.
 func (d *dispatcher) refusalReason(query mq.Query) string {
 	if !slices.Contains(d.languages, query.Language) {
 		return fmt.Sprintf("plugin %s does not declare the query language %s", d.plugin, sanitize(string(query.Language), 20))
@@ -94,23 +95,25 @@ func (d *dispatcher) refusalReason(query mq.Query) string {
 func (d *dispatcher) execute(ctx context.Context, m *wire.Execute) error {
 	command := wire.DecodeCommand(m.GetCommand())
 	return d.dispatch(ctx, m.GetId(), func(ctx context.Context) (mq.Response, error) {
-		if d.do == nil || command == (plugins.Command{}) || command != d.command {
+		if d.runCommand == nil || command == (plugins.Command{}) || command != d.command {
 			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
 			return mq.Response{}, d.refuse(query, "not the command of the action being performed")
 		}
-		return d.do(ctx, command)
+		return d.runCommand(ctx, command)
 	})
 }
 
+// dispatch calls respond in a new goroutine and sends the response to the plugin under
+// the query's ID. It blocks while the queue is full.
 func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(context.Context) (mq.Response, error)) error {
 	select {
 	case d.pendingSlots <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if d.queries++; d.queries > d.maxQueries {
+	if d.queryCount++; d.queryCount > d.maxQueries {
 		<-d.pendingSlots
-		return &LimitError{Plugin: d.plugin, Call: d.call, Resource: "queries", Limit: int64(d.maxQueries), Got: int64(d.queries)}
+		return &LimitError{Plugin: d.plugin, Call: d.call, Resource: "queries", Limit: int64(d.maxQueries), Got: int64(d.queryCount)}
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	if !d.register(id, cancel) {
@@ -120,7 +123,7 @@ func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(conte
 	}
 	d.workers.Go(func() {
 		defer func() { <-d.pendingSlots }()
-		response, err := d.withSlot(ctx, respond)
+		response, err := d.withRunningSlot(ctx, respond)
 		cancelled := ctx.Err() != nil
 		d.cancel(id)
 		if cancelled {
@@ -135,8 +138,9 @@ func (d *dispatcher) dispatch(ctx context.Context, id uint64, respond func(conte
 	return nil
 }
 
-// withSlot calls respond when a slot is free, unless ctx ends first.
-func (d *dispatcher) withSlot(ctx context.Context, respond func(context.Context) (mq.Response, error)) (mq.Response, error) {
+// withRunningSlot calls respond when the concurrency limit allows another query, unless
+// ctx ends first.
+func (d *dispatcher) withRunningSlot(ctx context.Context, respond func(context.Context) (mq.Response, error)) (mq.Response, error) {
 	select {
 	case d.runningSlots <- struct{}{}:
 		defer func() { <-d.runningSlots }()
@@ -146,6 +150,7 @@ func (d *dispatcher) withSlot(ctx context.Context, respond func(context.Context)
 	}
 }
 
+// register records how to cancel a query. It returns false if the ID is already in use.
 func (d *dispatcher) register(id uint64, cancel context.CancelFunc) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

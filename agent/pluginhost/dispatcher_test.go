@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// refusalRecorder is a querier that records refusals.
+// refusalRecorder is a querier that records the queries and commands that the dispatcher
+// refuses.
 type refusalRecorder struct{ refused []*mq.RefusedError }
 
 func (*refusalRecorder) Query(context.Context, mq.Query) (mq.Response, error) {
@@ -28,11 +29,11 @@ func TestDispatcherRefusesOtherCommands(t *testing.T) {
 		command   plugins.Command
 		wantSent  int
 	}{
-		"in a plan":             {false, planned, 0},
-		"the action's command":  {true, planned, 1},
-		"different spelling":    {true, plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "chgjrn jrn(a/b)"}, 0},
-		"another queue manager": {true, plugins.Command{Language: mq.CL, QueueManager: "R", Text: planned.Text}, 0},
-		"empty command":         {true, plugins.Command{}, 0},
+		"the action's command outside Perform": {false, planned, 0},
+		"the action's command":                 {true, planned, 1},
+		"different spelling":                   {true, plugins.Command{Language: mq.CL, QueueManager: "Q", Text: "chgjrn jrn(a/b)"}, 0},
+		"another queue manager":                {true, plugins.Command{Language: mq.CL, QueueManager: "R", Text: planned.Text}, 0},
+		"empty command":                        {true, plugins.Command{}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			sent, querier := 0, &refusalRecorder{}
@@ -42,13 +43,13 @@ func TestDispatcherRefusesOtherCommands(t *testing.T) {
 			}
 			if test.inPerform {
 				d.command = planned
-				d.do = func(context.Context, plugins.Command) (mq.Response, error) { sent++; return mq.Response{}, nil }
+				d.runCommand = func(context.Context, plugins.Command) (mq.Response, error) { sent++; return mq.Response{}, nil }
 			}
 			c := test.command
 			err := d.execute(t.Context(), &wire.Execute{Id: 1, Command: &wire.Command{Language: string(c.Language), QueueManager: c.QueueManager, Text: c.Text}})
 			d.close()
 			if err != nil || sent != test.wantSent || len(querier.refused) != 1-test.wantSent {
-				t.Errorf("%v: sent %d times, refused %v", err, sent, querier.refused)
+				t.Errorf("got error %v, %d commands sent and refusals %v; want %d sent and %d refused", err, sent, querier.refused, test.wantSent, 1-test.wantSent)
 			}
 		})
 	}

@@ -19,7 +19,8 @@ type Events struct {
 	Log      slog.Handler                          // records carry plugin and target attributes
 }
 
-// eventForwarder passes the events of one call to an Events.
+// eventForwarder passes the progress and log records of one call to an [Events]. The
+// plugin is untrusted, so its text is sanitized and its log rate is limited.
 type eventForwarder struct {
 	events  Events
 	handler slog.Handler
@@ -49,13 +50,13 @@ func (f *eventForwarder) minLevel(ctx context.Context) slog.Level {
 	return slog.LevelError + 4
 }
 
-func (f *eventForwarder) progress(p *wire.Progress) {
+func (f *eventForwarder) forwardProgress(p *wire.Progress) {
 	if f.events.Progress != nil {
 		f.events.Progress(p.GetDone(), p.GetTotal(), sanitize(p.GetLabel(), maxLine))
 	}
 }
 
-func (f *eventForwarder) record(ctx context.Context, r *wire.LogRecord) {
+func (f *eventForwarder) forwardLogRecord(ctx context.Context, r *wire.LogRecord) {
 	level := slog.Level(r.GetLevel())
 	if !f.handler.Enabled(ctx, level) {
 		return

@@ -18,6 +18,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// These tests cover plugins that fail, hang or exceed a limit. A behaviour such as "hang in
+// plan" selects what the fake plugin does; see runPlugin and fakePlugin in main_test.go.
+// startPlugin, testRequest and echoQuerier are defined in process_test.go.
+
+// A failed start returns a StartError that explains the failure, and leaves no socket
+// directory behind.
 func TestStartFails(t *testing.T) {
 	tests := []struct {
 		behaviour string
@@ -43,7 +49,7 @@ func TestStartFails(t *testing.T) {
 			_, err := Start(t.Context(), fakeSource(test.behaviour), settings)
 			var startErr *StartError
 			if !errors.As(err, &startErr) {
-				t.Fatalf("got %v", err)
+				t.Fatalf("got %v, want a StartError", err)
 			}
 			for _, part := range test.want {
 				if !strings.Contains(err.Error(), part) {
@@ -52,7 +58,7 @@ func TestStartFails(t *testing.T) {
 			}
 			if settings.SocketBase != "" {
 				if leftovers, err := os.ReadDir(settings.SocketBase); err != nil || len(leftovers) > 0 {
-					t.Errorf("left behind: %v, %v", leftovers, err)
+					t.Errorf("the failed start left files behind: %v (error %v)", leftovers, err)
 				}
 			}
 		})
@@ -64,7 +70,7 @@ func TestStartHonoursContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if _, err := Start(ctx, fakeSource("silent"), Settings{}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want context.DeadlineExceeded", err)
 	}
 }
 
@@ -86,7 +92,7 @@ func TestStartRejectsNonPlugins(t *testing.T) {
 	} {
 		_, err := Start(t.Context(), Source{Name: "alien", Path: test.path, SHA256: test.sha256}, Settings{})
 		if startErr := new(StartError); !errors.As(err, &startErr) || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s: %v", test.path, err)
+			t.Errorf("%s: got %v, want a StartError containing %q", test.path, err, test.want)
 		}
 	}
 }
@@ -103,14 +109,14 @@ func TestCrashReportsExitAndStderr(t *testing.T) {
 			_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 			var crash *CrashError
 			if !errors.As(err, &crash) || crash.Exit != test.exit {
-				t.Fatalf("got %v", err)
+				t.Fatalf("got %v, want a CrashError with %q", err, test.exit)
 			}
 			if !slices.Contains(crash.Stderr, test.line) {
-				t.Errorf("Stderr = %q", crash.Stderr)
+				t.Errorf("Stderr = %q, want the line %q", crash.Stderr, test.line)
 			}
 			_, err = p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 			if !errors.As(err, &crash) {
-				t.Errorf("call after the crash: %v", err)
+				t.Errorf("a call after the crash returned %v, want a CrashError", err)
 			}
 		})
 	}
@@ -127,7 +133,7 @@ func TestKilledPluginReportsCrash(t *testing.T) {
 	p.child.Load().killGroup()
 	err := <-errs
 	if crash := new(CrashError); !errors.As(err, &crash) || crash.Exit != "signal: killed" {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a CrashError that reports the kill signal", err)
 	}
 }
 
@@ -147,7 +153,7 @@ func TestCallTimeout(t *testing.T) {
 			p := startPlugin(t, behaviour, Settings{CallTimeout: timeout, StopTimeout: timeout})
 			var deadlineErr *DeadlineError
 			if err := call(p); !errors.As(err, &deadlineErr) || !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want a DeadlineError", err)
 			}
 			_ = p.Stop()
 		})
@@ -167,7 +173,7 @@ func TestLateCheckResultIsRejected(t *testing.T) {
 	p := startPlugin(t, "hang in check", Settings{CallTimeout: 10 * time.Millisecond})
 	p.service = lateCheck{p.service}
 	if _, err := p.Check(t.Context(), testRequest); !errors.As(err, new(*DeadlineError)) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a DeadlineError", err)
 	}
 }
 
@@ -178,7 +184,7 @@ func TestCancellationIsNotTimeout(t *testing.T) {
 	cancel()
 	_, err := p.Plan(ctx, testRequest, echoQuerier, Events{})
 	if deadlineErr := new(DeadlineError); errors.As(err, &deadlineErr) || !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want context.Canceled and no DeadlineError", err)
 	}
 }
 
@@ -193,7 +199,7 @@ func TestStopEndsHangingPlugin(t *testing.T) {
 			if behaviour == "hang in plan" {
 				calls.Go(func() {
 					if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); !errors.Is(err, ErrStopped) {
-						t.Errorf("running call: %v", err)
+						t.Errorf("the running call returned %v, want ErrStopped", err)
 					}
 				})
 			}
@@ -206,7 +212,7 @@ func TestStopEndsHangingPlugin(t *testing.T) {
 				t.Errorf("stopping again: %v", err)
 			}
 			if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); !errors.Is(err, ErrStopped) {
-				t.Errorf("call after Stop: %v", err)
+				t.Errorf("a call after Stop returned %v, want ErrStopped", err)
 			}
 		})
 	}
@@ -217,7 +223,7 @@ func TestPlanSizeLimit(t *testing.T) {
 	p := startPlugin(t, "huge plan", Settings{MaxPlanSize: 4 << 20})
 	_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), "exceed the limit of 4194304") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a PluginError about the plan size limit", err)
 	}
 }
 
@@ -226,10 +232,12 @@ func TestMessageSizeLimit(t *testing.T) {
 	p := startPlugin(t, "huge plan", Settings{MaxMessageSize: 10_000})
 	_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), "larger than max") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a PluginError about the message size limit", err)
 	}
 }
 
+// Malformed lines on standard error do not harm the host. A valid JSON record among them
+// is logged with its level, and control characters are escaped.
 func TestGarbageOnStandardError(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -249,10 +257,10 @@ func TestGarbageOnStandardError(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	if want := `level=WARN msg="half full" plugin=fake disk=7`; !slices.Contains(got, want) || len(got) < 5 {
-		t.Errorf("%q is not among %q", want, got)
+		t.Errorf("the log lacks %q or has fewer than 5 lines: %q", want, got)
 	}
 	if want := `\xff\x00\x1b]`; !slices.Contains(p.log.tail(), want) {
-		t.Errorf("%q is not among %q", want, p.log.tail())
+		t.Errorf("the last lines of standard error lack %q: %q", want, p.log.tail())
 	}
 }
 
@@ -275,10 +283,12 @@ func TestStderrRateLimit(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	if lines > 2000+10*200 { // the initial burst plus ten seconds at the default rate
-		t.Errorf("%d lines were logged", lines)
+		t.Errorf("%d lines were logged, more than the rate limit allows", lines)
 	}
 }
 
+// A plugin inherits only the allowed variables, has empty standard input, and gets a
+// private socket directory.
 func TestPluginEnvironment(t *testing.T) {
 	t.Setenv("MQHK_SECRET", "sesame")
 	t.Setenv("LANG", "de_DE.UTF-8")
@@ -288,14 +298,16 @@ func TestPluginEnvironment(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := plan.Objects[0].Attributes
+	// The plugin reports reading its standard input as "stdin": the byte count and the
+	// error.
 	if _, leaked := env["MQHK_SECRET"]; leaked || env["LANG"] != "de_DE.UTF-8" || env["stdin"] != "0 <nil>" {
-		t.Errorf("plugin environment: %v", env)
+		t.Errorf("plugin environment = %v, want LANG, no MQHK_SECRET and empty standard input", env)
 	}
-	if env["PLUGIN_UNIX_SOCKET_DIR"] != p.dir {
-		t.Errorf("socket directory = %q", env["PLUGIN_UNIX_SOCKET_DIR"])
+	if env["PLUGIN_UNIX_SOCKET_DIR"] != p.socketDir {
+		t.Errorf("socket directory = %q, want %q", env["PLUGIN_UNIX_SOCKET_DIR"], p.socketDir)
 	}
-	if info, err := os.Stat(p.dir); err != nil || info.Mode().Perm() != 0o700 {
-		t.Errorf("socket directory has mode %v, %v", info.Mode(), err)
+	if info, err := os.Stat(p.socketDir); err != nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("socket directory has mode %v (error %v), want 0700", info.Mode(), err)
 	}
 }
 
@@ -304,7 +316,7 @@ func TestTooLongSocketDirectory(t *testing.T) {
 	base := filepath.Join(t.TempDir(), strings.Repeat("x", 120))
 	_, err := Start(t.Context(), fakeSource("nothing"), Settings{SocketBase: base})
 	if err == nil || !strings.Contains(err.Error(), base) || !strings.Contains(err.Error(), "and the limit is") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that names the directory and the length limit", err)
 	}
 }
 
@@ -332,13 +344,13 @@ func TestPluginSeesDeadlineFirst(t *testing.T) {
 	defer cancelCall()
 	err := p.callError(callCtx, "plan", time.Now(), timeout)
 	if !errors.As(err, new(*DeadlineError)) || runCtx.Err() == nil {
-		t.Errorf("near the run's deadline: error %v, run context %v", err, runCtx.Err())
+		t.Errorf("near the run's deadline: got error %v and run context error %v, want a DeadlineError and an expired context", err, runCtx.Err())
 	}
 
 	// Far from any deadline, the host does not wait.
 	callCtx, cancelCall = p.callContext(t.Context())
 	defer cancelCall()
 	if err := p.callError(callCtx, "plan", time.Now(), timeout); !errors.As(err, new(*DeadlineError)) || callCtx.Err() != nil {
-		t.Errorf("far from the deadline: error %v, call context %v", err, callCtx.Err())
+		t.Errorf("far from the deadline: got error %v and call context error %v, want a DeadlineError and a live context", err, callCtx.Err())
 	}
 }

@@ -18,6 +18,10 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
+// These tests check what happens to a plugin and its descendants when their host, the
+// process that started the plugin, dies. The test binary runs itself as the host and as the
+// plugin; see TestMain in main_test.go. checkLeaks is defined in leaks_linux_test.go.
+
 // hostProcess is a plugin host running in a separate process.
 type hostProcess struct {
 	*exec.Cmd
@@ -29,7 +33,7 @@ type hostProcess struct {
 func startHost(t *testing.T, base string, args ...string) hostProcess {
 	t.Helper()
 	host := exec.Command(os.Args[0])
-	host.Env = append(os.Environ(), envHost+"="+strings.Join(args, "\n"), envBase+"="+base)
+	host.Env = append(os.Environ(), envHost+"="+strings.Join(args, "\n"), envSocketBase+"="+base)
 	out, err := host.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +65,7 @@ func (h hostProcess) kill() {
 }
 
 // sleepers returns the PIDs of the sleep processes that this test binary's plugins
-// started. They stand for processes that a plugin leaves behind.
+// started. A sleeper represents any process that a plugin leaves behind.
 func sleepers() []int {
 	var found []int
 	for pid := range allPIDs() {
@@ -173,9 +177,11 @@ func TestNextStartSweeps(t *testing.T) {
 		name       string
 		dirRemoved bool
 		hostAlive  bool
-	}{{name: "killed"}, {name: "killed, directory removed", dirRemoved: true}, {name: "running", hostAlive: true}} {
+	}{{name: "host is killed"}, {name: "host is killed and its directory removed", dirRemoved: true}, {name: "host is still running", hostAlive: true}} {
 		t.Run(test.name, func(t *testing.T) {
 			base := checkLeaks(t)
+			// With the behaviour "setsid", the plugin in testdata/misbehave leaves a
+			// sleeper in a new session.
 			host := startHost(t, base, program, "setsid", sleepArg, program)
 			host.pluginPID(t)
 			// Find the sleep process before killing the host: afterwards, any mqhk on
@@ -188,7 +194,7 @@ func TestNextStartSweeps(t *testing.T) {
 			}
 			dirs, _ := filepath.Glob(filepath.Join(base, "mqhk-*"))
 			if len(dirs) != 1 {
-				t.Fatalf("socket directories after the kill: %v", dirs)
+				t.Fatalf("socket directories = %v, want one", dirs)
 			}
 			nextBase := base
 			if test.dirRemoved {
@@ -228,11 +234,12 @@ func TestNextStartSweeps(t *testing.T) {
 func TestCommandDaemonSurvives(t *testing.T) {
 	base := checkLeaks(t)
 	host := exec.Command(os.Args[0])
-	host.Env = append(os.Environ(), envBase+"="+base,
+	host.Env = append(os.Environ(), envSocketBase+"="+base,
 		envCommand+"=(setsid env -i sleep "+sleepArg+" </dev/null >/dev/null 2>&1 &)")
 	out, err := host.CombinedOutput()
+	// The host prints the errors of the command and of Stop; see runHostWithCommand.
 	if err != nil || string(out) != "<nil> <nil>\n" {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("the host failed: %v: %s", err, out)
 	}
 	waitUntil(t, "the sleeper runs", func() bool { return len(sleepers()) > 0 })
 	pids := sleepers()
@@ -247,9 +254,9 @@ func TestCommandDaemonSurvives(t *testing.T) {
 // Reaping adopted processes must not consume the exit status of a child that other code
 // is waiting for.
 func TestExitStatusIsNotStolen(t *testing.T) {
-	if os.Getenv(envBase) == "" { // re-run in a separate process, because running commands changes global state
+	if os.Getenv(envSocketBase) == "" { // re-run in a separate process, because running commands changes global state
 		cmd := exec.Command(os.Args[0], "-test.run=^TestExitStatusIsNotStolen$")
-		cmd.Env = append(os.Environ(), envBase+"="+checkLeaks(t))
+		cmd.Env = append(os.Environ(), envSocketBase+"="+checkLeaks(t))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%v: %s", err, out)
 		}
@@ -271,7 +278,7 @@ func TestExitStatusIsNotStolen(t *testing.T) {
 				procgroup.KillOnCancel(command)
 				err := command.Run()
 				if exit := new(exec.ExitError); !errors.As(err, &exit) || exit.ExitCode() != 7 {
-					t.Errorf("run %d: %v", n, err)
+					t.Errorf("command %d returned %v, want exit status 7", n, err)
 					return
 				}
 			}

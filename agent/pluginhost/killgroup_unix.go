@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// killGroup kills the leader's process group, including stopped processes.
+// killGroup kills the process group that leader leads, including suspended processes.
 func killGroup(leader *os.Process) { _ = syscall.Kill(-leader.Pid, syscall.SIGKILL) }

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// checkLeaks returns a directory for Settings.SocketBase. When the test ends, it fails
-// the test if a process, file, descriptor or goroutine was leaked. The test must not be
+// checkLeaks returns a directory for Settings.SocketBase. When the test ends, checkLeaks
+// fails it if a process, file, descriptor or goroutine was leaked. The test must not be
 // parallel.
 func checkLeaks(t *testing.T) (base string) {
 	t.Helper()
@@ -45,7 +45,9 @@ func checkLeaks(t *testing.T) (base string) {
 	return base
 }
 
-// listResources returns everything that a plugin could leak.
+// listResources returns a set of descriptions of everything that a plugin could leak:
+// descendants of this process, processes whose environment (see [marker]) names a socket
+// directory in base, sleep processes (see sleepArg), open descriptors, and files in base.
 func listResources(base string) map[string]bool {
 	resources := make(map[string]bool)
 	self := os.Getpid()
@@ -82,12 +84,13 @@ func cmdline(pid int) string {
 	return strings.TrimSpace(strings.ReplaceAll(string(data), "\x00", " "))
 }
 
+// addedKeys returns, sorted, the keys that are in after but not in before.
 func addedKeys(before, after map[string]bool) []string {
-	var leaked []string
+	var added []string
 	for _, resource := range slices.Sorted(maps.Keys(after)) {
 		if !before[resource] {
-			leaked = append(leaked, resource)
+			added = append(added, resource)
 		}
 	}
-	return leaked
+	return added
 }

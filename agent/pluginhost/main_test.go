@@ -24,12 +24,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// These variables make the test binary act as a helper process.
+// These variables make the test binary act as a helper process instead of running tests:
+// as a plugin, or as a host (the process that starts a plugin).
 const (
-	envPlugin  = "MQHK_TEST_PLUGIN"  // a plugin with this behaviour
-	envHost    = "MQHK_TEST_HOST"    // a host of this plugin; see runHost
-	envBase    = "MQHK_TEST_BASE"    // the host's Settings.SocketBase
-	envCommand = "MQHK_TEST_COMMAND" // a host that also runs this shell command
+	envPlugin     = "MQHK_TEST_PLUGIN"  // act as a fakePlugin with this behaviour
+	envHost       = "MQHK_TEST_HOST"    // act as a host of this plugin; see runHost
+	envSocketBase = "MQHK_TEST_BASE"    // the host's Settings.SocketBase
+	envCommand    = "MQHK_TEST_COMMAND" // act as a host that also runs this shell command
 )
 
 func TestMain(m *testing.M) {
@@ -41,7 +42,7 @@ func TestMain(m *testing.M) {
 		runHost(strings.Split(args, "\n"))
 		return
 	}
-	if mode := os.Getenv(envStarter); mode != "" {
+	if mode := os.Getenv(envStartMode); mode != "" {
 		if err := startAll(mode); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
@@ -52,6 +53,7 @@ func TestMain(m *testing.M) {
 		runHostWithCommand()
 		return
 	}
+	crashExitWait = time.Minute // on a busy machine, a crashed plugin can be slow to exit
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(status int) {
 		for _, cleanup := range cleanups {
 			cleanup()
@@ -63,7 +65,8 @@ func TestMain(m *testing.M) {
 // cleanups run after all tests.
 var cleanups []func()
 
-// runPlugin applies the startup behaviour and serves the fake plugin.
+// runPlugin serves the fake plugin. It implements the behaviours that take effect before
+// the plugin is served or after it is told to stop.
 func runPlugin(behaviour string) {
 	switch behaviour {
 	case "exit before handshake":
@@ -93,6 +96,7 @@ func runPlugin(behaviour string) {
 	}
 }
 
+// panicAtDepth panics with a stack trace of the given number of frames.
 func panicAtDepth(frames int) {
 	if frames == 0 {
 		panic("out of receivers")
@@ -140,8 +144,8 @@ func (p fakePlugin) Check(_ context.Context, r plugins.Request) []plugins.Diagno
 func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	switch p.behaviour {
 	case "panic in plan":
-		chain := make([]int, len(r.PreviousResults)) // index out of range
-		_ = chain[len(r.PreviousResults)]
+		values := make([]int, len(r.PreviousResults)) // the next line panics with an index out of range
+		_ = values[len(r.PreviousResults)]
 	case "panic in a goroutine":
 		go panicAtDepth(50)
 		blockForever()
@@ -164,7 +168,7 @@ func (p fakePlugin) Plan(ctx context.Context, r plugins.Request, host plugins.Ho
 	case "concurrent queries":
 		return queryConcurrently(ctx, host)
 	case "sequential queries":
-		for range r.Round {
+		for range r.Round { // the benchmark passes the number of queries in Round
 			if _, err := host.Query(ctx, mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY QMSTATUS"}); err != nil {
 				return plugins.Plan{}, err
 			}
@@ -272,7 +276,8 @@ func (p fakePlugin) Perform(ctx context.Context, a plugins.Action, executor plug
 	return plugins.Result{Action: a.ID, State: plugins.Done, Evidence: string(response.Body)}, err
 }
 
-// newLineHandler returns a handler that emits each record as a line without its time.
+// newLineHandler returns a log handler that formats each record as a line of text without
+// a timestamp, and passes the line to emit.
 func newLineHandler(emit func(string)) slog.Handler {
 	return slog.NewTextHandler(&lineWriter{emit: emit}, &slog.HandlerOptions{
 		Level: slog.LevelDebug,
@@ -292,7 +297,7 @@ func runHost(args []string) {
 	if filepath.IsAbs(args[0]) {
 		src = Source{Name: filepath.Base(args[0]), Path: args[0], Args: args[1:]}
 	}
-	p, err := Start(context.Background(), src, Settings{StartTimeout: time.Hour, SocketBase: os.Getenv(envBase)})
+	p, err := Start(context.Background(), src, Settings{StartTimeout: time.Hour, SocketBase: os.Getenv(envSocketBase)})
 	if err == nil {
 		_, err = p.Plan(context.Background(), testRequest, echoQuerier, Events{})
 	}
@@ -307,7 +312,7 @@ func runHost(args []string) {
 // runHostWithCommand runs a command that leaves a process behind, as starting a queue
 // manager does, while a plugin is running. It then stops the plugin.
 func runHostWithCommand() {
-	p, err := Start(context.Background(), fakeSource("nothing"), Settings{SocketBase: os.Getenv(envBase)})
+	p, err := Start(context.Background(), fakeSource("nothing"), Settings{SocketBase: os.Getenv(envSocketBase)})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -5,21 +5,23 @@ import (
 	"strings"
 )
 
-// These variables mark a plugin and its descendants, so that they can be found after
-// their host has died. envRun holds the plugin's socket directory, which a live host
-// keeps locked. envRunHost identifies the host process, in case the directory has been
-// removed.
+// These environment variables form the marker that a plugin and its descendants inherit,
+// by which they can be found and killed after their host (the mqhk process that started
+// the plugin) has died. envMarkerDir holds the plugin's socket directory, which a live
+// host keeps locked. envMarkerHost identifies the host process, in case the directory has
+// been removed.
 const (
-	envRun     = "MQHK_PLUGIN_RUN"
-	envRunHost = "MQHK_PLUGIN_HOST"
+	envMarkerDir  = "MQHK_PLUGIN_RUN"
+	envMarkerHost = "MQHK_PLUGIN_HOST"
 )
 
-// marker identifies the plugin instance that a process belongs to. An empty dir means
-// none.
+// marker identifies the plugin instance that a process belongs to. dir is empty if the
+// process belongs to no plugin.
 type marker struct{ dir, host string }
 
+// environment returns the marker as NAME=VALUE variables.
 func (m marker) environment() []string {
-	return []string{envRun + "=" + m.dir, envRunHost + "=" + m.host}
+	return []string{envMarkerDir + "=" + m.dir, envMarkerHost + "=" + m.host}
 }
 
 // parseMarker extracts the marker from the contents of /proc/PID/environ. As in
@@ -28,9 +30,9 @@ func parseMarker(environ []byte) (m marker) {
 	for variable := range bytes.SplitSeq(environ, []byte{0}) {
 		name, value, _ := strings.Cut(string(variable), "=")
 		switch {
-		case name == envRun && m.dir == "":
+		case name == envMarkerDir && m.dir == "":
 			m.dir = value
-		case name == envRunHost && m.host == "":
+		case name == envMarkerHost && m.host == "":
 			m.host = value
 		}
 	}

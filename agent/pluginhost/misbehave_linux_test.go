@@ -15,9 +15,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// buildMisbehave builds the plugin in testdata/misbehave once and returns its path. The
-// plugin's first argument selects how it misbehaves. Behaviours that begin with "wire:"
-// bypass the SDK and break the protocol directly.
+// buildMisbehave builds the faulty plugin in testdata/misbehave once and returns its
+// path. The plugin's first argument, the behaviour, selects how it misbehaves; the tables
+// in this file list such behaviours. Those that begin with "wire:" bypass the SDK and
+// break the protocol directly.
 var buildMisbehave = sync.OnceValues(func() (string, error) {
 	dir, err := os.MkdirTemp("", "mqhk-misbehave-")
 	if err != nil {
@@ -40,7 +41,8 @@ func misbehaveSource(t *testing.T, behaviour string) Source {
 	return Source{Name: "misbehave", Path: program, Args: []string{behaviour, sleepArg, program}}
 }
 
-// shortTimeout is the timeout for operations that hang on purpose.
+// shortTimeout is the timeout for operations that hang on purpose. These include the
+// behaviours "stop itself", in which the plugin suspends itself with SIGSTOP.
 const shortTimeout = 300 * time.Millisecond
 
 // startMisbehave starts the misbehave plugin. At the end of the test it must stop without
@@ -87,7 +89,7 @@ func TestMisbehavingAtStart(t *testing.T) {
 			p, err := Start(t.Context(), source, settings)
 			var startErr *StartError
 			if !errors.As(err, &startErr) {
-				t.Fatalf("got %v, %v", p, err)
+				t.Fatalf("Start returned %v, %v; want a StartError", p, err)
 			}
 			for _, part := range test.want {
 				if !strings.Contains(err.Error(), part) {
@@ -116,7 +118,7 @@ func TestFailedStartKillsDescendants(t *testing.T) {
 			settings := Settings{StartTimeout: shortTimeout, SocketBase: checkLeaks(t)}
 			_, err := Start(t.Context(), Source{Name: "script", Path: script}, settings)
 			if startErr := new(StartError); !errors.As(err, &startErr) {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want a StartError", err)
 			}
 		})
 	}
@@ -163,7 +165,7 @@ func TestHangingCallsTimeOut(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{CallTimeout: shortTimeout})
 			err := callsByName[test.call](t.Context(), p)
 			if deadlineErr := new(DeadlineError); !errors.As(err, &deadlineErr) || deadlineErr.Call != test.call {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want a DeadlineError for %s", err, test.call)
 			}
 		})
 	}
@@ -180,10 +182,10 @@ func TestCrashReportsExitStatus(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{})
 			var crash *CrashError
 			if err := callsByName["Plan"](t.Context(), p); !errors.As(err, &crash) || crash.Exit != test.exit {
-				t.Fatalf("got %v", err)
+				t.Fatalf("got %v, want a CrashError with %q", err, test.exit)
 			}
 			if !strings.Contains(strings.Join(crash.Stderr, "\n"), test.line) {
-				t.Errorf("Stderr = %q", crash.Stderr)
+				t.Errorf("Stderr = %q, want it to contain %q", crash.Stderr, test.line)
 			}
 		})
 	}
@@ -229,7 +231,7 @@ func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, Settings{})
 			err := callsByName[test.call](t.Context(), p)
 			if pluginErr := new(PluginError); !errors.As(err, &pluginErr) || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want a PluginError containing %q", err, test.want)
 			}
 			if _, err := p.Check(t.Context(), testRequest); test.call != "Check" && errors.As(err, new(*CrashError)) {
 				t.Errorf("the process did not survive: %v", err)
@@ -238,10 +240,12 @@ func TestProtocolViolationsFailOnlyTheCall(t *testing.T) {
 	}
 }
 
+// A plugin that exceeds a resource limit fails the call with a LimitError that names the
+// resource.
 func TestLimits(t *testing.T) {
 	const (
-		memory = 96 << 20
-		hang   = time.Minute // long enough that only the limit can end the call
+		memoryLimit = 96 << 20
+		longTimeout = time.Minute // long enough that only the limit can end the call
 	)
 	for _, test := range []struct {
 		behaviour, resource string
@@ -250,20 +254,22 @@ func TestLimits(t *testing.T) {
 		{"a million queries", "queries", Settings{MaxQueries: 2000}},
 		{"wire: a million queries at once", "queries", Settings{MaxQueries: 2000}},
 		{"wire: an endless plan", "bytes of a plan", Settings{MaxPlanSize: 1 << 20}},
-		{"allocate memory", "bytes of resident memory", Settings{MaxMemory: memory, CallTimeout: hang}},
-		{"allocate memory in a child", "bytes of resident memory", Settings{MaxMemory: memory, CallTimeout: hang}},
+		{"allocate memory", "bytes of resident memory", Settings{MaxMemory: memoryLimit, CallTimeout: longTimeout}},
+		{"allocate memory in a child", "bytes of resident memory", Settings{MaxMemory: memoryLimit, CallTimeout: longTimeout}},
 	} {
 		t.Run(test.behaviour, func(t *testing.T) {
 			p := startMisbehave(t, test.behaviour, test.settings)
 			err := callsByName["Plan"](t.Context(), p)
 			var limit *LimitError
 			if !errors.As(err, &limit) || limit.Plugin != "misbehave" || limit.Call != "Plan" || limit.Resource != test.resource || limit.Got <= limit.Limit {
-				t.Fatalf("got %v", err)
+				t.Fatalf("got %v, want a LimitError for %s", err, test.resource)
 			}
 		})
 	}
 }
 
+// Garbage or megabytes of output on standard error do not fail a call. The tail that is
+// kept for error messages ends with the plugin's last line and has a bounded size.
 func TestStderrNoiseIsHarmless(t *testing.T) {
 	for behaviour, last := range map[string]string{"garbage on stderr": `\xff\x00\x1b]`, "megabytes on stderr": "the last word"} {
 		t.Run(behaviour, func(t *testing.T) {
@@ -274,8 +280,10 @@ func TestStderrNoiseIsHarmless(t *testing.T) {
 			if err := p.Stop(); err != nil {
 				t.Error(err)
 			}
+			// The bound allows for a panic line and "..." before the tail, and for
+			// "...\n" after each line.
 			if tail := strings.Join(p.log.tail(), "\n"); !strings.HasSuffix(tail, last) || len(tail) > (tailLines+2)*(maxLine+4) {
-				t.Errorf("tail has %d bytes: %.200s", len(tail), tail)
+				t.Errorf("the tail is too long or does not end in %q; it has %d bytes: %.200s", last, len(tail), tail)
 			}
 		})
 	}
@@ -290,7 +298,7 @@ func TestStopIsNotCrash(t *testing.T) {
 			if behaviour != "nothing" {
 				call.Go(func() {
 					if err := callsByName["Plan"](t.Context(), p); !errors.Is(err, ErrStopped) || errors.As(err, new(*CrashError)) {
-						t.Errorf("running call: %v", err)
+						t.Errorf("the running call returned %v, want ErrStopped and no CrashError", err)
 					}
 				})
 				time.Sleep(20 * time.Millisecond) // let the call start; the error is the same if it has not

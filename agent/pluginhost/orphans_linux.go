@@ -7,12 +7,16 @@ import (
 	"time"
 )
 
+// This file kills orphans: plugin processes, and their descendants, whose host (the mqhk
+// process that started the plugin) has died. They are recognized by their [marker], a pair
+// of inherited environment variables that names the host and the plugin's socket directory.
+
 // orphanTimeout limits the time spent killing the plugins of dead hosts.
 const orphanTimeout = time.Second
 
 // hostID identifies this host process by PID and start time.
 var hostID = sync.OnceValue(func() string {
-	self, _ := readProc(os.Getpid()) // without /proc, no other host reads the ID either
+	self, _ := readProc(os.Getpid()) // on error, /proc is absent and no other host can look up the ID anyway
 	return fmt.Sprintf("%d.%d", self.pid, self.start)
 })
 
@@ -28,8 +32,8 @@ func hostAlive(id string) bool {
 }
 
 // killOrphans kills this user's processes whose marker names a dead host and satisfies
-// match. Processes in other namespaces are skipped, because their PIDs and paths mean
-// something else here.
+// match. It repeats the search until it finds none. Processes in other namespaces are
+// skipped, because the PIDs and paths in their markers are not valid in this namespace.
 func killOrphans(match func(marker) bool) {
 	for deadline := time.Now().Add(orphanTimeout); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 		found := false

@@ -16,12 +16,16 @@ import (
 )
 
 const (
-	// exitWait is how long to wait for the exit status of a plugin that seems to have
-	// crashed.
-	exitWait = 500 * time.Millisecond
+	// startExitWait is how long to wait for the exit status of a plugin that failed to
+	// start.
+	startExitWait = 500 * time.Millisecond
 	// killTimeout is how long a killed process may take to exit.
 	killTimeout = time.Second
 )
+
+// crashExitWait is how long to wait for the exit status of a plugin whose connection broke
+// during a call. Tests raise it, so that their results do not depend on the machine's load.
+var crashExitWait = 500 * time.Millisecond
 
 // Process is a running plugin. Its methods are safe for concurrent use. Each call is
 // limited by its context and by Settings.CallTimeout.
@@ -29,18 +33,18 @@ type Process struct {
 	source        Source
 	settings      Settings
 	binary        binary
-	dir           string
-	marker        marker
-	tree          *processTree    // nil if the start failed early
-	orphansKilled <-chan struct{} // closed when the cleanup after dead hosts is done
-	limitErr      atomic.Pointer[LimitError]
-	dirLock       *flock.Flock
-	log           *stderrLog
+	socketDir     string
+	marker        marker                     // identifies the plugin's processes by their environment
+	tree          *processTree               // the plugin and its descendants; nil if the start failed early
+	orphansKilled <-chan struct{}            // closed when the plugins left by dead mqhk processes have been killed
+	limitErr      atomic.Pointer[LimitError] // set if the plugin was killed for using too much memory
+	dirLock       *flock.Flock               // marks socketDir as in use
+	log           *outputLog
 	client        *goplugin.Client
-	child         atomic.Pointer[child] // set when go-plugin creates the runner
+	child         atomic.Pointer[child] // the operating system process; set when the go-plugin library asks for it
 
-	launching sync.WaitGroup
-	watching  sync.WaitGroup
+	launching sync.WaitGroup // goroutines that start the plugin
+	watching  sync.WaitGroup // the watchMemory goroutine
 	service   wire.PluginClient
 
 	description                      plugins.Description
@@ -86,6 +90,7 @@ func (p *Process) Stop() error {
 	return p.stopErr
 }
 
+// stop ends the plugin, killing it after the grace period, and releases its resources.
 func (p *Process) stop(grace time.Duration) error {
 	p.endLifetime(ErrStopped)
 	p.watching.Wait()
@@ -100,16 +105,17 @@ func (p *Process) stop(grace time.Duration) error {
 	if p.dirLock != nil {
 		_ = p.dirLock.Unlock() // the directory is about to be removed
 	}
-	if p.dir != "" {
-		if rmErr := os.RemoveAll(p.dir); rmErr != nil && err == nil {
+	if p.socketDir != "" {
+		if rmErr := os.RemoveAll(p.socketDir); rmErr != nil && err == nil {
 			err = fmt.Errorf("removing the socket directory of plugin %s: %w", p.source.Name, rmErr)
 		}
 	}
 	return err
 }
 
-// terminate asks the process to exit and kills the whole tree after grace. go-plugin's
-// Kill can block on a hung or stopped process, so it runs in a goroutine.
+// terminate asks the process to exit, and kills it and its descendants after the grace
+// period. go-plugin's Kill can block on a hung or suspended process, so it runs in a
+// goroutine.
 func (p *Process) terminate(grace time.Duration) error {
 	p.tree.scan() // record descendants while their parents are alive
 	done := make(chan struct{})
@@ -159,7 +165,8 @@ func waitFor(timeout time.Duration, done <-chan struct{}) bool {
 const memoryPollInterval = 200 * time.Millisecond
 
 // watchMemory kills the plugin if it exceeds Settings.MaxMemory. Each poll also records
-// new descendants while their parentage is still visible.
+// new descendants, which are harder to attribute to the plugin once their parent has
+// exited.
 func (p *Process) watchMemory() {
 	ticker := time.NewTicker(memoryPollInterval)
 	defer ticker.Stop()

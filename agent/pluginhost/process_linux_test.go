@@ -39,6 +39,9 @@ func exitsWithin(t *testing.T, fd int, timeout time.Duration) bool {
 	}
 }
 
+// Stop kills a plugin that has been suspended by SIGSTOP. startPlugin (see
+// process_test.go) checks that the process is gone; its string argument selects a
+// behaviour of fakePlugin.
 func TestStopKillsSuspendedPlugin(t *testing.T) {
 	t.Parallel()
 	const timeout = 200 * time.Millisecond
@@ -58,7 +61,7 @@ func TestStopKillsPluginChild(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pid, err := strconv.Atoi(plan.Objects[0].Name)
+	pid, err := strconv.Atoi(plan.Objects[0].Name) // the plugin returns its child's PID as the name of an object
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,6 +74,8 @@ func TestStopKillsPluginChild(t *testing.T) {
 	}
 }
 
+// If a plugin's file is replaced after it was hashed, the hashed content still runs: the
+// fake plugin exits with status 3, whereas the replacement would exit with status 9.
 func TestHashedFileRunsAfterReplacement(t *testing.T) {
 	t.Parallel()
 	path := t.TempDir() + "/plugin"
@@ -89,13 +94,13 @@ func TestHashedFileRunsAfterReplacement(t *testing.T) {
 	defer opened.close()
 	tree := newProcessTree(marker{dir: t.TempDir(), host: hostID()})
 	defer tree.release()
-	c := newChild(Source{Name: "fake"}, opened, []string{envPlugin + "=exit before handshake"}, t.TempDir(), newStderrLog(slog.DiscardHandler, "fake", 200), tree)
+	c := newChild(Source{Name: "fake"}, opened, []string{envPlugin + "=exit before handshake"}, t.TempDir(), newOutputLog(slog.DiscardHandler, "fake", 200), tree)
 	if err := c.start(); err != nil {
 		t.Fatal(err)
 	}
 	defer c.closeLifeline()
 	if exit, exited := c.waitExit(time.Minute); !exited || exit != "exit status 3" {
-		t.Errorf("waitExit = %q, %t", exit, exited)
+		t.Errorf("waitExit = %q, %t; want exit status 3", exit, exited)
 	}
 }
 
@@ -121,6 +126,6 @@ func TestPluginRequiresClientCertificate(t *testing.T) {
 		_, err = conn.Read(make([]byte, 1)) // in TLS 1.3 the alert follows the handshake
 	}
 	if err == nil || !strings.Contains(err.Error(), "certificate required") {
-		t.Errorf("connecting without a certificate: %v", err)
+		t.Errorf("connecting without a certificate: got %v, want \"certificate required\"", err)
 	}
 }

@@ -21,8 +21,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// startPlugin starts the fake plugin with the given behaviour. At the end of the test it
-// stops the plugin and checks that nothing is left.
+// startPlugin starts the fake plugin with the given behaviour (see fakePlugin in
+// main_test.go; "nothing" is a plugin that works normally). At the end of the test it
+// stops the plugin and checks that its process and socket directory are gone.
 func startPlugin(tb testing.TB, behaviour string, settings Settings) *Process {
 	tb.Helper()
 	base := tb.TempDir()
@@ -49,7 +50,7 @@ func assertCleanedUp(tb testing.TB, p *Process) {
 	default:
 		tb.Errorf("process %d is still running", p.PID())
 	}
-	if _, err := os.Stat(p.dir); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(p.socketDir); !errors.Is(err, os.ErrNotExist) {
 		tb.Errorf("the socket directory still exists: %v", err)
 	}
 }
@@ -68,42 +69,46 @@ var echoQuerier = querierFunc(func(_ context.Context, q mq.Query) (mq.Response, 
 
 var testRequest = plugins.Request{Run: "r1", Task: "receivers", Round: 1, Target: mq.Target{Name: "ORDERS", Platform: mq.IBMi}}
 
+// A normal plugin starts, describes itself, and responds to Check, Plan, Confirm and
+// Perform.
 func TestLifecycle(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "nothing", Settings{})
 	if got := p.Protocol(); got != Protocol {
-		t.Errorf("Protocol() = %d", got)
+		t.Errorf("Protocol() = %d, want %d", got, Protocol)
 	}
 	want := fakePlugin{}.Describe()
 	if diff := cmp.Diff(want, p.Describe(), cmpopts.IgnoreUnexported(schema.Value{})); diff != "" {
 		t.Error(diff)
 	}
 	if !p.Confirms() || !p.Performs() || len(p.SHA256()) != 64 || p.PID() <= 0 {
-		t.Errorf("confirms %t, performs %t, hash %s, pid %d", p.Confirms(), p.Performs(), p.SHA256(), p.PID())
+		t.Errorf("Confirms = %t, Performs = %t, SHA256 = %s, PID = %d; want true, true, 64 digits and a positive PID", p.Confirms(), p.Performs(), p.SHA256(), p.PID())
 	}
 	diagnostics, err := p.Check(t.Context(), testRequest)
 	if diff := cmp.Diff([]plugins.Diagnostic{{Path: "config.images", Text: "is true on ibmi/ORDERS"}}, diagnostics); err != nil || diff != "" {
-		t.Errorf("%v %s", err, diff)
+		t.Errorf("Check: error %v, diagnostics (-want +got):\n%s", err, diff)
 	}
 	plan, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 	if err != nil || !plan.Replan || plan.Objects[0].Name != "ORDERS" {
-		t.Errorf("plan %v, %v", plan, err)
+		t.Errorf("Plan = %v, %v; want Replan set and the object ORDERS", plan, err)
 	}
 	action := plugins.Action{ID: "7", Kind: plugins.KindCustom, Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "BACKUP CFSTRUCT(APP1)"}}
 	result, err := p.Confirm(t.Context(), action, echoQuerier, Events{})
 	if want := (plugins.Result{Action: "7", State: plugins.Pending, PollAfter: time.Minute, Evidence: "DISPLAY CFSTATUS(*)"}); err != nil || result != want {
-		t.Errorf("confirmed %v, %v", result, err)
+		t.Errorf("Confirm = %v, %v; want %v", result, err, want)
 	}
-	do := func(_ context.Context, c plugins.Command) (mq.Response, error) {
+	echoCommand := func(_ context.Context, c plugins.Command) (mq.Response, error) {
 		return mq.Response{Body: []byte(c.Text)}, nil
 	}
-	result, err = p.Perform(t.Context(), action, echoQuerier, do, Events{})
+	result, err = p.Perform(t.Context(), action, echoQuerier, echoCommand, Events{})
 	if want := (plugins.Result{Action: "7", State: plugins.Done, Evidence: "BACKUP CFSTRUCT(APP1)"}); err != nil || result != want {
-		t.Errorf("performed %v, %v", result, err)
+		t.Errorf("Perform = %v, %v; want %v", result, err, want)
 	}
 }
 
-func TestManyTargetsOnOneProcess(t *testing.T) {
+// Eight concurrent Plan calls on one process each send many concurrent queries, and every
+// query gets its own response.
+func TestConcurrentPlansOnOneProcess(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "concurrent queries", Settings{MaxConcurrentQueries: 4})
 	var group sync.WaitGroup
@@ -124,6 +129,8 @@ func TestManyTargetsOnOneProcess(t *testing.T) {
 	group.Wait()
 }
 
+// All previous results reach the plugin, even if they need several messages. The plugin
+// returns their number as the name of an object.
 func TestPreviousResultsReachPlugin(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "many previous results", Settings{})
@@ -133,10 +140,11 @@ func TestPreviousResultsReachPlugin(t *testing.T) {
 	}
 	plan, err := p.Plan(t.Context(), r, echoQuerier, Events{})
 	if err != nil || plan.Objects[0].Name != "20000" {
-		t.Errorf("%v, %v", plan, err)
+		t.Errorf("Plan = %v, %v; want an object named 20000", plan, err)
 	}
 }
 
+// A plugin's progress and log records arrive in order, with control characters escaped.
 func TestProgressAndLog(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "log", Settings{})
@@ -159,6 +167,8 @@ func TestProgressAndLog(t *testing.T) {
 	}
 }
 
+// The error of a query reaches the plugin. When the plugin returns that error, it arrives
+// back at the host with its type and fields intact.
 func TestQueryErrorsReachPlugin(t *testing.T) {
 	t.Parallel()
 	query := mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "DISPLAY LOG"}
@@ -172,15 +182,15 @@ func TestQueryErrorsReachPlugin(t *testing.T) {
 		_, err := p.Plan(t.Context(), testRequest, failing, Events{})
 		var pluginErr *PluginError
 		if !errors.As(err, &pluginErr) || pluginErr.Call != "Plan" || !strings.HasSuffix(err.Error(), "no plan for ibmi/ORDERS: "+want.Error()) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a PluginError from Plan that ends in %q", err, want)
 		}
 		if inner := errors.Unwrap(pluginErr.Err); !cmp.Equal(inner, want) {
-			t.Errorf("the cause is %#v", inner)
+			t.Errorf("the wrapped error is %#v, want %#v", inner, want)
 		}
 	}
 	_, err := p.Plan(t.Context(), testRequest, nil, Events{})
 	if noResponse := new(mq.NoResponseError); !errors.As(err, &noResponse) {
-		t.Errorf("without a querier: %v", err)
+		t.Errorf("without a querier: got %v, want a NoResponseError", err)
 	}
 }
 
@@ -199,7 +209,7 @@ func TestInvalidQueriesAreRefused(t *testing.T) {
 			p := startPlugin(t, behaviour, Settings{})
 			_, err := p.Plan(t.Context(), testRequest, unusedQuerier, Events{})
 			if refused := new(mq.RefusedError); !errors.As(err, &refused) || !strings.Contains(err.Error(), reason) {
-				t.Errorf("got %v", err)
+				t.Errorf("got %v, want a RefusedError containing %q", err, reason)
 			}
 		})
 	}
@@ -209,7 +219,7 @@ func TestUndeclaredActionIsRejected(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "unlisted action", Settings{})
 	if _, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{}); err == nil || !strings.Contains(err.Error(), `has kind "delete"`) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error about the undeclared kind of action", err)
 	}
 }
 
@@ -225,10 +235,11 @@ func TestAbandonedQueryIsCancelled(t *testing.T) {
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	// With a single slot, the second query runs only if the first was cancelled.
+	// Only one query may run at a time, so the second query runs only if the first was
+	// cancelled.
 	plan, err := p.Plan(ctx, testRequest, slow, Events{})
 	if err != nil || plan.Objects[0].Name != "DISPLAY QLOCAL(FAST)" {
-		t.Errorf("%v, %v", plan, err)
+		t.Errorf("Plan = %v, %v; want the response to the second query", plan, err)
 	}
 }
 
@@ -236,13 +247,13 @@ func TestPerformRefusesOtherCommand(t *testing.T) {
 	t.Parallel()
 	p := startPlugin(t, "another command", Settings{})
 	action := plugins.Action{ID: "7", Command: plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "PING CHANNEL(A)"}}
-	do := func(context.Context, plugins.Command) (mq.Response, error) {
+	runCommand := func(context.Context, plugins.Command) (mq.Response, error) {
 		t.Error("a command was sent")
 		return mq.Response{}, nil
 	}
-	_, err := p.Perform(t.Context(), action, echoQuerier, do, Events{})
+	_, err := p.Perform(t.Context(), action, echoQuerier, runCommand, Events{})
 	if refused := new(mq.RefusedError); !errors.As(err, &refused) || refused.Query.Text != "DELETE QLOCAL(PAYROLL)" {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a RefusedError for the DELETE command", err)
 	}
 }
 
@@ -254,7 +265,7 @@ func TestPanicFailsOnlyTheCall(t *testing.T) {
 		_, err := p.Plan(t.Context(), testRequest, echoQuerier, Events{})
 		wireErr := new(wire.Error)
 		if !errors.As(err, &wireErr) || !wireErr.Panic || !pattern.MatchString(err.Error()) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a panic error matching %s", err, pattern)
 		}
 	}
 }
@@ -262,6 +273,6 @@ func TestPanicFailsOnlyTheCall(t *testing.T) {
 func TestHostInsidePluginIsRefused(t *testing.T) {
 	t.Setenv(serve.Handshake().MagicCookieKey, "anything")
 	if _, err := Start(t.Context(), fakeSource("nothing"), Settings{}); !errors.Is(err, ErrInsidePlugin) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrInsidePlugin", err)
 	}
 }

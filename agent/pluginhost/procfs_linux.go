@@ -16,10 +16,11 @@ import (
 // This file reads /proc (proc(5)). A process can exit between any two reads and controls
 // its own name, so all input is validated.
 
-// proc is a process. PIDs are reused, so its identity is pid and start together.
+// proc describes a process, as read from /proc/PID/stat. PIDs are reused, so only pid and
+// start together identify a process.
 type proc struct {
 	pid, parent, group, session int
-	start                       uint64 // clock ticks since boot
+	start                       uint64 // start time in clock ticks since boot
 	zombie                      bool
 }
 
@@ -68,9 +69,10 @@ func parseStat(line []byte) (proc, error) {
 // default stack limit.
 const maxEnviron = 2 << 20
 
-// readMarker returns a process's marker, which may be empty. It fails if the environment
-// is unreadable, usually because the process belongs to another user. Between fork and
-// exec, a process has its parent's marker.
+// readMarker returns the [marker] in a process's environment, which names the plugin that
+// the process belongs to and may be empty. readMarker fails if the environment is
+// unreadable, usually because the process belongs to another user. Between fork and exec,
+// a process has its parent's marker.
 func readMarker(pid int) (marker, error) {
 	file, err := os.Open(procPath(pid, "environ"))
 	if err != nil {
@@ -84,9 +86,9 @@ func readMarker(pid int) (marker, error) {
 	return parseMarker(environ), nil
 }
 
-// children returns the children of a process, including adopted ones. The list may be
-// incomplete if a child exits meanwhile (proc(5)), so callers that need all of them scan
-// twice.
+// children returns the PIDs of the children of a process, including orphans that were
+// reparented to it. The list may be incomplete if a child exits meanwhile (proc(5)), so
+// callers that need all children scan twice.
 func children(pid int) []int {
 	tasks, err := readDirNames(procPath(pid, "task"))
 	if err != nil {
@@ -110,7 +112,8 @@ func children(pid int) []int {
 	return all
 }
 
-// hasChildrenFile reports whether the kernel has CONFIG_PROC_CHILDREN.
+// hasChildrenFile reports whether the kernel provides /proc/PID/task/TID/children
+// (CONFIG_PROC_CHILDREN).
 var hasChildrenFile = sync.OnceValue(func() bool {
 	self := strconv.Itoa(os.Getpid())
 	_, err := os.Stat(procPath(os.Getpid(), "task/"+self+"/children"))
@@ -177,7 +180,7 @@ func runsAsCurrentUser(pid int) bool {
 }
 
 // kill kills p, unless its PID has been reused. It opens a process handle first and then
-// compares the start time, which leaves no race.
+// compares the start time, so the PID cannot be reused between the check and the kill.
 func (p proc) kill() {
 	handle, err := os.FindProcess(p.pid)
 	if err != nil {

@@ -13,22 +13,24 @@ import (
 	"github.com/mqhk/mqhk/internal/procgroup"
 )
 
-// processTree tracks a plugin's process, which leads its own session, and all its
-// descendants. A descendant that changed its session and environment and lost its parent
-// is still found, because it is reparented to the host (see subreaper).
+// processTree tracks a plugin's process (the leader, since it leads its own session) and
+// all its descendants, so that they can be measured and killed. While plugins run, the
+// host, which is this process, is a subreaper: Linux reparents orphaned descendants to
+// it. Such a process is called adopted. A descendant is therefore found even if it
+// changed its session and environment and lost its parent.
 //
-// A process belongs to the tree if it is in the leader's session, has the tree's marker
-// in its environment, was seen as a descendant earlier, or holds one of the plugin's
-// pipes. Any other adopted process is attributed to the plugin only if nothing else could
-// have started it. Otherwise it is left alone, because it might be a queue manager
-// started by a command.
+// A process is a member of the tree if it is in the leader's session, has the tree's
+// [marker] in its environment, was seen as a descendant earlier, or holds one of the
+// plugin's pipes. Any other adopted process is attributed to the plugin only if nothing
+// else could have started it. Otherwise it is not touched, because it might be a queue
+// manager that one of the agent's commands started.
 type processTree struct {
 	marker marker
 
 	mu          sync.Mutex
 	leader      int // PID; 0 before the start
 	leaderAlive bool
-	pipes       []string
+	pipes       []string       // the plugin's pipes, as returned by pipeNames
 	known       map[int]uint64 // start time of each known member, by PID
 }
 
@@ -84,8 +86,8 @@ func (t *processTree) launch(pipes []*os.File, start func() (pid int, err error)
 	return err
 }
 
-// leaderExited must be called before the leader is reaped, since its PID can then be
-// reused.
+// leaderExited records that the leader has exited. It must be called before the leader is
+// reaped, since the leader's PID can then be reused.
 func (t *processTree) leaderExited() {
 	allTrees.scanMu.Lock()
 	defer allTrees.scanMu.Unlock()
@@ -96,8 +98,8 @@ func (t *processTree) leaderExited() {
 
 // treesSnapshot is a snapshot of allTrees.
 type treesSnapshot struct {
-	leaders  map[int]*processTree
-	markers  map[string]*processTree
+	leaders  map[int]*processTree    // by PID of the leader
+	markers  map[string]*processTree // by socket directory in the marker
 	launches int
 	stable   bool // no launch was in progress
 }
@@ -142,12 +144,12 @@ func (t *processTree) scan() []proc {
 		case child.parent != self.pid: // the PID was reused
 		case child.session == self.session && !child.zombie: // for example a command run by another package
 		case child.zombie && (!after.stable || !isAdopted(child, self) || reap(pid)): // not ours to reap, or reaped now
-		case t.owns(child, after):
+		case t.owns(child, after): // adopted, and a member of this tree
 			found, roots = append(found, child), append(roots, pid)
 		}
 	}
 	for _, p := range descendants(roots...) {
-		if !p.zombie { // reaped by its parent, or by the host once adopted
+		if !p.zombie { // a zombie is reaped by its parent, or by the host after adoption
 			found = append(found, p)
 		}
 	}
@@ -155,9 +157,9 @@ func (t *processTree) scan() []proc {
 	return found
 }
 
-// isAdopted reports whether child was reparented to this process. Children that the
-// process starts, and waits for, itself are in its session, and either in its group or
-// leaders of their own (internal/procgroup).
+// isAdopted reports whether child was reparented to this process. The children that this
+// process starts and waits for itself are in its session, and are either in its process
+// group or lead a group of their own (see internal/procgroup).
 func isAdopted(child, self proc) bool {
 	return child.session != self.session || child.group != child.pid && child.group != self.group
 }
@@ -177,10 +179,15 @@ func (t *processTree) owns(child proc, trees treesSnapshot) bool {
 	switch m, err := readMarker(child.pid); {
 	case err != nil:
 		return false
+	// The process belongs to this tree, or to a plugin of this host that has already been
+	// stopped.
 	case m.dir != "":
 		return m.dir == t.marker.dir || m.host == t.marker.host && trees.markers[m.dir] == nil
 	}
-	// A newly forked process holds all of the host's descriptors and has no marker yet.
+	// The process has no marker. While a launch is in progress, it could be the newly
+	// forked plugin, which holds all of the host's descriptors. Otherwise it is a member
+	// if it holds one of the plugin's pipes, or if the agent has run no command that
+	// could have started it.
 	return trees.stable && (holdsPipe(child.pid, pipes) || !procgroup.Used() && subreaper.cameFromPlugin(child))
 }
 
@@ -267,7 +274,7 @@ func holdsPipe(pid int, pipes []string) bool {
 var subreaper subreaperState
 
 type subreaperState struct {
-	wasEnabled    bool           // already a subreaper, so adopted processes may have any origin
+	wasEnabled    bool           // the process was a subreaper before, so adopted processes may have any origin
 	priorChildren map[int]uint64 // start times, by PID, of children that predate the plugins
 }
 
@@ -293,8 +300,8 @@ func (s *subreaperState) disable() {
 	}
 }
 
-// cameFromPlugin reports whether an adopted child can only have come from a plugin. This
-// is never certain for PID 1, which adopts every orphan in its container.
+// cameFromPlugin reports whether an adopted child can only have come from a plugin. It
+// returns false if the host is PID 1, which adopts every orphan in its container.
 func (s *subreaperState) cameFromPlugin(child proc) bool {
 	start, existed := s.priorChildren[child.pid]
 	return os.Getpid() != 1 && !s.wasEnabled && !(existed && start == child.start)

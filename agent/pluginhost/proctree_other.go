@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// processTree is a stub: this platform cannot track processes that leave the plugin's
-// process group (see docs/limits.md).
+// processTree is a stub. On Linux it tracks all descendants of a plugin, in order to
+// measure and kill them (see proctree_linux.go). Other platforms cannot track processes
+// that leave the plugin's process group (see docs/limits.md).
 type processTree struct{}
 
 func newProcessTree(marker) *processTree { return &processTree{} }
@@ -32,7 +33,10 @@ func (*processTree) killDescendants(time.Duration) error { return nil }
 // hostID identifies this host process.
 func hostID() string { return strconv.Itoa(os.Getpid()) }
 
+// killOrphans does nothing, because this platform cannot find the plugins of mqhk
+// processes that have died.
 func killOrphans(func(marker) bool) {}
 
-// hostAlive cannot tell on this platform and assumes that the host is running.
+// hostAlive reports whether the mqhk process with the given hostID is running. This
+// platform cannot tell, so it assumes that the process is running.
 func hostAlive(string) bool { return true }

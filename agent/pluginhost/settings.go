@@ -54,9 +54,9 @@ func DefaultEnv() []string {
 	}
 }
 
-// environment returns NAME=VALUE for each allowed variable that is set, followed by
-// added.
-func environment(allowed []string, added ...string) []string {
+// pluginEnvironment returns NAME=VALUE for each of the allowed variables that is set in
+// this process, followed by the added variables.
+func pluginEnvironment(allowed []string, added ...string) []string {
 	env := make([]string, 0, len(allowed)+len(added))
 	for _, name := range allowed {
 		if value, ok := os.LookupEnv(name); ok {

@@ -16,6 +16,11 @@ import (
 	"github.com/gofrs/flock"
 )
 
+// Each plugin gets a private temporary directory, named mqhk-N, for its socket. The host
+// (the mqhk process that started the plugin) holds a file lock in that directory while the
+// plugin runs. A directory whose lock is free therefore belongs to a host that has died,
+// and the next host to start a plugin removes it; see sweep.
+
 // Maximum lengths of the last two elements of a socket path, each with its leading slash.
 // go-plugin names the socket "plugin" plus up to ten digits.
 const (
@@ -44,7 +49,7 @@ func makeSocketDir(base string) (string, error) {
 	}
 	dir, err := os.MkdirTemp(base, "mqhk-") // 0700
 	if !explicit && runtime.GOOS == "linux" && errors.Is(err, syscall.ENOSPC) {
-		return makeSocketDir("/dev/shm") // plan --need must work when the disk is full
+		return makeSocketDir("/dev/shm") // an operator must be able to run mqhk to free space on a full disk
 	}
 	if err != nil {
 		return "", fmt.Errorf("creating a socket directory: %w", err)
@@ -60,8 +65,9 @@ const (
 	// renamed once it is locked.
 	lockName     = "owner"
 	tempLockName = "owner.new"
-	// sweepAfter is the minimum age for removing a directory that may just not be locked
-	// yet: one without a lock file, or any on a platform that cannot rename open files.
+	// sweepAfter is the minimum age at which a directory is removed if its host may
+	// simply not have locked it yet. That applies to a directory without a lock file, and
+	// to every directory on a platform that cannot rename open files.
 	sweepAfter = time.Minute
 )
 
@@ -88,8 +94,9 @@ func lockSocketDir(dir string) (*flock.Flock, error) {
 // socketDirName matches the names that makeSocketDir creates.
 var socketDirName = regexp.MustCompile(`^mqhk-[0-9]+$`)
 
-// sweep removes the siblings of ownDir that belong to dead hosts, and kills the processes
-// that carry their marker. Errors are ignored, because a leftover directory is harmless.
+// sweep removes the socket directories of dead hosts that are next to ownDir, and kills
+// the processes whose [marker] names one of those directories. Errors are ignored,
+// because a leftover directory is harmless.
 func sweep(ownDir string, now time.Time) {
 	base, ownName := filepath.Split(ownDir)
 	root, err := os.OpenRoot(base)
@@ -100,7 +107,7 @@ func sweep(ownDir string, now time.Time) {
 	entries, _ := readDirNames(base) // on error, nothing is swept
 	for _, name := range entries {
 		dir := filepath.Join(base, name)
-		if name == ownName || !isOwnSocketDir(dir) {
+		if name == ownName || !isCurrentUsersSocketDir(dir) {
 			continue
 		}
 		info, err := root.Lstat(name)
@@ -116,16 +123,16 @@ func sweep(ownDir string, now time.Time) {
 	}
 }
 
-// isOwnSocketDir reports whether dir was created by a host of the current user. The
-// temporary directory is shared, so the name alone proves nothing.
-func isOwnSocketDir(dir string) bool {
+// isCurrentUsersSocketDir reports whether dir was created by a host of the current user.
+// The temporary directory is shared, so the name alone proves nothing.
+func isCurrentUsersSocketDir(dir string) bool {
 	info, err := os.Lstat(dir)
 	return err == nil && info.IsDir() && ownedWithMode(info, 0o700) && socketDirName.MatchString(filepath.Base(dir))
 }
 
 // isAbandoned reports whether dir is a socket directory whose lock is not held.
 func isAbandoned(dir string) bool {
-	return isOwnSocketDir(dir) && isUnlocked(filepath.Join(dir, lockName))
+	return isCurrentUsersSocketDir(dir) && isUnlocked(filepath.Join(dir, lockName))
 }
 
 // wasNeverLocked reports whether the host was killed before it locked dir. A directory
@@ -163,9 +170,9 @@ func readDirNames(path string) ([]string, error) {
 	return dir.Readdirnames(-1)
 }
 
-// killOrphansOnce kills, once per process, the plugins of dead hosts whose socket
-// directory is elsewhere or has been removed. It runs in the background; Stop waits for
-// the returned channel.
+// killOrphansOnce kills, once per process, the plugins of dead hosts that sweep does not
+// find, because their socket directory has another parent or has been removed. It runs in
+// the background; [Process.Stop] waits for the returned channel to be closed.
 var killOrphansOnce = sync.OnceValue(func() <-chan struct{} {
 	done := make(chan struct{})
 	go func() {

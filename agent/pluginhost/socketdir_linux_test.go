@@ -9,10 +9,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sweep removes the socket directories (mqhk-N, with the lock file "owner") of dead
-// hosts. The temporary directory is shared, so it must not open or remove files that a
-// host did not create, whatever their names. Opening a FIFO would hang.
-func TestSweepIgnoresForeignFiles(t *testing.T) {
+// sweep removes the socket directories of dead hosts, that is, of mqhk processes that
+// started a plugin and died. Such a directory is named mqhk-N and holds the lock file
+// "owner" (at first "owner.new"). The temporary directory is shared, so sweep must not
+// open or remove files that a host did not create, whatever their names. Opening a FIFO
+// would hang.
+func TestSweepIgnoresUnrelatedFiles(t *testing.T) {
 	t.Parallel()
 	outside := filepath.Join(t.TempDir(), "target")
 	pipe := filepath.Join(t.TempDir(), "pipe")
@@ -74,9 +76,11 @@ func TestSweepIgnoresForeignFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			test.populate(t, dir)
+			// mqhk-99 stands for the sweeping host's own directory. The later time makes
+			// dir old enough to be removed.
 			sweep(filepath.Join(base, "mqhk-99"), time.Now().Add(2*sweepAfter))
 			if _, err := os.Lstat(dir); err != nil {
-				t.Error(err)
+				t.Errorf("the directory was removed: %v", err)
 			}
 		})
 	}
@@ -89,7 +93,7 @@ func TestSweepIgnoresForeignFiles(t *testing.T) {
 		link(target, base+"/mqhk-1")
 		sweep(filepath.Join(base, "mqhk-99"), time.Now().Add(2*sweepAfter))
 		if _, err := os.Stat(target + "/owner"); err != nil {
-			t.Error(err)
+			t.Errorf("a file behind the link was removed: %v", err)
 		}
 	})
 	// Removing a directory must not follow the links inside it.
@@ -106,7 +110,7 @@ func TestSweepIgnoresForeignFiles(t *testing.T) {
 			t.Error("the directory still exists")
 		}
 		if _, err := os.Stat(outside); err != nil {
-			t.Error(err)
+			t.Errorf("a file behind the link was removed: %v", err)
 		}
 	})
 }

@@ -9,11 +9,13 @@ import (
 	"github.com/gofrs/flock"
 )
 
-// A host holds a file lock in its socket directory while it runs. sweep removes the
-// directories of dead hosts, including hosts killed before they took the lock. It keeps
-// the directories of running hosts, those just created and those that no host created.
+// A host (an mqhk process that runs a plugin) holds a file lock in the plugin's socket
+// directory. sweep removes the directories of dead hosts, including hosts killed before
+// they took the lock. It keeps the directories of running hosts, those just created and
+// those that no host created.
 func TestSweep(t *testing.T) {
 	base := t.TempDir()
+	const hasLockFile, noLockFile = true, false
 	makeDir := func(name string, withLockFile bool) string {
 		dir := filepath.Join(base, name)
 		if err := os.MkdirAll(filepath.Join(dir, "plugin-dir1"), 0o700); err != nil {
@@ -26,14 +28,22 @@ func TestSweep(t *testing.T) {
 		}
 		return dir
 	}
-	dead, alive, withoutLockFile, otherName := makeDir("mqhk-1", true), makeDir("mqhk-2", false), makeDir("mqhk-3", false), makeDir("mqhk-state", true)
+	dead := makeDir("mqhk-1", hasLockFile)
+	alive := makeDir("mqhk-2", noLockFile) // lockSocketDir creates the lock file
+	withoutLockFile := makeDir("mqhk-3", noLockFile)
+	otherName := makeDir("mqhk-state", hasLockFile)
 	lock, err := lockSocketDir(alive)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = lock.Unlock() })
-	ownDir := makeDir("mqhk-4", true)
-	empty, tempUnlocked, tempLocked, withUnrelatedFile := filepath.Join(base, "mqhk-5"), filepath.Join(base, "mqhk-6"), filepath.Join(base, "mqhk-7"), filepath.Join(base, "mqhk-8")
+	ownDir := makeDir("mqhk-4", hasLockFile)
+
+	// A host first creates an empty directory, and then locks a temporary lock file in it.
+	empty := filepath.Join(base, "mqhk-5")
+	tempUnlocked := filepath.Join(base, "mqhk-6")
+	tempLocked := filepath.Join(base, "mqhk-7")
+	withUnrelatedFile := filepath.Join(base, "mqhk-8")
 	for dir, file := range map[string]string{empty: "", tempUnlocked: tempLockName, tempLocked: tempLockName, withUnrelatedFile: "notes"} {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
@@ -50,6 +60,7 @@ func TestSweep(t *testing.T) {
 		t.Fatal(ok, err)
 	}
 	t.Cleanup(func() { _ = locked.Unlock() })
+	// A new directory that is not locked yet may belong to a host that is just starting.
 	sweep(ownDir, time.Now())
 	for _, dir := range []string{empty, tempUnlocked} {
 		if _, err := os.Stat(dir); err != nil {
@@ -61,6 +72,7 @@ func TestSweep(t *testing.T) {
 			t.Errorf("a new directory was swept: %v", err)
 		}
 	}
+	// Later, such a directory counts as abandoned.
 	sweep(ownDir, time.Now().Add(2*sweepAfter))
 	for _, dir := range []string{dead, empty, tempUnlocked} {
 		if _, err := os.Stat(dir); err == nil {
@@ -69,7 +81,7 @@ func TestSweep(t *testing.T) {
 	}
 	for _, dir := range []string{alive, withoutLockFile, otherName, ownDir, tempLocked, withUnrelatedFile} {
 		if _, err := os.Stat(dir); err != nil {
-			t.Error(err)
+			t.Errorf("a directory that must be kept was swept: %v", err)
 		}
 	}
 }

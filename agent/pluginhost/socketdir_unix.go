@@ -8,7 +8,9 @@ import (
 	"syscall"
 )
 
-// safeOpenFlags keep open from following a symbolic link or blocking on a FIFO.
+// safeOpenFlags are extra flags for opening the lock file in a socket directory, which
+// another user could have replaced. They keep open from following a symbolic link or
+// blocking on a FIFO.
 const safeOpenFlags = syscall.O_NOFOLLOW | syscall.O_NONBLOCK
 
 // ownedWithMode reports whether a file belongs to the current user and has exactly the

@@ -2,7 +2,8 @@ package pluginhost
 
 import "io/fs"
 
-// safeOpenFlags is empty, because each Windows user has a private temporary directory.
+// safeOpenFlags are extra flags for opening the lock file in a socket directory. Windows
+// needs none, because each user has a private temporary directory.
 const safeOpenFlags = 0
 
 // ownedWithMode returns true, because Windows file modes do not show ownership.

@@ -23,11 +23,12 @@ import (
 // Protocol is the plugin protocol version that this host supports.
 const Protocol = serve.ProtocolVersion
 
-// windowSize is the flow-control window of one stream in bytes.
+// windowSize is the gRPC flow-control window of one stream, in bytes.
 const windowSize = 4 * wire.PartSize
 
-// Start launches a plugin and reads its description. The caller must stop the process
-// when the run is over.
+// Start launches a plugin as a child process, connects to it with the library
+// hashicorp/go-plugin, and reads its description. The caller must stop the process when
+// the run is over.
 //
 // The error is ErrInsidePlugin, the context's error, or a *StartError that includes the
 // plugin's output. A failed start leaves no process or directory behind.
@@ -36,7 +37,7 @@ func Start(ctx context.Context, source Source, settings Settings) (*Process, err
 	if _, inside := os.LookupEnv(serve.Handshake().MagicCookieKey); inside {
 		return nil, fmt.Errorf("starting plugin %s: %w", source.Name, ErrInsidePlugin)
 	}
-	p := &Process{source: source, settings: settings, log: newStderrLog(settings.Log, source.Name, settings.LogRate)}
+	p := &Process{source: source, settings: settings, log: newOutputLog(settings.Log, source.Name, settings.LogRate)}
 	p.log.stdout = settings.Stdout
 	p.lifetime, p.endLifetime = context.WithCancelCause(context.Background())
 	err := p.prepare()
@@ -61,17 +62,18 @@ func (p *Process) prepare() (err error) {
 		return &HashError{Path: p.binary.path, Got: p.binary.sha256, Want: want}
 	}
 	if p.binary.sha256 == "" {
-		p.launching.Go(func() { _, _ = SelfHash() }) // compute it in parallel; Start needs it later
+		p.launching.Go(func() { _, _ = SelfHash() }) // hash in the background; Start needs the result later
 	}
-	if p.dir, err = makeSocketDir(p.settings.SocketBase); err != nil {
+	if p.socketDir, err = makeSocketDir(p.settings.SocketBase); err != nil {
 		return err
 	}
-	if p.dirLock, err = lockSocketDir(p.dir); err != nil {
+	if p.dirLock, err = lockSocketDir(p.socketDir); err != nil {
 		return err
 	}
-	sweep(p.dir, time.Now())
+	// Remove the directories and processes that dead mqhk processes left behind.
+	sweep(p.socketDir, time.Now())
 	p.orphansKilled = killOrphansOnce()
-	p.marker = marker{dir: p.dir, host: hostID()}
+	p.marker = marker{dir: p.socketDir, host: hostID()}
 	p.tree = newProcessTree(p.marker)
 	p.watching.Go(p.watchMemory)
 	p.client = goplugin.NewClient(p.clientConfig())
@@ -83,13 +85,13 @@ func (p *Process) clientConfig() *goplugin.ClientConfig {
 		HandshakeConfig:  serve.Handshake(),
 		VersionedPlugins: serve.Versions(nil),
 		RunnerFunc: func(_ hclog.Logger, cmd *exec.Cmd, _ string) (runner.Runner, error) {
-			env := environment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env, p.marker.environment())...)
-			c := newChild(p.source, p.binary, env, p.dir, p.log, p.tree)
+			env := pluginEnvironment(p.settings.Env, slices.Concat(p.source.Env, cmd.Env, p.marker.environment())...)
+			c := newChild(p.source, p.binary, env, p.socketDir, p.log, p.tree)
 			p.child.Store(c)
-			return c, context.Cause(p.lifetime) // stop cancels lifetime before it loads child
+			return c, context.Cause(p.lifetime) // if the plugin is already being stopped, stop may have missed this child, so refuse to start it
 		},
-		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: p.dir},
-		StartTimeout:     p.settings.StartTimeout + time.Second, // launch enforces the timeout
+		UnixSocketConfig: &goplugin.UnixSocketConfig{TempDir: p.socketDir},
+		StartTimeout:     p.settings.StartTimeout + time.Second, // longer than the timeout that launch enforces
 		SyncStdout:       &lineWriter{emit: p.log.addStdoutLine},
 		SyncStderr:       &lineWriter{emit: p.log.addLine},
 		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
@@ -128,6 +130,8 @@ func (p *Process) launch(ctx context.Context) error {
 	}
 }
 
+// connect starts the process through go-plugin, connects to it and stores its
+// description.
 func (p *Process) connect(ctx context.Context) error {
 	protocol, err := p.client.Client()
 	if err != nil {
@@ -162,7 +166,7 @@ func (p *Process) abortStart(ctx context.Context, err error) error {
 	failure := &StartError{Plugin: p.source.Name, Err: err}
 	if c := p.child.Load(); c != nil && p.lifetime.Err() == nil {
 		// If the process is exiting by itself, its status is the most useful detail.
-		failure.Exit, _ = c.waitExit(exitWait)
+		failure.Exit, _ = c.waitExit(startExitWait)
 	}
 	p.stopOnce.Do(func() { p.stopErr = p.stop(0) }) //nolint:contextcheck // cleanup must run even if ctx is done
 	if limitErr := p.limitErr.Load(); limitErr != nil {

@@ -15,6 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
+// sanitize escapes control characters and invalid UTF-8 in a plugin's text, and truncates
+// the text at a character boundary.
 func TestSanitize(t *testing.T) {
 	for _, test := range []struct {
 		text, want string
@@ -28,11 +30,14 @@ func TestSanitize(t *testing.T) {
 		{"aäb", "a...", 2},
 	} {
 		if got := sanitize(test.text, test.limit); got != test.want {
-			t.Errorf("%q at %d: %q, want %q", test.text, test.limit, got, test.want)
+			t.Errorf("sanitize(%q, %d) = %q, want %q", test.text, test.limit, got, test.want)
 		}
 	}
 }
 
+// parseLine turns a line of a plugin's standard error into a log record. JSON from slog
+// or from hclog (whose keys start with @) keeps its level and message; any other line
+// becomes a debug record.
 func TestParseLine(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"time":"2026-05-28T02:00:00Z","level":"WARN","msg":"late","n":1}`: `level=WARN msg=late n=1`,
@@ -63,37 +68,39 @@ func TestLogLimiter(t *testing.T) {
 		}
 	}
 	if dropped := l.takeDropped(); passed != 2000 || dropped != 500 || l.takeDropped() != 0 {
-		t.Errorf("%d passed, %d were dropped", passed, dropped)
+		t.Errorf("%d lines passed and %d were dropped, want 2000 and 500", passed, dropped)
 	}
 	now = now.Add(time.Second)
 	for passed = 0; l.allow(now); passed++ {
 	}
 	if passed != 200 {
-		t.Errorf("%d passed a second later", passed)
+		t.Errorf("%d lines passed a second later, want 200", passed)
 	}
 }
 
 // The tail of standard error keeps a panic message even if a long stack trace follows it.
 func TestTailKeepsPanicMessage(t *testing.T) {
-	log := newStderrLog(slog.DiscardHandler, "journal", 200)
+	log := newOutputLog(slog.DiscardHandler, "journal", 200)
 	log.addLine("panic: out of receivers")
 	for range 3 * tailLines {
 		log.addLine("\tmain.go:1")
 	}
 	if got := log.tail(); len(got) != tailLines+2 || got[0] != "panic: out of receivers" {
-		t.Errorf("kept %q", got)
+		t.Errorf("tail = %q, want the panic message, \"...\" and the last tailLines lines", got)
 	}
 }
 
+// Whatever a plugin writes to standard error, and however it is split into writes, the
+// lines are bounded in length and safe to display.
 func FuzzStderr(f *testing.F) {
 	for _, seed := range []string{`{"@message":42}`, `{"@level":null}`, "a\r\nb", "{\"level\":\"INFO+7\",\"msg\":\"x\"}\n", "\xff\x00\n", strings.Repeat("x", 2*maxLine)} {
 		f.Add([]byte(seed), 3)
 	}
 	f.Fuzz(func(t *testing.T, data []byte, chunkSize int) {
-		log := newStderrLog(slog.NewJSONHandler(&lineWriter{emit: func(string) {}}, nil), "journal", 200)
+		log := newOutputLog(slog.NewJSONHandler(&lineWriter{emit: func(string) {}}, nil), "journal", 200)
 		lines := &lineWriter{emit: func(line string) {
-			if len(line) > maxLine+3 {
-				t.Fatalf("a line of %d bytes", len(line))
+			if len(line) > maxLine+3 { // 3 bytes for the "..." of a truncated line
+				t.Fatalf("a line has %d bytes, want at most maxLine+3", len(line))
 			}
 			log.addLine(line)
 		}}
@@ -135,7 +142,7 @@ func FuzzMessages(f *testing.F) {
 		ctx, cancel := context.WithCancel(context.Background())
 		c := p.newCall("Plan", echoQuerier, Events{Progress: func(int64, int64, string) {}, Log: newLineHandler(func(string) {})}, "ORDERS")
 		c.dispatcher.send = func(*wire.FromHost) error { return nil }
-		for range 2 {
+		for range 2 { // twice, so that a query ID is reused
 			if _, err := c.handle(ctx, &message); err != nil && err.Error() == "" {
 				t.Fatal("empty error message")
 			}

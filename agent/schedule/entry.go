@@ -10,14 +10,15 @@ import (
 // still in progress.
 type Overlap int
 
-// Skip drops the new run. Queue starts it when the previous run ends; only the newest is
-// kept, so that a slow task does not build up a backlog.
+// Skip drops the new run. Queue starts the new run when the previous run ends; only the
+// newest waiting run is kept, so that a slow task does not build up a backlog.
 const (
 	Skip Overlap = iota
 	Queue
 )
 
-// Entry is a named schedule for [Loop].
+// Entry is a named schedule for [Loop]. Each scheduled time of an entry is an
+// [Occurrence], which is either run or skipped.
 type Entry struct {
 	Name     string // see [Name]; also seeds the jitter
 	Schedule Schedule
@@ -28,12 +29,13 @@ type Entry struct {
 	Overlap Overlap
 	// CatchUp is how late a missed run may still start. 0 disables catching up.
 	CatchUp time.Duration
-	// Last is the time of the last occurrence known to have been handled. Later
-	// occurrences in the past count as missed. If Last is zero, none do.
+	// Last is the time of the last occurrence that is known to have been run or skipped.
+	// Occurrences between Last and now count as missed. If Last is zero, no occurrence
+	// counts as missed.
 	Last time.Time
 }
 
-// Due is an occurrence with its start time.
+// Due is one run of an entry: an occurrence and the time at which its run should start.
 type Due struct {
 	Entry      string // name of the entry
 	Occurrence Occurrence
@@ -43,7 +45,8 @@ type Due struct {
 	Coalesced int
 }
 
-// withJitter adds the start time to an occurrence.
+// withJitter returns the run for an occurrence, with a start time that is delayed by the
+// jitter.
 func (e Entry) withJitter(occurrence Occurrence) Due {
 	maxDelay := e.Jitter
 	if maxDelay > 0 {
@@ -93,9 +96,9 @@ type Skipped struct {
 	Reason      SkipReason
 }
 
-// selectRun picks the run to start from due, which is ordered oldest first. The newest is
-// started if it is on time or within the catch-up window. The others are skipped, since
-// running them back to back would produce the same plan.
+// selectRun picks the run to start from due, which is ordered oldest first. The newest
+// run is started if it is on time or at most Entry.CatchUp late. The others are skipped,
+// since running them back to back would only repeat the same work.
 func (e Entry) selectRun(due []Due, now time.Time) (run *Due, skipped []Occurrence) {
 	if len(due) == 0 {
 		return nil, nil
@@ -128,7 +131,7 @@ func Jitter(name, key string, maxDelay time.Duration) time.Duration {
 	if seconds < 1 {
 		return 0
 	}
-	// Names and keys never contain NUL.
+	// NUL is a safe separator, because names and keys never contain it.
 	hash := sha256.Sum256([]byte(name + "\x00" + key))
 	return time.Duration(binary.BigEndian.Uint64(hash[:])%uint64(seconds+1)) * time.Second
 }

@@ -21,66 +21,73 @@ func TestJitterKeepsOrder(t *testing.T) {
 		for i, due := range list {
 			late := due.Start.Sub(due.Occurrence.At)
 			if late < 0 || late > e.Jitter || due.Start.Before(start) {
-				t.Fatalf("%s from %v: %v", s, start, due)
+				t.Fatalf("%s from %v: run %v starts too early or exceeds the jitter", s, start, due)
 			}
 			if i > 0 && !list[i-1].Start.Before(due.Occurrence.At) {
-				t.Fatalf("%s: %v and then %v", s, list[i-1], due)
+				t.Fatalf("%s: run %v does not start before the scheduled time of the next run %v", s, list[i-1], due)
 			}
 		}
 	})
 }
 
+// Upcoming includes a run that starts exactly at the given time, but not a run that
+// started a nanosecond earlier.
 func TestUpcomingIncludesStart(t *testing.T) {
 	e := Entry{Name: "n", Schedule: mustParse(t, "0 2 * * *", "UTC"), Jitter: time.Hour}
 	all := e.Upcoming(testStart, 5)
 	for i, due := range all {
 		if got := e.Upcoming(due.Start, 1)[0]; got != due {
-			t.Errorf("from %v: %v, want %v", due.Start, got, due)
+			t.Errorf("first run from %v = %v, want %v", due.Start, got, due)
 		}
 		if got := e.Upcoming(due.Start.Add(1), 1)[0]; i < 4 && got != all[i+1] {
-			t.Errorf("just after %v: %v, want %v", due.Start, got, all[i+1])
+			t.Errorf("first run just after %v = %v, want %v", due.Start, got, all[i+1])
 		}
 	}
 	if list := (Entry{}).Upcoming(testStart, 3); list != nil {
-		t.Errorf("an entry without a schedule has %v", list)
+		t.Errorf("an entry without a schedule has upcoming runs %v, want none", list)
 	}
 }
 
+// runHistory remembers the last historySize runs, so that they are not repeated after the
+// clock is set back. Here the runs at seconds 0 to 9 are evicted, and the run at second
+// 10 is the oldest that is remembered.
 func TestRunHistoryEvictsOldest(t *testing.T) {
 	var history runHistory
 	for i := range historySize + 10 {
 		history.add(time.Unix(int64(i), 0))
 	}
 	if len(history.order) != historySize || len(history.counts) != historySize {
-		t.Errorf("history has %d times and %d counts", len(history.order), len(history.counts))
+		t.Errorf("history has %d times and %d counts, want historySize of each", len(history.order), len(history.counts))
 	}
-	if occurrence, ok := history.resolve(Occurrence{At: time.Unix(9, 0), Key: "k"}, false); !ok || occurrence.Key != "k" {
-		t.Errorf("evicted run: %v, %v", occurrence, ok)
+	if occurrence, ok := history.checkRepeat(Occurrence{At: time.Unix(9, 0), Key: "k"}, false); !ok || occurrence.Key != "k" {
+		t.Errorf("an evicted run gives %v, %v; want it to count as not yet run", occurrence, ok)
 	}
-	if _, ok := history.resolve(Occurrence{At: time.Unix(10, 0)}, false); ok {
+	if _, ok := history.checkRepeat(Occurrence{At: time.Unix(10, 0)}, false); ok {
 		t.Error("a recorded run was repeated")
 	}
 }
 
+// Jitter is stable across versions, is a whole number of seconds, and is evenly
+// distributed.
 func TestJitter(t *testing.T) {
 	name := Name("nightly", "receivers")
 	if got := Jitter(name, "2026-05-28T02:00", 5*time.Minute); got != 105*time.Second {
 		t.Errorf("jitter changed to %v; agents of different versions would disagree", got)
 	}
 	if got := Jitter(name, "2026-05-28T02:00", 999*time.Millisecond); got != 0 {
-		t.Errorf("less than a second: %v", got)
+		t.Errorf("jitter with a maximum below one second = %v, want 0", got)
 	}
 	seen := make(map[time.Duration]int)
 	for day := range 3000 {
 		j := Jitter(name, testStart.AddDate(0, 0, day).Format(nominalKeyLayout), 9*time.Second)
 		if j < 0 || j > 9*time.Second {
-			t.Fatalf("jitter %v", j)
+			t.Fatalf("jitter = %v, want between 0s and 9s", j)
 		}
 		seen[j]++
 	}
 	for j := range 10 {
 		if n := seen[time.Duration(j)*time.Second]; n < 200 || n > 400 {
-			t.Errorf("%d of 3000 wait %d s", n, j)
+			t.Errorf("%d of 3000 runs are delayed by %d s, want about 300", n, j)
 		}
 	}
 }

@@ -40,9 +40,10 @@ type Handler interface {
 	OnPanic(due Due, err error)
 }
 
-// Loop starts runs when they are due until ctx is cancelled, then waits for the runs in
-// progress. It first handles the occurrences missed since each entry's Last. A queued run
-// is neither started nor reported after cancellation; the next Loop counts it as missed.
+// Loop starts runs when they are due until ctx is cancelled, and then waits for the runs
+// in progress. It first handles the occurrences (scheduled times) that were missed since
+// each entry's [Entry.Last]. After cancellation, a queued run is neither started nor
+// reported; the next call of Loop counts that run as missed.
 func Loop(ctx context.Context, entries []Entry, clock Clock, handler Handler) {
 	l := &loop{clock: clock, handler: handler, finished: make(chan *entryState), lastNow: clock.Now()}
 	for _, e := range entries {
@@ -74,6 +75,8 @@ type loop struct {
 	lastNow  time.Time        // the previous clock reading
 }
 
+// startDue starts the run that is due for each entry, if any, and reports missed
+// occurrences to the handler.
 func (l *loop) startDue(ctx context.Context) {
 	now := l.clock.Now()
 	// Small backward steps, as made by NTP, only lengthen the wait.

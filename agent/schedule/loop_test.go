@@ -19,13 +19,20 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // recorder is a Handler that logs its calls. Each line starts with the day of the month
-// and the time ("01T02:00:00"), followed by the entry's name and the event. "for 2 more"
-// means that a run replaces two missed ones.
+// and the time ("01T02:00:00"), followed by the entry's name and one of these events,
+// where a key is the scheduled time of a run:
 //
-// Its runs ignore cancellation, like a real run in the middle of an action.
+//   - "runs KEY": a run starts. The suffix "for 2 more" means that it replaces two missed
+//     runs.
+//   - "ends, stopped: BOOL": a run ends; true means that the loop was cancelled
+//     meanwhile.
+//   - "missed KEY..." or "overlapped KEY...": runs are skipped for that [SkipReason]. A
+//     final "more" means that the list is truncated.
+//
+// The recorder's runs ignore cancellation, like a real run in the middle of an action.
 type recorder struct {
-	duration time.Duration
-	panicKey string // key of the occurrence whose run panics
+	duration time.Duration // of each run; if 0, no "ends" line is logged
+	panicKey string        // key of the occurrence whose run panics
 	now      func() time.Time
 
 	mu    sync.Mutex
@@ -113,7 +120,9 @@ func checkLines(t *testing.T, got []string, want ...string) {
 	}
 }
 
-func TestLoopFires(t *testing.T) {
+// Each entry runs at its scheduled times, delayed by its jitter if it has any. An entry
+// without a schedule never runs.
+func TestLoopRunsEntriesOnSchedule(t *testing.T) {
 	other := Entry{Name: "nightly/b", Schedule: mustParse(t, "15 1 * * *", "UTC"), Jitter: 10 * time.Minute}
 	got := runLoop(t, &recorder{}, []Entry{newEntry(t, "0 1,2 * * *"), other, {Name: "never"}}, func(*adjustableClock) { advance(26*time.Hour + time.Second) })
 	checkLines(t, got,
@@ -125,6 +134,9 @@ func TestLoopFires(t *testing.T) {
 		"02T02:00:00 nightly/a runs 2000-01-02T02:00")
 }
 
+// The loop starts 10 minutes after the newest missed run. It starts that run only if
+// Entry.CatchUp is at least 10 minutes, and reports the other runs since Entry.Last as
+// missed.
 func TestLoopCatchesUp(t *testing.T) {
 	e := newEntry(t, "50 * * * *")
 	e.Last = time.Date(1999, 12, 31, 20, 50, 0, 0, time.UTC)
@@ -171,6 +183,8 @@ func TestLoopFirstStart(t *testing.T) {
 	}
 }
 
+// Runs are due every 5 minutes but take 17. By default, the runs that are due meanwhile
+// are skipped. With Queue, the newest of them starts when the previous run ends.
 func TestLoopOverlap(t *testing.T) {
 	e := newEntry(t, "*/5 * * * *")
 	halfHour := func(*adjustableClock) { advance(31 * time.Minute) }
@@ -205,8 +219,8 @@ func TestLoopSurvivesPanic(t *testing.T) {
 		"01T00:15:00 nightly/a runs 2000-01-01T00:15:00Z")
 }
 
-// After the clock is set back two hours, fixed-hour runs are not repeated and interval
-// runs continue.
+// After the clock is set back by two hours, a schedule with fixed hours does not repeat
+// its runs. An interval schedule does repeat them, with "#2" appended to the key.
 func TestLoopClockSetBack(t *testing.T) {
 	entries := []Entry{newEntry(t, "30 1,2 * * *"), {Name: "watch", Schedule: mustParse(t, "@every 1h", "UTC")}}
 	got := runLoop(t, &recorder{}, entries, func(clock *adjustableClock) {
@@ -225,7 +239,7 @@ func TestLoopClockSetBack(t *testing.T) {
 }
 
 // Small NTP corrections neither repeat a run nor start it early.
-func TestLoopSmallSteps(t *testing.T) {
+func TestLoopSmallClockCorrections(t *testing.T) {
 	got := runLoop(t, &recorder{}, []Entry{newEntry(t, "*/2 * * * *")}, func(clock *adjustableClock) {
 		for range 10 {
 			advance(30 * time.Second)
@@ -262,6 +276,8 @@ func TestLoopLastInFuture(t *testing.T) {
 		"01T01:00:00 nightly/a runs 2000-01-01T01:00")
 }
 
+// After 30 years of missed runs, only the newest maxListed runs are considered: one is
+// started, and the others are reported as missed.
 func TestLoopLongGap(t *testing.T) {
 	e := newEntry(t, "* * * * *")
 	e.Last = time.Date(1970, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -286,12 +302,14 @@ func TestLoopNinetyNights(t *testing.T) {
 	if len(calls.lines) != 180 {
 		t.Errorf("%d lines, want a begin and an end for each of 90 nights", len(calls.lines))
 	}
+	// The loop may read the clock twice a minute for 90 days, plus a margin for the runs.
 	if limit := int64(2*90*24*60 + 1000); clockReads.Load() > limit {
 		t.Errorf("the clock was read %d times, want at most %d", clockReads.Load(), limit)
 	}
 }
 
-// runtime.Goexit ends a run as a return does.
+// A run that calls runtime.Goexit ends like a run that returns, so the next run still
+// starts.
 func TestLoopGoexit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
@@ -304,6 +322,7 @@ func TestLoopGoexit(t *testing.T) {
 	})
 }
 
+// goexitHandler counts its runs and ends each with runtime.Goexit.
 type goexitHandler struct{ runs atomic.Int64 }
 
 func (h *goexitHandler) Fire(context.Context, Due) {
@@ -324,11 +343,12 @@ func TestLoopStops(t *testing.T) {
 		time.AfterFunc(11*time.Minute, func() { cancel(cause) })
 		Loop(ctx, []Entry{e}, SystemClock(), h)
 		if got := time.Now().UTC().Format(time.TimeOnly); got != "00:11:00" || h.runs.Load() != 1 {
-			t.Errorf("ended at %s after %d runs", got, h.runs.Load())
+			t.Errorf("Loop returned at %s after %d runs, want 00:11:00 and 1 run", got, h.runs.Load())
 		}
 	})
 }
 
+// cancelAwareHandler counts its runs, each of which lasts until it is cancelled.
 type cancelAwareHandler struct{ goexitHandler }
 
 func (h *cancelAwareHandler) Fire(ctx context.Context, _ Due) {

@@ -20,12 +20,11 @@ var oracleZones = []string{"Europe/Berlin", "America/New_York", "Australia/Lord_
 	"America/Sao_Paulo", "Pacific/Apia", "Asia/Kathmandu", "Africa/Casablanca", "Asia/Tehran", "UTC"}
 
 // refSchedule is a reference schedule that is defined by bit sets, independently of the
-// parser: bit n is set if the value n matches. For days and weekdays, 0 means *. elapsed
-// is set if the hour field is * or */n, so that the schedule runs in both passes of a
-// repeated hour.
+// parser: bit n is set if the value n matches. For days and weekdays, an empty set means
+// *. expression is the same schedule in cron syntax.
 type refSchedule struct {
 	minutes, hours, days, weekdays uint64
-	elapsed                        bool
+	wildcardHours                  bool // the hour field is * or */n, so the schedule runs in both passes of a repeated hour
 	expression                     string
 }
 
@@ -64,13 +63,13 @@ func randomRefSchedule(r *rand.Rand) refSchedule {
 	ref := refSchedule{}
 	minutes, hours, days, weekdays := "", "", "*", "*"
 	ref.minutes, minutes = randomSet(0, 59, 3)
-	ref.hours, hours = randomSet(0, 4, 3) // clocks change at night
+	ref.hours, hours = randomSet(0, 4, 3) // early hours, because clocks change at night
 	switch r.IntN(5) {
 	case 0:
-		ref.hours, hours, ref.elapsed = 1<<24-1, "*", true
+		ref.hours, hours, ref.wildcardHours = 1<<24-1, "*", true
 	case 1:
 		step := 2 + r.IntN(5)
-		ref.hours, hours, ref.elapsed = 0, fmt.Sprintf("*/%d", step), true
+		ref.hours, hours, ref.wildcardHours = 0, fmt.Sprintf("*/%d", step), true
 		for hour := 0; hour < 24; hour += step {
 			ref.hours |= 1 << hour
 		}
@@ -91,12 +90,13 @@ var commonRefSchedules = []refSchedule{
 	{minutes: 1, hours: 1, expression: "0 0 * * *"},
 	{minutes: 1, hours: 1 << 3, weekdays: 1, expression: "0 3 * * 0"},
 	{minutes: 1 | 1<<15 | 1<<30 | 1<<45, hours: 1<<24 - 1, expression: "*/15 0-23 * * *"},
-	{minutes: 1 | 1<<15 | 1<<30 | 1<<45, hours: 1<<24 - 1, elapsed: true, expression: "*/15 * * * *"},
-	{minutes: 1 << 30, hours: 0x555555, elapsed: true, expression: "30 */2 * * *"},
+	{minutes: 1 | 1<<15 | 1<<30 | 1<<45, hours: 1<<24 - 1, wildcardHours: true, expression: "*/15 * * * *"},
+	{minutes: 1 << 30, hours: 0x555555, wildcardHours: true, expression: "30 */2 * * *"}, // 0x555555 has the bits of the even hours
 }
 
-// findByMinute finds the occurrences of the schedules by reading the wall clock every
-// minute, without any other knowledge of offsets or transitions.
+// findByMinute is the oracle. It finds the occurrences of refs by reading the wall clock
+// every minute, without any other knowledge of offsets or clock changes. It calls found
+// for each occurrence, with the schedule's index in refs.
 func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, found func(schedule int, occurrence Occurrence)) {
 	var day time.Time // the day that runsToday was computed for
 	var runsToday []bool
@@ -113,7 +113,7 @@ func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, f
 		_, offset := t.Zone()
 		return (t.Unix() + int64(offset)) / 60
 	}
-	// the latest wall-clock minute reached so far
+	// latest is the latest wall-clock minute reached so far.
 	latest := int64(-1)
 	for t := from.Add(-4 * time.Hour).In(zone); !t.After(to); t = t.Add(time.Minute) {
 		wall := wallMinute(t)
@@ -124,15 +124,19 @@ func findByMinute(zone *time.Location, from, to time.Time, refs []refSchedule, f
 			latest = max(latest, wall)
 			continue
 		}
+		// A schedule with wildcard hours runs whenever the clock shows a matching minute.
+		// A day has 1440 minutes.
 		for i, ok := range runsOnDayOf(wall) {
-			if ok && refs[i].elapsed && refs[i].matchesMinute(int(wall%1440)) {
+			if ok && refs[i].wildcardHours && refs[i].matchesMinute(int(wall%1440)) {
 				found(i, Occurrence{t, t.Format("2006-01-02T15:04:05Z07:00")})
 			}
 		}
+		// A schedule with fixed hours runs when the clock first reaches or passes a
+		// matching minute.
 		keys := make(map[int]string)
 		for ; latest < wall; latest++ {
 			for i, ok := range runsOnDayOf(latest + 1) {
-				if ok && !refs[i].elapsed && refs[i].matchesMinute(int((latest+1)%1440)) {
+				if ok && !refs[i].wildcardHours && refs[i].matchesMinute(int((latest+1)%1440)) {
 					keys[i] = time.Unix((latest+1)*60, 0).UTC().Format("2006-01-02T15:04")
 				}
 			}
@@ -157,13 +161,14 @@ func TestOracle(t *testing.T) {
 	}
 }
 
-// Apia skipped a day at the end of 2011.
+// Next is correct in Apia (Samoa), which skipped a whole day at the end of 2011.
 func TestOracleSkippedDay(t *testing.T) {
 	checkOracle(t, "Pacific/Apia", 20, time.Date(2011, 12, 20, 0, 0, 0, 0, time.UTC), time.Date(2012, 1, 10, 0, 0, 0, 0, time.UTC))
 }
 
-// Beyond the years listed in a zone file, transitions follow a rule, and time.ZoneBounds
-// is wrong on the last day of a leap year.
+// After the last year that a zone file lists, clock changes follow a recurring rule, and
+// time.ZoneBounds is wrong on the last day of a leap year. Next must be correct in such
+// years too.
 func TestOracleFutureYears(t *testing.T) {
 	for _, name := range oracleZones {
 		checkOracle(t, name, 5, time.Date(2040, 12, 10, 0, 0, 0, 0, time.UTC), time.Date(2041, 1, 10, 0, 0, 0, 0, time.UTC))
@@ -212,6 +217,6 @@ func checkOracle(t *testing.T, name string, randomCount int, from, to time.Time)
 		}
 	}
 	if count < 1000 {
-		t.Errorf("only %d occurrences", count)
+		t.Errorf("only %d occurrences were compared, want at least 1000", count)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
+// macros maps each cron macro to the five-field expression that it stands for.
 var macros = map[string]string{
 	"@yearly":   "0 0 1 1 *",
 	"@annually": "0 0 1 1 *",
@@ -19,14 +20,14 @@ var macros = map[string]string{
 	"@hourly":   "0 * * * *",
 }
 
-// cronParser is given only numbers. Seconds, descriptors such as @daily, and zone
-// prefixes are disabled because robfig/cron misinterprets some of them and panics on
-// others.
+// cronParser is the parser of the library robfig/cron. It receives only lists of numbers
+// that this file has validated. Seconds, macros such as @daily, and time zone prefixes
+// are disabled, because the library misinterprets some of them and panics on others.
 var cronParser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
 
-// parseFields parses a five-field expression or a macro such as @daily. It also returns a
+// parseCron parses a five-field expression or a macro such as @daily. It also returns a
 // warning if the expression is easy to misread.
-func parseFields(expression string) (rule, string, error) {
+func parseCron(expression string) (rule, string, error) {
 	if strings.HasPrefix(expression, "@") {
 		expanded, ok := macros[strings.ToLower(expression)]
 		if !ok {
@@ -60,7 +61,7 @@ func parseFields(expression string) (rule, string, error) {
 		spec.Location = time.UTC
 	}
 	if strings.Contains(parts[hour], "*") {
-		return everyHour{calendar{dates}}, dayFieldsWarning(sets, parts), nil
+		return wildcardHours{calendar{dates}}, dayFieldsWarning(sets, parts), nil
 	}
 	return fixedHours{calendar{dates}}, dayFieldsWarning(sets, parts), nil
 }
@@ -98,8 +99,8 @@ func dayFieldsWarning(sets [len(fields)]valueSet, parts []string) string {
 // field describes one of the five fields of a cron expression.
 type field struct {
 	name               string
-	low                int
-	high               int      // highest distinct value
+	low                int      // lowest value
+	high               int      // highest value, not counting 7 as a second number for Sunday
 	names              []string // names for low, low+1, ...
 	allowsQuestionMark bool     // ? is a synonym for *
 }
@@ -147,46 +148,46 @@ func (s valueSet) String() string {
 func (f field) parse(text string) (valueSet, error) {
 	var all valueSet
 	for element := range strings.SplitSeq(text, ",") {
-		one, err := f.parseElement(element)
+		set, err := f.parseElement(element)
 		if err != nil {
 			return valueSet{}, fmt.Errorf("%s %q: %w", f.name, text, err)
 		}
-		all.bits |= one.bits
-		all.star = all.star || one.star
+		all.bits |= set.bits
+		all.star = all.star || set.star
 	}
 	return all, nil
 }
 
 // parseElement parses "*", "7", "1-5", "*/15", "3/2" or "10-50/20".
 func (f field) parseElement(text string) (valueSet, error) {
-	span, stepText, stepped := strings.Cut(text, "/")
-	low, high, err := f.parseRange(span, stepped)
+	rangeText, stepText, hasStep := strings.Cut(text, "/")
+	low, high, err := f.parseRange(rangeText, hasStep)
 	if err != nil {
 		return valueSet{}, err
 	}
 	step := 1
-	if stepped {
+	if hasStep {
 		if step, err = f.parseStep(stepText, low, high); err != nil {
 			return valueSet{}, err
 		}
 	}
-	star := (span == "*" || span == "?") && step == 1
+	star := (rangeText == "*" || rangeText == "?") && step == 1
 	return valueSet{f.bits(low, high, step), star}, nil
 }
 
 // parseRange parses the part of an element before the step.
-func (f field) parseRange(text string, stepped bool) (low, high int, err error) {
+func (f field) parseRange(text string, hasStep bool) (low, high int, err error) {
 	if text == "*" || text == "?" && f.allowsQuestionMark {
 		return f.low, f.high, nil
 	}
-	from, to, ranged := strings.Cut(text, "-")
+	from, to, hasEnd := strings.Cut(text, "-")
 	if low, err = f.parseValue(from); err != nil {
 		return 0, 0, err
 	}
 	switch {
-	case ranged:
+	case hasEnd:
 		high, err = f.parseValue(to)
-	case stepped: // 3/2 is 3-max/2
+	case hasStep: // "3/2" means from 3 to the highest value in steps of 2
 		high = max(f.high, low)
 	default:
 		high = low
@@ -194,8 +195,8 @@ func (f field) parseRange(text string, stepped bool) (low, high int, err error) 
 	if err != nil {
 		return 0, 0, err
 	}
-	if f.isDayOfWeek() && ranged && high == 0 && low > 0 {
-		high = 7 // FRI-SUN
+	if f.isDayOfWeek() && hasEnd && high == 0 && low > 0 {
+		high = 7 // a range such as FRI-SUN ends on Sunday, which is also day 7
 	}
 	if low > high {
 		return 0, 0, fmt.Errorf("range %s is reversed: write it as two ranges", text)

@@ -9,6 +9,7 @@ import (
 // testStart is the time from which the tests look for the next run: Wednesday 01:00 UTC.
 var testStart = time.Date(2026, 5, 27, 1, 0, 0, 0, time.UTC)
 
+// Each valid expression gives the expected first run after testStart.
 func TestParseNext(t *testing.T) {
 	tests := []struct{ expression, zone, next string }{
 		{"0 2 * * *", "UTC", "2026-05-27T02:00:00Z"},
@@ -95,7 +96,7 @@ func TestParseErrors(t *testing.T) {
 
 // Parse warns if both the day of month and the day of week are restricted, because cron
 // then runs when either one matches.
-func TestWarning(t *testing.T) {
+func TestDayFieldsWarning(t *testing.T) {
 	for expression, warns := range map[string]bool{
 		"0 3 13 * 5":  true,
 		"0 3 */2 * 5": true, // */2 restricts the day of month, unlike a plain *
@@ -108,11 +109,13 @@ func TestWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := strings.Contains(s.Warning(), " OR "); got != warns {
-			t.Errorf("%s: warning %q, want one: %v", s, s.Warning(), warns)
+			t.Errorf("%s: got warning %q, want a warning: %v", s, s.Warning(), warns)
 		}
 	}
 }
 
+// Every expression that Parse accepts can be parsed again from its normalized form, and
+// has increasing occurrences from any start time (in Unix seconds).
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"0 2 * * *", "TZ=UTC", "CRON_TZ=", "@every -5m", "*/90 * * * *", "0 0 30 2 *", "1,2-5/2 * ? jan-mar 5-7", "@daily"} {
 		f.Add(seed, "Europe/Berlin", int64(1774742400))

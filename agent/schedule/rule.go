@@ -6,7 +6,14 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// rule computes the occurrences of a schedule.
+// rule computes the occurrences (scheduled times) of a schedule. The three
+// implementations, fixedHours, wildcardHours and fixedInterval, differ in how they treat
+// clock changes.
+//
+// In this file, a wall-clock time is what a clock in the zone shows, stored as a time in
+// UTC. A nominal time is a wall-clock time that the schedule names, whether or not the
+// clock ever shows it. A gap is the range of wall-clock times that the clock skips when
+// it jumps forward.
 type rule interface {
 	// next returns the first occurrence after the given time, if there is one.
 	next(after time.Time, zone *time.Location) (Occurrence, bool)
@@ -16,43 +23,44 @@ type rule interface {
 	repeats() bool
 }
 
-// Layouts of occurrence keys. A nominal time is the wall-clock time that the schedule
-// names, whether or not the clock ever shows it. Elapsed-time keys need the offset to
-// distinguish the two passes of a repeated hour.
+// Layouts of [Occurrence.Key]. The key of a rule that runs on elapsed time includes the
+// UTC offset, to distinguish the two passes of a repeated hour.
 const (
 	nominalKeyLayout = "2006-01-02T15:04"
 	elapsedKeyLayout = time.RFC3339
 )
 
-// fixedHours runs once per nominal wall-clock time.
+// fixedHours is the rule of a cron expression that lists its hours, such as "30 2 * * *".
+// It runs once per nominal time.
 type fixedHours struct{ calendar }
 
 func (fixedHours) repeats() bool { return false }
 
-// next finds the first nominal time that the clock has not reached yet. If the clock
-// jumps forward, all scheduled times in the gap are merged into one occurrence at the end
-// of the gap, keyed by the last of them.
+// next finds the first nominal time that the clock has not reached yet. All nominal times
+// in a gap are merged into one occurrence at the end of the gap, whose key is the last of
+// those times.
 func (h fixedHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
-	nominal := h.after(maxWallClock(after, zone))
+	nominal := h.firstMatchAfter(maxWallClock(after, zone))
 	if nominal.IsZero() {
 		return Occurrence{}, false
 	}
 	at := firstInstant(nominal, zone)
-	nominal = h.last(nominal, wallClock(at, zone))
+	nominal = h.lastMatch(nominal, wallClock(at, zone))
 	return Occurrence{At: at, Key: nominal.Format(nominalKeyLayout)}, true
 }
 
-// everyHour runs whenever the clock shows a matching time.
-type everyHour struct{ calendar }
+// wildcardHours is the rule of a cron expression whose hour field is * or */n. It runs
+// whenever the clock shows a matching time.
+type wildcardHours struct{ calendar }
 
-func (everyHour) repeats() bool { return true }
+func (wildcardHours) repeats() bool { return true }
 
-// next searches one UTC offset period at a time, since the wall clock is linear within
-// each.
-func (h everyHour) next(after time.Time, zone *time.Location) (Occurrence, bool) {
+// next searches each period with a constant UTC offset separately, because the wall clock
+// does not jump within such a period.
+func (h wildcardHours) next(after time.Time, zone *time.Location) (Occurrence, bool) {
 	for from := after.In(zone); ; {
 		offset, until := offsetAt(from, zone)
-		nominal := h.after(wallClock(from, zone))
+		nominal := h.firstMatchAfter(wallClock(from, zone))
 		if nominal.IsZero() {
 			return Occurrence{}, false
 		}
@@ -61,15 +69,16 @@ func (h everyHour) next(after time.Time, zone *time.Location) (Occurrence, bool)
 			return elapsedOccurrence(at), true
 		}
 		// The first minute of the new offset may match too.
-		if first := wallClock(until, zone); h.after(first.Add(-1)).Equal(first) {
+		if first := wallClock(until, zone); h.firstMatchAfter(first.Add(-1)).Equal(first) {
 			return elapsedOccurrence(until), true
 		}
 		from = until
 	}
 }
 
-// fixedInterval runs at multiples of an interval since the Unix epoch, so that all agents
-// agree on the times, also after a restart.
+// fixedInterval is the rule of "@every 90m" and the like. It runs at multiples of the
+// interval since the Unix epoch, so that all agents agree on the times, also after a
+// restart.
 type fixedInterval struct{ interval time.Duration } // whole seconds, a minute or more
 
 func (fixedInterval) repeats() bool { return true }
@@ -94,9 +103,11 @@ type calendar struct {
 	dates cron.Schedule // evaluated in UTC, where every day has all its minutes
 }
 
-// after returns the first matching minute after wall, or the zero time.
-func (c calendar) after(wall time.Time) time.Time {
-	// robfig/cron searches second by second, so start at the last second of the minute.
+// firstMatchAfter returns the first matching minute after wall, or the zero time if there
+// is none.
+func (c calendar) firstMatchAfter(wall time.Time) time.Time {
+	// The library robfig/cron searches second by second, so start at the last second of
+	// the minute.
 	wall = wall.Truncate(time.Minute).Add(59 * time.Second)
 	// robfig/cron gives up after five years, but around 2100, which is not a leap year,
 	// there are eight years between two 29 Februarys.
@@ -109,10 +120,11 @@ func (c calendar) after(wall time.Time) time.Time {
 	return time.Time{}
 }
 
-// last returns the last matching minute between first and end. first must match.
-func (c calendar) last(first, end time.Time) time.Time {
+// lastMatch returns the last matching minute between first and end. first must itself
+// match.
+func (c calendar) lastMatch(first, end time.Time) time.Time {
 	for first.Before(end) {
-		next := c.after(first)
+		next := c.firstMatchAfter(first)
 		if next.IsZero() || next.After(end) {
 			break
 		}

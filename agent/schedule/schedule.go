@@ -41,7 +41,7 @@ func Parse(expression, timezone string) (Schedule, error) {
 	case strings.HasPrefix(expression, "@every"):
 		s.rule, err = parseEvery(expression)
 	default:
-		s.rule, s.warning, err = parseFields(expression)
+		s.rule, s.warning, err = parseCron(expression)
 	}
 	if err != nil {
 		return Schedule{}, err
@@ -65,10 +65,10 @@ type Occurrence struct {
 	// At is the time in the schedule's zone, without jitter.
 	At time.Time
 	// Key identifies the occurrence by its wall-clock time. It is unique within the
-	// schedule and the same on every agent, so the ledger uses it to claim runs. For a
-	// schedule with fixed hours it is the time that the schedule names
-	// ("2026-03-29T02:30", even if the clock skipped from 02:00 to 03:00). For other
-	// schedules it includes the UTC offset ("2026-10-25T02:30:00+02:00").
+	// schedule and the same on every agent, so the ledger uses it to ensure that only one
+	// agent executes the run. For a schedule with fixed hours, Key is the time that the
+	// schedule names ("2026-03-29T02:30", even if the clock skipped from 02:00 to 03:00).
+	// For other schedules it includes the UTC offset ("2026-10-25T02:30:00+02:00").
 	Key string
 }
 
@@ -81,8 +81,9 @@ const (
 // Next returns the first occurrence after the given time. It returns false for the zero
 // Schedule and for times beyond the year 9998.
 //
-// Occurrences strictly increase. All scheduled times within a clock gap, and one at its
-// end, are therefore merged into one occurrence with the key of the last.
+// Occurrences strictly increase. When the clock jumps forward, the scheduled times that
+// it skips, and a scheduled time that it lands on, are therefore merged into one
+// occurrence. That occurrence has the key of the last of these times.
 func (s Schedule) Next(after time.Time) (Occurrence, bool) {
 	switch year := after.Year(); {
 	case s.rule == nil || year > lastYear:
@@ -93,23 +94,25 @@ func (s Schedule) Next(after time.Time) (Occurrence, bool) {
 	return s.rule.next(after, s.zone)
 }
 
-// century bounds the search window that Missed doubles.
-const century = 100 * 366 * 24 * time.Hour
+// maxSearchSpan is about a century. Missed stops doubling its search window at this
+// length.
+const maxSearchSpan = 100 * 366 * 24 * time.Hour
 
 // Missed returns the newest occurrences after last and up to now, oldest first. It
-// returns at most limit of them, or 1 if limit is lower. more reports whether there were
-// older ones.
+// returns at most limit occurrences; a limit below 1 counts as 1. more reports whether
+// older occurrences were left out.
 //
-// Its running time depends on limit, not on how long ago last was.
+// Missed searches backwards from now in a window that doubles, so its running time
+// depends on limit, not on how long ago last was.
 func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, more bool) {
 	limit = max(limit, 1)
 	for span := time.Duration(limit) * minInterval; ; span *= 2 {
 		from := now.Add(-span)
-		reachedLast := span > century || !from.After(last)
+		reachedLast := span > maxSearchSpan || !from.After(last)
 		if reachedLast {
 			from = last
 		}
-		missed, more = s.newest(from, now, limit)
+		missed, more = s.newestBetween(from, now, limit)
 		if reachedLast || len(missed) == limit {
 			break
 		}
@@ -121,9 +124,9 @@ func (s Schedule) Missed(last, now time.Time, limit int) (missed []Occurrence, m
 	return missed, more
 }
 
-// newest returns the last limit occurrences between from and to, and whether there were
-// more.
-func (s Schedule) newest(from, to time.Time, limit int) (kept []Occurrence, more bool) {
+// newestBetween returns the last limit occurrences between from and to, and whether there
+// were more.
+func (s Schedule) newestBetween(from, to time.Time, limit int) (kept []Occurrence, more bool) {
 	for {
 		occurrence, ok := s.Next(from)
 		if !ok || occurrence.At.After(to) {

@@ -29,6 +29,8 @@ func mustParseTime(t *testing.T, text string) time.Time {
 	return parsed
 }
 
+// Next handles daylight saving changes. A gap is the hour that the clock skips in spring.
+// In autumn an hour is repeated, so the clock makes two passes through it.
 func TestNextAcrossClockChanges(t *testing.T) {
 	tests := []struct {
 		name, expression, zone, from string
@@ -91,21 +93,23 @@ func TestLeapDayAround2100(t *testing.T) {
 	}
 }
 
+// Next starts at the year 1 for earlier times, and finds nothing after the year 9998.
 func TestYearLimits(t *testing.T) {
 	s := mustParse(t, "0 2 * * *", "Europe/Berlin")
 	if occurrence, ok := s.Next(time.Date(-5000, 1, 1, 0, 0, 0, 0, time.UTC)); !ok || occurrence.At.Year() != 1 {
-		t.Errorf("before all years: %v", occurrence)
+		t.Errorf("Next from the year -5000 = %v, want a time in the year 1", occurrence)
 	}
 	if occurrence, ok := s.Next(time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)); ok {
-		t.Errorf("after all years: %v", occurrence)
+		t.Errorf("Next from the year 9999 = %v, want no occurrence", occurrence)
 	}
 }
 
-// drawExpression generates a five-field expression, with a fixed hour if fixed is set.
-func drawExpression(t *rapid.T, fixed bool) string {
+// drawExpression generates a random five-field expression. The hour field is never * if
+// fixedHour is set.
+func drawExpression(t *rapid.T, fixedHour bool) string {
 	parts := make([]string, len(fields))
 	for i, f := range fields {
-		if star := rapid.Bool().Draw(t, "star"); star && !(fixed && i == hour) {
+		if star := rapid.Bool().Draw(t, "star"); star && !(fixedHour && i == hour) {
 			parts[i] = "*"
 			continue
 		}
@@ -117,7 +121,8 @@ func drawExpression(t *rapid.T, fixed bool) string {
 // Every valid schedule has an endless series of increasing occurrences with unique keys.
 func TestNextIncreases(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		expression := drawExpression(t, false)
+		const fixedHour = false
+		expression := drawExpression(t, fixedHour)
 		s, err := Parse(expression, rapid.SampledFrom(oracleZones).Draw(t, "zone"))
 		if err != nil {
 			if !strings.Contains(err.Error(), "never occurs") {
@@ -164,7 +169,7 @@ func TestOnceADay(t *testing.T) {
 	})
 }
 
-// Missed returns the tail of the sequence that Next produces.
+// Missed returns the last occurrences, up to the limit, that repeated calls of Next find.
 func TestMissed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, err := Parse(drawExpression(t, rapid.Bool().Draw(t, "fixed")), rapid.SampledFrom(oracleZones).Draw(t, "zone"))
@@ -181,7 +186,7 @@ func TestMissed(t *testing.T) {
 		want := all[max(0, len(all)-limit):]
 		got, more := s.Missed(last, now, limit)
 		if !slices.Equal(got, want) || more != (len(all) > limit) {
-			t.Fatalf("%s: %d missed of %d since %v, more %v; want %d", s, len(got), len(all), last, more, len(want))
+			t.Fatalf("%s: Missed returned %d of the %d occurrences since %v and more = %v, want %d", s, len(got), len(all), last, more, len(want))
 		}
 	})
 }
@@ -191,7 +196,7 @@ func TestMissedLongGap(t *testing.T) {
 	for _, expression := range []string{"* * * * *", "0 2 * * *", "0 0 29 2 *", "@every 1m"} {
 		missed, more := mustParse(t, expression, "Europe/Berlin").Missed(time.Time{}, testStart, 3)
 		if len(missed) != 3 || !more || missed[2].At.After(testStart) {
-			t.Errorf("%s: %v, more %v", expression, missed, more)
+			t.Errorf("%s: Missed = %v, more = %v; want 3 occurrences before testStart and more = true", expression, missed, more)
 		}
 	}
 }

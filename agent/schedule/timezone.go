@@ -7,8 +7,10 @@ import (
 	"time"
 )
 
-// In this package a wall-clock time is represented as a time in UTC. In a real zone it
-// may not exist, or exist twice.
+// This file converts between instants and wall-clock times, and warns about schedules
+// that a clock change affects. A wall-clock time is what a clock in some zone shows. It is
+// stored as a time in UTC, because in the real zone it may not exist (the clock jumps
+// forward over a gap) or may exist twice (the clock is set back and makes two passes).
 
 // maxOffsetChange exceeds the largest difference between two offsets of one zone, which
 // is a day for places that moved across the date line.
@@ -21,9 +23,10 @@ func offsetAt(t time.Time, zone *time.Location) (offset time.Duration, until tim
 	_, seconds := t.Zone()
 	_, until = t.ZoneBounds()
 	if !until.IsZero() && !until.After(t) {
-		// For years covered by a recurring rule, ZoneBounds ends 365 days into the year
-		// (seen with Go 1.26). On the last day of a leap year that is in the past, and
-		// callers would loop forever. No rule changes the clock on that day.
+		// For years covered by a recurring rule, ZoneBounds ends the period 365 days into
+		// the year (seen with Go 1.26). On the last day of a leap year, that end is in
+		// the past, and callers would loop forever. No rule changes the clock on that
+		// day, so use the end of the day.
 		until = t.UTC().Truncate(24 * time.Hour).Add(24 * time.Hour).In(zone)
 	}
 	return time.Duration(seconds) * time.Second, until
@@ -35,9 +38,9 @@ func wallClock(t time.Time, zone *time.Location) time.Time {
 	return t.UTC().Add(time.Duration(seconds) * time.Second)
 }
 
-// firstInstant returns the first instant at which the clock in zone shows wall or later.
-// That is the end of the gap for a skipped time and the first pass for a repeated one.
-// time.Date guarantees neither.
+// firstInstant returns the first instant at which the clock in zone shows wall or a later
+// time. For a skipped time that is the end of the gap, and for a repeated time it is the
+// first pass. time.Date guarantees neither.
 func firstInstant(wall time.Time, zone *time.Location) time.Time {
 	from := wall.Add(-maxOffsetChange).In(zone)
 	for {
@@ -54,7 +57,7 @@ func firstInstant(wall time.Time, zone *time.Location) time.Time {
 }
 
 // maxWallClock returns the latest wall-clock time that zone has reached by t. During the
-// second pass of a repeated hour it is later than the current one.
+// second pass of a repeated hour, the result is later than the wall-clock time at t.
 func maxWallClock(t time.Time, zone *time.Location) time.Time {
 	latest := wallClock(t, zone)
 	for at := t.In(zone); ; {
@@ -73,8 +76,8 @@ func maxWallClock(t time.Time, zone *time.Location) time.Time {
 // saving time has one within a little over a year.
 const dstLookahead = 400 * 24 * time.Hour
 
-// Warnings returns [Schedule.Warning], about the expression, and
-// [Schedule.ClockChangeWarning] combined, or "".
+// Warnings joins the texts of [Schedule.Warning] and [Schedule.ClockChangeWarning]. It
+// returns "" if both are empty.
 func (s Schedule) Warnings(from time.Time) string {
 	texts := []string{s.Warning(), s.ClockChangeWarning(from)}
 	return strings.Join(slices.DeleteFunc(texts, func(text string) bool { return text == "" }), "; ")
@@ -86,7 +89,7 @@ func (s Schedule) Warnings(from time.Time) string {
 // has no fixed hours.
 func (s Schedule) ClockChangeWarning(from time.Time) string {
 	var parts []string
-	for _, change := range s.transitions(from) {
+	for _, change := range s.clockChanges(from) {
 		occurrence, ok := s.Next(change.Add(-day - 1))
 		for ; ok && !occurrence.At.After(change.Add(day)); occurrence, ok = s.Next(occurrence.At) {
 			if part := s.describeClockChange(occurrence); part != "" {
@@ -104,8 +107,9 @@ func (s Schedule) ClockChangeWarning(from time.Time) string {
 // day is longer than any clock change.
 const day = 24 * time.Hour
 
-// transitions returns the clock changes of the schedule's zone within dstLookahead.
-func (s Schedule) transitions(from time.Time) []time.Time {
+// clockChanges returns the times within dstLookahead at which the clock of the schedule's
+// zone changes. It returns nil unless the schedule has fixed hours.
+func (s Schedule) clockChanges(from time.Time) []time.Time {
 	if s.rule == nil || s.rule.repeats() {
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+// ClockChangeWarning warns only if a schedule with fixed hours names a time that a
+// daylight saving change skips or repeats.
 func TestClockChangeWarning(t *testing.T) {
 	from := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	berlin := "the scheduled time falls in a clock change in Europe/Berlin; the task still runs once: "
@@ -27,10 +29,11 @@ func TestClockChangeWarning(t *testing.T) {
 		}
 	}
 	if got := (Schedule{}).ClockChangeWarning(from); got != "" {
-		t.Errorf("the zero Schedule: %s", got)
+		t.Errorf("the zero Schedule has the warning %q, want none", got)
 	}
 }
 
+// Warnings joins the warning about the expression and the warning about clock changes.
 func TestWarnings(t *testing.T) {
 	from := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for expression, want := range map[string]string{

@@ -7,12 +7,14 @@ import (
 	"testing"
 )
 
-// A FIFO without a writer is refused without blocking.
+// A FIFO in place of a plugin's file is listed as broken, and can be neither added to the
+// lock file nor started. Opening a FIFO that has no writer would block. The plugin name
+// "fdc" is arbitrary; the fixture is defined in fixture_test.go.
 func TestFIFOIsRefused(t *testing.T) {
 	fx := newFixture(t)
 	fx.must(syscall.Mkfifo(fx.path("fdc"), 0o755))
 	if e := fx.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
-		t.Errorf("listed as %+v", e)
+		t.Errorf("listed as %+v, want state Broken and no hash", e)
 	}
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), Broken)
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: fx.path("fdc"), Platform: "aix/ppc64"}), Broken)

@@ -13,6 +13,8 @@ import (
 
 // If the disk is full or read-only, adding a plugin to the lock file fails. The lock file
 // is unchanged, no temporary file remains, and the plugins already in it still start.
+// "fdc" is the plugin that is already in the lock file, and "dlq" is the plugin to add.
+// The fixture is defined in fixture_test.go.
 func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	fx := newFixture(t)
 	err := syscall.Mount("tmpfs", fx.Config, "tmpfs", 0, "size=64k,mode=0755")
@@ -44,8 +46,8 @@ func TestLockOnFullAndOnReadOnlyDisk(t *testing.T) {
 	fx.must(fx.startAndStop("dlq"))
 }
 
-// assertLockFails checks that locking fails with wantErr and leaves the lock file
-// unchanged.
+// assertLockFails checks that adding the plugin "dlq" fails with wantErr, that the lock
+// file still has the text before, and that the plugin "fdc" still starts.
 func (fx *fixture) assertLockFails(before string, wantErr error) {
 	fx.Helper()
 	err := fx.lockError(LockOptions{Plugin: "dlq"})
@@ -53,7 +55,7 @@ func (fx *fixture) assertLockFails(before string, wantErr error) {
 		fx.Errorf("got %v, want %v", err, wantErr)
 	}
 	if fx.lockText() != before {
-		fx.Errorf("the lock file is\n%s", fx.lockText())
+		fx.Errorf("the lock file changed to\n%s", fx.lockText())
 	}
 	fx.assertNoTempFiles()
 	fx.must(fx.startAndStop("fdc"))

@@ -13,15 +13,16 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Entry describes a plugin in a listing.
+// Entry describes a plugin in a listing. A plugin is locked if the lock file, which lists
+// the approved plugins, has its version and hash.
 type Entry struct {
-	Name    string `json:"name"`    // file name without the prefix; may be invalid
-	Version string `json:"version"` // the locked version; empty if unknown
+	Name    string `json:"name"`    // the file name without "mqhk-plugin-"; may be an invalid plugin name
+	Version string `json:"version"` // the version in the lock file; empty if unknown
 	Origin  string `json:"origin"`  // "built-in" or the path of the file
 	SHA256  string `json:"sha256"`  // current hash of the file; empty if unreadable
 	State   State  `json:"state"`
-	Reason  string `json:"why,omitempty"` // why it will not be started
-	Fix     string `json:"fix,omitempty"` // the command that would allow it
+	Reason  string `json:"why,omitempty"` // why the plugin will not be started
+	Fix     string `json:"fix,omitempty"` // the command that would allow the plugin to start
 }
 
 // List returns the third-party plugins sorted by name: the files in the plugin directory,
@@ -82,8 +83,8 @@ func (r *Registry) installedNames() ([]string, error) {
 // pluginName returns the plugin name for a file name and reports whether the file is a
 // plugin.
 func pluginName(file string) (string, bool) {
-	name, ok := strings.CutPrefix(file, prefix)
-	name, hasSuffix := strings.CutSuffix(name, suffix)
+	name, ok := strings.CutPrefix(file, filePrefix)
+	name, hasSuffix := strings.CutSuffix(name, executableSuffix)
 	return name, ok && hasSuffix
 }
 
@@ -96,7 +97,7 @@ func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error
 	entry.SHA256, hashErr = pluginhost.Hash(entry.Origin)
 	switch {
 	case r.isBuiltin(name):
-		entry.State, entry.Reason = ShadowsBuiltIn, reasonShadows
+		entry.State, entry.Reason = ShadowsBuiltIn, reasonReservedName
 	case problem != "":
 		entry.State, entry.Reason = Broken, problem
 	case state != "":
@@ -111,7 +112,8 @@ func (r *Registry) installedEntry(name string, lock policies.Lock, lockErr error
 	return entry
 }
 
-// compareWithLock sets the state of a usable file from the lock file.
+// compareWithLock sets the state of e, whose file is usable, by comparing its hash with
+// the lock file.
 func (r *Registry) compareWithLock(e *Entry, lock policies.Lock) {
 	locked, refused := r.findEntry(e.Name, lock)
 	want := locked.SHA256[Platform()]
@@ -119,7 +121,7 @@ func (r *Registry) compareWithLock(e *Entry, lock policies.Lock) {
 	case refused != nil:
 		e.State, e.Reason, e.Fix = refused.State, refused.Reason, refused.Fix
 	case want != e.SHA256:
-		e.State, e.Fix = Mismatch, r.command("plugin", "lock", "--replace", e.Name)
+		e.State, e.Fix = Mismatch, r.commandLine("plugin", "lock", "--replace", e.Name)
 		e.Reason = fmt.Sprintf("%s expects version %s, SHA-256 %s", lock.File, locked.Version, want)
 	default:
 		e.State, e.Version = Locked, locked.Version
@@ -131,7 +133,7 @@ func (r *Registry) missingEntry(locked policies.LockedPlugin) Entry {
 	entry := Entry{Name: locked.Name, Version: locked.Version, Origin: filepath.Join(r.Settings.Directory, FileName(locked.Name)), State: Missing}
 	switch {
 	case r.isBuiltin(locked.Name):
-		entry.State, entry.Reason = ShadowsBuiltIn, reasonShadows
+		entry.State, entry.Reason = ShadowsBuiltIn, reasonReservedName
 	case r.Settings.Directory == "":
 		entry.Origin, entry.Reason = "", reasonNoDirectory
 	default:

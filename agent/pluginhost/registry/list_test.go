@@ -10,11 +10,13 @@ import (
 	"testing"
 )
 
-// Each kind of unusable file is listed with its state and reason, and is not started. The
-// keys of the table are the plugin names.
-func TestStates(t *testing.T) {
+// Each kind of unusable plugin file is listed with its state and reason, and is not
+// started. The keys of the table are the plugin names; "journal" is the name of a
+// built-in plugin, and the names from "Upper" onwards are invalid. The fixture is defined
+// in fixture_test.go.
+func TestListUnusableFiles(t *testing.T) {
 	fx := newFixture(t)
-	script := fx.installScript("model", "1.0")
+	script := fx.installScript("model", "1.0") // a valid plugin for the cases to link to
 	outside := t.TempDir()
 	for name, test := range map[string]struct {
 		create func(path string) error
@@ -24,23 +26,23 @@ func TestStates(t *testing.T) {
 		"journal":  {func(p string) error { return os.Link(script, p) }, ShadowsBuiltIn, "built-in"},
 		"dir":      {func(p string) error { return os.Mkdir(p, 0o755) }, Broken, "not a regular file"},
 		"noexec":   {func(p string) error { return os.WriteFile(p, nil, 0o644) }, NotExecutable, "chmod +x"},
-		"writable": {func(p string) error { return writeMode(p, 0o757) }, WorldWritable, "is world-writable"},
+		"writable": {func(p string) error { return writeScriptWithMode(p, 0o757) }, WorldWritable, "is world-writable"},
 		"badlink":  {func(p string) error { return os.Symlink("gone", p) }, Broken, "dangling"},
 		"loop":     {func(p string) error { return os.Symlink(filepath.Base(p), p) }, Broken, ""},
 		"linked":   {func(p string) error { return os.Symlink(script, p) }, NotLocked, "not in"},
 		"exposed": {func(p string) error { // link to a valid file in a world-writable directory
 			target := filepath.Join(outside, "everybody")
-			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, os.ModeSticky|0o777), writeMode(filepath.Join(target, "x"), 0o755),
+			return errors.Join(os.Mkdir(target, 0o755), os.Chmod(target, os.ModeSticky|0o777), writeScriptWithMode(filepath.Join(target, "x"), 0o755),
 				os.Symlink(filepath.Join(target, "x"), p))
 		}, WorldWritable, "everybody"},
 		"device":                   {func(p string) error { return os.Symlink("/dev/null", p) }, Broken, "not a regular file"},
-		"Upper":                    {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
-		"1st":                      {func(p string) error { return writeMode(p, 0o755) }, Broken, "start with a letter"},
-		"":                         {func(p string) error { return writeMode(p, 0o755) }, Broken, "must not be empty"},
-		"a.sh":                     {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
-		"a\x1b[2Jb\n\u202e":        {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
-		"\xff":                     {func(p string) error { return writeMode(p, 0o755) }, Broken, "lower-case"},
-		strings.Repeat("long", 20): {func(p string) error { return writeMode(p, 0o755) }, Broken, "at most 64"},
+		"Upper":                    {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "lower-case"},
+		"1st":                      {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "start with a letter"},
+		"":                         {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "must not be empty"},
+		"a.sh":                     {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "lower-case"},
+		"a\x1b[2Jb\n\u202e":        {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "lower-case"},
+		"\xff":                     {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "lower-case"},
+		strings.Repeat("long", 20): {func(p string) error { return writeScriptWithMode(p, 0o755) }, Broken, "at most 64"},
 	} {
 		fx.must(test.create(fx.path(name)))
 		e := fx.listEntry(name)
@@ -61,22 +63,25 @@ func TestStates(t *testing.T) {
 		}
 	}
 	if list, _ := fx.List(); len(list) != 17 { // the cases above and "model"
-		t.Errorf("%d entries", len(list))
+		t.Errorf("List returned %d entries, want 17", len(list))
 	}
 }
 
+// A plugin file that is executable but not readable cannot be hashed, so it is listed as
+// broken and cannot be added to the lock file.
 func TestUnreadablePlugin(t *testing.T) {
 	if os.Geteuid() == 0 {
 		t.Skip("root can read every file")
 	}
 	fx := newFixture(t)
-	fx.must(writeMode(fx.path("fdc"), 0o111))
+	fx.must(writeScriptWithMode(fx.path("fdc"), 0o111))
 	if e := fx.listEntry("fdc"); e.State != Broken || e.SHA256 != "" {
-		t.Errorf("listed as %+v", e)
+		t.Errorf("listed as %+v, want state Broken and no hash", e)
 	}
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc"}), Broken)
 }
 
-func writeMode(path string, mode os.FileMode) error {
+// writeScriptWithMode writes an empty shell script with exactly the given mode.
+func writeScriptWithMode(path string, mode os.FileMode) error {
 	return errors.Join(os.WriteFile(path, []byte("#!/bin/sh\n"), 0o600), os.Chmod(path, mode))
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file implements "mqhk plugin lock". To lock a plugin is to approve it by recording
+// its version and hash in the lock file. An entry has one hash per platform (GOOS/GOARCH).
+
 // LockOptions are the arguments of [Registry.Lock].
 type LockOptions struct {
 	// Plugin is the name of a plugin in the plugin directory or, if it contains a path
@@ -40,7 +43,7 @@ type Change struct {
 	File             string   `json:"file"` // the plugin file
 	LockFile         string   `json:"lock_file"`
 	Changed          bool     `json:"changed"`             // false if the entry was already up to date
-	Dropped          []string `json:"dropped,omitempty"`   // platforms whose hashes belonged to another version
+	Dropped          []string `json:"dropped,omitempty"`   // platforms whose hashes were removed, because they belonged to another version
 	OutsidePluginDir bool     `json:"elsewhere,omitempty"` // the file is not the one in the plugin directory
 }
 
@@ -50,7 +53,7 @@ type ConflictError struct {
 	Platform       string
 	Old, New       policies.LockedPlugin
 	LockFile       string
-	ReplaceCommand string // may be empty
+	ReplaceCommand string // the command that would replace the entry; may be empty
 }
 
 func (e *ConflictError) Error() string {
@@ -73,8 +76,9 @@ func (e *ConflictError) formatEntry(p policies.LockedPlugin) string {
 var ErrNoConfiguration = errors.New("no configuration directory for the lock file; specify one with --config")
 
 // Lock records a plugin in the lock file. It starts the hashed file once to read its
-// version, so calling Lock implies consent to run it. A different existing entry is a
-// [*ConflictError] unless opts.Replace is set.
+// version, so the caller thereby agrees to run the plugin. If the lock file has a
+// different entry for the plugin, Lock returns a [*ConflictError] unless opts.Replace is
+// set.
 func (r *Registry) Lock(ctx context.Context, opts LockOptions) (Change, error) {
 	if r.Config == "" {
 		return Change{}, ErrNoConfiguration
@@ -140,7 +144,7 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 	}
 	switch problem := plugins.CheckName(name); {
 	case r.isBuiltin(name):
-		return refuse(ShadowsBuiltIn, "%s", reasonShadows)
+		return refuse(ShadowsBuiltIn, "%s", reasonReservedName)
 	case problem != "":
 		return refuse(Broken, "%s", problem)
 	}
@@ -163,9 +167,9 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 // pluginNameFromPath returns the plugin name for a file built for any system.
 func pluginNameFromPath(path string) (string, error) {
 	base := filepath.Base(path)
-	name, ok := strings.CutPrefix(base, prefix)
+	name, ok := strings.CutPrefix(base, filePrefix)
 	if !ok {
-		return base, fmt.Errorf("a plugin file must be named %sNAME, not %q", prefix, base)
+		return base, fmt.Errorf("a plugin file must be named %sNAME, not %q", filePrefix, base)
 	}
 	return strings.TrimSuffix(name, ".exe"), nil
 }
@@ -202,14 +206,15 @@ func (r *Registry) readVersion(ctx context.Context, change *Change, log slog.Han
 }
 
 // mergeEntry returns the plugin's new lock file entry and whether it differs from the
-// existing one. It fills in LockFile, Changed and Dropped of change and, for another
-// platform, the version and protocol.
+// existing entry. It sets change.LockFile, change.Changed and change.Dropped. For a file
+// for another platform, which was not started, it also copies the version and protocol
+// from the existing entry to change.
 func (r *Registry) mergeEntry(lock policies.Lock, change *Change, opts LockOptions) (policies.LockedPlugin, bool, error) {
 	old, found := lock.Find(change.Name)
 	change.LockFile = lock.File
 	if opts.Platform != "" {
 		if !found {
-			return old, false, &RefusedError{Plugin: change.Name, State: NotLocked, Fix: r.command("plugin", "lock", change.Name),
+			return old, false, &RefusedError{Plugin: change.Name, State: NotLocked, Fix: r.commandLine("plugin", "lock", change.Name),
 				Reason: fmt.Sprintf("the plugin is not in %s; first lock it on a system where it runs, to record its version", lock.File)}
 		}
 		change.Version, change.Protocol = old.Version, old.Protocol
@@ -244,5 +249,5 @@ func (r *Registry) replaceCommand(opts LockOptions) string {
 	if opts.Platform != "" {
 		args = append(args, "--platform", opts.Platform)
 	}
-	return r.command(append(args, opts.Plugin)...)
+	return r.commandLine(append(args, opts.Plugin)...)
 }

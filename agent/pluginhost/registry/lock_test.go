@@ -19,6 +19,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// The fixture is defined in fixture_test.go. "fdc" and "dlq" are arbitrary names of
+// third-party plugins, and "journal" is a built-in plugin. Extra arguments of installScript
+// and writeScript are script lines; a comment line only changes the script's hash.
+
 // Locking a plugin records its version and hash in the lock file. An entry that conflicts
 // with the file is replaced only if Replace is set. The hashes for other platforms are
 // kept if the version is the same, and dropped if it is new.
@@ -28,37 +32,38 @@ func TestLockReplaces(t *testing.T) {
 	fx.writeScript(aix, "fdc", "1.0", "# for aix")
 	onAIX := LockOptions{Plugin: aix, Platform: "aix/ppc64"}
 
-	refused := fx.lockError(onAIX)
-	fx.assertRefused(refused, NotLocked) // a file for another platform cannot be run, so its version is unknown until the plugin is locked on this one
+	// A file for another platform cannot be run, so its version is unknown until the plugin
+	// has been locked on this platform.
+	fx.assertRefused(fx.lockError(onAIX), NotLocked)
 	fx.installScript("fdc", "1.0")
 	first := fx.mustLock(LockOptions{Plugin: "fdc"})
 	aixChange := fx.mustLock(onAIX)
 	if !aixChange.Changed || aixChange.Version != "1.0" || aixChange.OutsidePluginDir {
-		t.Errorf("locking for AIX: %+v", aixChange)
+		t.Errorf("locking for AIX = %+v, want a change with version 1.0", aixChange)
 	}
 	before := fx.lockText()
 	if second := fx.mustLock(LockOptions{Plugin: "fdc"}); second.Changed || fx.lockText() != before {
-		t.Errorf("locked twice: %+v", second)
+		t.Errorf("locking the same file again = %+v, want no change", second)
 	}
 
 	fx.installScript("fdc", "1.0", "# built anew")
 	conflict := fx.lockConflict(LockOptions{Plugin: "fdc"})
 	if want := "mqhk plugin lock --replace fdc"; conflict.ReplaceCommand != want {
-		t.Errorf("got %q, want %q", conflict.ReplaceCommand, want)
+		t.Errorf("ReplaceCommand = %q, want %q", conflict.ReplaceCommand, want)
 	}
 	if fx.lockText() != before {
 		t.Error("the entry was replaced without Replace")
 	}
 	rebuilt := fx.mustLock(LockOptions{Plugin: "fdc", Replace: true})
 	if !rebuilt.Changed || rebuilt.SHA256 == first.SHA256 || len(rebuilt.Dropped) > 0 {
-		t.Errorf("locking the rebuilt file: %+v", rebuilt)
+		t.Errorf("locking the rebuilt file = %+v, want a new hash and no dropped platforms", rebuilt)
 	}
 
 	fx.installScript("fdc", "1.1")
 	fx.lockConflict(LockOptions{Plugin: "fdc"})
 	next := fx.mustLock(LockOptions{Plugin: "fdc", Replace: true})
 	if !next.Changed || len(next.Dropped) != 1 || next.Dropped[0] != "aix/ppc64" {
-		t.Errorf("locking the next version: %+v", next)
+		t.Errorf("locking the next version = %+v, want the AIX hash dropped", next)
 	}
 	fx.must(fx.startAndStop("fdc"))
 	fx.writeScript(aix, "fdc", "1.1", "# for aix")
@@ -70,15 +75,16 @@ func TestLockReplaces(t *testing.T) {
 	lock, err := ReadLock(fx.Config)
 	fx.must(err)
 	if p, _ := lock.Find("fdc"); len(p.SHA256) != 2 || p.Version != "1.1" {
-		t.Errorf("final entry: %+v", p)
+		t.Errorf("final entry = %+v, want version 1.1 with hashes for two platforms", p)
 	}
 }
 
+// lockError returns the error of Lock, and fails the test if Lock succeeds.
 func (fx *fixture) lockError(opts LockOptions) error {
 	fx.Helper()
 	c, err := fx.Lock(fx.Context(), opts)
 	if err == nil {
-		fx.Fatalf("locked: %+v", c)
+		fx.Fatalf("Lock succeeded with %+v, want an error", c)
 	}
 	return err
 }
@@ -89,7 +95,7 @@ func (fx *fixture) lockConflict(opts LockOptions) *ConflictError {
 	err := fx.lockError(opts)
 	var conflict *ConflictError
 	if !errors.As(err, &conflict) {
-		fx.Fatalf("got %v", err)
+		fx.Fatalf("got %v, want a ConflictError", err)
 	}
 	for _, p := range []policies.LockedPlugin{conflict.Old, conflict.New} {
 		if !strings.Contains(err.Error(), p.SHA256[conflict.Platform]) || !strings.Contains(err.Error(), p.Version) {
@@ -114,7 +120,7 @@ func TestLockRejectsInvalidOptions(t *testing.T) {
 	} {
 		var refused *RefusedError
 		if err := fx.lockError(opts); !errors.As(err, &refused) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want a RefusedError", name, err)
 		}
 	}
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: "absent"}), Missing)
@@ -127,7 +133,7 @@ func TestLockRejectsInvalidOptions(t *testing.T) {
 	outside := filepath.Join(t.TempDir(), "mqhk-plugin-dlq")
 	fx.writeScript(outside, "dlq", "1.0")
 	if c := fx.mustLock(LockOptions{Plugin: outside}); !c.OutsidePluginDir {
-		t.Errorf("locking a file outside the plugin directory: %+v", c)
+		t.Errorf("locking a file outside the plugin directory = %+v, want OutsidePluginDir set", c)
 	}
 	fx.assertRefused(fx.startAndStop("dlq"), Missing)
 }
@@ -154,8 +160,8 @@ func TestConcurrentFileSwap(t *testing.T) {
 	fx.installScript("fdc", "1.0")
 	fx.mustLock(LockOptions{Plugin: "fdc"})
 	ranFile := filepath.Join(t.TempDir(), "ran")
-	locked, tampered := filepath.Join(t.TempDir(), "good"), filepath.Join(t.TempDir(), "evil")
-	fx.must(os.Link(fx.path("fdc"), locked))
+	approved, tampered := filepath.Join(t.TempDir(), "good"), filepath.Join(t.TempDir(), "evil")
+	fx.must(os.Link(fx.path("fdc"), approved))
 	fx.writeScript(tampered, "fdc", "1.0", "touch "+ranFile)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -164,7 +170,7 @@ func TestConcurrentFileSwap(t *testing.T) {
 		var err error
 		for i := 0; ctx.Err() == nil && err == nil; i++ {
 			next := fx.path("fdc") + ".swap"
-			if err = os.Link([]string{locked, tampered}[i%2], next); err == nil {
+			if err = os.Link([]string{approved, tampered}[i%2], next); err == nil {
 				err = os.Rename(next, fx.path("fdc"))
 			}
 			_ = os.Remove(next) // rename is a no-op for two links to the same file
@@ -173,6 +179,7 @@ func TestConcurrentFileSwap(t *testing.T) {
 		done <- err
 	}()
 	started, refused := 0, 0
+	// Try at least 20 times, and up to 200 times until both outcomes have been seen.
 	for i := 0; i < 200 && (i < 20 || started == 0 || refused == 0); i++ {
 		if err := fx.startAndStop("fdc"); err == nil {
 			started++
@@ -184,17 +191,19 @@ func TestConcurrentFileSwap(t *testing.T) {
 	cancel()
 	fx.must(<-done)
 	if _, err := os.Stat(ranFile); err == nil {
-		t.Error("the unlocked file was executed")
+		t.Error("the tampered file was executed")
 	}
 	t.Logf("started %d times, refused %d times", started, refused)
 }
 
+// A plugin that fails to start or reports an invalid version is not added to the lock
+// file.
 func TestFailingPluginIsNotLocked(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0", "echo no such library >&2", "exit 3")
 	var startErr *pluginhost.StartError
 	if err := fx.lockError(LockOptions{Plugin: "fdc"}); !errors.As(err, &startErr) || !strings.Contains(err.Error(), "no such library") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a StartError with the script's output", err)
 	}
 	fx.installScript("dlq", "1.0 beta")
 	fx.assertRefused(fx.lockError(LockOptions{Plugin: "dlq"}), Broken)
@@ -247,6 +256,8 @@ func (fx *fixture) assertNoTempFiles() {
 	}
 }
 
+// While another process holds the edit lock (the ".busy" file), which serializes changes
+// to the lock file, acquireEditLock gives up when its context expires.
 func TestEditLockTimeout(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
@@ -277,12 +288,12 @@ func TestLockFileIsALink(t *testing.T) {
 	fx.must(os.Symlink(target, link))
 	fx.mustLock(LockOptions{Plugin: "fdc"})
 	if info, err := os.Lstat(link); err != nil || info.Mode()&os.ModeSymlink == 0 {
-		t.Errorf("the link is %v, %v", info, err)
+		t.Errorf("the symbolic link was replaced: %v, %v", info, err)
 	}
 	info, err := os.Stat(target)
 	fx.must(err)
 	if info.Mode().Perm() != 0o640 || !strings.HasPrefix(fx.lockText(), "# kept elsewhere\n\nplugin \"fdc\"") {
-		t.Errorf("mode %v:\n%s", info.Mode(), fx.lockText())
+		t.Errorf("want mode 0640 and the original comment followed by the new entry, got mode %v and\n%s", info.Mode(), fx.lockText())
 	}
 	fx.must(fx.startAndStop("fdc"))
 }

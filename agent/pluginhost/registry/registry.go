@@ -16,18 +16,21 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// prefix precedes the plugin name in the name of a plugin file.
-const prefix = "mqhk-plugin-"
+// filePrefix precedes the plugin name in the name of a plugin file.
+const filePrefix = "mqhk-plugin-"
 
 // FileName returns the file name of a plugin on this system.
-func FileName(name string) string { return prefix + name + suffix }
+func FileName(name string) string { return filePrefix + name + executableSuffix }
 
 // Platform returns this system's GOOS/GOARCH, as used in lock files.
 func Platform() string { return runtime.GOOS + "/" + runtime.GOARCH }
 
-// Registry finds and starts plugins. It caches nothing: each call rereads the lock file
-// and rechecks the plugin file, so removing an entry takes effect at the next start. It
-// is safe for concurrent use.
+// Registry finds and starts plugins. A third-party plugin must be locked, that is,
+// approved by an entry with its version and hash in the lock file.
+//
+// A Registry caches nothing: each call rereads the lock file and rechecks the plugin
+// file, so removing an entry takes effect at the next start. It is safe for concurrent
+// use.
 type Registry struct {
 	Builtins []string                // names reserved for built-in plugins
 	Config   string                  // the configuration directory; may be empty
@@ -58,8 +61,8 @@ func (r *Registry) readLock() (policies.Lock, error) {
 
 // Reasons for refusing a plugin.
 const (
-	reasonShadows     = "the name is reserved for a built-in plugin"
-	reasonNoDirectory = `no plugin directory is configured; add plugins { directory = "..." }`
+	reasonReservedName = "the name is reserved for a built-in plugin"
+	reasonNoDirectory  = `no plugin directory is configured; add plugins { directory = "..." }`
 )
 
 // isBuiltin reports whether name is reserved. It ignores case, as some file systems do.
@@ -83,7 +86,7 @@ func (r *Registry) lockedSource(name string) (policies.LockedPlugin, pluginhost.
 		return policies.LockedPlugin{}, pluginhost.Source{}, &RefusedError{Plugin: name, State: state, Reason: reason}
 	}
 	if r.isBuiltin(name) {
-		return refuse(ShadowsBuiltIn, reasonShadows)
+		return refuse(ShadowsBuiltIn, reasonReservedName)
 	}
 	if problem := plugins.CheckName(name); problem != "" {
 		return refuse(Broken, problem)
@@ -115,10 +118,10 @@ func (r *Registry) findEntry(name string, lock policies.Lock) (policies.LockedPl
 	case r.Config == "":
 		refused.Reason = "there is no configuration directory and therefore no " + policies.LockName
 	case !found:
-		refused.Reason, refused.Fix = "the plugin is not in "+lock.File, r.command("plugin", "lock", name)
+		refused.Reason, refused.Fix = "the plugin is not in "+lock.File, r.commandLine("plugin", "lock", name)
 	case !hasHash:
 		refused.Reason = fmt.Sprintf("%s locks the plugin only for %s, not for %s", lock.File, strings.Join(entry.Platforms(), ", "), Platform())
-		refused.Fix = r.command("plugin", "lock", name)
+		refused.Fix = r.commandLine("plugin", "lock", name)
 	case entry.Protocol != pluginhost.Protocol:
 		refused.State = Broken
 		refused.Reason = fmt.Sprintf("the plugin uses protocol %d, but mqhk uses protocol %d", entry.Protocol, pluginhost.Protocol)
@@ -146,7 +149,8 @@ func (r *Registry) Start(ctx context.Context, name string, log slog.Handler) (*p
 	case err != nil:
 		return nil, err
 	}
-	// The hash of a script does not cover the programs it calls.
+	// Check the version too, because the hash of a script does not cover the programs
+	// that it calls.
 	if version := process.Describe().Version; version != entry.Version {
 		err := r.mismatchError(name, "the plugin reports version %q, but %s has %q", version, policies.LockName, entry.Version)
 		return nil, errors.Join(err, process.Stop()) //nolint:contextcheck // must stop even if ctx is done
@@ -155,7 +159,7 @@ func (r *Registry) Start(ctx context.Context, name string, log slog.Handler) (*p
 }
 
 func (r *Registry) mismatchError(name, format string, args ...any) error {
-	return &RefusedError{Plugin: name, State: Mismatch, Reason: fmt.Sprintf(format, args...), Fix: r.command("plugin", "lock", "--replace", name)}
+	return &RefusedError{Plugin: name, State: Mismatch, Reason: fmt.Sprintf(format, args...), Fix: r.commandLine("plugin", "lock", "--replace", name)}
 }
 
 // HostSettings returns the configured plugin limits. log receives the plugin's standard
@@ -169,9 +173,9 @@ func (r *Registry) HostSettings(log slog.Handler) pluginhost.Settings {
 	}
 }
 
-// command returns a quoted mqhk command line, or "" if an argument cannot be displayed
-// safely.
-func (r *Registry) command(args ...string) string {
+// commandLine returns a quoted mqhk command line, or "" if an argument cannot be
+// displayed safely.
+func (r *Registry) commandLine(args ...string) string {
 	program := r.Command
 	if len(program) == 0 {
 		program = []string{"mqhk"}
@@ -186,7 +190,7 @@ type State string
 // Plugin states. Only BuiltIn and Locked plugins are started.
 const (
 	BuiltIn        State = "built-in"
-	Locked         State = "locked"
+	Locked         State = "locked"           // matches its lock entry
 	NotLocked      State = "not-locked"       // installed but not in the lock file
 	Mismatch       State = "differs"          // does not match its lock entry
 	Missing        State = "missing"          // locked but not installed

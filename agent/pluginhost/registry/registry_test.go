@@ -15,8 +15,11 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Binaries and scripts start only after they have been locked, that is, their version and
-// hash recorded in the lock file.
+// The fixture is defined in fixture_test.go. "fdc" is the arbitrary name of a third-party
+// plugin, and "journal" is a built-in plugin.
+
+// Binaries and scripts start only after they have been locked, that is, after their version
+// and hash have been recorded in the lock file.
 func TestLockedPluginStarts(t *testing.T) {
 	fx := newFixture(t)
 	for name, version := range map[string]string{"tool": "2.0.0", "script": "1.0"} {
@@ -31,7 +34,7 @@ func TestLockedPluginStarts(t *testing.T) {
 			t.Errorf("%v does not name %s", refused, want)
 		}
 		if e := fx.listEntry(name); e.State != NotLocked || e.Version != "" || e.Fix != refused.Fix {
-			t.Errorf("before: %+v", e)
+			t.Errorf("before locking, listed as %+v; want state NotLocked, no version and the same fix as the error", e)
 		}
 		hash, err := pluginhost.Hash(path)
 		fx.must(err)
@@ -43,7 +46,7 @@ func TestLockedPluginStarts(t *testing.T) {
 		process, err := fx.Start(t.Context(), name, nil)
 		fx.must(err)
 		if process.SHA256() != hash || process.Describe().Version != version {
-			t.Errorf("runs %s, version %s", process.SHA256(), process.Describe().Version)
+			t.Errorf("the process has hash %s and version %s, want %s and %s", process.SHA256(), process.Describe().Version, hash, version)
 		}
 		fx.must(process.Stop())
 		wantEntry := Entry{Name: name, Version: version, Origin: path, SHA256: hash, State: Locked}
@@ -77,7 +80,7 @@ func TestChangedPluginIsNotStarted(t *testing.T) {
 		}
 	}
 	if listed.State != Mismatch || listed.Fix != refused.Fix || !strings.Contains(listed.Reason, before.SHA256) {
-		t.Errorf("listed as %+v", listed)
+		t.Errorf("listed as %+v, want state Mismatch with the locked hash and the same fix as the error", listed)
 	}
 	if _, err := os.Stat(ranFile); err == nil {
 		t.Error("the changed file was executed")
@@ -97,22 +100,24 @@ func TestOtherVersionIsNotStarted(t *testing.T) {
 	fx.must(os.WriteFile(versionFile, []byte("1.1"), 0o600))
 	refused := fx.assertRefused(fx.startAndStop("fdc"), Mismatch)
 	if !strings.Contains(refused.Reason, `"1.1"`) || !strings.Contains(refused.Reason, `"1.0"`) {
-		t.Errorf("got %v", refused)
+		t.Errorf("got %v, want a reason that names both versions", refused)
 	}
 }
 
+// Lock fails if the plugin reports a name that differs from the name of its file.
 func TestLockRejectsNameMismatch(t *testing.T) {
 	fx := newFixture(t)
 	fx.writeScript(fx.path("fdc"), "journal", "1.0")
 	if _, err := fx.Lock(t.Context(), LockOptions{Plugin: "fdc"}); !errors.As(err, new(*pluginhost.StartError)) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a StartError", err)
 	}
 	if text := fx.lockText(); text != "" {
-		t.Errorf("locked:\n%s", text)
+		t.Errorf("the lock file was written:\n%s", text)
 	}
 }
 
-// The target of a symbolic link is hashed and run.
+// If a plugin's file is a symbolic link, its target is hashed and run. The plugin is
+// refused once the link points to another file.
 func TestLinkedPlugin(t *testing.T) {
 	fx := newFixture(t)
 	target := filepath.Join(t.TempDir(), "fdc-1.0")
@@ -125,7 +130,8 @@ func TestLinkedPlugin(t *testing.T) {
 	fx.assertRefused(fx.startAndStop("fdc"), Mismatch)
 }
 
-// A world-writable plugin directory is refused, even if it is sticky.
+// A world-writable plugin directory is refused, even if it has the sticky bit. A
+// world-writable parent of that directory is accepted only with the sticky bit.
 func TestWorldWritableDirectory(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
@@ -133,10 +139,10 @@ func TestWorldWritableDirectory(t *testing.T) {
 	fx.must(os.Chmod(fx.Settings.Directory, os.ModeSticky|0o777))
 	refused := fx.assertRefused(fx.startAndStop("fdc"), WorldWritable)
 	if !strings.Contains(refused.Reason, fx.Settings.Directory) {
-		t.Errorf("got %v", refused)
+		t.Errorf("got %v, want a reason that names the plugin directory", refused)
 	}
 	if e := fx.listEntry("fdc"); e.State != WorldWritable {
-		t.Errorf("listed as %+v", e)
+		t.Errorf("listed as %+v, want state WorldWritable", e)
 	}
 	parent := filepath.Dir(fx.Settings.Directory)
 	fx.must(os.Chmod(fx.Settings.Directory, 0o755))
@@ -167,36 +173,39 @@ func TestInvalidLockFile(t *testing.T) {
 	fx.assertLockFileRejected("plugin locked twice")
 }
 
-// assertLockFileRejected checks that listing, starting and locking all fail.
+// assertLockFileRejected checks that listing, starting and locking all fail with
+// diagnostics about the lock file. The error of the listing must contain reason.
 func (fx *fixture) assertLockFileRejected(reason string) {
 	fx.Helper()
 	before := fx.lockText()
 	list, err := fx.List()
 	var diags policies.Diagnostics
 	if !errors.As(err, &diags) || !strings.Contains(err.Error(), reason) || len(list) != 1 || list[0].State != Broken {
-		fx.Errorf("listed as %+v with %v", list, err)
+		fx.Errorf("List = %+v, %v; want one Broken entry and diagnostics with the expected reason", list, err)
 	}
 	if err := fx.startAndStop("fdc"); !errors.As(err, &diags) {
-		fx.Errorf("starting: %v", err)
+		fx.Errorf("Start returned %v, want diagnostics", err)
 	}
 	if _, err := fx.Lock(fx.Context(), LockOptions{Plugin: "fdc", Replace: true}); !errors.As(err, &diags) {
-		fx.Errorf("locking: %v", err)
+		fx.Errorf("Lock returned %v, want diagnostics", err)
 	}
 	if fx.lockText() != before {
 		fx.Error("the lock file was changed")
 	}
 }
 
+// Without a configuration directory there is no lock file, so a third-party plugin can be
+// neither started nor locked.
 func TestNoConfiguration(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
 	fx.Config = ""
 	fx.assertRefused(fx.startAndStop("fdc"), NotLocked)
 	if e := fx.listEntry("fdc"); e.State != NotLocked || e.Fix != "" {
-		t.Errorf("listed as %+v", e)
+		t.Errorf("listed as %+v, want state NotLocked and no fix", e)
 	}
 	if _, err := fx.Lock(t.Context(), LockOptions{Plugin: "fdc"}); !errors.Is(err, ErrNoConfiguration) {
-		t.Errorf("locking: %v", err)
+		t.Errorf("Lock returned %v, want ErrNoConfiguration", err)
 	}
 }
 
@@ -208,16 +217,16 @@ func TestLockedAndMissing(t *testing.T) {
 	fx.must(os.Remove(fx.path("fdc")))
 	fx.assertRefused(fx.startAndStop("fdc"), Missing)
 	if e := fx.listEntry("fdc"); e.State != Missing || e.Version != "1.0" || !strings.Contains(e.Reason, fx.path("fdc")) {
-		t.Errorf("listed as %+v", e)
+		t.Errorf("listed as %+v, want state Missing with the locked version and the file's path", e)
 	}
 	fx.must(os.RemoveAll(fx.Settings.Directory))
 	fx.assertRefused(fx.startAndStop("fdc"), Missing)
 	fx.Settings.Directory = ""
 	if refused := fx.assertRefused(fx.startAndStop("fdc"), Missing); !strings.Contains(refused.Reason, "directory = ") {
-		t.Errorf("got %v", refused)
+		t.Errorf("got %v, want advice to configure the plugin directory", refused)
 	}
 	if e := fx.listEntry("fdc"); e.State != Missing {
-		t.Errorf("listed as %+v", e)
+		t.Errorf("listed as %+v, want state Missing", e)
 	}
 }
 
@@ -230,15 +239,17 @@ func TestRemovingLockEntryRevokesPlugin(t *testing.T) {
 	fx.assertRefused(fx.startAndStop("fdc"), NotLocked)
 }
 
+// The command that a refusal suggests is quoted for the shell. It is omitted if an
+// argument cannot be displayed safely.
 func TestFixCommandIsQuoted(t *testing.T) {
 	fx := newFixture(t)
 	fx.installScript("fdc", "1.0")
 	fx.Command = []string{"mqhk", "--config", "/etc/our site"}
 	if refused := fx.assertRefused(fx.startAndStop("fdc"), NotLocked); refused.Fix != "mqhk --config '/etc/our site' plugin lock fdc" {
-		t.Errorf("got %s", refused.Fix)
+		t.Errorf("Fix = %s, want the path in single quotes", refused.Fix)
 	}
 	fx.Command[2] = "a\nb"
 	if refused := fx.assertRefused(fx.startAndStop("fdc"), NotLocked); refused.Fix != "" {
-		t.Errorf("got %s", refused.Fix)
+		t.Errorf("Fix = %s, want none for an argument with a newline", refused.Fix)
 	}
 }

@@ -49,7 +49,7 @@ func (c *pathChecker) check(path string, depth int) (State, string) {
 	info, err := c.lstat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return "", "" // only users who can write its directory can create it
+		return "", "" // the file does not exist, and only users who can write to its directory can create it
 	case err != nil:
 		return Broken, err.Error()
 	}
@@ -64,7 +64,8 @@ func (c *pathChecker) check(path string, depth int) (State, string) {
 		return Broken, err.Error()
 	}
 	if !filepath.IsAbs(target) {
-		// The parents have been checked. Resolve them so that ".." works correctly.
+		// The parents have been checked. Resolve their links, so that ".." in the target
+		// leads to the real parent.
 		if parent, err = filepath.EvalSymlinks(parent); err != nil {
 			return Broken, err.Error()
 		}
@@ -76,9 +77,9 @@ func (c *pathChecker) check(path string, depth int) (State, string) {
 const worldWritable fs.FileMode = 0o002
 
 // checkComponent checks one file, directory or link. A world-writable ancestor is allowed
-// if it is sticky, like /tmp, because users cannot then replace each other's entries. The
-// file's own directory must never be world-writable, because anyone could add a file to
-// it.
+// if it has the sticky bit, like /tmp, because users cannot then replace each other's
+// entries. The file's own directory must never be world-writable, because anyone could
+// add a file to it.
 func (c *pathChecker) checkComponent(path string, info fs.FileInfo, depth int) (State, string) {
 	owner, known := c.owner(info)
 	if !known {
@@ -87,8 +88,8 @@ func (c *pathChecker) checkComponent(path string, info fs.FileInfo, depth int) (
 	if owner != 0 && owner != c.self {
 		return ForeignOwner, fmt.Sprintf("%s belongs to %s, not to root or the current user (%s); run chown", path, userName(owner), userName(c.self))
 	}
-	sticky := info.Mode()&fs.ModeSticky != 0 && depth > 1
-	if info.Mode().Type() != fs.ModeSymlink && info.Mode().Perm()&worldWritable != 0 && !sticky {
+	isStickyAncestor := info.Mode()&fs.ModeSticky != 0 && depth > 1
+	if info.Mode().Type() != fs.ModeSymlink && info.Mode().Perm()&worldWritable != 0 && !isStickyAncestor {
 		return WorldWritable, fmt.Sprintf("%s is world-writable; run chmod o-w", path)
 	}
 	return "", ""

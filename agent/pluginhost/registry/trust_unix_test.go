@@ -14,6 +14,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// In this file, a foreign file or directory is one that belongs to neither root nor the
+// current user. The lock file lists the approved plugins, and "fdc" is the arbitrary name of
+// a third-party plugin. The fixture is defined in fixture_test.go.
+
 // otherUID is a user ID that does not exist.
 const otherUID = 1234567
 
@@ -40,10 +44,10 @@ func TestForeignOwner(t *testing.T) {
 		} else {
 			refused := fx.assertRefused(fx.startAndStop("fdc"), ForeignOwner)
 			if !strings.HasPrefix(refused.Reason, path+" belongs to user 1234567") || refused.Fix != "" {
-				t.Errorf("%s: %v", path, refused)
+				t.Errorf("with foreign %s: got %v, want a reason that names the path and its owner, and no fix", path, refused)
 			}
 			if e := fx.listEntry("fdc"); e.State != ForeignOwner || e.Reason != refused.Reason {
-				t.Errorf("listed as %+v", e)
+				t.Errorf("listed as %+v, want state ForeignOwner with the same reason as the error", e)
 			}
 			fx.assertRefused(fx.lockError(LockOptions{Plugin: "fdc", Replace: true}), ForeignOwner)
 		}
@@ -68,7 +72,9 @@ func TestLockInForeignDirectory(t *testing.T) {
 	}
 }
 
-// Owners and modes are faked, so this test does not need root.
+// pathChecker refuses a path if any file, directory or link on the way is foreign or
+// world-writable. Owners and modes are faked, so this test does not need root. The
+// directory "tmp" in the test directory plays the role of /tmp.
 func TestPathChecker(t *testing.T) {
 	const self = 4711
 	base, err := filepath.EvalSymlinks(t.TempDir())
@@ -81,16 +87,16 @@ func TestPathChecker(t *testing.T) {
 	must(err)
 	join := func(names ...string) string { return filepath.Join(append([]string{base}, names...)...) }
 	must(os.MkdirAll(join("tmp", "ours"), 0o755))
-	must(writeMode(join("tmp", "ours", "file"), 0o755))
+	must(writeScriptWithMode(join("tmp", "ours", "file"), 0o755))
 	must(os.Symlink("ours", join("tmp", "link")))
 	must(os.Symlink("../link/file", join("tmp", "ours", "relative")))
 	must(os.Symlink("loop", join("tmp", "loop")))
 	for _, test := range []struct {
 		name   string
-		path   string
-		owners map[string]int // by path; the default is self
-		modes  map[string]fs.FileMode
-		want   State
+		path   string                 // relative to "tmp"
+		owners map[string]int         // by path relative to the test directory; the default is self
+		modes  map[string]fs.FileMode // by path relative to the test directory
+		want   State                  // empty if the path is accepted
 		reason string
 	}{
 		{name: "own file", path: "ours/file"},
@@ -101,16 +107,16 @@ func TestPathChecker(t *testing.T) {
 		{name: "foreign file", path: "ours/file", owners: map[string]int{"tmp/ours/file": otherUID}, want: ForeignOwner, reason: "tmp/ours/file belongs to user 1234567"},
 		{name: "foreign directory", path: "ours/file", owners: map[string]int{"tmp/ours": otherUID}, want: ForeignOwner, reason: "tmp/ours belongs"},
 		{name: "foreign ancestor", path: "ours/file", owners: map[string]int{"tmp": otherUID}, want: ForeignOwner, reason: "tmp belongs"},
-		{name: "under /tmp", path: "ours/file", owners: map[string]int{"tmp": 0}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}},
+		{name: "own directory under a sticky /tmp", path: "ours/file", owners: map[string]int{"tmp": 0}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}},
 		{name: "foreign directory under /tmp", path: "ours/file", owners: map[string]int{"tmp": 0, "tmp/ours": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: ForeignOwner, reason: "tmp/ours belongs"},
-		{name: "under a foreign /tmp", path: "ours/file", owners: map[string]int{"tmp": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: ForeignOwner, reason: "tmp belongs"},
+		{name: "own directory under a foreign /tmp", path: "ours/file", owners: map[string]int{"tmp": otherUID}, modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: ForeignOwner, reason: "tmp belongs"},
 		{name: "world-writable ancestor without sticky bit", path: "ours/file", modes: map[string]fs.FileMode{"tmp": 0o777}, want: WorldWritable, reason: join("tmp") + " is world-writable"},
-		{name: "in /tmp itself", path: "link", modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: WorldWritable, reason: "tmp is world-writable; run chmod"},
-		{name: "by a link", path: "link/file"},
-		{name: "by a foreign link", path: "link/file", owners: map[string]int{"tmp/link": otherUID}, want: ForeignOwner, reason: "tmp/link belongs"},
-		{name: "by a link to a foreign directory", path: "link/file", owners: map[string]int{"tmp/ours": otherUID}, want: ForeignOwner, reason: "tmp/ours belongs"},
-		{name: "by links with ..", path: "ours/relative"},
-		{name: "by a foreign link behind a link", path: "ours/relative", owners: map[string]int{"tmp/link": otherUID}, want: ForeignOwner, reason: "tmp/link belongs"},
+		{name: "link directly in a sticky /tmp", path: "link", modes: map[string]fs.FileMode{"tmp": fs.ModeSticky | 0o777}, want: WorldWritable, reason: "tmp is world-writable; run chmod"},
+		{name: "path through a link", path: "link/file"},
+		{name: "path through a foreign link", path: "link/file", owners: map[string]int{"tmp/link": otherUID}, want: ForeignOwner, reason: "tmp/link belongs"},
+		{name: "path through a link to a foreign directory", path: "link/file", owners: map[string]int{"tmp/ours": otherUID}, want: ForeignOwner, reason: "tmp/ours belongs"},
+		{name: "path through links with ..", path: "ours/relative"},
+		{name: "path through a foreign link behind a link", path: "ours/relative", owners: map[string]int{"tmp/link": otherUID}, want: ForeignOwner, reason: "tmp/link belongs"},
 		{name: "link loop", path: "loop", want: Broken, reason: "too many symbolic links"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -137,7 +143,7 @@ func TestPathChecker(t *testing.T) {
 			}, owner: func(info fs.FileInfo) (int, bool) { return owners[info], true }}
 			state, reason := c.check(join("tmp", test.path), 0)
 			if state != test.want || !strings.Contains(reason, test.reason) || (state == "") != (reason == "") {
-				t.Errorf("%q: %s", state, reason)
+				t.Errorf("got state %q and reason %q, want %q and a reason containing %q", state, reason, test.want, test.reason)
 			}
 		})
 	}
@@ -160,7 +166,7 @@ func TestWorkingDirectoryIsNotSearched(t *testing.T) {
 	ran := filepath.Join(t.TempDir(), "ran")
 	workDir := t.TempDir()
 	install := func(path string) { fx.writeScript(path, "fdc", "1.0", "touch "+ran) }
-	for _, name := range []string{"fdc", prefix + "fdc", prefix + "journal"} {
+	for _, name := range []string{"fdc", filePrefix + "fdc", filePrefix + "journal"} {
 		install(filepath.Join(workDir, name))
 	}
 	t.Chdir(workDir)
@@ -173,11 +179,11 @@ func TestWorkingDirectoryIsNotSearched(t *testing.T) {
 		list, err := fx.List()
 		fx.must(err)
 		if len(list) != 1 || list[0].State != Missing {
-			t.Errorf("with directory %q: %+v", fx.Settings.Directory, list)
+			t.Errorf("with plugin directory %q: List = %+v, want one Missing entry", fx.Settings.Directory, list)
 		}
 	}
 	if source, err := fx.Source("journal"); err != nil || source.Path != pluginhost.SelfExec("journal").Path {
-		t.Errorf("journal is %+v, %v", source, err)
+		t.Errorf("Source(journal) = %+v, %v; want the built-in plugin", source, err)
 	}
 	if _, err := os.Stat(ran); !errors.Is(err, fs.ErrNotExist) {
 		t.Error("a program in the working directory was executed")

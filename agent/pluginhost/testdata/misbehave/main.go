@@ -1,11 +1,12 @@
-// Command misbehave is a faulty plugin for testing the host.
+// Command misbehave is a faulty plugin for the tests of package pluginhost.
 //
 // Usage:
 //
 //	misbehave BEHAVIOUR SLEEP SELF
 //
-// SLEEP is the argument of the sleep processes it leaves behind, by which tests find
-// them. SELF is the path of this program.
+// BEHAVIOUR selects the fault; see the switch statements in this file and, for behaviours
+// that begin with "wire: ", in raw.go. SLEEP is the argument of the sleep processes that
+// the plugin leaves behind, by which tests find them. SELF is the path of this program.
 package main
 
 import (
@@ -26,19 +27,21 @@ import (
 
 func main() {
 	behaviour := os.Args[1]
-	beforeHandshake(behaviour)
+	misbehaveAtStart(behaviour)
 	if strings.HasPrefix(behaviour, "wire: ") {
 		serveRaw(behaviour)
 		return
 	}
-	serve.Plugin(misbehaving(behaviour))
+	serve.Plugin(faultyPlugin(behaviour))
 	if behaviour == "hang in stop" {
 		signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 		blockForever()
 	}
 }
 
-func beforeHandshake(behaviour string) {
+// misbehaveAtStart implements the behaviours that take effect before the handshake, the
+// first line of output by which a plugin tells the host where to connect.
+func misbehaveAtStart(behaviour string) {
 	switch behaviour {
 	case "exit before the handshake":
 		fmt.Fprintln(os.Stderr, "no licence for this machine")
@@ -69,9 +72,10 @@ func beforeHandshake(behaviour string) {
 	}
 }
 
-type misbehaving string
+// faultyPlugin is a plugin whose value is the name of its behaviour.
+type faultyPlugin string
 
-func (m misbehaving) Describe() plugins.Description {
+func (m faultyPlugin) Describe() plugins.Description {
 	d := plugins.Description{
 		Name: "misbehave", Version: "1.0.0", Doc: "A faulty plugin for tests.",
 		Platforms: []mq.Platform{mq.Multiplatforms},
@@ -89,14 +93,14 @@ func (m misbehaving) Describe() plugins.Description {
 	return d
 }
 
-func (m misbehaving) Check(context.Context, plugins.Request) []plugins.Diagnostic {
+func (m faultyPlugin) Check(context.Context, plugins.Request) []plugins.Diagnostic {
 	if m == "hang in check" {
 		blockForever()
 	}
 	return nil
 }
 
-func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.Host) (plugins.Plan, error) {
+func (m faultyPlugin) Plan(ctx context.Context, _ plugins.Request, host plugins.Host) (plugins.Plan, error) {
 	switch m {
 	case "panic in a handler":
 		panic("out of receivers")
@@ -145,14 +149,14 @@ func (m misbehaving) Plan(ctx context.Context, _ plugins.Request, host plugins.H
 	return plugins.Plan{}, nil
 }
 
-func (m misbehaving) Confirm(context.Context, plugins.Action, plugins.Host) (plugins.Result, error) {
+func (m faultyPlugin) Confirm(context.Context, plugins.Action, plugins.Host) (plugins.Result, error) {
 	if m == "hang in confirm" {
 		blockForever()
 	}
 	return plugins.Result{State: plugins.Done}, nil
 }
 
-func (m misbehaving) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
+func (m faultyPlugin) Perform(ctx context.Context, action plugins.Action, executor plugins.Executor) (plugins.Result, error) {
 	switch m {
 	case "hang in perform":
 		blockForever()
@@ -176,7 +180,9 @@ func newQuery(text string) mq.Query {
 	return mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: text}
 }
 
-// leaveSleeper starts an orphaned sleep process, detached as mode describes.
+// leaveSleeper starts an orphaned sleep process. mode says how the process tries to
+// escape from the host: by a new session ("setsid"), its own process group ("own group"),
+// an empty environment ("clean") and closed descriptors ("closed").
 func leaveSleeper(mode string) {
 	sleep := "sleep " + os.Args[2]
 	script := map[string]string{
@@ -205,7 +211,8 @@ func allocateMemory() {
 	_ = blocks
 }
 
-// suspend stops the process. The signal may take a moment to arrive.
+// suspend suspends this process with SIGSTOP. It also blocks, because the signal may take
+// a moment to arrive.
 func suspend() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
 	blockForever()

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve/wire"
 )
 
-// serveRaw serves the protocol without package serve, which would prevent these
-// violations.
+// serveRaw serves the gRPC protocol directly, in order to violate it in ways that the SDK
+// (package serve) would prevent. behaviour is "wire: " followed by the name of a
+// violation; see the methods of rawServer.
 func serveRaw(behaviour string) {
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig:  serve.Handshake(),
@@ -50,6 +51,8 @@ func (r *rawServer) Confirm(s stream) error { return r.handle(s) }
 
 func (r *rawServer) Perform(s stream) error { return r.handle(s) }
 
+// handle serves a streaming call. With an unknown behaviour, such as "hang", it never
+// responds.
 func (r *rawServer) handle(s stream) error {
 	if _, err := s.Recv(); err != nil {
 		return err

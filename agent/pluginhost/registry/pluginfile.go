@@ -13,8 +13,9 @@ import (
 	"strings"
 )
 
-// checkFile returns the state and reason if path may not be run, whatever its hash, and
-// empty strings otherwise. It follows symbolic links, as hashing and execution do.
+// checkFile checks whether the plugin file at path may be run, apart from its hash. If
+// not, it returns the plugin's [State] and the reason; otherwise both results are empty.
+// It follows symbolic links, as hashing and execution do.
 func checkFile(path string) (State, string) {
 	info, err := os.Stat(path)
 	switch {
@@ -73,14 +74,14 @@ func detectFormat(head []byte) string {
 		return "windows/amd64"
 	case bytes.HasPrefix(head, []byte{0xcf, 0xfa, 0xed, 0xfe}): // 64-bit little-endian Mach-O
 		return "darwin/arm64"
-	case bytes.HasPrefix(head, []byte{0x01, 0xf7}): // 64-bit XCOFF
+	case bytes.HasPrefix(head, []byte{0x01, 0xf7}): // 64-bit XCOFF, the executable format of AIX
 		return "aix/ppc64"
 	}
 	return "unknown"
 }
 
-// elfPlatform identifies the platform from e_machine, two bytes at offset 18 in the
-// file's byte order.
+// elfPlatform identifies the platform of an ELF file from the header field e_machine,
+// which is two bytes at offset 18 in the file's byte order.
 func elfPlatform(head []byte) string {
 	var order binary.ByteOrder = binary.LittleEndian
 	if elf.Data(head[elf.EI_DATA]) == elf.ELFDATA2MSB {

@@ -7,47 +7,45 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
-	"unicode"
-	"unicode/utf8"
 )
 
 // tailLines is the number of output lines included in errors.
 const tailLines = 20
 
-// stderrLog logs a plugin's standard error, and its standard output after the handshake.
-// It keeps the last lines for error messages.
-type stderrLog struct {
+// outputLog logs a plugin's standard error, and its standard output after the handshake
+// (the first line, which tells the host where to connect). It keeps the last lines for
+// error messages.
+type outputLog struct {
 	handler slog.Handler
 	stdout  func(string) // also receives standard output; may be nil
 
 	mu        sync.Mutex
-	last      []string
-	panicLine string // kept separately, because the stack trace may push it out of last
+	lastLines []string
+	panicLine string // kept separately, because the stack trace may push it out of lastLines
 	limiter   *logLimiter
 }
 
-func newStderrLog(handler slog.Handler, plugin string, rate int) *stderrLog {
-	return &stderrLog{
+func newOutputLog(handler slog.Handler, plugin string, rate int) *outputLog {
+	return &outputLog{
 		handler: handler.WithAttrs([]slog.Attr{slog.String("plugin", plugin)}),
 		limiter: newLogLimiter(rate),
 	}
 }
 
 // addLine logs one line of untrusted output.
-func (s *stderrLog) addLine(text string) {
+func (s *outputLog) addLine(text string) {
 	sanitized := sanitize(text, maxLine)
 	s.mu.Lock()
 	if strings.HasPrefix(text, "panic") || strings.HasPrefix(text, "fatal error: ") {
 		s.panicLine = sanitized
 	}
-	if len(s.last) == tailLines {
-		s.last = slices.Delete(s.last, 0, 1)
+	if len(s.lastLines) == tailLines {
+		s.lastLines = slices.Delete(s.lastLines, 0, 1)
 	}
-	s.last = append(s.last, sanitized)
+	s.lastLines = append(s.lastLines, sanitized)
 	allowed, dropped := s.limiter.allow(time.Now()), 0
 	if allowed {
 		dropped = s.limiter.takeDropped()
@@ -61,15 +59,15 @@ func (s *stderrLog) addLine(text string) {
 	}
 }
 
-func (s *stderrLog) addStdoutLine(text string) {
+func (s *outputLog) addStdoutLine(text string) {
 	s.addLine(text)
 	if s.stdout != nil {
 		s.stdout(sanitize(text, maxLine))
 	}
 }
 
-// close logs the number of lines dropped since the last logged one.
-func (s *stderrLog) close() {
+// close logs how many lines the rate limit dropped since the last line that was logged.
+func (s *outputLog) close() {
 	s.mu.Lock()
 	dropped := s.limiter.takeDropped()
 	s.mu.Unlock()
@@ -79,16 +77,16 @@ func (s *stderrLog) close() {
 }
 
 // tail returns the last lines, preceded by the panic message if there was one.
-func (s *stderrLog) tail() []string {
+func (s *outputLog) tail() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.panicLine == "" || slices.Contains(s.last, s.panicLine) {
-		return slices.Clone(s.last)
+	if s.panicLine == "" || slices.Contains(s.lastLines, s.panicLine) {
+		return slices.Clone(s.lastLines)
 	}
-	return append([]string{s.panicLine, "..."}, s.last...)
+	return append([]string{s.panicLine, "..."}, s.lastLines...)
 }
 
-func (s *stderrLog) log(record slog.Record) {
+func (s *outputLog) log(record slog.Record) {
 	ctx := context.Background()
 	if s.handler.Enabled(ctx, record.Level) {
 		_ = s.handler.Handle(ctx, record)
@@ -150,9 +148,9 @@ func (w *lineWriter) flush() {
 }
 
 // parseLine converts a line of standard error to a log record. A JSON object in the
-// format of slog or hclog keeps its level, message and attributes. Field types are
-// checked, unlike in go-plugin's parser, which panics on {"@message":42}. Any other line
-// becomes a debug record.
+// format of slog or hclog (HashiCorp's logger) keeps its level, message and attributes.
+// Field types are checked, unlike in the parser of the go-plugin library, which panics on
+// {"@message":42}. Any other line becomes a debug record.
 func parseLine(line string) slog.Record {
 	fields, ok := parseJSONObject(line)
 	if !ok {
@@ -220,46 +218,4 @@ func formatJSONValue(value any) string {
 		return err.Error()
 	}
 	return string(data)
-}
-
-// maxLine is the number of bytes displayed of one line from a plugin.
-const maxLine = 4 << 10
-
-// sanitize makes untrusted text safe to display: a single line of valid UTF-8 without
-// terminal escapes. Text longer than limit bytes is truncated and ends in "...".
-func sanitize(text string, limit int) string {
-	if len(text) > limit {
-		end := limit
-		for end > 0 && !utf8.RuneStart(text[end]) {
-			end--
-		}
-		text = text[:end] + "..."
-	}
-	if isPrintableASCII(text) {
-		return text
-	}
-	var b strings.Builder
-	for i, r := range text {
-		switch {
-		case r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError)):
-			b.WriteString(`\x` + strconv.FormatUint(uint64(text[i])|0x100, 16)[1:])
-		case r == '\t':
-			b.WriteByte(' ')
-		case unicode.IsPrint(r):
-			b.WriteRune(r)
-		default:
-			quoted := strconv.QuoteRuneToASCII(r)
-			b.WriteString(quoted[1 : len(quoted)-1])
-		}
-	}
-	return b.String()
-}
-
-func isPrintableASCII(text string) bool {
-	for i := range len(text) {
-		if text[i] < ' ' || text[i] > '~' {
-			return false
-		}
-	}
-	return true
 }

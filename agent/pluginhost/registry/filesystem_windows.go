@@ -5,10 +5,11 @@ import (
 	"os"
 )
 
-// suffix is the file name extension of executables.
-const suffix = ".exe"
+// executableSuffix is the file name extension of executables.
+const executableSuffix = ".exe"
 
-// isExecutable returns true, because Windows goes by the file name.
+// isExecutable returns true, because on Windows the file name extension makes a file
+// executable.
 func isExecutable(string) bool { return true }
 
 // checkTrusted accepts every path. Windows keeps ownership and permissions in ACLs, which

@@ -5,6 +5,10 @@ import (
 	"time"
 )
 
+// This file tracks, for each [Entry] of a [Loop], which occurrences (scheduled times) have
+// been handled, that is, run or skipped, and which is next. It also covers a system clock
+// that is set back. Jitter is the pseudo-random delay between an occurrence and its start.
+
 // lateTolerance is how late a run may start and still count as on time. It allows for
 // [pollInterval].
 const lateTolerance = 2 * pollInterval
@@ -22,8 +26,8 @@ type entryState struct {
 	queued  *Due // starts when the current run ends
 }
 
-// newEntryState initializes an entry. If Last is zero, nothing before now counts as
-// missed, but a run whose jitter has not yet elapsed still starts.
+// newEntryState returns the initial state of an entry. If e.Last is zero, nothing before
+// now counts as missed, but a run whose jitter has not yet elapsed still starts.
 func newEntryState(e Entry, now time.Time) *entryState {
 	state := &entryState{Entry: e, handled: e.Last}
 	switch {
@@ -41,7 +45,7 @@ func newEntryState(e Entry, now time.Time) *entryState {
 	return state
 }
 
-// rewind handles a clock that was set back to now.
+// rewind adjusts the state after the clock has been set back; now is the new time.
 func (state *entryState) rewind(now time.Time) {
 	if state.handled.After(now) {
 		state.handled = now
@@ -58,8 +62,8 @@ func (state *entryState) findNext() {
 		if !ok {
 			return
 		}
-		if resolved, ok := state.history.resolve(o, state.repeats()); ok {
-			due := state.withJitter(resolved)
+		if checked, ok := state.history.checkRepeat(o, state.repeats()); ok {
+			due := state.withJitter(checked)
 			state.next = &due
 			return
 		}
@@ -67,6 +71,8 @@ func (state *entryState) findNext() {
 	}
 }
 
+// repeats reports whether the schedule runs again when the clock shows a time for the
+// second time.
 func (state *entryState) repeats() bool { return state.Schedule.rule.repeats() }
 
 // takeDue returns the runs that are due, oldest first, and advances past them. truncated
@@ -78,9 +84,9 @@ func (state *entryState) takeDue(now time.Time) (due []Due, truncated bool) {
 	}
 	missed, truncated := state.Schedule.Missed(state.handled, now, maxListed)
 	for _, o := range missed {
-		resolved, ok := state.history.resolve(o, state.repeats())
+		checked, ok := state.history.checkRepeat(o, state.repeats())
 		if ok {
-			d := state.withJitter(resolved)
+			d := state.withJitter(checked)
 			if d.Start.After(now) {
 				break
 			}
@@ -120,9 +126,10 @@ func (h *runHistory) add(at time.Time) {
 	}
 }
 
-// resolve returns the occurrence unchanged if it has not run yet. Otherwise it adds a
-// repeat count to the key and reports whether the occurrence should run again.
-func (h *runHistory) resolve(o Occurrence, repeats bool) (Occurrence, bool) {
+// checkRepeat returns the occurrence unchanged, and true, if it has not run yet.
+// Otherwise it appends a repeat count such as "#2" to the key and returns repeats, which
+// says whether the schedule runs such an occurrence again.
+func (h *runHistory) checkRepeat(o Occurrence, repeats bool) (Occurrence, bool) {
 	times := h.counts[o.At.Unix()]
 	if times == 0 {
 		return o, true

@@ -17,8 +17,12 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// TestMain lets the test binary act as a plugin, when it has a plugin's file name or a
-// script calls it with "serve", or as another process that locks a plugin.
+// TestMain lets the test binary act as a helper process instead of running tests:
+//
+//   - With the arguments "serve NAME VERSION", or when its file is named
+//     mqhk-plugin-NAME, it is a plugin.
+//   - With the arguments "lock DIR NAME", it adds a plugin to the lock file in DIR, which
+//     lists the approved plugins.
 func TestMain(m *testing.M) {
 	if len(os.Args) == 4 && os.Args[1] == "serve" {
 		serve.Plugin(fakePlugin{os.Args[2], os.Args[3]})
@@ -39,6 +43,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// fakePlugin is a plugin that only reports its name and version.
 type fakePlugin struct{ name, version string }
 
 func (f fakePlugin) Describe() plugins.Description {
@@ -49,7 +54,8 @@ func (f fakePlugin) Plan(context.Context, plugins.Request, plugins.Host) (plugin
 	return plugins.Plan{}, nil
 }
 
-// fixture is a registry with temporary configuration and plugin directories.
+// fixture is a registry with temporary configuration and plugin directories, together
+// with the test that uses it.
 type fixture struct {
 	*testing.T
 	*Registry
@@ -75,17 +81,20 @@ func (fx *fixture) must(err error) {
 }
 
 // path returns the path of a plugin's file.
-func (fx *fixture) path(name string) string { return filepath.Join(fx.Settings.Directory, prefix+name) }
+func (fx *fixture) path(name string) string {
+	return filepath.Join(fx.Settings.Directory, filePrefix+name)
+}
 
-// installScript installs a shell script that runs lines and then serves a fakePlugin.
+// installScript installs a plugin in the plugin directory and returns its path. The
+// plugin is a shell script that runs the given lines and then serves a fakePlugin.
 func (fx *fixture) installScript(name, version string, lines ...string) string {
 	fx.Helper()
 	fx.writeScript(fx.path(name), name, version, lines...)
 	return fx.path(name)
 }
 
-// writeScript writes a script like that of installScript to path. It does so atomically,
-// because the script may be started concurrently.
+// writeScript writes the script that installScript describes to path. It replaces the
+// file atomically, because the script may be started concurrently.
 func (fx *fixture) writeScript(path, name, version string, lines ...string) {
 	fx.Helper()
 	self, err := os.Executable()
@@ -146,6 +155,7 @@ func (fx *fixture) assertRefused(err error, want State) *RefusedError {
 	return refused
 }
 
+// listEntry returns the named plugin's entry in the result of List, or fails the test.
 func (fx *fixture) listEntry(name string) Entry {
 	fx.Helper()
 	list, err := fx.List()

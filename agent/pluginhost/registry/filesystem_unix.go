@@ -11,13 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// suffix is the file name extension of executables.
-const suffix = ""
+// executableSuffix is the file name extension of executables.
+const executableSuffix = ""
 
 func isExecutable(path string) bool { return unix.Access(path, unix.X_OK) == nil }
 
-// copyOwner gives file the owner and group of old when running as root, which may edit a
-// lock file that another user must read.
+// copyOwner gives file the owner and group of old, the file that it replaces. It does so
+// only when running as root, because root may edit a lock file that another user must
+// still be able to read.
 func copyOwner(file *os.File, old fs.FileInfo) error {
 	stat, ok := old.Sys().(*syscall.Stat_t)
 	if !ok || os.Geteuid() != 0 {
