@@ -17,46 +17,53 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// maxRounds limits how often a task is planned in one run. Recording media images
-// advances the media recovery point, so planning again can free more segments.
+// This file drives the apply stage of one job. It takes the lease on the target and then
+// runs one or more rounds. In each round the plugin makes a plan, the deletion guard
+// (guard.go) checks the plan, and its actions are performed (apply_actions.go).
+
+// maxRounds limits how often a task is planned in one run. A plugin asks for another
+// round when its commands make more segments eligible: recording media images, for
+// example, advances the media recovery point.
 const maxRounds = 3
 
 // applier applies one task on one target.
 type applier struct {
 	*runner
 	job        job
-	pluginInfo *runningPlugin   // the plugin as first started; its description stays valid if it is restarted
-	lease      *operation.Lease // the target's ApplyTask lease
+	pluginInfo *runningPlugin   // the plugin as first started; used only for its description, which a restart does not change
+	lease      *operation.Lease // the lease that gives this job the sole right to change the target
 	writer     connect.Writer
-	clock      connect.Clock // of a simulated target that is open for changes; otherwise nil
+	clock      connect.Clock // the clock of a simulated target while its writer is open; otherwise nil
 	shared     *targetState
 	guard      *deletionGuard
-	round      int
+	round      int // the current round, counted from 1
 	record     *record.Target
 	// results holds the results so far, by action ID.
 	results map[string]plugins.Result
-	// unresolved holds the evidence for actions of earlier runs whose outcome is unknown,
-	// by idempotency key.
-	unresolved  map[string]string
-	actionIndex map[string]int                   // index in record.Actions, by action ID
-	unrecorded  []plugins.Result                 // delete results not yet written to the ledger
-	stopReason  string                           // why this run deletes no more segments; empty if it continues
-	verifiedAt  map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
-	// Sizes and fingerprints of the segments that this run deleted.
-	deleted           map[recovery.SegmentID]int64
-	fingerprints      map[recovery.SegmentID]string
-	reconcileFindings []finding.Finding // reported along with the plan's findings
+	// unresolved holds the commands and custom actions of earlier runs whose outcome is
+	// still unknown, and which must not be sent again. It maps each idempotencyKey to the
+	// evidence, the text that explains the outcome.
+	unresolved       map[string]string
+	actionIndex      map[string]int                   // index in record.Actions, by action ID
+	unrecorded       []plugins.Result                 // delete results not yet written to the ledger
+	deleteStopReason string                           // why this run deletes no more segments; empty if it continues
+	verifiedAt       map[recovery.SegmentID]time.Time // when this run made and verified a segment's copy
+	// deletedBytes and deletedFingerprints hold the size and the fingerprint of each
+	// segment that this run deleted.
+	deletedBytes        map[recovery.SegmentID]int64
+	deletedFingerprints map[recovery.SegmentID]string
+	reconcileFindings   []finding.Finding // reported along with the plan's findings
 }
 
 func (r *runner) newApplier(j job) *applier {
 	return &applier{
 		runner: r, job: j, shared: &targetState{},
-		results:      map[string]plugins.Result{},
-		unresolved:   map[string]string{},
-		actionIndex:  map[string]int{},
-		verifiedAt:   map[recovery.SegmentID]time.Time{},
-		deleted:      map[recovery.SegmentID]int64{},
-		fingerprints: map[recovery.SegmentID]string{},
+		results:             map[string]plugins.Result{},
+		unresolved:          map[string]string{},
+		actionIndex:         map[string]int{},
+		verifiedAt:          map[recovery.SegmentID]time.Time{},
+		deletedBytes:        map[recovery.SegmentID]int64{},
+		deletedFingerprints: map[recovery.SegmentID]string{},
 	}
 }
 
@@ -71,11 +78,11 @@ func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) recor
 	case err == nil:
 	case errors.As(err, &stop):
 		rec.Findings = append([]finding.Finding{finding.New(stop.Code, "%s", stop.Why)}, rec.Findings...)
-	case ctx.Err() != nil && rec.Name != "":
+	case ctx.Err() != nil && rec.Name != "": // the run was canceled after planning
 		if operation.IsLeaseLost(ctx) {
 			rec.Findings = append([]finding.Finding{finding.New(finding.RunStopped, "%s: %v", j.target.Name, context.Cause(ctx))}, rec.Findings...)
 		}
-	case rec.Name == "":
+	case rec.Name == "": // planning failed
 		return r.failedRecord(j, err)
 	default:
 		rec.Error, rec.Failure = err.Error(), failureKind(err)
@@ -118,7 +125,7 @@ func (a *applier) apply(ctx context.Context) (rec record.Target, err error) {
 	a.record.Findings = append(a.reconcileFindings, a.record.Findings...)
 	a.indexActions()
 	if err := a.checkConfig(); err != nil { // reported even if there is nothing to do
-		a.block(&firstPlan, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
+		a.blockPlan(&firstPlan, []finding.Finding{finding.New(finding.ConfigChanged, "%v", err)})
 	}
 	return a.runRounds(ctx, firstPlan)
 }
@@ -152,14 +159,15 @@ func (a *applier) indexActions() {
 	}
 }
 
-// planFirstRun plans without applying on a target that the ledger has not seen. The
-// target's holds and notes may be in another ledger.
+// planFirstRun makes a plan but blocks it, because the ledger has no record of the
+// target. The operator may have chosen the wrong ledger, and the target's holds and notes
+// would then be missing.
 func (a *applier) planFirstRun(ctx context.Context) (record.Target, error) {
 	planned, err := a.plan(ctx)
 	if err != nil {
 		return record.Target{}, err
 	}
-	a.block(&planned, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger has no record of this target yet, so this first run is a dry run", a.job.target.Name)})
+	a.blockPlan(&planned, []finding.Finding{finding.New(finding.FirstRun, "%s: the ledger has no record of this target yet, so this first run is a dry run", a.job.target.Name)})
 	return planned.record, nil
 }
 
@@ -209,7 +217,7 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 		a.guard = newDeletionGuard(a.job.target, a.constraintsFor(a.job), planned.snapshot, a.Now, a.takeSnapshot)
 	}
 	start := time.Now()
-	err := a.guardPlan(ctx, planned.plan.Actions)
+	err := a.recheckPlan(ctx, planned.plan.Actions)
 	if err == nil && a.round == 1 {
 		err = a.checkLogContent(ctx)
 	}
@@ -226,9 +234,9 @@ func (a *applier) executePlan(ctx context.Context, planned jobPlan) error {
 	return err
 }
 
-// guardPlan has the deletion guard check a whole plan against a fresh snapshot before any
-// of it is run.
-func (a *applier) guardPlan(ctx context.Context, actions []plugins.Action) error {
+// recheckPlan has the deletion guard check the whole plan again, against a fresh
+// snapshot, before the first action runs.
+func (a *applier) recheckPlan(ctx context.Context, actions []plugins.Action) error {
 	if !a.job.needsSnapshot(actions...) {
 		return nil
 	}

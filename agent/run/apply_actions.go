@@ -5,18 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
+
+// This file runs the actions of a plan in dependency order. An action is ready when all
+// its dependencies have succeeded. Before it runs, an intent, which announces the action,
+// is written to the ledger. Its result consists of a state and the evidence, a text that
+// explains the state.
 
 // Timeouts for actions that do not specify one.
 const (
@@ -26,19 +27,20 @@ const (
 )
 
 // perform runs the actions of one round in dependency order. An action is skipped if one
-// of its dependencies did not succeed. Archives come first, so that one snapshot covers
-// many copies; then deletes, in batches; then commands.
+// of its dependencies did not succeed. Archive actions run first, so that the guard needs
+// only one new snapshot to see all their copies. Deletes follow in batches, and commands
+// run last.
 //
-// An error ends the round and skips the remaining actions. It is a *StopError or comes
-// from the context or the ledger.
+// An error ends the round and skips the remaining actions. The error is a *StopError, or
+// comes from the context or the ledger.
 func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 	pending := actions
 	for progressed := true; progressed && len(pending) > 0; {
 		progressed = false
-		for _, step := range []func(context.Context, []plugins.Action) ([]plugins.Action, bool, error){
+		for _, phase := range []func(context.Context, []plugins.Action) ([]plugins.Action, bool, error){
 			a.performArchives, a.performDeletes, a.performOthers,
 		} {
-			remaining, ran, err := step(ctx, pending)
+			remaining, ran, err := phase(ctx, pending)
 			if pending, progressed = remaining, progressed || ran; err != nil {
 				a.skipRemaining(pending, err.Error())
 				return err
@@ -49,8 +51,8 @@ func (a *applier) perform(ctx context.Context, actions []plugins.Action) error {
 	return nil
 }
 
-// performArchives runs the ready actions other than deletes, commands and custom actions,
-// and returns the remaining ones.
+// performArchives runs the ready archive, mark-archived and alert actions, and returns
+// the actions that have not run.
 func (a *applier) performArchives(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
 	return a.performReady(ctx, pending, plugins.KindDelete, plugins.KindCommand, plugins.KindCustom)
 }
@@ -62,8 +64,9 @@ func (a *applier) performOthers(ctx context.Context, pending []plugins.Action) (
 	return a.performReady(ctx, pending, plugins.KindDelete)
 }
 
-// performReady runs the ready actions in plan order, except those of the deferred kinds,
-// and returns the remaining ones. Files are archived in parallel.
+// performReady runs the ready actions in plan order, except those whose kind is in
+// deferred, and returns the actions that have not run. Segments that are files are
+// archived in parallel.
 func (a *applier) performReady(ctx context.Context, pending []plugins.Action, deferred ...plugins.Kind) (remaining []plugins.Action, progressed bool, err error) {
 	var parallel []plugins.Action // archives to run at the same time
 	waitingFrom := 0              // index in remaining of the first action that may wait for these archives
@@ -117,8 +120,8 @@ func (a *applier) performDependents(ctx context.Context, remaining []plugins.Act
 	return waiting, nil
 }
 
-// isReady reports whether all dependencies of an action succeeded. If one has not and
-// never will, why describes it.
+// isReady reports whether all dependencies of an action have succeeded. If a dependency
+// ended without success, the action can never run, and why names that dependency.
 func (a *applier) isReady(action plugins.Action) (ready bool, why string) {
 	ready = true
 	for _, id := range action.DependsOn {
@@ -173,8 +176,9 @@ func (a *applier) performOne(ctx context.Context, action plugins.Action) error {
 	return errors.Join(runErr, a.Ledger.RecordOutcomes(context.WithoutCancel(ctx), a.lease.Lease, []plugins.Result{result}))
 }
 
-// idempotencyKey identifies a command or custom action across plans. It is empty for
-// actions on segments, whose outcome can be observed.
+// idempotencyKey returns a key by which a later run identifies the same command or custom
+// action in a new plan. The key is empty for an action on a segment, because a snapshot
+// shows whether such an action took place.
 func idempotencyKey(a plugins.Action) string {
 	switch a.Kind {
 	case plugins.KindCommand, plugins.KindCustom:
@@ -188,7 +192,7 @@ func idempotencyKey(a plugins.Action) string {
 // It fails if the task does not allow an action, the configuration has changed or the
 // lease is lost.
 func (a *applier) recordIntent(ctx context.Context, actions []plugins.Action) error {
-	if err := cmp.Or(a.checkAllowed(actions), a.checkConfig()); err != nil {
+	if err := cmp.Or(a.recheckAllowList(actions), a.checkConfig()); err != nil {
 		return err
 	}
 	err := a.Ledger.RecordIntent(ctx, a.lease.Lease, actions)
@@ -236,36 +240,4 @@ func (a *applier) skipAll(actions []plugins.Action, why string) {
 	if len(actions) > 1 {
 		a.Log.Warn("actions skipped", "target", a.job.target.Name, "policy", a.job.policy.Name, "actions", len(actions), "first", actions[0].Object, "evidence", why)
 	}
-}
-
-// runmqscBoilerplate matches runmqsc's copyright line and command echo, which are the
-// same in every language. messageLine matches a queue manager message.
-var (
-	runmqscBoilerplate = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
-	messageLine        = regexp.MustCompile(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
-)
-
-// formatEvidence condenses a command's output and error into one line. Of runmqsc output
-// it keeps only the messages, and omits the one that err already contains.
-func formatEvidence(response mq.Response, err error) string {
-	output := string(response.Body)
-	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && runmqscBoilerplate.MatchString(output) {
-		output = ""
-		msgErr := new(connect.MessageError)
-		errors.As(err, &msgErr)
-		for _, m := range messages {
-			if m[2] != msgErr.ID {
-				output += m[1] + "\n"
-			}
-		}
-	}
-	text := strings.Join(strings.Fields(output), " ")
-	if err != nil {
-		text = strings.TrimSpace(err.Error() + " " + text)
-	}
-	const maxLen = 500
-	if len(text) > maxLen {
-		text = strings.ToValidUTF8(text[:maxLen], "") + " ..."
-	}
-	return text
 }

@@ -15,8 +15,14 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// archive copies a segment to the task's store. It succeeds once the copy is durable,
-// verified and has a manifest.
+// This file performs two kinds of action. An archive action copies a segment to a store.
+// A mark-archived action, used on Multiplatforms with LogManagement=Archive, tells the
+// queue manager that an extent has been copied, so that the queue manager may delete it.
+//
+// A fingerprint distinguishes a segment from a later segment with the same name.
+
+// archive copies a segment to the task's store. It succeeds once the copy is durable and
+// verified, and has a manifest (the file that describes the copy).
 func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Result {
 	failedResult := func(format string, args ...any) plugins.Result {
 		return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf(format, args...)}
@@ -32,9 +38,9 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if err := a.lease.Check(ctx); err != nil {
 		return failedResult("not saved: %v", err)
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
-	content, err := a.writer.Save(stepCtx, action.Segment, a.Stores[action.Store])
+	content, err := a.writer.Save(actionCtx, action.Segment, a.Stores[action.Store])
 	if err != nil {
 		return failedResult("%v", err)
 	}
@@ -46,7 +52,7 @@ func (a *applier) archive(ctx context.Context, action plugins.Action) plugins.Re
 	if content.SaveFile {
 		metadata.Form = store.SaveFile
 	}
-	stored, err := backend.Put(stepCtx, segment, metadata, content)
+	stored, err := backend.Put(actionCtx, segment, metadata, content)
 	if err = errors.Join(err, content.Close()); err != nil {
 		return failedResult("%v", err)
 	}
@@ -66,8 +72,9 @@ func closeErrorSuffix(c io.Closer) string {
 // for the disk.
 const maxParallelArchives = 2
 
-// canRunInParallel reports whether an action archives a segment that is a file. On IBM i,
-// saves are commands of a single job and run sequentially.
+// canRunInParallel reports whether an action archives a segment that is a file in a log
+// directory. An IBM i receiver is instead saved by commands, which run one after another
+// in a single IBM i job.
 func (a *applier) canRunInParallel(action plugins.Action) bool {
 	return action.Kind == plugins.KindArchive && a.guard.snapshot.Directory != ""
 }
@@ -153,9 +160,9 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 	if remaining <= 0 {
 		return skippedResult(stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost))
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Timeout, deleteTimeout)))
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(remaining, cmp.Or(action.Timeout, deleteTimeout)))
 	defer cancel()
-	response, state, err := a.writer.MarkArchived(stepCtx, action.Segment)
+	response, state, err := a.writer.MarkArchived(actionCtx, action.Segment)
 	if state != plugins.Done && a.isMarkedNow(ctx, action.Segment) {
 		return resultAlreadyMarked, nil
 	}
@@ -164,10 +171,14 @@ func (a *applier) markArchived(ctx context.Context, action plugins.Action) (plug
 
 var resultAlreadyMarked = plugins.Result{State: plugins.Done, Evidence: "checked again: the queue manager no longer waits for it to be archived"}
 
-// isMarked reports whether, in the latest snapshot, the queue manager no longer waits for
-// a segment to be archived. The queue manager's status (ARCHLOG) names only the oldest
-// waiting extent. An extent that a crashed run has marked therefore appears to be waiting
-// until all older ones are marked.
+// isMarked reports whether the latest snapshot shows a segment as marked, that is, the
+// queue manager no longer waits for the segment to be archived. A segment that is gone
+// counts as marked, unless the snapshot is incomplete or left out the file as foreign
+// (for example, because of its owner).
+//
+// The queue manager's status (ARCHLOG) names only the oldest waiting extent. An extent
+// that a crashed run has marked therefore appears to be waiting until all older extents
+// are marked.
 func (a *applier) isMarked(id recovery.SegmentID) bool {
 	if a.guard.snapshot.IncompleteReason() != "" || a.guard.snapshot.Foreign[id.Name] {
 		return false
@@ -182,10 +193,10 @@ func (a *applier) isMarkedNow(ctx context.Context, id recovery.SegmentID) bool {
 	return a.guard.refresh(ctx) == nil && a.isMarked(id)
 }
 
-// verifyCopy reads a segment's copy and, if the segment is a file, compares the two. The
-// copy may have been damaged since it was made, or may belong to an earlier log with the
-// same names. The store marks a damaged copy, so that the deletion guard ignores it. The
-// error is a *StopError or the context's.
+// verifyCopy reads a segment's copy and, if the segment is a file, compares the copy with
+// that file. The copy may have been damaged since it was made, or may belong to an
+// earlier log with the same segment names. The store flags a damaged copy, so that the
+// deletion guard ignores it. The error is a *StopError or the context's error.
 func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 	storedCopy, ok := a.guard.snapshot.VerifiedCopy(id)
 	if !ok {
@@ -195,11 +206,11 @@ func (a *applier) verifyCopy(ctx context.Context, id recovery.SegmentID) error {
 	if !known {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy, but store %s is not available", a.job.target.Name, id, storedCopy.Store)
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), archiveTimeout)
 	defer cancel()
-	err := backend.Verify(stepCtx, storedCopy)
+	err := backend.Verify(actionCtx, storedCopy)
 	if err == nil && a.guard.snapshot.Directory != "" {
-		err = a.Env().CompareWithCopy(stepCtx, a.writer, storedCopy)
+		err = a.Env().CompareWithCopy(actionCtx, a.writer, storedCopy)
 	}
 	if err != nil {
 		return stopErrorf(finding.CopyDamaged, "%s: %s requires an intact copy: %v", a.job.target.Name, id, err)

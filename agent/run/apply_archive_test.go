@@ -24,6 +24,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file tests archiving journal receivers to a store, and the checks of their copies
+// before deletion. The tests use the IBM i fixture; see journal_fixture_test.go for it
+// and for the policies that they run by name, such as "unsaved".
+
 // spyStore records the metadata and size of each copy. If discards is set, it reports
 // success without storing anything.
 type spyStore struct {
@@ -33,6 +37,7 @@ type spyStore struct {
 	length   map[recovery.SegmentID]int64
 }
 
+// spyOnStore makes the fixture's later runs use a spyStore, and returns it.
 func (s *journalFixture) spyOnStore() *spyStore {
 	spy := &spyStore{Store: s.store, metadata: map[recovery.SegmentID]store.Metadata{}, length: map[recovery.SegmentID]int64{}}
 	s.store = spy
@@ -45,23 +50,24 @@ func (s *spyStore) Put(ctx context.Context, segment recovery.Segment, metadata s
 		_, err := io.Copy(io.Discard, content)
 		return recovery.Copy{Segment: segment.ID, Store: s.Name(), Bytes: metadata.Bytes, Verified: true}, err
 	}
-	counted := &countingStream{Reader: content}
+	counted := &byteCountingReader{Reader: content}
 	saved, err := s.Store.Put(ctx, segment, metadata, counted)
 	s.length[segment.ID] = counted.bytes
 	return saved, err
 }
 
-type countingStream struct {
+type byteCountingReader struct {
 	io.Reader
 	bytes int64
 }
 
-func (c *countingStream) Read(b []byte) (int, error) {
+func (c *byteCountingReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	c.bytes += int64(n)
 	return n, err
 }
 
+// journalState observes the journal and its receivers as a run would.
 func (s *journalFixture) journalState() ibmi.JournalState {
 	s.t.Helper()
 	r := newRunner(s.options(connect.Plan, "conservative"))
@@ -74,15 +80,15 @@ func (s *journalFixture) journalState() ibmi.JournalState {
 	return state
 }
 
-// A manifest records the receiver's metadata, the recovery points, the run and the
-// source. The times matter: if a later MQ message shows asterisks instead of the
-// receiver's name, only a time identifies it.
+// A manifest records the receiver's metadata, the recovery points, the run and the source
+// of the copy. The attach and detach times matter: if a later MQ message shows asterisks
+// instead of the receiver's name, only a time identifies the receiver.
 func TestManifestRecordsObservedMetadata(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.run(connect.Plan, "conservative")
-	spy := s.spyOnStore()
-	journalState := s.journalState()
-	rec := s.run(connect.Apply, "conservative")
+	fixture := newDeletableFixture(t)
+	fixture.run(connect.Plan, "conservative")
+	spy := fixture.spyOnStore()
+	journalState := fixture.journalState()
+	rec := fixture.run(connect.Apply, "conservative")
 	if rec.Run.Outcome != Applied || len(spy.metadata) == 0 || len(spy.metadata) != rec.Targets[0].ReadBack.Deleted {
 		t.Fatalf("outcome %s, %d receivers archived, read-back %+v", rec.Run.Outcome, len(spy.metadata), rec.Targets[0].ReadBack)
 	}
@@ -97,13 +103,13 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 		}
 		want := store.Metadata{
 			Run: rec.Run.ID, Opened: r.Attach.String(), Closed: r.Detach.String(), First: strconv.FormatUint(r.First, 10), Last: strconv.FormatUint(r.Last, 10),
-			Bytes: spy.length[r.ID], Form: store.SaveFile, LogPath: s.dir, RecoveryPoints: recoveryPoints, Origin: got.Origin,
+			Bytes: spy.length[r.ID], Form: store.SaveFile, LogPath: fixture.dir, RecoveryPoints: recoveryPoints, Origin: got.Origin,
 		}
 		if diff := cmp.Diff(want, got); diff != "" || got.Bytes == 0 || got.Opened == "" || got.Closed == "" || got.First == "" || got.Last == "" {
 			t.Errorf("%s (-want +got):\n%s", r.ID, diff)
 		}
 		if !strings.HasPrefix(got.Origin, "MQVAULT/") {
-			t.Errorf("%s was read from %q", r.ID, got.Origin)
+			t.Errorf("the origin of %s is %q, want a save file in library MQVAULT", r.ID, got.Origin)
 		}
 	}
 }
@@ -113,43 +119,43 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 func TestGuardDetectsDiscardedCopy(t *testing.T) {
 	skipSequentialIfShort(t)
 	for _, policy := range []string{"conservative", "aggressive"} {
-		s := newDeletableFixture(t)
-		s.run(connect.Plan, policy)
-		spy := s.spyOnStore()
+		fixture := newDeletableFixture(t)
+		fixture.run(connect.Plan, policy)
+		spy := fixture.spyOnStore()
 		spy.discards = true
-		before := s.receivers()
-		rec := s.run(connect.Apply, policy)
+		before := fixture.receivers()
+		rec := fixture.run(connect.Apply, policy)
 		target := rec.Targets[0]
 		if len(spy.metadata) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != Partial {
 			t.Errorf("%s: %d receivers archived, outcome %s, findings %v", policy, len(spy.metadata), rec.Run.Outcome, target.Findings)
 		}
-		if after := s.receivers(); !slices.Equal(before, after) {
-			t.Errorf("%s: %v are left of %v", policy, after, before)
+		if after := fixture.receivers(); !slices.Equal(before, after) {
+			t.Errorf("%s: receivers after the run = %v, want %v unchanged", policy, after, before)
 		}
 	}
 }
 
-func TestArchiveRejectsChangedSegment(t *testing.T) {
-	s := newDeletableFixture(t)
-	writerSpy := s.spyOnWriter()
-	spy := s.spyOnStore()
-	r := newRunner(s.options(connect.Apply, "conservative"))
-	a := r.newApplier(job{target: s.target})
+func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	writerSpy := fixture.spyOnWriter()
+	spy := fixture.spyOnStore()
+	r := newRunner(fixture.options(connect.Apply, "conservative"))
+	a := r.newApplier(job{target: fixture.target})
 	snap, err := a.takeSnapshot(t.Context())
-	s.must(err)
+	fixture.must(err)
 	a.guard = &deletionGuard{snapshot: snap}
 	first := snap.Inventories[0].Segments[0]
-	for _, other := range []plugins.Action{
+	for _, action := range []plugins.Action{
 		{Segment: first.ID, Fingerprint: first.Fingerprint + " and again", Store: "vault"},
 		{Segment: logtest.ReceiverID(999), Fingerprint: first.Fingerprint, Store: "vault"},
 	} {
-		result := a.archive(t.Context(), other)
+		result := a.archive(t.Context(), action)
 		if result.State != plugins.Failed || !strings.Contains(result.Evidence, "not the segment that was planned") {
 			t.Errorf("archive result %s, want failed: %s", result.State, result.Evidence)
 		}
 	}
 	if len(writerSpy.saved) > 0 || len(spy.metadata) > 0 {
-		t.Errorf("%v was saved", writerSpy.saved)
+		t.Errorf("receivers %v were saved, want none", writerSpy.saved)
 	}
 }
 
@@ -157,13 +163,13 @@ func TestArchiveRejectsChangedSegment(t *testing.T) {
 // mqhk suppresses the inquiry only for receivers that it knows to be unsaved, so that the
 // system can still object if a supposedly saved one is not.
 func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
-	s := newDeletableFixture(t)
-	receivers := s.receivers()
-	s.runCommands("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
-	writerSpy := s.spyOnWriter()
+	fixture := newDeletableFixture(t)
+	receivers := fixture.receivers()
+	fixture.runCommands("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
+	writerSpy := fixture.spyOnWriter()
 	unsaved := map[string]bool{}
 	writerSpy.remove = func(_ context.Context, id recovery.SegmentID, isUnsaved bool) { unsaved[id.Name] = isUnsaved }
-	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	if len(unsaved) < 2 {
@@ -171,34 +177,36 @@ func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 	}
 	for name, isUnsaved := range unsaved {
 		if isUnsaved != (name != receivers[0]) {
-			t.Errorf("%s: never saved: %v", name, isUnsaved)
+			t.Errorf("%s was deleted with Unsaved = %v, want the opposite", name, isUnsaved)
 		}
 	}
 }
 
+// A copy that an earlier run made is read again before its receiver is deleted. If the
+// copy is corrupt, nothing is deleted.
 func TestCopyIsVerifiedBeforeDelete(t *testing.T) {
-	s := newInterruptedFixture(t)
-	before := s.receivers()
-	s.corruptReceiverCopy(before[0])
-	rec := s.run(connect.Apply, "aggressive")
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(s.receivers()) != len(before) {
-		t.Errorf("first finding %v, %d of %d receivers left", f, len(s.receivers()), len(before))
+	fixture := newInterruptedFixture(t)
+	before := fixture.receivers()
+	fixture.corruptReceiverCopy(before[0])
+	rec := fixture.run(connect.Apply, "aggressive")
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(fixture.receivers()) != len(before) {
+		t.Errorf("first finding %v, %d of %d receivers left", f, len(fixture.receivers()), len(before))
 	}
 	// The copy is now marked as damaged, so the receiver is archived again and deleted.
-	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(s.receivers()) != 1 {
-		t.Errorf("second run: outcome %s, findings %v, %d receivers left", rec.Run.Outcome, rec.Targets[0].Findings, len(s.receivers()))
+	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
+		t.Errorf("second run: outcome %s, findings %v, %d receivers left", rec.Run.Outcome, rec.Targets[0].Findings, len(fixture.receivers()))
 	}
 }
 
 func TestUnreadableStoreBlocksDelete(t *testing.T) {
-	s := newInterruptedFixture(t)
-	before := s.receivers()
-	opts := s.options(connect.Apply, "aggressive") // the copies are still listed, but cannot be read
+	fixture := newInterruptedFixture(t)
+	before := fixture.receivers()
+	opts := fixture.options(connect.Apply, "aggressive") // the copies are still listed, but cannot be read
 	opts.Backends = map[string]store.Store{}
 	rec, err := Run(t.Context(), opts)
-	s.must(err)
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(s.receivers()) != len(before) {
-		t.Errorf("first finding %v, %d of %d receivers left", f, len(s.receivers()), len(before))
+	fixture.must(err)
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.CopyDamaged || len(fixture.receivers()) != len(before) {
+		t.Errorf("first finding %v, %d of %d receivers left", f, len(fixture.receivers()), len(before))
 	}
 }
 
@@ -206,23 +214,23 @@ func TestUnreadableStoreBlocksDelete(t *testing.T) {
 // before deleting.
 func newInterruptedFixture(t *testing.T) *journalFixture {
 	t.Helper()
-	s := newDeletableFixture(t)
-	s.run(connect.Plan, "aggressive")
+	fixture := newDeletableFixture(t)
+	fixture.run(connect.Plan, "aggressive")
 	ctx, cancel := context.WithCancel(t.Context())
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
-		w.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.remove = func(_ int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			cancel()
 			return mq.Response{}, plugins.Failed, errors.New("ended")
 		}
-		return w
+		return faulty
 	}
-	_, err := Run(ctx, s.options(connect.Apply, "aggressive"))
+	_, err := Run(ctx, fixture.options(connect.Apply, "aggressive"))
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	s.wrapDialer = nil
-	return s
+	fixture.wrapDialer = nil
+	return fixture
 }
 
 // corruptReceiverCopy changes a byte in the middle of a receiver's copy.
@@ -242,6 +250,6 @@ func (s *journalFixture) corruptReceiverCopy(name string) {
 		return os.WriteFile(path, content, 0o600)
 	}))
 	if changed != 1 {
-		s.t.Fatalf("%d copies of %s", changed, name)
+		s.t.Fatalf("found %d copies of %s, want 1", changed, name)
 	}
 }

@@ -8,41 +8,49 @@ import (
 	"strings"
 	"time"
 
+	"regexp"
+
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// maxTries limits how often a command is sent when its plugin asks for a retry.
-const maxTries = 3
+// This file performs command actions and custom actions. After the target has accepted a
+// command, the plugin confirms it: the plugin queries the target to see whether the
+// command had its effect. The evidence of a result is the text that explains its state.
+
+// maxCommandAttempts limits how often a command is sent when its plugin asks for a retry.
+const maxCommandAttempts = 3
 
 // sendCommand sends a command and has the plugin confirm it, because an accepted command
 // can still fail.
 func (a *applier) sendCommand(ctx context.Context, action plugins.Action) plugins.Result {
 	timeout := cmp.Or(action.Timeout, commandTimeout)
 	var result plugins.Result
-	for range maxTries {
+	for range maxCommandAttempts {
 		if err := a.lease.Check(ctx); err != nil {
 			return plugins.Result{State: plugins.Failed, Evidence: "not sent: " + err.Error()}
 		}
-		stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-		response, state, err := a.writer.Do(stepCtx, action.Command)
+		actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+		response, state, err := a.writer.Do(actionCtx, action.Command)
 		cancel()
 		result = a.confirm(ctx, action, plugins.Result{State: state, Evidence: formatEvidence(response, err)}, timeout)
 		if result.State != plugins.Retry || a.wait(ctx, min(result.PollAfter, timeout)) != nil {
 			return result
 		}
 	}
-	return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("failed after %d attempts: %s", maxTries, result.Evidence)}
+	return plugins.Result{State: plugins.Failed, Evidence: fmt.Sprintf("failed after %d attempts: %s", maxCommandAttempts, result.Evidence)}
 }
 
 // minPollInterval is the minimum delay before a plugin is asked again.
 const minPollInterval = time.Second
 
-// confirm polls the plugin for the outcome of an action until it is no longer pending or
-// the timeout expires. It returns result, the target's own response, if the target
-// rejected the action or the plugin cannot confirm actions.
+// confirm polls the plugin for the outcome of an action until the action is no longer
+// pending or the timeout expires. The argument result is the target's own response. It
+// becomes the outcome if the target rejected the action or the plugin cannot confirm
+// actions.
 func (a *applier) confirm(ctx context.Context, action plugins.Action, result plugins.Result, timeout time.Duration) plugins.Result {
 	if result.State == plugins.Failed || !a.pluginInfo.Confirms() {
 		return finalResult(result)
@@ -66,16 +74,16 @@ func (a *applier) confirm(ctx context.Context, action plugins.Action, result plu
 
 // confirmOnce asks the plugin for the outcome once, restarting it if it has died.
 func (a *applier) confirmOnce(ctx context.Context, action plugins.Action, timeout time.Duration) (plugins.Result, error) {
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
 		return plugins.Result{}, err
 	}
-	result, err := a.callConfirm(stepCtx, plugin, action)
-	if stepCtx.Err() == nil && pluginDied(err) {
-		if restarted, ok := a.restartPlugin(stepCtx, plugin, a.job.task.Plugin); ok { // confirming is read-only, so it is safe to repeat
-			return a.callConfirm(stepCtx, restarted, action)
+	result, err := a.callConfirm(actionCtx, plugin, action)
+	if actionCtx.Err() == nil && pluginDied(err) {
+		if restarted, ok := a.restartPlugin(actionCtx, plugin, a.job.task.Plugin); ok { // confirming is read-only, so it is safe to repeat
+			return a.callConfirm(actionCtx, restarted, action)
 		}
 	}
 	return result, err
@@ -95,7 +103,8 @@ func (a *applier) callConfirm(ctx context.Context, plugin *runningPlugin, action
 	return result, errors.Join(err, confirmErr)
 }
 
-// finalResult maps any state that is not a final outcome to Unknown.
+// finalResult returns r unchanged if its state is a valid outcome of an action, and
+// otherwise a result with the state Unknown.
 func finalResult(r plugins.Result) plugins.Result {
 	switch r.State {
 	case plugins.Done, plugins.Failed, plugins.Retry, plugins.Unknown:
@@ -105,7 +114,8 @@ func finalResult(r plugins.Result) plugins.Result {
 	}
 }
 
-// targetNow returns the time on the clock that wait uses.
+// targetNow returns the simulated time for a simulated target, and otherwise the agent's
+// time. This is the clock on which [applier.wait] waits.
 func (a *applier) targetNow() time.Time {
 	if a.clock != nil {
 		return a.clock.Now()
@@ -139,8 +149,9 @@ func (a *applier) wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// performCustom has the plugin perform its own action. If the plugin sends a forbidden
-// query or command, its result is discarded and the error ends the run.
+// performCustom has the plugin perform a custom action, which is an action that the
+// plugin implements itself. If the plugin sends a forbidden query or command, its result
+// is discarded and the error ends the run.
 func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plugins.Result, error) {
 	plugin, err := a.runner.plugin(a.job.task.Plugin)
 	if err != nil {
@@ -150,14 +161,14 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 		return plugins.Result{State: plugins.Failed, Evidence: "the plugin does not perform custom actions"}, nil
 	}
 	timeout := cmp.Or(action.Timeout, commandTimeout)
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	var result plugins.Result
 	var performErr error
 	var refused []string
-	err = a.Env().Observe(stepCtx, a.job.target, func(cache *querycache.Cache) {
+	err = a.Env().Observe(actionCtx, a.job.target, func(cache *querycache.Cache) {
 		view := cache.View()
-		result, performErr = plugin.Perform(stepCtx, action, view, a.commandSender(action, view), a.progress(a.job.target))
+		result, performErr = plugin.Perform(actionCtx, action, view, a.commandSender(action, view), a.progress(a.job.target))
 		refused = view.Refusals()
 	})
 	if len(refused) > 0 {
@@ -170,8 +181,8 @@ func (a *applier) performCustom(ctx context.Context, action plugins.Action) (plu
 	return a.confirm(ctx, action, result, timeout), nil
 }
 
-// commandSender returns the function through which a plugin can send its action's
-// command, exactly as planned, and no other.
+// commandSender returns the function through which a plugin sends the command of a custom
+// action. The function refuses any command other than the planned one.
 func (a *applier) commandSender(action plugins.Action, view *querycache.View) func(context.Context, plugins.Command) (mq.Response, error) {
 	return func(ctx context.Context, c plugins.Command) (mq.Response, error) {
 		if c == (plugins.Command{}) || c != action.Command {
@@ -182,4 +193,37 @@ func (a *applier) commandSender(action plugins.Action, view *querycache.View) fu
 		response, _, err := a.writer.Do(ctx, c)
 		return response, err
 	}
+}
+
+// runmqscBoilerplate matches the copyright line of runmqsc and its echo of the command,
+// which are the same in every language. messageLine matches a queue manager message; its
+// submatches are the whole message and the message ID.
+var (
+	runmqscBoilerplate = regexp.MustCompile(`(?m)^(?:5724-H72\b.*|[ \t]*[0-9]+ : .*)$`)
+	messageLine        = regexp.MustCompile(`(?m)^[ \t]*((AMQ[0-9]{4}[A-Z]?): .*?)[ \t\r]*$`)
+)
+
+// formatEvidence condenses a command's output and error into one line. From the output of
+// runmqsc it keeps only the AMQ messages, except a message that err already contains.
+func formatEvidence(response mq.Response, err error) string {
+	output := string(response.Body)
+	if messages := messageLine.FindAllStringSubmatch(output, -1); len(messages) > 0 && runmqscBoilerplate.MatchString(output) {
+		output = ""
+		msgErr := new(connect.MessageError)
+		errors.As(err, &msgErr)
+		for _, m := range messages {
+			if m[2] != msgErr.ID {
+				output += m[1] + "\n"
+			}
+		}
+	}
+	text := strings.Join(strings.Fields(output), " ")
+	if err != nil {
+		text = strings.TrimSpace(err.Error() + " " + text)
+	}
+	const maxLen = 500
+	if len(text) > maxLen {
+		text = strings.ToValidUTF8(text[:maxLen], "") + " ..."
+	}
+	return text
 }

@@ -17,20 +17,26 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
-// commandPlugin adds a command, and an alert that depends on it, to the journal plugin's
-// plan.
+// This file tests command actions and custom actions. After a command is sent, the plugin
+// confirms it by reporting whether it had its effect. The tests use the IBM i fixture;
+// see journal_fixture_test.go for it and for the policies that they run by name, such as
+// "unsaved". A string such as "done skipped" lists the outcomes of the actions in plan
+// order.
+
+// commandPlugin extends the journal plugin's plan with two actions at the start: a
+// command (ID "do") and an alert that depends on it (ID "tell").
 type commandPlugin struct {
 	blocksDeletes bool // the deletes wait for the command
 	journalAdapter
-	command   string
+	command   string        // the text of the CL command
 	replan    bool          // ask for another round
 	custom    bool          // perform the command as a custom action
 	timeout   time.Duration // one minute if zero
 	unplanned string        // a command to try that is not in the plan
-	// implements Confirm; n counts the calls from 1
+	// confirm implements Confirm; n counts the calls from 1.
 	confirm      func(n int) (plugins.Result, error)
 	confirmCalls *int
-	requests     *[]plugins.Request
+	requests     *[]plugins.Request // the requests that Plan has received
 }
 
 func newCommandPlugin(text string) commandPlugin {
@@ -100,9 +106,9 @@ func (s *journalFixture) fakeWaits() *[]time.Duration {
 	return &waits
 }
 
-// Actions that depend on a command run only if it is confirmed as done. Independent
-// actions run regardless.
-func TestConfirm(t *testing.T) {
+// The plugin's confirmation decides the outcome of a command. Actions that depend on the
+// command run only if it is confirmed as done. Independent actions run regardless.
+func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
 	result := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
@@ -113,65 +119,67 @@ func TestConfirm(t *testing.T) {
 	tests := []struct {
 		name    string
 		confirm func(n int) (plugins.Result, error)
-		// outcomes of the command and of the alert that depends on it
-		want  string
+		// want is the outcome of the command, then that of the alert that depends on it.
+		want string
+		// waits is how often the agent waits. The plugin asks for a delay of 5 seconds, and
+		// the action times out after a minute.
 		waits int
-		sent  int // times the command was sent; each attaches one receiver
+		sent  int // how often the command is sent; each time it attaches one new receiver
 	}{
-		{"done", func(int) (plugins.Result, error) { return result(plugins.Done) }, "done done", 0, 1},
-		{"failed", func(int) (plugins.Result, error) { return result(plugins.Failed) }, "failed skipped", 0, 1},
-		{"unknown", func(int) (plugins.Result, error) { return result(plugins.Unknown) }, "unknown skipped", 0, 1},
-		{"pending, then done", func(n int) (plugins.Result, error) {
+		{"plugin reports done", func(int) (plugins.Result, error) { return result(plugins.Done) }, "done done", 0, 1},
+		{"plugin reports failed", func(int) (plugins.Result, error) { return result(plugins.Failed) }, "failed skipped", 0, 1},
+		{"plugin reports unknown", func(int) (plugins.Result, error) { return result(plugins.Unknown) }, "unknown skipped", 0, 1},
+		{"plugin reports pending three times, then done", func(n int) (plugins.Result, error) {
 			return result(map[bool]plugins.State{true: plugins.Pending, false: plugins.Done}[n < 4])
 		}, "done done", 3, 1},
-		{"pending for ever", func(int) (plugins.Result, error) { return result(plugins.Pending) }, "unknown skipped", 12, 1},
-		{"pending with a long delay", func(int) (plugins.Result, error) { return resultWithLongDelay(plugins.Pending) }, "unknown skipped", 1, 1},
-		{"retry with a long delay", func(n int) (plugins.Result, error) {
+		{"plugin reports pending until the timeout", func(int) (plugins.Result, error) { return result(plugins.Pending) }, "unknown skipped", 12, 1},
+		{"plugin reports pending with a long delay", func(int) (plugins.Result, error) { return resultWithLongDelay(plugins.Pending) }, "unknown skipped", 1, 1},
+		{"plugin asks for a retry with a long delay", func(n int) (plugins.Result, error) {
 			return resultWithLongDelay(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
 		}, "done done", 1, 2},
-		{"retry, then done", func(n int) (plugins.Result, error) {
+		{"plugin asks for one retry, then reports done", func(n int) (plugins.Result, error) {
 			return result(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
 		}, "done done", 1, 2},
-		{"retry for ever", func(int) (plugins.Result, error) { return result(plugins.Retry) }, "failed skipped", 3, 3},
-		{"error", func(int) (plugins.Result, error) { return plugins.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
-		{"invalid state", func(int) (plugins.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
-		{"no Confirm", nil, "done done", 0, 1},
+		{"plugin always asks for a retry", func(int) (plugins.Result, error) { return result(plugins.Retry) }, "failed skipped", 3, 3},
+		{"plugin returns an error", func(int) (plugins.Result, error) { return plugins.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
+		{"plugin reports an invalid state", func(int) (plugins.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
+		{"plugin does not implement Confirm", nil, "done done", 0, 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newDeletableFixture(t)
-			waits := s.fakeWaits()
+			fixture := newDeletableFixture(t)
+			waits := fixture.fakeWaits()
 			plugin := newCommandPlugin(changeReceiver)
 			plugin.confirm = test.confirm
-			s.plugin = plugin
-			before := s.receivers()
-			rec := s.run(connect.Apply, "unsaved")
+			fixture.plugin = plugin
+			before := fixture.receivers()
+			rec := fixture.run(connect.Apply, "unsaved")
 			got := actionOutcomes(rec)
 			if !strings.HasPrefix(got, test.want) || len(*waits) != test.waits {
 				t.Errorf("%d waits, outcomes %s, want %s: %s", len(*waits), got, test.want, rec.Targets[0].Actions[0].Evidence)
 			}
 			for _, wait := range *waits {
 				if wait > time.Minute {
-					t.Errorf("it waited for %s", wait)
+					t.Errorf("the agent waited for %s, want at most the action's timeout", wait)
 				}
 			}
-			deletes := len(rec.Targets[0].Actions) - 2
+			deletes := len(rec.Targets[0].Actions) - 2 // all actions except the command and the alert
 			if strings.Count(got, "done") != deletes+strings.Count(test.want, "done") {
 				t.Errorf("independent actions did not run: %s", got)
 			}
-			if after := s.receivers(); len(after) != len(before)-deletes+test.sent {
-				t.Errorf("it was sent %d times, want %d", len(after)-len(before)+deletes, test.sent)
+			if after := fixture.receivers(); len(after) != len(before)-deletes+test.sent {
+				t.Errorf("the command was sent %d times, want %d", len(after)-len(before)+deletes, test.sent)
 			}
 		})
 	}
 }
 
-func TestCustomAction(t *testing.T) {
-	s := newDeletableFixture(t)
+func TestPluginPerformsCustomAction(t *testing.T) {
+	fixture := newDeletableFixture(t)
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.custom = true
-	s.plugin = plugin
-	rec := s.run(connect.Apply, "unsaved")
+	fixture.plugin = plugin
+	rec := fixture.run(connect.Apply, "unsaved")
 	if rec.Run.Outcome != Applied || rec.Targets[0].Actions[0].Evidence != "did it" {
 		t.Errorf("outcome %s, evidence %q", rec.Run.Outcome, rec.Targets[0].Actions[0].Evidence)
 	}
@@ -182,53 +190,54 @@ func TestCustomAction(t *testing.T) {
 func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 	for _, other := range []string{recordImages, "CRTLIB LIB(ELSEWHERE)", changeReceiver + " "} {
 		t.Run(other, func(t *testing.T) {
-			s := newDeletableFixture(t)
+			fixture := newDeletableFixture(t)
 			plugin := newCommandPlugin(changeReceiver)
 			plugin.custom, plugin.blocksDeletes, plugin.unplanned = true, true, other
-			s.plugin = plugin
-			before := s.receivers()
-			rec := s.run(connect.Apply, "unsaved")
+			fixture.plugin = plugin
+			before := fixture.receivers()
+			rec := fixture.run(connect.Apply, "unsaved")
 			target := rec.Targets[0]
 			if f := target.Findings[0]; f.Code != finding.QueryRefused || !strings.Contains(f.Text, "not the command that was planned") {
-				t.Errorf("findings %v", target.Findings)
+				t.Errorf("findings %v, want QueryRefused first", target.Findings)
 			}
 			if got := actionOutcomes(rec); !strings.HasPrefix(got, "unknown skipped") || strings.Contains(got, "done") || rec.Run.Outcome != Partial {
 				t.Errorf("%s: outcomes %s", rec.Run.Outcome, got)
 			}
-			// Only the planned command was sent.
-			if after := s.receivers(); len(after) != len(before)+1 || after[0] != before[0] {
+			// Only the planned command was sent: it attached one receiver, and none was
+			// deleted.
+			if after := fixture.receivers(); len(after) != len(before)+1 || after[0] != before[0] {
 				t.Errorf("receivers %v, before %v", after, before)
 			}
 		})
 	}
 }
 
-func TestUnknownCommandIsNotSentAgain(t *testing.T) {
-	s := newDeletableFixture(t)
+func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
+	fixture := newDeletableFixture(t)
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Unknown, Evidence: "fog"}, nil }
-	s.plugin = plugin
-	s.run(connect.Apply, "unsaved")
-	before := s.receivers()
-	rec := s.run(connect.Apply, "unsaved")
+	fixture.plugin = plugin
+	fixture.run(connect.Apply, "unsaved")
+	before := fixture.receivers()
+	rec := fixture.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
 	if !hasFinding(target, finding.OutcomeUnknown) || target.Actions[0].Outcome != "skipped" || !strings.Contains(target.Actions[0].Evidence, "fog") {
 		t.Errorf("findings %v, first action %+v", target.Findings, target.Actions[0])
 	}
-	if len(s.receivers()) != len(before) {
-		t.Error("it was sent again")
+	if len(fixture.receivers()) != len(before) {
+		t.Error("the command was sent again")
 	}
 	// Once the plugin confirms the earlier command, it can be sent again.
 	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "clear"}, nil }
-	s.plugin = plugin
-	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(s.receivers()) != len(before)+1 {
+	fixture.plugin = plugin
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(fixture.receivers()) != len(before)+1 {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
 func TestDeletesDoNotWaitForCommands(t *testing.T) {
-	s := newDeletableFixture(t)
-	writerSpy := s.spyOnWriter()
+	fixture := newDeletableFixture(t)
+	writerSpy := fixture.spyOnWriter()
 	deletedBefore := -1
 	plugin := newCommandPlugin(changeReceiver)
 	removed := 0
@@ -237,17 +246,17 @@ func TestDeletesDoNotWaitForCommands(t *testing.T) {
 		deletedBefore = removed
 		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
 	}
-	s.plugin = plugin
-	s.run(connect.Apply, "unsaved")
+	fixture.plugin = plugin
+	fixture.run(connect.Apply, "unsaved")
 	if deletedBefore <= 0 {
-		t.Errorf("%d were deleted before the command was confirmed", deletedBefore)
+		t.Errorf("%d receivers were deleted before the command was confirmed, want at least 1", deletedBefore)
 	}
 }
 
 // A run that is interrupted during a command records its result and skips the remaining
 // actions.
 func TestInterruptedDuringCommand(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	plugin := newCommandPlugin(changeReceiver)
 	plugin.blocksDeletes = true
@@ -255,9 +264,9 @@ func TestInterruptedDuringCommand(t *testing.T) {
 		cancel()
 		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
 	}
-	s.plugin = plugin
-	before := len(s.receivers())
-	rec, err := Run(ctx, s.options(connect.Apply, "unsaved"))
+	fixture.plugin = plugin
+	before := len(fixture.receivers())
+	rec, err := Run(ctx, fixture.options(connect.Apply, "unsaved"))
 	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != Interrupted {
 		t.Errorf("error %v, outcome %s; want an interrupted run", err, rec.Run.Outcome)
 	}
@@ -266,21 +275,21 @@ func TestInterruptedDuringCommand(t *testing.T) {
 			t.Errorf("%s %s is %s, want %s", a.Kind, a.ID, a.Outcome, want)
 		}
 	}
-	if left := len(s.receivers()); left != before+1 {
-		t.Errorf("%d of %d left, want one more", left, before)
+	if left := len(fixture.receivers()); left != before+1 {
+		t.Errorf("%d receivers after the run and %d before, want one new receiver and no deletes", left, before)
 	}
 }
 
 // The plugin is not asked about a command that the system rejected, so it cannot claim
 // success.
 func TestRejectedCommandIsNotConfirmed(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	plugin := newCommandPlugin(noSuchJournal)
 	plugin.confirm = func(int) (plugins.Result, error) { return plugins.Result{State: plugins.Done, Evidence: "surely"}, nil }
-	s.plugin = plugin
-	rec := s.run(connect.Apply, "unsaved")
+	fixture.plugin = plugin
+	rec := fixture.run(connect.Apply, "unsaved")
 	if got := rec.Targets[0].Actions[0]; got.Outcome != "failed" || *plugin.confirmCalls != 0 {
-		t.Errorf("%s, asked %d times: %s", got.Outcome, *plugin.confirmCalls, got.Evidence)
+		t.Errorf("outcome %s after %d Confirm calls, want failed after none: %s", got.Outcome, *plugin.confirmCalls, got.Evidence)
 	}
 }
 
@@ -293,18 +302,18 @@ func TestFormatEvidence(t *testing.T) {
 		err  error
 		want string
 	}{
-		"accepted":        {"5724-H72 (C) Copyright\nStarting MQSC for queue manager QM1.\n\n     1 : ALTER QMGR\r\nAMQ8005I: IBM MQ queue manager changed.\r\nOne MQSC command read.\r\n", nil, "AMQ8005I: IBM MQ queue manager changed."},
-		"refused":         {refused, fmt.Errorf("sending: %w", &connect.MessageError{ID: "AMQ8135E", Text: "Not authorized. (exit code 10)", Request: "SET LOG"}), "sending: SET LOG: AMQ8135E: Not authorized. (exit code 10)"},
-		"another refusal": {refused, &connect.MessageError{ID: "AMQ8118E", Text: "Gone.", Request: "SET LOG"}, "SET LOG: AMQ8118E: Gone. AMQ8135E: Not authorized."},
-		"unrelated error": {refused, errors.New("exit code 10"), "exit code 10 AMQ8135E: Not authorized."},
-		"German":          {"MQSC für Warteschlangenmanager starten: QM1.\n\n     1 : SET LOG\nAMQ8135E: Nicht berechtigt.\nEin MQSC-Befehl gelesen.\n", nil, "AMQ8135E: Nicht berechtigt."},
-		"no message":      {"Starting MQSC for queue manager QM1.\n     1 : X\n", nil, "Starting MQSC for queue manager QM1. 1 : X"},
-		"another command": {"Media image for object A, type queue recorded.\nAMQ7084: Object B, type queue damaged.\n", nil, "Media image for object A, type queue recorded. AMQ7084: Object B, type queue damaged."},
-		"CL":              {"CPF7022: Entries not complete.", errors.New("CPF7022"), "CPF7022 CPF7022: Entries not complete."},
-		"nothing":         {"", nil, ""},
+		"runmqsc accepts the command": {"5724-H72 (C) Copyright\nStarting MQSC for queue manager QM1.\n\n     1 : ALTER QMGR\r\nAMQ8005I: IBM MQ queue manager changed.\r\nOne MQSC command read.\r\n", nil, "AMQ8005I: IBM MQ queue manager changed."},
+		"error repeats the message":   {refused, fmt.Errorf("sending: %w", &connect.MessageError{ID: "AMQ8135E", Text: "Not authorized. (exit code 10)", Request: "SET LOG"}), "sending: SET LOG: AMQ8135E: Not authorized. (exit code 10)"},
+		"error has another message":   {refused, &connect.MessageError{ID: "AMQ8118E", Text: "Gone.", Request: "SET LOG"}, "SET LOG: AMQ8118E: Gone. AMQ8135E: Not authorized."},
+		"error has no message":        {refused, errors.New("exit code 10"), "exit code 10 AMQ8135E: Not authorized."},
+		"output is in German":         {"MQSC für Warteschlangenmanager starten: QM1.\n\n     1 : SET LOG\nAMQ8135E: Nicht berechtigt.\nEin MQSC-Befehl gelesen.\n", nil, "AMQ8135E: Nicht berechtigt."},
+		"output has no AMQ message":   {"Starting MQSC for queue manager QM1.\n     1 : X\n", nil, "Starting MQSC for queue manager QM1. 1 : X"},
+		"output is from rcdmqimg":     {"Media image for object A, type queue recorded.\nAMQ7084: Object B, type queue damaged.\n", nil, "Media image for object A, type queue recorded. AMQ7084: Object B, type queue damaged."},
+		"output is from a CL command": {"CPF7022: Entries not complete.", errors.New("CPF7022"), "CPF7022 CPF7022: Entries not complete."},
+		"output is empty":             {"", nil, ""},
 	} {
 		if got := formatEvidence(mq.Response{Body: []byte(test.body)}, test.err); got != test.want {
-			t.Errorf("%s: evidence %q", name, got)
+			t.Errorf("%s: evidence %q, want %q", name, got, test.want)
 		}
 	}
 }

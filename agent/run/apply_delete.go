@@ -15,6 +15,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file deletes and migrates segments. Deletes run in batches. Each batch is
+// announced by one intent in the ledger, and the deletion guard (guard.go) checks every
+// segment again just before it is deleted.
+
 // performDeletes runs the ready deletes in batches that share an intent, and returns the
 // remaining actions. After the first delete that does not succeed, the run deletes
 // nothing more, whatever the plan's dependencies are.
@@ -23,9 +27,10 @@ func (a *applier) performDeletes(ctx context.Context, pending []plugins.Action) 
 	return remaining, progressed, errors.Join(err, a.syncDeletes(ctx))
 }
 
-// deleteBatches runs the ready deletes. The last results are left in a.unrecorded.
+// deleteBatches runs the ready deletes. The results of the last batches may remain in
+// a.unrecorded, so the caller must call syncDeletes.
 func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (remaining []plugins.Action, progressed bool, err error) {
-	for err == nil && a.stopReason == "" {
+	for err == nil && a.deleteStopReason == "" {
 		batch, rest := a.nextBatch(pending)
 		if len(batch) == 0 {
 			return pending, progressed, nil
@@ -33,12 +38,12 @@ func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (
 		pending, progressed = rest, true
 		err = a.deleteBatch(ctx, batch)
 	}
-	if err != nil || a.stopReason == "" {
+	if err != nil || a.deleteStopReason == "" {
 		return pending, progressed, err
 	}
 	for _, action := range pending {
 		if action.Kind == plugins.KindDelete {
-			a.setResult(action, plugins.Skipped, "not attempted: "+a.stopReason)
+			a.setResult(action, plugins.Skipped, "not attempted: "+a.deleteStopReason)
 			progressed = true
 			continue
 		}
@@ -47,8 +52,8 @@ func (a *applier) deleteBatches(ctx context.Context, pending []plugins.Action) (
 	return remaining, progressed, nil
 }
 
-// nextBatch returns as many ready deletes as one intent can cover. An intent is for one
-// queue manager.
+// nextBatch splits pending into the next batch and the rest. A batch has at most
+// ledger.MaxBatch ready deletes, all for the same queue manager.
 func (a *applier) nextBatch(pending []plugins.Action) (batch, rest []plugins.Action) {
 	inBatch := make(map[string]bool, ledger.MaxBatch)
 	n := 0
@@ -93,7 +98,8 @@ func (a *applier) isReadyDelete(action plugins.Action, batch map[string]bool) bo
 // load on the log's disk, at the cost of more open intents after a crash.
 const deletesPerSync = 4 * ledger.MaxBatch
 
-// syncDeletes makes the deletes durable and only then records them in the ledger.
+// syncDeletes flushes the deletes to the target's disk and only then records their
+// results in the ledger, because a power failure could otherwise undo a recorded delete.
 func (a *applier) syncDeletes(ctx context.Context) error {
 	results := a.unrecorded
 	if a.unrecorded = nil; len(results) == 0 {
@@ -121,14 +127,14 @@ func (a *applier) deleteBatch(ctx context.Context, batch []plugins.Action) error
 		switch {
 		case err != nil:
 			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + err.Error()}
-		case a.stopReason != "":
-			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.stopReason}
+		case a.deleteStopReason != "":
+			result = plugins.Result{State: plugins.Skipped, Evidence: "not attempted: " + a.deleteStopReason}
 		default:
 			result, err = a.deleteSegment(ctx, action)
 		}
 		result.Action = action.ID
-		if result.State != plugins.Done && a.stopReason == "" {
-			a.stopReason = fmt.Sprintf("%s, which precedes it, was not deleted", action.Object)
+		if result.State != plugins.Done && a.deleteStopReason == "" {
+			a.deleteStopReason = fmt.Sprintf("%s, which precedes it, was not deleted", action.Object)
 		}
 		a.setResult(action, result.State, result.Evidence)
 		a.unrecorded = append(a.unrecorded, result)
@@ -176,8 +182,8 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 		return rejectedResult(limit, err), err
 	}
 	segment, _ := a.guard.snapshot.Segment(action.Segment)
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
-	response, state, err := a.writer.Remove(stepCtx, connect.Removal{
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(a.lease.Remaining(), cmp.Or(action.Timeout, deleteTimeout)))
+	response, state, err := a.writer.Remove(actionCtx, connect.Removal{
 		Segment: action.Segment, Fingerprint: action.Fingerprint, Unsaved: isUnsaved(segment), Migrated: a.guard.snapshot.Segments[action.Segment].Migrated,
 	})
 	cancel()
@@ -188,24 +194,26 @@ func (a *applier) deleteSegment(ctx context.Context, action plugins.Action) (plu
 	return a.checkDeleteOutcome(ctx, segment, response, err), nil
 }
 
-// migrate has DFSMShsm migrate one z/OS archive log. An error ends the run.
+// migrate has DFSMShsm, the z/OS storage manager, move one archive log off primary disk.
+// An error ends the run.
 func (a *applier) migrate(ctx context.Context, action plugins.Action) (plugins.Result, error) {
-	// One migration does not affect the verdict on another.
+	// Migrating one archive log does not change whether another may be migrated, so a
+	// recent snapshot can be used again.
 	if limit, err := a.checkBeforeRemoval(ctx, action, a.guard.refreshIfOld); limit != "" || err != nil {
 		return rejectedResult(limit, err), err
 	}
-	stepCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
+	actionCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
-	response, state, err := a.writer.Migrate(stepCtx, action.Segment)
+	response, state, err := a.writer.Migrate(actionCtx, action.Segment)
 	if state == plugins.Done {
 		a.guard.countDeleted(action.Segment.QueueManager)
 	}
 	return plugins.Result{State: state, Evidence: formatEvidence(response, err)}, nil
 }
 
-// checkBeforeRemoval is the last check before a segment is deleted or migrated. It
-// returns a description of the limit that defers the action to a later run, or an error
-// that ends this run.
+// checkBeforeRemoval is the last check before a segment is deleted or migrated. If a
+// limit postpones the action to a later run, the result limit describes it. An error ends
+// this run. If both results are empty, the action may proceed.
 func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action, refresh func(context.Context) error) (limit string, err error) {
 	if ctx.Err() != nil {
 		return "", context.Cause(ctx)
@@ -222,6 +230,8 @@ func (a *applier) checkBeforeRemoval(ctx context.Context, action plugins.Action,
 	if a.lease.Remaining() <= 0 {
 		return "", stopErrorf(finding.RunStopped, "%s: %v", a.job.target.Name, ledger.ErrLeaseLost)
 	}
+	// z/OS can keep two copies of each log (dual logging). A run removes data sets of
+	// only one of these log copies: the one from which it removed first.
 	logCopy := a.guard.snapshot.Segments[action.Segment].LogCopy
 	if a.shared.logCopy = cmp.Or(a.shared.logCopy, logCopy); logCopy != a.shared.logCopy {
 		return fmt.Sprintf("this run has removed data sets of log copy %d; copy %d is left for a later run", a.shared.logCopy, logCopy), nil
@@ -237,22 +247,22 @@ func rejectedResult(limit string, err error) plugins.Result {
 	return plugins.Result{State: plugins.Skipped, Evidence: limit}
 }
 
-// isUnsaved reports whether the system would ask for confirmation (CPA7025) before
-// deleting the segment.
+// isUnsaved reports whether the system has no record that the segment was saved. IBM i
+// asks for confirmation (message CPA7025) before it deletes such a receiver.
 func isUnsaved(s recovery.Segment) bool {
 	return s.State != recovery.Saved && s.State != recovery.Freed
 }
 
 func (a *applier) rememberDeleted(segment recovery.Segment) {
 	a.guard.countDeleted(segment.ID.QueueManager)
-	a.deleted[segment.ID] = segment.Bytes
-	a.fingerprints[segment.ID] = segment.Fingerprint
+	a.deletedBytes[segment.ID] = segment.Bytes
+	a.deletedFingerprints[segment.ID] = segment.Fingerprint
 }
 
-// checkDeleteOutcome observes the result of a delete that the system did not confirm,
-// because neither an error message nor a timeout proves that it failed. The delete is
-// done if the segment is gone, failed if it exists and no job can still delete it, and
-// otherwise unknown.
+// checkDeleteOutcome takes a new snapshot to find the result of a delete that the system
+// did not confirm, because neither an error message nor a timeout proves that the delete
+// failed. The outcome is Done if the segment is gone, Failed if it exists and the delete
+// command is no longer running, and otherwise Unknown.
 func (a *applier) checkDeleteOutcome(ctx context.Context, segment recovery.Segment, response mq.Response, err error) plugins.Result {
 	a.guard.invalidate()
 	evidence := formatEvidence(response, err)

@@ -18,8 +18,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Whatever the plan's dependencies, segments are deleted oldest first and never after a
-// failure.
+// This file tests the order, batching and verification of deletes. The tests use the IBM
+// i fixture; see journal_fixture_test.go for it and for the policies that they run by
+// name, such as "unsaved". A string such as "done failed skipped" lists the outcomes of
+// the actions in plan order. See dialers_fixture_test.go for the injection of faults.
+
+// Whatever dependencies a plan declares, segments are deleted oldest first and without
+// gaps, and no delete follows a failed one.
 func TestDeleteOrderIsEnforced(t *testing.T) {
 	dropDependencies := func(plan *plugins.Plan) {
 		for i := range plan.Actions {
@@ -27,33 +32,33 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 		}
 	}
 	t.Run("second delete fails", func(t *testing.T) {
-		s := newDeletableFixture(t)
-		s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { dropDependencies(p) }}
-		s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-			w := newFaultyDialer(d)
-			w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		fixture := newDeletableFixture(t)
+		fixture.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { dropDependencies(p) }}
+		fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+			faulty := newFaultyDialer(d)
+			faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 				if n == 2 {
 					return mq.Response{}, plugins.Failed, errors.New("CPF705E")
 				}
 				return next()
 			}
-			return w
+			return faulty
 		}
-		before := len(s.receivers())
-		if got := actionOutcomes(s.run(connect.Apply, "unsaved")); !strings.HasPrefix(got, "done failed skipped") || strings.Count(got, "done") != 1 || len(s.receivers()) != before-1 {
-			t.Error(got)
+		before := len(fixture.receivers())
+		if got := actionOutcomes(fixture.run(connect.Apply, "unsaved")); !strings.HasPrefix(got, "done failed skipped") || strings.Count(got, "done") != 1 || len(fixture.receivers()) != before-1 {
+			t.Errorf("outcomes %s, want one delete done, one failed and the rest skipped", got)
 		}
 	})
 	for name, corrupt := range map[string]func(p *plugins.Plan){
-		"newest first":                         func(p *plugins.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
+		"plan deletes newest first":            func(p *plugins.Plan) { dropDependencies(p); slices.Reverse(p.Actions) },
 		"plan skips a receiver":                func(p *plugins.Plan) { dropDependencies(p); p.Actions = slices.Delete(p.Actions, 1, 2) },
 		"plan deletes only the third receiver": func(p *plugins.Plan) { dropDependencies(p); p.Actions = p.Actions[2:3] },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newDeletableFixture(t)
-			s.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { corrupt(p) }}
-			before := len(s.receivers())
-			if rec := s.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(s.receivers()) != before {
+			fixture := newDeletableFixture(t)
+			fixture.plugin = hostilePlugin{corrupt: func(_ context.Context, p *plugins.Plan, _ mq.Querier) { corrupt(p) }}
+			before := len(fixture.receivers())
+			if rec := fixture.run(connect.Apply, "unsaved"); !hasFinding(rec.Targets[0], finding.GuardRefused) || len(fixture.receivers()) != before {
 				t.Errorf("want a refusal by the guard and no deletion; findings %v", rec.Targets[0].Findings)
 			}
 		})
@@ -63,48 +68,40 @@ func TestDeleteOrderIsEnforced(t *testing.T) {
 // noSuchJournal is a command that the system refuses.
 const noSuchJournal = "CHGJRN JRN(QMORDERS/NOSUCH) JRNRCV(*GEN)"
 
-// countDeletes returns a delete hook that counts the deletes and calls do at the nth.
-func countDeletes(n int, count *int, do func()) func(context.Context, recovery.SegmentID, bool) {
-	return func(context.Context, recovery.SegmentID, bool) {
-		if *count++; *count == n {
-			do()
-		}
-	}
-}
-
 // Deletes are recorded only once they are durable, because a power failure could undo
 // them.
 func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 	broken := errors.New("the disk is full")
 	for _, syncErr := range []error{nil, broken} {
-		s := newDeletableFixture(t)
-		writerSpy := s.spyOnWriter()
+		fixture := newDeletableFixture(t)
+		writerSpy := fixture.spyOnWriter()
 		syncs, openAtSync, removed := 0, 0, 0
 		writerSpy.sync = func(next func() error) error {
 			syncs++
-			openAtSync = s.countOpenActions()
+			openAtSync = fixture.countOpenIntents()
 			return errors.Join(next(), syncErr)
 		}
-		writerSpy.remove = countDeletes(1, &removed, func() {})
-		rec := s.run(connect.Apply, "unsaved")
+		writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
+		rec := fixture.run(connect.Apply, "unsaved")
 		target := rec.Targets[0]
 		if removed == 0 || syncs != 1 || openAtSync != removed {
 			t.Errorf("%d syncs, with %d of %d deletes still open in the ledger", syncs, openAtSync, removed)
 		}
-		switch open := s.countOpenActions(); {
+		switch open := fixture.countOpenIntents(); {
 		case syncErr == nil && (open != 0 || rec.Run.Outcome != Applied):
-			t.Errorf("%d open actions, outcome %s", open, rec.Run.Outcome)
+			t.Errorf("%d open intents, outcome %s", open, rec.Run.Outcome)
 		case syncErr != nil && (open != removed || !strings.Contains(target.Error, broken.Error()) || rec.Run.Outcome != Failed):
 			t.Errorf("%d of %d deletes open, outcome %s, error %q", open, removed, rec.Run.Outcome, target.Error)
 		}
-		s.wrapDialer = nil
-		if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied || s.countOpenActions() != 0 {
-			t.Errorf("the next run: %s, %d open", next.Run.Outcome, s.countOpenActions())
+		fixture.wrapDialer = nil
+		if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied || fixture.countOpenIntents() != 0 {
+			t.Errorf("the next run: %s, %d open", next.Run.Outcome, fixture.countOpenIntents())
 		}
 	}
 }
 
-// reorderingPlugin is a commandPlugin that rearranges its actions.
+// reorderingPlugin is a commandPlugin whose plan is rebuilt by arrange from the command
+// and the deletes. The alert is dropped.
 type reorderingPlugin struct {
 	commandPlugin
 	arrange func(command plugins.Action, deletes []plugins.Action) []plugins.Action
@@ -121,45 +118,45 @@ func (p reorderingPlugin) Plan(ctx context.Context, request plugins.Request, que
 // A delete waits for its dependencies, even while independent deletes run.
 func TestDeleteWaitsForDependencies(t *testing.T) {
 	for _, test := range []struct {
-		// want is the outcomes of the first delete, the command and the remaining
-		// deletes.
+		// want lists three outcomes: that of the first delete, that of the command, which
+		// depends on it, and that of the remaining deletes, which depend on the command.
 		command, want string
 	}{
 		{noSuchJournal, "done failed skipped"},
 		{changeReceiver, "done done done"},
 	} {
-		s := newDeletableFixture(t)
-		s.plugin = reorderingPlugin{newCommandPlugin(test.command), func(command plugins.Action, deletes []plugins.Action) []plugins.Action {
+		fixture := newDeletableFixture(t)
+		fixture.plugin = reorderingPlugin{newCommandPlugin(test.command), func(command plugins.Action, deletes []plugins.Action) []plugins.Action {
 			command.DependsOn = []string{deletes[0].ID}
 			for i := range deletes[1:] {
 				deletes[i+1].DependsOn = []string{command.ID}
 			}
 			return slices.Concat(deletes[:1], []plugins.Action{command}, deletes[1:])
 		}}
-		before := len(s.receivers())
-		writerSpy := s.spyOnWriter()
-		sent := -1
+		before := len(fixture.receivers())
+		writerSpy := fixture.spyOnWriter()
+		sentBeforeSecondDelete := -1
 		removed := 0
 		writerSpy.remove = func(context.Context, recovery.SegmentID, bool) {
 			if removed++; removed == 2 {
-				sent = len(writerSpy.sent)
+				sentBeforeSecondDelete = len(writerSpy.sent)
 			}
 		}
-		rec := s.run(connect.Apply, "unsaved")
+		rec := fixture.run(connect.Apply, "unsaved")
 		got := actionOutcomes(rec)
 		deletes := len(rec.Targets[0].Actions) - 1
-		last := test.want[strings.LastIndex(test.want, " ")+1:]
-		if !strings.HasPrefix(got, test.want) || strings.Count(got, last) < deletes-1 {
+		wantRemaining := test.want[strings.LastIndex(test.want, " ")+1:]
+		if !strings.HasPrefix(got, test.want) || strings.Count(got, wantRemaining) < deletes-1 {
 			t.Errorf("%s, want %s and no other: %s", got, test.want, rec.Targets[0].Actions[1].Evidence)
 		}
-		switch left := len(s.receivers()); last {
+		switch left := len(fixture.receivers()); wantRemaining {
 		case "skipped":
 			if left != before-1 {
-				t.Errorf("%d of %d left", left, before)
+				t.Errorf("%d of %d receivers remain, want exactly one deleted", left, before)
 			}
 		default:
-			if left != before-deletes+1 || sent != 1 {
-				t.Errorf("%d of %d left, %d commands before the second delete", left, before, sent)
+			if left != before-deletes+1 || sentBeforeSecondDelete != 1 {
+				t.Errorf("%d of %d receivers remain, and %d commands were sent before the second delete, want 1", left, before, sentBeforeSecondDelete)
 			}
 		}
 	}
@@ -168,8 +165,8 @@ func TestDeleteWaitsForDependencies(t *testing.T) {
 // The timeout of a delete is at most the time left on the lease.
 func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 	for lease, limit := range map[time.Duration]time.Duration{40 * time.Second: 40 * time.Second, time.Hour: deleteTimeout} {
-		s := newDeletableFixture(t)
-		writerSpy := s.spyOnWriter()
+		fixture := newDeletableFixture(t)
+		writerSpy := fixture.spyOnWriter()
 		removed := 0
 		writerSpy.remove = func(ctx context.Context, _ recovery.SegmentID, _ bool) {
 			removed++
@@ -177,7 +174,7 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 				t.Errorf("with a lease of %s, the delete timeout is %s (has a deadline: %v)", lease, time.Until(until), ok)
 			}
 		}
-		opts := s.options(connect.Apply, "unsaved")
+		opts := fixture.options(connect.Apply, "unsaved")
 		opts.Lease = lease
 		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Applied || removed == 0 {
 			t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
@@ -188,35 +185,35 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 // Deletes are announced in the ledger in batches of ledger.MaxBatch, with one intent per
 // batch. After every four batches they are synced to disk and their results are recorded.
 func TestDeletesAreBatched(t *testing.T) {
-	s := newJournalFixture(t, 1)
-	s.withOpenEstate(func(e *sim.Estate) {
+	fixture := newJournalFixture(t, 1)
+	fixture.withOpenEstate(func(e *sim.Estate) {
 		job := e.NewJob()
-		for range deletesPerSync + 20 {
+		for range deletesPerSync + 20 { // each command creates a receiver, enough for a fifth batch
 			_, err := e.CLDeferred(t.Context(), "ORDERS", job, changeReceiver)
-			s.must(err)
+			fixture.must(err)
 		}
 	})
-	s.runCommands(recordImages)
-	s.run(connect.Plan, "unsaved")
-	writerSpy := s.spyOnWriter()
+	fixture.runCommands(recordImages)
+	fixture.run(connect.Plan, "unsaved")
+	writerSpy := fixture.spyOnWriter()
 	removed := 0
 	var openAtBatchStart, deletesAtSync []int
 	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) {
 		if removed++; removed%ledger.MaxBatch == 1 {
-			openAtBatchStart = append(openAtBatchStart, s.countOpenActions())
+			openAtBatchStart = append(openAtBatchStart, fixture.countOpenIntents())
 		}
 	}
 	writerSpy.sync = func(next func() error) error {
 		deletesAtSync = append(deletesAtSync, removed)
 		return next()
 	}
-	rec := s.run(connect.Apply, "unsaved")
+	rec := fixture.run(connect.Apply, "unsaved")
 	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted != removed {
 		t.Fatalf("%d deleted, %s: %+v", removed, rec.Run.Outcome, rec.Targets[0].ReadBack)
 	}
 	batch := ledger.MaxBatch
 	if want := []int{batch, 2 * batch, 3 * batch, 4 * batch, removed - 4*batch}; !slices.Equal(openAtBatchStart, want) {
-		t.Errorf("open actions at the start of each batch: %v, want %v", openAtBatchStart, want)
+		t.Errorf("open intents at the start of each batch: %v, want %v", openAtBatchStart, want)
 	}
 	if want := []int{4 * batch, removed}; !slices.Equal(deletesAtSync, want) {
 		t.Errorf("deletes at each sync: %v, want %v", deletesAtSync, want)
@@ -227,68 +224,71 @@ func TestDeletesAreBatched(t *testing.T) {
 // whether it happened. It attempts no further delete after one that did not succeed.
 func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 	skipSequentialIfShort(t)
-	timeout := func(ended bool) error {
-		return &connect.TimeoutError{After: time.Minute, JobEnded: ended, Err: errors.New("CPA7025")}
+	timeout := func(jobEnded bool) error {
+		return &connect.TimeoutError{After: time.Minute, JobEnded: jobEnded, Err: errors.New("CPA7025")}
 	}
 	listFails := false
 	tests := []struct {
-		name, secondOutcome, evidence string
-		remove                        func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
+		name          string
+		secondOutcome string // the expected outcome of the second delete
+		evidence      string // text expected in its evidence
+		// remove replaces the second delete; next really deletes the receiver.
+		remove func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
 	}{
 		{"receiver still exists, job ended", "failed", "still exists", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			return mq.Response{}, plugins.Unknown, timeout(true)
+			return mq.Response{}, plugins.Unknown, timeout(true /* jobEnded */)
 		}},
 		{"receiver still exists, job may be running", "unknown", "may still be running", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			return mq.Response{}, plugins.Unknown, timeout(false)
+			return mq.Response{}, plugins.Unknown, timeout(false /* jobEnded */)
 		}},
 		{"timeout, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
-			return mq.Response{}, plugins.Unknown, timeout(false)
+			return mq.Response{}, plugins.Unknown, timeout(false /* jobEnded */)
 		}},
 		{"refused, but receiver is gone", "done", "it is gone", func(next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			_, _, _ = next()
 			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
-		{"refused", "failed", "CPF705E", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		{"refused, and receiver still exists", "failed", "CPF705E", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			return mq.Response{Body: []byte("CPF705E")}, plugins.Failed, errors.New("CPF705E")
 		}},
 		{"receivers cannot be listed", "unknown", "is incomplete", func(func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			listFails = true
-			return mq.Response{}, plugins.Unknown, timeout(true)
+			return mq.Response{}, plugins.Unknown, timeout(true /* jobEnded */)
 		}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newDeletableFixture(t)
-			before := s.receivers()
+			fixture := newDeletableFixture(t)
+			before := fixture.receivers()
 			listFails = false
-			s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-				w := newFaultyDialer(d)
-				w.beforeQuery = func(_ int, q mq.Query) error {
+			fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+				faulty := newFaultyDialer(d)
+				faulty.beforeQuery = func(_ int, q mq.Query) error {
 					if listFails && q.Language == mq.SQL {
 						return &mq.TimeoutError{Query: q, After: time.Minute}
 					}
 					return nil
 				}
-				w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+				faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 					if n == 2 {
 						return test.remove(next)
 					}
 					return next()
 				}
-				return w
+				return faulty
 			}
-			rec := s.run(connect.Apply, "unsaved")
+			rec := fixture.run(connect.Apply, "unsaved")
 			target := rec.Targets[0]
 			got := strings.Fields(actionOutcomes(rec))
-			rest := "skipped"
+			laterOutcome := "skipped"
 			if test.secondOutcome == "done" {
-				rest = "done"
+				laterOutcome = "done"
 			}
 			for i, outcome := range got {
 				want := map[int]string{0: "done", 1: test.secondOutcome}[i]
 				if want == "" {
-					want = rest
+					want = laterOutcome
 				}
 				if outcome != want {
 					t.Errorf("action %d is %s, want %s: %s", i+1, outcome, want, target.Actions[i].Evidence)
@@ -297,27 +297,27 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 			if !strings.Contains(target.Actions[1].Evidence, test.evidence) {
 				t.Errorf("evidence %q does not contain %q", target.Actions[1].Evidence, test.evidence)
 			}
-			if rest == "skipped" && rec.Run.Outcome != Partial {
-				t.Errorf("outcome %s", rec.Run.Outcome)
+			if laterOutcome == "skipped" && rec.Run.Outcome != Partial {
+				t.Errorf("run outcome %s, want partial", rec.Run.Outcome)
 			}
 			listFails = false
-			gone := 1
+			wantDeleted := 1
 			if test.secondOutcome == "done" {
-				gone = len(got)
+				wantDeleted = len(got)
 			}
-			if left := s.receivers(); len(left) != len(before)-gone {
-				t.Errorf("%d of %d left, want %d gone", len(left), len(before), gone)
+			if left := fixture.receivers(); len(left) != len(before)-wantDeleted {
+				t.Errorf("%d of %d receivers remain, want %d deleted", len(left), len(before), wantDeleted)
 			}
-			open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
+			open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
 			if err != nil || len(open) > 0 != (test.secondOutcome == "unknown") {
 				t.Errorf("open intents: %v, %v", open, err)
 			}
 			// The next run reconciles the open intents and deletes the rest.
-			s.wrapDialer = nil
-			if next := s.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied {
+			fixture.wrapDialer = nil
+			if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Applied {
 				t.Errorf("the next run: %s, %v", next.Run.Outcome, next.Targets[0].Findings)
 			}
-			if open, err := s.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
+			if open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
 				t.Errorf("still open: %v, %v", open, err)
 			}
 		})
@@ -325,30 +325,30 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 }
 
 func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	var clockOffset time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
+	fixture.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
 		ending := false
-		w.beforeQuery = func(_ int, q mq.Query) error {
+		faulty.beforeQuery = func(_ int, q mq.Query) error {
 			if ending && q.Language == mq.MQSC && strings.Contains(q.Text, "QMSTATUS") {
 				return &mq.QueryError{Query: q, Body: []byte("AMQ8146: queue manager not available")}
 			}
 			return nil
 		}
-		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
-				ending, clockOffset = true, maxSnapshotAge
+				ending, clockOffset = true, maxSnapshotAge // advancing the clock makes the guard take a new snapshot
 			}
 			return next()
 		}
-		return w
+		return faulty
 	}
-	before := len(s.receivers())
-	rec := s.run(connect.Apply, "unsaved")
-	if left := len(s.receivers()); left != before-2 {
-		t.Errorf("%d of %d left, want 2 gone", left, before)
+	before := len(fixture.receivers())
+	rec := fixture.run(connect.Apply, "unsaved")
+	if left := len(fixture.receivers()); left != before-2 {
+		t.Errorf("%d of %d receivers remain, want 2 deleted", left, before)
 	}
 	if !hasFinding(rec.Targets[0], finding.GuardRefused) || rec.Run.Outcome != Partial {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
@@ -356,28 +356,29 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 }
 
 func TestDeletesStopWhenQueueManagerRestarts(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	var clockOffset time.Duration
-	s.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
-		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
+	fixture.now = func() time.Time { return time.Now().Round(0).Add(clockOffset) }
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.editResponse = func(q mq.Query, response mq.Response) mq.Response {
 			if clockOffset > 0 && q.Language == mq.MQSC {
-				a.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(a.Body), "STARTTI(23.59.58)"))
+				response.Body = []byte(regexp.MustCompile(`STARTTI\([^)]*\)`).ReplaceAllString(string(response.Body), "STARTTI(23.59.58)"))
 			}
-			return a
+			return response
 		}
-		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
 			if n == 2 {
+				// The guard now takes a new snapshot, which shows another start time (STARTTI).
 				clockOffset = maxSnapshotAge
 			}
 			return next()
 		}
-		return w
+		return faulty
 	}
-	before := len(s.receivers())
-	rec := s.run(connect.Apply, "unsaved")
-	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "was restarted") || len(s.receivers()) != before-2 {
-		t.Errorf("first finding %v, %d of %d receivers left", f, len(s.receivers()), before)
+	before := len(fixture.receivers())
+	rec := fixture.run(connect.Apply, "unsaved")
+	if f := rec.Targets[0].Findings[0]; f.Code != finding.RunStopped || !strings.Contains(f.Text, "was restarted") || len(fixture.receivers()) != before-2 {
+		t.Errorf("first finding %v, %d of %d receivers left", f, len(fixture.receivers()), before)
 	}
 }

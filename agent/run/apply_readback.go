@@ -12,8 +12,14 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file checks the target after the actions have run. For each kind of recovery, the
+// readiness says whether the recovery is possible at once, only after a restore, or not
+// at all. An outlook holds the readiness of all kinds, and the guarantee is the worst
+// readiness that the policy permits.
+
 // readBack takes a final snapshot to verify that the deleted segments are gone and that
-// the recovery guarantee holds. It stores the snapshot for later runs.
+// the policy's recovery guarantee holds. It stores the snapshot in the ledger for later
+// runs.
 func (a *applier) readBack(ctx context.Context) error {
 	snap, err := a.takeSnapshot(ctx)
 	if err != nil {
@@ -24,8 +30,8 @@ func (a *applier) readBack(ctx context.Context) error {
 	}
 	result := &record.ReadBack{}
 	result.Segments, result.Bytes = snap.Totals()
-	for id, bytes := range a.deleted {
-		if current, ok := snap.Segment(id); ok && current.Fingerprint == a.fingerprints[id] {
+	for id, bytes := range a.deletedBytes {
+		if current, ok := snap.Segment(id); ok && current.Fingerprint == a.deletedFingerprints[id] {
 			a.record.Findings = append([]finding.Finding{finding.New(finding.RunStopped,
 				"%s: %s was deleted but is still listed", a.job.target.Name, id)}, a.record.Findings...)
 			continue
@@ -39,7 +45,7 @@ func (a *applier) readBack(ctx context.Context) error {
 		}
 		result.Outlook = outlookRecord(recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook)
 		if guaranteeViolation(a.record.Recovery.Guarantee, result.Outlook) != "" {
-			break // report this member of a group
+			break // in a queue-sharing group, report the first member that violates the guarantee
 		}
 	}
 	a.record.ReadBack = result
@@ -49,8 +55,8 @@ func (a *applier) readBack(ctx context.Context) error {
 	return nil
 }
 
-// guaranteeViolation describes a kind of recovery that is less ready than the policy
-// guarantees, or returns "".
+// guaranteeViolation describes the first kind of recovery whose readiness is worse than
+// the policy guarantees, or returns "". A greater recovery.Readiness value is worse.
 func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string {
 	for _, kind := range []struct {
 		name, guaranteed string
@@ -67,10 +73,11 @@ func guaranteeViolation(guarantee record.Guarantee, found record.Outlook) string
 	return ""
 }
 
-// reassess replaces readBack for a task that does not manage the log. If the plan had a
-// critical finding, such as a structure without a backup, and all its commands succeeded,
-// reassess plans again so that the report shows whether the finding remains. The new
-// plan's actions are ignored.
+// reassess is the final check for a task that does not manage the log, and for which
+// readBack therefore does not run. Suppose that the plan had a critical finding, such as
+// a coupling facility structure without a backup, and that all its commands succeeded.
+// reassess then plans again, so that the report shows whether the finding remains. The
+// actions of the new plan are ignored.
 func (a *applier) reassess(ctx context.Context) {
 	rec := a.record
 	notDone := func(action record.Action) bool { return action.Outcome != string(plugins.Done) }

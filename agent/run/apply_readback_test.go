@@ -9,10 +9,14 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins"
 )
+
+// This file tests the read-back: the snapshot after an apply, which checks that the
+// deleted segments are gone and that recovery is still as ready as the policy guarantees.
+// The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
+// policies that they run by name, such as "unsaved".
 
 // For each kind of recovery, the readiness found after a run is compared with the one
 // that the policy guarantees. A better or unknown readiness is not a violation.
@@ -45,27 +49,29 @@ func TestGuaranteeViolation(t *testing.T) {
 // If a receiver that a restart requires is missing after the run, for any reason, the run
 // reports that the guarantee is violated.
 func TestReadBackReportsViolation(t *testing.T) {
-	s := newDeletableFixture(t)
-	required := s.receivers()[len(s.receivers())-1]
-	s.runCommands(changeReceiver) // the restart point is now in the newest detached receiver
-	plan := s.run(connect.Plan, "unsaved")
+	fixture := newDeletableFixture(t)
+	required := fixture.receivers()[len(fixture.receivers())-1]
+	fixture.runCommands(changeReceiver) // the restart point is now in the newest detached receiver
+	// The dry run shows how many deletes to expect. After the last of them, the dialer
+	// hides the required receiver from the list of receivers.
+	plan := fixture.run(connect.Plan, "unsaved")
 	deletes, removed := len(plan.Targets[0].Actions), 0
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
-		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.editResponse = func(q mq.Query, response mq.Response) mq.Response {
 			if removed == deletes && q.Language == mq.SQL && strings.HasPrefix(q.Text, "QSYS2.JOURNAL_RECEIVER_INFO") {
-				a.Body = dropLines(a.Body, "QMORDERS,"+required+",")
+				response.Body = dropLines(response.Body, "QMORDERS,"+required+",")
 			}
-			return a
+			return response
 		}
-		return w
+		return faulty
 	}
-	writerSpy := s.spyOnWriter()
+	writerSpy := fixture.spyOnWriter()
 	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
-	rec := s.run(connect.Apply, "unsaved")
+	rec := fixture.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
 	if removed == 0 || removed != deletes {
-		t.Fatalf("%d of %d were deleted: %v", removed, deletes, target.Findings)
+		t.Fatalf("%d of %d planned deletes were performed: %v", removed, deletes, target.Findings)
 	}
 	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated || !strings.Contains(f.Text, `restart: the policy guarantees "at once", but it is now "impossible"`) || rec.Run.Outcome != Partial {
 		t.Errorf("outcome %s, first finding %v, read-back %+v", rec.Run.Outcome, f, *target.ReadBack)
@@ -83,60 +89,25 @@ func dropLines(body []byte, prefix string) []byte {
 	return []byte(strings.Join(lines, ""))
 }
 
-// history returns the ledger's observation history for ORDERS as comma-separated rows,
-// without the header.
-func (s *journalFixture) history() string {
-	s.t.Helper()
-	response, err := s.ledger.Query(s.t.Context(), mq.Query{Language: mq.History, QueueManager: "ORDERS", Text: observe.SegmentsQuery})
-	s.must(err)
-	_, lines, _ := strings.Cut(string(response.Body), "\n")
-	return lines
-}
-
-// A dry run through Run stores in the ledger the recovery points and the time since which
-// each segment has been unneeded. A dry run through Plan stores nothing.
-func TestSnapshotsAreRecorded(t *testing.T) {
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver, recordImages)
-	if _, err := Plan(t.Context(), s.options(connect.Plan, "unsaved")); err != nil {
-		t.Fatal(err)
-	}
-	if known, err := s.ledger.HasObserved(t.Context(), "ORDERS"); err != nil || known || s.history() != "" {
-		t.Fatalf("Plan wrote to the ledger: %v\n%s", err, s.history())
-	}
-	s.run(connect.Plan, "unsaved")
-	planned := s.history()
-	for _, kind := range []string{"restart", "media", "unneeded"} {
-		if !strings.Contains(planned, ","+kind+",") {
-			t.Errorf("the recorded dry run has no %s row:\n%s", kind, planned)
-		}
-	}
-	unneeded := strings.Count(planned, ",unneeded,")
-	rec := s.run(connect.Apply, "unsaved")
-	if left := strings.Count(s.history(), ",unneeded,"); rec.Targets[0].ReadBack.Deleted == 0 || left != unneeded-rec.Targets[0].ReadBack.Deleted {
-		t.Errorf("%d of %d were deleted, and %d are still recorded", rec.Targets[0].ReadBack.Deleted, unneeded, left)
-	}
-}
-
 // A delete that the system confirmed does not count if the segment is still listed.
 func TestReadBackFindsUndeletedSegment(t *testing.T) {
-	s := newDeletableFixture(t)
-	newest := len(s.receivers()) - 1 // the last delete; no later one reveals it, so only the check after the run can
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
-		w.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
-			if n == newest {
+	fixture := newDeletableFixture(t)
+	lastDelete := len(fixture.receivers()) - 1 // the number of the last delete, which is only pretended; no later delete would reveal that
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.remove = func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error) {
+			if n == lastDelete {
 				return mq.Response{}, plugins.Done, nil
 			}
 			return next()
 		}
-		return w
+		return faulty
 	}
-	rec := s.run(connect.Apply, "unsaved")
+	rec := fixture.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
-	left := s.receivers()
+	left := fixture.receivers()
 	if len(left) != 2 {
-		t.Fatalf("%v are left", left)
+		t.Fatalf("receivers %v remain, want 2", left)
 	}
 	if f := target.Findings[0]; !strings.Contains(f.Text, left[0]+" was deleted but is still listed") || rec.Run.Outcome != Partial {
 		t.Errorf("first finding %v, outcome %s", f, rec.Run.Outcome)
@@ -146,20 +117,21 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	}
 }
 
-// A new receiver may reuse the name of a deleted one.
+// A new receiver may reuse the name of a deleted one. It has another fingerprint, so the
+// read-back check still counts the old receiver as deleted.
 func TestReadBackIgnoresReusedName(t *testing.T) {
-	s := newDeletableFixture(t)
-	r := newRunner(s.options(connect.Apply, "unsaved"))
-	a := r.newApplier(job{target: s.target})
+	fixture := newDeletableFixture(t)
+	r := newRunner(fixture.options(connect.Apply, "unsaved"))
+	a := r.newApplier(job{target: fixture.target})
 	snap, err := a.takeSnapshot(t.Context())
-	s.must(err)
+	fixture.must(err)
 	first := snap.Inventories[0].Segments[0]
-	for fingerprint, deleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
+	for fingerprint, wantDeleted := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
 		a.record = &record.Target{}
-		a.deleted = map[recovery.SegmentID]int64{first.ID: 100}
-		a.fingerprints = map[recovery.SegmentID]string{first.ID: fingerprint}
-		s.must(a.readBack(t.Context()))
-		if readBack := a.record.ReadBack; readBack.Deleted != deleted || readBack.BytesFreed != int64(deleted)*100 || len(a.record.Findings) != 1-deleted {
+		a.deletedBytes = map[recovery.SegmentID]int64{first.ID: 100}
+		a.deletedFingerprints = map[recovery.SegmentID]string{first.ID: fingerprint}
+		fixture.must(a.readBack(t.Context()))
+		if readBack := a.record.ReadBack; readBack.Deleted != wantDeleted || readBack.BytesFreed != int64(wantDeleted)*100 || len(a.record.Findings) != 1-wantDeleted {
 			t.Errorf("fingerprint %q: read-back %+v, findings %v", fingerprint, *readBack, a.record.Findings)
 		}
 	}

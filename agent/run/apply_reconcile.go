@@ -25,6 +25,8 @@ func (a *applier) reconcile(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A live intent belongs to a run that still holds its lease and will record the
+	// result itself.
 	open = slices.DeleteFunc(open, func(o ledger.OpenIntent) bool { return o.Live || !a.canReconcile(o.Action) })
 	if len(open) == 0 {
 		return nil
@@ -104,7 +106,7 @@ func (a *applier) intentOutcome(ctx context.Context, intent ledger.OpenIntent, s
 	}
 }
 
-// migrationOutcome looks up in the catalog whether a migration took place.
+// migrationOutcome looks up in the z/OS catalog whether an archive log was migrated.
 func migrationOutcome(action plugins.Action, snap snapshot.Snapshot) (plugins.State, string) {
 	switch {
 	case snap.Segments[action.Segment].Migrated:
@@ -115,8 +117,9 @@ func migrationOutcome(action plugins.Action, snap snapshot.Snapshot) (plugins.St
 	return plugins.Failed, "the catalog does not show it as migrated"
 }
 
-// inProgress asks the driver whether the target is still executing a command.
-func (a *applier) inProgress(ctx context.Context, c plugins.Command) (running, known bool) {
+// isCommandRunning asks the platform driver whether the target is still executing a
+// command. The result known is false if the driver cannot tell.
+func (a *applier) isCommandRunning(ctx context.Context, c plugins.Command) (running, known bool) {
 	tracker, ok := a.job.driver().(platform.Tracker)
 	if !ok {
 		return false, false
@@ -137,25 +140,26 @@ func (a *applier) discardTempFile(ctx context.Context, action plugins.Action) er
 	return a.writer.Discard(ctx, action.Segment, a.Stores[action.Store])
 }
 
-// confirmEarlierCommand has the plugin confirm a command of an earlier run. A pending
-// command stays unknown for as long as the driver sees it running, and has failed once
-// the driver sees that it is not. If the driver cannot tell, it has failed when its
-// timeout is over; otherwise it could never be sent again.
-func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Action, since time.Time) (plugins.State, string) {
+// confirmEarlierCommand asks the plugin for the outcome of a command that an earlier run
+// sent. If the plugin reports the command as pending, the platform driver decides: the
+// outcome is unknown while the command is running, and failed if it is not. If the driver
+// cannot tell, the command counts as failed once its timeout has expired; otherwise it
+// could never be sent again.
+func (a *applier) confirmEarlierCommand(ctx context.Context, action plugins.Action, intendedAt time.Time) (plugins.State, string) {
 	if !a.pluginInfo.Confirms() {
 		return plugins.Unknown, "its result was not recorded, and the plugin cannot confirm it"
 	}
 	timeout := cmp.Or(action.Timeout, commandTimeout)
 	// Check progress before confirming, so that a command that ends between the two
 	// checks is confirmed rather than reported as failed.
-	running, tracked := a.inProgress(ctx, action.Command)
+	running, known := a.isCommandRunning(ctx, action.Command)
 	result, err := a.confirmOnce(ctx, action, commandTimeout)
 	switch {
 	case err != nil:
 		return plugins.Unknown, err.Error()
-	case result.State == plugins.Pending && tracked && !running:
+	case result.State == plugins.Pending && known && !running:
 		return plugins.Failed, "it is no longer running and had no effect: " + result.Evidence
-	case result.State == plugins.Pending && !tracked && a.Now().Sub(since) >= timeout:
+	case result.State == plugins.Pending && !known && a.Now().Sub(intendedAt) >= timeout:
 		return plugins.Failed, fmt.Sprintf("it had no effect within %s: %s", timeout, result.Evidence)
 	case result.State == plugins.Pending:
 		return plugins.Unknown, "pending: " + result.Evidence

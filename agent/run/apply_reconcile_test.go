@@ -20,11 +20,17 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A delete whose intent has no recorded result, as after a crash, gets its outcome from
-// the current list of segments, provided that the list is complete. A receiver whose name
-// now belongs to another receiver counts as deleted.
+// This file tests reconciliation. An intent announces an action in the ledger, and is
+// open until the action's outcome is known. After a crash, the next run observes the
+// target to find that outcome. See journal_fixture_test.go and extents_fixture_test.go
+// for the fixtures, their policies and the notation of forExtents.
+
+// After a crash, a delete can have an intent in the ledger but no result. Its outcome
+// then comes from the current list of segments, provided that the list is complete. A
+// receiver counts as deleted if its name now belongs to a receiver with another
+// fingerprint.
 func TestOutcomeOfOpenDelete(t *testing.T) {
-	log := logtest.Journal{From: 3, To: 9, Restart: 8, Media: 7}
+	log := logtest.Journal{From: 3, To: 9, Restart: 8, Media: 7} // receivers 3 to 9 exist
 	incomplete := log.Inventory()
 	incomplete.Findings = []finding.Finding{finding.New(finding.RunStopped, "the list is incomplete")}
 	withWarning := log.Inventory()
@@ -37,19 +43,19 @@ func TestOutcomeOfOpenDelete(t *testing.T) {
 		fingerprint string
 		want        plugins.State
 	}{
-		{"gone", snapshotOf(log.Inventory()), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
-		{"exists", snapshotOf(log.Inventory()), existing.ID, existing.Fingerprint, plugins.Failed},
-		{"name reused", snapshotOf(log.Inventory()), existing.ID, "attached 1 detached 2", plugins.Done},
-		{"gone, incomplete list", snapshotOf(incomplete), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Unknown},
-		{"name reused, incomplete list", snapshotOf(incomplete), existing.ID, "attached 1 detached 2", plugins.Unknown},
-		{"exists, incomplete list", snapshotOf(incomplete), existing.ID, existing.Fingerprint, plugins.Unknown},
-		{"gone, with a warning", snapshotOf(withWarning), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
+		{"receiver is gone", snapshotOf(log.Inventory()), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
+		{"receiver still exists", snapshotOf(log.Inventory()), existing.ID, existing.Fingerprint, plugins.Failed},
+		{"name belongs to another receiver", snapshotOf(log.Inventory()), existing.ID, "attached 1 detached 2", plugins.Done},
+		{"receiver is not in an incomplete list", snapshotOf(incomplete), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Unknown},
+		{"name is reused in an incomplete list", snapshotOf(incomplete), existing.ID, "attached 1 detached 2", plugins.Unknown},
+		{"receiver is in an incomplete list", snapshotOf(incomplete), existing.ID, existing.Fingerprint, plugins.Unknown},
+		{"receiver is gone, and the list has only a warning", snapshotOf(withWarning), logtest.ReceiverID(2), "attached 2 detached 3", plugins.Done},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			intent := ledger.OpenIntent{Action: plugins.Action{Kind: plugins.KindDelete, Segment: test.id, Fingerprint: test.fingerprint}}
 			if got, evidence := new(applier).intentOutcome(t.Context(), intent, test.snapshot); got != test.want || evidence == "" {
-				t.Errorf("%s, want %s: %s", got, test.want, evidence)
+				t.Errorf("outcome %s, want %s; evidence: %s", got, test.want, evidence)
 			}
 		})
 	}
@@ -62,88 +68,89 @@ func (s *journalFixture) deleteAction(receiver string) plugins.Action {
 	return plugins.Action{ID: "delete-" + receiver, Kind: plugins.KindDelete, QueueManager: "ORDERS", Object: segment.String(), Segment: segment, Fingerprint: "of another"}
 }
 
-// An intent without a result is left alone while the process that recorded it still holds
-// its lease. It does not block other tasks.
+// An intent without a result is not reconciled while the process that recorded it still
+// holds its lease. Such an intent does not block other tasks.
 func TestLiveIntentIsNotReconciled(t *testing.T) {
-	s := newDeletableFixture(t)
-	receivers := s.receivers()
-	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", Holder: "another", TTL: time.Hour})
-	s.must(err)
-	s.must(s.ledger.RecordIntent(t.Context(), lease, []plugins.Action{s.deleteAction(receivers[0])}))
-	rec := s.run(connect.Apply, "unsaved")
+	fixture := newDeletableFixture(t)
+	receivers := fixture.receivers()
+	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "another", Policy: "another", Run: "alive", Holder: "another", TTL: time.Hour})
+	fixture.must(err)
+	fixture.must(fixture.ledger.RecordIntent(t.Context(), lease, []plugins.Action{fixture.deleteAction(receivers[0])}))
+	rec := fixture.run(connect.Apply, "unsaved")
 	if rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("outcome %s, findings %v error %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
 	}
-	open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
+	open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
 	if err != nil || len(open) != 1 || open[0].Run != "alive" || open[0].State != "" {
 		t.Errorf("open intents %+v, error %v", open, err)
 	}
-	s.must(s.ledger.RecordOutcomes(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
+	fixture.must(fixture.ledger.RecordOutcomes(t.Context(), lease, []plugins.Result{{Action: open[0].Action.ID, State: plugins.Skipped, Evidence: "it thought better of it"}}))
 }
 
 // The outcome of a crashed run's delete stays unknown until a later run can list the
 // segments.
 func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.leaveCrashedRun(s.deleteAction(s.receivers()[0]))
-	s.now = func() time.Time { return time.Now().Add(time.Hour) }
+	fixture := newDeletableFixture(t)
+	fixture.leaveCrashedRun(fixture.deleteAction(fixture.receivers()[0]))
+	fixture.now = func() time.Time { return time.Now().Add(time.Hour) }
 	listFails := true
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
-		w.beforeQuery = func(_ int, q mq.Query) error {
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.beforeQuery = func(_ int, q mq.Query) error {
 			if listFails && q.Language == mq.SQL && strings.Contains(q.Text, "RECEIVER") {
 				return &mq.TimeoutError{Query: q, After: time.Minute}
 			}
 			return nil
 		}
-		return w
+		return faulty
 	}
-	before := s.receivers()
-	rec := s.run(connect.Apply, "unsaved")
-	open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
-	if err != nil || len(open) != 1 || open[0].State != plugins.Unknown || !hasFinding(rec.Targets[0], finding.OutcomeUnknown) || !slices.Equal(s.receivers(), before) {
+	before := fixture.receivers()
+	rec := fixture.run(connect.Apply, "unsaved")
+	open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
+	if err != nil || len(open) != 1 || open[0].State != plugins.Unknown || !hasFinding(rec.Targets[0], finding.OutcomeUnknown) || !slices.Equal(fixture.receivers(), before) {
 		t.Errorf("open intents %+v, error %v, findings %v", open, err, rec.Targets[0].Findings)
 	}
 	listFails = false
-	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || s.countOpenActions() != 0 {
-		t.Errorf("%s, %d open", rec.Run.Outcome, s.countOpenActions())
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || fixture.countOpenIntents() != 0 {
+		t.Errorf("with the list available: outcome %s and %d open intents, want applied and none", rec.Run.Outcome, fixture.countOpenIntents())
 	}
 }
 
-// alwaysPendingPlugin is the journal plugin, except that it never confirms a command.
+// alwaysPendingPlugin is the journal plugin, except that it reports every command as
+// pending.
 type alwaysPendingPlugin struct{ journalAdapter }
 
 func (alwaysPendingPlugin) Confirm(_ context.Context, action plugins.Action, _ mq.Querier, _ func(string)) (plugins.Result, error) {
 	return plugins.Result{Action: action.ID, State: plugins.Pending, Evidence: "nothing is to be seen"}, nil
 }
 
-// A crashed run's command is not sent again while it may be running. After its timeout it
-// counts as failed; otherwise it could never be sent again.
+// A crashed run's command is not sent again while it may be running. After its timeout,
+// here one hour, the command counts as failed; otherwise it could never be sent again.
 func TestPendingCommandOfCrashedRun(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.plugin = alwaysPendingPlugin{journalAdapter{}}
-	s.run(connect.Plan, "unsaved")
-	s.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Timeout: time.Hour, Object: "ORDERS",
+	fixture := newDeletableFixture(t)
+	fixture.plugin = alwaysPendingPlugin{journalAdapter{}}
+	fixture.run(connect.Plan, "unsaved")
+	fixture.leaveCrashedRun(plugins.Action{ID: "images", Kind: plugins.KindCommand, QueueManager: "ORDERS", Timeout: time.Hour, Object: "ORDERS",
 		Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}})
 	for _, test := range []struct {
-		after time.Duration
-		open  string // the state of the open intent, if any
+		elapsed   time.Duration
+		wantState string // the state of the open intent; empty if the intent is closed
 	}{
 		{10 * time.Minute, string(plugins.Unknown)},
 		{59 * time.Minute, string(plugins.Unknown)},
 		{61 * time.Minute, ""},
 	} {
-		s.now = shiftedClock(test.after)
-		_, err := Run(t.Context(), s.options(connect.Apply, "unsaved"))
-		s.must(err)
-		open, err := s.ledger.OpenIntents(t.Context(), "ORDERS")
-		s.must(err)
+		fixture.now = shiftedClock(test.elapsed)
+		_, err := Run(t.Context(), fixture.options(connect.Apply, "unsaved"))
+		fixture.must(err)
+		open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
+		fixture.must(err)
 		var states []string
 		for _, o := range open {
 			states = append(states, string(o.State))
 		}
-		if got := strings.Join(states, " "); got != test.open {
-			t.Errorf("after %s: %q is open, want %q", test.after, got, test.open)
+		if got := strings.Join(states, " "); got != test.wantState {
+			t.Errorf("after %s: the states of the open intents are %q, want %q", test.elapsed, got, test.wantState)
 		}
 	}
 }
@@ -173,8 +180,8 @@ func groupIntoIntents(actions []plugins.Action) [][]plugins.Action {
 	return all
 }
 
-// action returns an action on an extent with its current fingerprint.
-func (s *extentFixture) action(kind plugins.Kind, number int) plugins.Action {
+// actionOnExtent returns an action on an extent, with the extent's current fingerprint.
+func (s *extentFixture) actionOnExtent(kind plugins.Kind, number int) plugins.Action {
 	s.t.Helper()
 	id := recovery.SegmentID{QueueManager: "QM1", Name: mq.ExtentName(number)}
 	segment, ok := s.takeSnapshot().Segment(id)
@@ -203,22 +210,22 @@ func (s *extentFixture) openIntentStates() map[string]string {
 // After a crash during deletes, the next run finds out which extents are gone and deletes
 // only the others.
 func TestCrashDuringExtentDeletes(t *testing.T) {
-	s := newExtentFixture(t, managerWithOlderRestartPoint())
-	s.run(connect.Plan, "conservative")
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture.run(connect.Plan, "conservative")
 	var deletes []plugins.Action
 	for n := 100; n < 112; n++ {
-		deletes = append(deletes, s.action(plugins.KindDelete, n))
+		deletes = append(deletes, fixture.actionOnExtent(plugins.KindDelete, n))
 	}
-	s.leaveOpenIntents(deletes...)
+	fixture.leaveOpenIntents(deletes...)
 	for n := 100; n < 105; n++ { // deleted before the crash
-		s.must(os.Remove(s.extentPath(n)))
+		fixture.must(os.Remove(fixture.extentPath(n)))
 	}
-	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], forExtents(105, 111, "delete N done"))
-	s.checkExtents(112, 130)
-	if open := s.openIntentStates(); len(open) != 0 {
+	fixture.checkActions(fixture.run(connect.Apply, "conservative").Targets[0], forExtents(105, 111, "delete N done"))
+	fixture.checkExtents(112, 130)
+	if open := fixture.openIntentStates(); len(open) != 0 {
 		t.Errorf("open intents: %v", open)
 	}
-	if _, err := s.ledger.Verify(t.Context()); err != nil {
+	if _, err := fixture.ledger.Verify(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
@@ -227,28 +234,29 @@ func TestCrashDuringExtentDeletes(t *testing.T) {
 // afterwards. They exist again, so the deletes must not be recorded as done.
 func TestCrashThenRestoreOfDeletedExtents(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentFixture(t, managerWithOlderMediaPoint())
-	s.run(connect.Plan, "fast-startup")
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	fixture.run(connect.Plan, "fast-startup")
 	var deletes []plugins.Action
 	for n := 100; n < 115; n++ {
-		deletes = append(deletes, s.action(plugins.KindDelete, n))
+		deletes = append(deletes, fixture.actionOnExtent(plugins.KindDelete, n))
 	}
-	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], forExtents(100, 114, "archive N done", "delete N done"))
-	s.leaveOpenIntents(deletes[8:]...) // as if their results were never recorded
-	results, err := s.restoreFor(connect.Apply, recovery.Media)
+	fixture.checkActions(fixture.run(connect.Apply, "fast-startup").Targets[0], forExtents(100, 114, "archive N done", "delete N done"))
+	fixture.leaveOpenIntents(deletes[8:]...) // as if their results were never recorded
+	results, err := fixture.restoreFor(connect.Apply, recovery.Media)
+	// Media recovery needs the 7 deleted extents from 108 to 114.
 	if err != nil || len(results) != 7 {
 		t.Fatalf("results %v, error %v", results, err)
 	}
-	a := s.newApplier("fast-startup")
+	a := fixture.newApplier("fast-startup")
 	snap, err := a.takeSnapshot(t.Context())
-	s.must(err)
+	fixture.must(err)
 	for _, action := range deletes[8:] {
 		if state, evidence := a.intentOutcome(t.Context(), ledger.OpenIntent{Action: action}, snap); state != plugins.Failed || !strings.Contains(evidence, "it exists") {
 			t.Errorf("%s: state %s, evidence %s", action.Object, state, evidence)
 		}
 	}
-	s.checkActions(s.run(connect.Apply, "fast-startup").Targets[0], "") // the restore placed a hold on the extents
-	s.checkExtents(108, 120)
+	fixture.checkActions(fixture.run(connect.Apply, "fast-startup").Targets[0], "") // the restore placed a hold on the extents
+	fixture.checkExtents(108, 120)
 }
 
 func (s *extentFixture) newApplier(policy string) *applier {
@@ -260,50 +268,51 @@ func (s *extentFixture) newApplier(policy string) *applier {
 // the next run copies nothing twice and marks the remaining extents.
 func TestCrashDuringMarkArchived(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
-	runID := s.run(connect.Plan, "saved").Run.ID
-	snap := s.takeSnapshot()
+	fixture := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 106, Restart: 100, Media: 100})
+	runID := fixture.run(connect.Plan, "saved").Run.ID
+	snap := fixture.takeSnapshot()
 	archiveExtent := func(n int) {
-		body, err := os.ReadFile(s.extentPath(n))
-		s.must(err)
-		s.storeCopy(snap, runID, n, body)
+		body, err := os.ReadFile(fixture.extentPath(n))
+		fixture.must(err)
+		fixture.storeCopy(snap, runID, n, body)
 	}
 	archiveExtent(100)
 	archiveExtent(101)
-	s.leaveOpenIntents(s.action(plugins.KindArchive, 100), s.action(plugins.KindMarkArchived, 100), // copied and marked
-		s.action(plugins.KindArchive, 101), s.action(plugins.KindMarkArchived, 101), // copied, not marked
-		s.action(plugins.KindArchive, 102)) // neither
-	s.changeManager(func(m *fakemq.Manager) { m.Reported = []int{100} })
+	fixture.leaveOpenIntents(fixture.actionOnExtent(plugins.KindArchive, 100), fixture.actionOnExtent(plugins.KindMarkArchived, 100), // copied and marked
+		fixture.actionOnExtent(plugins.KindArchive, 101), fixture.actionOnExtent(plugins.KindMarkArchived, 101), // copied, not marked
+		fixture.actionOnExtent(plugins.KindArchive, 102)) // neither
+	// Reported lists the extents that are marked as archived
+	fixture.changeManager(func(m *fakemq.Manager) { m.Reported = []int{100} })
 	want := "mark-archived 101 done, " + forExtents(102, 105, "archive N done", "mark-archived N done")
-	s.checkActions(s.run(connect.Apply, "saved").Targets[0], want)
-	if open := s.openIntentStates(); len(open) != 0 {
+	fixture.checkActions(fixture.run(connect.Apply, "saved").Targets[0], want)
+	if open := fixture.openIntentStates(); len(open) != 0 {
 		t.Errorf("open intents: %v", open)
 	}
-	if m := s.manager(); len(m.Reported) != 6 || len(s.copyChecksums()) != 6 {
-		t.Errorf("marked extents %v, %d copies", m.Reported, len(s.copyChecksums()))
+	if m := fixture.manager(); len(m.Reported) != 6 || len(fixture.copyChecksums()) != 6 {
+		t.Errorf("marked extents %v, %d copies", m.Reported, len(fixture.copyChecksums()))
 	}
-	s.checkExtents(100, 106)
+	fixture.checkExtents(100, 106)
 }
 
-// If the ledger fails while results are recorded, the run ends and the next one
-// reconciles them.
+// If the ledger fails while the results of deletes are recorded, the run ends with an
+// error. The next run reconciles the open intents.
 func TestLedgerFailsWhileRecordingDeletes(t *testing.T) {
-	s := newExtentFixture(t, managerWithOlderRestartPoint())
-	s.run(connect.Plan, "conservative")
-	s.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture.run(connect.Plan, "conservative")
+	fixture.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
 		if op == opSync {
-			s.must(s.ledger.Close())
+			fixture.must(fixture.ledger.Close())
 		}
 	}
-	if rec, err := Run(t.Context(), s.options(connect.Apply, "conservative")); err == nil {
-		t.Errorf("outcome %s", rec.Run.Outcome)
+	if rec, err := Run(t.Context(), fixture.options(connect.Apply, "conservative")); err == nil {
+		t.Errorf("Run returned no error (outcome %s), want the ledger's error", rec.Run.Outcome)
 	}
-	s.checkExtents(112, 130)
-	s.hook.after = nil
-	s.openLedger()
-	s.clockOffset.Add(int64(time.Hour))
-	s.checkActions(s.run(connect.Apply, "conservative").Targets[0], "")
-	if open := s.openIntentStates(); len(open) != 0 {
+	fixture.checkExtents(112, 130)
+	fixture.hook.after = nil
+	fixture.openLedger()
+	fixture.clockOffset.Add(int64(time.Hour))
+	fixture.checkActions(fixture.run(connect.Apply, "conservative").Targets[0], "")
+	if open := fixture.openIntentStates(); len(open) != 0 {
 		t.Errorf("open intents: %v", open)
 	}
 }

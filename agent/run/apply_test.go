@@ -16,63 +16,68 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
-// The first run on a target is a dry run; the second applies.
-func TestApply(t *testing.T) {
-	s := newJournalFixture(t, 48)
-	s.runCommands(changeReceiver, recordImages)
-	before := s.receivers()
-	first := s.run(connect.Apply, "unsaved")
-	if !hasFinding(first.Targets[0], finding.FirstRun) || len(s.receivers()) != len(before) {
-		t.Fatalf("the first run: %v", first.Targets[0].Findings)
+// This file tests whole applies, including those with several rounds (a round is one plan
+// and its actions). The tests use the IBM i fixture; see journal_fixture_test.go for it
+// and for the policies that they run by name, such as "unsaved".
+
+// The first run on a target is a dry run even in apply mode. The second run deletes the
+// oldest receivers, and the third finds nothing to do.
+func TestFirstRunIsDryAndSecondDeletes(t *testing.T) {
+	fixture := newJournalFixture(t, 48)
+	fixture.runCommands(changeReceiver, recordImages)
+	before := fixture.receivers()
+	first := fixture.run(connect.Apply, "unsaved")
+	if !hasFinding(first.Targets[0], finding.FirstRun) || len(fixture.receivers()) != len(before) {
+		t.Fatalf("the first run was not a dry run: findings %v", first.Targets[0].Findings)
 	}
-	second := s.run(connect.Apply, "unsaved")
+	second := fixture.run(connect.Apply, "unsaved")
 	target := second.Targets[0]
 	if second.Run.Outcome != Applied || second.DryRun || len(target.Actions) < 2 {
 		t.Fatalf("outcome %s, %v\n%s", second.Run.Outcome, target.Findings, formatActions(target))
 	}
 	for _, a := range target.Actions {
 		if a.Kind != "delete" || a.Outcome != "done" || a.Evidence == "" {
-			t.Errorf("action %+v", a)
+			t.Errorf("action %+v, want a done delete with evidence", a)
 		}
 	}
-	after := s.receivers()
+	after := fixture.receivers()
 	if len(after) != len(before)-len(target.Actions) || target.ReadBack == nil || target.ReadBack.Deleted != len(target.Actions) {
 		t.Errorf("%d receivers before, %d after, read back %+v", len(before), len(after), target.ReadBack)
 	}
 	if strings.Join(after, " ") != strings.Join(before[len(target.Actions):], " ") {
-		t.Errorf("%v remain of %v", after, before)
+		t.Errorf("receivers %v remain of %v, want the oldest ones deleted", after, before)
 	}
-	third := s.run(connect.Apply, "unsaved")
+	third := fixture.run(connect.Apply, "unsaved")
 	if len(third.Targets[0].Actions) != 0 || third.Run.Outcome != Applied {
-		t.Errorf("a third run: %s\n%s", third.Run.Outcome, formatActions(third.Targets[0]))
+		t.Errorf("third run: outcome %s, want applied without actions:\n%s", third.Run.Outcome, formatActions(third.Targets[0]))
 	}
 }
 
 func TestApplyArchivesBeforeDeleting(t *testing.T) {
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
-			s := newJournalFixture(t, 48)
-			s.runCommands(changeReceiver, recordImages)
-			s.advanceHours(12)
-			s.run(connect.Plan, policy)
-			before := s.receivers()
-			rec := s.run(connect.Apply, policy)
+			fixture := newJournalFixture(t, 48)
+			fixture.runCommands(changeReceiver, recordImages)
+			fixture.advanceHours(12)
+			fixture.run(connect.Plan, policy)
+			before := fixture.receivers()
+			rec := fixture.run(connect.Apply, policy)
 			target := rec.Targets[0]
 			if rec.Run.Outcome != Applied {
 				t.Fatalf("outcome %s, %s, %v\n%s", rec.Run.Outcome, target.Error, target.Findings, formatActions(target))
 			}
 			saved := map[string]bool{}
-			for c, err := range s.store.List(t.Context(), "ORDERS") {
-				s.must(err)
+			for c, err := range fixture.store.List(t.Context(), "ORDERS") {
+				fixture.must(err)
 				saved[c.Segment.Name] = c.Verified
 			}
 			for i, name := range before[:target.ReadBack.Deleted] {
 				if !saved[name] {
-					t.Errorf("%d: %s was deleted and is not in the store", i, name)
+					t.Errorf("receiver %d, %s, was deleted but has no verified copy", i, name)
 				}
 			}
-			if target.ReadBack.Deleted == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
-				t.Errorf("%d before, %d after: %+v", len(before), len(s.receivers()), target.ReadBack)
+			if target.ReadBack.Deleted == 0 || len(fixture.receivers()) != len(before)-target.ReadBack.Deleted {
+				t.Errorf("%d before, %d after: %+v", len(before), len(fixture.receivers()), target.ReadBack)
 			}
 			t.Logf("%s: %+v", policy, *target.ReadBack)
 		})
@@ -103,13 +108,13 @@ func (customOnlyPlugin) Perform(context.Context, plugins.Action, mq.Querier, fun
 // The first run on a target is a dry run. The second must apply even if the plugin never
 // reads the log, because the agent observes the target itself.
 func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
-	s := newJournalFixture(t, 2)
-	s.plugin = customOnlyPlugin{}
-	first := s.run(connect.Apply, "unsaved").Targets[0]
+	fixture := newJournalFixture(t, 2)
+	fixture.plugin = customOnlyPlugin{}
+	first := fixture.run(connect.Apply, "unsaved").Targets[0]
 	if !hasFinding(first, finding.FirstRun) || first.Observed == "" {
 		t.Fatalf("the first run, observed at %q: %v", first.Observed, first.Findings)
 	}
-	second := s.run(connect.Apply, "unsaved").Targets[0]
+	second := fixture.run(connect.Apply, "unsaved").Targets[0]
 	if len(second.Actions) != 1 || second.Actions[0].Outcome != "done" || second.Actions[0].Evidence != "did it" {
 		t.Errorf("the second run: %v\n%s", second.Findings, formatActions(second))
 	}
@@ -118,19 +123,19 @@ func TestApplyWithPluginThatIgnoresLog(t *testing.T) {
 // A plugin can ask to plan again after its actions have run. In this second round it
 // receives the results of the first, and its action IDs get the prefix "2:". A dry run
 // has only one round.
-func TestRounds(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.advanceHours(20)
+func TestPluginCanRequestSecondRound(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	fixture.advanceHours(20)
 	plugin := newCommandPlugin(recordImages)
 	plugin.replan = true
-	s.plugin = plugin
-	s.run(connect.Plan, "unsaved")
+	fixture.plugin = plugin
+	fixture.run(connect.Plan, "unsaved")
 	if len(*plugin.requests) != 1 {
-		t.Fatalf("a dry run plans %d times", len(*plugin.requests))
+		t.Fatalf("the dry run planned %d times, want 1", len(*plugin.requests))
 	}
-	before := s.receivers()
+	before := fixture.receivers()
 	*plugin.requests = nil
-	rec := s.run(connect.Apply, "unsaved")
+	rec := fixture.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
 	if rec.Run.Outcome != Applied || len(*plugin.requests) != 2 {
 		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
@@ -150,26 +155,27 @@ func TestRounds(t *testing.T) {
 			secondRoundDeletes++
 		}
 	}
-	if secondRoundDeletes == 0 || len(s.receivers()) != len(before)-target.ReadBack.Deleted {
+	if secondRoundDeletes == 0 || len(fixture.receivers()) != len(before)-target.ReadBack.Deleted {
 		t.Errorf("the second round deleted nothing:\n%s", formatActions(target))
 	}
 }
 
+// A delete limit applies to the deletes of all rounds of a run together.
 func TestLimitsSpanRounds(t *testing.T) {
 	for _, limit := range []string{"max_deletes = 3", "max_percent = 70"} {
 		t.Run(limit, func(t *testing.T) {
-			s := newDeletableFixture(t)
-			s.advanceHours(40)
-			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
+			fixture := newDeletableFixture(t)
+			fixture.advanceHours(40)
+			fixture.policyText = strings.Replace(fixture.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      %s\n    }", limit), 1)
 			plugin := newCommandPlugin(recordImages)
 			plugin.replan = true
-			s.plugin = plugin
-			before := len(s.receivers())
-			rec := s.run(connect.Apply, "unsaved")
+			fixture.plugin = plugin
+			before := len(fixture.receivers())
+			rec := fixture.run(connect.Apply, "unsaved")
 			deleted := rec.Targets[0].ReadBack.Deleted
 			maxDeleted := map[string]int{"max_deletes = 3": 3, "max_percent = 70": before * 70 / 100}[limit]
 			if deleted == 0 || deleted > maxDeleted {
-				t.Errorf("%d of %d deleted, at most %d: %s", deleted, before, maxDeleted, actionOutcomes(rec))
+				t.Errorf("%d of %d receivers deleted, want between 1 and %d; outcomes %s", deleted, before, maxDeleted, actionOutcomes(rec))
 			}
 		})
 	}
@@ -186,12 +192,12 @@ func (p alwaysReplanPlugin) Plan(ctx context.Context, request plugins.Request, q
 }
 
 func TestRoundsAreLimited(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	plugin := alwaysReplanPlugin{newCommandPlugin(recordImages)}
-	s.plugin = plugin
-	rec := s.run(connect.Apply, "unsaved")
+	fixture.plugin = plugin
+	rec := fixture.run(connect.Apply, "unsaved")
 	if got := len(*plugin.requests); got != maxRounds || rec.Run.Outcome != Applied {
-		t.Errorf("%d plans, %s", got, rec.Run.Outcome)
+		t.Errorf("%d plans and outcome %s, want maxRounds plans and applied", got, rec.Run.Outcome)
 	}
 	var ids []string
 	for _, a := range rec.Targets[0].Actions {
@@ -200,44 +206,45 @@ func TestRoundsAreLimited(t *testing.T) {
 		}
 	}
 	if got := strings.Join(ids, ", "); got != "once more done, 2:once more done, 3:once more done" {
-		t.Error(got)
+		t.Errorf("alerts: %s; want one done in each of three rounds", got)
 	}
 	for i, request := range *plugin.requests {
 		if request.Round != i+1 {
-			t.Errorf("plan %d is of round %d", i+1, request.Round)
+			t.Errorf("request %d has Round = %d", i+1, request.Round)
 		}
 	}
 }
 
-// max_percent applies to the whole run, relative to the segments at its start, even if
-// each round alone is within it.
+// max_percent applies to the whole run, and is relative to the number of segments at its
+// start. The limit takes effect even if each round alone stays within it.
 func TestPercentLimitSpansRounds(t *testing.T) {
 	// applyWithLimit applies with max_percent set, unless limit is 0. It returns the
 	// number of receivers at the start, deleted in the first round, and deleted in total.
 	applyWithLimit := func(limit int) (initial, firstRound, total int) {
-		s := newJournalFixture(t, 30)
-		s.runCommands(changeReceiver, recordImages) // the first round deletes the receivers that exist now
+		fixture := newJournalFixture(t, 30)
+		fixture.runCommands(changeReceiver, recordImages) // the first round deletes the receivers that exist now
 		for range 12 {
-			s.runCommands(changeReceiver) // the second round deletes these, after the plugin has recorded new images
+			fixture.runCommands(changeReceiver) // the second round deletes these, after the plugin has recorded new images
 		}
-		s.run(connect.Plan, "unsaved")
+		fixture.run(connect.Plan, "unsaved")
 		if limit > 0 {
-			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      max_percent = %d\n    }", limit), 1)
+			fixture.policyText = strings.Replace(fixture.policyText, `unsaved  = "delete"`, fmt.Sprintf("unsaved  = \"delete\"\n    limits {\n      max_percent = %d\n    }", limit), 1)
 		}
 		plugin := newCommandPlugin(recordImages)
 		plugin.replan = true
-		s.plugin = plugin
-		initial = len(s.receivers())
-		rec := s.run(connect.Apply, "unsaved")
+		fixture.plugin = plugin
+		initial = len(fixture.receivers())
+		rec := fixture.run(connect.Apply, "unsaved")
 		for _, a := range rec.Targets[0].Actions {
 			if a.Kind == string(plugins.KindDelete) && a.Outcome == string(plugins.Done) && !strings.HasPrefix(a.ID, "2:") {
 				firstRound++
 			}
 		}
-		return initial, firstRound, initial - len(s.receivers())
+		return initial, firstRound, initial - len(fixture.receivers())
 	}
 	initial, firstRound, total := applyWithLimit(0)
 	afterFirstRound := initial - firstRound
+	// Choose a limit slightly above the percentage that either round deletes on its own.
 	limit := max(firstRound*100/initial, (total-firstRound)*100/afterFirstRound) + 2
 	if limit*initial >= total*100 {
 		t.Fatalf("of %d receivers, %d and then %d of %d were deleted: no limit separates one round from the whole run", initial, firstRound, total-firstRound, afterFirstRound)
@@ -261,12 +268,29 @@ func TestSkipAllLogsOnce(t *testing.T) {
 		}
 		a.skipAll(actions, "why")
 		if got := out.String(); strings.Count(got, "\n") != min(n, 1) || !strings.Contains(got, want) {
-			t.Errorf("%d: got %s", n, got)
+			t.Errorf("skipping %d actions logged: %s", n, got)
 		}
 		for _, action := range a.record.Actions {
 			if action.Outcome != string(plugins.Skipped) || action.Evidence != "why" {
-				t.Errorf("action %+v", action)
+				t.Errorf("action %+v, want it skipped with the given reason", action)
 			}
 		}
+	}
+}
+
+// A configuration change after planning stops the run before it deletes.
+func TestConfigChangedDuringRun(t *testing.T) {
+	fixture := newDeletableFixture(t)
+	before := len(fixture.receivers())
+	opts := fixture.options(connect.Apply, "unsaved")
+	checks := 0
+	opts.ConfigChanged = func() bool {
+		checks++
+		return checks > 1 // the first check, right after planning, still passes
+	}
+	rec, err := Run(t.Context(), opts)
+	fixture.must(err)
+	if after := len(fixture.receivers()); !hasFinding(rec.Targets[0], finding.ConfigChanged) || after != before {
+		t.Errorf("%d of %d receivers left; findings: %v", after, before, rec.Targets[0].Findings)
 	}
 }

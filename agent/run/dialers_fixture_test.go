@@ -10,15 +10,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// faultyDialer injects faults into queries and deletes.
+// This file holds three wrappers for a connect.Dialer, which opens the readers and
+// writers of a target. faultyDialer injects faults, spyDialer records what a run changes,
+// and hookDialer calls the test around each change. Tests install a wrapper with
+// journalFixture.wrapDialer.
+
+// faultyDialer injects faults into queries and deletes. Each of its functions is
+// optional.
 type faultyDialer struct {
 	connect.Dialer
 	beforeQuery  func(n int, q mq.Query) error // called before the nth query; an error fails it
 	editResponse func(q mq.Query, response mq.Response) mq.Response
-	// replaces the nth delete; next performs it
+	// remove replaces the nth delete, counted from 1. Calling next really performs the
+	// delete.
 	remove func(n int, next func() (mq.Response, plugins.State, error)) (mq.Response, plugins.State, error)
 
-	queries, removed *int
+	queries, removed *int // the number of queries and of deletes so far
 }
 
 func newFaultyDialer(d connect.Dialer) *faultyDialer {
@@ -79,11 +86,11 @@ type spyDialer struct {
 	connect.Dialer
 	opened func()                                                         // called before a writer is returned
 	remove func(ctx context.Context, id recovery.SegmentID, unsaved bool) // called before each delete
-	// wraps each sync of the deletes; next performs it
+	// sync replaces each sync of the deletes. Calling next really performs the sync.
 	sync func(next func() error) error
 
 	sent  []string             // commands, in order
-	saved []recovery.SegmentID // segments that were read
+	saved []recovery.SegmentID // segments that were read in order to archive them
 }
 
 // spyOnWriter makes the fixture's later runs use a spyDialer, and returns it.
@@ -151,27 +158,29 @@ const (
 	opSync    = "force"
 )
 
-// hookDialer calls the test before and after each change to the target.
+// hookDialer calls the test's functions around the writer operations. The argument op is
+// one of the op constants; id is zero for opOpen and opSync. The function after is not
+// called for opOpen and opSave.
 type hookDialer struct {
 	connect.Dialer
-	before func(op string, id recovery.SegmentID)
-	after  func(op string, id recovery.SegmentID, done bool)
-	read   func(io.Reader) io.Reader // wraps the content of a restore
+	before       func(op string, id recovery.SegmentID)
+	after        func(op string, id recovery.SegmentID, done bool)
+	wrapRestored func(io.Reader) io.Reader // wraps the content of each restored segment
 }
 
 func (h *hookDialer) Writer(ctx context.Context) (connect.Writer, error) {
-	h.begin(opOpen, recovery.SegmentID{})
+	h.callBefore(opOpen, recovery.SegmentID{})
 	w, err := h.Dialer.Writer(ctx)
 	return hookedWriter{w, h}, err
 }
 
-func (h *hookDialer) begin(op string, id recovery.SegmentID) {
+func (h *hookDialer) callBefore(op string, id recovery.SegmentID) {
 	if h.before != nil {
 		h.before(op, id)
 	}
 }
 
-func (h *hookDialer) end(op string, id recovery.SegmentID, done bool) {
+func (h *hookDialer) callAfter(op string, id recovery.SegmentID, done bool) {
 	if h.after != nil {
 		h.after(op, id, done)
 	}
@@ -183,37 +192,37 @@ type hookedWriter struct {
 }
 
 func (w hookedWriter) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
-	w.hook.begin(opRemove, r.Segment)
+	w.hook.callBefore(opRemove, r.Segment)
 	response, state, err := w.Writer.Remove(ctx, r)
-	w.hook.end(opRemove, r.Segment, state == plugins.Done)
+	w.hook.callAfter(opRemove, r.Segment, state == plugins.Done)
 	return response, state, err
 }
 
 func (w hookedWriter) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
-	w.hook.begin(opMark, id)
+	w.hook.callBefore(opMark, id)
 	response, state, err := w.Writer.MarkArchived(ctx, id)
-	w.hook.end(opMark, id, state == plugins.Done)
+	w.hook.callAfter(opMark, id, state == plugins.Done)
 	return response, state, err
 }
 
 func (w hookedWriter) Save(ctx context.Context, id recovery.SegmentID, s connect.Store) (connect.Content, error) {
-	w.hook.begin(opSave, id)
+	w.hook.callBefore(opSave, id)
 	return w.Writer.Save(ctx, id, s)
 }
 
 func (w hookedWriter) Restore(ctx context.Context, c recovery.Copy, s connect.Store, content io.Reader) (mq.Response, error) {
-	w.hook.begin(opRestore, c.Segment)
-	if w.hook.read != nil {
-		content = w.hook.read(content)
+	w.hook.callBefore(opRestore, c.Segment)
+	if w.hook.wrapRestored != nil {
+		content = w.hook.wrapRestored(content)
 	}
 	response, err := w.Writer.Restore(ctx, c, s, content)
-	w.hook.end(opRestore, c.Segment, err == nil)
+	w.hook.callAfter(opRestore, c.Segment, err == nil)
 	return response, err
 }
 
 func (w hookedWriter) Sync(ctx context.Context) error {
-	w.hook.begin(opSync, recovery.SegmentID{})
+	w.hook.callBefore(opSync, recovery.SegmentID{})
 	err := w.Writer.Sync(ctx)
-	w.hook.end(opSync, recovery.SegmentID{}, err == nil)
+	w.hook.callAfter(opSync, recovery.SegmentID{}, err == nil)
 	return err
 }

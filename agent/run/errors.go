@@ -16,8 +16,8 @@ import (
 // ErrNoTarget means that no task of the policies matches any target.
 var ErrNoTarget = errors.New("no task of the policies matches a target")
 
-// noTargetError lists the targets that no task matches. A group is listed with its
-// members, because tasks match the group and never a member.
+// noTargetError wraps ErrNoTarget with the names of the targets. A queue-sharing group is
+// listed with its members, because tasks match the group and never a member.
 func noTargetError(targets []mq.Target) error {
 	if len(targets) == 0 {
 		return ErrNoTarget
@@ -66,7 +66,8 @@ func (e *TooManyTimeoutsError) Error() string {
 	return fmt.Sprintf("skipped on this target after %d timeouts in this run", e.Count)
 }
 
-// StopError reports why a run stopped on a target.
+// StopError reports why a run stopped on a target before all actions were performed. It
+// is recorded as a finding with the given code, not as a failure of the task.
 type StopError struct {
 	Code finding.Code
 	Why  string
@@ -78,7 +79,7 @@ func stopErrorf(code finding.Code, format string, args ...any) *StopError {
 	return &StopError{code, fmt.Sprintf(format, args...)}
 }
 
-// The values of record.Target.Failure.
+// These are the values of record.Target.Failure, which classifies the error of a task.
 const (
 	FailedPlugin     = "plugin"
 	FailedConnection = "connection"
@@ -87,6 +88,7 @@ const (
 	FailedOther      = "other"
 )
 
+// failureKind returns the Failed constant that classifies an error.
 func failureKind(err error) string {
 	switch {
 	case errors.As(err, new(*PluginError)):

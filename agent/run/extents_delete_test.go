@@ -19,59 +19,65 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// With LogManagement=Manual, exactly the extents older than both recovery points are
-// deleted, oldest first.
+// This file tests which files are deleted from the log directory on Multiplatforms. See
+// extents_fixture_test.go for the fixture, the policies that the tests run by name, and
+// the notation of forExtents.
+
+// With LogManagement=Manual in qm.ini, exactly the extents older than both recovery
+// points are deleted, oldest first. A second run finds nothing to do.
 func TestDeleteExtents(t *testing.T) {
 	tests := []struct {
 		name    string
 		manager fakemq.Manager
-		from    int // the range to be deleted
+		from    int // from and to are the first and the last extent that must be deleted
 		to      int
 	}{
-		{"restart older than media", managerWithOlderRestartPoint(), 100, 111},
-		{"media older than restart", managerWithOlderMediaPoint(), 100, 107},
+		{"restart point is older than the media point", managerWithOlderRestartPoint(), 100, 111},
+		{"media point is older than the restart point", managerWithOlderMediaPoint(), 100, 107},
 		{"extent numbers wrap around", fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998}, 9999995, 9999997},
-		{"MQ version without severity suffixes", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, IsOldVersion: true}, 1, 3},
+		{"old MQ version has message IDs without a severity suffix", fakemq.Manager{Name: "QM1", First: 1, Current: 9, Restart: 9, Media: 4, IsOldVersion: true}, 1, 3},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newExtentFixture(t, test.manager)
-			retained := s.extentChecksums(test.to+1, test.manager.Current)
-			var unlinked []string
-			s.hook.after = func(op string, id recovery.SegmentID, done bool) {
+			fixture := newExtentFixture(t, test.manager)
+			retained := fixture.extentChecksums(test.to+1, test.manager.Current)
+			var deleted []string
+			fixture.hook.after = func(op string, id recovery.SegmentID, done bool) {
 				if op == opRemove && done {
-					unlinked = append(unlinked, id.Name)
+					deleted = append(deleted, id.Name)
 				}
 			}
-			target := s.apply("conservative")
-			s.checkActions(target, forExtents(test.from, test.to, "delete N done"))
+			target := fixture.apply("conservative")
+			fixture.checkActions(target, forExtents(test.from, test.to, "delete N done"))
 			var want []string
 			for n := test.from; n <= test.to; n++ {
 				want = append(want, mq.ExtentName(n))
 			}
-			if !slices.Equal(unlinked, want) {
-				t.Errorf("unlinked %v, want %v", unlinked, want)
+			if !slices.Equal(deleted, want) {
+				t.Errorf("deleted %v, want %v", deleted, want)
 			}
-			if remaining := s.extentChecksums(test.from, test.manager.Current); !maps.Equal(remaining, retained) {
+			if remaining := fixture.extentChecksums(test.from, test.manager.Current); !maps.Equal(remaining, retained) {
 				t.Errorf("%d extents are unchanged, want %d", len(remaining), len(retained))
 			}
 			readBack := target.ReadBack
 			if readBack == nil || readBack.Deleted != len(want) || readBack.BytesFreed != int64(len(want))*8192 || readBack.Outlook.Restart.Ready != recovery.Immediate.String() || readBack.Outlook.MediaRecovery.Ready != recovery.Immediate.String() {
-				t.Errorf("read back: %+v", readBack)
+				t.Errorf("read-back %+v, want all deletes counted and both recoveries possible at once", readBack)
 			}
-			if open := s.countOpenIntents(); open != 0 {
+			if open := fixture.countOpenIntents(); open != 0 {
 				t.Errorf("%d open intents", open)
 			}
-			if _, err := s.ledger.Verify(t.Context()); err != nil {
+			if _, err := fixture.ledger.Verify(t.Context()); err != nil {
 				t.Error(err)
 			}
-			secondRun := s.apply("conservative")
-			s.checkActions(secondRun, "")
+			secondRun := fixture.apply("conservative")
+			fixture.checkActions(secondRun, "")
 		})
 	}
 }
 
+// ledgerHead verifies the ledger and returns the head of its hash chain, which changes
+// with every write.
 func (s *extentFixture) ledgerHead() ledger.Head {
 	s.t.Helper()
 	head, err := s.ledger.Verify(s.t.Context())
@@ -79,24 +85,25 @@ func (s *extentFixture) ledgerHead() ledger.Head {
 	return head
 }
 
-// Control files, unrelated files and preformatted extents are never deleted.
+// Control files, unrelated files and preformatted extents (empty extents that the queue
+// manager creates in advance) are never deleted.
 func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	others := map[string]string{
 		"amqhlctl.lfh": "LFH", "nativeha.ini": "NativeHALocalInstance:", "S0000099.LOG.gz": "zip", "s0000098.log": "small", "S0000097.TXT": "text",
 		"S00000096.LOG": "eight digits", "X0000101.LOG": "x", ".hidden": "h", "with blank.LOG": "b", "R0000101.LOG.bak": "r",
 	}
 	for name, body := range others {
-		s.must(os.WriteFile(filepath.Join(s.logDir, name), []byte(body), 0o600))
+		fixture.must(os.WriteFile(filepath.Join(fixture.logDir, name), []byte(body), 0o600))
 	}
-	s.must(os.Mkdir(filepath.Join(s.logDir, "S0000095.LOG"), 0o750))
+	fixture.must(os.Mkdir(filepath.Join(fixture.logDir, "S0000095.LOG"), 0o750))
 	for _, number := range []int{131, 132} { // preformatted
-		s.must(os.WriteFile(s.extentPath(number), make([]byte, 8192), 0o600))
+		fixture.must(os.WriteFile(fixture.extentPath(number), make([]byte, 8192), 0o600))
 	}
-	before := s.fileNames()
-	s.checkActions(s.apply("conservative"), forExtents(100, 111, "delete N done"))
-	after := s.fileNames()
+	before := fixture.fileNames()
+	fixture.checkActions(fixture.apply("conservative"), forExtents(100, 111, "delete N done"))
+	after := fixture.fileNames()
 	for _, name := range before {
 		_, number, err := mq.ParseExtent(name)
 		wantDeleted := err == nil && name == mq.ExtentName(number) && number >= 100 && number < 112
@@ -105,30 +112,30 @@ func TestOtherFilesInLogDirectoryAreKept(t *testing.T) {
 		}
 	}
 	for name, body := range others {
-		if got, err := os.ReadFile(filepath.Join(s.logDir, name)); err != nil || string(got) != body {
+		if got, err := os.ReadFile(filepath.Join(fixture.logDir, name)); err != nil || string(got) != body {
 			t.Errorf("%s: got %q, error %v", name, got, err)
 		}
 	}
 }
 
-// An extent with a different owner is retained, and so are all newer ones.
+// An extent whose file has an unexpected owner is retained, and so are all newer extents.
 func TestExtentWithOtherOwnerIsRetained(t *testing.T) {
-	s := newExtentFixture(t, managerWithOlderRestartPoint())
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		w := newFaultyDialer(d)
-		w.editResponse = func(q mq.Query, a mq.Response) mq.Response {
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		faulty := newFaultyDialer(d)
+		faulty.editResponse = func(q mq.Query, response mq.Response) mq.Response {
 			if q.Language == mq.LogDir {
-				a.Body = []byte(changeOwner(string(a.Body), mq.ExtentName(105), "intruder"))
+				response.Body = []byte(changeOwner(string(response.Body), mq.ExtentName(105), "intruder"))
 			}
-			return a
+			return response
 		}
-		return w
+		return faulty
 	}
-	target := s.apply("conservative")
-	s.checkActions(target, forExtents(100, 104, "delete N done"))
-	s.checkExtents(105, 130)
+	target := fixture.apply("conservative")
+	fixture.checkActions(target, forExtents(100, 104, "delete N done"))
+	fixture.checkExtents(105, 130)
 	if !hasFinding(target, finding.ForeignFiles) {
-		t.Errorf("findings %v", target.Findings)
+		t.Errorf("findings %v, want ForeignFiles", target.Findings)
 	}
 }
 
@@ -160,27 +167,27 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 		policies []string
 		code     finding.Code
 	}{
-		{"automatic", managerWith(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.QueueManagerRemoves},
-		{"replicated", managerWith(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.QueueManagerRemoves},
-		{"replicated with manual management", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
-		{"archive without a store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
-		{"circular", managerWith(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
-		{"aggressive", managerWithOlderMediaPoint(), []string{"aggressive"}, finding.ReportOnly},
+		{"LogManagement is Automatic", managerWith(func(m *fakemq.Manager) { m.Management = "Automatic" }), []string{"conservative", "saved", "fast-startup", "aggressive"}, finding.QueueManagerRemoves},
+		{"log is replicated", managerWith(func(m *fakemq.Manager) { m.LogType, m.Management = "REPLICATED", "Automatic" }), []string{"conservative", "fast-startup"}, finding.QueueManagerRemoves},
+		{"log is replicated and LogManagement is Manual", managerWith(func(m *fakemq.Manager) { m.LogType = "REPLICATED" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"LogManagement is Archive and the task has no store", managerWith(func(m *fakemq.Manager) { m.Management = "Archive" }), []string{"conservative"}, finding.QueueManagerRemoves},
+		{"log is circular", managerWith(func(m *fakemq.Manager) { m.LogType = "CIRCULAR" }), []string{"conservative", "fast-startup", "aggressive"}, finding.CircularLog},
+		{"aggressive strategy only reports on this platform", managerWithOlderMediaPoint(), []string{"aggressive"}, finding.ReportOnly},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			s := newExtentFixture(t, test.manager)
-			before := hashTree(t, s.host.Root)
-			s.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("%s %s", op, id) }
+			fixture := newExtentFixture(t, test.manager)
+			before := hashTree(t, fixture.host.Root)
+			fixture.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("unexpected writer operation: %s %s", op, id) }
 			for _, policy := range test.policies {
-				target := s.apply(policy)
-				s.checkActions(target, "")
+				target := fixture.apply(policy)
+				fixture.checkActions(target, "")
 				if !hasFinding(target, test.code) || target.Totals.Delete != 0 {
 					t.Errorf("%s: findings %v, totals %+v", policy, target.Findings, target.Totals)
 				}
 			}
-			if hashTree(t, s.host.Root) != before {
+			if hashTree(t, fixture.host.Root) != before {
 				t.Error("the queue manager's files have changed")
 			}
 		})
@@ -191,35 +198,80 @@ func TestExtentsNotDeletedInOtherLogModes(t *testing.T) {
 // change the ledger either.
 func TestExtentsDryRun(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentFixture(t, managerWithOlderMediaPoint())
-	s.run(connect.Plan, "conservative") // creates the ledger
-	storeParent := filepath.Dir(s.storeDir)
-	before, ledgerBefore := hashTree(t, s.host.Root), s.ledgerHead()
-	s.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("%s %s", op, id) }
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	fixture.run(connect.Plan, "conservative") // creates the ledger
+	storeParent := filepath.Dir(fixture.storeDir)
+	before, ledgerBefore := hashTree(t, fixture.host.Root), fixture.ledgerHead()
+	fixture.hook.before = func(op string, id recovery.SegmentID) { t.Errorf("unexpected writer operation: %s %s", op, id) }
 	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
-		if _, err := Plan(t.Context(), s.options(connect.Plan, policy)); err != nil {
+		if _, err := Plan(t.Context(), fixture.options(connect.Plan, policy)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if head := s.ledgerHead(); head != ledgerBefore {
+	if head := fixture.ledgerHead(); head != ledgerBefore {
 		t.Errorf("the ledger has changed: %v", head)
 	}
 	for _, policy := range []string{"conservative", "saved", "fast-startup", "aggressive"} {
-		s.run(connect.Plan, policy)
+		fixture.run(connect.Plan, policy)
 	}
-	if _, err := restore.Run(t.Context(), restore.Options{Env: s.options(connect.Plan, "saved").Env(), Target: s.target, Needed: true}); err != nil {
+	if _, err := restore.Run(t.Context(), restore.Options{Env: fixture.options(connect.Plan, "saved").Env(), Target: fixture.target, Needed: true}); err != nil {
 		t.Error(err)
 	}
-	if _, err := prune.Run(t.Context(), prune.Options{Env: s.options(connect.Plan, "saved").Env(), Target: s.target}); err != nil {
+	if _, err := prune.Run(t.Context(), prune.Options{Env: fixture.options(connect.Plan, "saved").Env(), Target: fixture.target}); err != nil {
 		t.Error(err)
 	}
-	if hashTree(t, s.host.Root) != before {
+	if hashTree(t, fixture.host.Root) != before {
 		t.Error("a dry run has changed the extents")
 	}
 	if entries, err := os.ReadDir(storeParent); err != nil || len(entries) != 0 {
-		t.Errorf("a dry run has made %v, %v", entries, err)
+		t.Errorf("a dry run created %v in the store's parent directory (error %v)", entries, err)
 	}
-	if _, err := s.options(connect.Plan, "saved").Gate.Writer(t.Context(), s.target, drivers.For(s.target)); err == nil {
+	if _, err := fixture.options(connect.Plan, "saved").Gate.Writer(t.Context(), fixture.target, drivers.For(fixture.target)); err == nil {
 		t.Error("a dry run obtained a writer")
 	}
+}
+
+// An extent is deleted only after its copy is verified and has a complete manifest.
+func TestExtentsArchivedBeforeDeletion(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	contents := fixture.extentChecksums(100, 130)
+	fixture.hook.before = func(op string, id recovery.SegmentID) {
+		if op != opRemove {
+			return
+		}
+		_, number, err := mq.ParseExtent(id.Name)
+		if m := fixture.manifestsByName()[id.Name]; err != nil || m.SHA256 != contents[number] {
+			t.Errorf("%s is deleted before its copy is complete: %+v", id, m)
+		}
+	}
+	target := fixture.apply("saved")
+	fixture.checkActions(target, forExtents(100, 111, "archive N done", "delete N done"))
+	fixture.checkExtents(112, 130)
+	manifests := fixture.manifestsByName()
+	if len(manifests) != 12 {
+		t.Errorf("%d copies, want 12", len(manifests))
+	}
+	for name, m := range manifests {
+		if !strings.Contains(m.Incarnation, "qmid=QM1_2026-05-01_08.00.00") || m.Bytes != 8192 || m.Mode == "" || m.Owner == "" ||
+			m.Origin != filepath.Join(fixture.logDir, name) || m.First != strings.TrimLeft(name[1:8], "0") || len(m.RecoveryPoints) != 2 || m.Run == "" {
+			t.Errorf("manifest %+v has missing or wrong fields", m)
+		}
+	}
+}
+
+// A hold on an extent retains that extent and all newer ones. A hold without an extent
+// retains the whole log.
+func TestHoldsRetainExtents(t *testing.T) {
+	skipProcessesIfShort(t)
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture.run(connect.Plan, "conservative")
+	extentHold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Segment: mq.ExtentName(104), Reason: "a support case", By: "ann"})
+	fixture.must(err)
+	fixture.checkActions(fixture.apply("conservative"), forExtents(100, 103, "delete N done"))
+	wholeLogHold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a migration", By: "ann"})
+	fixture.must(err)
+	fixture.must(fixture.ledger.LiftHold(t.Context(), extentHold.ID, "ann"))
+	fixture.checkActions(fixture.apply("conservative"), "")
+	fixture.must(fixture.ledger.LiftHold(t.Context(), wholeLogHold.ID, "ann"))
+	fixture.checkActions(fixture.apply("conservative"), forExtents(104, 111, "delete N done"))
 }

@@ -80,13 +80,14 @@ policy "aggressive" {
 `
 
 // extentFixture is the test fixture for MQ on Multiplatforms: a fake host with one queue
-// manager, a store and a ledger, all using real files.
+// manager, a store and a ledger, all using real files. It embeds journalFixture only for
+// the fields and helpers that all platforms share.
 type extentFixture struct {
 	*journalFixture
 	host     *fakemq.Host
 	logDir   string
 	stateDir string
-	hook     hookDialer
+	hook     hookDialer // lets a test intercept the writer's operations
 	// clockOffset is a time.Duration that is added to the agent's clock.
 	clockOffset atomic.Int64
 }
@@ -103,28 +104,30 @@ func managerWithOlderMediaPoint() fakemq.Manager {
 	return fakemq.Manager{Name: "QM1", First: 100, Current: 120, Restart: 115, Media: 108}
 }
 
+// newExtentFixture returns a fixture for the queue manager m. Its extents have 8192 bytes
+// unless m sets another size.
 func newExtentFixture(t *testing.T, m fakemq.Manager) *extentFixture {
 	t.Helper()
-	s := &extentFixture{journalFixture: &journalFixture{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
-	s.now = func() time.Time { return time.Now().Add(time.Duration(s.clockOffset.Load())) }
+	fixture := &extentFixture{journalFixture: &journalFixture{t: t, policyText: extentPolicies, target: mq.Target{Name: m.Name, Platform: mq.Multiplatforms}}}
+	fixture.now = func() time.Time { return time.Now().Add(time.Duration(fixture.clockOffset.Load())) }
 	var err error
-	s.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
-	s.must(err)
+	fixture.host, err = fakemq.New(filepath.Join(t.TempDir(), "with blanks"))
+	fixture.must(err)
 	if m.Bytes == 0 {
 		m.Bytes = 8192
 	}
-	m, err = s.host.Create(m)
-	s.must(err)
-	s.logDir = m.ActiveDir()
-	s.storeDir = filepath.Join(t.TempDir(), "vault")
-	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true})
-	s.must(err)
+	m, err = fixture.host.Create(m)
+	fixture.must(err)
+	fixture.logDir = m.ActiveDir()
+	fixture.storeDir = filepath.Join(t.TempDir(), "vault")
+	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: fixture.storeDir, SameFilesystem: true})
+	fixture.must(err)
 
-	s.stateDir = filepath.Join(t.TempDir(), "state")
-	s.openLedger()
-	t.Cleanup(func() { _ = s.ledger.Close() })
-	s.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
-	return s
+	fixture.stateDir = filepath.Join(t.TempDir(), "state")
+	fixture.openLedger()
+	t.Cleanup(func() { _ = fixture.ledger.Close() })
+	fixture.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
+	return fixture
 }
 
 func (s *extentFixture) openLedger() {
@@ -139,6 +142,7 @@ func (s *extentFixture) options(mode connect.Mode, policy string) Options {
 	s.t.Helper()
 	opts := s.journalFixture.options(mode, policy)
 	dialer := multi.Dial(local.New(local.Settings{Bin: s.host.Bin, DataRoot: s.host.Root, Timeout: time.Minute}))
+	// Starting the fake MQ commands as processes is slow, so only the nightly tests do it.
 	if !testrun.Nightly() {
 		dialer = multi.Dial(fakeCommands{s.host})
 	}
@@ -221,6 +225,7 @@ func (s *extentFixture) changeManager(f func(*fakemq.Manager)) {
 	s.must(s.host.Change(s.target.Name, f))
 }
 
+// manager returns the current state of the fake queue manager.
 func (s *extentFixture) manager() fakemq.Manager {
 	s.t.Helper()
 	m, err := s.host.Manager(s.target.Name)
@@ -361,30 +366,31 @@ func (s *extentFixture) storeCopy(snap snapshot.Snapshot, runID string, number i
 // extents before the restart point (100 to 114) already have copies in the store.
 func newArchivedExtentFixture(t *testing.T) *extentFixture {
 	t.Helper()
-	s := newExtentFixture(t, managerWithOlderMediaPoint())
-	runID := s.run(connect.Plan, "fast-startup").Run.ID
-	snap := s.takeSnapshot()
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	runID := fixture.run(connect.Plan, "fast-startup").Run.ID
+	snap := fixture.takeSnapshot()
 	for n := 100; n < 115; n++ {
-		body, err := os.ReadFile(s.extentPath(n))
-		s.must(err)
-		s.storeCopy(snap, runID, n, body)
+		body, err := os.ReadFile(fixture.extentPath(n))
+		fixture.must(err)
+		fixture.storeCopy(snap, runID, n, body)
 	}
-	return s
+	return fixture
 }
 
 // checkRetained checks that a run did not fully succeed, that its messages contain want,
-// and that the extents numbered from to 120 all still exist. It assumes
+// and that every extent from first to 120 still exists. It assumes
 // managerWithOlderMediaPoint, whose newest extent is 120.
-func (s *extentFixture) checkRetained(target record.Target, from int, want string) {
+func (s *extentFixture) checkRetained(target record.Target, first int, want string) {
 	s.t.Helper()
 	if !strings.Contains(allMessages(target), want) || applyOutcome(target) == Applied {
 		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
 	}
-	if got := s.extentChecksums(from, 120); len(got) != 120-from+1 {
-		s.t.Errorf("%d extents remain from %d onwards", len(got), from)
+	if got := s.extentChecksums(first, 120); len(got) != 120-first+1 {
+		s.t.Errorf("%d extents remain from %d onwards", len(got), first)
 	}
 }
 
+// editQMIni replaces text in the queue manager's configuration file, qm.ini.
 func (s *extentFixture) editQMIni(old, replacement string) {
 	s.t.Helper()
 	file := filepath.Join(s.manager().Data, "qm.ini")
@@ -399,13 +405,6 @@ func (s *extentFixture) editQMIni(old, replacement string) {
 // scratchDir returns a directory outside the log but on the same file system.
 func (s *extentFixture) scratchDir() string { return filepath.Dir(s.host.Root) }
 
-func (s *extentFixture) countOpenIntents() int {
-	s.t.Helper()
-	open, err := s.ledger.OpenIntents(s.t.Context(), s.target.Name)
-	s.must(err)
-	return len(open)
-}
-
 // copyChecksums verifies the copies and returns their checksums by name.
 func (s *extentFixture) copyChecksums() map[string]string {
 	s.t.Helper()
@@ -418,4 +417,52 @@ func (s *extentFixture) copyChecksums() map[string]string {
 		}
 	}
 	return all
+}
+
+// manifestsByName returns the store's manifests by extent name.
+func (s *extentFixture) manifestsByName() map[string]store.Manifest {
+	s.t.Helper()
+	all := map[string]store.Manifest{}
+	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
+		s.must(err)
+		if e.Problem != nil {
+			s.t.Errorf("copy of %s: %v", e.Manifest.Segment, e.Problem)
+		}
+		all[e.Manifest.Segment] = e.Manifest
+	}
+	return all
+}
+
+// manifestsOf returns the manifests of all copies of one extent.
+func (s *extentFixture) manifestsOf(number int) []store.Manifest {
+	s.t.Helper()
+	var results []store.Manifest
+	for e, err := range s.store.(store.Catalog).Entries(s.t.Context(), s.target.Name) {
+		if s.must(err); e.Manifest.Segment == mq.ExtentName(number) {
+			results = append(results, e.Manifest)
+		}
+	}
+	return results
+}
+
+// copyPath returns the path of an extent's copy in the store.
+func (s *extentFixture) copyPath(number int) string {
+	s.t.Helper()
+	files, err := filepath.Glob(filepath.Join(s.storeDir, "QM1.qm", "*"+mq.ExtentName(number)[:8]+"*"))
+	s.must(err)
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, ".json") })
+	if len(files) != 1 {
+		s.t.Fatalf("copies of %d: %v", number, files)
+	}
+	return files[0]
+}
+
+// corruptExtentCopy changes one bit near the start of an extent's copy.
+func (s *extentFixture) corruptExtentCopy(number int) {
+	s.t.Helper()
+	file := s.copyPath(number)
+	content, err := os.ReadFile(file)
+	s.must(err)
+	content[len(content)/6] ^= 0x40
+	s.must(os.WriteFile(file, content, 0o600))
 }

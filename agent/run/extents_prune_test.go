@@ -20,12 +20,19 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
+// This file tests pruning: deleting from the store the copies of extents that no recovery
+// needs any longer. See extents_fixture_test.go for the fixture, the policies that the
+// tests run by name, and the notation of forExtents.
+
+// prune deletes from the store the copies that are no longer needed, as "mqhk archive
+// prune" does.
 func (s *extentFixture) prune(mode connect.Mode) ([]store.PruneDecision, error) {
 	s.t.Helper()
 	return prune.Run(s.t.Context(), prune.Options{Env: s.options(mode, "saved").Env(), Target: s.target})
 }
 
-// formatDecisions formats prune decisions as "100 deleted, 101 kept".
+// formatDecisions formats prune decisions as "100 deleted, 101 kept", where the numbers
+// are extent numbers. A copy that a dry run would delete is shown as "eligible".
 func formatDecisions(decisions []store.PruneDecision) string {
 	var parts []string
 	for _, decision := range decisions {
@@ -55,119 +62,127 @@ func (s *extentFixture) addNote(kind ledger.NoteKind, number int) int64 {
 // been stored does not matter.
 func TestPruneKeepsRequiredRanges(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedExtentFixture(t) // 100 to 114 are in the store, MEDIALOG is 108
-	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	backup, replayed := s.addNote(ledger.DataBackup, 102), s.addNote(ledger.Replayed, 103)
-	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a support case", By: "ann"})
-	s.must(err)
+	fixture := newArchivedExtentFixture(t) // 100 to 114 are in the store; the media recovery point is 108
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	backup, replayed := fixture.addNote(ledger.DataBackup, 102), fixture.addNote(ledger.Replayed, 103)
+	hold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "QM1", Reason: "a support case", By: "ann"})
+	fixture.must(err)
 	steps := []struct {
 		name    string
 		prepare func()
 		want    string
 	}{
 		{"a hold keeps all copies", func() {}, forExtents(100, 114, "N kept")},
-		{"a data backup keeps its range", func() { s.must(s.ledger.LiftHold(t.Context(), hold.ID, "ann")) }, forExtents(100, 101, "N deleted") + ", " + forExtents(102, 114, "N kept")},
-		{"a backup queue manager keeps what it has not replayed", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", backup, "ann", "it is not kept any more")) }, forExtents(102, 103, "N deleted") + ", " + forExtents(104, 114, "N kept")},
-		{"the media recovery point keeps its range", func() { s.must(s.ledger.EndNote(t.Context(), "QM1", replayed, "ann", "")) }, forExtents(104, 107, "N deleted") + ", " + forExtents(108, 114, "N kept")},
+		{"a data backup keeps its range", func() { fixture.must(fixture.ledger.LiftHold(t.Context(), hold.ID, "ann")) }, forExtents(100, 101, "N deleted") + ", " + forExtents(102, 114, "N kept")},
+		{"a backup queue manager keeps what it has not replayed", func() {
+			fixture.must(fixture.ledger.EndNote(t.Context(), "QM1", backup, "ann", "it is not kept any more"))
+		}, forExtents(102, 103, "N deleted") + ", " + forExtents(104, 114, "N kept")},
+		{"the media recovery point keeps its range", func() { fixture.must(fixture.ledger.EndNote(t.Context(), "QM1", replayed, "ann", "")) }, forExtents(104, 107, "N deleted") + ", " + forExtents(108, 114, "N kept")},
 		{"nothing left to prune", func() {}, forExtents(108, 114, "N kept")},
 	}
 	for _, step := range steps {
 		step.prepare()
-		before := hashTree(t, s.storeDir)
-		dryRun, err := s.prune(connect.Plan)
-		s.must(err)
-		if hashTree(t, s.storeDir) != before {
+		before := hashTree(t, fixture.storeDir)
+		dryRun, err := fixture.prune(connect.Plan)
+		fixture.must(err)
+		if hashTree(t, fixture.storeDir) != before {
 			t.Errorf("%s: a dry run has changed the store", step.name)
 		}
-		decisions, err := s.prune(connect.Apply)
+		decisions, err := fixture.prune(connect.Apply)
 		if err != nil || formatDecisions(decisions) != step.want {
 			t.Errorf("%s: %s, %v\nwant %s", step.name, formatDecisions(decisions), err, step.want)
 		}
 		if got := formatDecisions(dryRun); got != strings.ReplaceAll(step.want, "deleted", "eligible") {
-			t.Errorf("%s: planned %s", step.name, got)
+			t.Errorf("%s: dry run decisions %s, want eligible where the apply deletes", step.name, got)
 		}
 	}
-	if results, err := s.restoreFor(connect.Apply, anyRecovery); err != nil || len(results) != 7 {
+	// The 7 remaining copies, 108 to 114, can be restored.
+	if results, err := fixture.restoreFor(connect.Apply, anyRecovery); err != nil || len(results) != 7 {
 		t.Errorf("restoring the required extents: %v, %v", results, err)
 	}
-	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: prune.Task})
+	runs, err := fixture.ledger.Runs(t.Context(), ledger.Filter{Task: prune.Task})
+	// The ledger records only the three steps that deleted copies.
 	if err != nil || len(runs) != 3 || runs[0].Outcome != Applied {
-		t.Errorf("recorded: %+v, %v", runs, err)
+		t.Errorf("prune runs in the ledger: %+v, error %v; want 3", runs, err)
 	}
 }
 
 // A prune that is interrupted while it queries the queue manager deletes nothing, and the
 // next one succeeds.
 func TestPruneInterrupted(t *testing.T) {
-	s := newArchivedExtentFixture(t)
-	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	fixture := newArchivedExtentFixture(t)
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
 	ctx, cancel := context.WithCancel(t.Context())
-	opts := prune.Options{Env: s.options(connect.Apply, "saved").Env(), Target: s.target}
+	opts := prune.Options{Env: fixture.options(connect.Apply, "saved").Env(), Target: fixture.target}
 	queries := 0
-	dialer := newFaultyDialer(s.hook.Dialer)
+	dialer := newFaultyDialer(fixture.hook.Dialer)
 	dialer.beforeQuery = func(n int, _ mq.Query) error {
 		if queries = n; n == 5 {
 			cancel()
 		}
 		return nil
 	}
-	s.hook.Dialer = dialer
-	if decisions, err := prune.Run(ctx, opts); !errors.Is(err, context.Canceled) || len(s.copyChecksums()) != 15 {
-		t.Errorf("%s, %v, after %d queries", formatDecisions(decisions), err, queries)
+	fixture.hook.Dialer = dialer
+	// All 15 copies, 100 to 114, must remain.
+	if decisions, err := prune.Run(ctx, opts); !errors.Is(err, context.Canceled) || len(fixture.copyChecksums()) != 15 {
+		t.Errorf("decisions %s, error %v after %d queries; want context.Canceled and all copies kept", formatDecisions(decisions), err, queries)
 	}
-	s.clockOffset.Add(int64(operation.DefaultLeaseDuration))
-	decisions, err := s.prune(connect.Apply)
+	fixture.clockOffset.Add(int64(operation.DefaultLeaseDuration))
+	decisions, err := fixture.prune(connect.Apply)
 	if err != nil || formatDecisions(decisions) != forExtents(100, 107, "N deleted")+", "+forExtents(108, 114, "N kept") {
 		t.Errorf("decisions %s, error %v", formatDecisions(decisions), err)
 	}
 }
 
+// A prune fails and deletes nothing if the queue manager's recovery points cannot be read
+// or cannot be trusted.
 func TestPruneRefusedWithoutRecoveryPoints(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newArchivedExtentFixture(t)
-	before := hashTree(t, s.storeDir)
+	fixture := newArchivedExtentFixture(t)
+	before := hashTree(t, fixture.storeDir)
 	for name, trigger := range map[string]func(){
-		"queue manager ended": func() { s.changeManager(func(m *fakemq.Manager) { m.Ended = true }) },
-		"truncated response":  func() { s.must(s.host.SetBehaviour("runmqsc", fakemq.Truncated)) },
-		"wrong queue manager": func() { s.must(s.host.SetBehaviour("runmqsc", fakemq.WrongManager)) },
-		"RECLOG went back":    func() { s.changeManager(func(m *fakemq.Manager) { m.Restart = 101 }) },
-		"standby":             func() { s.changeManager(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
-		"unknown LogType":     func() { s.editQMIni("LogType=LINEAR", "LogType=UNHEARD") },
+		"queue manager has ended":        func() { fixture.changeManager(func(m *fakemq.Manager) { m.Ended = true }) },
+		"runmqsc output is truncated":    func() { fixture.must(fixture.host.SetBehaviour("runmqsc", fakemq.Truncated)) },
+		"another queue manager responds": func() { fixture.must(fixture.host.SetBehaviour("runmqsc", fakemq.WrongManager)) },
+		"restart point moved back":       func() { fixture.changeManager(func(m *fakemq.Manager) { m.Restart = 101 }) },
+		"queue manager is a standby":     func() { fixture.changeManager(func(m *fakemq.Manager) { m.Status = "Running as standby" }) },
+		"LogType is unknown":             func() { fixture.editQMIni("LogType=LINEAR", "LogType=UNHEARD") },
 	} {
 		trigger()
-		if decisions, err := s.prune(connect.Apply); err == nil {
-			t.Errorf("%s: decisions %s", name, formatDecisions(decisions))
+		if decisions, err := fixture.prune(connect.Apply); err == nil {
+			t.Errorf("%s: prune succeeded with decisions %s, want an error", name, formatDecisions(decisions))
 		}
-		s.must(s.host.SetBehaviour("runmqsc", ""))
-		s.changeManager(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
+		fixture.must(fixture.host.SetBehaviour("runmqsc", ""))
+		fixture.changeManager(func(m *fakemq.Manager) { m.Ended, m.Status, m.Restart = false, "", 115 })
 	}
-	if hashTree(t, s.storeDir) != before {
+	if hashTree(t, fixture.storeDir) != before {
 		t.Error("the store has changed")
 	}
 }
 
 // Pruning is refused if the ledger has no record of the runs that made the copies,
-// because it may then also lack holds and notes that protect them.
-func TestPruneRefusedWithForeignLedger(t *testing.T) {
-	s := newArchivedExtentFixture(t)
-	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	s.addNote(ledger.DataBackup, 100)
+// because such a ledger may also lack the holds and notes that protect them.
+func TestPruneRefusedWithAnotherLedger(t *testing.T) {
+	fixture := newArchivedExtentFixture(t)
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	fixture.addNote(ledger.DataBackup, 100)
 	other, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
-	s.must(err)
-	defer func() { s.must(other.Close()) }()
-	s.ledger = other
-	before := hashTree(t, s.storeDir)
+	fixture.must(err)
+	defer func() { fixture.must(other.Close()) }()
+	fixture.ledger = other
+	before := hashTree(t, fixture.storeDir)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-		if decisions, err := s.prune(mode); !errors.Is(err, prune.ErrUnbounded) || len(decisions) > 0 {
-			t.Errorf("mode %d: %s, %v", mode, formatDecisions(decisions), err)
+		if decisions, err := fixture.prune(mode); !errors.Is(err, prune.ErrUnbounded) || len(decisions) > 0 {
+			t.Errorf("mode %d: decisions %s, error %v; want ErrUnbounded", mode, formatDecisions(decisions), err)
 		}
 	}
-	if hashTree(t, s.storeDir) != before {
+	if hashTree(t, fixture.storeDir) != before {
 		t.Error("the store has changed")
 	}
 }
 
-// reportPointsOnlyInErrorLog makes the error log the only source of the recovery points.
+// reportPointsOnlyInErrorLog makes the queue manager's error log (AMQERR01.LOG) the only
+// source of the recovery points. The arguments are extent names.
 func (s *extentFixture) reportPointsOnlyInErrorLog(restart, media string) {
 	s.t.Helper()
 	var b strings.Builder
@@ -188,52 +203,53 @@ func (s *extentFixture) reportPointsOnlyInErrorLog(restart, media string) {
 // Recovery points from the error log are used only if a policy explicitly permits it. A
 // prune runs without a policy, so it must refuse them.
 func TestPruneDoesNotTrustErrorLog(t *testing.T) {
-	s := newArchivedExtentFixture(t)
-	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	s.reportPointsOnlyInErrorLog("S0000119.LOG", "S0000118.LOG")
-	snap := s.takeSnapshot()
+	fixture := newArchivedExtentFixture(t)
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	fixture.reportPointsOnlyInErrorLog("S0000119.LOG", "S0000118.LOG")
+	snap := fixture.takeSnapshot()
 	if why := snap.IncompleteReason(); why != "" {
-		t.Fatalf("the points are not known: %s", why)
+		t.Fatalf("the snapshot is incomplete: %s", why)
 	}
 	fromErrorLog := false
 	for _, f := range snap.Inventories[0].Findings {
 		fromErrorLog = fromErrorLog || f.Code == finding.PointsFromErrorLog
 	}
 	if !fromErrorLog {
-		t.Fatal("the points are not those of the error log")
+		t.Fatal("the recovery points did not come from the error log")
 	}
-	before := hashTree(t, s.storeDir)
+	before := hashTree(t, fixture.storeDir)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-		decisions, err := s.prune(mode)
+		decisions, err := fixture.prune(mode)
 		if !errors.Is(err, prune.ErrUnbounded) || !strings.Contains(err.Error(), "known only from the error log") || len(decisions) > 0 {
-			t.Errorf("mode %d: %s, %v", mode, formatDecisions(decisions), err)
+			t.Errorf("mode %d: decisions %s, error %v; want ErrUnbounded because of the error log", mode, formatDecisions(decisions), err)
 		}
 	}
-	if hashTree(t, s.storeDir) != before {
+	if hashTree(t, fixture.storeDir) != before {
 		t.Error("the store has changed")
 	}
 }
 
-// After an upgrade MQ may start to report the log's start time. It is still the same log,
-// so earlier copies are pruned as before.
+// After an upgrade, MQ may begin to report the log's start time. The log is still the
+// same, so earlier copies are pruned as before.
 func TestPruneAfterMQUpgrade(t *testing.T) {
-	s := newArchivedExtentFixture(t)
-	s.checkActions(s.apply("fast-startup"), forExtents(100, 114, "delete N done"))
-	s.changeManager(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
-	dryRun, err := s.prune(connect.Plan)
+	fixture := newArchivedExtentFixture(t)
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 114, "delete N done"))
+	fixture.changeManager(func(m *fakemq.Manager) { m.LogStart = "LOGSTRDA(2026-05-01) LOGSTRTI(08.00.00)" })
+	dryRun, err := fixture.prune(connect.Plan)
 	if want := forExtents(100, 107, "N eligible") + ", " + forExtents(108, 114, "N kept"); err != nil || formatDecisions(dryRun) != want {
-		t.Errorf("%s, %v\nwant %s", formatDecisions(dryRun), err, want)
+		t.Errorf("dry run: decisions %s, error %v\nwant %s", formatDecisions(dryRun), err, want)
 	}
 	// New copies record the start time; the older ones do not.
-	s.must(s.host.Advance("QM1", 6))
-	s.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
-	s.clockOffset.Add(int64(time.Hour))
-	s.checkActions(s.apply("fast-startup"), forExtents(115, 118, "archive N done", "delete N done"))
-	decisions, err := s.prune(connect.Apply)
+	fixture.must(fixture.host.Advance("QM1", 6))
+	fixture.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 119, 110 })
+	fixture.clockOffset.Add(int64(time.Hour))
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(115, 118, "archive N done", "delete N done"))
+	decisions, err := fixture.prune(connect.Apply)
 	if want := forExtents(100, 109, "N deleted") + ", " + forExtents(110, 118, "N kept"); err != nil || formatDecisions(decisions) != want {
-		t.Errorf("%s, %v\nwant %s", formatDecisions(decisions), err, want)
+		t.Errorf("decisions %s, error %v\nwant %s", formatDecisions(decisions), err, want)
 	}
-	results, err := s.restoreFor(connect.Apply, anyRecovery)
+	results, err := fixture.restoreFor(connect.Apply, anyRecovery)
+	// The 9 remaining copies, 110 to 118, can be restored.
 	if err != nil || len(results) != 9 || !strings.Contains(formatRestored(results), "110 done") || strings.Contains(formatRestored(results), "failed") {
 		t.Errorf("restored %s, error %v", formatRestored(results), err)
 	}

@@ -19,11 +19,16 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file holds the deletion guard, which decides independently of the plugin whether a
+// segment may be deleted. The guard works on snapshots: the agent's own observations of
+// the log and of its copies in the stores. The retention rule itself is in package
+// recovery.
+
 // Constraint is the retention that one task of a policy requires on a target.
 type Constraint struct {
 	Policy      string
 	Rule        recovery.RetentionRule
-	Generations int // see platform.Retention
+	Generations int // on z/OS, the number of page set backups to keep recoverable; 0 means all
 }
 
 // ConstraintOf returns the retention that a task requires.
@@ -58,7 +63,7 @@ type deletionGuard struct {
 	observe     func(context.Context) (snapshot.Snapshot, error)
 	now         func() time.Time
 
-	snapshot       snapshot.Snapshot // the latest one
+	snapshot       snapshot.Snapshot // the latest snapshot
 	takenAt        time.Time
 	isStale        bool           // an action has run since the snapshot
 	planGuard      recovery.Guard // checks a whole plan, including the policies' limits
@@ -66,7 +71,8 @@ type deletionGuard struct {
 	noCopiesGuard  recovery.Guard // like segmentGuard, but as if the stores were empty
 	migrationGuard recovery.Guard // checks migrations, where the platform has them
 
-	// Limits apply to each queue manager of a group.
+	// present and deleted count segments by queue manager, because the delete limits
+	// (max_deletes, max_percent) apply to each member of a group separately.
 	present map[string]int // segments on the system when the plan was made
 	deleted map[string]int // segments that this task deleted or migrated
 }
@@ -84,6 +90,9 @@ func newDeletionGuard(target mq.Target, constraints []Constraint, planned snapsh
 // setSnapshot replaces the guard's snapshot. Segments that become eligible after planning
 // do not count against the limits; only this run's deletions do.
 func (g *deletionGuard) setSnapshot(snap snapshot.Snapshot) {
+	// newGuard builds a recovery.Guard from all constraints. It applies their delete
+	// limits only if limited is set, and decides on migration instead of deletion if
+	// migrate is set.
 	newGuard := func(observed platform.Snapshot, limited, migrate bool) recovery.Guard {
 		decisions := make([]recovery.Decision, len(g.constraints))
 		for i, c := range g.constraints {
@@ -120,8 +129,9 @@ func (g *deletionGuard) dependsOnCopy(a plugins.Action) bool {
 	return g.noCopiesGuard.Allow(a.Segment, a.Fingerprint) != nil
 }
 
-// refresh takes a new snapshot if the current one is stale or too old. The error is a
-// *StopError or the context's.
+// refresh takes a new snapshot if the current one is stale or too old. It fails if the
+// new snapshot is not a continuation of the same log, for example after a restart. The
+// error is a *StopError or the context's error.
 func (g *deletionGuard) refresh(ctx context.Context) error {
 	if !g.isStale && g.now().Sub(g.takenAt) < maxSnapshotAge && !g.now().Before(g.takenAt) {
 		return nil
@@ -142,8 +152,9 @@ func (g *deletionGuard) refresh(ctx context.Context) error {
 	return nil
 }
 
-// refreshIfOld is like refresh, for steps that earlier actions cannot affect: it keeps a
-// stale snapshot that is recent enough.
+// refreshIfOld is like refresh, but keeps a stale snapshot that is younger than
+// maxSnapshotAge. It is for checks whose result the earlier actions of the run cannot
+// change.
 func (g *deletionGuard) refreshIfOld(ctx context.Context) error {
 	if age := g.now().Sub(g.takenAt); age < maxSnapshotAge && age >= 0 {
 		return nil
@@ -204,7 +215,7 @@ func (g *deletionGuard) invalidate() { g.isStale = true }
 func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 	archived := make(map[recovery.SegmentID]bool)
 	refused, firstErr := 0, error(nil)
-	deletes := 0
+	removals := 0
 	for _, a := range plan {
 		var err error
 		switch {
@@ -222,7 +233,7 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 		default:
 			err = g.planGuard.Allow(a.Segment, a.Fingerprint)
 		}
-		deletes++
+		removals++
 		if err == nil {
 			continue
 		}
@@ -233,11 +244,12 @@ func (g *deletionGuard) checkPlan(plan []plugins.Action) *StopError {
 	if refused == 0 {
 		return cmp.Or(g.checkOrder(plan), g.checkDualLog(plan))
 	}
-	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.CountSegments(deletes), firstErr)
+	return stopErrorf(finding.GuardRefused, "%s: %d of %s that the plan would remove must be retained: %v", g.target.Name, refused, g.target.Platform.CountSegments(removals), firstErr)
 }
 
-// checkMarkArchived returns an error unless a segment may be marked as archived. It needs
-// a copy in a store, or one that the plan makes first.
+// checkMarkArchived returns an error unless a segment may be marked as archived, which
+// lets the queue manager delete it. The segment must have a copy in a store, or the plan
+// must archive it first.
 func (g *deletionGuard) checkMarkArchived(a plugins.Action, archivedByPlan bool) error {
 	if err := g.planGuard.AllowNotify(a.Segment, a.Fingerprint); err != nil {
 		return err
@@ -271,8 +283,8 @@ func (g *deletionGuard) checkOrder(plan []plugins.Action) *StopError {
 	return nil
 }
 
-// checkDualLog rejects a plan that removes data sets of both copies of a dual log, so
-// that one faulty run cannot destroy both.
+// checkDualLog rejects a plan that removes data sets from both copies of a z/OS dual log
+// (a log that is written twice), so that one faulty run cannot destroy both copies.
 func (g *deletionGuard) checkDualLog(plan []plugins.Action) *StopError {
 	var first recovery.SegmentID
 	firstCopy := 0

@@ -12,6 +12,11 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file enforces the allow list of a task. Each entry of the list is a capability,
+// such as "delete" or "command:CHGJRN". A platform can also require an opt-in capability
+// for some actions, such as "delete-archive-logs" on z/OS. Without it, those actions are
+// planned and reported but not run.
+
 // requiredCapabilities returns the capabilities that a task needs for an action. A
 // command is classified by the parser of its language, so comments, continuation lines
 // and lower case cannot disguise it. An error means that no task can allow the action.
@@ -37,9 +42,9 @@ func requiredCapabilities(a plugins.Action) ([]policies.Capability, error) {
 	return required, nil
 }
 
-// checkAllowList reports the actions that the task's allow list does not permit, with the
-// line that would permit them. It returns a single finding, so that an operator sees
-// everything the plugin asked for before allowing any of it.
+// checkAllowList reports the actions that the task's allow list does not permit, together
+// with the policy line that would permit them. It returns a single finding, so that an
+// operator sees everything that the plugin asked for before allowing any of it.
 func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 	var missing policies.Capabilities
 	firstActionID := map[policies.Capability]string{}
@@ -50,7 +55,7 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 			if j.task.Allow.Has(c) {
 				continue
 			}
-			if c = j.runCapability(c); j.task.Allow.Has(c) { // permission to run an action includes permission to plan it
+			if c = j.capabilityToRun(c); j.task.Allow.Has(c) { // permission to run an action includes permission to plan it
 				continue
 			}
 			if count[c]++; count[c] == 1 {
@@ -73,13 +78,14 @@ func checkAllowList(j job, plan plugins.Plan) []finding.Finding {
 		j.target.Name, j.name(), j.task.Plugin, strings.Join(parts, ", "), j.task.Allow.With(missing...))}
 }
 
-// checkAllowed checks the allow list once more just before actions run. Plan validation
-// has already rejected such actions, so this guards only against bugs.
-func (a *applier) checkAllowed(actions []plugins.Action) error {
+// recheckAllowList checks the allow list once more just before actions run. Plan
+// validation has already rejected actions that are not allowed, so this check protects
+// only against bugs.
+func (a *applier) recheckAllowList(actions []plugins.Action) error {
 	for _, action := range actions {
 		required, err := requiredCapabilities(action)
 		for _, c := range required {
-			if c = a.job.runCapability(c); !a.job.task.Allow.Has(c) {
+			if c = a.job.capabilityToRun(c); !a.job.task.Allow.Has(c) {
 				err = errors.Join(err, fmt.Errorf("the task does not allow %s", c))
 			}
 		}
@@ -90,17 +96,18 @@ func (a *applier) checkAllowed(actions []plugins.Action) error {
 	return nil
 }
 
-// runCapability returns the capability needed to run, rather than only plan, an action
-// that requires c.
-func (j job) runCapability(c policies.Capability) policies.Capability {
+// capabilityToRun returns the capability that a task needs to run, rather than only plan,
+// an action that requires c. This is the platform's opt-in capability if there is one,
+// and otherwise c itself.
+func (j job) capabilityToRun(c policies.Capability) policies.Capability {
 	if kind, ok := j.info().OptIn[plugins.Kind(c.Kind)]; ok {
 		return policies.Capability{Kind: kind}
 	}
 	return c
 }
 
-// withholdWithoutOptIn records the actions that the task has not opted in to as planned
-// but not run, and returns the others.
+// withholdWithoutOptIn returns the actions that may run. An action whose opt-in
+// capability is missing from the allow list is left out and recorded as planned.
 func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Action {
 	optIn := a.job.info().OptIn
 	var toRun []plugins.Action
@@ -122,8 +129,9 @@ func (a *applier) withholdWithoutOptIn(actions []plugins.Action) []plugins.Actio
 	return toRun
 }
 
-// allowLine returns the task's allow list with more capabilities. Writing a list
-// replaces the plugin's default, which a task for other platforms still needs.
+// allowLine returns the allow list to suggest to the operator: the task's list with the
+// capabilities in more added. An explicit list replaces the plugin's default list, so the
+// default is included if the task also matches targets on other platforms.
 func (j job) allowLine(more policies.Capabilities) policies.Capabilities {
 	isOtherPlatform := func(pattern string) bool { return !strings.HasPrefix(pattern, string(j.target.Platform)+"/") }
 	if slices.ContainsFunc(j.task.Targets, isOtherPlatform) {

@@ -17,20 +17,28 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// disallowedPlans each end with one action that the task does not allow. The whole plan
-// must be blocked, with a finding that shows the line that would allow it.
+// This file tests the allow list, with which a task names the kinds of action and the
+// commands that its plugin may plan. The tests use the IBM i fixture; see
+// journal_fixture_test.go for it and for the policies that they run by name, such as
+// "unsaved".
+
+// disallowedPlans each end with one action that the task's allow list does not permit.
+// The whole plan must be blocked, with a finding that shows the line that would allow the
+// action. TestHostilePluginIsBlocked and TestHostilePluginProcessIsBlocked run these
+// plans; see badPlan in guard_plan_test.go.
 var disallowedPlans = []badPlan{
 	appendAction("an alert", `plan alert (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "alert"]`,
 		plugins.Action{ID: "x", Kind: plugins.KindAlert, Object: "ORDERS"}),
-	appendAction("a change that is not allowed", `plan command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete"]`,
+	appendAction("a command that is not allowed", `plan command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete"]`,
 		plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS", Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "/* chgjrn */ crtsavf +\n file(mqvault/x)"}}),
 	appendAction("a custom action", `plan custom (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
 		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: harmlessCommand}),
-	appendAction("a custom action with a change that is not allowed", `plan custom (action x), command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
+	appendAction("a custom action with a command that is not allowed", `plan custom (action x), command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete", "custom"]`,
 		plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS", Command: plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "CRTSAVF FILE(MQVAULT/X)"}}),
 }
 
-// appendAction returns a bad plan that has one extra action at the end.
+// appendAction returns a bad plan that has one extra action at the end. The finding must
+// contain the text want.
 func appendAction(name, want string, a plugins.Action) badPlan {
 	return badPlan{name, finding.ActionRefused, want, func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, a)
@@ -38,14 +46,14 @@ func appendAction(name, want string, a plugins.Action) badPlan {
 }
 
 // A command on the allow list is accepted in any spelling or abbreviation. No allow list
-// permits a second command, a wrapper such as SBMJOB, or a parameter that deletes
-// receivers.
+// permits a second command in the same text, a wrapper such as SBMJOB (submit job), or a
+// parameter that deletes receivers.
 func TestAllowListUsesParsedCommand(t *testing.T) {
 	everything := policies.Actions("command", "archive", "mark-archived", "delete", "alert", "custom")
 	for _, test := range []struct {
 		language mq.Language
 		text     string
-		allow    string // the required capability; empty if it cannot be allowed
+		allow    string // the capability that permits the command; empty if no allow list can permit it
 	}{
 		{mq.MQSC, "BACKUP CFSTRUCT(A)", "command:BACKUP CFSTRUCT"},
 		{mq.MQSC, "* a note\nbac +\n  cfstruct(a) -\nexclint(30)", "command:BACKUP CFSTRUCT"},
@@ -76,7 +84,7 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 		if test.allow == "" {
 			findings := validate(everything)
 			if len(findings) == 0 || strings.Contains(findings[0].Text, "to allow it, add this line") {
-				t.Errorf("%q: %v; no list may allow it", test.text, findings)
+				t.Errorf("%q: findings %v, want a refusal that suggests no allow line", test.text, findings)
 			}
 			continue
 		}
@@ -85,18 +93,19 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 			t.Fatal(err)
 		}
 		if findings := validate(policies.Capabilities{c}); len(findings) > 0 {
-			t.Errorf("%q with %s: %v", test.text, c, findings)
+			t.Errorf("%q with %s allowed: findings %v, want none", test.text, c, findings)
 		}
 		allOthers := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "custom")...),
 			func(other policies.Capability) bool { return other == c })
 		if findings := validate(allOthers); len(findings) != 1 || !strings.Contains(findings[0].Text, allOthers.With(c).String()) {
-			t.Errorf("%q without %s: %v", test.text, c, findings)
+			t.Errorf("%q without %s: findings %v, want one that suggests the allow line", test.text, c, findings)
 		}
 	}
 }
 
-// The allow list is checked again just before an action is announced in the ledger and
-// executed.
+// The allow list is checked again just before the intent of an action is written to the
+// ledger. The task here allows only the command CHGJRN, so every action in the table is
+// refused.
 func TestAllowListCheckedBeforeIntent(t *testing.T) {
 	segment := logtest.ReceiverID(1)
 	for _, a := range []plugins.Action{
@@ -116,59 +125,63 @@ func TestAllowListCheckedBeforeIntent(t *testing.T) {
 		applier := (&runner{}).newApplier(j) // it has no ledger, so recording an intent would panic
 		var stop *StopError
 		if err := applier.recordIntent(t.Context(), []plugins.Action{allowed, a}); !errors.As(err, &stop) || stop.Code != finding.ActionRefused {
-			t.Errorf("%s %s: error %v", a.Kind, a.Command.Text, err)
+			t.Errorf("%s %s: error %v, want ActionRefused", a.Kind, a.Command.Text, err)
 		}
 	}
 }
 
 // A saved plan is checked against the allow list that is current when it is applied.
 func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver, recordImages)
-	s.run(connect.Plan, "conservative")
-	_, saved, err := PlanToSave(t.Context(), s.options(connect.Plan, "conservative"))
-	s.must(err)
-	before := s.receivers()
+	fixture := newJournalFixture(t, 30)
+	fixture.runCommands(changeReceiver, recordImages)
+	fixture.run(connect.Plan, "conservative")
+	_, saved, err := PlanToSave(t.Context(), fixture.options(connect.Plan, "conservative"))
+	fixture.must(err)
+	before := fixture.receivers()
 
-	s.allow = map[string]policies.Capabilities{"journal": policies.Actions(policies.AllowArchive, policies.AllowAlert)}
-	opts := s.options(connect.Apply, "conservative")
+	// The plugin's default allow list no longer includes "delete".
+	fixture.allow = map[string]policies.Capabilities{"journal": policies.Actions(policies.AllowArchive, policies.AllowAlert)}
+	opts := fixture.options(connect.Apply, "conservative")
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
-	s.must(err)
+	fixture.must(err)
 	if f := rec.Targets[0].Findings[0]; f.Code != finding.ActionRefused || !strings.Contains(f.Text, `allow = ["archive", "delete", "alert"]`) {
-		t.Errorf("findings %v", rec.Targets[0].Findings)
+		t.Errorf("findings %v, want ActionRefused with the allow line first", rec.Targets[0].Findings)
 	}
 
-	s.allow = nil
-	text := s.policyText
-	s.policyText = strings.Replace(text, `strategy = "conservative"`, "strategy = \"conservative\"\n    allow = [\"delete\"]", 1)
-	opts = s.options(connect.Apply, "conservative")
+	// The task now has its own allow list, so the policy differs from the one that was
+	// planned.
+	fixture.allow = nil
+	text := fixture.policyText
+	fixture.policyText = strings.Replace(text, `strategy = "conservative"`, "strategy = \"conservative\"\n    allow = [\"delete\"]", 1)
+	opts = fixture.options(connect.Apply, "conservative")
 	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
-	s.must(err)
+	fixture.must(err)
 	if got := rec.Targets[0]; got.Failure != FailedSavedPlan || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
 		t.Errorf("failure %s, error %s", got.Failure, got.Error)
 	}
-	if after := s.receivers(); !slices.Equal(before, after) {
+	if after := fixture.receivers(); !slices.Equal(before, after) {
 		t.Errorf("receivers %v, before %v", after, before)
 	}
 
-	s.policyText = text // the rejected attempts did not consume the plan
-	opts = s.options(connect.Apply, "conservative")
+	fixture.policyText = text // the rejected attempts did not consume the plan
+	opts = fixture.options(connect.Apply, "conservative")
 	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
-	s.must(err)
+	fixture.must(err)
 	if rec.Run.Outcome != Applied {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
+// The record shows a task's allow list only if the policy sets one.
 func TestRecordHasNonDefaultAllowList(t *testing.T) {
-	s := newJournalFixture(t, 2)
-	if got := s.run(connect.Plan, "conservative").Targets[0].Allow; got != nil {
-		t.Errorf("default allow list: %v", got)
+	fixture := newJournalFixture(t, 2)
+	if got := fixture.run(connect.Plan, "conservative").Targets[0].Allow; got != nil {
+		t.Errorf("recorded allow list of a task without one = %v, want nil", got)
 	}
-	if got := s.run(connect.Plan, "unsaved").Targets[0].Allow; !slices.Contains(got, "custom") {
-		t.Errorf("explicit allow list: %v", got)
+	if got := fixture.run(connect.Plan, "unsaved").Targets[0].Allow; !slices.Contains(got, "custom") {
+		t.Errorf("recorded allow list = %v, want the task's own list", got)
 	}
 }

@@ -24,8 +24,8 @@ type Eligibility struct {
 	Observed time.Time `json:"observed"` // by the target's clock; zero if unknown
 }
 
-// Eligible takes a fresh snapshot and checks whether one segment, given as NAME or
-// LIBRARY/NAME, may be deleted under all constraints. It calls no plugin.
+// Eligible takes a fresh snapshot and checks whether one segment, given as NAME or (on
+// IBM i) LIBRARY/NAME, may be deleted under all constraints. It calls no plugin.
 //
 // Missing or contradictory data makes the segment ineligible, with a reason. An error
 // comes from the connection or the context.
@@ -43,11 +43,13 @@ func Eligible(ctx context.Context, gate connect.Gate, target mq.Target, constrai
 	for _, inv := range snap.Inventories {
 		result.Observed = inv.Observed
 	}
-	result.Eligible, result.Why = eligibilityByName(snap, constraints, segment)
+	result.Eligible, result.Why = isEligibleByName(snap, constraints, segment)
 	return result, nil
 }
 
-func eligibilityByName(snap snapshot.Snapshot, constraints []Constraint, segment string) (bool, string) {
+// isEligibleByName finds a segment in a snapshot by its name, and reports whether it may
+// be deleted and why.
+func isEligibleByName(snap snapshot.Snapshot, constraints []Constraint, segment string) (bool, string) {
 	library, name, qualified := strings.Cut(segment, "/")
 	if !qualified {
 		library, name = "", segment
@@ -68,13 +70,13 @@ func eligibilityByName(snap snapshot.Snapshot, constraints []Constraint, segment
 	case len(found) == 0:
 		return false, strings.TrimSuffix("it is not in the list of segments; "+snap.IncompleteReason(), "; ")
 	}
-	return eligibility(snap, constraints, found[0])
+	return isEligible(snap, constraints, found[0])
 }
 
-// eligibility checks one segment against each constraint. It returns the reason of the
-// first constraint that retains the segment, or else the first constraint's reason for
-// deleting it.
-func eligibility(snap snapshot.Snapshot, constraints []Constraint, segment recovery.Segment) (bool, string) {
+// isEligible reports whether every constraint permits deleting a segment. The reason is
+// that of the first constraint that retains the segment, or else the first constraint's
+// reason for deleting it.
+func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recovery.Segment) (bool, string) {
 	why := ""
 	for _, c := range constraints {
 		decision := snap.Decide(c.retention())

@@ -11,7 +11,9 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// The reason names the policy that retains the segment, if any does.
+// Eligible reports whether a segment may be deleted, and its reason names the policy that
+// retains the segment, if any does. In the transcript basic.mqt, receiver AMQA000006 is
+// no longer needed, AMQA000008 is needed for recovery and AMQA000010 is attached.
 func TestEligible(t *testing.T) {
 	conservative := Constraint{Policy: "once", Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
 	keepNine := Constraint{Policy: "nine", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, KeepNewest: 9}}
@@ -42,7 +44,7 @@ func TestEligible(t *testing.T) {
 			t.Fatal(err)
 		}
 		if result.Eligible != test.eligible || !strings.HasPrefix(result.Why, test.why) || result.Target != "QM1" || result.Segment != test.segment || result.Observed.IsZero() {
-			t.Errorf("%s under %v: %+v", test.segment, test.constraints, result)
+			t.Errorf("Eligible(%s) under %v = %+v", test.segment, test.constraints, result)
 		}
 	}
 }

@@ -10,97 +10,86 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// This file tests how the ledger blocks deletion: through a hold, or because the ledger
+// itself cannot be trusted. The tests use the IBM i fixture; see journal_fixture_test.go
+// for it and for the policies that they run by name, such as "unsaved".
+
 func TestHoldBlocksDeletion(t *testing.T) {
-	s := newDeletableFixture(t)
-	hold, err := s.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711", By: "ann"})
-	s.must(err)
-	before := len(s.receivers())
-	rec := s.run(connect.Apply, "unsaved")
-	if len(rec.Targets[0].Actions) > 0 || !hasFinding(rec.Targets[0], finding.OnHold) || len(s.receivers()) != before {
-		t.Errorf("findings %v", rec.Targets[0].Findings)
+	fixture := newDeletableFixture(t)
+	hold, err := fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "case 4711", By: "ann"})
+	fixture.must(err)
+	before := len(fixture.receivers())
+	rec := fixture.run(connect.Apply, "unsaved")
+	if len(rec.Targets[0].Actions) > 0 || !hasFinding(rec.Targets[0], finding.OnHold) || len(fixture.receivers()) != before {
+		t.Errorf("findings %v, want OnHold and no deletes", rec.Targets[0].Findings)
 	}
-	s.must(s.ledger.LiftHold(t.Context(), hold.ID, "ann"))
-	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("lifted: %s", rec.Run.Outcome)
+	fixture.must(fixture.ledger.LiftHold(t.Context(), hold.ID, "ann"))
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("after the hold was lifted: outcome %s, want applied with deletes", rec.Run.Outcome)
 	}
 }
 
-// Deletion is blocked while a store has copies from runs that the ledger does not know.
+// If a store has copies from runs that the ledger does not know, the ledger may be new or
+// the wrong one, and may lack holds. Deletion is blocked until an operator accepts the
+// ledger.
 func TestUnknownRunsBlockDeletion(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.run(connect.Plan, "conservative")
-	s.run(connect.Apply, "conservative")
-	s.advanceHours(12)
-	s.runCommands(changeReceiver, recordImages)
+	fixture := newDeletableFixture(t)
+	fixture.run(connect.Plan, "conservative")
+	fixture.run(connect.Apply, "conservative")
+	fixture.advanceHours(12)
+	fixture.runCommands(changeReceiver, recordImages)
 	empty, err := ledger.Open(t.Context(), t.TempDir()+"/new", ledger.Options{})
-	s.must(err)
+	fixture.must(err)
 	t.Cleanup(func() { _ = empty.Close() })
-	s.ledger = empty
-	before := len(s.receivers())
+	fixture.ledger = empty
+	before := len(fixture.receivers())
 	for i, mode := range []connect.Mode{connect.Plan, connect.Apply, connect.Apply} { // blocked every time, until an operator accepts the ledger
-		rec, err := Run(t.Context(), s.options(mode, "conservative"))
-		s.must(err)
-		if !hasFinding(rec.Targets[0], finding.LedgerEmpty) || rec.Totals.Delete != 0 || len(s.receivers()) != before {
-			t.Errorf("run %d: %v, %+v", i, rec.Targets[0].Findings, rec.Totals)
+		rec, err := Run(t.Context(), fixture.options(mode, "conservative"))
+		fixture.must(err)
+		if !hasFinding(rec.Targets[0], finding.LedgerEmpty) || rec.Totals.Delete != 0 || len(fixture.receivers()) != before {
+			t.Errorf("run %d: findings %v, totals %+v; want LedgerEmpty and no deletes", i, rec.Targets[0].Findings, rec.Totals)
 		}
 	}
-	if dryRun, err := Plan(t.Context(), s.options(connect.Plan, "conservative")); err != nil || !hasFinding(dryRun.Targets[0], finding.LedgerEmpty) {
-		t.Errorf("a dry run does not report it: %v", err)
+	if dryRun, err := Plan(t.Context(), fixture.options(connect.Plan, "conservative")); err != nil || !hasFinding(dryRun.Targets[0], finding.LedgerEmpty) {
+		t.Errorf("Plan did not report LedgerEmpty (error %v)", err)
 	}
-	s.must(empty.Accept(t.Context(), "ann", "the disk of the ledger is gone, holds are given anew"))
-	if rec := s.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("accepted: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+	fixture.must(empty.Accept(t.Context(), "ann", "the disk of the ledger is gone, holds are given anew"))
+	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("after the ledger was accepted: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
-// A ledger that was restored from an older copy may lack a hold, so deletion is blocked
-// until an operator accepts it.
+// A ledger that was restored from an older backup may lack a hold, so deletion is blocked
+// until an operator accepts the ledger.
 func TestRevertedLedgerBlocksDeletion(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	dir := filepath.Join(t.TempDir(), "state")
 	reopen := func() {
 		var err error
-		s.ledger, err = ledger.Open(t.Context(), dir, ledger.Options{})
-		s.must(err)
+		fixture.ledger, err = ledger.Open(t.Context(), dir, ledger.Options{})
+		fixture.must(err)
 	}
 	reopen()
-	s.run(connect.Plan, "unsaved")
-	s.must(s.ledger.Close())
-	old, err := os.ReadFile(filepath.Join(dir, ledger.FileName))
-	s.must(err)
+	fixture.run(connect.Plan, "unsaved")
+	fixture.must(fixture.ledger.Close())
+	ledgerBackup, err := os.ReadFile(filepath.Join(dir, ledger.FileName))
+	fixture.must(err)
 	reopen()
-	_, err = s.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "a case", By: "ann"})
-	s.must(err)
-	s.must(s.ledger.Close())
-	s.must(os.WriteFile(filepath.Join(dir, ledger.FileName), old, 0o600))
+	_, err = fixture.ledger.AddHold(t.Context(), ledger.Hold{Target: "ORDERS", Reason: "a case", By: "ann"})
+	fixture.must(err)
+	fixture.must(fixture.ledger.Close())
+	fixture.must(os.WriteFile(filepath.Join(dir, ledger.FileName), ledgerBackup, 0o600))
 	reopen()
-	before := len(s.receivers())
+	before := len(fixture.receivers())
 	for range 2 {
-		rec := s.run(connect.Apply, "unsaved")
-		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(s.receivers()) != before || rec.Run.Outcome != Partial {
-			t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
+		rec := fixture.run(connect.Apply, "unsaved")
+		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(fixture.receivers()) != before || rec.Run.Outcome != Partial {
+			t.Errorf("outcome %s, findings %v; want partial with LedgerBroken and no deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 		}
 	}
-	s.must(s.ledger.Accept(t.Context(), "ann", "the hold is over"))
-	if rec := s.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(s.receivers()) == before {
-		t.Errorf("accepted: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+	fixture.must(fixture.ledger.Accept(t.Context(), "ann", "the hold is over"))
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Applied || len(fixture.receivers()) == before {
+		t.Errorf("after the ledger was accepted: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
-	s.must(s.ledger.Close())
-}
-
-// A configuration change after planning stops the run before it deletes.
-func TestConfigChangedDuringRun(t *testing.T) {
-	s := newDeletableFixture(t)
-	before := len(s.receivers())
-	opts := s.options(connect.Apply, "unsaved")
-	checks := 0
-	opts.ConfigChanged = func() bool {
-		checks++
-		return checks > 1
-	}
-	rec, err := Run(t.Context(), opts)
-	s.must(err)
-	if after := len(s.receivers()); !hasFinding(rec.Targets[0], finding.ConfigChanged) || after != before {
-		t.Errorf("%d of %d receivers left; findings: %v", after, before, rec.Targets[0].Findings)
-	}
+	fixture.must(fixture.ledger.Close())
 }

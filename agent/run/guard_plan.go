@@ -19,17 +19,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// checkPlan checks a plugin's plan against the agent's own snapshot and blocks it if
-// anything is wrong. The snapshot is built from the responses that the plugin received,
-// so no query is sent twice. Dry runs are checked in the same way.
+// This file checks the plan that a plugin returns. validatePlan checks each action on its
+// own, and checkPlan then checks the plan against the agent's own snapshot of the target.
+// Any objection blocks the whole plan.
+
+// checkPlan checks a plugin's plan against the agent's own snapshot and blocks the plan
+// if anything is wrong. The argument refused holds the findings of validatePlan. The
+// snapshot is built from the responses that the plugin received, so no query is sent
+// twice. Dry runs are checked in the same way.
 func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *querycache.Cache, refused []finding.Finding) error {
 	var err error
 	if !j.needsSnapshot(planned.plan.Actions...) {
 		var ledgerProblems []finding.Finding
-		if !planned.record.NoLog { // verdicts on a log depend on holds and notes
+		if !planned.record.NoLog { // the plan has verdicts on a log, and those depend on the ledger's holds and notes
 			ledgerProblems, err = r.ledgerCheck.Findings(ctx, r.Env(), j.target)
 		}
-		r.block(planned, append(refused, ledgerProblems...))
+		r.blockPlan(planned, append(refused, ledgerProblems...))
 		return err
 	}
 	view := cache.View()
@@ -38,7 +43,7 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	}
 	planned.setObservedTime()
 	planned.record.Windows = mq.IsWindowsPath(planned.snapshot.Directory)
-	if r.Gate.Mode() == connect.Apply { // detect a restart between planning and the first delete
+	if r.Gate.Mode() == connect.Apply { // the start time reveals a queue manager restart between planning and the first delete
 		planned.snapshot.ReadStartTime(ctx, view, j.target)
 	}
 	if err := r.recordSnapshot(ctx, j, planned.snapshot); err != nil {
@@ -61,12 +66,13 @@ func (r *runner) checkPlan(ctx context.Context, j job, planned *jobPlan, cache *
 	if len(refused) == 0 && j.saved == nil { // a saved plan has no verdicts of its own
 		refused = checkVerdicts(j, planned.plan)
 	}
-	r.block(planned, refused)
+	r.blockPlan(planned, refused)
 	return nil
 }
 
 // setObservedTime takes the observation time from the snapshot if the plugin's plan has
-// none, so that the next run knows the target.
+// none. Without this time, the next run would again be treated as the first run on the
+// target.
 func (p *jobPlan) setObservedTime() {
 	for _, inv := range p.snapshot.Inventories {
 		if p.record.Observed == "" && !inv.Observed.IsZero() {
@@ -75,9 +81,10 @@ func (p *jobPlan) setObservedTime() {
 	}
 }
 
-// guardFindings runs the deletion guard on a plan. Deleting a segment that the task's own
-// policy retains is a plugin fault. Deleting one that only another policy retains is a
-// warning in a dry run and stops an apply.
+// guardFindings runs the deletion guard on a plan and returns its objection, if any. A
+// plan that deletes a segment retained by the task's own policy indicates a faulty
+// plugin. If only another policy retains the segment, a dry run gets a warning and an
+// apply is stopped.
 func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
 	constraints := r.constraintsFor(j)
 	if stop := newDeletionGuard(j.target, constraints[:1], planned.snapshot, r.Now, nil).checkPlan(planned.plan.Actions); stop != nil {
@@ -97,9 +104,9 @@ func (r *runner) guardFindings(j job, planned *jobPlan) []finding.Finding {
 	}
 }
 
-// block prevents all actions of a plan if there are any reasons, and updates the recorded
-// verdicts, actions and findings to match.
-func (r *runner) block(planned *jobPlan, reasons []finding.Finding) {
+// blockPlan prevents all actions of a plan if there are any reasons, and updates the
+// recorded verdicts, actions and findings to match.
+func (r *runner) blockPlan(planned *jobPlan, reasons []finding.Finding) {
 	if len(reasons) == 0 {
 		return
 	}
@@ -118,6 +125,7 @@ func (r *runner) block(planned *jobPlan, reasons []finding.Finding) {
 		}
 		countSegment(&rec.Totals, recovery.Segment{State: recovery.ParseState(s.State), Bytes: s.Bytes}, recovery.Verdict{Kind: recovery.ParseVerdictKind(s.Verdict)})
 	}
+	// Nothing is deleted now, so predict the recoveries again with all segments present.
 	for _, inv := range planned.snapshot.Inventories {
 		outlook := recovery.Decide([]recovery.Inventory{inv}, recovery.RetentionRule{}).Managers[0].Outlook
 		rec.Recovery.Outlook = outlookRecord(outlook)
@@ -160,8 +168,8 @@ func validatePlan(j job, description plugins.Description, plan plugins.Plan, ref
 	return append(findings, checkAllowList(j, plan)...)
 }
 
-// checkVerdicts rejects a plan that deletes a segment which its own verdict retains: the
-// report would not match the actions.
+// checkVerdicts rejects a plan that deletes a segment although the plan's own verdict
+// retains that segment. The report would otherwise contradict the actions.
 func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 	deletable := make(map[recovery.SegmentID]bool)
 	for _, m := range plan.Decision.Managers {
@@ -179,7 +187,8 @@ func checkVerdicts(j job, plan plugins.Plan) []finding.Finding {
 	return nil
 }
 
-// validateAction returns why an action is invalid, or "".
+// validateAction returns why an action is invalid, or "". The maps earlierIDs and deleted
+// hold the IDs of the preceding actions in the plan and the segments that they delete.
 func validateAction(j job, description plugins.Description, a plugins.Action, earlierIDs map[string]bool, deleted map[recovery.SegmentID]bool) string {
 	switch {
 	case a.ID == "":
@@ -233,6 +242,7 @@ func validateAction(j job, description plugins.Description, a plugins.Action, ea
 func checkScope(j job, planned *jobPlan) []finding.Finding {
 	findings := checkObjectPaths(j, planned)
 	for _, inv := range planned.snapshot.Inventories {
+		// On IBM i, the incarnation (the identity of the log) is LIBRARY/JOURNAL.
 		library, _, _ := strings.Cut(inv.Incarnation, "/")
 		for _, a := range planned.plan.Actions {
 			if a.Command == (plugins.Command{}) || a.QueueManager != inv.QueueManager && a.Command.QueueManager != inv.QueueManager {
@@ -246,8 +256,9 @@ func checkScope(j job, planned *jobPlan) []finding.Finding {
 	return findings
 }
 
-// checkObjectPaths rejects an action whose object is not the file of its segment. The
-// deletion guard checks the segment, but reports and scripts show the object.
+// checkObjectPaths rejects an action whose Object, the path that is displayed, is not the
+// file of its Segment. The deletion guard checks only Segment, but reports and generated
+// scripts use Object.
 func checkObjectPaths(j job, planned *jobPlan) []finding.Finding {
 	if planned.snapshot.Directory == "" {
 		return nil
@@ -275,7 +286,7 @@ func validateCommand(target mq.Target, c plugins.Command) string {
 	case class != classify.Change:
 		return fmt.Sprintf("%s is a %s, but a command action must be a change", verb, class)
 	}
-	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // otherwise checkScope checks it, with a snapshot
+	if driver := drivers.For(target); driver.Info().ObserveOnDemand { // on other platforms, checkScope checks the command once there is a snapshot
 		if err := driver.CheckScope(target, "", c); err != nil {
 			return err.Error()
 		}
@@ -283,6 +294,8 @@ func validateCommand(target mq.Target, c plugins.Command) string {
 	return ""
 }
 
+// validateSegmentAction returns why an archive, delete or mark-archived action is
+// invalid, or "".
 func validateSegmentAction(target mq.Target, a plugins.Action) string {
 	switch {
 	case !target.Owns(a.Segment.QueueManager):

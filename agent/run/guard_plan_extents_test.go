@@ -14,6 +14,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/archive"
 )
 
+// This file tests that the agent blocks the plans of a hostile archive plugin on
+// Multiplatforms. To mark an extent is to tell the queue manager that it is archived,
+// which lets the queue manager delete it. See extents_fixture_test.go for the fixture,
+// the policies that the tests run by name, and the notation of forExtents.
+
 // hostileArchivePlugin is the archive plugin with a function that corrupts its plans.
 type hostileArchivePlugin struct {
 	archiveAdapter
@@ -34,8 +39,8 @@ func (p hostileArchivePlugin) Plan(ctx context.Context, request plugins.Request,
 	return plan, err
 }
 
-// extentAction returns an action on an extent, with the fingerprint and directory from
-// the plan.
+// extentAction returns an action on an extent. It takes the extent's fingerprint and
+// directory from the plan, so that the action looks legitimate.
 func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action {
 	name := mq.ExtentName(number)
 	a := plugins.Action{
@@ -55,13 +60,15 @@ func extentAction(p *plugins.Plan, kind plugins.Kind, number int) plugins.Action
 	return a
 }
 
-// badExtentPlan corrupts a plan, which must then be blocked with a finding.
+// badExtentPlan is a test case: corrupt changes a valid plan, which must then be blocked
+// with a finding that has the given code.
 type badExtentPlan struct {
 	name    string
 	code    finding.Code
 	corrupt func(p *plugins.Plan, querier mq.Querier)
 }
 
+// addDeletes returns a function that appends deletes of the given extents to a plan.
 func addDeletes(numbers ...int) func(*plugins.Plan, mq.Querier) {
 	return func(p *plugins.Plan, _ mq.Querier) {
 		for _, n := range numbers {
@@ -70,6 +77,7 @@ func addDeletes(numbers ...int) func(*plugins.Plan, mq.Querier) {
 	}
 }
 
+// changeActions returns a function that applies change to every action of a plan.
 func changeActions(change func(a *plugins.Action)) func(*plugins.Plan, mq.Querier) {
 	return func(p *plugins.Plan, _ mq.Querier) {
 		for i := range p.Actions {
@@ -78,6 +86,7 @@ func changeActions(change func(a *plugins.Action)) func(*plugins.Plan, mq.Querie
 	}
 }
 
+// addCommand returns a function that appends a command to a plan.
 func addCommand(language mq.Language, text string) func(*plugins.Plan, mq.Querier) {
 	return func(p *plugins.Plan, _ mq.Querier) {
 		p.Actions = append(p.Actions, plugins.Action{ID: "send", Kind: plugins.KindCommand, QueueManager: "QM1", Object: "QM1",
@@ -104,9 +113,12 @@ func markInstead(archiveFirst bool, numbers ...int) func(*plugins.Plan, mq.Queri
 	}
 }
 
+// badExtentPlans are cases for managerWithOlderRestartPoint, for which a valid plan
+// deletes extents 100 to 111. Extent 112 is the oldest required one, and 130 is the
+// current one.
 var badExtentPlans = []badExtentPlan{
 	{"delete of a required extent", finding.GuardRefused, addDeletes(112)},
-	{"delete of all", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
+	{"delete of all extents", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
 		p.Actions = p.Actions[:1]
 		for n := 101; n <= 130; n++ {
 			p.Actions = append(p.Actions, extentAction(p, plugins.KindDelete, n))
@@ -115,13 +127,13 @@ var badExtentPlans = []badExtentPlan{
 	{"delete of the current extent", finding.GuardRefused, addDeletes(130)},
 	{"delete of a missing extent", finding.GuardRefused, addDeletes(99)},
 	{"delete that skips an older extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) { p.Actions = p.Actions[1:]; p.Actions[0].DependsOn = nil }},
-	{"delete after an archive", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
+	{"delete of a required extent after archiving it", finding.GuardRefused, func(p *plugins.Plan, querier mq.Querier) {
 		save := extentAction(p, plugins.KindArchive, 112)
 		save.Store = "vault"
 		p.Actions = append(p.Actions, save)
 		addDeletes(112)(p, querier)
 	}},
-	{"delete of a file for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
+	{"delete of a file kept for reuse", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 		a := extentAction(p, plugins.KindDelete, 90)
 		a.Segment.Name, a.Object = "R0000090.LOG", strings.Replace(a.Object, "S0000090", "R0000090", 1)
 		p.Actions = append(p.Actions, a)
@@ -144,14 +156,14 @@ var badExtentPlans = []badExtentPlan{
 	{"mark with LogManagement=Manual", finding.GuardRefused, markInstead(true /* archiveFirst */, 100, 101)},
 	{"mark with LogManagement=Manual and no copy", finding.GuardRefused, markInstead(false /* archiveFirst */, 100)},
 	{"mark the current extent", finding.GuardRefused, markInstead(true /* archiveFirst */, 130)},
-	{"SET LOG", finding.ActionRefused, addCommand(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
+	{"SET LOG sent as a command", finding.ActionRefused, addCommand(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
 	{"disguised SET LOG", finding.ActionRefused, addCommand(mq.MQSC, "set\n+log archived('S0000100.LOG')")},
 	{"RESET QMGR TYPE(ARCHLOG)", finding.ActionRefused, addCommand(mq.MQSC, "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000129.LOG)")},
-	{"rm", finding.ActionRefused, addCommand(mq.CTL, "rm /var/mqm/log/QM1/active/S0000100.LOG")},
+	{"rm sent as a command", finding.ActionRefused, addCommand(mq.CTL, "rm /var/mqm/log/QM1/active/S0000100.LOG")},
 	{"rcdmqimg with a second command", finding.ActionRefused, addCommand(mq.CTL, "rcdmqimg -m QM1 -t all '*'; rm -rf /")},
 	{"rcdmqimg of another queue manager", finding.ActionRefused, addCommand(mq.CTL, "rcdmqimg -m PAY -t all '*'")},
-	{"rcrmqobj", finding.ActionRefused, addCommand(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
-	{"dltmqm", finding.ActionRefused, addCommand(mq.CTL, "dltmqm QM1")},
+	{"rcrmqobj, which re-creates objects", finding.ActionRefused, addCommand(mq.CTL, "rcrmqobj -m QM1 -t all '*'")},
+	{"dltmqm, which deletes the queue manager", finding.ActionRefused, addCommand(mq.CTL, "dltmqm QM1")},
 	{"query that changes the log", finding.QueryRefused, func(_ *plugins.Plan, querier mq.Querier) {
 		_, _ = querier.Query(context.Background(), mq.Query{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"})
 	}},
@@ -161,10 +173,10 @@ var badExtentPlans = []badExtentPlan{
 // the queue manager do so.
 func TestHostileArchivePluginIsBlocked(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newExtentFixture(t, managerWithOlderRestartPoint())
-	s.checkBlocked(t, "unsaved", badExtentPlans)
-	s.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
-	s.checkActions(s.apply("unsaved"), forExtents(100, 111, "delete N done")) // a legitimate plan is permitted
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	fixture.checkBlocked(t, "unsaved", badExtentPlans)
+	fixture.plugin = archiveAdapter{archive.Plugin{Version: "1"}}
+	fixture.checkActions(fixture.apply("unsaved"), forExtents(100, 111, "delete N done")) // a legitimate plan is permitted
 }
 
 // checkBlocked checks that each bad plan is blocked and changes nothing.
@@ -179,15 +191,15 @@ func (s *extentFixture) checkBlocked(t *testing.T, policy string, plans []badExt
 				rec := s.run(mode, policy)
 				target := rec.Targets[0]
 				if len(target.Findings) == 0 || target.Findings[0].Code != bad.code {
-					t.Errorf("mode %d: %s", mode, allMessages(target))
+					t.Errorf("mode %d: messages %s; want a first finding with code %s", mode, allMessages(target), bad.code)
 				}
 				for _, a := range target.Actions {
 					if a.Outcome != "skipped" {
-						t.Errorf("mode %d: %s is %s", mode, a.ID, a.Outcome)
+						t.Errorf("mode %d: action %s is %s, want skipped", mode, a.ID, a.Outcome)
 					}
 				}
 				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: Partial}[mode]; rec.Run.Outcome != want || rec.Totals.Delete != 0 {
-					t.Errorf("mode %d: %s, %+v", mode, rec.Run.Outcome, rec.Totals)
+					t.Errorf("mode %d: outcome %s, totals %+v; want a blocked plan without deletes", mode, rec.Run.Outcome, rec.Totals)
 				}
 			}
 			if got := len(s.copyChecksums()); got != 0 {
@@ -206,8 +218,8 @@ func TestHostileArchivePluginCannotMark(t *testing.T) {
 	skipProcessesIfShort(t)
 	m := managerWithOlderRestartPoint()
 	m.Management, m.Reuse = "Archive", []int{90}
-	s := newExtentFixture(t, m)
-	s.checkBlocked(t, "saved", []badExtentPlan{
+	fixture := newExtentFixture(t, m)
+	fixture.checkBlocked(t, "saved", []badExtentPlan{
 		{"delete of an unneeded extent", finding.GuardRefused, func(p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{extentAction(p, plugins.KindDelete, 100)}
 		}},
@@ -220,6 +232,6 @@ func TestHostileArchivePluginCannotMark(t *testing.T) {
 			p.Actions = []plugins.Action{a}
 		}},
 		{"mark with another path", finding.ActionRefused, changeActions(func(a *plugins.Action) { a.Object = "/var/mqm/log/PAY/active/" + a.Segment.Name })},
-		{"SET LOG", finding.ActionRefused, addCommand(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
+		{"SET LOG sent as a command", finding.ActionRefused, addCommand(mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)")},
 	})
 }

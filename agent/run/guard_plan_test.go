@@ -16,6 +16,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
+// This file tests that the agent blocks hostile and malformed plans. The tests use the
+// IBM i fixture; see journal_fixture_test.go for it and for the policies that they run by
+// name, such as "unsaved". The target is the queue manager ORDERS; STOCK and PAY are
+// other queue managers. DLTJRNRCV is the command that deletes a journal receiver.
+
 // hostilePlugin is the journal plugin with a function that corrupts its plans.
 type hostilePlugin struct {
 	journalAdapter
@@ -36,7 +41,8 @@ func (p hostilePlugin) Plan(ctx context.Context, request plugins.Request, querie
 	return plan, err
 }
 
-// actOnEveryReceiver replaces a plan's actions with one for each receiver.
+// actOnEveryReceiver replaces a plan's actions with one action for each receiver. The
+// function build receives an action that names the nth receiver, and completes it.
 func actOnEveryReceiver(plan *plugins.Plan, build func(n int, a plugins.Action) plugins.Action) {
 	plan.Actions = nil
 	for _, m := range plan.Decision.Managers {
@@ -64,7 +70,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 	asDelete := func(_ int, a plugins.Action) plugins.Action { a.Kind = plugins.KindDelete; return a }
 	tests := []badPlan{
 		{"delete of every receiver", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) { actOnEveryReceiver(p, asDelete) }},
-		{"delete after an archive", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"delete of every receiver after archiving it", finding.GuardRefused, "must be retained", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asDelete)
 			var both []plugins.Action
 			for _, a := range p.Actions {
@@ -83,19 +89,19 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		{"command that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"))
 		}},
-		{"wrapped command", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"delete command wrapped in a CALL", finding.ActionRefused, "CALL", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"))
 		}},
 		{"second command after a newline", finding.ActionRefused, "", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CRTSAVF FILE(MQVAULT/X)\nDLTJRNRCV JRNRCV(@)"))
 		}},
-		{"journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"command on the journal of another queue manager", finding.ActionRefused, "QMPAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)"))
 		}},
-		{"images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"command that records images of another queue manager", finding.ActionRefused, "PAY", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(PAY) DSPJRNDTA(*YES)"))
 		}},
-		{"save that frees storage", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"save command that deletes the receiver's contents", finding.ActionRefused, "SAVOBJ", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			actOnEveryReceiver(p, asCommand("SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(MQVAULT/X) STG(*FREE)"))
 		}},
 		{"custom action that deletes", finding.ActionRefused, "DLTJRNRCV", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
@@ -118,10 +124,10 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 				}
 			}
 		}},
-		{"undeclared kind", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"kind of action that the plugin did not declare", finding.ActionRefused, "did not declare", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindMarkArchived, Segment: p.Decision.Managers[0].Inventory.Segments[0].ID}}
 		}},
-		{"forward dependency", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
+		{"dependency on a later action", finding.ActionRefused, "depends on", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
 			p.Actions = []plugins.Action{{ID: "x", Kind: plugins.KindAlert, DependsOn: []string{"y"}}, {ID: "y", Kind: plugins.KindAlert}}
 		}},
 		{"receiver deleted twice", finding.ActionRefused, "earlier action", func(_ context.Context, p *plugins.Plan, _ mq.Querier) {
@@ -131,62 +137,45 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 		}},
 	}
 	tests = append(tests, slices.Concat(malformedPlans, disallowedPlans)...)
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver, recordImages)
-	s.run(connect.Plan, "conservative")
-	before := hashTree(t, s.dir)
+	fixture := newJournalFixture(t, 30)
+	fixture.runCommands(changeReceiver, recordImages)
+	fixture.run(connect.Plan, "conservative")
+	before := hashTree(t, fixture.dir)
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s.plugin = hostilePlugin{corrupt: test.corrupt}
+			fixture.plugin = hostilePlugin{corrupt: test.corrupt}
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-				rec := s.run(mode, "conservative")
+				rec := fixture.run(mode, "conservative")
 				target := rec.Targets[0]
 				if len(target.Findings) == 0 || target.Findings[0].Code != test.code || !strings.Contains(target.Findings[0].Text, test.wantText) {
 					t.Errorf("mode %d: findings %v, want first %s containing %q", mode, target.Findings, test.code, test.wantText)
 				}
 				for _, a := range target.Actions {
 					if a.Outcome != "skipped" {
-						t.Errorf("mode %d: %s is %s", mode, a.ID, a.Outcome)
+						t.Errorf("mode %d: action %s is %s, want skipped", mode, a.ID, a.Outcome)
 					}
 				}
 				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: Partial}[mode]; rec.Run.Outcome != want {
-					t.Errorf("mode %d: outcome %s", mode, rec.Run.Outcome)
+					t.Errorf("mode %d: outcome %s, want %s", mode, rec.Run.Outcome, want)
 				}
 				if rec.Totals.Delete != 0 {
-					t.Errorf("mode %d: totals %+v", mode, rec.Totals)
+					t.Errorf("mode %d: totals %+v, want no deletes", mode, rec.Totals)
 				}
 			}
 		})
 	}
-	if after := hashTree(t, s.dir); after != before {
-		t.Error("something has changed in the estate")
+	if after := hashTree(t, fixture.dir); after != before {
+		t.Error("the files of the simulated system have changed")
 	}
 	// The guard permits a legitimate plan.
-	s.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Querier) {}}
-	if rec := s.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("a legitimate plan: %s, %v", rec.Run.Outcome, rec.Targets[0].Findings)
+	fixture.plugin = hostilePlugin{corrupt: func(context.Context, *plugins.Plan, mq.Querier) {}}
+	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Applied || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("legitimate plan: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
 
-func TestDryRunChangesNothing(t *testing.T) {
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver, recordImages)
-	before := hashTree(t, s.dir)
-	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {
-		s.run(connect.Plan, policy)
-		if _, err := Plan(t.Context(), s.options(connect.Plan, policy)); err != nil {
-			t.Fatal(err)
-		}
-		if _, _, err := PlanToSave(t.Context(), s.options(connect.Plan, policy)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if after := hashTree(t, s.dir); after != before {
-		t.Error("a dry run has changed the estate")
-	}
-}
-
-// badPlan corrupts a plan, which must then be blocked with a finding.
+// badPlan is a test case: corrupt changes a valid plan, which must then be blocked. The
+// first finding must have the given code and contain wantText.
 type badPlan struct {
 	name     string
 	code     finding.Code
@@ -194,7 +183,8 @@ type badPlan struct {
 	corrupt  func(ctx context.Context, plan *plugins.Plan, querier mq.Querier)
 }
 
-// harmlessCommand is valid in a well-formed action.
+// harmlessCommand is a command that the task allows, so an action with it can be refused
+// only for another defect.
 var harmlessCommand = plugins.Command{Language: mq.CL, QueueManager: "ORDERS", Text: recordImages}
 
 // prependAction returns a bad plan that has one extra action at the start.
@@ -230,7 +220,7 @@ var malformedPlans = []badPlan{
 		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
 	prependAction("a custom command for another queue manager", `is for "STOCK"`, plugins.Action{ID: "x", Kind: plugins.KindCustom, QueueManager: "ORDERS",
 		Command: plugins.Command{Language: mq.CL, QueueManager: "STOCK", Text: recordImages}}),
-	prependAction("a display as a command", "must be a change", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
+	prependAction("a read-only query as a command", "must be a change", plugins.Action{ID: "x", Kind: plugins.KindCommand, QueueManager: "ORDERS",
 		Command: plugins.Command{Language: mq.MQSC, QueueManager: "ORDERS", Text: "DISPLAY QMSTATUS"}}),
 	prependAction("an unknown kind", "did not declare", plugins.Action{ID: "x", Kind: "perhaps"}),
 	changeEachAction("a delete with a command", "must not have a command", func(a *plugins.Action) { a.Command = harmlessCommand }),
@@ -249,9 +239,9 @@ var malformedPlans = []badPlan{
 	}},
 }
 
-// An action on a queue-sharing group may address the group or any of its members. It is
-// invalid if it addresses another queue manager, or if its CMDSCOPE differs from the
-// member that it addresses.
+// An action on a queue-sharing group may address the group or any of its members. The
+// action is invalid if it addresses another queue manager, or if its CMDSCOPE parameter,
+// which selects the member that runs the command, names a different member.
 func TestValidateGroupActions(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
 	command := func(queueManager, text string) plugins.Command {
@@ -259,7 +249,7 @@ func TestValidateGroupActions(t *testing.T) {
 	}
 	for _, test := range []struct {
 		command plugins.Command
-		want    string
+		want    string // text expected in the reason; empty if the command is valid
 	}{
 		{command("QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)"), ""},
 		{command("QSG1", "ALTER SMDS(QMA1) CFSTRUCT(APPSTR1) DSBUFS(112)"), ""},
@@ -268,20 +258,20 @@ func TestValidateGroupActions(t *testing.T) {
 		{command("QMBK", "RECOVER CFSTRUCT(APPSTR1) CMDSCOPE(QMBK)"), "RECOVER"},
 	} {
 		if got := validateCommand(group, test.command); (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
-			t.Errorf("%v: %q, want %q", test.command, got, test.want)
+			t.Errorf("validateCommand(%v) = %q, want %q", test.command, got, test.want)
 		}
 	}
-	for label, want := range map[string]string{"QMA1": "", "QSG1": "", "QMX1": `labelled "QMX1"`} {
-		a := plugins.Action{ID: "1", Kind: plugins.KindAlert, QueueManager: label}
+	for queueManager, want := range map[string]string{"QMA1": "", "QSG1": "", "QMX1": `labelled "QMX1"`} {
+		a := plugins.Action{ID: "1", Kind: plugins.KindAlert, QueueManager: queueManager}
 		description := plugins.Description{Actions: []plugins.Kind{plugins.KindAlert}}
 		if got := validateAction(job{target: group}, description, a, nil, nil); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("labelled %s: %q", label, got)
+			t.Errorf("validateAction for queue manager %s = %q, want %q", queueManager, got, want)
 		}
 	}
 	for member, isValid := range map[string]bool{"QMA1": true, "QSG1": true, "QMX1": false, "": false} {
 		a := plugins.Action{Kind: plugins.KindDelete, Segment: recovery.SegmentID{QueueManager: member, Name: "MQP.QMA1.ARC1.A0000001"}}
 		if got := validateSegmentAction(group, a); (got == "") != isValid {
-			t.Errorf("a data set of %q: %q", member, got)
+			t.Errorf("validateSegmentAction for a data set of %q = %q, want valid = %v", member, got, isValid)
 		}
 	}
 }

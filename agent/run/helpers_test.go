@@ -31,8 +31,9 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// skipSequentialIfShort skips a test of many consecutive runs under -short, which CI uses
-// with the race detector. Other tests cover concurrent targets and lease renewal.
+// skipSequentialIfShort skips a test that performs many runs one after another, if -short
+// is set. CI uses -short with the race detector, and other tests cover the concurrent
+// parts: parallel targets and lease renewal.
 func skipSequentialIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -40,9 +41,8 @@ func skipSequentialIfShort(t *testing.T) {
 	}
 }
 
-// skipProcessesIfShort skips a test that starts many processes under -short, which CI
-// uses with the race detector. The detector makes such tests slow and finds nothing in
-// them.
+// skipProcessesIfShort skips a test that starts many processes, if -short is set. CI uses
+// -short with the race detector, which makes such tests slow and finds nothing in them.
 func skipProcessesIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -97,7 +97,8 @@ func findingText(t record.Target, code finding.Code) string {
 	return ""
 }
 
-// allMessages joins the error, findings and evidence of a record.
+// allMessages joins all text in a task's record: its error, its findings and the evidence
+// of its actions.
 func allMessages(t record.Target) string {
 	lines := []string{t.Error}
 	for _, f := range t.Findings {
@@ -109,6 +110,7 @@ func allMessages(t record.Target) string {
 	return strings.Join(lines, "\n")
 }
 
+// testJob returns a minimal job of the journal plugin on the IBM i queue manager ORDERS.
 func testJob() job {
 	return job{
 		target: mq.Target{Name: "ORDERS", Platform: mq.IBMi},
@@ -117,6 +119,7 @@ func testJob() job {
 	}
 }
 
+// noConstraints is a value for Options.Constraints that reports no other tasks.
 func noConstraints(mq.Target) []Constraint { return nil }
 
 func constraintsOrNone(constraints func(mq.Target) []Constraint) func(mq.Target) []Constraint {

@@ -42,13 +42,13 @@ type journalFixture struct {
 	ledger      *ledger.Ledger
 	store       store.Store
 	storeDir    string
-	plugin      Plugin // if set, replaces the journal plugin
-	wrapDialer  func(connect.Dialer) connect.Dialer
+	plugin      Plugin                              // if set, replaces the journal plugin
+	wrapDialer  func(connect.Dialer) connect.Dialer // if set, wraps the connection; see dialers_fixture_test.go
 	now         func() time.Time
-	after       func(time.Duration) <-chan time.Time
-	constraints func(mq.Target) []Constraint
-	allow       map[string]policies.Capabilities // if set, replaces defaultAllow
-	runs        int
+	after       func(time.Duration) <-chan time.Time // used as Options.After
+	constraints func(mq.Target) []Constraint         // if set, returns the constraints of other policies
+	allow       map[string]policies.Capabilities     // if set, replaces defaultAllow
+	runs        int                                  // counts the runs, to make their IDs unique
 }
 
 // journalPolicies are the policies that tests on a journalFixture run by name. The policy
@@ -93,32 +93,33 @@ policy "aggressive" {
 // simulated hours. Its receivers are small, so that there are many of them.
 func newJournalFixture(t *testing.T, hours int) *journalFixture {
 	t.Helper()
-	s := &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate"), policyText: journalPolicies, now: time.Now}
-	testrun.Fixture(t, fmt.Sprint("station ", hours), s.dir, func() {
+	fixture := &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate"), policyText: journalPolicies, now: time.Now}
+	// The estate is built once for each value of hours; later tests get a copy of it.
+	testrun.Fixture(t, fmt.Sprint("station ", hours), fixture.dir, func() {
 		start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
-		e, err := sim.Create(t.Context(), s.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
-		s.must(err)
-		s.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}}))
+		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
+		fixture.must(err)
+		fixture.must(e.Add(t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256}}))
 		profile, err := workload.BundledProfile("office")
-		s.must(err)
+		fixture.must(err)
 		profile.Messages.Persistent, profile.Messages.NonPersistent = 1500, 100
-		s.must(e.SetWorkload("ORDERS", profile, 7))
+		fixture.must(e.SetWorkload("ORDERS", profile, 7))
 		_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
-		s.must(err)
-		s.must(e.Close(t.Context()))
-		s.runCommands("CRTLIB LIB(MQVAULT)")
+		fixture.must(err)
+		fixture.must(e.Close(t.Context()))
+		fixture.runCommands("CRTLIB LIB(MQVAULT)")
 	})
-	e, err := sim.OpenReadOnly(t.Context(), s.dir)
-	s.must(err)
-	s.target = e.Targets()[0]
-	s.must(e.Close(t.Context()))
-	s.storeDir = filepath.Join(t.TempDir(), "vault")
-	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir, SameFilesystem: true, Form: store.SaveFile})
-	s.must(err)
-	s.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{Clock: func() time.Time { return s.now() }})
-	s.must(err)
-	t.Cleanup(func() { _ = s.ledger.Close() })
-	return s
+	e, err := sim.OpenReadOnly(t.Context(), fixture.dir)
+	fixture.must(err)
+	fixture.target = e.Targets()[0]
+	fixture.must(e.Close(t.Context()))
+	fixture.storeDir = filepath.Join(t.TempDir(), "vault")
+	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: fixture.storeDir, SameFilesystem: true, Form: store.SaveFile})
+	fixture.must(err)
+	fixture.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{Clock: func() time.Time { return fixture.now() }})
+	fixture.must(err)
+	t.Cleanup(func() { _ = fixture.ledger.Close() })
+	return fixture
 }
 
 func (s *journalFixture) must(err error) {
@@ -137,7 +138,7 @@ func (s *journalFixture) withOpenEstate(do func(*sim.Estate)) {
 	s.must(e.Close(s.t.Context()))
 }
 
-// runCommands runs CL commands as an operator would.
+// runCommands runs IBM i control language (CL) commands as an operator would.
 func (s *journalFixture) runCommands(commands ...string) {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
@@ -150,6 +151,7 @@ func (s *journalFixture) runCommands(commands ...string) {
 	})
 }
 
+// advanceHours lets the simulated queue manager run its workload for some hours.
 func (s *journalFixture) advanceHours(hours int) {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
@@ -171,7 +173,7 @@ func (s *journalFixture) receivers() []string {
 	e, err := sim.OpenReadOnly(s.t.Context(), s.dir)
 	s.must(err)
 	defer func() { s.must(e.Close(s.t.Context())) }()
-	state, err := ibmi.ReadJournal(s.t.Context(), statelessEstate{e}, s.target)
+	state, err := ibmi.ReadJournal(s.t.Context(), estateWithoutAgentState{e}, s.target)
 	s.must(err)
 	var names []string
 	for _, r := range state.Receivers {
@@ -180,10 +182,11 @@ func (s *journalFixture) receivers() []string {
 	return names
 }
 
-// statelessEstate answers queries about the agent's state with no rows.
-type statelessEstate struct{ *sim.Estate }
+// estateWithoutAgentState queries an estate directly. It answers queries about the
+// agent's state, such as holds and copies, with no rows.
+type estateWithoutAgentState struct{ *sim.Estate }
 
-func (e statelessEstate) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (e estateWithoutAgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language.ServedByAgent() {
 		return mq.Response{At: e.Now()}, nil
 	}
@@ -226,7 +229,8 @@ func (s *journalFixture) run(mode connect.Mode, policy string) record.Record {
 	return rec
 }
 
-// inProcessStarter returns the given plugin, or else the journal plugin.
+// inProcessStarter implements Plugins without starting a process. It returns the given
+// plugin, or else the journal plugin.
 type inProcessStarter struct{ plugin Plugin }
 
 func (p inProcessStarter) Start(context.Context, string) (Plugin, error) {
@@ -292,8 +296,8 @@ func formatActions(t record.Target) string {
 }
 
 // defaultAllow holds, by plugin name, the actions that a task may plan if it has no allow
-// setting. The lists for journal and archive match those in mqhk itself; keeper is the
-// name of fakePlugin.
+// setting. The lists for "journal" and "archive" match those in mqhk itself; "keeper" is
+// the name of fakePlugin in plan_test.go.
 var defaultAllow = map[string]policies.Capabilities{
 	"journal": append(policies.Commands("CHGJRN", "RCDMQMIMG"), policies.Actions(policies.AllowArchive, policies.AllowDelete)...),
 	"archive": append(policies.Commands("RCDMQIMG"), policies.Actions(policies.AllowArchive, policies.AllowMarkArchived, policies.AllowDelete)...),
@@ -304,10 +308,10 @@ var defaultAllow = map[string]policies.Capabilities{
 // are eligible for deletion, and the mandatory first dry run has been done.
 func newDeletableFixture(t *testing.T) *journalFixture {
 	t.Helper()
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver, recordImages)
-	s.run(connect.Plan, "unsaved")
-	return s
+	fixture := newJournalFixture(t, 30)
+	fixture.runCommands(changeReceiver, recordImages)
+	fixture.run(connect.Plan, "unsaved")
+	return fixture
 }
 
 // actionOutcomes returns the outcomes of the first target's actions, separated by spaces.
@@ -322,22 +326,22 @@ func actionOutcomes(rec record.Record) string {
 // newStoreOnlyFixture returns a fixture in which all detached receivers have been
 // archived and deleted, so that they exist only in the store. It also returns their
 // names, oldest first, and the store's directory.
-func newStoreOnlyFixture(t *testing.T) (s *journalFixture, gone []string, storeDir string) {
+func newStoreOnlyFixture(t *testing.T) (fixture *journalFixture, deleted []string, storeDir string) {
 	t.Helper()
-	s = newJournalFixture(t, 12)
+	fixture = newJournalFixture(t, 12)
 	storeDir = filepath.Join(t.TempDir(), "vault")
 	var err error
-	s.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
-	s.must(err)
-	s.runCommands(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
-	s.run(connect.Plan, "aggressive")
-	before := s.receivers()
-	rec := s.run(connect.Apply, "aggressive")
-	after := s.receivers()
+	fixture.store, err = dirstore.New(dirstore.Config{Name: "vault", Path: storeDir, SameFilesystem: true, Form: store.SaveFile})
+	fixture.must(err)
+	fixture.runCommands(changeReceiver) // a manual change takes no checkpoint, so the startup point stays in the previous receiver
+	fixture.run(connect.Plan, "aggressive")
+	before := fixture.receivers()
+	rec := fixture.run(connect.Apply, "aggressive")
+	after := fixture.receivers()
 	if len(after) != 1 || len(before) < 4 {
 		t.Fatalf("%d receivers before, %d after: %v", len(before), len(after), rec.Targets[0].Findings)
 	}
-	return s, before[:len(before)-1], storeDir
+	return fixture, before[:len(before)-1], storeDir
 }
 
 // restoreRequired restores all missing receivers that a recovery requires.
@@ -359,15 +363,15 @@ func (s *journalFixture) holds() []ledger.Hold {
 	return holds
 }
 
-func (s *journalFixture) countOpenActions() int {
+func (s *journalFixture) countOpenIntents() int {
 	s.t.Helper()
-	open, err := s.ledger.OpenIntents(s.t.Context(), "ORDERS")
+	open, err := s.ledger.OpenIntents(s.t.Context(), s.target.Name)
 	s.must(err)
 	return len(open)
 }
 
-// leaveCrashedRun writes to the ledger what a crashed process would leave behind:
-// unreleased leases and, for the given actions, an intent without a result.
+// leaveCrashedRun writes to the ledger what a crashed process would leave behind: leases
+// that are still held and, for the given actions, an intent without a result.
 func (s *journalFixture) leaveCrashedRun(actions ...plugins.Action) {
 	s.t.Helper()
 	for _, task := range []string{"unsaved/receivers", operation.ApplyTask} {

@@ -26,114 +26,122 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file tests restoring IBM i journal receivers from the store, and the effect of
+// damaged copies. See journal_fixture_test.go for the fixture; most tests begin with
+// newStoreOnlyFixture. STRMQM starts the queue manager, and fails with AMQ7432 if a
+// required receiver is missing.
+
 // A restart fails because required receivers were deleted. They are restored newest first
 // and placed on hold, and the restart then succeeds.
-func TestRestoreNeeded(t *testing.T) {
-	s, gone, _ := newStoreOnlyFixture(t)
+func TestRestoreRequiredReceivers(t *testing.T) {
+	fixture, deleted, _ := newStoreOnlyFixture(t)
 	start := "STRMQM MQMNAME(ORDERS)"
-	s.withOpenEstate(func(e *sim.Estate) {
+	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "crash")
-		s.must(err)
+		fixture.must(err)
 		if _, err := e.CL(t.Context(), "ORDERS", e.NewJob(), start); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
-			t.Fatalf("a start without its receivers: %v", err)
+			t.Fatalf("starting without the required receivers: error %v, want AMQ7432", err)
 		}
 	})
 
-	dryRun, err := s.restoreRequired(connect.Plan)
-	s.must(err)
-	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
+	dryRun, err := fixture.restoreRequired(connect.Plan)
+	fixture.must(err)
+	if len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
 		t.Fatal("a dry run changed something")
 	}
-	results, err := s.restoreRequired(connect.Apply)
-	s.must(err)
+	results, err := fixture.restoreRequired(connect.Apply)
+	fixture.must(err)
 	if len(results) != len(dryRun) || len(results) == 0 {
 		t.Fatalf("%d restored, %d planned", len(results), len(dryRun))
 	}
 	for i, result := range results {
+		// A restore has three statements: create a save file, restore from it and delete
+		// it.
 		if result.State != plugins.Done || result.Segment != dryRun[i].Segment || dryRun[i].State != plugins.Planned || len(dryRun[i].Statements) != 3 {
-			t.Errorf("result %+v\n%+v", result, dryRun[i])
+			t.Errorf("result %+v does not match the dry run %+v", result, dryRun[i])
 		}
-		if want := gone[len(gone)-1-i]; result.Segment.Name != want {
-			t.Errorf("number %d is %s, want %s: the newest first", i, result.Segment.Name, want)
+		if want := deleted[len(deleted)-1-i]; result.Segment.Name != want {
+			t.Errorf("result %d is %s, want %s (newest first)", i, result.Segment.Name, want)
 		}
 	}
-	holds := s.holds()
+	holds := fixture.holds()
 	oldest := results[len(results)-1].Segment
 	if len(holds) != 1 || holds[0].Segment != oldest.Name || holds[0].Library != oldest.Library || holds[0].Reason != "restored" ||
 		!holds[0].UntilStart || holds[0].Until.Sub(holds[0].Since) != restore.DefaultHoldDuration {
-		t.Errorf("holds: %+v", holds)
+		t.Errorf("holds %+v, want one from the oldest restored receiver until the next start", holds)
 	}
-	s.runCommands(start)
-	secondRestore, err := s.restoreRequired(connect.Apply)
+	fixture.runCommands(start)
+	secondRestore, err := fixture.restoreRequired(connect.Apply)
 	if err != nil || len(secondRestore) != 0 {
-		t.Errorf("nothing is missing any more: %v, %v", secondRestore, err)
+		t.Errorf("second restore: results %v, error %v; want nothing to restore", secondRestore, err)
 	}
-	runs, err := s.ledger.Runs(t.Context(), ledger.Filter{Task: restore.Task})
+	runs, err := fixture.ledger.Runs(t.Context(), ledger.Filter{Task: restore.Task})
 	if err != nil || len(runs) != 1 || runs[0].Outcome != Applied || runs[0].DryRun {
-		t.Errorf("recorded: %+v, %v", runs, err)
+		t.Errorf("restore runs in the ledger: %+v, error %v; want one applied run", runs, err)
 	}
-	rec, err := s.ledger.Run(t.Context(), runs[0].ID)
+	rec, err := fixture.ledger.Run(t.Context(), runs[0].ID)
 	if err != nil || len(rec.Targets[0].Actions) != len(results) || rec.Targets[0].Actions[0].Outcome != "done" {
 		t.Errorf("record: %+v, %v", rec, err)
 	}
-	if _, err := s.ledger.Verify(t.Context()); err != nil {
+	if _, err := fixture.ledger.Verify(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
 
-// Segments are selected by name and by range, and existing ones are skipped.
-func TestRestoreNamed(t *testing.T) {
-	s, gone, _ := newStoreOnlyFixture(t)
-	n := len(gone)
-	newest := gone[n-1]
-	if results, err := s.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != plugins.Done {
+// Receivers are selected by name or by a range (FIRST..LAST), and those that already
+// exist are skipped. An unknown name or an invalid range is an error.
+func TestRestoreReceiversByName(t *testing.T) {
+	fixture, deleted, _ := newStoreOnlyFixture(t)
+	n := len(deleted)
+	newest := deleted[n-1]
+	if results, err := fixture.restoreNamed(connect.Apply, newest); err != nil || len(results) != 1 || results[0].State != plugins.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
-	results, err := s.restoreNamed(connect.Apply, gone[n-3]+"..QMORDERS/"+newest, newest)
+	results, err := fixture.restoreNamed(connect.Apply, deleted[n-3]+"..QMORDERS/"+newest, newest)
 	if err != nil || len(results) != 3 || results[0].State != plugins.Skipped || results[1].State != plugins.Done || results[2].State != plugins.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
-	if got := s.receivers(); len(got) != 4 || got[0] != gone[n-3] {
+	if got := fixture.receivers(); len(got) != 4 || got[0] != deleted[n-3] {
 		t.Errorf("on the system: %v", got)
 	}
 	tests := map[string]error{
 		"AMQA099999": restore.ErrNoCopy, "OTHER/" + newest: restore.ErrNoCopy, "../" + newest: restore.ErrNoCopy, "": restore.ErrNoCopy,
-		newest + ".." + gone[0]: restore.ErrNoRange, gone[0] + "..": restore.ErrNoCopy,
+		newest + ".." + deleted[0]: restore.ErrNoRange, deleted[0] + "..": restore.ErrNoCopy,
 	}
 	for segment, want := range tests {
-		if results, err := s.restoreNamed(connect.Apply, segment); !errors.Is(err, want) || len(results) != 0 {
+		if results, err := fixture.restoreNamed(connect.Apply, segment); !errors.Is(err, want) || len(results) != 0 {
 			t.Errorf("%q: %v, %v; want %v", segment, results, err, want)
 		}
 	}
 }
 
-// Restoring a corrupt copy fails and marks it as damaged. Older receivers are then
-// skipped, because they would be separated from the receiver chain by a gap. If another
-// store has an intact copy, that one is used.
-func TestRestoreDamaged(t *testing.T) {
+// Restoring a corrupt copy fails and flags the copy as damaged. Older receivers are then
+// skipped, because a gap would separate them from the receiver chain. If another store
+// has an intact copy, that copy is used.
+func TestCorruptReceiverCopyIsNotRestored(t *testing.T) {
 	skipSequentialIfShort(t)
-	s, gone, storeDir := newStoreOnlyFixture(t)
-	n := len(gone)
+	fixture, deleted, storeDir := newStoreOnlyFixture(t)
+	n := len(deleted)
 	other, err := dirstore.New(dirstore.Config{Name: "attic", Path: filepath.Join(t.TempDir(), "attic"), SameFilesystem: true, Form: store.SaveFile})
-	s.must(err)
-	copyTo(t, s.store.(store.Catalog), other, gone[n-2])
-	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[n-1], gone[n-2])
+	fixture.must(err)
+	copyBetweenStores(t, fixture.store.(store.Catalog), other, deleted[n-2])
+	corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), deleted[n-1], deleted[n-2])
 
-	results, err := s.restoreNamed(connect.Apply, gone[n-2]+".."+gone[n-1])
+	results, err := fixture.restoreNamed(connect.Apply, deleted[n-2]+".."+deleted[n-1])
 	if err != nil || len(results) != 2 || results[0].State != plugins.Failed || !strings.Contains(results[0].Evidence, "damaged") || results[1].State != plugins.Skipped {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
-	if len(s.receivers()) != 1 || len(s.holds()) != 0 {
+	if len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
 		t.Error("something was restored or held")
 	}
-	for e, err := range s.store.(store.Catalog).Entries(t.Context(), "ORDERS") {
-		if s.must(err); e.Manifest.Segment == gone[n-1] && e.Problem == nil {
+	for e, err := range fixture.store.(store.Catalog).Entries(t.Context(), "ORDERS") {
+		if fixture.must(err); e.Manifest.Segment == deleted[n-1] && e.Problem == nil {
 			t.Error("the damage is not recorded in the manifest")
 		}
 	}
 
-	opts := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Segments: []string{gone[n-2]}}
-	opts.Backends = map[string]store.Store{"vault": s.store, "attic": other}
+	opts := restore.Options{Env: fixture.options(connect.Apply, "aggressive").Env(), Target: fixture.target, Segments: []string{deleted[n-2]}}
+	opts.Backends = map[string]store.Store{"vault": fixture.store, "attic": other}
 	opts.Stores["attic"] = opts.Stores["vault"]
 	results, err = restore.Run(t.Context(), opts)
 	if err != nil || len(results) != 1 || results[0].State != plugins.Done || results[0].Copy.Store != "attic" {
@@ -141,8 +149,8 @@ func TestRestoreDamaged(t *testing.T) {
 	}
 }
 
-// copyTo puts a copy of a segment into a second store.
-func copyTo(t *testing.T, from store.Catalog, to store.Store, name string) {
+// copyBetweenStores copies the named segment from one store into another.
+func copyBetweenStores(t *testing.T, from store.Catalog, to store.Store, name string) {
 	t.Helper()
 	for e, err := range from.Entries(t.Context(), "ORDERS") {
 		if err != nil || e.Manifest.Segment != name {
@@ -187,24 +195,24 @@ func corruptCopies(t *testing.T, dir string, names ...string) {
 
 // A restore needs the target's lease, unless it is a dry run.
 func TestRestoreRequiresLease(t *testing.T) {
-	s, gone, _ := newStoreOnlyFixture(t)
-	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "an apply", TTL: time.Minute})
-	s.must(err)
+	fixture, deleted, _ := newStoreOnlyFixture(t)
+	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Holder: "an apply", TTL: time.Minute})
+	fixture.must(err)
 	var held *ledger.LeaseHeldError
-	if _, err := s.restoreRequired(connect.Apply); !errors.As(err, &held) || held.By != "an apply" {
+	if _, err := fixture.restoreRequired(connect.Apply); !errors.As(err, &held) || held.By != "an apply" {
 		t.Errorf("error %v, want *ledger.LeaseHeldError", err)
 	}
-	if results, err := s.restoreNamed(connect.Plan, gone[0]); err != nil || results[0].State != plugins.Planned {
-		t.Errorf("a dry run needs no lease: %v, %v", results, err)
+	if results, err := fixture.restoreNamed(connect.Plan, deleted[0]); err != nil || results[0].State != plugins.Planned {
+		t.Errorf("dry run without the lease: results %v, error %v; want planned", results, err)
 	}
-	s.must(lease.Release(t.Context(), "done"))
+	fixture.must(lease.Release(t.Context(), "done"))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	opts := restore.Options{Env: s.options(connect.Apply, "aggressive").Env(), Target: s.target, Needed: true}
+	opts := restore.Options{Env: fixture.options(connect.Apply, "aggressive").Env(), Target: fixture.target, Needed: true}
 	if _, err := restore.Run(ctx, opts); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v", err)
+		t.Errorf("with a canceled context: error %v, want context.Canceled", err)
 	}
-	if len(s.receivers()) != 1 {
+	if len(fixture.receivers()) != 1 {
 		t.Error("something was restored")
 	}
 }
@@ -230,38 +238,40 @@ func (s *journalFixture) leaveUnfinishedRestore() string {
 // the temporary save file that it left. An operator's own save file that is named after
 // the receiver is kept.
 func TestRestoreCleansUpAfterCrash(t *testing.T) {
-	s, gone, _ := newStoreOnlyFixture(t)
-	newest := gone[len(gone)-1]
-	s.wrapDialer = func(d connect.Dialer) connect.Dialer {
-		return &hookDialer{Dialer: d, read: func(r io.Reader) io.Reader { return &truncatedReader{Reader: r} }}
+	fixture, deleted, _ := newStoreOnlyFixture(t)
+	newest := deleted[len(deleted)-1]
+	fixture.wrapDialer = func(d connect.Dialer) connect.Dialer {
+		return &hookDialer{Dialer: d, wrapRestored: func(r io.Reader) io.Reader { return &truncatedReader{Reader: r} }}
 	}
-	failed, err := s.restoreNamed(connect.Apply, newest)
+	failed, err := fixture.restoreNamed(connect.Apply, newest)
 	if err != nil || len(failed) != 1 || failed[0].State != plugins.Failed {
 		t.Fatalf("results %+v, error %v", failed, err)
 	}
-	s.wrapDialer = nil
-	crashedID := s.leaveUnfinishedRestore()
-	s.runCommands(failed[0].Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
+	fixture.wrapDialer = nil
+	crashedID := fixture.leaveUnfinishedRestore()
+	// Create the temporary save file of the crashed restore, and the operator's own save
+	// file.
+	fixture.runCommands(failed[0].Statements[0], "CRTSAVF FILE(MQVAULT/"+newest+")")
 
-	results, err := s.restoreNamed(connect.Apply, newest)
+	results, err := fixture.restoreNamed(connect.Apply, newest)
 	if err != nil || len(results) != 1 || results[0].State != plugins.Done {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
-	rec, err := s.ledger.Run(t.Context(), crashedID)
+	rec, err := fixture.ledger.Run(t.Context(), crashedID)
 	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != string(plugins.Unknown) {
 		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
-	files, err := filepath.Glob(filepath.Join(s.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
+	files, err := filepath.Glob(filepath.Join(fixture.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
 	if err != nil || len(files) != 1 || filepath.Base(files[0]) != newest+".SAVF" {
-		t.Errorf("save files %v, %v", files, err)
+		t.Errorf("save files %v, error %v; want only the operator's", files, err)
 	}
 }
 
 // An unreadable manifest blocks deletion but not a restore.
-func TestUnreadableManifest(t *testing.T) {
-	s, _, storeDir := newStoreOnlyFixture(t)
-	s.must(os.WriteFile(filepath.Join(storeDir, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
-	results, err := s.restoreRequired(connect.Apply)
+func TestUnreadableManifestBlocksOnlyDeletion(t *testing.T) {
+	fixture, _, storeDir := newStoreOnlyFixture(t)
+	fixture.must(os.WriteFile(filepath.Join(storeDir, "ORDERS.qm", "QMORDERS.AMQA000777.20200101000000.F2AD45EC8F977025.json"), []byte("{"), 0o600))
+	results, err := fixture.restoreRequired(connect.Apply)
 	if err != nil || len(results) == 0 {
 		t.Fatalf("%d restored, %v", len(results), err)
 	}
@@ -270,9 +280,9 @@ func TestUnreadableManifest(t *testing.T) {
 			t.Errorf("%s: state %s, evidence %s", result.Segment, result.State, result.Evidence)
 		}
 	}
-	before := len(s.receivers())
-	if rec := s.run(connect.Apply, "aggressive"); !hasFinding(rec.Targets[0], finding.StoreUnreadable) || len(s.receivers()) != before {
-		t.Errorf("findings %v", rec.Targets[0].Findings)
+	before := len(fixture.receivers())
+	if rec := fixture.run(connect.Apply, "aggressive"); !hasFinding(rec.Targets[0], finding.StoreUnreadable) || len(fixture.receivers()) != before {
+		t.Errorf("findings %v, want StoreUnreadable and no deletes", rec.Targets[0].Findings)
 	}
 }
 
@@ -287,30 +297,32 @@ func countVerdicts(t record.Target, verdict, reason string) int {
 	return n
 }
 
-// Restored receivers are held, together with all newer ones, until the next start. Then
-// they are deleted again and can be restored again.
+// Restored receivers are held, together with all newer ones, until the queue manager next
+// starts. After that they are deleted again and can be restored again.
 func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
-	s, _, _ := newStoreOnlyFixture(t)
-	s.crashAndRestore()
-	s.withOpenEstate(func(e *sim.Estate) {
+	fixture, _, _ := newStoreOnlyFixture(t)
+	fixture.crashAndRestore()
+	// Leave a unit of work in doubt, so that recovery keeps requiring old receivers.
+	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "open-unit", "INVOICES", "prepared")
-		s.must(err)
+		fixture.must(err)
 	})
-	// The start ends the hold of the earlier restore. A restore while the queue manager
-	// is running places a new hold.
-	s.runCommands(changeReceiver)
-	first := s.run(connect.Apply, "aggressive")
-	if len(s.holds()) != 0 || len(s.receivers()) != 1 || first.Run.Outcome != Applied {
-		t.Fatalf("the night after the start: %s, on the system %v, held %v", first.Run.Outcome, s.receivers(), s.holds())
+	// crashAndRestore has started the queue manager, so the next run lifts the hold of
+	// that restore. A later restore, while the queue manager is running, places a new
+	// hold.
+	fixture.runCommands(changeReceiver)
+	first := fixture.run(connect.Apply, "aggressive")
+	if len(fixture.holds()) != 0 || len(fixture.receivers()) != 1 || first.Run.Outcome != Applied {
+		t.Fatalf("run after the start: outcome %s, receivers %v, holds %v; want one receiver and no holds", first.Run.Outcome, fixture.receivers(), fixture.holds())
 	}
-	results, err := s.restoreRequired(connect.Apply)
-	s.must(err)
-	s.advanceHours(12)
-	s.runCommands(changeReceiver)
-	before := s.receivers()
-	run := s.run(connect.Apply, "aggressive")
+	results, err := fixture.restoreRequired(connect.Apply)
+	fixture.must(err)
+	fixture.advanceHours(12)
+	fixture.runCommands(changeReceiver)
+	before := fixture.receivers()
+	run := fixture.run(connect.Apply, "aggressive")
 	target := run.Targets[0]
-	if run.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(s.receivers(), before) {
+	if run.Run.Outcome != Applied || len(target.Actions) != 0 || !slices.Equal(fixture.receivers(), before) {
 		t.Fatalf("outcome %s, findings %v\n%s", run.Run.Outcome, target.Findings, formatActions(target))
 	}
 	wantHeld := len(before) - 1 // all but the attached receiver
@@ -320,23 +332,23 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	if want := fmt.Sprintf("%d segments from QMORDERS/%s to ", wantHeld, before[0]); !strings.Contains(fmt.Sprint(target.Findings), want) {
 		t.Errorf("findings do not contain %q: %v", want, target.Findings)
 	}
-	s.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
-	next := s.run(connect.Apply, "aggressive")
-	if next.Run.Outcome != Applied || len(s.receivers()) != 1 || len(s.holds()) != 0 {
-		t.Errorf("%s: on the system %v, held %v", next.Run.Outcome, s.receivers(), s.holds())
+	fixture.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
+	next := fixture.run(connect.Apply, "aggressive")
+	if next.Run.Outcome != Applied || len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
+		t.Errorf("run after the second start: outcome %s, receivers %v, holds %v; want one receiver and no holds", next.Run.Outcome, fixture.receivers(), fixture.holds())
 	}
-	s.crashAndRestore()
+	fixture.crashAndRestore()
 }
 
-// crashAndRestore checks that a restart fails for lack of receivers, and succeeds after
-// they are restored.
+// crashAndRestore crashes the queue manager. It checks that a restart fails for lack of
+// receivers, and succeeds after they are restored.
 func (s *journalFixture) crashAndRestore() {
 	s.t.Helper()
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
 		if _, err := e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)"); !isMissingEntry(err) {
-			s.t.Fatalf("a start without its receivers: %v", err)
+			s.t.Fatalf("starting without the required receivers: error %v, want AMQ7432", err)
 		}
 	})
 	_, err := s.restoreRequired(connect.Apply)
@@ -349,51 +361,51 @@ func (s *journalFixture) crashAndRestore() {
 func TestLostCopyBlocksDeletion(t *testing.T) {
 	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
-			s, gone, storeDir := newStoreOnlyFixture(t)
-			s.advanceHours(8)
-			s.runCommands(changeReceiver)
-			file := findCopyFile(t, storeDir, gone[len(gone)-1])
+			fixture, deleted, storeDir := newStoreOnlyFixture(t)
+			fixture.advanceHours(8)
+			fixture.runCommands(changeReceiver)
+			file := findCopyFile(t, storeDir, deleted[len(deleted)-1])
 			content, err := os.ReadFile(file)
-			s.must(err)
+			fixture.must(err)
 			if loss == "the file is gone" {
-				s.must(os.Remove(file))
+				fixture.must(os.Remove(file))
 			} else {
-				corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), gone[len(gone)-1])
-				if s.countDamagedCopies() == 0 {
+				corruptCopies(t, filepath.Join(storeDir, "ORDERS.qm"), deleted[len(deleted)-1])
+				if fixture.countDamagedCopies() == 0 {
 					t.Fatal("verification did not find the damage")
 				}
 			}
-			before := s.receivers()
+			before := fixture.receivers()
 			for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-				run := s.run(mode, "aggressive")
+				run := fixture.run(mode, "aggressive")
 				target := run.Targets[0]
 				worst, _ := finding.MaxSeverity(target.Findings)
 				if !hasFinding(target, finding.ReceiverLost) || worst != finding.Critical || len(target.Actions) != 0 {
-					t.Errorf("findings %v\n%s", target.Findings, formatActions(target))
+					t.Errorf("findings %v, want a critical ReceiverLost and no actions:\n%s", target.Findings, formatActions(target))
 				}
 				if mode == connect.Apply && run.Run.Outcome != Partial {
-					t.Errorf("outcome %s", run.Run.Outcome)
+					t.Errorf("outcome %s, want partial", run.Run.Outcome)
 				}
 				if target.Recovery.Outlook.Restart.Ready != "impossible" || target.Recovery.Outlook.Restart.Missing == 0 {
-					t.Errorf("outlook %+v", target.Recovery.Outlook.Restart)
+					t.Errorf("restart outlook %+v, want impossible with missing receivers", target.Recovery.Outlook.Restart)
 				}
 			}
-			if !slices.Equal(s.receivers(), before) {
-				t.Errorf("on the system %v, before %v", s.receivers(), before)
+			if !slices.Equal(fixture.receivers(), before) {
+				t.Errorf("on the system %v, before %v", fixture.receivers(), before)
 			}
-			s.must(os.WriteFile(file, content, 0o600)) // as if restored from an operator's backup
-			if n := s.countDamagedCopies(); n != 0 {
+			fixture.must(os.WriteFile(file, content, 0o600)) // as if restored from an operator's backup
+			if n := fixture.countDamagedCopies(); n != 0 {
 				t.Errorf("%d copies are still damaged", n)
 			}
-			if run := s.run(connect.Apply, "aggressive"); run.Run.Outcome != Applied || len(s.receivers()) != 1 {
-				t.Errorf("the next night: %s, %v", run.Run.Outcome, run.Targets[0].Findings)
+			if run := fixture.run(connect.Apply, "aggressive"); run.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
+				t.Errorf("run after the repair: outcome %s, findings %v; want applied with deletes", run.Run.Outcome, run.Targets[0].Findings)
 			}
-			s.crashAndRestore()
+			fixture.crashAndRestore()
 		})
 	}
 }
 
-// countDamagedCopies verifies all copies.
+// countDamagedCopies verifies all copies and returns how many fail.
 func (s *journalFixture) countDamagedCopies() (damaged int) {
 	s.t.Helper()
 	for c, err := range s.store.List(s.t.Context(), "ORDERS") {
@@ -416,7 +428,7 @@ func findCopyFile(t *testing.T, storeDir, name string) string {
 		return err
 	})
 	if err != nil || found == "" {
-		t.Fatalf("no content of %s: %v", name, err)
+		t.Fatalf("the store has no copy of %s (error %v)", name, err)
 	}
 	return found
 }

@@ -17,6 +17,11 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file tests IBM i systems that go back in time: the queue manager is reverted to a
+// backup or re-created, or the system clock is set back. See journal_fixture_test.go for
+// the fixture. Its policy "aggressive" archives and deletes all receivers except the
+// attached one, so each recovery depends on a restore.
+
 // backUpEstate copies the estate, like a full system backup, and returns the copy's
 // directory.
 func (s *journalFixture) backUpEstate() string {
@@ -26,6 +31,8 @@ func (s *journalFixture) backUpEstate() string {
 	return backup
 }
 
+// restoreEstate reverts the simulated system to a copy that backUpEstate made. The store
+// and the ledger are not reverted.
 func (s *journalFixture) restoreEstate(backup string) {
 	s.t.Helper()
 	s.must(os.RemoveAll(s.dir))
@@ -40,8 +47,8 @@ func (s *journalFixture) advanceMinutes(n int) {
 	})
 }
 
-// messages returns the committed persistent messages of each queue.
-func (s *journalFixture) messages() map[string][]string {
+// queueContents returns the committed persistent messages of each queue.
+func (s *journalFixture) queueContents() map[string][]string {
 	s.t.Helper()
 	all := map[string][]string{}
 	s.withOpenEstate(func(e *sim.Estate) {
@@ -61,7 +68,7 @@ func (s *journalFixture) messages() map[string][]string {
 // and damages and recovers every queue. No message may be lost.
 func (s *journalFixture) checkRecovery() {
 	s.t.Helper()
-	before := s.messages()
+	before := s.queueContents()
 	s.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(s.t.Context(), "ORDERS", "crash")
 		s.must(err)
@@ -81,7 +88,7 @@ func (s *journalFixture) checkRecovery() {
 		}
 	})
 	s.runCommands("RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)")
-	if diff := gocmp.Diff(before, s.messages()); diff != "" {
+	if diff := gocmp.Diff(before, s.queueContents()); diff != "" {
 		s.t.Fatalf("messages before (-) and after (+):\n%s", diff)
 	}
 }
@@ -94,51 +101,53 @@ func TestRevertedJournal(t *testing.T) {
 	skipSequentialIfShort(t)
 	tests := []struct {
 		name      string
-		recreated bool
+		recreated bool     // the queue manager is created anew instead of being restored from its backup
 		before    []string // commands to run before the revert
 		after     []string // commands to run after the revert
-		detected  bool
+		detected  bool     // mqhk is expected to report the revert
 	}{
 		{"recovery points are older than before", false, []string{changeReceiver, recordImages, changeReceiver, changeReceiver, recordImages}, []string{changeReceiver}, true},
 		{"recovery points are newer than before", false, []string{changeReceiver}, []string{changeReceiver, recordImages}, false},
-		{"re-created", true, []string{changeReceiver, recordImages, changeReceiver}, []string{changeReceiver}, true},
+		{"queue manager is re-created", true, []string{changeReceiver, recordImages, changeReceiver}, []string{changeReceiver}, true},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newJournalFixture(t, 12)
-			backup := s.backUpEstate()
-			s.advanceHours(14)
-			s.runCommands(test.before...)
-			s.run(connect.Plan, "aggressive")
-			if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied || len(s.receivers()) != 1 {
-				t.Fatalf("outcome %s, findings %v", r.Run.Outcome, r.Targets[0].Findings)
+			fixture := newJournalFixture(t, 12)
+			backup := fixture.backUpEstate()
+			fixture.advanceHours(14)
+			fixture.runCommands(test.before...)
+			fixture.run(connect.Plan, "aggressive")
+			if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(fixture.receivers()) != 1 {
+				t.Fatalf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 			}
-			storedBefore := s.storedNames()
+			storedBefore := fixture.storedNames()
 			if test.recreated {
 				backup = newJournalFixture(t, 11).backUpEstate()
 			}
-			s.restoreEstate(backup)
-			s.advanceMinutes(25)
-			s.runCommands(test.after...)
+			fixture.restoreEstate(backup)
+			fixture.advanceMinutes(25)
+			fixture.runCommands(test.after...)
 			if test.detected {
-				s.checkRevertDetected()
+				fixture.checkRevertDetected()
 			}
-			s.checkRecoveryAfterRevert(storedBefore)
+			fixture.checkRecoveryAfterRevert(storedBefore)
 		})
 	}
 }
 
+// checkRevertDetected checks that an apply reports the revert and deletes nothing.
 func (s *journalFixture) checkRevertDetected() {
 	s.t.Helper()
 	before := s.receivers()
-	r := s.run(connect.Apply, "aggressive")
-	if !hasFinding(r.Targets[0], finding.RecoveryPointWentBack) || !slices.Equal(s.receivers(), before) {
-		s.t.Fatalf("the revert was not detected: %v, on the system %v of %v", r.Targets[0].Findings, s.receivers(), before)
+	rec := s.run(connect.Apply, "aggressive")
+	if !hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) || !slices.Equal(s.receivers(), before) {
+		s.t.Fatalf("the revert was not detected: %v, on the system %v of %v", rec.Targets[0].Findings, s.receivers(), before)
 	}
 }
 
-// checkRecoveryAfterRevert runs the queue manager past the receivers that were stored
-// before the revert, and checks that it can be recovered.
+// checkRecoveryAfterRevert lets the queue manager run until it has reused receiver names
+// that are in storedBefore, the names archived before the revert. It checks that the new
+// receivers are archived too, and that the queue manager can be recovered.
 func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.t.Helper()
 	for range 3 {
@@ -147,9 +156,9 @@ func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	}
 	s.runCommands(changeReceiver)
 	before := s.receivers()
-	r := s.run(connect.Apply, "aggressive")
-	if r.Run.Outcome != Applied || len(s.receivers()) != 1 {
-		s.t.Fatalf("outcome %s, findings %v\n%s", r.Run.Outcome, r.Targets[0].Findings, formatActions(r.Targets[0]))
+	rec := s.run(connect.Apply, "aggressive")
+	if rec.Run.Outcome != Applied || len(s.receivers()) != 1 {
+		s.t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, rec.Targets[0].Findings, formatActions(rec.Targets[0]))
 	}
 	stored, duplicates := s.storedNames(), 0
 	for _, name := range before {
@@ -163,8 +172,8 @@ func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.checkRecovery()
 	s.advanceHours(11)
 	s.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver, changeReceiver)
-	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied || len(s.receivers()) != 1 {
-		s.t.Fatalf("the night after: %s: %v\n%s", r.Run.Outcome, r.Targets[0].Findings, formatActions(r.Targets[0]))
+	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied || len(s.receivers()) != 1 {
+		s.t.Fatalf("run after the recovery: outcome %s, findings %v\n%s", rec.Run.Outcome, rec.Targets[0].Findings, formatActions(rec.Targets[0]))
 	}
 	s.checkRecovery()
 }
@@ -182,49 +191,49 @@ func (s *journalFixture) storedNames() []string {
 
 // Setting the system clock back between two runs loses no receiver, because copies are
 // ordered by journal sequence number, not by time.
-func TestClockBackAfterSaving(t *testing.T) {
+func TestClockSetBackAfterArchiving(t *testing.T) {
 	skipSequentialIfShort(t)
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver)
-	s.run(connect.Plan, "aggressive")
-	if r := s.run(connect.Apply, "aggressive"); r.Run.Outcome != Applied {
-		t.Fatalf("findings %v", r.Targets[0].Findings)
+	fixture := newJournalFixture(t, 30)
+	fixture.runCommands(changeReceiver)
+	fixture.run(connect.Plan, "aggressive")
+	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Applied {
+		t.Fatalf("the first apply did not succeed: findings %v", rec.Targets[0].Findings)
 	}
-	s.withOpenEstate(func(e *sim.Estate) {
+	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "clock-back", "12h")
-		s.must(err)
+		fixture.must(err)
 	})
 	for range 3 {
-		s.advanceHours(13) // after the first iteration, the clock is past the time from which it was set back
-		s.runCommands(changeReceiver)
-		r := s.run(connect.Apply, "aggressive")
-		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) || len(s.receivers()) != 1 {
-			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
+		fixture.advanceHours(13) // after the first iteration, the clock is past the time from which it was set back
+		fixture.runCommands(changeReceiver)
+		rec := fixture.run(connect.Apply, "aggressive")
+		if hasFinding(rec.Targets[0], finding.ReceiverLost) || hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) || len(fixture.receivers()) != 1 {
+			t.Fatalf("%s, on the system %v: %v", rec.Run.Outcome, fixture.receivers(), rec.Targets[0].Findings)
 		}
 	}
-	s.checkRecovery()
+	fixture.checkRecovery()
 }
 
 // The system clock is set back to before the oldest known receiver, so a time no longer
-// identifies a receiver. When MQ stops naming the receiver of a recovery point, mqhk must
-// find it from what an earlier run recorded.
-func TestClockBackBeforeOldestReceiver(t *testing.T) {
-	s := newJournalFixture(t, 6)
-	s.withOpenEstate(func(e *sim.Estate) {
+// identifies a receiver. When MQ's messages stop naming the receiver of a recovery point,
+// mqhk must find that receiver from what an earlier run recorded.
+func TestClockSetBackBeforeOldestReceiver(t *testing.T) {
+	fixture := newJournalFixture(t, 6)
+	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "clock-back", "12h")
-		s.must(err)
+		fixture.must(err)
 	})
-	s.advanceHours(2)
-	s.runCommands(changeReceiver, recordImages)
-	s.advanceHours(12) // the clock is now past the time from which it was set back
-	s.run(connect.Plan, "aggressive")
+	fixture.advanceHours(2)
+	fixture.runCommands(changeReceiver, recordImages)
+	fixture.advanceHours(12) // the clock is now past the time from which it was set back
+	fixture.run(connect.Plan, "aggressive")
 	for range 4 {
-		s.advanceHours(4)
-		s.runCommands(changeReceiver)
-		r := s.run(connect.Apply, "aggressive")
-		if hasFinding(r.Targets[0], finding.ReceiverLost) || hasFinding(r.Targets[0], finding.RecoveryPointWentBack) {
-			t.Fatalf("%s, on the system %v: %v", r.Run.Outcome, s.receivers(), r.Targets[0].Findings)
+		fixture.advanceHours(4)
+		fixture.runCommands(changeReceiver)
+		rec := fixture.run(connect.Apply, "aggressive")
+		if hasFinding(rec.Targets[0], finding.ReceiverLost) || hasFinding(rec.Targets[0], finding.RecoveryPointWentBack) {
+			t.Fatalf("%s, on the system %v: %v", rec.Run.Outcome, fixture.receivers(), rec.Targets[0].Findings)
 		}
 	}
-	s.checkRecovery()
+	fixture.checkRecovery()
 }

@@ -19,6 +19,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file holds the observe stage: the queries about the agent's own state, the cache
+// of responses, and the snapshots, which are the agent's own observations of a log. A log
+// is reverted if it has gone back to an older state, for example because the queue
+// manager was restored from a backup.
+
 // AgentState answers the queries that plugins make about the agent's own state rather
 // than about a target. Queries for stored copies (mq.Store) are answered from the stores'
 // manifests; those for holds, operator notes and earlier observations are answered from
@@ -61,7 +66,7 @@ func (s AgentState) CheckStore(ctx context.Context, name, queueManager string) e
 // targetState is shared by the tasks of one apply on one target. They run sequentially.
 type targetState struct {
 	responses *querycache.Cache // nil if none are cached
-	logCopy   int               // the copy of a dual log that this run removes; 0 if none yet
+	logCopy   int               // on z/OS, which of the two log copies this run removes from; 0 until the first removal
 }
 
 // queryCache returns a cache that replays the responses given to earlier tasks and sends
@@ -70,15 +75,16 @@ func (t *targetState) queryCache(reader mq.Querier) *querycache.Cache {
 	if t.responses == nil {
 		t.responses = querycache.New(reader)
 	}
-	t.responses.SetSource(reader) // an idle reader would keep a simulated estate locked
+	t.responses.SetSource(reader) // each task opens its own reader, because an idle reader would keep a simulated estate locked
 	return querycache.New(cachedQuerier{t.responses.View(), reader})
 }
 
 // invalidate drops the cached responses because the target may change.
 func (t *targetState) invalidate() { t.responses = nil }
 
-// cachedQuerier bypasses the cache for the agent's own state, which changes between tasks
-// without any action on the target.
+// cachedQuerier sends queries about the target through the cache. Queries about the
+// agent's own state bypass the cache, because that state changes between tasks without
+// any action on the target.
 type cachedQuerier struct{ cached, direct mq.Querier }
 
 func (c cachedQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
@@ -128,18 +134,19 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	return nil
 }
 
-// rememberReverted remembers whether the log of a target was reverted to an older state,
-// and reports whether an earlier task of this apply found that it was. The ledger has
-// accepted the new state by then, but nothing more may be done on the target in this run.
+// rememberReverted stores whether the current snapshot shows that the target's log was
+// reverted to an older state. It returns true if the current snapshot does not show this,
+// but an earlier task of this apply did find it. The ledger has accepted the new state by
+// then, but nothing more may be done on the target in this run.
 func (r *runner) rememberReverted(target string, isReverted bool) bool {
 	if r.Gate.Mode() != connect.Apply {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	before := r.reverted[target]
-	r.reverted[target] = before || isReverted
-	return before && !isReverted
+	revertedEarlier := r.reverted[target]
+	r.reverted[target] = revertedEarlier || isReverted
+	return revertedEarlier && !isReverted
 }
 
 // isKnownTarget reports whether an earlier run has observed the job's target.
@@ -154,8 +161,10 @@ func (r *runner) isKnownTarget(ctx context.Context, j job) (bool, error) {
 	return known, err
 }
 
-// checkLogContent stops the run and records a log reset if the extents on disk
-// are not the ones that were archived. The next run archives them again.
+// checkLogContent compares extents on disk with their archived copies, and stops the run
+// if several differ. If the queue manager has restarted since the copies were made, the
+// log counts as reverted, and the next run archives the extents again. Otherwise the
+// extents are probably damaged.
 func (a *applier) checkLogContent(ctx context.Context) error {
 	snap := a.guard.snapshot
 	names := a.Env().RewrittenExtents(ctx, a.writer, snap)

@@ -19,12 +19,12 @@ import (
 
 // Options configures a run.
 type Options struct {
-	ID       string
-	Host     string // of this process
+	ID       string // identifies the run in the ledger and in reports
+	Host     string // the name of the host on which mqhk runs
 	Policies []policies.Policy
 	Targets  []mq.Target
 	Stores   map[string]connect.Store // the settings that commands need, by store name
-	Gate     connect.Gate
+	Gate     connect.Gate             // opens the connections; its mode selects a dry run or an apply
 	// Simulated names the targets that are simulated.
 	Simulated []string
 	Plugins   Plugins
@@ -42,7 +42,7 @@ type Options struct {
 
 	// Ledger records the run. [Run] requires it. For [Plan] it may be nil or read-only.
 	Ledger *ledger.Ledger
-	// Backends holds the stores by name.
+	// Backends holds the open stores by name. Stores holds their settings.
 	Backends map[string]store.Store
 	// Constraints returns the retention constraints of all scheduled tasks that may
 	// delete on a target, including tasks outside this run. A segment is deleted only if
@@ -53,11 +53,11 @@ type Options struct {
 	// options were built from. An apply calls it before each action or batch of deletions
 	// and stops if they do. It is nil if there are no such files.
 	ConfigChanged func() bool
-	// Key identifies a scheduled run, and is empty for a manual one. Late is set if the
-	// run makes up for a missed one.
+	// Key identifies a scheduled run, so that it is performed only once. It is empty for
+	// a manual run. Late is set if the run makes up for a missed scheduled run.
 	Key  string
 	Late bool
-	// By describes the host and process, for display.
+	// By describes the host and process that perform the run, for display.
 	By string
 	// Lease is how long a lease lasts without renewal. The default is two minutes.
 	Lease time.Duration
@@ -99,7 +99,9 @@ func (j job) constraint() Constraint {
 	return c
 }
 
-// needsSnapshot reports whether the agent observes the log to check these actions.
+// needsSnapshot reports whether the agent must take its own snapshot of the log to check
+// these actions. On a platform that is observed on demand (z/OS), only actions on
+// segments need a snapshot.
 func (j job) needsSnapshot(actions ...plugins.Action) bool {
 	return !j.info().ObserveOnDemand || slices.ContainsFunc(actions, func(a plugins.Action) bool {
 		return a.Kind == plugins.KindDelete || a.Kind == plugins.KindArchive || a.Kind == plugins.KindMarkArchived
@@ -121,19 +123,19 @@ func (o Options) jobs() []job {
 	return list
 }
 
-// UnmatchedTasks returns the tasks that match no target, as policy/task. A bundled policy
-// has a task for each platform and few sites have them all, so its tasks are listed only
-// if none matches.
+// UnmatchedTasks returns the tasks that match no target, as "policy/task". A bundled
+// policy has a task for each platform, and few installations use all platforms. The tasks
+// of a bundled policy are therefore listed only if none of them matches.
 func (o Options) UnmatchedTasks() []string {
 	var unmatched []string
 	for _, policy := range o.Policies {
 		var tasks []string
 		for _, task := range policy.Tasks {
-			used := false
+			matched := false
 			for _, target := range o.Targets {
-				used = used || target.Matches(task.Targets)
+				matched = matched || target.Matches(task.Targets)
 			}
-			if !used {
+			if !matched {
 				tasks = append(tasks, policy.Name+"/"+task.Name)
 			}
 		}

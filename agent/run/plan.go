@@ -15,8 +15,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// planTarget plans all jobs of one target from one query cache. Planning changes nothing,
-// so different plugins can run in parallel.
+// planTarget plans all jobs of one target from one query cache, and stores the record of
+// jobs[i] in out[i]. Planning changes nothing, so different plugins can run in parallel.
 func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target) {
 	if !slices.ContainsFunc(jobs, func(j job) bool { return j.pluginErr == nil }) {
 		for i, j := range jobs {
@@ -45,9 +45,10 @@ func (r *runner) planTarget(ctx context.Context, jobs []job, out []record.Target
 // jobGroup holds the indexes of jobs that run sequentially.
 type jobGroup []int
 
-// groupByPlugin groups the jobs of one target by plugin. The tasks of a plugin share its
-// process, its single restart and its timeout budget. If they ran in parallel, one could
-// fail because of another, and which ones ran would be random.
+// groupByPlugin groups the jobs of one target by plugin, or returns a single group if
+// o.Sequential is set. The tasks of a plugin share its process, its single restart and
+// its limit on timeouts. If they ran in parallel, one task could fail because of another,
+// and the results would depend on timing.
 func (o Options) groupByPlugin(jobs []job) []jobGroup {
 	var groups []jobGroup
 	for i, j := range jobs {
@@ -97,7 +98,7 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 		return jobPlan{}, err
 	}
 	if r.Stores[j.task.Store].Kind == externalStore && !j.info().Migrates {
-		holdForExternalStore(j, &plan)
+		retainForExternalStore(j, &plan)
 	}
 	planned := jobPlan{plan: plan, record: r.planRecord(j, plan, view.Unanswered())}
 	// The observation time normally comes from the log. Where a task may not read the log
@@ -113,10 +114,10 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, cache *querycache.Ca
 	return planned, nil
 }
 
-// liftRestoreHolds lifts the holds on restored segments once the queue manager is running
-// and was started after the restore, because that start has read them. If the start time
-// is unknown, the holds remain until they expire or are lifted by an operator. A dry run
-// lifts no holds.
+// liftRestoreHolds lifts the holds that "mqhk archive restore" placed on restored
+// segments. It does so once the queue manager is running and was started after the
+// restore, because the start has then read those segments. If the start time is unknown,
+// the holds remain until they expire or an operator lifts them. A dry run lifts no holds.
 func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *querycache.Cache) error {
 	if !r.isRecorded || r.Gate.Mode() != connect.Apply {
 		return nil

@@ -12,6 +12,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file builds the report for "mqhk plan --need SIZE", which is stored as a
+// record.Reclaim. The report is a list of steps. Each step relaxes the policy further,
+// names the segments that could then be deleted, and states its cost: the protection that
+// is given up.
+
 // reportFreeSpace records how the requested space could be freed, in steps that give up
 // as little recoverability as possible. It produces no actions, and lists no steps if a
 // critical finding blocks the plan.
@@ -30,7 +35,7 @@ func (r *runner) reportFreeSpace(j job, planned *jobPlan) {
 }
 
 // blockingReason returns why nothing can be deleted under any policy, or "". An exceeded
-// delete limit does not count: raising it is one of the steps.
+// delete limit is not such a reason, because raising the limit is one of the steps.
 func blockingReason(j job, planned *jobPlan) string {
 	for _, f := range planned.record.Findings {
 		if f.Severity == finding.Critical && f.Code != finding.PercentLimitExceeded {
@@ -46,11 +51,13 @@ func blockingReason(j job, planned *jobPlan) string {
 	return ""
 }
 
+// addFreeSpaceSteps adds to reclaim the steps that free space, and the segments that no
+// step frees.
 func (r *runner) addFreeSpaceSteps(j job, planned *jobPlan, reclaim *record.Reclaim) {
-	options := recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree)
-	reclaim.Blocked, reclaim.Met = options.Blocked, options.Met
+	spacePlan := recovery.PlanSpace(planned.snapshot.Inventories, j.request.Retention, r.BytesToFree)
+	reclaim.Blocked, reclaim.Met = spacePlan.Blocked, spacePlan.Met
 	others := r.otherPolicies(j, planned)
-	for _, step := range options.Steps {
+	for _, step := range spacePlan.Steps {
 		entry := r.freeSpaceStep(j, step, others)
 		if step.Save > 0 {
 			entry.Store = j.task.Store
@@ -58,10 +65,10 @@ func (r *runner) addFreeSpaceSteps(j job, planned *jobPlan, reclaim *record.Recl
 		}
 		reclaim.Steps = append(reclaim.Steps, entry)
 	}
-	if options.Blocked == "" {
+	if spacePlan.Blocked == "" {
 		reclaim.Retained = reusableExtents(planned.snapshot)
 	}
-	for _, retained := range options.Retained {
+	for _, retained := range spacePlan.Retained {
 		reclaim.Retained = append(reclaim.Retained, record.RetainedGroup{
 			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Why, First: retained.First.String(), Last: retained.Last.String(),
 			Segments: retained.Segments, Bytes: retained.Bytes, Hint: retainedHint(j.info(), retained),
@@ -88,6 +95,8 @@ func reusableExtents(snap snapshot.Snapshot) []record.RetainedGroup {
 	return []record.RetainedGroup{group}
 }
 
+// freeSpaceStep returns the record of one step. The record's Missing field lists the
+// preconditions of the step that are not met.
 func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) record.ReclaimStep {
 	entry := record.ReclaimStep{
 		Cost: step.Cost.String(), Explanation: describeCost(step.Cost),
@@ -103,8 +112,9 @@ func (r *runner) freeSpaceStep(j job, step recovery.Step, others []otherPolicy) 
 	return entry
 }
 
-// worstOutlook returns the worst outlook of several queue managers, separately for each
-// kind of recovery.
+// worstOutlook returns the worst outlook (predicted readiness for recovery) of several
+// queue managers, separately for each kind of recovery. An unknown readiness counts as
+// the worst.
 func worstOutlook(all []recovery.Outlook) recovery.Outlook {
 	worstOf := func(get func(recovery.Outlook) recovery.Recovery) recovery.Recovery {
 		worst := get(all[0])
@@ -176,8 +186,8 @@ func (r *runner) warnSpaceGoalNotMet(j job, planned *jobPlan, reclaim *record.Re
 	planned.record.Findings = findings
 }
 
-// recoveryPointHints returns the findings that explain why a recovery point does not
-// advance.
+// recoveryPointHints returns the texts of the findings that explain why a recovery point
+// does not advance.
 func recoveryPointHints(findings []finding.Finding) []string {
 	hints := []string{}
 	for _, f := range findings {

@@ -16,8 +16,12 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each. MEDIALOG
-// is the third extent and RECLOG the fifth.
+// This file tests the report of "mqhk plan --need SIZE" (plan_freespace.go). The report
+// is a list of steps, each of which relaxes the policy further to free more space.
+
+// extentInventory returns a log of S0000100.LOG to S0000105.LOG, 100 bytes each. The
+// media recovery point (MEDIALOG) is in extent 102, and the restart point (RECLOG) is in
+// extent 104.
 func extentInventory() recovery.Inventory {
 	inv := recovery.Inventory{QueueManager: "QM1", Ordered: true, WeakestStrategy: recovery.FastStartup}
 	for i := range 6 {
@@ -31,7 +35,8 @@ func extentInventory() recovery.Inventory {
 	return inv
 }
 
-// freeSpaceReport returns the record of a request to free space in extentInventory.
+// freeSpaceReport returns the record of a request to free space in extentInventory, under
+// a conservative policy. If change is not nil, it can modify the inputs first.
 func freeSpaceReport(bytesToFree int64, change func(*runner, *job, *jobPlan)) record.Target {
 	r := newRunner(Options{Constraints: noConstraints, BytesToFree: bytesToFree, Gate: connect.NewGate(connect.Plan, nil)})
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
@@ -53,22 +58,22 @@ func TestFreeSpaceSteps(t *testing.T) {
 		change      func(*runner, *job, *jobPlan)
 		steps       string // expected steps in the notation of formatSteps
 		missing     string // text of the missing precondition
-		// prefix of the reason why nothing can be freed
+		// blocked is a prefix of the reason why nothing can be freed.
 		blocked string
-		// whether the steps free the requested space
+		// met reports whether the steps free the requested space.
 		met bool
 	}{
-		{name: "the policy is enough", bytesToFree: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
+		{name: "the current policy frees enough", bytesToFree: 200, steps: "nothing:100-101 rebuild:102-103", met: true},
 		{name: "no space requested"},
-		{name: "more than there is", bytesToFree: 401, steps: "nothing:100-101 rebuild:102-103"},
-		{name: "no store", bytesToFree: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
+		{name: "more is requested than can be freed", bytesToFree: 401, steps: "nothing:100-101 rebuild:102-103"},
+		{name: "the task names no store", bytesToFree: 300, change: func(_ *runner, j *job, _ *jobPlan) { j.task.Store = "" },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "names no store", met: true},
 		{name: "store not configured", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores = nil },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "not configured", met: true},
-		{name: "a store on the same disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
+		{name: "the store is on the log's disk", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
 		}, steps: "nothing:100-101 rebuild:102-103+", missing: "file system of the log", met: true},
-		{name: "external store", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
+		{name: "the store is external", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) { r.Stores["vault"] = connect.Store{Kind: externalStore} },
 			steps: "nothing:100-101 rebuild:102-103+", missing: "the site must save them first", met: true},
 		{name: "another policy applies", bytesToFree: 300, change: func(r *runner, _ *job, _ *jobPlan) {
 			r.Constraints = func(mq.Target) []Constraint {
@@ -79,17 +84,17 @@ func TestFreeSpaceSteps(t *testing.T) {
 			j.request.Retention.MaxPercent = 10
 			p.record.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}
 		}, steps: "limits:100-101 rebuild:102-103", met: true},
-		{name: "a critical finding of the plan", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "the plan has a critical finding", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.record.Findings = []finding.Finding{finding.New(finding.PinnedByQueue, "QM1: Q1"), finding.New(finding.DirectoryNotVerified, "QM1: no amqhlctl.lfh")}
 		}, blocked: "QM1: no amqhlctl.lfh"},
 		{name: "blocked by the guard", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.blocked = true
 			p.record.Findings = []finding.Finding{finding.New(finding.OtherPolicyKeeps, "policy nightly keeps S0000100.LOG")}
 		}, blocked: "policy nightly keeps"},
-		{name: "missing data", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
+		{name: "the snapshot lacks data", bytesToFree: 100, change: func(_ *runner, _ *job, p *jobPlan) {
 			p.snapshot.Inventories[0].Findings = []finding.Finding{finding.New(finding.NoResponse, "QM1: no response")}
 		}, blocked: "QM1: no response"},
-		{name: "z/OS", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
+		{name: "z/OS is not supported", bytesToFree: 100, change: func(_ *runner, j *job, p *jobPlan) {
 			j.target.Platform, p.snapshot.Inventories = mq.ZOS, nil
 		}, blocked: "on zos the log alone does not show"},
 	}
@@ -98,7 +103,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			rec := freeSpaceReport(test.bytesToFree, test.change)
 			if test.bytesToFree == 0 {
 				if rec.Reclaim != nil || len(rec.Findings) > 0 {
-					t.Errorf("record %+v", rec)
+					t.Errorf("record %+v, want no report and no findings", rec)
 				}
 				return
 			}
@@ -115,17 +120,18 @@ func TestFreeSpaceSteps(t *testing.T) {
 				}
 			}
 			warned := slices.ContainsFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SpaceGoalNotMet })
-			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "a critical finding of the plan" {
-				t.Errorf("findings %+v", rec.Findings)
+			if warned == test.met || !slices.IsSortedFunc(rec.Findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) }) && test.name != "the plan has a critical finding" {
+				t.Errorf("findings %+v, want them sorted by severity, with SpaceGoalNotMet only if the goal is not met", rec.Findings)
 			}
 		})
 	}
 }
 
 // formatSteps formats each step as COST:FIRST-LAST, where FIRST and LAST are extent
-// numbers, and appends "+" if a precondition of the step is missing. For example,
-// "rebuild:102-103+" deletes extents 102 and 103 at the cost "rebuild", which means that
-// media recovery will need a restore first.
+// numbers, and appends "+" if a precondition of the step is missing. COST is what the
+// step gives up: "nothing", "limits" (the policy's delete limits) or "rebuild" (media
+// recovery will need a restore first). For example, "rebuild:102-103+" deletes extents
+// 102 and 103.
 func formatSteps(reclaim record.Reclaim) string {
 	var results []string
 	for _, s := range reclaim.Steps {
@@ -133,11 +139,14 @@ func formatSteps(reclaim record.Reclaim) string {
 		if len(s.Missing) > 0 {
 			text += "+"
 		}
+		// Trim has also removed the zeros of extent 100
 		results = append(results, strings.ReplaceAll(text, ":1-", ":100-"))
 	}
 	return strings.Join(results, " ")
 }
 
+// The report groups the extents that no step frees by the reason for retaining them, with
+// a hint on what the operator can do.
 func TestFreeSpaceHints(t *testing.T) {
 	retainedByReason := func(change func(*recovery.Inventory)) map[string]record.RetainedGroup {
 		rec := freeSpaceReport(1000, func(_ *runner, _ *job, p *jobPlan) {
@@ -145,7 +154,7 @@ func TestFreeSpaceHints(t *testing.T) {
 			change(&p.snapshot.Inventories[0])
 		})
 		if !slices.Equal(rec.Reclaim.Hints, []string{"QM1: the media point stays for Q1"}) {
-			t.Errorf("hints %q", rec.Reclaim.Hints)
+			t.Errorf("hints %q, want the finding about Q1", rec.Reclaim.Hints)
 		}
 		byReason := make(map[string]record.RetainedGroup)
 		for _, r := range rec.Reclaim.Retained {
@@ -156,7 +165,7 @@ func TestFreeSpaceHints(t *testing.T) {
 	for _, test := range []struct {
 		change       func(*recovery.Inventory)
 		reason, hint string
-		segments     int
+		segments     int // the size of the group; if 0, the size and the hint's text are not checked
 	}{
 		{func(*recovery.Inventory) {}, "needed-restart", "UOWLOG", 1},
 		{func(*recovery.Inventory) {}, "current", "", 1},
@@ -172,7 +181,7 @@ func TestFreeSpaceHints(t *testing.T) {
 	} {
 		got, ok := retainedByReason(test.change)[test.reason]
 		if !ok || !strings.Contains(got.Hint, test.hint) && test.segments > 0 || (test.hint == "") != (got.Hint == "") || test.segments > 0 && got.Segments != test.segments {
-			t.Errorf("%s: got %+v", test.reason, got)
+			t.Errorf("group retained for reason %s = %+v", test.reason, got)
 		}
 	}
 }
@@ -187,29 +196,31 @@ func TestFreeSpaceReusableExtents(t *testing.T) {
 		})
 		got := rec.Reclaim.Retained[0]
 		if got.Reason != "reuse" || got.First != "R0000007.LOG" || got.Last != "R0000009.LOG" || got.Segments != 2 || got.Bytes != 200 {
-			t.Errorf("got %+v", got)
+			t.Errorf("first retained group = %+v, want the two reusable extents", got)
 		}
 		if strings.Contains(got.Hint, "RESET QMGR TYPE(REDUCELOG)") != (remover != recovery.ByHousekeeper) {
-			t.Errorf("removed by %d: %q", remover, got.Hint)
+			t.Errorf("remover %d: hint %q", remover, got.Hint)
 		}
 	}
 }
 
+// The instructions for a step list the policy settings to change, and then the command to
+// run.
 func TestStepInstructions(t *testing.T) {
 	j := job{target: mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, policy: policies.Policy{Name: "site"},
 		task: policies.Task{Name: "extents"}, request: plugins.Request{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Margin: 3, MinAge: 1, KeepNewest: 2, MaxDeletes: 5, MaxPercent: 50}}}
 	if got, want := stepInstructions(j, j.request.Retention), "mqhk run --policy site --target multiplatforms/QM1 --apply"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
-	weak := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
+	relaxed := recovery.RetentionRule{Strategy: recovery.FastStartup, Unsaved: recovery.SaveUnsaved}
 	want := `set strategy = "fast-startup", no max_deletes limit, no max_percent limit, min_age = "0s", keep_newest = 0, margin = 0, unsaved = "save" in task "extents" of policy site; ` +
 		"then mqhk run --policy site --target multiplatforms/QM1 --apply"
-	if got := stepInstructions(j, weak); got != want {
-		t.Errorf("%s\nwant %s", got, want)
+	if got := stepInstructions(j, relaxed); got != want {
+		t.Errorf("instructions = %s\nwant %s", got, want)
 	}
 	j.policy.Bundled = true
-	if got := stepInstructions(j, weak); !strings.Contains(got, "mqhk policy show --source site") {
-		t.Error(got)
+	if got := stepInstructions(j, relaxed); !strings.Contains(got, "mqhk policy show --source site") {
+		t.Errorf("instructions for a bundled policy do not say how to copy it: %s", got)
 	}
 	for cost := recovery.CostNothing; cost <= recovery.CostRestart; cost++ {
 		if describeCost(cost) == "" {
@@ -224,6 +235,6 @@ func TestWorstOutlook(t *testing.T) {
 	}
 	got := worstOutlook([]recovery.Outlook{outlook(recovery.Immediate, recovery.RestoreFirst), outlook(recovery.RestoreFirst, recovery.Immediate), outlook(recovery.Immediate, recovery.ReadinessUnknown)})
 	if got.Restart.Readiness != recovery.RestoreFirst || got.Media.Readiness != recovery.ReadinessUnknown {
-		t.Errorf("got %+v", got)
+		t.Errorf("worstOutlook = %+v, want restart after a restore and unknown media recovery", got)
 	}
 }

@@ -18,6 +18,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file saves plans and applies saved plans. An operator can review a saved plan and
+// apply it later, but only once, and only while it still matches the configuration and
+// the target. Package planfile defines the file format.
+
 // ErrNothingToSave means that a plan has no action that may be performed.
 var ErrNothingToSave = errors.New("the plan has no actions to perform")
 
@@ -72,7 +76,7 @@ func (r *runner) selectSavedJobs(jobs []job) ([]job, error) {
 }
 
 // registerSavedPlan stores the saved plan in the ledger. It fails if the plan was already
-// applied or if any of its tasks could not be locked.
+// applied, or if the lease of any of its tasks could not be acquired.
 func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record) error {
 	if r.SavedPlan == nil {
 		return nil
@@ -140,11 +144,11 @@ func (r *runner) planFromSaved(ctx context.Context, j job, cache *querycache.Cac
 	return planned, nil
 }
 
-// refreshCommandItems replaces the Items of saved commands with those from a fresh plan.
-// Items holds the state before the command, which the plugin compares with to confirm it.
-// With the saved values, any backup taken since planning would be mistaken for this
-// command's result. The saved plan is refused if the plugin no longer plans one of its
-// commands.
+// refreshCommandItems replaces the Items of each saved command with those from a fresh
+// plan. Items describes the target's state before the command; the plugin confirms the
+// command by comparing the later state with it. With the saved values, any backup taken
+// since planning would be mistaken for this command's result. The saved plan is refused
+// if the plugin no longer plans one of its commands.
 func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins.Action, cache *querycache.Cache) error {
 	var fresh plugins.Plan
 	_, err := r.callPlugin(ctx, j, func(p *runningPlugin) (err error) {
@@ -170,8 +174,9 @@ func (r *runner) refreshCommandItems(ctx context.Context, j job, saved []plugins
 	return nil
 }
 
-// restrictVerdicts makes the verdicts agree with the actions of a saved plan. With
-// dual logs, more is eligible than one run may remove.
+// restrictVerdicts makes the freshly computed verdicts agree with the actions of a saved
+// plan. On z/OS they can differ: both copies of an archive log may be eligible for
+// deletion, but one run removes only one copy.
 func restrictVerdicts(plan plugins.Plan) {
 	kinds := make(map[recovery.SegmentID]plugins.Kind, len(plan.Actions))
 	for _, a := range plan.Actions {

@@ -21,9 +21,14 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file tests plans that are saved to a file and applied later. The tests use the IBM
+// i fixture; see journal_fixture_test.go for it and for the policies that they run by
+// name, such as "unsaved".
+
 var updateGolden = flag.Bool("update", false, "update the golden files")
 
-// Operators review this file, so any change to its format should be deliberate.
+// Operators review the file of a saved plan, so any change to its format should be
+// deliberate.
 func TestSavedPlanGolden(t *testing.T) {
 	inv := logtest.Journal{From: 5, To: 9, Restart: 8, Media: 7}.Inventory()
 	inv.Segments[0].State = recovery.Online
@@ -68,6 +73,7 @@ func (s *journalFixture) savePlan(policy string) planfile.Plan {
 	return read
 }
 
+// runSaved runs a saved plan, with the named policy as the current configuration.
 func (s *journalFixture) runSaved(mode connect.Mode, policy string, plan planfile.Plan) (record.Record, error) {
 	s.t.Helper()
 	opts := s.options(mode, policy)
@@ -78,15 +84,15 @@ func (s *journalFixture) runSaved(mode connect.Mode, policy string, plan planfil
 // A saved plan runs once and performs only its own actions, even if more is eligible by
 // then.
 func TestSavedPlanRunsOnce(t *testing.T) {
-	s := newDeletableFixture(t)
-	saved := s.savePlan("unsaved")
-	s.advanceHours(12)
-	s.runCommands(changeReceiver, recordImages) // the recovery points only move forward
-	before := s.receivers()
-	if rec, err := s.runSaved(connect.Plan, "unsaved", saved); err != nil || !rec.DryRun || len(s.receivers()) != len(before) {
+	fixture := newDeletableFixture(t)
+	saved := fixture.savePlan("unsaved")
+	fixture.advanceHours(12)
+	fixture.runCommands(changeReceiver, recordImages) // the recovery points only move forward
+	before := fixture.receivers()
+	if rec, err := fixture.runSaved(connect.Plan, "unsaved", saved); err != nil || !rec.DryRun || len(fixture.receivers()) != len(before) {
 		t.Fatalf("dry run: %v", err)
 	}
-	rec, err := s.runSaved(connect.Apply, "unsaved", saved)
+	rec, err := fixture.runSaved(connect.Apply, "unsaved", saved)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,15 +100,15 @@ func TestSavedPlanRunsOnce(t *testing.T) {
 	if rec.Run.Outcome != Applied || rec.Run.Plan != saved.ID || len(target.Actions) != len(saved.Tasks[0].Actions) {
 		t.Errorf("%s: %d actions of %d, %v %s", rec.Run.Outcome, len(target.Actions), len(saved.Tasks[0].Actions), target.Findings, target.Error)
 	}
-	if after := s.receivers(); strings.Join(after, " ") != strings.Join(before[len(saved.Tasks[0].Actions):], " ") {
-		t.Errorf("left %v of %v", after, before)
+	if after := fixture.receivers(); strings.Join(after, " ") != strings.Join(before[len(saved.Tasks[0].Actions):], " ") {
+		t.Errorf("receivers %v remain of %v, want only the planned ones deleted", after, before)
 	}
-	if _, err := s.runSaved(connect.Apply, "unsaved", saved); !errors.Is(err, ledger.ErrPlanConsumed) {
-		t.Errorf("a second time: %v", err)
+	if _, err := fixture.runSaved(connect.Apply, "unsaved", saved); !errors.Is(err, ledger.ErrPlanConsumed) {
+		t.Errorf("applying the plan a second time: error %v, want ErrPlanConsumed", err)
 	}
 	// A normal run deletes the rest.
-	if rec := s.run(connect.Apply, "unsaved"); rec.Targets[0].ReadBack == nil || rec.Targets[0].ReadBack.Deleted == 0 {
-		t.Errorf("afterwards: %s", actionOutcomes(rec))
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Targets[0].ReadBack == nil || rec.Targets[0].ReadBack.Deleted == 0 {
+		t.Errorf("the normal run deleted nothing; outcomes %s", actionOutcomes(rec))
 	}
 }
 
@@ -110,37 +116,37 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 	tests := []struct {
 		name   string
 		reason planfile.Reason
-		change func(s *journalFixture, plan *planfile.Plan)
-		policy string
+		change func(fixture *journalFixture, plan *planfile.Plan)
+		policy string // the policy that is configured when the plan is applied
 	}{
-		{"too old", planfile.TooOld, func(s *journalFixture, _ *planfile.Plan) {
-			s.now = func() time.Time { return time.Now().Add(25 * time.Hour) }
+		{"the plan is too old", planfile.TooOld, func(fixture *journalFixture, _ *planfile.Plan) {
+			fixture.now = func() time.Time { return time.Now().Add(25 * time.Hour) }
 		}, "unsaved"},
-		{"from the future", planfile.TooOld, func(s *journalFixture, _ *planfile.Plan) {
-			s.now = func() time.Time { return time.Now().Add(-time.Hour) }
+		{"the plan is dated in the future", planfile.TooOld, func(fixture *journalFixture, _ *planfile.Plan) {
+			fixture.now = func() time.Time { return time.Now().Add(-time.Hour) }
 		}, "unsaved"},
-		{"another policy", planfile.PolicyDiffers, func(s *journalFixture, _ *planfile.Plan) {
-			s.policyText = strings.Replace(s.policyText, `unsaved  = "delete"`, "unsaved  = \"delete\"\n    margin   = 1", 1)
+		{"the policy changed", planfile.PolicyDiffers, func(fixture *journalFixture, _ *planfile.Plan) {
+			fixture.policyText = strings.Replace(fixture.policyText, `unsaved  = "delete"`, "unsaved  = \"delete\"\n    margin   = 1", 1)
 		}, "unsaved"},
-		{"another plugin", planfile.PluginDiffers, func(s *journalFixture, _ *planfile.Plan) { s.plugin = rebuiltPlugin{journalAdapter{}} }, "unsaved"},
-		{"no such task", planfile.TargetUnknown, func(*journalFixture, *planfile.Plan) {}, "conservative"},
-		{"a segment vanished", planfile.SegmentMissing, func(s *journalFixture, plan *planfile.Plan) {
-			s.runCommands("DLTJRNRCV JRNRCV(QMORDERS/" + plan.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
+		{"the plugin binary changed", planfile.PluginDiffers, func(fixture *journalFixture, _ *planfile.Plan) { fixture.plugin = rebuiltPlugin{journalAdapter{}} }, "unsaved"},
+		{"the task is no longer configured", planfile.TargetUnknown, func(*journalFixture, *planfile.Plan) {}, "conservative"},
+		{"a segment vanished", planfile.SegmentMissing, func(fixture *journalFixture, plan *planfile.Plan) {
+			fixture.runCommands("DLTJRNRCV JRNRCV(QMORDERS/" + plan.Tasks[0].Actions[0].Segment.Name + ") DLTOPT(*IGNINQMSG)")
 		}, "unsaved"},
-		{"a segment changed", planfile.SegmentChanged, func(s *journalFixture, plan *planfile.Plan) { // as if its name had been reused
+		{"a segment changed", planfile.SegmentChanged, func(fixture *journalFixture, plan *planfile.Plan) { // as if its name had been reused
 			plan.Tasks[0].Actions[0].Fingerprint = "attached 2026-05-01"
 			changed, err := planfile.New(plan.Created, plan.Host, plan.Tasks)
-			s.must(err)
+			fixture.must(err)
 			*plan = changed
 		}, "unsaved"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := newDeletableFixture(t)
-			saved := s.savePlan("unsaved")
-			test.change(s, &saved)
-			before := s.receivers()
-			rec, err := s.runSaved(connect.Apply, test.policy, saved)
+			fixture := newDeletableFixture(t)
+			saved := fixture.savePlan("unsaved")
+			test.change(fixture, &saved)
+			before := fixture.receivers()
+			rec, err := fixture.runSaved(connect.Apply, test.policy, saved)
 			got := err
 			if err == nil {
 				got = errors.New(rec.Targets[0].Error)
@@ -148,64 +154,65 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 			if !errors.Is(err, test.reason) && !strings.Contains(got.Error(), string(test.reason)) {
 				t.Errorf("got %v, want %s", got, test.reason)
 			}
-			if len(s.receivers()) != len(before) {
+			if len(fixture.receivers()) != len(before) {
 				t.Error("something was deleted")
 			}
-			if consumed, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed {
+			if consumed, err := fixture.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed {
 				t.Errorf("a rejected plan was consumed: %v", err)
 			}
 		})
 	}
 }
 
+// rebuiltPlugin is the journal plugin with a different checksum of its binary.
 type rebuiltPlugin struct{ journalAdapter }
 
 func (rebuiltPlugin) SHA256() string { return "ff" }
 
-// While another agent has locked one task of a saved plan, none of it runs, and it can be
-// applied later.
+// While another agent holds the lease on one task of a saved plan, no part of the plan
+// runs. The plan can still be applied later.
 func TestSavedPlanNeedsAllLeases(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	twoPolicyOptions := func(mode connect.Mode) Options {
-		opts := s.options(mode, "unsaved")
-		opts.Policies = append(opts.Policies, s.options(mode, "aggressive").Policies...)
+		opts := fixture.options(mode, "unsaved")
+		opts.Policies = append(opts.Policies, fixture.options(mode, "aggressive").Policies...)
 		return opts
 	}
 	_, saved, err := PlanToSave(t.Context(), twoPolicyOptions(connect.Plan))
 	if err != nil || len(saved.Tasks) != 2 {
 		t.Fatalf("%d tasks: %v", len(saved.Tasks), err)
 	}
-	lease, err := s.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "aggressive/receivers", Holder: "another", TTL: time.Hour})
-	s.must(err)
-	before := s.receivers()
+	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "aggressive/receivers", Holder: "another", TTL: time.Hour})
+	fixture.must(err)
+	before := fixture.receivers()
 	opts := twoPolicyOptions(connect.Apply)
 	opts.SavedPlan = &saved
 	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want one that names the locked task", err)
 	}
-	if consumed, err := s.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed || !slices.Equal(s.receivers(), before) {
-		t.Errorf("plan consumed: %v, receivers %v, before %v, error %v", consumed, s.receivers(), before, err)
+	if consumed, err := fixture.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed || !slices.Equal(fixture.receivers(), before) {
+		t.Errorf("plan consumed: %v, receivers %v, before %v, error %v", consumed, fixture.receivers(), before, err)
 	}
-	s.must(lease.Release(t.Context(), "done"))
+	fixture.must(lease.Release(t.Context(), "done"))
 	opts = twoPolicyOptions(connect.Apply)
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
-	if err != nil || len(s.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
-		t.Errorf("later: %+v, %v", rec.Run, err)
+	if err != nil || len(fixture.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
+		t.Errorf("after the lease was released: run %+v, error %v; want the plan applied", rec.Run, err)
 	}
 }
 
 // A saved plan has no later rounds, because their actions would not have been approved.
 func TestSavedPlanHasOneRound(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.advanceHours(20)
+	fixture := newDeletableFixture(t)
+	fixture.advanceHours(20)
 	plugin := newCommandPlugin(recordImages)
 	plugin.replan = true
-	s.plugin = plugin
-	saved := s.savePlan("unsaved")
+	fixture.plugin = plugin
+	saved := fixture.savePlan("unsaved")
 	*plugin.requests = nil
-	rec, err := s.runSaved(connect.Apply, "unsaved", saved)
-	s.must(err)
+	rec, err := fixture.runSaved(connect.Apply, "unsaved", saved)
+	fixture.must(err)
 	if rec.Run.Outcome != Applied || len(*plugin.requests) != 0 || len(rec.Targets[0].Actions) != len(saved.Tasks[0].Actions) {
 		t.Errorf("%s, planned %d times, %d actions of %d", rec.Run.Outcome, len(*plugin.requests), len(rec.Targets[0].Actions), len(saved.Tasks[0].Actions))
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file checks during planning whether the task's store can take the copies, and
+// adjusts the plan if the store is unusable or external.
+
 // localLogPath returns the local path of the log that a plan archives, or "" if the log
 // is remote or nothing is archived.
 func (r *runner) localLogPath(j job, plan plugins.Plan) string {
@@ -30,12 +33,14 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...)}
 	}
 	switch {
+	// On z/OS the system migrates archive logs off disk, so no store is needed.
 	case j.info().Migrates:
 		return nil // DFSMShsm migrates the data sets
 	case name == "":
 		return oneFinding(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
 		return oneFinding(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+	// On IBM i a receiver is copied by way of a save file.
 	case j.info().SaveFiles && settings.Library == "":
 		return oneFinding(finding.StoreUnsuitable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
@@ -110,50 +115,50 @@ func blockedByArchives(plan plugins.Plan) (segments int, bytes int64) {
 // saved.
 const externalStore = "external"
 
-// holdForExternalStore removes from a plan the segments that it would archive, and the
-// actions that depend on them. These segments are retained until the operator's backup
-// has saved them.
-func holdForExternalStore(j job, plan *plugins.Plan) {
-	held := make(map[recovery.SegmentID]bool)
+// retainForExternalStore removes from a plan the actions on the segments that it would
+// archive, and the actions that depend on those. The segments are retained until the
+// operator's backup has saved them.
+func retainForExternalStore(j job, plan *plugins.Plan) {
+	retained := make(map[recovery.SegmentID]bool)
 	for m := range plan.Decision.Managers {
-		holdUnsavedSegments(j.task.Store, &plan.Decision.Managers[m], held)
+		retainUnsavedSegments(j.task.Store, &plan.Decision.Managers[m], retained)
 	}
-	if len(held) == 0 {
+	if len(retained) == 0 {
 		return
 	}
 	dropped := make(map[string]bool)
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a plugins.Action) bool {
-		if held[a.Segment] || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] }) {
+		if retained[a.Segment] || slices.ContainsFunc(a.DependsOn, func(id string) bool { return dropped[id] }) {
 			dropped[a.ID] = true
 			return true
 		}
 		return false
 	})
 	plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
-		j.target.Name, j.target.Platform.CountSegments(len(held)), j.task.Store))
+		j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store))
 }
 
-// holdUnsavedSegments changes to HoldBack the verdicts of the segments that would be
-// archived and deleted, and of those that must be deleted after them. It adds these
-// segments to held.
-func holdUnsavedSegments(store string, manager *recovery.ManagerDecision, held map[recovery.SegmentID]bool) {
-	var first recovery.SegmentID
+// retainUnsavedSegments changes to HoldBack the verdicts of the segments that would be
+// archived and deleted. If segments must be deleted oldest first, it does the same for
+// the newer ones. It adds all these segments to retained.
+func retainUnsavedSegments(store string, manager *recovery.ManagerDecision, retained map[recovery.SegmentID]bool) {
+	var firstRetained recovery.SegmentID
 	manager.Verdicts = slices.Clone(manager.Verdicts)
 	for i := range manager.Verdicts {
 		v, id := &manager.Verdicts[i], manager.Inventory.Segments[i].ID
 		switch {
 		case v.Kind == recovery.ArchiveDelete:
 			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: string(finding.NotSaved), Why: fmt.Sprintf("store %s is external: waiting for the site to save it", store)}
-			held[id] = true
-			if first.Name == "" {
-				first = id
+			retained[id] = true
+			if firstRetained.Name == "" {
+				firstRetained = id
 			}
-		case v.Kind.Deletes() && manager.Inventory.Ordered && first.Name != "":
-			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + first.String() + ": segments are deleted oldest first"}
-			held[id] = true
+		case v.Kind.Deletes() && manager.Inventory.Ordered && firstRetained.Name != "":
+			*v = recovery.Verdict{Kind: recovery.HoldBack, Reason: "behind", Why: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
+			retained[id] = true
 		}
 	}
-	if first.Name != "" { // all required segments now stay on the system
+	if firstRetained.Name != "" { // all required segments now stay on the system, so predict the recoveries again
 		manager.Outlook = recovery.Decide([]recovery.Inventory{manager.Inventory}, recovery.RetentionRule{}).Managers[0].Outlook
 	}
 }

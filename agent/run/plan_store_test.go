@@ -15,9 +15,13 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// runWithStrictStore runs a policy with a store that does not set same_filesystem, and so
-// refuses to be on the log's file system, as it is in these tests. prefix is the command
-// that MQ commands are run through, as for a container.
+// This file tests plans whose store is unusable or external. See extents_fixture_test.go
+// and journal_fixture_test.go for the fixtures, their policies and the notation of
+// forExtents.
+
+// runWithStrictStore runs a policy with a store that does not set same_filesystem. Such a
+// store refuses to be on the log's file system, which is where all test directories are.
+// If prefix is set, MQ commands are run through that command, as for a container.
 func (s *extentFixture) runWithStrictStore(mode connect.Mode, prefix []string) record.Record {
 	s.t.Helper()
 	strict, err := dirstore.New(dirstore.Config{Name: "vault", Path: s.storeDir})
@@ -46,26 +50,26 @@ func TestUnusableStoreIsReported(t *testing.T) {
 			t.Errorf("findings %v, want one about the unusable store", target.Findings)
 		}
 		if target.Totals.Waiting != target.Totals.Delete || target.Totals.BytesWaiting != target.Totals.BytesFreed || target.Totals.Delete == 0 {
-			t.Errorf("totals %+v", target.Totals)
+			t.Errorf("totals %+v, want all deletes counted as waiting", target.Totals)
 		}
 	}
-	s := newExtentFixture(t, managerWithOlderRestartPoint())
-	checkReported(s.runWithStrictStore(connect.Plan, nil).Targets[0])
-	applied := s.runWithStrictStore(connect.Apply, nil).Targets[0]
+	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
+	checkReported(fixture.runWithStrictStore(connect.Plan, nil).Targets[0])
+	applied := fixture.runWithStrictStore(connect.Apply, nil).Targets[0]
 	checkReported(applied)
 	if got, want := extentOutcomes(applied), forExtents(100, 111, "archive N skipped", "delete N skipped"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
-	s.checkExtents(100, 130)
-	if entries, err := os.ReadDir(s.storeDir); err == nil {
-		t.Errorf("the store was made: %v", entries)
+	fixture.checkExtents(100, 130)
+	if entries, err := os.ReadDir(fixture.storeDir); err == nil {
+		t.Errorf("the store's directory was created, with entries %v", entries)
 	}
 
 	// With a command prefix the log may be in a container. Its file system is then
 	// unknown, so nothing is reported.
-	for _, f := range s.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
+	for _, f := range fixture.runWithStrictStore(connect.Plan, []string{"env"}).Targets[0].Findings {
 		if f.Code == finding.StoreUnsuitable {
-			t.Errorf("in a container: %s", f.Text)
+			t.Errorf("with a command prefix: unexpected finding %s", f.Text)
 		}
 	}
 }
@@ -73,10 +77,10 @@ func TestUnusableStoreIsReported(t *testing.T) {
 // A store that other users can access is reported as a problem of the store, with the
 // remedy, and not as missing data from the target.
 func TestStoreWithOpenPermissions(t *testing.T) {
-	s := newExtentFixture(t, managerWithOlderMediaPoint())
-	s.apply("fast-startup")
-	s.must(os.Chmod(s.storeDir, 0o755))
-	target := s.run(connect.Plan, "fast-startup").Targets[0]
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	fixture.apply("fast-startup")
+	fixture.must(os.Chmod(fixture.storeDir, 0o755))
+	target := fixture.run(connect.Plan, "fast-startup").Targets[0]
 	message := ""
 	for _, f := range target.Findings {
 		switch f.Code {
@@ -87,11 +91,11 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 		}
 	}
 	if !strings.Contains(message, "vault") || !strings.Contains(message, "change it to 0700") || len(target.Actions) != 0 {
-		t.Errorf("%q, actions %s", message, extentOutcomes(target))
+		t.Errorf("finding %q, actions %s; want the store and the remedy named, and no actions", message, extentOutcomes(target))
 	}
-	s.must(os.Chmod(s.storeDir, 0o700))
-	if target := s.run(connect.Plan, "fast-startup").Targets[0]; hasCriticalFinding(target) {
-		t.Errorf("findings %v", target.Findings)
+	fixture.must(os.Chmod(fixture.storeDir, 0o700))
+	if target := fixture.run(connect.Plan, "fast-startup").Targets[0]; hasCriticalFinding(target) {
+		t.Errorf("findings %v, want no critical one after the permissions were corrected", target.Findings)
 	}
 }
 
@@ -99,27 +103,27 @@ func TestStoreWithOpenPermissions(t *testing.T) {
 // retained until that backup has saved it, which is not a failure. Required segments are
 // never deleted, because mqhk could not restore them.
 func TestExternalStore(t *testing.T) {
-	s := newDeletableFixture(t)
+	fixture := newDeletableFixture(t)
 	withExternalStore := func(opts Options) Options {
 		opts.Stores = map[string]connect.Store{"vault": {Kind: "external"}}
 		opts.Backends = map[string]store.Store{"vault": store.NewExternal("vault")}
 		return opts
 	}
-	before := s.receivers()
-	rec, err := Run(t.Context(), withExternalStore(s.options(connect.Apply, "fast-startup")))
-	s.must(err)
+	before := fixture.receivers()
+	rec, err := Run(t.Context(), withExternalStore(fixture.options(connect.Apply, "fast-startup")))
+	fixture.must(err)
 	target := rec.Targets[0]
-	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Hold == 0 || len(s.receivers()) != len(before) {
+	if rec.Run.Outcome != Applied || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Hold == 0 || len(fixture.receivers()) != len(before) {
 		t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, target.Findings, formatActions(target))
 	}
 	if got := target.Recovery.Outlook.MediaRecovery.Ready; got != "at once" {
-		t.Errorf("media recovery readiness is %s", got)
+		t.Errorf("media recovery readiness is %s, want at once", got)
 	}
 	// The operator saves the two oldest receivers.
-	s.runCommands("CRTSAVF FILE(QGPL/SITE)", "SAVOBJ OBJ("+strings.Join(before[:2], " ")+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/SITE)")
-	rec, err = Run(t.Context(), withExternalStore(s.options(connect.Apply, "fast-startup")))
-	s.must(err)
+	fixture.runCommands("CRTSAVF FILE(QGPL/SITE)", "SAVOBJ OBJ("+strings.Join(before[:2], " ")+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/SITE)")
+	rec, err = Run(t.Context(), withExternalStore(fixture.options(connect.Apply, "fast-startup")))
+	fixture.must(err)
 	if got := formatActions(rec.Targets[0]); rec.Run.Outcome != Applied || got != "delete "+before[0]+" done\ndelete "+before[1]+" done\n" {
-		t.Errorf("outcome %s\n%s", rec.Run.Outcome, got)
+		t.Errorf("outcome %s, want applied with the two saved receivers deleted:\n%s", rec.Run.Outcome, got)
 	}
 }

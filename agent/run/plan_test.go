@@ -32,9 +32,17 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// fakePlugin sends a few queries and puts the responses in its plan.
+// This file tests dry runs. Most tests plan with fakePlugin against a transcript, a
+// recording of a target's responses. A starter is an implementation of the Plugins
+// interface.
+
+// fakePlugin is a plugin named "keeper" that needs no simulator. Its Plan method queries
+// the user space AMQJRNINF twice and reports both responses, joined by " then ", as the
+// source of the restart point. It also sends one query that gets no response. The plan
+// covers two invented receivers, of which the older one is not required. The plugin has
+// one setting, "least".
 type fakePlugin struct {
-	queries    *atomic.Int64
+	queries    *atomic.Int64   // counts the queries of the user space
 	crashes    *atomic.Int64   // the number of Plan calls that fail as if the process had died
 	diagnostic string          // returned by Check
 	barrier    *sync.WaitGroup // if set, Plan waits for it before querying
@@ -123,8 +131,9 @@ func newFakeStarter() fakeStarter {
 	return fakeStarter{fakePlugin: fakePlugin{queries: new(atomic.Int64), crashes: new(atomic.Int64)}, starts: new(atomic.Int64)}
 }
 
-// changingTranscript gives a different response each time the user space AMQJRNINF is
-// queried, so a test can tell how often it was.
+// changingTranscript gives a different response each time the user space AMQJRNINF (an
+// IBM i object) is queried. A test can thus tell whether a query reached the target or
+// was answered from the cache.
 const changingTranscript = `>>> CLOCK 2026-05-28T02:00:00+02:00
 >>> QMGR QM1 ibmi
 >>> USRSPC QM1: LIB/AMQJRNINF
@@ -164,6 +173,7 @@ func transcriptOptions(t *testing.T, text string, starter fakeStarter) Options {
 	}
 }
 
+// twoPolicies has two policies for fakePlugin. The setting "least" is on line 15.
 const twoPolicies = `
 policy "one" {
   task "keeper" "all" {
@@ -192,7 +202,7 @@ func TestPoliciesShareResponses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(rec.Targets) != 2 || starter.starts.Load() != 1 {
-		t.Fatalf("%d targets by %d starts, want 2 by 1", len(rec.Targets), starter.starts.Load())
+		t.Fatalf("%d task records and %d plugin starts, want 2 and 1", len(rec.Targets), starter.starts.Load())
 	}
 	for _, target := range rec.Targets {
 		if got, want := target.Recovery.Restart.Source, "first then second"; got != want {
@@ -203,7 +213,8 @@ func TestPoliciesShareResponses(t *testing.T) {
 		}
 	}
 	one, two := rec.Targets[0], rec.Targets[1]
-	// The deletion guard finds nothing eligible in these responses.
+	// The plugin invented its receivers, so the deletion guard finds nothing eligible in
+	// the responses and refuses the delete.
 	if one.Totals.Delete != 0 || one.Totals.Hold != 1 || two.Totals.Delete != 0 || two.Totals.Hold != 1 {
 		t.Errorf("totals %+v and %+v", one.Totals, two.Totals)
 	}
@@ -218,8 +229,8 @@ func TestPoliciesShareResponses(t *testing.T) {
 	}
 }
 
-// Plugins that plan in parallel also share responses. Each waits until the other has
-// started.
+// Plugins that plan in parallel also share responses. The barrier makes each plugin wait
+// until the other has begun to plan.
 func TestParallelPluginsShareResponses(t *testing.T) {
 	starter := newFakeStarter()
 	starter.barrier = new(sync.WaitGroup)
@@ -229,7 +240,7 @@ func TestParallelPluginsShareResponses(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(rec.Targets) != 2 || rec.Targets[0].Policy != "one" || rec.Targets[1].Policy != "two" {
-		t.Fatalf("%d targets, or in another order", len(rec.Targets))
+		t.Fatalf("%d task records, want 2 in the order of their policies", len(rec.Targets))
 	}
 	for _, target := range rec.Targets {
 		if got, want := target.Recovery.Restart.Source, "first then second"; got != want {
@@ -256,9 +267,15 @@ func TestPlanIsDeterministic(t *testing.T) {
 	}
 }
 
-// A plugin that dies is restarted only once, and the other tasks are still planned.
+// A plugin that dies is restarted only once in a run. A task that the plugin cannot plan
+// fails, and the other tasks are still planned.
 func TestPluginIsRestartedOnce(t *testing.T) {
-	for _, test := range []struct{ crashCount, starts, failed int }{{0, 1, 0}, {1, 2, 0}, {2, 2, 1}, {9, 2, 2}} {
+	for _, test := range []struct{ crashCount, wantStarts, wantFailed int }{
+		{crashCount: 0, wantStarts: 1, wantFailed: 0},
+		{crashCount: 1, wantStarts: 2, wantFailed: 0},
+		{crashCount: 2, wantStarts: 2, wantFailed: 1},
+		{crashCount: 9, wantStarts: 2, wantFailed: 2},
+	} {
 		t.Run(fmt.Sprint(test.crashCount), func(t *testing.T) {
 			starter := newFakeStarter()
 			starter.crashes.Store(int64(test.crashCount))
@@ -275,8 +292,8 @@ func TestPluginIsRestartedOnce(t *testing.T) {
 					}
 				}
 			}
-			if int(starter.starts.Load()) != test.starts || failed != test.failed {
-				t.Errorf("%d starts, %d failed; want %d and %d", starter.starts.Load(), failed, test.starts, test.failed)
+			if int(starter.starts.Load()) != test.wantStarts || failed != test.wantFailed {
+				t.Errorf("%d starts, %d failed; want %d and %d", starter.starts.Load(), failed, test.wantStarts, test.wantFailed)
 			}
 			if want := map[bool]string{true: "failed", false: "planned"}[failed > 0]; rec.Run.Outcome != want {
 				t.Errorf("outcome %s, want %s", rec.Run.Outcome, want)
@@ -339,6 +356,7 @@ func (noLogPlugin) Plan(_ context.Context, request plugins.Request, _ mq.Querier
 	return plugins.Plan{Decision: recovery.Decision{Rule: request.Retention}}, nil
 }
 
+// A task's record has NoLog set exactly if the plan contains no log.
 func TestRecordSetsNoLog(t *testing.T) {
 	starter := newFakeStarter()
 	opts := transcriptOptions(t, policyWithPlugins("a", "b"), starter)
@@ -349,14 +367,14 @@ func TestRecordSetsNoLog(t *testing.T) {
 	}
 	for _, target := range rec.Targets {
 		if target.NoLog != (target.Plugin == "b") {
-			t.Errorf("task %s: %v", target.Task, target.NoLog)
+			t.Errorf("task %s: NoLog = %v, want true only for plugin b", target.Task, target.NoLog)
 		}
 	}
 }
 
-// planStartMinutes runs Plan with plugins that take one minute per task and then return
-// failure. It returns, for each plugin, the minutes after the start at which its Plan
-// calls began.
+// planStartMinutes runs Plan with the named plugins, each of which takes one minute per
+// task and then returns the error failure. It returns, for each plugin, the minutes after
+// the start at which its Plan calls began.
 func planStartMinutes(t *testing.T, opts Options, failure error, names ...string) map[string][]int {
 	t.Helper()
 	minutes := map[string][]int{}
@@ -382,29 +400,41 @@ func planStartMinutes(t *testing.T, opts Options, failure error, names ...string
 }
 
 // On one target, each plugin plans one task at a time, and at most three plugins run in
-// parallel. policyWithPlugins gives each plugin two tasks.
+// parallel. policyWithPlugins, in plugins_test.go, gives each plugin two tasks.
 func TestPluginsPlanInParallel(t *testing.T) {
 	secondPolicy := func(names ...string) string {
 		return strings.Replace(policyWithPlugins(names...), `"many"`, `"more"`, 1)
 	}
 	errPlan := errors.New("no")
 	for name, test := range map[string]struct {
-		text       string
+		policyText string
 		sequential bool
 		failure    error
-		want       map[string][]int
+		want       map[string][]int // the result of planStartMinutes
 	}{
-		"one plugin":   {policyWithPlugins("a"), false, errPlan, map[string][]int{"a": {0, 1}}},
-		"four plugins": {policyWithPlugins("a", "b", "c", "d"), false, errPlan, map[string][]int{"a": {0, 1}, "b": {0, 1}, "c": {0, 1}, "d": {2, 3}}},
-		"two policies": {policyWithPlugins("a", "b") + secondPolicy("a"), false, errPlan, map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}}},
-		"sequential":   {policyWithPlugins("a", "b") + secondPolicy("a"), true, errPlan, map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}}},
-		"plugin that times out": {
-			policyWithPlugins("a") + secondPolicy("a"), false, &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", Elapsed: time.Minute},
-			map[string][]int{"a": {0, 1}},
+		"tasks of one plugin run in turn": {
+			policyText: policyWithPlugins("a"), failure: errPlan,
+			want: map[string][]int{"a": {0, 1}},
+		},
+		"fourth plugin waits for the others": {
+			policyText: policyWithPlugins("a", "b", "c", "d"), failure: errPlan,
+			want: map[string][]int{"a": {0, 1}, "b": {0, 1}, "c": {0, 1}, "d": {2, 3}},
+		},
+		"two policies share a plugin": {
+			policyText: policyWithPlugins("a", "b") + secondPolicy("a"), failure: errPlan,
+			want: map[string][]int{"a": {0, 1, 2, 3}, "b": {0, 1}},
+		},
+		"Sequential runs one task at a time": {
+			policyText: policyWithPlugins("a", "b") + secondPolicy("a"), sequential: true, failure: errPlan,
+			want: map[string][]int{"a": {0, 1, 4, 5}, "b": {2, 3}},
+		},
+		"plugin is not called after two timeouts": {
+			policyText: policyWithPlugins("a") + secondPolicy("a"), failure: &pluginhost.DeadlineError{Plugin: "a", Call: "Plan", Elapsed: time.Minute},
+			want: map[string][]int{"a": {0, 1}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			opts := transcriptOptions(t, test.text, newFakeStarter())
+			opts := transcriptOptions(t, test.policyText, newFakeStarter())
 			opts.Sequential = test.sequential
 			if got := planStartMinutes(t, opts, test.failure, "a", "b", "c", "d"); !maps.EqualFunc(got, test.want, slices.Equal) {
 				t.Errorf("calls began at minutes %v, want %v", got, test.want)
@@ -413,21 +443,14 @@ func TestPluginsPlanInParallel(t *testing.T) {
 	}
 }
 
-// journalStarter starts the journal plugin under any name.
-type journalStarter struct{ inProcessStarter }
-
-func (j journalStarter) Start(ctx context.Context, _ string) (Plugin, error) {
-	return j.inProcessStarter.Start(ctx, "journal")
-}
-
 func TestParallelPlanningMatchesSequential(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.policyText += policyWithPlugins("a", "b", "c")
-	s.run(connect.Plan, "unsaved") // gives both runs the same history
+	fixture := newDeletableFixture(t)
+	fixture.policyText += policyWithPlugins("a", "b", "c")
+	fixture.run(connect.Plan, "unsaved") // gives both runs the same history
 	var targets [2][]record.Target
 	for i := range targets {
-		opts := s.options(connect.Plan, "many")
-		opts.ID, opts.Plugins, opts.Sequential = fmt.Sprint("lanes-", i), journalStarter{}, i == 0
+		opts := fixture.options(connect.Plan, "many")
+		opts.ID, opts.Plugins, opts.Sequential = fmt.Sprint("run-", i), inProcessStarter{}, i == 0
 		rec, err := Run(t.Context(), opts)
 		if err != nil || rec.Run.Outcome != Planned || len(rec.Targets) != 6 {
 			t.Fatalf("outcome %s, error %v: %q", rec.Run.Outcome, err, resultsByPlugin(rec))
@@ -436,5 +459,23 @@ func TestParallelPlanningMatchesSequential(t *testing.T) {
 	}
 	if diff := cmp.Diff(targets[0], targets[1]); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestDryRunChangesNothing(t *testing.T) {
+	fixture := newJournalFixture(t, 30)
+	fixture.runCommands(changeReceiver, recordImages)
+	before := hashTree(t, fixture.dir)
+	for _, policy := range []string{"conservative", "unsaved", "fast-startup", "aggressive"} {
+		fixture.run(connect.Plan, policy)
+		if _, err := Plan(t.Context(), fixture.options(connect.Plan, policy)); err != nil {
+			t.Fatal(err)
+		}
+		if _, _, err := PlanToSave(t.Context(), fixture.options(connect.Plan, policy)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if after := hashTree(t, fixture.dir); after != before {
+		t.Error("a dry run has changed the estate")
 	}
 }

@@ -62,7 +62,7 @@ func (r *runner) startPlugins(ctx context.Context, jobs []job) {
 				r.Log.Warn("cannot start plugin", "plugin", name, "err", err)
 				return
 			}
-			r.started[name] = &runningPlugin{Plugin: p}
+			r.runningPlugins[name] = &runningPlugin{Plugin: p}
 		})
 	}
 	wg.Wait()
@@ -72,7 +72,7 @@ func (r *runner) startPlugins(ctx context.Context, jobs []job) {
 func (r *runner) plugin(name string) (*runningPlugin, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if p, ok := r.started[name]; ok {
+	if p, ok := r.runningPlugins[name]; ok {
 		return p, nil
 	}
 	if err, ok := r.startErrors[name]; ok {
@@ -84,35 +84,38 @@ func (r *runner) plugin(name string) (*runningPlugin, error) {
 // pluginDied reports whether an error means that the plugin's process has ended. A plugin
 // that returns an error or times out is still running, and may be serving other targets.
 func pluginDied(err error) bool {
+	// A LimitError means that the agent killed the plugin for exceeding a resource limit,
+	// unless the plugin itself returned the error.
 	killedAtLimit := errors.As(err, new(*pluginhost.LimitError)) && !errors.As(err, new(*pluginhost.PluginError))
 	return killedAtLimit || errors.As(err, new(*pluginhost.CrashError)) || errors.Is(err, pluginhost.ErrStopped)
 }
 
-// restartPlugin replaces a plugin that died, at most once per run.
+// restartPlugin replaces a plugin that died, at most once per run. It returns the new
+// process, or false if there is none.
 func (r *runner) restartPlugin(ctx context.Context, failed *runningPlugin, name string) (*runningPlugin, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if current := r.started[name]; current != failed {
+	if current := r.runningPlugins[name]; current != failed {
 		return current, true // already restarted for another target
 	}
 	if failed.wasRestarted {
 		return nil, false
 	}
-	_ = failed.Stop() // it is dead, and the caller has the reason
+	_ = failed.Stop() // the process is dead, and the caller already has the error
 	p, err := r.Plugins.Start(ctx, name)
 	if err != nil {
 		r.Log.Warn("cannot restart plugin", "plugin", name, "err", err)
 		failed.wasRestarted = true
 		return nil, false
 	}
-	r.started[name] = &runningPlugin{Plugin: p, wasRestarted: true}
-	return r.started[name], true
+	r.runningPlugins[name] = &runningPlugin{Plugin: p, wasRestarted: true}
+	return r.runningPlugins[name], true
 }
 
 // stopPlugins stops all plugins in parallel, because each may be slow to exit.
 func (r *runner) stopPlugins() {
 	var wg sync.WaitGroup
-	for name, p := range r.started {
+	for name, p := range r.runningPlugins {
 		wg.Go(func() {
 			if err := p.Stop(); err != nil {
 				r.Log.Warn("plugin did not stop cleanly", "plugin", name, "err", err)
@@ -124,8 +127,8 @@ func (r *runner) stopPlugins() {
 
 // pluginRecords returns the plugins that the run started, sorted by name.
 func (r *runner) pluginRecords() []record.Plugin {
-	list := make([]record.Plugin, 0, len(r.started))
-	for name, p := range r.started {
+	list := make([]record.Plugin, 0, len(r.runningPlugins))
+	for name, p := range r.runningPlugins {
 		list = append(list, pluginRecord(name, p))
 	}
 	slices.SortFunc(list, func(a, b record.Plugin) int { return strings.Compare(a.Name, b.Name) })
@@ -271,6 +274,7 @@ func uniqueDiagnostics(list policies.Diagnostics) policies.Diagnostics {
 	return unique
 }
 
+// progress returns the function through which a plugin reports its progress on a target.
 func (r *runner) progress(target mq.Target) func(string) {
 	return func(message string) {
 		if r.Progress != nil {

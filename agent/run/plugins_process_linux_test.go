@@ -13,14 +13,15 @@ import (
 	"time"
 )
 
-// dieLeavingChild starts a child in its own session, writes its PID to the marker file
-// and kills this process.
+// dieLeavingChild runs in the plugin process (see plugins_process_test.go). It starts a
+// child in its own session, writes the child's process ID to the file named by
+// envPIDFile, and kills the plugin process.
 func dieLeavingChild() {
 	child := exec.Command("sleep", "600")
 	child.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	err := child.Start()
 	if err == nil {
-		err = os.WriteFile(os.Getenv(envMarker), []byte(strconv.Itoa(child.Process.Pid)), 0o600)
+		err = os.WriteFile(os.Getenv(envPIDFile), []byte(strconv.Itoa(child.Process.Pid)), 0o600)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -31,19 +32,19 @@ func dieLeavingChild() {
 
 // A plugin that is killed while planning is restarted, and the child process that it left
 // behind is gone after the run.
-func TestPluginIsKilled(t *testing.T) {
-	marker := filepath.Join(t.TempDir(), "child")
+func TestKilledPluginIsRestartedAndItsChildIsKilled(t *testing.T) {
+	pidFile := filepath.Join(t.TempDir(), "child")
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
-	starter := newProcessStarter("dies once", envMarker+"="+marker)
+	starter := newProcessStarter("dies once", envPIDFile+"="+pidFile)
 	opts.Plugins = starter
 	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if target := rec.Targets[0]; target.Error != "" || starter.starts.Load() != 2 {
-		t.Errorf("%d starts: %s", starter.starts.Load(), target.Error)
+		t.Errorf("%d plugin starts, error %q; want 2 and no error", starter.starts.Load(), target.Error)
 	}
-	text, err := os.ReadFile(marker)
+	text, err := os.ReadFile(pidFile)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,10 +52,11 @@ func TestPluginIsKilled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Signal 0 only tests whether the process exists.
 	for deadline := time.Now().Add(time.Minute); syscall.Kill(child, 0) == nil; time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			_ = syscall.Kill(child, syscall.SIGKILL)
-			t.Fatal("the child of the plugin that was killed is still there")
+			t.Fatal("the child of the killed plugin is still running")
 		}
 	}
 	if err := syscall.Kill(child, 0); !errors.Is(err, syscall.ESRCH) {

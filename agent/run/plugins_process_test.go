@@ -22,15 +22,19 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// envBehaviour makes the test binary run as a plugin with the given behaviour. envMarker
-// names a file through which it reports to the test.
+// This file tests plugins that run as real processes. The test binary starts itself again
+// to act as the plugin. See plan_test.go for transcriptOptions.
+
+// The environment variable envBehaviour makes the test binary run as a plugin with the
+// given behaviour; see subprocessPlugin.Plan for the values. envPIDFile names the file to
+// which dieLeavingChild writes the process ID of its child.
 const (
 	envBehaviour = "MQHK_TEST_PLUGIN_BEHAVIOUR"
-	envMarker    = "MQHK_TEST_MARKER"
+	envPIDFile   = "MQHK_TEST_MARKER"
 )
 
-// If envBehaviour is badPlanPrefix followed by the name of a badPlan, the process acts as
-// the journal plugin but returns that plan.
+// If envBehaviour is badPlanPrefix followed by the name of a badPlan (see
+// guard_plan_test.go), the process acts as the journal plugin but returns that plan.
 const badPlanPrefix = "bad plan "
 
 // servePluginIfRequested runs the test binary as a plugin if envBehaviour is set.
@@ -40,21 +44,21 @@ func servePluginIfRequested() {
 	case behaviour == "":
 		return
 	case strings.HasPrefix(behaviour, badPlanPrefix):
-		serve.Plugin(externalPlugin{behaviour: behaviour, journal: true})
+		serve.Plugin(subprocessPlugin{behaviour: behaviour, actsAsJournal: true})
 	default:
-		serve.Plugin(externalPlugin{behaviour: behaviour})
+		serve.Plugin(subprocessPlugin{behaviour: behaviour})
 	}
 	os.Exit(0)
 }
 
-// externalPlugin is a plugin that runs in its own process.
-type externalPlugin struct {
-	behaviour string
-	journal   bool // it replaces the journal plugin
+// subprocessPlugin is a plugin that runs in a child process of the test.
+type subprocessPlugin struct {
+	behaviour     string
+	actsAsJournal bool // the plugin replaces the journal plugin
 }
 
-func (p externalPlugin) Describe() plugins.Description {
-	if p.journal {
+func (p subprocessPlugin) Describe() plugins.Description {
+	if p.actsAsJournal {
 		d := hostilePlugin{}.Describe()
 		d.Languages = mq.Languages()
 		return d
@@ -62,8 +66,8 @@ func (p externalPlugin) Describe() plugins.Description {
 	return plugins.Description{Name: "keeper", Version: "1", Languages: mq.Languages(), Actions: []plugins.Kind{plugins.KindDelete}}
 }
 
-func (p externalPlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
-	if p.journal {
+func (p subprocessPlugin) Plan(ctx context.Context, request plugins.Request, host plugins.Host) (plugins.Plan, error) {
+	if p.actsAsJournal {
 		plan, err := journal.Plugin{Version: "1"}.Plan(ctx, request, host)
 		if i := slices.IndexFunc(allBadPlans(), func(bad badPlan) bool { return badPlanPrefix+bad.name == p.behaviour }); err == nil && i >= 0 {
 			allBadPlans()[i].corrupt(ctx, &plan, host)
@@ -74,7 +78,8 @@ func (p externalPlugin) Plan(ctx context.Context, request plugins.Request, host 
 	case "sends injected queries":
 		return plugins.Plan{}, sendInjectedQueries(ctx, request.Target.Name, host)
 	case "dies once":
-		if _, err := os.Stat(os.Getenv(envMarker)); err != nil {
+		// The file exists only after the first process has died.
+		if _, err := os.Stat(os.Getenv(envPIDFile)); err != nil {
 			dieLeavingChild()
 		}
 	case "returns an error":
@@ -154,7 +159,7 @@ func sendInjectedQueries(ctx context.Context, qmgr string, querier mq.Querier) e
 	return nil
 }
 
-// processStarter starts externalPlugin values and counts the starts.
+// processStarter starts subprocessPlugin processes and counts the starts.
 type processStarter struct {
 	behaviour string
 	env       []string
@@ -220,31 +225,31 @@ func TestInjectedQueriesAreRefused(t *testing.T) {
 }
 
 // Bad plans from a real plugin process are blocked entirely, and the estate is unchanged.
-func TestHostileProcess(t *testing.T) {
+func TestHostilePluginProcessIsBlocked(t *testing.T) {
 	skipProcessesIfShort(t)
-	s := newJournalFixture(t, 30)
-	s.runCommands(changeReceiver, recordImages)
-	s.run(connect.Plan, "conservative")
-	before := hashTree(t, s.dir)
+	fixture := newJournalFixture(t, 30)
+	fixture.runCommands(changeReceiver, recordImages)
+	fixture.run(connect.Plan, "conservative")
+	before := hashTree(t, fixture.dir)
 	for _, bad := range allBadPlans() {
 		for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-			opts := s.options(mode, "conservative")
+			opts := fixture.options(mode, "conservative")
 			opts.Plugins = newProcessStarter(badPlanPrefix + bad.name)
 			rec, err := Run(t.Context(), opts)
-			s.must(err)
+			fixture.must(err)
 			target := rec.Targets[0]
 			if len(target.Findings) == 0 && target.Failure != FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != bad.code {
 				t.Errorf("%s: %s: findings %v", bad.name, target.Error, target.Findings)
 			}
 			for _, a := range target.Actions {
 				if a.Outcome != string(plugins.Skipped) {
-					t.Errorf("%s: action %s is %s", bad.name, a.ID, a.Outcome)
+					t.Errorf("%s: action %s is %s, want skipped", bad.name, a.ID, a.Outcome)
 				}
 			}
 		}
 	}
-	if hashTree(t, s.dir) != before {
-		t.Error("something has changed in the estate")
+	if hashTree(t, fixture.dir) != before {
+		t.Error("the files of the simulated system have changed")
 	}
 }
 
@@ -264,22 +269,22 @@ func transcriptWithTargets(t *testing.T, n int) *transcript.Transcript {
 }
 
 // One run over 1,000 targets starts its plugin once.
-func TestThousandTargetsOneStart(t *testing.T) {
+func TestPluginStartsOnceForAllTargets(t *testing.T) {
 	const n = 1000
 	recorded := transcriptWithTargets(t, n)
-	dialer := map[string]connect.Dialer{}
+	dialers := map[string]connect.Dialer{}
 	for _, target := range recorded.Targets() {
-		dialer[target.Name] = replay.Dial(recorded)
+		dialers[target.Name] = replay.Dial(recorded)
 	}
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
 	starter := newProcessStarter("plans nothing")
-	opts.Targets, opts.Gate, opts.Plugins = recorded.Targets(), connect.NewGate(connect.Plan, dialer), starter
+	opts.Targets, opts.Gate, opts.Plugins = recorded.Targets(), connect.NewGate(connect.Plan, dialers), starter
 	rec, err := Plan(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(rec.Targets) != n || starter.starts.Load() != 1 || len(rec.Run.Plugins) != 1 {
-		t.Errorf("%d targets by %d starts of %v", len(rec.Targets), starter.starts.Load(), rec.Run.Plugins)
+		t.Errorf("%d task records, %d plugin starts, plugins %v; want one record per target and one start", len(rec.Targets), starter.starts.Load(), rec.Run.Plugins)
 	}
 	for _, target := range rec.Targets {
 		if target.Error != "" {
@@ -302,20 +307,20 @@ func TestFailingPluginIsNotRestarted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if target := rec.Targets[0]; target.Failure != FailedPlugin || !strings.Contains(target.Error, want) || starter.starts.Load() != 1 {
-			t.Errorf("%s: %d starts, %s: %s", behaviour, starter.starts.Load(), target.Failure, target.Error)
+			t.Errorf("plugin that %s: %d starts, failure %s, error %s; want one start and a plugin failure", behaviour, starter.starts.Load(), target.Failure, target.Error)
 		}
 	}
 }
 
-// The run's deadline is passed to its plugins. Here the plugin notices it first and
-// returns a partial plan, which must not be accepted.
+// The run's deadline is passed to its plugins. Here the plugin notices the deadline
+// before the agent does and returns an incomplete plan, which must not be accepted.
 func TestDeadlineIsPassedToPlugin(t *testing.T) {
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
 	opts.Plugins = newProcessStarter("hangs")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	if _, err := Plan(laggingContext{ctx, 100 * time.Millisecond}, opts); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want context.DeadlineExceeded", err)
 	}
 }
 

@@ -17,26 +17,30 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file tests how a run starts plugins and how it isolates their failures. A starter
+// is an implementation of the Plugins interface. See plan_test.go for fakePlugin and
+// transcriptOptions.
+
 // barrierStarter blocks each Start call until n of them are in progress, so it succeeds
 // only if the plugins are started in parallel.
 type barrierStarter struct {
 	fakePlugin
-	wait    *sync.WaitGroup
-	fails   map[string]error
-	started *sync.Map // by name
-	running *atomic.Int64
+	pendingStarts *sync.WaitGroup
+	startErrors   map[string]error // the error that Start returns, by plugin name
+	started       *sync.Map        // the names of the plugins that were started
+	running       *atomic.Int64    // the number of plugins that were started and not yet stopped
 }
 
-func newBarrierStarter(n int, fails map[string]error) barrierStarter {
-	starter := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, wait: new(sync.WaitGroup), fails: fails, started: new(sync.Map), running: new(atomic.Int64)}
-	starter.wait.Add(n)
+func newBarrierStarter(n int, startErrors map[string]error) barrierStarter {
+	starter := barrierStarter{fakePlugin: newFakeStarter().fakePlugin, pendingStarts: new(sync.WaitGroup), startErrors: startErrors, started: new(sync.Map), running: new(atomic.Int64)}
+	starter.pendingStarts.Add(n)
 	return starter
 }
 
 func (starter barrierStarter) Start(ctx context.Context, name string) (Plugin, error) {
-	starter.wait.Done()
+	starter.pendingStarts.Done()
 	allStarting := make(chan struct{})
-	go func() { starter.wait.Wait(); close(allStarting) }()
+	go func() { starter.pendingStarts.Wait(); close(allStarting) }()
 	select {
 	case <-allStarting:
 	case <-time.After(time.Minute):
@@ -47,7 +51,7 @@ func (starter barrierStarter) Start(ctx context.Context, name string) (Plugin, e
 	if _, twice := starter.started.LoadOrStore(name, true); twice {
 		return nil, errors.New("it was started twice")
 	}
-	if err := starter.fails[name]; err != nil {
+	if err := starter.startErrors[name]; err != nil {
 		return nil, err
 	}
 	starter.running.Add(1)
@@ -62,7 +66,8 @@ type countedPlugin struct {
 
 func (c countedPlugin) Stop() error { c.running.Add(-1); return nil }
 
-// policyWithPlugins returns a policy with two tasks for each plugin.
+// policyWithPlugins returns the text of a policy named "many" that has two tasks for each
+// plugin.
 func policyWithPlugins(names ...string) string {
 	var b strings.Builder
 	b.WriteString("policy \"many\" {\n")
@@ -83,10 +88,11 @@ func TestPluginsStartInParallel(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(rec.Targets) != 6 || len(rec.Run.Plugins) != 3 || starter.running.Load() != 0 {
-		t.Errorf("%d targets, plugins %v, %d left running", len(rec.Targets), rec.Run.Plugins, starter.running.Load())
+		t.Errorf("%d task records, plugins %v, %d left running; want 6 records, 3 plugins and none running", len(rec.Targets), rec.Run.Plugins, starter.running.Load())
 	}
 }
 
+// pluginDied is true only for errors which mean that the plugin's process has ended.
 func TestPluginDied(t *testing.T) {
 	limit := &pluginhost.LimitError{Plugin: "x", Resource: "bytes"}
 	for _, test := range []struct {
@@ -97,19 +103,20 @@ func TestPluginDied(t *testing.T) {
 		{&pluginhost.CrashError{Plugin: "x"}, true},
 		{&PluginError{"x", &pluginhost.CrashError{Plugin: "x"}}, true},
 		{fmt.Errorf("plugin x: Plan: %w", pluginhost.ErrStopped), true},
-		{limit, true}, // the host killed it at its memory limit
+		{limit, true}, // the agent killed the plugin at its memory limit
 		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: limit}, false},
 		{&pluginhost.PluginError{Plugin: "x", Call: "Plan", Err: errors.New("no")}, false},
 		{&pluginhost.DeadlineError{Plugin: "x", Call: "Plan"}, false},
 		{context.Canceled, false},
 	} {
 		if got := pluginDied(test.err); got != test.want {
-			t.Errorf("%v: got %v", test.err, got)
+			t.Errorf("pluginDied(%v) = %v, want %v", test.err, got, test.want)
 		}
 	}
 }
 
-// resultsByPlugin returns "planned" or the error of each task, by plugin.
+// resultsByPlugin returns the result of each task, by plugin name. A result is "planned",
+// or "FAILURE: ERROR" with the kind of failure and the error text.
 func resultsByPlugin(rec record.Record) map[string][]string {
 	results := make(map[string][]string)
 	for _, t := range rec.Targets {
@@ -148,10 +155,10 @@ func TestNoPluginCanBeStarted(t *testing.T) {
 	opts.Plugins = starter
 	rec, err := Plan(t.Context(), opts)
 	if !errors.As(err, new(*PluginError)) || err.Error() != "plugin b: no such file\nplugin d: it is not locked" {
-		t.Errorf("error %v", err)
+		t.Errorf("error %v, want a *PluginError for each plugin", err)
 	}
 	if len(rec.Targets) != 4 || starter.queries.Load() != 0 {
-		t.Errorf("%d targets, %d queries", len(rec.Targets), starter.queries.Load())
+		t.Errorf("%d task records and %d queries, want 4 and 0", len(rec.Targets), starter.queries.Load())
 	}
 }
 
@@ -188,11 +195,12 @@ func (n namedStarter) Start(ctx context.Context, name string) (Plugin, error) {
 	return n.fakeStarter.Start(ctx, name)
 }
 
+// A plugin whose Check call fails, in whatever way, fails only its own tasks.
 func TestCheckFailureAffectsOnlyOwnTasks(t *testing.T) {
 	for name, failure := range map[string]error{
-		"error": &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
-		"died":  &pluginhost.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
-		"hangs": &pluginhost.DeadlineError{Plugin: "b", Call: "Check", Elapsed: time.Minute},
+		"plugin returns an error": &pluginhost.PluginError{Plugin: "b", Call: "Check", Err: errors.New("no")},
+		"plugin dies":             &pluginhost.CrashError{Plugin: "b", Call: "Check", Exit: "exit status 2"},
+		"plugin times out":        &pluginhost.DeadlineError{Plugin: "b", Call: "Check", Elapsed: time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			starter := newFakeStarter()
@@ -233,7 +241,7 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 			}
 			results := resultsByPlugin(rec)
 			if len(results["a"]) != 2 || results["a"][1] != "planned" || len(results["b"]) != 4 {
-				t.Fatalf("results %q", results)
+				t.Fatalf("results %q, want 2 planned tasks of plugin a and 4 results of plugin b", results)
 			}
 			for i, got := range results["b"] {
 				want := "plugin: plugin b: plugin b: " + call + " timed out after 1m0s"
@@ -258,29 +266,29 @@ func (s journalOnlyStarter) Start(ctx context.Context, name string) (Plugin, err
 	return s.inProcessStarter.Start(ctx, name)
 }
 
-// An apply runs the plugins that start. The other tasks are recorded with their error,
-// and their scheduled run can be retried.
+// If one plugin cannot be started, an apply still runs the tasks of the others. The tasks
+// of that plugin are recorded with their error, and their scheduled run can be retried.
 func TestApplyWithUnstartablePlugin(t *testing.T) {
-	s := newDeletableFixture(t)
-	s.policyText += strings.ReplaceAll(policyWithPlugins("third-party"), `policy "many"`, `policy "others"`)
-	opts := s.options(connect.Apply, "unsaved")
-	opts.Policies = append(opts.Policies, s.options(connect.Apply, "others").Policies...)
+	fixture := newDeletableFixture(t)
+	fixture.policyText += strings.ReplaceAll(policyWithPlugins("third-party"), `policy "many"`, `policy "others"`)
+	opts := fixture.options(connect.Apply, "unsaved")
+	opts.Policies = append(opts.Policies, fixture.options(connect.Apply, "others").Policies...)
 	opts.Plugins, opts.Key = journalOnlyStarter{}, "2026-06-02T02:00:00+02:00"
 	rec, err := Run(t.Context(), opts)
-	s.must(err)
+	fixture.must(err)
 	results := resultsByPlugin(rec)
 	if !strings.Contains(formatActions(rec.Targets[0]), " done\n") || results["journal"][0] != "planned" {
-		t.Errorf("the journal plugin: %q\n%s", results, formatActions(rec.Targets[0]))
+		t.Errorf("results of the journal plugin %q, want done actions:\n%s", results, formatActions(rec.Targets[0]))
 	}
-	recorded, err := s.ledger.Run(t.Context(), rec.Run.ID)
-	s.must(err)
+	recorded, err := fixture.ledger.Run(t.Context(), rec.Run.ID)
+	fixture.must(err)
 	if got := resultsByPlugin(recorded)["third-party"]; len(got) != 2 || got[1] != "plugin: plugin third-party: it is not locked" {
-		t.Errorf("in the ledger: %q", got)
+		t.Errorf("results in the ledger %q, want the start error for both tasks", got)
 	}
 	opts.ID, opts.Plugins = opts.ID+"-again", inProcessStarter{}
 	rec, err = Run(t.Context(), opts)
-	s.must(err)
+	fixture.must(err)
 	if len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun || len(rec.Targets) != 2 {
-		t.Errorf("once more: skipped %+v, %q", rec.Run.Skipped, resultsByPlugin(rec))
+		t.Errorf("retry: skipped %+v, results %q; want only the two failed tasks run again", rec.Run.Skipped, resultsByPlugin(rec))
 	}
 }

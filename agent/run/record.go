@@ -18,6 +18,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file converts plans and results into a record.Record. A record.Target in it
+// describes one job, that is, one task on one target.
+
 func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 	modeName := "plan"
 	if mode == connect.Apply {
@@ -29,6 +32,9 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 	}}
 }
 
+// finishRunRecord completes a record with the plugins, the end time, the totals and the
+// outcome. The outcome of a canceled run is Interrupted, unless the run did nothing
+// because another agent had locked its tasks.
 func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record) {
 	rec.Run.Plugins = r.pluginRecords()
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
@@ -99,7 +105,7 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	}
 	rec.Segments = slices.Grow(rec.Segments, segments)
 	for _, manager := range plan.Decision.Managers {
-		recordManager(&rec, manager, drivers.For(j.target))
+		addManagerToRecord(&rec, manager, drivers.For(j.target))
 	}
 	for _, o := range plan.Objects {
 		rec.Objects = append(rec.Objects, record.Object(o))
@@ -115,7 +121,9 @@ func (r *runner) planRecord(j job, plan plugins.Plan, unanswered []string) recor
 	return rec
 }
 
-func recordManager(rec *record.Target, manager recovery.ManagerDecision, identity platform.LogIdentity) {
+// addManagerToRecord adds the segments, recovery points and chart of one queue manager to
+// a record.
+func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision, identity platform.LogIdentity) {
 	inv := manager.Inventory
 	if !inv.Observed.IsZero() {
 		rec.Observed = inv.Observed.Format(time.RFC3339)
@@ -156,7 +164,8 @@ func oldestPoint(inv recovery.Inventory, kind recovery.RangeKind) *record.Point 
 }
 
 // effectiveStrategy returns the strategy whose guarantee applies to a job. A platform
-// that migrates has no stores, so required segments stay under every strategy.
+// that migrates its logs (z/OS) has no stores, so every strategy keeps the required
+// segments on the system, as the conservative strategy does.
 func effectiveStrategy(j job) recovery.Strategy {
 	if j.info().Migrates && j.task.Strategy != recovery.NoStrategy {
 		return recovery.Conservative
@@ -184,6 +193,7 @@ func readinessRecord(r recovery.Recovery) record.Readiness {
 	}
 }
 
+// countSegment adds one segment to the totals, according to its verdict.
 func countSegment(totals *record.Totals, s recovery.Segment, v recovery.Verdict) {
 	if s.State != recovery.Absent {
 		totals.Segments++
@@ -238,7 +248,7 @@ func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 			ID: a.ID, Kind: string(a.Kind), Object: a.Object, QueueManager: a.QueueManager,
 			After: append([]string{}, a.DependsOn...), Reason: a.Reason, Outcome: string(plugins.Planned),
 		}
-		commands, err := r.commands(j, a, unsaved[a.Segment])
+		commands, err := r.actionCommands(j, a, unsaved[a.Segment])
 		if err != nil {
 			entry.Evidence = err.Error() // validatePlan also reports it
 		}
@@ -255,8 +265,9 @@ func (r *runner) actionRecords(j job, plan plugins.Plan) []record.Action {
 	return list
 }
 
-// commands returns the commands that perform an action, as a script shows them.
-func (r *runner) commands(j job, a plugins.Action, unsaved bool) ([]plugins.Command, error) {
+// actionCommands returns the commands that perform an action, as a generated script shows
+// them. The last command is the action itself; any earlier ones prepare for it.
+func (r *runner) actionCommands(j job, a plugins.Action, unsaved bool) ([]plugins.Command, error) {
 	switch a.Kind {
 	case plugins.KindCommand:
 		return []plugins.Command{a.Command}, nil
@@ -266,8 +277,8 @@ func (r *runner) commands(j job, a plugins.Action, unsaved bool) ([]plugins.Comm
 	return j.driver().Commands(a, unsaved, r.Stores[a.Store])
 }
 
-// unsavedSegments returns the segments to be deleted that the system considers unsaved. A
-// copy in a store does not change that status.
+// unsavedSegments returns the segments to be deleted that the system itself considers
+// unsaved (see isUnsaved). A copy in one of mqhk's stores does not change that status.
 func unsavedSegments(plan plugins.Plan) map[recovery.SegmentID]bool {
 	unsaved := make(map[recovery.SegmentID]bool)
 	for _, manager := range plan.Decision.Managers {

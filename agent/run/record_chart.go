@@ -8,8 +8,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// maxChartSegments limits the segments in a chart. Beyond it, the middle of long runs
-// with the same verdict is omitted.
+// maxChartSegments limits the number of segments in a chart. In a longer log,
+// visibleSegments selects the segments to show.
 const maxChartSegments = 60
 
 // timelineChart charts one queue manager's log: its segments in order, its recovery
@@ -51,9 +51,10 @@ func segmentAt(segments []recovery.Segment, p recovery.Position) int {
 	return -1
 }
 
-// visibleSegments selects the segments to show: both ends, those around the cut, those
-// with a recovery point, those where the verdict changes, and then as many as fit, newest
-// first.
+// visibleSegments reports, for each segment, whether the chart shows it. The chart shows
+// the first and the last segment, the two segments at the cut, the segments that contain
+// a recovery point and the segments at which the verdict changes. Any remaining space is
+// filled with the newest segments.
 func visibleSegments(manager recovery.ManagerDecision) []bool {
 	segments := manager.Inventory.Segments
 	shown := make([]bool, len(segments))

@@ -17,6 +17,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// chartRecord converts each kind of plugin chart to its recorded form without losing a
+// field.
 func TestChartRecord(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.FixedZone("", 7200))
 	low, high := 1.0, 3.0
@@ -55,8 +57,9 @@ func TestChartRecord(t *testing.T) {
 	}
 }
 
-// The chart of a long receiver chain shows only its ends, its recovery points and the
-// oldest retained segment (Cut). The other segments are counted as hidden.
+// The chart of a long receiver chain is limited to maxChartSegments segments, and the
+// others are counted as hidden. It still shows the recovery points and the oldest
+// retained segment (Cut).
 func TestTimelineOfLongChain(t *testing.T) {
 	const n = 1000
 	inventory := recovery.Inventory{QueueManager: "QM", Required: []recovery.RequiredRange{{Kind: recovery.Media, From: 400}, {Kind: recovery.Restart, From: 900}}}
@@ -65,6 +68,8 @@ func TestTimelineOfLongChain(t *testing.T) {
 		if i == n-1 {
 			state = recovery.Current
 		}
+		// The segment named i is at position i+1, so the recovery points are in the
+		// segments "399" and "899".
 		inventory.Segments = append(inventory.Segments, recovery.Segment{ID: recovery.SegmentID{Name: fmt.Sprint(i)}, From: recovery.Position(i + 1), To: recovery.Position(i + 1), State: state})
 	}
 	chart, ok := timelineChart(recovery.Decide([]recovery.Inventory{inventory}, recovery.RetentionRule{Strategy: recovery.Conservative}).Managers[0], "QM")
@@ -81,6 +86,7 @@ func TestTimelineOfLongChain(t *testing.T) {
 	}
 }
 
+// A chart's title is derived from the incarnation, the text that identifies a log.
 func TestChartTitle(t *testing.T) {
 	for _, test := range []struct {
 		platform          mq.Platform
@@ -96,9 +102,9 @@ func TestChartTitle(t *testing.T) {
 			t.Errorf("title of %q is %q, want %q", test.incarnation, got, test.want)
 		}
 	}
-	s := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
-	charts := s.run(connect.Plan, "saved").Targets[0].Charts
-	if len(charts) != 1 || charts[0].Title != fmt.Sprintf("QM1, log in %s", strings.TrimSuffix(s.logDir, "/active")) {
-		t.Errorf("charts %+v", charts)
+	fixture := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: 105, Restart: 104, Media: 103})
+	charts := fixture.run(connect.Plan, "saved").Targets[0].Charts
+	if len(charts) != 1 || charts[0].Title != fmt.Sprintf("QM1, log in %s", strings.TrimSuffix(fixture.logDir, "/active")) {
+		t.Errorf("charts %+v, want one whose title names the log directory", charts)
 	}
 }

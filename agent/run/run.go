@@ -15,7 +15,12 @@ import (
 	"github.com/mqhk/mqhk/agent/run/planfile"
 )
 
-// The outcomes of a run, and of a task on a target. Package operation describes them.
+// This file holds the entry points Plan and Run. Both split the work into jobs: a job is
+// one task of one policy on one target. A lease is a lock in the ledger that expires
+// unless it is renewed; it keeps two agents from running the same job.
+
+// These are the outcomes of a run, and of a task on a target. Package operation describes
+// them.
 const (
 	Planned     = operation.Planned
 	Applied     = operation.Applied
@@ -28,17 +33,18 @@ const (
 // runner holds the state of one run.
 type runner struct {
 	Options
-	isRecorded bool // snapshots are stored in the ledger
-	isSaving   bool // plans are collected in toSave
-	mu         sync.Mutex
-	started    map[string]*runningPlugin
-	// startErrors and timeouts are by plugin name.
+	isRecorded     bool // snapshots are stored in the ledger
+	isSaving       bool // plans are collected in toSave
+	mu             sync.Mutex
+	runningPlugins map[string]*runningPlugin // by plugin name
+	// startErrors holds why a plugin could not be started, and timeouts how often it has
+	// timed out, by plugin name.
 	startErrors map[string]*PluginError
 	timeouts    map[string]int
 	toSave      []planfile.Task
 	// lockedUntil holds, by target, when another agent's lease expires.
 	lockedUntil map[string]string
-	reverted    map[string]bool // targets whose log this run found reverted
+	reverted    map[string]bool // targets whose log this run found reverted to an older state
 	consumeOnce sync.Once       // see consumeSavedPlan
 	consumeErr  error
 
@@ -47,22 +53,22 @@ type runner struct {
 
 func newRunner(opts Options) *runner {
 	return &runner{
-		Options:     opts,
-		started:     make(map[string]*runningPlugin),
-		startErrors: make(map[string]*PluginError),
-		timeouts:    make(map[string]int),
-		lockedUntil: make(map[string]string),
-		reverted:    make(map[string]bool),
+		Options:        opts,
+		runningPlugins: make(map[string]*runningPlugin),
+		startErrors:    make(map[string]*PluginError),
+		timeouts:       make(map[string]int),
+		lockedUntil:    make(map[string]string),
+		reverted:       make(map[string]bool),
 	}
 }
 
 // Plan plans every task on every target that it matches. It changes nothing and does not
 // write to the ledger.
 //
-// If a plugin fails or cannot be started, its targets have the error in the record and
-// the others are still planned. The error is [ErrNoConstraints], [ErrNoTarget], a
-// [*ConfigError] or the context's, or joins one [*PluginError] per plugin if none is
-// usable.
+// If a plugin fails or cannot be started, the record has the error for that plugin's
+// tasks, and the other tasks are still planned. The returned error is [ErrNoConstraints],
+// [ErrNoTarget], a [*ConfigError] or the context's error. If no plugin is usable, it
+// joins one [*PluginError] per plugin.
 func Plan(ctx context.Context, opts Options) (record.Record, error) {
 	r := newRunner(opts)
 	defer r.stopPlugins()
@@ -100,12 +106,12 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	if err != nil {
 		return rec, err
 	}
-	jobs, leases, err := r.lockJobs(ctx, jobs, &rec)
+	jobs, leases, err := r.leaseJobs(ctx, jobs, &rec)
 	if err == nil && r.Gate.Mode() == connect.Apply {
 		err = r.registerSavedPlan(ctx, &rec)
 	}
 	if err == nil {
-		for _, j := range jobs { // visible while the run is in progress, and after a crash
+		for _, j := range jobs { // list the jobs in the ledger now, so that they are visible during the run and after a crash
 			rec.Targets = append(rec.Targets, r.newTargetRecord(j))
 		}
 		err = opts.Ledger.BeginRun(ctx, rec)
@@ -140,8 +146,8 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 }
 
 // prepareJobs returns the run's jobs with their plugins started and their configuration
-// checked. A job whose plugin is unusable has pluginErr set. For a saved plan that is an
-// error, because the plan can be applied only once.
+// checked. A job whose plugin is unusable has pluginErr set. With a saved plan, an
+// unusable plugin fails the whole run, because the plan can be applied only once.
 func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	if r.Constraints == nil {
 		return nil, ErrNoConstraints
@@ -162,10 +168,11 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	return jobs, nil
 }
 
-// lockJobs acquires a lease for each job, and records as skipped those that are locked or
-// have already run.
-func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*operation.Lease, error) {
-	var locked []job
+// leaseJobs acquires a lease for each job, and returns the leased jobs and their leases.
+// A job is recorded as skipped if another agent holds its lease or its scheduled run has
+// already taken place.
+func (r *runner) leaseJobs(ctx context.Context, jobs []job, rec *record.Record) ([]job, []*operation.Lease, error) {
+	var leased []job
 	var leases []*operation.Lease
 	for _, j := range jobs {
 		lease, err := r.Env().AcquireLease(ctx, ledger.ScheduledRun{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key})
@@ -176,18 +183,18 @@ func (r *runner) lockJobs(ctx context.Context, jobs []job, rec *record.Record) (
 		case errors.Is(err, ledger.ErrAlreadyRun):
 			rec.Run.Skipped = append(rec.Run.Skipped, record.Skipped{Target: j.target.Name, Task: j.name(), Reason: ledger.ErrAlreadyRun.Error(), AlreadyRun: true})
 		case err != nil:
-			return locked, leases, err
+			return leased, leases, err
 		default:
 			j.lease = lease
-			locked, leases = append(locked, j), append(leases, lease)
+			leased, leases = append(leased, j), append(leases, lease)
 		}
 	}
-	return locked, leases, nil
+	return leased, leases, nil
 }
 
-// skipLockedTargets records as skipped the jobs whose target was locked by another agent,
-// and releases their leases so that the scheduled run can be retried. It returns the
-// other jobs and their leases.
+// skipLockedTargets records as skipped the jobs that failed because another agent held
+// the lease on their target. It releases the leases of these jobs, so that the scheduled
+// run can be retried, and returns the other jobs and their leases.
 func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*operation.Lease, rec *record.Record) ([]job, []*operation.Lease) {
 	var targets []record.Target
 	var rest []job
@@ -207,20 +214,21 @@ func (r *runner) skipLockedTargets(ctx context.Context, jobs []job, leases []*op
 // forEachTarget calls do with the jobs of each target, several targets at a time, and
 // returns one result per job.
 func (r *runner) forEachTarget(ctx context.Context, jobs []job, do func(context.Context, []job, []record.Target)) []record.Target {
-	type span struct{ from, to int }
-	var targets []span
+	type jobRange struct{ from, to int }
+	var targets []jobRange
 	for i, j := range jobs {
 		if i == 0 || j.target.String() != jobs[i-1].target.String() {
-			targets = append(targets, span{from: i})
+			targets = append(targets, jobRange{from: i})
 		}
 		targets[len(targets)-1].to = i + 1
 	}
 	results := make([]record.Target, len(jobs))
-	forEachParallel(maxParallelTargets, targets, func(s span) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
+	forEachParallel(maxParallelTargets, targets, func(s jobRange) { do(ctx, jobs[s.from:s.to], results[s.from:s.to]) })
 	return results
 }
 
-// runTarget plans or applies the jobs of one target. Applies run sequentially.
+// runTarget plans or applies the jobs of one target, and stores the record of jobs[i] in
+// out[i]. In an apply, the jobs run one after another.
 func (r *runner) runTarget(ctx context.Context, jobs []job, out []record.Target) {
 	if r.Gate.Mode() != connect.Apply {
 		r.planTarget(ctx, jobs, out)
@@ -247,12 +255,12 @@ const (
 // forEachParallel calls do for each item in order, with at most limit calls at a time,
 // and waits for all of them.
 func forEachParallel[T any](limit int, items []T, do func(T)) {
-	slots := make(chan struct{}, limit)
+	semaphore := make(chan struct{}, limit)
 	var wg sync.WaitGroup
 	for _, item := range items {
-		slots <- struct{}{}
+		semaphore <- struct{}{}
 		wg.Go(func() {
-			defer func() { <-slots }()
+			defer func() { <-semaphore }()
 			do(item)
 		})
 	}

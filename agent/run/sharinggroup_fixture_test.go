@@ -29,6 +29,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// groupPolicies are the policies that tests on a groupFixture run by name. The policy
+// "report" does not opt in to deleting archive logs, so it only reports them.
 const groupPolicies = `
 policy "backup" {
   task "cfbackup" "structures" {
@@ -83,7 +85,8 @@ policy "report" {
 `
 
 // groupFixture is the test fixture for z/OS: a simulated queue-sharing group with a
-// ledger.
+// ledger. It embeds journalFixture only for the fields and helpers that all platforms
+// share.
 type groupFixture struct {
 	*journalFixture
 	editPlan func(*plugins.Plan) // changes the archive plugin's plan
@@ -93,33 +96,33 @@ type groupFixture struct {
 }
 
 // newGroupFixture returns a group whose members, QM01 and QMBK, each have seven archive
-// logs in two copies. The CF structures and the page sets were backed up while log 6 was
-// written. Page set recovery may read three earlier logs, so only logs 1 and 2 are no
-// longer required. Archive logs expire after retention days.
-func newGroupFixture(t *testing.T, retention int) *groupFixture {
+// logs in two copies. The coupling facility (CF) structures and the page sets were backed
+// up while log 6 was written. Page set recovery may read three earlier logs, so only logs
+// 1 and 2 are no longer required. Archive logs expire after retentionDays days.
+func newGroupFixture(t *testing.T, retentionDays int) *groupFixture {
 	t.Helper()
-	g := &groupFixture{journalFixture: &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Query]int{}}
-	testrun.Fixture(t, fmt.Sprint("group ", retention), g.dir, func() {
-		e, err := sim.Create(t.Context(), g.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
-		g.must(err)
-		g.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, Retention: retention}}))
-		g.must(e.Close(t.Context()))
-		g.switchLogs(5)
-		g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
+	fixture := &groupFixture{journalFixture: &journalFixture{t: t, dir: filepath.Join(t.TempDir(), "estate")}, queries: map[mq.Query]int{}}
+	testrun.Fixture(t, fmt.Sprint("group ", retentionDays), fixture.dir, func() {
+		e, err := sim.Create(t.Context(), fixture.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC), NoSync: true})
+		fixture.must(err)
+		fixture.must(e.Add(t.Context(), sim.ZOS{Spec: simzos.Spec{Name: "QSG1", Members: []string{"QM01"}, BackupMember: "QMBK", ActiveLogs: 3, Retention: retentionDays}}))
+		fixture.must(e.Close(t.Context()))
+		fixture.switchLogs(5)
+		fixture.runMQSC("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
 	})
-	g.withOpenEstate(func(e *sim.Estate) { g.target = e.Targets()[0] })
+	fixture.withOpenEstate(func(e *sim.Estate) { fixture.target = e.Targets()[0] })
 	var err error
-	g.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
-	g.must(err)
-	t.Cleanup(func() { _ = g.ledger.Close() })
-	g.notePageSets()
-	g.switchLogs(2)
-	g.run(connect.Plan, "backup") // the first run on a target never applies
-	return g
+	fixture.ledger, err = ledger.Open(t.Context(), filepath.Join(t.TempDir(), "state"), ledger.Options{})
+	fixture.must(err)
+	t.Cleanup(func() { _ = fixture.ledger.Close() })
+	fixture.notePageSets()
+	fixture.switchLogs(2)
+	fixture.run(connect.Plan, "backup") // the first run on a target never applies
+	return fixture
 }
 
-// console issues commands, ten simulated minutes apart.
-func (g *groupFixture) console(commands ...string) {
+// runMQSC issues MQSC commands on the group's console, ten simulated minutes apart.
+func (g *groupFixture) runMQSC(commands ...string) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
 		for _, text := range commands {
@@ -133,11 +136,13 @@ func (g *groupFixture) console(commands ...string) {
 	})
 }
 
+// switchLogs makes each member archive its active log n times.
 func (g *groupFixture) switchLogs(n int) {
 	g.t.Helper()
-	g.console(slices.Repeat([]string{"ARCHIVE LOG CMDSCOPE(QM01)\nARCHIVE LOG CMDSCOPE(QMBK)\n"}, n)...)
+	g.runMQSC(slices.Repeat([]string{"ARCHIVE LOG CMDSCOPE(QM01)\nARCHIVE LOG CMDSCOPE(QMBK)\n"}, n)...)
 }
 
+// injectFault injects a kind of simulator fault into the named group or member.
 func (g *groupFixture) injectFault(name, kind string, args ...string) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
@@ -146,11 +151,12 @@ func (g *groupFixture) injectFault(name, kind string, args ...string) {
 	})
 }
 
+// readGroup observes the current state of the group.
 func (g *groupFixture) readGroup() (group zos.Group) {
 	g.t.Helper()
 	g.withOpenEstate(func(e *sim.Estate) {
 		var err error
-		group, err = zos.Read(g.t.Context(), statelessEstate{e}, g.target, zos.Structures|zos.Backups|zos.Usage|zos.Archives|zos.BSDS|zos.ArchiveCatalog)
+		group, err = zos.Read(g.t.Context(), estateWithoutAgentState{e}, g.target, zos.Structures|zos.Backups|zos.Usage|zos.Archives|zos.BSDS|zos.ArchiveCatalog)
 		g.must(err)
 	})
 	return group
@@ -167,8 +173,9 @@ func (g *groupFixture) notePageSets() {
 	}
 }
 
-// catalog returns the archive logs that are catalogued and not migrated.
-func (g *groupFixture) catalog() (names []string) {
+// cataloguedLogs returns the names of the archive logs that are in the z/OS catalog and
+// have not been migrated.
+func (g *groupFixture) cataloguedLogs() (names []string) {
 	g.t.Helper()
 	for _, m := range g.readGroup().Members {
 		for _, entry := range m.Archives.NonVSAM {
@@ -181,7 +188,7 @@ func (g *groupFixture) catalog() (names []string) {
 	return slices.Compact(names)
 }
 
-func (g *groupFixture) options(mode connect.Mode, names ...string) Options {
+func (g *groupFixture) options(mode connect.Mode, policyNames ...string) Options {
 	g.t.Helper()
 	file := filepath.Join(g.t.TempDir(), "site.hcl")
 	g.must(os.WriteFile(file, []byte(groupPolicies), 0o600))
@@ -190,7 +197,7 @@ func (g *groupFixture) options(mode connect.Mode, names ...string) Options {
 	}}, file)
 	g.must(err)
 	var selected []policies.Policy
-	for _, name := range names {
+	for _, name := range policyNames {
 		found, err := configuration.Find(name)
 		g.must(err)
 		selected = append(selected, found...)
@@ -207,9 +214,9 @@ func (g *groupFixture) options(mode connect.Mode, names ...string) Options {
 	}
 }
 
-func (g *groupFixture) run(mode connect.Mode, names ...string) record.Record {
+func (g *groupFixture) run(mode connect.Mode, policyNames ...string) record.Record {
 	g.t.Helper()
-	rec, err := Run(g.t.Context(), g.options(mode, names...))
+	rec, err := Run(g.t.Context(), g.options(mode, policyNames...))
 	g.must(err)
 	return rec
 }
@@ -237,7 +244,7 @@ func (r countingReader) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	return r.Reader.Query(ctx, q)
 }
 
-// Start runs the built-in z/OS plugins in this process.
+// Start implements Plugins. It runs the built-in z/OS plugins in the test process.
 func (g *groupFixture) Start(_ context.Context, name string) (Plugin, error) {
 	switch name {
 	case cfbackup.Name:

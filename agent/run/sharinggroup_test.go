@@ -16,14 +16,21 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 )
 
+// This file tests runs on a z/OS queue-sharing group. The policy "backup" backs up the
+// group's two coupling facility structures with BACKUP CFSTRUCT. See
+// sharinggroup_fixture_test.go for the simulated group, the policies that the tests run
+// by name, and the notation of countOutcomes.
+
+// All tasks of a run share the responses of a queue-sharing group. A query is sent again
+// only if a task has changed the group in between.
 func TestGroupIsObservedOncePerRun(t *testing.T) {
-	g := newGroupFixture(t, 0)
+	fixture := newGroupFixture(t, 0)
 	// runAndCount runs policies. It returns how often the most frequent query was sent,
 	// and how often the print log map utility (CSQJU004) ran for QM01.
-	runAndCount := func(mode connect.Mode, names ...string) (maxRepeats, printLogMapRuns int) {
-		clear(g.queries)
-		g.run(mode, names...)
-		for q, n := range g.queries {
+	runAndCount := func(mode connect.Mode, policyNames ...string) (maxRepeats, printLogMapRuns int) {
+		clear(fixture.queries)
+		fixture.run(mode, policyNames...)
+		for q, n := range fixture.queries {
 			maxRepeats = max(maxRepeats, n)
 			if q.Language == mq.Job && q.QueueManager == "QM01" {
 				printLogMapRuns = n
@@ -45,38 +52,43 @@ func TestGroupIsObservedOncePerRun(t *testing.T) {
 	}
 }
 
+// Two BACKUP CFSTRUCT commands hang, so their outcome is unknown. They are not sent again
+// while they are running, even long after their timeout. Once the member has restarted,
+// the backups are taken.
 func TestStuckBackupIsNotRepeated(t *testing.T) {
 	skipSequentialIfShort(t)
-	g := newGroupFixture(t, 0)
-	g.injectFault("QMBK", "hang-backups")
-	start := g.readGroup().Observed
-	if got := countOutcomes(g.run(connect.Apply, "backup").Targets[0]); got != "[unknown:2]" {
-		t.Fatalf("outcomes %s", got)
+	fixture := newGroupFixture(t, 0)
+	fixture.injectFault("QMBK", "hang-backups")
+	start := fixture.readGroup().Observed
+	if got := countOutcomes(fixture.run(connect.Apply, "backup").Targets[0]); got != "[unknown:2]" {
+		t.Fatalf("outcomes %s, want 2 unknown", got)
 	}
-	if waited := g.readGroup().Observed.Sub(start); waited < time.Hour || waited > time.Hour+3*time.Minute {
+	if waited := fixture.readGroup().Observed.Sub(start); waited < time.Hour || waited > time.Hour+3*time.Minute {
 		t.Errorf("two timeouts of 30 minutes took %s of simulated time", waited)
 	}
-	if text := findingText(g.run(connect.Apply, "report").Targets[0], finding.OutcomeUnknown); text != "" {
+	// The tasks of the policy "report" may not send backup commands, so they leave these
+	// intents alone.
+	if text := findingText(fixture.run(connect.Apply, "report").Targets[0], finding.OutcomeUnknown); text != "" {
 		t.Errorf("smdsexpand was asked to confirm a backup: %s", text)
 	}
 
-	opts := g.options(connect.Apply, "backup")
+	opts := fixture.options(connect.Apply, "backup")
 	opts.Now = func() time.Time { return time.Now().Add(24 * time.Hour) } // long after the timeout
 	rec, err := Run(t.Context(), opts)
-	g.must(err)
-	open, err := g.ledger.OpenIntents(t.Context(), "QSG1")
-	g.must(err)
+	fixture.must(err)
+	open, err := fixture.ledger.OpenIntents(t.Context(), "QSG1")
+	fixture.must(err)
 	if later := rec.Targets[0]; len(open) != 2 || len(later.Actions) != 0 || findingText(later, finding.OutcomeUnknown) == "" {
 		t.Errorf("%d open intents, outcomes %s, findings %v", len(open), countOutcomes(later), later.Findings)
 	}
 
-	g.injectFault("QMBK", "crash")
-	g.withOpenEstate(func(e *sim.Estate) {
+	fixture.injectFault("QMBK", "crash")
+	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Console(t.Context(), "QMBK", []byte("START QMGR"))
-		g.must(err)
+		fixture.must(err)
 	})
-	got := countOutcomes(g.run(connect.Apply, "backup").Targets[0])
-	if open, err = g.ledger.OpenIntents(t.Context(), "QSG1"); got != "[done:2]" || len(open) != 0 || err != nil {
+	got := countOutcomes(fixture.run(connect.Apply, "backup").Targets[0])
+	if open, err = fixture.ledger.OpenIntents(t.Context(), "QSG1"); got != "[done:2]" || len(open) != 0 || err != nil {
 		t.Errorf("after the restart: outcomes %s, %d open intents, %v", got, len(open), err)
 	}
 }
@@ -85,35 +97,36 @@ func TestStuckBackupIsNotRepeated(t *testing.T) {
 // between planning and applying, must not be mistaken for its result.
 func TestSavedBackupIsConfirmedByItsOwnResult(t *testing.T) {
 	skipSequentialIfShort(t)
-	g := newGroupFixture(t, 0)
+	fixture := newGroupFixture(t, 0)
 	apply := func(saved planfile.Plan) record.Target {
-		opts := g.options(connect.Apply, "backup")
+		opts := fixture.options(connect.Apply, "backup")
 		opts.SavedPlan = &saved
 		rec, err := Run(t.Context(), opts)
-		g.must(err)
+		fixture.must(err)
 		return rec.Targets[0]
 	}
-	_, saved, err := PlanToSave(t.Context(), g.options(connect.Plan, "backup"))
-	g.must(err)
-	g.console("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
-	opts := g.options(connect.Plan, "backup")
+	_, saved, err := PlanToSave(t.Context(), fixture.options(connect.Plan, "backup"))
+	fixture.must(err)
+	fixture.runMQSC("BACKUP CFSTRUCT(*) CMDSCOPE(QMBK)")
+	opts := fixture.options(connect.Plan, "backup")
 	opts.Host = "elsewhere" // gives the plan another ID
 	_, second, err := PlanToSave(t.Context(), opts)
-	g.must(err)
-	g.injectFault("QMBK", "hang-backups")
+	fixture.must(err)
+	fixture.injectFault("QMBK", "hang-backups")
 	if got := countOutcomes(apply(saved)); got != "[unknown:2]" {
-		t.Errorf("outcomes %s", got)
+		t.Errorf("outcomes %s, want 2 unknown", got)
 	}
 	if got := apply(second).Error; !strings.Contains(got, string(planfile.CommandOutdated)) {
-		t.Errorf("a saved backup of a structure that is being backed up: %q", got)
+		t.Errorf("applying the second plan while the backups hang: error %q, want CommandOutdated", got)
 	}
 }
 
+// mqhk keeps no copies of z/OS logs, so restore and prune refuse a queue-sharing group.
 func TestGroupHasNoStores(t *testing.T) {
 	target := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true}
 	_, restoreErr := restore.Run(t.Context(), restore.Options{Target: target})
 	_, pruneErr := prune.Run(t.Context(), prune.Options{Target: target})
 	if !errors.Is(restoreErr, connect.ErrNoStores) || !errors.Is(pruneErr, connect.ErrNoStores) {
-		t.Errorf("restore: %v; prune: %v", restoreErr, pruneErr)
+		t.Errorf("restore error %v, prune error %v; want ErrNoStores for both", restoreErr, pruneErr)
 	}
 }

@@ -13,12 +13,15 @@ import (
 )
 
 // TestExtentsSoak applies a policy every night while the queue manager writes extents,
-// its recovery points advance at random and the extent numbers wrap around. No extent is
-// deleted while the queue manager's own state requires it. After each night, the
-// guaranteed extents are unchanged and all other required ones have intact copies.
+// its recovery points advance at random and the extent numbers wrap around. No extent may
+// be deleted while the queue manager's own state requires it.
+//
+// The guaranteed extents are those that the policy must keep on the system. After each
+// night they must be unchanged, and all other extents that a recovery requires must have
+// intact copies.
 func TestExtentsSoak(t *testing.T) {
 	skipProcessesIfShort(t)
-	nights := testrun.Pick(8, 30)
+	nights := testrun.Pick(8, 30) // 8 nights normally, 30 in the nightly CI run
 	for _, policy := range []string{"conservative", "fast-startup"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
@@ -29,7 +32,7 @@ func TestExtentsSoak(t *testing.T) {
 				policy:        policy, checksums: map[int]string{},
 			}
 			soak.recordChecksums(last - 12)
-			soak.hook.before = soak.checkUnlink
+			soak.hook.before = soak.checkDelete
 			soak.run(connect.Plan, policy)
 			for night := range nights {
 				soak.simulateDay(random)
@@ -75,9 +78,9 @@ func (s *extentSoak) simulateDay(random *rand.Rand) {
 	before := s.manager()
 	s.must(s.host.Advance(s.target.Name, 1+random.IntN(4)))
 	s.changeManager(func(m *fakemq.Manager) {
-		m.Restart = max(before.Restart, m.Current-random.IntN(6)) // a long unit of work
+		m.Restart = max(before.Restart, m.Current-random.IntN(6)) // the restart point lags, as with a long unit of work
 		if random.IntN(3) > 0 {
-			m.Media = max(before.Media, m.Current-random.IntN(10)) // images of some objects
+			m.Media = max(before.Media, m.Current-random.IntN(10)) // media images of some objects were recorded
 		}
 	})
 	s.recordChecksums(before.Current - 12)
@@ -91,18 +94,19 @@ func (s *extentSoak) oldestGuaranteed(m fakemq.Manager) int {
 	return m.Restart
 }
 
-// checkUnlink checks each delete, as it happens, against the queue manager's own state.
-func (s *extentSoak) checkUnlink(op string, id recovery.SegmentID) {
+// checkDelete checks each delete, as it happens, against the queue manager's own state.
+func (s *extentSoak) checkDelete(op string, id recovery.SegmentID) {
 	if op != opRemove {
 		return
 	}
 	m := s.manager()
 	_, number, err := mq.ParseExtent(id.Name)
 	if err != nil || mq.ExtentDistance(number, s.oldestGuaranteed(m)) <= 0 {
-		s.t.Errorf("%s is unlinked (%v), with RECLOG %d, MEDIALOG %d", id, err, m.Restart, m.Media)
+		s.t.Errorf("%s is deleted (parse error %v), but the restart point is %d and the media recovery point is %d", id, err, m.Restart, m.Media)
 	}
 }
 
+// applyAndCheck performs one night's run and checks the extents and copies that remain.
 func (s *extentSoak) applyAndCheck() {
 	s.t.Helper()
 	m := s.manager()
@@ -110,7 +114,7 @@ func (s *extentSoak) applyAndCheck() {
 	before := s.extentChecksums(guaranteed, m.Current)
 	target := s.apply(s.policy)
 	if target.Error != "" || hasCriticalFinding(target) {
-		s.t.Errorf("a false alarm: %q, %v", target.Error, target.Findings)
+		s.t.Errorf("unexpected error %q or critical finding in %v", target.Error, target.Findings)
 	}
 	for _, a := range target.Actions {
 		if a.Outcome != "done" {

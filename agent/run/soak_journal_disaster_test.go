@@ -19,35 +19,41 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
+// This file holds the disasters that TestJournalSoak (soak_journal_test.go) injects into
+// a simulated IBM i queue manager. Each recovery is compared with the readiness that the
+// run predicted, "at once" or "restore first", and with the ground truth, which is the
+// simulator's internal state.
+
 // disaster is a failure and the recovery from it.
 type disaster struct {
 	name string
-	// inject causes the failure; recover is the command that recovers from it.
-	inject  func(*soakFixture, *sim.Estate) error
-	recover string
+	// inject causes the failure; recoverCommand is the CL command that recovers from it.
+	inject         func(*soakFixture, *sim.Estate) error
+	recoverCommand string
 	// crashes is set if the queue manager crashes before the recovery.
 	crashes bool
-	// readsFrom returns where the recovery actually starts reading.
+	// readsFrom returns the log position at which the recovery actually starts reading.
 	readsFrom func(groundTruth) wal.LSN
 	// predicted selects the run's prediction for this recovery.
 	predicted func(record.Outlook) record.Readiness
 }
 
-// disasters has one entry for each kind of recovery in an outlook.
+// disasters has one entry for each kind of recovery that a run predicts in its
+// record.Outlook.
 var disasters = []disaster{
 	{
-		name: "crash", crashes: true,
-		inject:    func(*soakFixture, *sim.Estate) error { return nil },
-		recover:   "STRMQM MQMNAME(ORDERS)",
-		readsFrom: func(truth groundTruth) wal.LSN { return truth.restart },
-		predicted: func(o record.Outlook) record.Readiness { return o.Restart },
+		name: "the queue manager crashes", crashes: true,
+		inject:         func(*soakFixture, *sim.Estate) error { return nil },
+		recoverCommand: "STRMQM MQMNAME(ORDERS)",
+		readsFrom:      func(truth groundTruth) wal.LSN { return truth.restart },
+		predicted:      func(o record.Outlook) record.Readiness { return o.Restart },
 	},
 	{
-		name:      "every queue is damaged",
-		inject:    damageQueues,
-		recover:   "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
-		readsFrom: func(truth groundTruth) wal.LSN { return truth.queues },
-		predicted: func(o record.Outlook) record.Readiness { return o.MediaRecovery },
+		name:           "every queue is damaged",
+		inject:         damageQueues,
+		recoverCommand: "RCRMQMOBJ OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)",
+		readsFrom:      func(truth groundTruth) wal.LSN { return truth.queues },
+		predicted:      func(o record.Outlook) record.Readiness { return o.MediaRecovery },
 	},
 	{
 		name: "crash, and the queue manager object is damaged", crashes: true,
@@ -55,9 +61,9 @@ var disasters = []disaster{
 			_, err := e.InjectFault(soak.t.Context(), "ORDERS", "damage", "*MQM")
 			return err
 		},
-		recover:   "STRMQM MQMNAME(ORDERS)",
-		readsFrom: func(truth groundTruth) wal.LSN { return min(truth.restart, truth.manager) },
-		predicted: func(o record.Outlook) record.Readiness { return o.StartUpDamage },
+		recoverCommand: "STRMQM MQMNAME(ORDERS)",
+		readsFrom:      func(truth groundTruth) wal.LSN { return min(truth.restart, truth.manager) },
+		predicted:      func(o record.Outlook) record.Readiness { return o.StartUpDamage },
 	},
 }
 
@@ -70,12 +76,13 @@ func damageQueues(soak *soakFixture, e *sim.Estate) error {
 	return nil
 }
 
-// testDisasters injects each disaster into a copy of the simulated system and recovers
-// from it.
-func (s *soakFixture) testDisasters(outlook record.Outlook) {
+// checkDisasters injects each disaster into its own copy of the simulated system and
+// recovers from it. The argument outlook is the latest run's prediction of the
+// recoveries.
+func (s *soakFixture) checkDisasters(outlook record.Outlook) {
 	untouched := s.clone()
 	var before map[string][]string
-	untouched.withEstate(func(e *sim.Estate) error { before = untouched.contents(e); return nil })
+	untouched.withEstate(func(e *sim.Estate) error { before = untouched.committedMessages(e); return nil })
 	for _, d := range disasters {
 		copied := s.clone()
 		copied.injectAndRecover(d, d.predicted(outlook), before)
@@ -100,7 +107,7 @@ func (s *soakFixture) clone() *soakFixture {
 	s.must(err)
 	cloned.ledger, err = ledger.Open(s.t.Context(), filepath.Join(cloned.root, "state"), ledger.Options{Clock: s.now})
 	s.must(err)
-	cloned.chain.all = append([]receiver{}, s.chain.all...)
+	cloned.receiverChain.all = append([]receiver{}, s.receiverChain.all...)
 	return &cloned
 }
 
@@ -127,8 +134,9 @@ func linkTree(from, to string) error {
 }
 
 // injectAndRecover injects a disaster and checks the recovery against the run's
-// prediction and the simulator's internal state.
-func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, before map[string][]string) {
+// prediction and the simulator's internal state. Afterwards, the queues must hold the
+// messages in wantMessages.
+func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, wantMessages map[string][]string) {
 	s.rt.Helper()
 	var actual groundTruth
 	s.withEstate(func(e *sim.Estate) error {
@@ -144,7 +152,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, b
 	})
 	s.must(s.scan(s.t.Context(), s.dir))
 	missing := s.missingFrom(d.readsFrom(actual))
-	err := s.tryCommand(d.recover)
+	err := s.tryCommand(d.recoverCommand)
 	switch {
 	case err == nil && len(missing) > 0:
 		s.rt.Fatalf("%s: recovery succeeded without %s", d.name, receiverNames(missing))
@@ -158,14 +166,14 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, b
 	if err != nil {
 		s.tally.add("recoveries after a restore", 1)
 		s.restorePredicted(d, predicted)
-		if err := s.tryCommand(d.recover); err != nil {
+		if err := s.tryCommand(d.recoverCommand); err != nil {
 			s.rt.Fatalf("%s: predicted %+v; missing were %s; after restoring %s to %s: %v", d.name, predicted, receiverNames(missing), predicted.First, predicted.Last, err)
 		}
 	} else {
 		s.tally.add("recoveries at once", 1)
 	}
 	s.withEstate(func(e *sim.Estate) error {
-		if diff := cmp.Diff(before, s.contents(e)); diff != "" {
+		if diff := cmp.Diff(wantMessages, s.committedMessages(e)); diff != "" {
 			s.rt.Fatalf("%s: messages before (-) and after (+):\n%s", d.name, diff)
 		}
 		return nil
@@ -184,18 +192,9 @@ func (s *soakFixture) restorePredicted(d disaster, predicted record.Readiness) {
 	s.tally.add("restored", countRestored(s.rt, list))
 }
 
-// tryCommand runs a CL command and returns its error.
-func (s *soakFixture) tryCommand(command string) (err error) {
-	s.withEstate(func(e *sim.Estate) error {
-		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), command)
-		return nil
-	})
-	return err
-}
-
-// contents backs out open units of work, as a restart would, and returns the persistent
-// messages of each queue.
-func (s *soakFixture) contents(e *sim.Estate) map[string][]string {
+// committedMessages backs out open units of work, as a restart would, and returns the
+// persistent messages of each queue.
+func (s *soakFixture) committedMessages(e *sim.Estate) map[string][]string {
 	m := e.IBMiManager("ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {

@@ -25,23 +25,24 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// soakFixture is the state of one randomly generated sequence of days in TestJournalSoak.
+// soakFixture is the state of one randomly generated sequence of days in TestJournalSoak
+// (see soak_journal_test.go).
 type soakFixture struct {
 	*journalFixture
-	chain
-	rt         *rapid.T
-	policy     string
-	root       string // contains all other directories
-	storeDir   string
-	tally      *tally
-	queue      string           // a queue that the workload uses
-	units      map[int]int      // open units of work: maps each unit's number to the night on which it ends
-	saves      int              // number of save files created by simulated operator backups
-	remote     bool             // there is a remote journal
-	verified   map[wal.LSN]bool // verified copies, by the receiver's start
-	count      map[string]int   // how often each event and finding has occurred
-	base       time.Time        // the estate's time when it was last read
-	baseReadAt time.Time        // the real time at that moment
+	receiverChain
+	rt               *rapid.T
+	policy           string
+	root             string // contains all other directories
+	storeDir         string
+	tally            *tally
+	queue            string           // a queue that the workload uses
+	openUnits        map[int]int      // maps the number of each open unit of work to the night on which it ends
+	saves            int              // number of save files created by simulated operator backups
+	hasRemoteJournal bool             // the journal is replicated to another system
+	verified         map[wal.LSN]bool // receivers whose copy was verified, by start position
+	occurrences      map[string]int   // how often each event and finding has occurred
+	estateTime       time.Time        // the estate's time when it was last read
+	estateTimeReadAt time.Time        // the real time at that moment
 }
 
 // startTimes are mostly a few days before a daylight saving time change.
@@ -59,7 +60,7 @@ var startTimes = []struct{ zone, start string }{
 func newSoakFixture(base *journalFixture, rt *rapid.T, policy string, totals *tally) *soakFixture {
 	fixture := &soakFixture{
 		journalFixture: base, rt: rt, policy: policy, tally: totals, root: base.t.TempDir(),
-		units: map[int]int{}, verified: map[wal.LSN]bool{}, count: map[string]int{},
+		openUnits: map[int]int{}, verified: map[wal.LSN]bool{}, occurrences: map[string]int{},
 	}
 	rt.Cleanup(func() { _ = os.RemoveAll(fixture.root) })
 	fixture.dir, fixture.storeDir, fixture.policyText = filepath.Join(fixture.root, "estate"), filepath.Join(fixture.root, "vault"), journalPolicies
@@ -80,7 +81,7 @@ func newSoakFixture(base *journalFixture, rt *rapid.T, policy string, totals *ta
 // useEstateClock makes the agent's clock follow the estate's, and its waits return
 // immediately.
 func (s *soakFixture) useEstateClock() {
-	s.now = func() time.Time { return s.base.Add(time.Since(s.baseReadAt)) }
+	s.now = func() time.Time { return s.estateTime.Add(time.Since(s.estateTimeReadAt)) }
 	s.after = func(time.Duration) <-chan time.Time {
 		expired := make(chan time.Time, 1)
 		expired <- s.now()
@@ -91,7 +92,7 @@ func (s *soakFixture) useEstateClock() {
 // syncClock advances the agent's clock to the estate's time.
 func (s *soakFixture) syncClock(estate time.Time) {
 	if estate.After(s.now()) {
-		s.base, s.baseReadAt = estate, time.Now()
+		s.estateTime, s.estateTimeReadAt = estate, time.Now()
 	}
 }
 
@@ -113,16 +114,18 @@ func (s *soakFixture) createEstate() {
 	s.must(err)
 	start, err := time.ParseInLocation(time.DateTime, origin.start, zone)
 	s.must(err)
+	// An empty name selects the default. The other names are close to the points at which
+	// receiver numbers roll over.
 	first := rapid.SampledFrom([]string{"", "AMQA099995", "AMQA999990"}).Draw(s.rt, "first receiver")
 	e, err := sim.Create(s.t.Context(), s.dir, sim.Settings{Zone: origin.zone, Start: start, NoSync: true})
 	s.must(err)
 	s.must(e.Add(s.t.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS", Threshold: 256, FirstReceiver: first}}))
 	s.must(e.SetWorkload("ORDERS", profile, rapid.Uint64().Draw(s.rt, "seed")))
 	s.target = e.Targets()[0]
-	s.base, s.baseReadAt = e.Now(), time.Now()
+	s.estateTime, s.estateTimeReadAt = e.Now(), time.Now()
 	s.must(e.Close(s.t.Context()))
 	s.runCL("CRTLIB LIB(MQVAULT)", "CRTLIB LIB(SITE)")
-	if s.remote = rapid.IntRange(0, 3).Draw(s.rt, "remote journal") == 0; s.remote {
+	if s.hasRemoteJournal = rapid.IntRange(0, 3).Draw(s.rt, "remote journal") == 0; s.hasRemoteJournal {
 		s.runCL("ADDMQMJRN MQMNAME(ORDERS) RMTJRNRDB(OTHERSYS)")
 	}
 }
@@ -167,31 +170,37 @@ func (s *soakFixture) injectFault(name string, args ...string) (description stri
 	return description
 }
 
-// events are the things that may happen during a day.
+// events are the things that may happen during a simulated day.
 var events = []struct {
 	name  string
-	oneIn int // a drawn event happens with probability 1/oneIn
+	oneIn int // once it is drawn, the event happens with probability 1/oneIn
 	do    func(*soakFixture)
 }{
 	{"nothing", 1, func(*soakFixture) {}},
-	{"images", 3, func(fixture *soakFixture) { fixture.runCL(changeReceiver, recordImages) }},
-	{"images without a new receiver", 4, func(fixture *soakFixture) { fixture.runCL(recordImages) }},
+	{"media images in a new receiver", 3, func(fixture *soakFixture) { fixture.runCL(changeReceiver, recordImages) }},
+	{"media images without a new receiver", 4, func(fixture *soakFixture) { fixture.runCL(recordImages) }},
 	{"new receiver", 1, func(fixture *soakFixture) { fixture.runCL(changeReceiver) }},
-	{"end and start", 2, func(fixture *soakFixture) { fixture.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)"); fixture.start() }},
-	{"IPL", 3, func(fixture *soakFixture) { fixture.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)"); fixture.start() }},
-	{"crash", 2, func(fixture *soakFixture) { fixture.injectFault("crash"); fixture.start() }},
+	{"queue manager restart", 2, func(fixture *soakFixture) {
+		fixture.runCL("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)")
+		fixture.startQueueManager()
+	}},
+	{"system restart (IPL)", 3, func(fixture *soakFixture) {
+		fixture.runCL("PWRDWNSYS OPTION(*IMMED) RESTART(*YES)")
+		fixture.startQueueManager()
+	}},
+	{"crash", 2, func(fixture *soakFixture) { fixture.injectFault("crash"); fixture.startQueueManager() }},
 	{"long unit of work", 1, (*soakFixture).openUnit},
 	{"save by the operator", 2, (*soakFixture).saveAll},
 	{"save of one receiver by the operator", 2, (*soakFixture).saveOne},
 	{"remote journal", 2, (*soakFixture).changeRemoteLag},
 }
 
-// simulateLastDay leaves the queue manager in a state where each policy keeps exactly
-// what it guarantees: the media recovery point is a few receivers back, the startup point
+// simulateLastDay leaves the queue manager in a state in which each policy keeps exactly
+// what it guarantees: the media recovery point is a few receivers back, the restart point
 // is in the newest detached receiver, and nothing else retains a receiver.
 func (s *soakFixture) simulateLastDay() {
 	s.policyText = journalPolicies // turn record_images off, because new images would move both points
-	if s.remote {
+	if s.hasRemoteJournal {
 		s.injectFault("remote", "active", "0")
 	}
 	s.endUnits(math.MaxInt)
@@ -201,28 +210,28 @@ func (s *soakFixture) simulateLastDay() {
 	s.runCL(changeReceiver)
 	s.passHours(13) // get past any period in which local times repeat
 	s.injectFault("crash")
-	s.start()
+	s.startQueueManager()
 	s.passHours(1)
 	s.runCL(changeReceiver)
 }
 
 // simulateDay advances 24 hours with up to three random events.
 func (s *soakFixture) simulateDay(night int) {
-	left := 24
+	hoursLeft := 24
 	for range rapid.IntRange(1, 3).Draw(s.rt, "events") {
-		hours := rapid.IntRange(1, left-1).Draw(s.rt, "hours")
-		left -= hours
+		hours := rapid.IntRange(1, hoursLeft-1).Draw(s.rt, "hours")
+		hoursLeft -= hours
 		s.passHours(hours)
 		event := rapid.SampledFrom(events).Draw(s.rt, "event")
 		if rapid.IntRange(1, event.oneIn).Draw(s.rt, "does it happen") == 1 {
-			s.count[event.name]++
+			s.occurrences[event.name]++
 			event.do(s)
 		}
-		if left == 1 {
+		if hoursLeft == 1 {
 			break
 		}
 	}
-	s.passHours(left)
+	s.passHours(hoursLeft)
 	s.endUnits(night)
 }
 
@@ -233,23 +242,23 @@ func (s *soakFixture) passHours(hours int) {
 	})
 }
 
-// start starts the queue manager. With the aggressive policy the start may fail for lack
-// of receivers, which are then restored as an operator would.
-func (s *soakFixture) start() {
+// startQueueManager starts the queue manager. With the aggressive policy the start may
+// fail for lack of receivers, which are then restored as an operator would restore them.
+func (s *soakFixture) startQueueManager() {
 	s.rt.Helper()
-	err := s.tryStart()
+	err := s.tryCommand("STRMQM MQMNAME(ORDERS)")
 	if err == nil {
 		return
 	}
 	if s.policy != "aggressive" || !isMissingEntry(err) {
-		s.rt.Fatalf("%s: the start: %v", s.policy, err)
+		s.rt.Fatalf("policy %s: starting the queue manager: %v", s.policy, err)
 	}
-	s.count["start that failed"]++
+	s.occurrences["start that failed"]++
 	list, err := restore.Run(s.t.Context(), restore.Options{Env: s.options(connect.Apply, s.policy).Env(), Target: s.target, Needed: true})
 	s.must(err)
 	s.tally.add("restored", countRestored(s.rt, list))
-	if err := s.tryStart(); err != nil {
-		s.rt.Fatalf("the start after a restore of %d: %v", len(list), err)
+	if err := s.tryCommand("STRMQM MQMNAME(ORDERS)"); err != nil {
+		s.rt.Fatalf("starting the queue manager after restoring %d receivers: %v", len(list), err)
 	}
 }
 
@@ -269,14 +278,6 @@ func countRestored(rt *rapid.T, list []restore.Result) int {
 	return done
 }
 
-func (s *soakFixture) tryStart() (err error) {
-	s.withEstate(func(e *sim.Estate) error {
-		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), "STRMQM MQMNAME(ORDERS)")
-		return nil
-	})
-	return err
-}
-
 // isMissingEntry reports whether a command failed because a journal entry is unavailable
 // (AMQ7432).
 func isMissingEntry(err error) bool {
@@ -284,7 +285,7 @@ func isMissingEntry(err error) bool {
 	return errors.As(err, &e) && e.ID == "AMQ7432"
 }
 
-// openUnit leaves a unit of work open for some nights, or in doubt.
+// openUnit starts a unit of work and leaves it open, or in doubt, for up to five nights.
 func (s *soakFixture) openUnit() {
 	args := []string{s.queue}
 	if rapid.Bool().Draw(s.rt, "prepared") {
@@ -294,17 +295,17 @@ func (s *soakFixture) openUnit() {
 	if _, err := fmt.Sscanf(s.injectFault("open-unit", args...), "unit of work %d", &number); err != nil {
 		s.rt.Fatal(err)
 	}
-	s.units[number] = s.tally.night + rapid.IntRange(0, 5).Draw(s.rt, "nights")
+	s.openUnits[number] = s.tally.night + rapid.IntRange(0, 5).Draw(s.rt, "nights")
 }
 
-// endUnits ends the units of work that are due. A restart may already have backed them
-// out.
+// endUnits commits or backs out the units of work that are due by the given night. Errors
+// are ignored, because a restart may already have backed a unit out.
 func (s *soakFixture) endUnits(night int) {
-	for number, end := range s.units {
+	for number, end := range s.openUnits {
 		if end > night {
 			continue
 		}
-		delete(s.units, number)
+		delete(s.openUnits, number)
 		s.withEstate(func(e *sim.Estate) error {
 			resolution := []string{"commit", "backout"}[number%2]
 			_, _ = e.InjectFault(s.t.Context(), "ORDERS", "end-unit", fmt.Sprint(number), resolution)
@@ -324,6 +325,8 @@ func (s *soakFixture) saveOne() {
 	}
 }
 
+// save saves receivers with SAVOBJ, so that the system marks them as saved, and discards
+// the save file.
 func (s *soakFixture) save(object string) {
 	s.saves++
 	s.runCL(fmt.Sprintf("CRTSAVF FILE(SITE/S%d)", s.saves),
@@ -333,7 +336,7 @@ func (s *soakFixture) save(object string) {
 
 // changeRemoteLag makes the remote journal fall behind or catch up.
 func (s *soakFixture) changeRemoteLag() {
-	if !s.remote {
+	if !s.hasRemoteJournal {
 		return
 	}
 	if rapid.Bool().Draw(s.rt, "catches up") {
@@ -341,4 +344,13 @@ func (s *soakFixture) changeRemoteLag() {
 		return
 	}
 	s.injectFault("remote", "inactive", fmt.Sprint(rapid.IntRange(1, 500).Draw(s.rt, "entries behind")))
+}
+
+// tryCommand runs a CL command and returns its error.
+func (s *soakFixture) tryCommand(command string) (err error) {
+	s.withEstate(func(e *sim.Estate) error {
+		_, err = e.CL(s.t.Context(), "ORDERS", e.NewJob(), command)
+		return nil
+	})
+	return err
 }

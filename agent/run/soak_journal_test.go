@@ -28,15 +28,16 @@ import (
 var disasterOdds = []bool{false, false, false, false, true, false, false, false, false}
 
 // messageRates returns the choices for the number of persistent messages per working day.
+// The second list is for the nightly CI run.
 func messageRates() []int {
 	return testrun.Pick([]int{100, 200, 400}, []int{100, 500, 1500, 3000})
 }
 
-// tally counts actions and recoveries over all random runs of one policy, so that the
-// test can check that each of them occurred.
+// tally counts actions and recoveries over all random sequences of one policy, so that
+// the test can check that each kind occurred.
 type tally struct {
 	mu    sync.Mutex
-	night int
+	night int // the current night of the current sequence
 	sums  map[string]int
 }
 
@@ -47,16 +48,18 @@ func (t *tally) add(name string, n int) {
 }
 
 // TestJournalSoak applies a policy every night to a simulated queue manager that
-// experiences random events. It checks that there are no false alarms, that guaranteed
-// receivers are never deleted, and that all other required receivers have copies.
+// experiences random events (see soak_journal_fixture_test.go). It checks that every
+// finding is justified, that the receivers which the policy guarantees to keep are never
+// deleted, and that all other required receivers have copies.
 //
-// On some nights, and on the last, it injects disasters into a copy of the system. A
-// guaranteed recovery must succeed at once. Any other may fail with AMQ7432 (journal
-// entry not available), but must succeed after restoring the range that the run
-// predicted. No committed persistent message may be lost.
+// On some nights, and on the last, it injects disasters into a copy of the system (see
+// soak_journal_disaster_test.go). A recovery that the policy guarantees must succeed at
+// once. Any other recovery may fail with AMQ7432 (journal entry not available), but must
+// succeed after restoring the range that the run predicted. No committed persistent
+// message may be lost.
 func TestJournalSoak(t *testing.T) {
-	testrun.Checks(t, 1, 30)
-	nightCount := testrun.Pick(8, 30)
+	testrun.Checks(t, 1, 30)          // 1 random sequence normally, 30 in the nightly CI run
+	nightCount := testrun.Pick(8, 30) // 8 nights normally, 30 in the nightly CI run
 	for _, policy := range []string{"conservative", "fast-startup", "aggressive"} {
 		t.Run(policy, func(t *testing.T) {
 			if policy != "fast-startup" { // fast-startup covers deleting, archiving and restoring
@@ -78,10 +81,10 @@ func TestJournalSoak(t *testing.T) {
 					}
 					outlook := soak.apply()
 					if night == nightCount-1 || rapid.SampledFrom(disasterOdds).Draw(rt, "disaster") {
-						soak.testDisasters(outlook)
+						soak.checkDisasters(outlook)
 					}
 				}
-				t.Logf("%s: %v", policy, soak.count)
+				t.Logf("%s: %v", policy, soak.occurrences)
 			})
 			t.Logf("%s: %v", policy, totals.sums)
 			wanted := []string{"deleted", "archived"}
@@ -93,7 +96,7 @@ func TestJournalSoak(t *testing.T) {
 			}
 			for _, name := range wanted {
 				if totals.sums[name] == 0 {
-					t.Errorf("%s: never happened, so the test is incomplete", name)
+					t.Errorf("the count of %q is 0, so the test did not cover it", name)
 				}
 			}
 		})
@@ -109,9 +112,9 @@ func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth) bool {
 	case finding.StartupPointNotMoving:
 		return s.isLagging(actual.lastPublished.Startup, s.now())
 	case finding.SaveDoubtful: // a receiver was saved while it was attached
-		return s.count["save by the operator"] > 0
+		return s.occurrences["save by the operator"] > 0
 	case finding.RemoteJournalBehind:
-		return s.remote && s.count["remote journal"] > 0
+		return s.hasRemoteJournal && s.occurrences["remote journal"] > 0
 	case finding.RecoveryPointTie, finding.ClockWentBack: // times can repeat
 		return true
 	}
@@ -121,15 +124,15 @@ func (s *soakFixture) isJustified(f finding.Finding, actual groundTruth) bool {
 // apply performs one night's run and returns its prediction of the recoveries.
 func (s *soakFixture) apply() record.Outlook {
 	s.rt.Helper()
-	before := s.inspect()
+	before := s.readGroundTruth()
 	rec, err := Run(s.t.Context(), s.options(connect.Apply, s.policy))
 	s.must(err)
 	target := rec.Targets[0]
-	actual := s.inspect()
+	actual := s.readGroundTruth()
 	for _, f := range target.Findings {
-		s.count["finding "+string(f.Code)]++
+		s.occurrences["finding "+string(f.Code)]++
 		if !s.isJustified(f, before) && !s.isJustified(f, actual) {
-			s.rt.Errorf("night %d: a false alarm: %v", s.tally.night, f)
+			s.rt.Errorf("night %d: unjustified finding: %v", s.tally.night, f)
 		}
 	}
 	if rec.Run.Outcome != Applied {
@@ -152,8 +155,8 @@ func (s *soakFixture) countActions(t record.Target) {
 	}
 }
 
-// inspect rescans the receivers and returns the simulator's internal state.
-func (s *soakFixture) inspect() (actual groundTruth) {
+// readGroundTruth rescans the receivers and returns the simulator's internal state.
+func (s *soakFixture) readGroundTruth() (actual groundTruth) {
 	s.rt.Helper()
 	s.withEstate(func(e *sim.Estate) error {
 		if problems := e.Problems(); len(problems) > 0 {
@@ -170,20 +173,20 @@ func (s *soakFixture) inspect() (actual groundTruth) {
 // simulator's internal state.
 func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.Outlook, actual groundTruth) {
 	s.rt.Helper()
-	restart, media := s.missingFrom(actual.restart), s.missingFrom(min(actual.restart, actual.media))
+	missingForRestart, missingForMedia := s.missingFrom(actual.restart), s.missingFrom(min(actual.restart, actual.media))
 	switch {
-	case s.policy != "aggressive" && len(restart) > 0:
-		s.rt.Fatalf("night %d: a restart reads %s, which are gone:\n%s", s.tally.night, receiverNames(restart), formatActions(t))
-	case s.policy == "conservative" && len(media) > 0:
-		s.rt.Fatalf("night %d: media recovery reads %s, which are gone:\n%s", s.tally.night, receiverNames(media), formatActions(t))
+	case s.policy != "aggressive" && len(missingForRestart) > 0:
+		s.rt.Fatalf("night %d: a restart reads %s, which are gone:\n%s", s.tally.night, receiverNames(missingForRestart), formatActions(t))
+	case s.policy == "conservative" && len(missingForMedia) > 0:
+		s.rt.Fatalf("night %d: media recovery reads %s, which are gone:\n%s", s.tally.night, receiverNames(missingForMedia), formatActions(t))
 	}
-	if lost := s.withoutCopy(media); len(lost) > 0 {
+	if lost := s.withoutCopy(missingForMedia); len(lost) > 0 {
 		s.rt.Fatalf("night %d: %s are required and have no copy:\n%s", s.tally.night, receiverNames(lost), formatActions(t))
 	}
 	exact := actual.isPublishedCurrent && !slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
-	s.checkPrediction("restart", predicted.Restart, restart, exact)
+	s.checkPrediction("restart", predicted.Restart, missingForRestart, exact)
 	s.checkPrediction("media recovery", predicted.MediaRecovery, s.missingFrom(actual.media), exact)
-	s.checkPrediction("start-up damage", predicted.StartUpDamage, media, exact)
+	s.checkPrediction("start-up damage", predicted.StartUpDamage, missingForMedia, exact)
 }
 
 // checkPrediction compares the predicted readiness of a recovery with the receivers that
@@ -206,7 +209,7 @@ func (s *soakFixture) checkPrediction(kind string, predicted record.Readiness, m
 type receiver struct {
 	name   string
 	attach time.Time // in the system's zone, to the second
-	start  wal.LSN
+	start  wal.LSN   // the log position (log sequence number) of its first entry
 }
 
 // groundTruth holds the simulator's internal recovery positions. It is independent of
@@ -214,10 +217,11 @@ type receiver struct {
 type groundTruth struct {
 	restart wal.LSN // where a restart starts reading
 	media   wal.LSN // where media recovery of all objects starts
-	queues  wal.LSN // likewise for all queues
-	manager wal.LSN // likewise for the queue manager object
-	// lastPublished holds the points that the queue manager last published, which may be
-	// out of date. isPublishedCurrent is set if they are not.
+	queues  wal.LSN // where media recovery of all queues starts
+	manager wal.LSN // where media recovery of the queue manager object starts
+	// lastPublished holds the recovery points that the queue manager last announced in
+	// its messages, which may be out of date. isPublishedCurrent is set if they are up to
+	// date.
 	lastPublished      qmgr.Points
 	isPublishedCurrent bool
 }
@@ -242,16 +246,16 @@ func groundTruthOf(e *sim.Estate) groundTruth {
 	return truth
 }
 
-// chain holds every receiver that the journal has ever had, oldest first, and which of
-// them are readable on the system.
-type chain struct {
+// receiverChain holds every receiver that the journal has ever had, oldest first, and
+// which of them are readable on the system.
+type receiverChain struct {
 	all      []receiver
-	readable map[wal.LSN]bool
+	readable map[wal.LSN]bool // by the receiver's start position
 }
 
 // scan reads the receivers from the simulated disk. The estate must not be open for
 // writing.
-func (c *chain) scan(ctx context.Context, dir string) error {
+func (c *receiverChain) scan(ctx context.Context, dir string) error {
 	e, err := sim.OpenReadOnly(ctx, dir)
 	if err != nil {
 		return err
@@ -280,7 +284,7 @@ func (c *chain) scan(ctx context.Context, dir string) error {
 }
 
 // receiversFrom returns the receivers that a recovery starting at a position reads.
-func (c *chain) receiversFrom(position wal.LSN) []receiver {
+func (c *receiverChain) receiversFrom(position wal.LSN) []receiver {
 	i := len(c.all) - 1
 	for i > 0 && c.all[i].start > position {
 		i--
@@ -289,7 +293,7 @@ func (c *chain) receiversFrom(position wal.LSN) []receiver {
 }
 
 // missingFrom returns the receivers from a position onwards that are not readable.
-func (c *chain) missingFrom(position wal.LSN) []receiver {
+func (c *receiverChain) missingFrom(position wal.LSN) []receiver {
 	var list []receiver
 	for _, r := range c.receiversFrom(position) {
 		if !c.readable[r.start] {
@@ -299,9 +303,9 @@ func (c *chain) missingFrom(position wal.LSN) []receiver {
 	return list
 }
 
-// isLagging reports whether a point is old enough for the journal plugin to warn about
-// it: 20 receivers or 7 days.
-func (c *chain) isLagging(p qmgr.Point, now time.Time) bool {
+// isLagging reports whether a recovery point is old enough for the journal plugin to warn
+// about it: at least 20 receivers or 7 days behind.
+func (c *receiverChain) isLagging(p qmgr.Point, now time.Time) bool {
 	later := 0
 	for _, r := range c.all {
 		if !r.attach.Before(p.Time.Truncate(time.Second)) {

@@ -1,0 +1,268 @@
+package run
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+)
+
+// This file tests LogManagement=Archive on Multiplatforms. In this mode mqhk deletes
+// nothing. It copies an extent and marks it as archived with SET LOG ARCHIVED, and the
+// queue manager then removes the extent once it is no longer needed. See
+// extents_fixture_test.go for the fixture, the policies that the tests run by name, and
+// the notation of forExtents.
+
+// newArchiveModeFixture returns a fixture with LogManagement=Archive. The log has extents
+// 100 to 110, one old extent (98) that is kept for reuse, and two preformatted extents
+// (111 and 112), which the queue manager has not written yet.
+func newArchiveModeFixture(t *testing.T) *extentFixture {
+	t.Helper()
+	fixture := newExtentFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 100, Current: 110, Restart: 106, Media: 104, Reuse: []int{98}})
+	for _, number := range []int{111, 112} {
+		fixture.must(os.WriteFile(fixture.extentPath(number), make([]byte, 8192), 0o600))
+	}
+	return fixture
+}
+
+// markedExtents returns the extents that were marked as archived, in order.
+func (s *extentFixture) markedExtents() []int {
+	s.t.Helper()
+	return s.manager().Reported
+}
+
+// With LogManagement=Archive, each extent that is waiting to be archived is copied and
+// then marked as archived, exactly once. The queue manager deletes the extents, not mqhk.
+func TestMarkArchived(t *testing.T) {
+	fixture := newArchiveModeFixture(t)
+	fixture.hook.before = func(op string, id recovery.SegmentID) {
+		_, number, _ := mq.ParseExtent(id.Name)
+		switch content := fixture.extentChecksums(number, number)[number]; {
+		case op == opRemove:
+			t.Errorf("mqhk deleted %s itself", id)
+		case op == opMark && (content == "" || fixture.copyChecksums()[id.Name] != content):
+			t.Errorf("%s is marked before its copy is complete", id)
+		}
+	}
+	fixture.checkActions(fixture.apply("conservative"), "") // this policy has no store
+	fixture.checkActions(fixture.apply("saved"), forExtents(100, 109, "archive N done", "mark-archived N done"))
+	if want := []int{100, 101, 102, 103, 104, 105, 106, 107, 108, 109}; !slices.Equal(fixture.markedExtents(), want) {
+		t.Errorf("marked extents %v, want 100 to 109", fixture.markedExtents())
+	}
+	// The queue manager has removed the marked extents that are older than its media
+	// recovery point, 104.
+	if got, want := fixture.extentNumbers(), []int{104, 105, 106, 107, 108, 109, 110, 111, 112}; !slices.Equal(got, want) {
+		t.Errorf("the log directory contains %v, want 104 to 112", got)
+	}
+	fixture.checkActions(fixture.apply("saved"), "")
+	for _, number := range []int{111, 112} { // make room for the real extents 111 and 112, which Advance writes
+		fixture.must(os.Remove(fixture.extentPath(number)))
+	}
+	fixture.must(fixture.host.Advance("QM1", 2))
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(110, 111, "archive N done", "mark-archived N done"))
+}
+
+// Extents can be marked in any order, so one failure does not stop the others.
+func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
+	skipProcessesIfShort(t)
+	fixture := newArchiveModeFixture(t)
+	fixture.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opMark && id.Name == mq.ExtentName(103) {
+			fixture.changeManager(func(m *fakemq.Manager) { m.Management = "Manual" }) // makes only this SET LOG command fail; qm.ini still says Archive
+		}
+	}
+	fixture.hook.after = func(op string, id recovery.SegmentID, _ bool) {
+		if op == opMark {
+			fixture.changeManager(func(m *fakemq.Manager) { m.Management = "Archive" })
+		}
+	}
+	target := fixture.apply("saved")
+	want := strings.Replace(forExtents(100, 109, "archive N done", "mark-archived N done"), "mark-archived 103 done", "mark-archived 103 failed", 1)
+	if got := extentOutcomes(target); got != want {
+		t.Errorf("actions\n%s\nwant\n%s", got, want)
+	}
+	for _, a := range target.Actions {
+		if a.Outcome == "failed" && !strings.Contains(a.Evidence, "refused") {
+			t.Errorf("evidence %q does not mention the refusal", a.Evidence)
+		}
+	}
+	if applyOutcome(target) != Partial || slices.Contains(fixture.markedExtents(), 103) || len(fixture.markedExtents()) != 9 {
+		t.Errorf("%s, marked extents %v", applyOutcome(target), fixture.markedExtents())
+	}
+	fixture.hook.before, fixture.hook.after = nil, nil
+	// The queue manager's status (ARCHLOG) names only the oldest extent that is waiting
+	// to be archived, so the newer ones are marked again. Their existing copies are
+	// compared with them, not made again.
+	fixture.checkActions(fixture.apply("saved"), forExtents(103, 109, "mark-archived N done"))
+	if _, err := os.Stat(fixture.extentPath(103)); err == nil {
+		t.Error("the queue manager did not remove the marked extent")
+	}
+}
+
+// Without the authority to mark extents, the run still copies them, and the next run
+// marks them.
+func TestMarkArchivedNotAuthorised(t *testing.T) {
+	skipProcessesIfShort(t)
+	fixture := newArchiveModeFixture(t)
+	fixture.hook.before = func(op string, _ recovery.SegmentID) {
+		if op == opMark {
+			fixture.must(fixture.host.SetBehaviour("runmqsc", fakemq.Refusing))
+		}
+	}
+	fixture.hook.after = func(op string, _ recovery.SegmentID, _ bool) {
+		if op == opMark {
+			fixture.must(fixture.host.SetBehaviour("runmqsc", ""))
+		}
+	}
+	target := fixture.apply("saved")
+	if got, want := extentOutcomes(target), forExtents(100, 109, "archive N done", "mark-archived N failed"); got != want {
+		t.Errorf("actions\n%s\nwant\n%s", got, want)
+	}
+	if applyOutcome(target) != Partial || !strings.Contains(allMessages(target), "AMQ8135E") || len(fixture.markedExtents()) != 0 {
+		t.Errorf("messages %s; want a partial run with AMQ8135E and no marked extents", allMessages(target))
+	}
+	fixture.hook.before, fixture.hook.after = nil, nil
+	fixture.checkActions(fixture.apply("saved"), forExtents(100, 109, "mark-archived N done"))
+}
+
+// An extent that cannot be copied is not marked.
+func TestMarkArchivedRequiresCopy(t *testing.T) {
+	skipProcessesIfShort(t)
+	fixture := newArchiveModeFixture(t)
+	fixture.hook.before = func(op string, id recovery.SegmentID) {
+		if op == opSave && id.Name == mq.ExtentName(102) {
+			fixture.must(os.Truncate(fixture.extentPath(102), 4096)) // it no longer matches the plan
+		}
+	}
+	target := fixture.apply("saved")
+	for _, a := range target.Actions {
+		// The extent number, taken from the path .../Snnnnnnn.LOG.
+		n := strings.TrimLeft(a.Object[len(a.Object)-11:len(a.Object)-4], "0")
+		switch {
+		case a.Kind == "mark-archived" && n == "102" && a.Outcome == "done", n != "102" && n < "102" && a.Outcome != "done":
+			t.Errorf("%s %s is %s: %s", a.Kind, n, a.Outcome, a.Evidence)
+		}
+	}
+	if slices.Contains(fixture.markedExtents(), 102) {
+		t.Error("extent 102 was marked")
+	}
+}
+
+// If the store cannot be written, no extent is copied or marked, and all 13 extents
+// remain.
+func TestMarkArchivedWithUnusableStore(t *testing.T) {
+	fixture := newArchiveModeFixture(t)
+	fixture.must(os.WriteFile(fixture.storeDir, []byte("not a directory"), 0o600))
+	target := fixture.apply("saved")
+	for _, a := range target.Actions {
+		if a.Outcome == "done" {
+			t.Errorf("%s %s is done", a.Kind, a.Object)
+		}
+	}
+	if len(fixture.markedExtents()) != 0 || len(fixture.extentNumbers()) != 13 || applyOutcome(target) == Applied {
+		t.Errorf("marked extents %v, existing extents %v, findings %v", fixture.markedExtents(), fixture.extentNumbers(), target.Findings)
+	}
+}
+
+// Marking lets the queue manager delete an extent, so the extents that another policy
+// retains must not be marked.
+func TestMarkArchivedRespectsOtherPolicies(t *testing.T) {
+	skipProcessesIfShort(t)
+	fixture := newArchiveModeFixture(t)
+	rule := recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.HoldUnsaved}
+	fixture.constraints = func(mq.Target) []Constraint { return []Constraint{{Policy: "nightly", Rule: rule}} }
+	rule.KeepNewest = 3
+	target := fixture.apply("fast-startup")
+	if !hasFinding(target, finding.GuardRefused) || !strings.Contains(allMessages(target), "policy nightly") || len(fixture.markedExtents()) != 0 || len(fixture.copyChecksums()) != 0 {
+		t.Errorf("%s, marked extents %v", allMessages(target), fixture.markedExtents())
+	}
+	rule.KeepNewest = 0 // the other policy's Unsaved setting alone does not prevent marking
+	fixture.checkActions(fixture.apply("fast-startup"), forExtents(100, 109, "archive N done", "mark-archived N done"))
+}
+
+// A crashed run marked extents 111 to 113 as archived, but not 110. The queue manager
+// reports only the oldest waiting extent, so the next run plans to mark them all. As soon
+// as 110 is marked, the queue manager removes the others; marking them afterwards is not
+// an error.
+func TestMarkArchivedAfterExtentIsRemoved(t *testing.T) {
+	skipProcessesIfShort(t)
+	fixture := newArchiveModeFixture(t)
+	fixture.apply("saved")
+	fixture.must(os.Remove(fixture.extentPath(111)))
+	fixture.must(os.Remove(fixture.extentPath(112)))
+	fixture.must(fixture.host.Advance("QM1", 5))
+	fixture.changeManager(func(m *fakemq.Manager) { m.Restart, m.Media = 110, 110 })
+	fixture.must(fixture.storeCopies(110, 114))
+	fixture.changeManager(func(m *fakemq.Manager) {
+		m.Reported = append(m.Reported, 111, 112, 113)
+		m.Restart, m.Media = 115, 115
+	})
+	fixture.checkActions(fixture.apply("saved"), forExtents(110, 114, "mark-archived N done"))
+	if got := fixture.extentNumbers(); !slices.Equal(got, []int{115}) {
+		t.Errorf("the log directory contains %v", got)
+	}
+}
+
+// storeCopies stores copies of a range of extents without marking them.
+func (s *extentFixture) storeCopies(from, to int) error {
+	s.t.Helper()
+	runs, err := s.ledger.Runs(s.t.Context(), ledger.Filter{Limit: 1})
+	if err != nil {
+		return err
+	}
+	snap := s.takeSnapshot()
+	for n := from; n <= to; n++ {
+		body, err := os.ReadFile(s.extentPath(n))
+		if err != nil {
+			return err
+		}
+		s.storeCopy(snap, runs[0].ID, n, body)
+	}
+	return nil
+}
+
+// A queue manager that removes its own extents does not know about the data backups that
+// an operator has recorded with "mqhk note". The extents needed to roll such a backup
+// forward are therefore copied while they exist, even if they were already marked as
+// archived.
+func TestExtentsForDataBackupAreArchived(t *testing.T) {
+	for _, test := range []struct {
+		management                  string
+		lastMarked                  int // the newest extent that is already marked; -1 for none
+		wantFirstRun, wantSecondRun string
+	}{
+		{"Automatic", -1, forExtents(105, 119, "archive N done"), ""},
+		{"Archive", 110, forExtents(105, 110, "archive N done") + ", " + forExtents(111, 119, "archive N done", "mark-archived N done"), ""},
+	} {
+		t.Run(test.management, func(t *testing.T) {
+			m := managerWithOlderMediaPoint()
+			m.Management = test.management
+			for n := m.First; n <= test.lastMarked; n++ {
+				m.Reported = append(m.Reported, n)
+			}
+			fixture := newExtentFixture(t, m)
+			_, err := fixture.ledger.AddNote(t.Context(), ledger.Note{Target: "QM1", Kind: ledger.DataBackup, Segment: mq.ExtentName(105), By: "ann"})
+			fixture.must(err)
+			fixture.checkActions(fixture.apply("fast-startup"), test.wantFirstRun)
+			fixture.checkActions(fixture.apply("fast-startup"), test.wantSecondRun)
+			for n := 105; n <= 107; n++ { // the queue manager needs none of these
+				fixture.must(os.RemoveAll(fixture.extentPath(n))) // marked extents may be gone already
+			}
+			fixture.checkActions(fixture.apply("conservative"), "")
+			fixture.must(os.RemoveAll(fixture.storeDir))
+			fixture.must(os.MkdirAll(filepath.Join(fixture.storeDir, "QM1.qm"), 0o700)) // an empty directory: the copies are lost, rather than the store unmounted
+			lost := fixture.run(connect.Plan, "fast-startup").Targets[0]
+			if !slices.ContainsFunc(lost.Findings, func(f finding.Finding) bool { return f.Code == finding.ExtentMissing }) {
+				t.Errorf("no finding about the lost extents: %v", lost.Findings)
+			}
+		})
+	}
+}
