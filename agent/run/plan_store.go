@@ -33,14 +33,12 @@ func (r *runner) storeFindings(j job, logPath string) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...)}
 	}
 	switch {
-	// On z/OS the system migrates archive logs off disk, so no store is needed.
 	case j.info().Migrates:
-		return nil // DFSMShsm migrates the data sets
+		return nil // z/OS itself moves archive logs off disk, so no store is needed
 	case name == "":
 		return oneFinding(finding.StoreNotConfigured, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
 		return oneFinding(finding.StoreNotConfigured, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
-	// On IBM i a receiver is copied by way of a save file.
 	case j.info().SaveFiles && settings.Library == "":
 		return oneFinding(finding.StoreUnsuitable, "store %s names no library for save files, which are needed to read a receiver", name)
 	}
