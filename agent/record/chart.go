@@ -1,20 +1,24 @@
 package record
 
-// Chart is the data for a diagram. A timeline uses Points, Marks, Cut and Hidden; a
-// series uses Unit, Values and Limits; a window uses From, To and Rows.
+// Chart is the data for a diagram in a report. Its kind determines which fields are set:
+//   - A timeline shows a chain of log segments. It uses Points, Marks, Cut and Hidden.
+//   - A series plots a measured value and its forecast over time. It uses Unit, Values
+//     and Limits.
+//   - A window shows, for a z/OS queue-sharing group, which period of each log a recovery
+//     would read. It uses From, To and Rows.
 type Chart struct {
 	Kind   string          `json:"kind"` // timeline, series, window
 	Title  string          `json:"title"`
 	Points []TimelinePoint `json:"points"`
 	Marks  []Mark          `json:"marks"`
-	Cut    int             `json:"cut"`    // index of the first point that is kept; 0 if none is deleted
-	Hidden int             `json:"hidden"` // points omitted from long runs with the same verdict
+	Cut    int             `json:"cut"`    // index in Points of the oldest segment that is kept; 0 if none is deleted
+	Hidden int             `json:"hidden"` // number of segments left out of Points to keep the chart short
 
 	Unit   string  `json:"unit,omitempty"` // unit of Values and Limits
 	Values []Value `json:"values,omitempty"`
 	Limits []Limit `json:"limits,omitempty"`
 
-	From string `json:"from,omitempty"` // defaults to the start of the oldest span
+	From string `json:"from,omitempty"` // start of the window; defaults to the start of the oldest span
 	To   string `json:"to,omitempty"`
 	Rows []Row  `json:"rows,omitempty"`
 }
@@ -33,7 +37,8 @@ type Limit struct {
 	Value float64 `json:"value"`
 }
 
-// Row is one line of a window: a structure or a member's log.
+// Row is one line of a window chart. It stands for a coupling facility structure or for
+// the log of one member of the group.
 type Row struct {
 	Kind  string `json:"kind"` // structure, log
 	Name  string `json:"name"`
@@ -41,8 +46,8 @@ type Row struct {
 	Spans []Span `json:"spans"`
 }
 
-// Span is an interval in a row. An empty From or To extends it to that edge of the
-// window.
+// Span is a time interval in a [Row]. If From or To is empty, the span extends to that
+// edge of the window.
 type Span struct {
 	From  string `json:"from,omitempty"`
 	To    string `json:"to,omitempty"`

@@ -1,7 +1,9 @@
 package record
 
-// Reclaim lists ways to free space on a target, starting with those that weaken the
-// recovery guarantee least. It is advice only and adds no actions to the plan.
+// Reclaim is the answer to "mqhk plan --need", which asks how to free a given amount of
+// space on a target. The answer is a list of steps. Each step gives up one more policy
+// setting or recovery guarantee, and so allows more segments to be deleted. Reclaim is
+// advice only and adds no actions to the plan.
 type Reclaim struct {
 	Bytes    int64           `json:"bytes"`             // requested amount
 	Met      bool            `json:"met"`               // all steps together free at least Bytes
@@ -11,25 +13,31 @@ type Reclaim struct {
 	Hints    []string        `json:"hints"`             // what keeps the recovery points from advancing
 }
 
-// ReclaimStep describes the segments that one step frees in addition to the earlier
-// steps.
+// ReclaimStep describes the segments that one step frees in addition to those of the
+// earlier steps.
 type ReclaimStep struct {
-	Cost         string   `json:"cost"`  // the policy setting or guarantee that is given up: nothing, strategy, limits, min-age, keep-newest, margin, unsaved, rebuild (media recovery) or restart
-	Explanation  string   `json:"why"`   // Cost as a sentence
-	First        string   `json:"first"` // oldest segment
-	Last         string   `json:"last"`  // newest segment
-	Segments     int      `json:"segments"`
-	Save         int      `json:"save"` // how many of Segments must be archived ("saved") first
-	Bytes        int64    `json:"bytes"`
-	TotalBytes   int64    `json:"total_bytes"`       // including earlier steps
-	Enough       int      `json:"enough"`            // how many of the oldest Segments suffice for the request; 0 if even all of them do not, or earlier steps already do
+	// Cost names the policy setting or guarantee that the step gives up: nothing,
+	// strategy, limits, min-age, keep-newest, margin, unsaved, rebuild (media recovery
+	// without a restore) or restart (restart without a restore).
+	Cost        string `json:"cost"`
+	Explanation string `json:"why"`   // Cost as a sentence
+	First       string `json:"first"` // oldest segment
+	Last        string `json:"last"`  // newest segment
+	Segments    int    `json:"segments"`
+	Save        int    `json:"save"` // how many of Segments must be archived ("saved") first
+	Bytes       int64  `json:"bytes"`
+	TotalBytes  int64  `json:"total_bytes"` // including earlier steps
+	// Enough is how many of the step's segments, oldest first, must be deleted to reach
+	// Reclaim.Bytes. It is 0 if all of them are too few, or if the earlier steps suffice.
+	Enough       int      `json:"enough"`
 	Store        string   `json:"store,omitempty"`   // the task's store, if segments must be archived
 	Missing      []string `json:"missing,omitempty"` // unmet prerequisites
 	Instructions string   `json:"do"`                // policy change and command for this step
-	Outlook      Outlook  `json:"outlook"`           // after this and all earlier steps
+	Outlook      Outlook  `json:"outlook"`           // recovery readiness after this and all earlier steps
 }
 
-// RetainedGroup describes the segments that no step frees, for one reason.
+// RetainedGroup describes segments that no step frees and that are all kept for the same
+// reason.
 type RetainedGroup struct {
 	Reason      string `json:"reason"` // stable code, as in Segment
 	Explanation string `json:"why"`    // Reason as a sentence

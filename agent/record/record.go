@@ -30,8 +30,8 @@ type Run struct {
 	Plugins  []Plugin `json:"plugins"`
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`
-	// Key identifies the scheduled run, and is empty for a manual run. Late is set if
-	// this run catches up on a missed one.
+	// Key identifies the scheduled run by its due time, and is empty for a manual run.
+	// Late is set if this run catches up on a missed one.
 	Key  string `json:"key,omitempty"`
 	Late bool   `json:"late,omitempty"`
 	// Skipped lists the tasks that another agent had locked or already run.
@@ -57,8 +57,9 @@ type Plugin struct {
 	SHA256  string `json:"sha256"` // of the executable
 }
 
-// Target is the result of one task of one policy on one target. With several policies, a
-// target appears once for each, based on the same observation.
+// Target is the result of one task of one policy on one target. If several policies apply
+// to a target, the record has one Target for each policy, all based on the same
+// observation.
 type Target struct {
 	Name         string            `json:"name"`
 	Platform     string            `json:"platform"`          // ibmi, multiplatforms or zos
@@ -79,14 +80,15 @@ type Target struct {
 	Actions      []Action          `json:"actions"` // in plan order
 	Findings     []finding.Finding `json:"findings"`
 	Unanswered   []string          `json:"unanswered"` // queries that got no response
-	// the JSON name predates the Go name
+	// Charts are the diagrams for the report. "pictures" is their key in the published
+	// JSON format.
 	Charts   []Chart   `json:"pictures"`
 	ReadBack *ReadBack `json:"read_back,omitempty"` // set after an apply
 	Reclaim  *Reclaim  `json:"need,omitempty"`      // ways to free space; set by plan --need
 	Totals   Totals    `json:"totals"`
 }
 
-// ReadBack is the state of the target after an apply.
+// ReadBack is the state of the target as observed again after an apply.
 type ReadBack struct {
 	Observed   string  `json:"observed"`    // by the target's clock
 	Segments   int     `json:"segments"`    // number of segments on the system
@@ -100,22 +102,23 @@ type ReadBack struct {
 type Recovery struct {
 	Restart   *Point    `json:"restart"` // nil if unknown
 	Media     *Point    `json:"media"`   // nil if unknown
-	Needs     []Point   `json:"needs"`   // the start of every required range
+	Needs     []Point   `json:"needs"`   // the start of every range of the log that must be kept
 	Guarantee Guarantee `json:"promise"`
 	Outlook   Outlook   `json:"outlook"`
 }
 
-// Point is a recovery point.
+// Point is a recovery point: the oldest log position that one kind of recovery reads.
 type Point struct {
 	Kind         string `json:"kind"` // restart, media, published, hold, ...
 	QueueManager string `json:"queue_manager"`
 	Segment      string `json:"segment"`  // contains the oldest required entry; empty if unknown
-	Position     string `json:"position"` // time, RBA or LRSN, as MQ reported it
+	Position     string `json:"position"` // a time or, on z/OS, a log address (RBA or LRSN), as MQ reported it
 	Source       string `json:"source"`   // where an administrator can verify it
 }
 
-// Guarantee is the strategy's recovery guarantee for each scenario: "at once", "restore
-// first", or empty if there is none.
+// Guarantee says what the task's strategy guarantees for each scenario of [Outlook]: "at
+// once" (recovery needs no restore), "restore first" (segments must first be restored
+// from a store), or "" (no guarantee).
 type Guarantee struct {
 	Restart       string `json:"restart"`
 	MediaRecovery string `json:"rebuild"`
@@ -129,7 +132,8 @@ type Outlook struct {
 	StartUpDamage Readiness `json:"start_up_damage"` // restart with a damaged object that startup needs
 }
 
-// Readiness counts the segments that a recovery reads, by location.
+// Readiness says whether a recovery can start, and counts the segments that it reads by
+// their location.
 type Readiness struct {
 	Ready    string `json:"ready"` // at once, restore first, impossible or unknown
 	Needs    int    `json:"needs"` // segments required in total; a lower bound if Missing > 0
@@ -169,7 +173,7 @@ type Action struct {
 	Kind         string   `json:"kind"` // command, archive, mark-archived, delete, alert or custom
 	Object       string   `json:"object"`
 	QueueManager string   `json:"queue_manager"`
-	Language     string   `json:"language,omitempty"` // of Command: CL, MQSC or CTL
+	Language     string   `json:"language,omitempty"` // of Command: CL (IBM i), MQSC, CTL (a control command), IDCAMS or TSO (z/OS)
 	Command      string   `json:"command"`            // what the agent sends, or its manual equivalent; may be empty
 	Prepare      []string `json:"prepare,omitempty"`  // commands to run first, such as CRTSAVF
 	After        []string `json:"after"`              // IDs of prerequisite actions
@@ -183,14 +187,15 @@ type Totals struct {
 	Segments   int   `json:"segments"`    // on the system
 	Delete     int   `json:"delete"`      // eligible for deletion, including those archived first
 	Archive    int   `json:"archive"`     // to be archived, whether or not then deleted
-	Keep       int   `json:"keep"`        // needed, or retained by a count
+	Keep       int   `json:"keep"`        // needed for recovery, or retained by a setting such as keep-newest
 	Hold       int   `json:"hold"`        // not needed, but held for another reason
 	Archived   int   `json:"archived"`    // needed, and only in a store
 	Lost       int   `json:"lost"`        // needed, but neither on the system nor in a store
 	BytesFreed int64 `json:"bytes_freed"` // size of the Delete segments
 	BytesKept  int64 `json:"bytes_kept"`  // size of the others on the system
 	// Waiting and BytesWaiting are the part of Delete and BytesFreed that cannot be
-	// deleted yet: segments that no store accepts, and those that follow them.
+	// deleted yet: segments that must be archived although no store can take them, and
+	// all newer segments.
 	Waiting      int   `json:"waiting,omitempty"`
 	BytesWaiting int64 `json:"bytes_waiting,omitempty"`
 }
@@ -210,8 +215,8 @@ func (t *Totals) Add(other Totals) {
 	t.BytesWaiting += other.BytesWaiting
 }
 
-// Withheld reports whether a was not performed because the task's allow list does
-// not include it. A withheld action does not fail the run.
+// Withheld reports whether the action was not performed because the task's allow list
+// does not include it. A withheld action does not fail the run.
 func (t Target) Withheld(a Action) bool {
 	return a.Outcome == string(plugins.Planned) &&
 		slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.OptInRequired })

@@ -12,11 +12,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// actionGroup is a set of actions that differ only in their object.
+// actionGroup is one row of the actions table: a set of actions that differ only in their
+// object.
 type actionGroup struct{ actions []record.Action }
 
 // groupActions combines actions that can share a table row, in order of first appearance.
-// An action that failed always has its own row.
+// An action that failed always has its own row. If verbose is set, every action does.
 func groupActions(actions []record.Action, verbose bool) []actionGroup {
 	type key struct{ manager, kind, language, outcome, reason, pattern string }
 	var groups []actionGroup
@@ -61,11 +62,12 @@ func commandPattern(action record.Action) string {
 	return saveFileName.ReplaceAllString(text, "$1*")
 }
 
-// saveFileName matches the save file in a CL command. Each segment has its own.
+// saveFileName matches the SAVF(library/name) parameter of an IBM i command. Each segment
+// is archived to a save file with a different name.
 var saveFileName = regexp.MustCompile(`(SAVF\([^/)]*/)[^)]*`)
 
-// describe returns the command and, for a single action, its reason and the evidence for
-// its outcome.
+// describe returns the text of the "command" column: the group's first command and, if
+// the group has a single action, its reason and the evidence for its outcome.
 func (g actionGroup) describe(platform string) string {
 	first := g.actions[0]
 	var parts []string
@@ -88,9 +90,10 @@ func (g actionGroup) describe(platform string) string {
 	return strings.Join(parts, "; ")
 }
 
-// fileOperationNote describes an action that mqhk performs directly on a log file, or
-// returns "". The rm command of a planned delete is only the manual equivalent, so it is
-// not shown after an apply.
+// fileOperationNote returns a note for an action that mqhk performs directly on a log
+// file, without a command. For other actions it returns "". The rm command of a delete is
+// only the manual equivalent, so it is shown in a plan but replaced by the note after an
+// apply.
 func fileOperationNote(action record.Action, platform string) string {
 	if !drivers.Info(platform).LogFiles {
 		return ""
@@ -106,7 +109,7 @@ func fileOperationNote(action record.Action, platform string) string {
 }
 
 // commonDir returns the directory shared by all actions whose object is an absolute path.
-// It returns "" if there are none or several.
+// It returns "" if there are no such actions or their directories differ.
 func commonDir(target record.Target) string {
 	directory := ""
 	for _, action := range target.Actions {
@@ -122,6 +125,7 @@ func commonDir(target record.Target) string {
 	return directory
 }
 
+// addActions adds the table of the target's actions.
 func addActions(d *document, target record.Target, options Options) {
 	d.addHeading(2, "Actions")
 	if len(target.Actions) == 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// addCharts draws the target's charts. A chart that cannot be drawn as text is shown as a
-// table of its points.
+// addCharts draws the target's charts. If a chart cannot be drawn as text, its points are
+// listed in a table instead.
 func addCharts(d *document, target record.Target, options Options) {
 	width := options.width() - len(indent)
 	for _, spec := range target.Charts {
@@ -41,7 +41,8 @@ func addCharts(d *document, target record.Target, options Options) {
 	}
 }
 
-// chartPointsTable lists the points of a chart, each with its marks.
+// chartPointsTable lists the points (log segments) of a chart, each with the recovery
+// points that are marked in it.
 func chartPointsTable(ch record.Chart) table {
 	t := table{header: []string{"at", "name", "verdict", "state", "mark"}}
 	for i, point := range ch.Points {

@@ -10,6 +10,9 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// If several policies are planned for one target, their plans are alternatives. This
+// file builds the section that compares them side by side.
+
 // policiesPerTable limits the columns of a comparison table so that they stay readable.
 // Further policies go into another table.
 const policiesPerTable = 4
@@ -28,6 +31,8 @@ func addComparison(d *document, g summary.Group) {
 	d.addParagraph(plain("All plans use the same snapshot. They are alternatives, not consecutive steps."))
 }
 
+// comparisonTable returns a table with one column for each of plans, which are some or
+// all of the plans in g.
 func comparisonTable(g summary.Group, plans []record.Target) table {
 	t := table{header: []string{"after the plan"}}
 	for i, plan := range plans {
@@ -55,14 +60,15 @@ func comparisonTable(g summary.Group, plans []record.Target) table {
 	return t
 }
 
-// metric is a row of the comparison table.
+// metric is a row of the comparison table: its name, and a function that returns its
+// value for one plan.
 type metric struct {
 	name  string
 	value func(record.Target) string
 }
 
-// metricRows returns the segment counts and sizes of each plan. If timeOnly is set, it
-// returns only the time of observation.
+// metricRows returns the rows with the observation time, segment counts and sizes of each
+// plan. If timeOnly is set, it returns only the row with the observation time.
 func metricRows(plans []record.Target, timeOnly bool) [][]cell {
 	metrics := []metric{
 		{"observed", func(p record.Target) string { return p.Observed }},
@@ -103,7 +109,8 @@ func formatWaiting(plan record.Target) string {
 	return fmt.Sprintf("%d, %s", plan.Totals.Waiting, humanize.Bytes(plan.Totals.BytesWaiting))
 }
 
-// outlookCell returns a cell such as "restore first: 1 on the system, 2 in the store".
+// outlookCell returns the expected readiness of one kind of recovery under a plan, such
+// as "restore first: 1 on the system, 2 in the store".
 func outlookCell(plan record.Target, o outlook) cell {
 	if plan.Error != "" {
 		return styled(toneError, "no plan")

@@ -24,9 +24,9 @@ func readDocs(t *testing.T) string {
 }
 
 var (
-	sectionLine = regexp.MustCompile("^### (`.*)$")
-	pathWord    = regexp.MustCompile("`([^`]+)`")
-	fieldLine   = regexp.MustCompile("^\\| `([a-z0-9_]+)` \\|")
+	headingPattern  = regexp.MustCompile("^### (`.*)$")             // a level 3 heading that starts with a JSON path
+	jsonPathPattern = regexp.MustCompile("`([^`]+)`")               // one JSON path in such a heading
+	fieldRowPattern = regexp.MustCompile("^\\| `([a-z0-9_]+)` \\|") // a table row that describes a field
 )
 
 // documentedFields returns the fields that docs/report.md lists for each JSON path. A
@@ -39,13 +39,13 @@ func documentedFields(text string) map[string][]string {
 		if strings.HasPrefix(l, "#") {
 			jsonPaths = nil
 		}
-		if m := sectionLine.FindStringSubmatch(l); m != nil {
-			for _, p := range pathWord.FindAllStringSubmatch(m[1], -1) {
+		if m := headingPattern.FindStringSubmatch(l); m != nil {
+			for _, p := range jsonPathPattern.FindAllStringSubmatch(m[1], -1) {
 				jsonPaths = append(jsonPaths, p[1])
 				result[p[1]] = []string{}
 			}
 		}
-		if m := fieldLine.FindStringSubmatch(l); m != nil {
+		if m := fieldRowPattern.FindStringSubmatch(l); m != nil {
 			for _, jsonPath := range jsonPaths {
 				result[jsonPath] = append(result[jsonPath], m[1])
 			}
@@ -54,7 +54,8 @@ func documentedFields(text string) map[string][]string {
 	return result
 }
 
-// collectFields adds to result the JSON fields of typ and its nested types, by path.
+// collectFields adds the JSON field names of typ and its nested types to result, by JSON
+// path. jsonPath is the path of typ, such as "targets[].segments[]".
 func collectFields(jsonPath string, typ reflect.Type, result map[string][]string) {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()

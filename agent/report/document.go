@@ -11,7 +11,8 @@ const (
 	toneDim
 )
 
-// cell is unescaped text with a tone. Renderers escape it.
+// cell is a piece of text with a tone: a table cell, a paragraph or a line of a list. The
+// text is not escaped yet; the renderers escape it.
 type cell struct {
 	text string
 	tone tone
@@ -28,7 +29,8 @@ func row(texts ...string) (cells []cell) {
 	return cells
 }
 
-// document is the content of a report, independent of the output format.
+// document is the content of a report, independent of the output format. Each block has
+// one of the types below. [renderText] and [renderMarkdown] convert a document to output.
 type document struct{ blocks []any }
 
 // Block types of a document.

@@ -40,6 +40,7 @@ func render(t *testing.T, r record.Record, o Options) string {
 	return out.String()
 }
 
+// Every record in goldenRecords, in every format, must match its file in testdata.
 func TestGolden(t *testing.T) {
 	variants := map[string]Options{
 		"text":     {Format: Text},
@@ -50,8 +51,8 @@ func TestGolden(t *testing.T) {
 	}
 	for name, build := range goldenRecords {
 		for variant, options := range variants {
-			big := name == "thousand" || name == "applied"
-			if big && variant != "text" && variant != "markdown" {
+			isLarge := name == "thousand" || name == "applied"
+			if isLarge && variant != "text" && variant != "markdown" {
 				continue // these would be 1,000 lines long and add no coverage
 			}
 			t.Run(name+"/"+variant, func(t *testing.T) {
@@ -78,6 +79,8 @@ func checkGolden(t *testing.T, name, got string) {
 	}
 }
 
+// A plan that has both a control command (CTL) and an MQSC command must be rendered as
+// the one shell script in the golden file.
 func TestScriptWithSeveralLanguages(t *testing.T) {
 	target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p", Actions: []record.Action{
 		{ID: "1", Kind: "command", QueueManager: "QM1", Language: "CTL", Command: "rcdmqimg -m QM1 -t all '*'"},

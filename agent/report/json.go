@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// encodeJSON encodes a normalized record as indented JSON, without HTML escaping.
+// encodeJSON encodes a record as indented JSON, without HTML escaping. The record must
+// have been passed to [Normalize].
 func encodeJSON(rec record.Record) (string, error) {
 	var out strings.Builder
 	encoder := json.NewEncoder(&out)
@@ -22,9 +23,11 @@ func encodeJSON(rec record.Record) (string, error) {
 	return escapeInvisible(out.String()), nil
 }
 
-// escapeInvisible writes C1 controls, DEL, bidirectional controls and other format
-// characters as \uXXXX; encoding/json escapes only C0 controls. These runes occur only
-// inside JSON strings, so decoded values do not change.
+// escapeInvisible replaces invisible characters in encoded JSON with \uXXXX, so that they
+// cannot control a terminal. encoding/json escapes the control characters below U+0020,
+// but not DEL, the controls U+0080 to U+009F, or format characters such as those that
+// change the text direction. These characters occur only inside JSON strings, so the
+// decoded values do not change.
 func escapeInvisible(text string) string {
 	if strings.IndexFunc(text, isInvisible) < 0 {
 		return text
@@ -35,7 +38,7 @@ func escapeInvisible(text string) string {
 		case !isInvisible(r):
 			out.WriteRune(r)
 		case r > 0xffff:
-			// encode as a UTF-16 surrogate pair
+			// JSON writes such a character as a UTF-16 surrogate pair.
 			r -= 0x10000
 			fmt.Fprintf(&out, `\u%04x\u%04x`, 0xd800+r>>10, 0xdc00+r&0x3ff)
 		default:
@@ -45,7 +48,8 @@ func escapeInvisible(text string) string {
 	return out.String()
 }
 
-// isInvisible excludes the newline: a raw one in encoded JSON is always layout.
+// isInvisible reports whether r is a control or format character other than a newline. In
+// encoded JSON, an unescaped newline is always part of the indentation.
 func isInvisible(r rune) bool {
 	return r != '\n' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r))
 }

@@ -21,11 +21,13 @@ func TestJSONRoundTrip(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("%s:\n%s", name, diff)
+			t.Errorf("%s changed in a round trip (-want +got):\n%s", name, diff)
 		}
 	}
 }
 
+// Empty lists are encoded as [], not null, and the characters <, > and & are not escaped.
+// Only the two recovery points may be null.
 func TestJSONNoNullsOrHTMLEscapes(t *testing.T) {
 	r := record.Record{Targets: []record.Target{{
 		Name: "A<B>&C", Objects: []record.Object{{}}, Actions: []record.Action{{}}, Charts: []record.Chart{{}},
@@ -34,11 +36,11 @@ func TestJSONNoNullsOrHTMLEscapes(t *testing.T) {
 	for _, l := range strings.Split(text, "\n") {
 		isNullable := strings.Contains(l, `"restart": null`) || strings.Contains(l, `"media": null`)
 		if strings.Contains(l, "null") && !isNullable {
-			t.Errorf("null in %q", l)
+			t.Errorf("unexpected null in line %q", l)
 		}
 	}
 	if !strings.Contains(text, `"A<B>&C"`) || !strings.Contains(text, `"schema": "mqhk.report/v1"`) {
-		t.Errorf("got %s", text)
+		t.Errorf("want the unescaped target name and the schema in:\n%s", text)
 	}
 }
 
@@ -61,11 +63,11 @@ func TestJSONEscapesControlCharacters(t *testing.T) {
 	name := "A\u009b31m\u202eB\x7f\U000e0041"
 	text := render(t, record.Record{Targets: []record.Target{{Name: name}}}, Options{Format: JSON})
 	if !strings.Contains(text, `A\u009b31m\u202eB\u007f\udb40\udc41`) {
-		t.Errorf("got %s", text)
+		t.Errorf("the control characters in the name are not escaped:\n%s", text)
 	}
 	var decoded record.Record
 	if err := json.Unmarshal([]byte(text), &decoded); err != nil || decoded.Targets[0].Name != name {
-		t.Errorf("decoded %q, %v", decoded.Targets[0].Name, err)
+		t.Errorf("decoded name %q, error %v; want %q", decoded.Targets[0].Name, err, name)
 	}
 }
 

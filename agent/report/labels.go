@@ -5,7 +5,7 @@ import "strings"
 // labels maps enumerated values of a run record to the text that reports show for them.
 // The values themselves are part of the JSON format and cannot change.
 var labels = map[string]string{
-	// Impact of a step that frees space.
+	// Values of ReclaimStep.Cost: what is given up to free space.
 	"nothing": "none",
 	"rebuild": "media recovery",
 
@@ -14,14 +14,14 @@ var labels = map[string]string{
 	"may go":       "eligible for deletion",
 	"may be moved": "eligible for migration",
 
-	// Verdicts and attributes of structure backups.
+	// Verdicts and attribute values for backups of z/OS coupling facility structures.
 	"can't now":          "blocked",
 	"can't take backups": "unavailable for backups",
 	"not known":          "unknown",
 	"takes the backups":  "backup member",
 	"stand-in":           "fallback",
 
-	// Row kind of a window chart.
+	// A value of Row.Kind in a window chart.
 	"needed of": "required",
 }
 
@@ -33,8 +33,9 @@ func label(value string) string {
 	return value
 }
 
-// attributeLabels maps those attribute keys of the built-in plugins that are not
-// self-explanatory to the text that reports show. The keys are part of the JSON format.
+// attributeLabels maps attribute keys of the built-in plugins to the text that reports
+// show. It lists only the keys that are not self-explanatory. The keys are part of the
+// JSON format and cannot change.
 var attributeLabels = map[string]string{
 	"active_log_room":      "active log space",
 	"archives_a_day":       "archive logs per day",

@@ -28,8 +28,8 @@ func renderMarkdown(d document) string {
 			out.WriteString(markdownTable(b))
 		case propertyList:
 			out.WriteString(markdownProperties(b))
-		case figure:
-			fence := strings.Repeat("`", longestRun(b.lines, '`')+3)
+		case figure: // the fence must be longer than any run of backquotes in the figure
+			fence := strings.Repeat("`", longestRepetition(b.lines, '`')+3)
 			fmt.Fprintf(&out, "%stext\n%s\n%s\n", fence, strings.Join(b.lines, "\n"), fence)
 		}
 	}
@@ -110,8 +110,8 @@ func escapeMarkdown(text string) string {
 	return out.String()
 }
 
-// opensBlock reports whether the character at i would turn the line into a list item or a
-// heading underline: "- x", "1. x", "===".
+// opensBlock reports whether text[i] would turn the line into a list item or a heading
+// underline, as in "- x", "1. x" and "===".
 func opensBlock(text string, i int) bool {
 	if i == 0 {
 		return strings.IndexByte("-+=", text[0]) >= 0
@@ -120,24 +120,26 @@ func opensBlock(text string, i int) bool {
 	return endsWord && strings.IndexByte(".)", text[i]) >= 0 && strings.Trim(text[:i], "0123456789") == ""
 }
 
-// opensLink reports whether the character at i would trigger automatic linking.
+// opensLink reports whether text[i] would make Markdown create a link automatically: the
+// colon in "://" or the dot after "www".
 func opensLink(text string, i int) bool {
 	rest := text[i:]
 	return strings.HasPrefix(rest, "://") || rest[0] == '.' && strings.HasSuffix(strings.ToLower(text[:i]), "www")
 }
 
-// longestRun returns the length of the longest sequence of r in lines.
-func longestRun(lines []string, r rune) int {
+// longestRepetition returns the greatest number of consecutive occurrences of r in any
+// line.
+func longestRepetition(lines []string, r rune) int {
 	longest := 0
 	for _, l := range lines {
-		run := 0
+		count := 0
 		for _, c := range l {
 			if c != r {
-				run = 0
+				count = 0
 				continue
 			}
-			run++
-			longest = max(longest, run)
+			count++
+			longest = max(longest, count)
 		}
 	}
 	return longest

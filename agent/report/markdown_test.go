@@ -26,15 +26,18 @@ func TestEscapeMarkdown(t *testing.T) {
 	}
 }
 
+// The code fence around a figure must be longer than any sequence of backquotes in the
+// figure: here seven backquotes for a sequence of four.
 func TestMarkdownFenceLength(t *testing.T) {
 	var d document
 	d.addFigure([]string{"a ```` b"})
 	if got := renderMarkdown(d); !strings.HasPrefix(got, "```````text\n") {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want a fence of seven backquotes", got)
 	}
 }
 
-// Escaped text is a single line without control characters or HTML.
+// Text that is escaped for a text report is printable ASCII. Text that is escaped for
+// Markdown has no line breaks, terminal escapes or HTML tags.
 func FuzzEscape(f *testing.F) {
 	for _, seed := range []string{"", "AMQA000001", "\x1b]0;x\a", "*/ DLTLIB QM */", "**//", "a\u202eb", "\xc2", "x -", "|`<&"} {
 		f.Add(seed)

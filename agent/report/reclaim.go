@@ -9,8 +9,9 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// addReclaim adds the section that answers a request to free a given amount of space. It
-// lists steps that retain less and less of the log, ordered by their impact on recovery.
+// addReclaim adds the section that answers a request to free a given amount of space
+// (mqhk plan --need). The section lists steps, each of which deletes more of the log at a
+// higher cost to recovery; see [record.Reclaim].
 func addReclaim(d *document, target record.Target) {
 	reclaim := target.Reclaim
 	if reclaim == nil {
@@ -86,6 +87,7 @@ func reclaimStepDetails(reclaim record.Reclaim) [][]cell {
 	return items
 }
 
+// retainedTable lists the segments that no step frees, with the reasons.
 func retainedTable(reclaim record.Reclaim, target record.Target) table {
 	t := table{header: []string{"retained", "count", "size", "reason"}, rightAligned: []int{1, 2}}
 	for _, retained := range reclaim.Retained {
@@ -98,8 +100,8 @@ func retainedTable(reclaim record.Reclaim, target record.Target) table {
 	return t
 }
 
-// trimLibrary removes the library from a segment name if all of the target's segments are
-// in the same library.
+// trimLibrary removes the IBM i library from a name of the form LIBRARY/NAME if all of
+// the target's segments are in that library.
 func trimLibrary(name string, target record.Target) string {
 	if library := commonLibrary(target); library != "" {
 		return strings.TrimPrefix(name, library+"/")

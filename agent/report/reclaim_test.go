@@ -7,10 +7,12 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
+// The section on freeing space (mqhk plan --need) starts with a sentence that says which
+// step, if any, frees enough. The keys of the table are the expected sentences.
 func TestReclaimSummary(t *testing.T) {
-	// enough is how many of the step's segments must be deleted to free the requested
-	// space, or 0 if the step does not free enough. cost is its impact on recovery, as
-	// stored in the record.
+	// step returns a step that covers the given number of segments. enough is how many of
+	// them must be deleted to free the requested space, or 0 if the step does not free
+	// enough. cost is what the step gives up; "rebuild" is shown as "media recovery".
 	step := func(cost string, segments, enough int) record.ReclaimStep {
 		return record.ReclaimStep{Cost: cost, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: enough, Bytes: 1 << 20, TotalBytes: 2 << 20}
 	}
@@ -34,6 +36,6 @@ func TestReclaimSummary(t *testing.T) {
 	var d document
 	addReclaim(&d, record.Target{Name: "QM1"})
 	if len(d.blocks) > 0 {
-		t.Errorf("no space was requested, but the section has %+v", d.blocks)
+		t.Errorf("no space was requested, but the section was added: %+v", d.blocks)
 	}
 }

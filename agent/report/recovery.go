@@ -13,8 +13,13 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
+// This file builds the two report sections on recovery. "Recovery points" lists the
+// oldest log position that each kind of recovery reads. "Recovery outlook" says whether
+// each kind of recovery would still work after the plan.
+
 // addRecoveryPoints lists the recovery points and their sources. The queue manager column
-// appears only if a point belongs to another queue manager.
+// appears only if a point belongs to a queue manager other than the target, such as a
+// member of a group.
 func addRecoveryPoints(d *document, target record.Target) {
 	d.addHeading(2, "Recovery points")
 	points := summary.RecoveryPoints(target)
@@ -64,7 +69,8 @@ func addOutlook(d *document, target record.Target) {
 	d.addParagraph(styled(toneDim, recoveryKindsNote))
 }
 
-// manualCheckHint explains how to find the recovery points without mqhk.
+// manualCheckHint returns a sentence that tells an operator how to find the recovery
+// points without mqhk, or "" if the platform has no such hint.
 func manualCheckHint(target record.Target) string {
 	check := drivers.Info(target.Platform).ManualCheck
 	if check == "" {
@@ -111,7 +117,7 @@ func (o outlook) status() cell {
 		return styled(toneDim, "none")
 	case expected == recovery.ReadinessUnknown:
 		return styled(toneWarning, "undetermined")
-	case expected > guaranteed:
+	case expected > guaranteed: // a greater value is a worse readiness
 		return styled(toneError, "NOT MET")
 	default:
 		return styled(toneGood, "met")
@@ -136,8 +142,8 @@ func readinessCell(readiness string) cell {
 
 // describe states how many segments the recovery reads and where they are: "media
 // recovery reads 12 receivers: 4 on the system, 8 in the store, first restore AMQA000044
-// .. AMQA000051". If segments are missing, the count is a lower bound, since there may be
-// unknown ones in between.
+// .. AMQA000051". noun is the platform's term for a segment. If segments are missing, the
+// count is a lower bound, because mqhk cannot know how many are missing.
 func (o outlook) describe(noun string) string {
 	expected := o.expected
 	if recovery.ParseReadiness(expected.Ready) == recovery.ReadinessUnknown {

@@ -38,7 +38,8 @@ func ParseFormat(name string) (Format, error) {
 	}
 }
 
-// Widths of text output, in columns. 5250 and 3270 screens have 80.
+// Widths of text output, in columns. The minimum is the width of an IBM i (5250) or z/OS
+// (3270) terminal.
 const (
 	DefaultWidth = 100
 	MinimumWidth = 80

@@ -11,6 +11,10 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
+// The records in these tests come from package fixture; fixture.Figure1 is a dry run
+// that plans to delete two of six receivers. See golden_test.go for render and
+// goldenRecords.
+
 func TestParseFormat(t *testing.T) {
 	for _, name := range []string{"text", "JSON", "markdown", "Script"} {
 		if _, err := ParseFormat(name); err != nil {
@@ -30,14 +34,15 @@ func (closedWriter) Write([]byte) (int, error) { return 0, errClosed }
 
 func TestWriteErrors(t *testing.T) {
 	if err := Write(closedWriter{}, fixture.Figure1(), Options{}); !errors.Is(err, errClosed) {
-		t.Errorf("writing to a closed writer returned %v", err)
+		t.Errorf("writing to a closed writer returned %v, want errClosed", err)
 	}
 	if err := Write(&strings.Builder{}, fixture.Figure1(), Options{Format: "html"}); err == nil {
-		t.Error("an unknown format was written")
+		t.Error("Write accepted an unknown format")
 	}
 }
 
-// Both the first and the last line state whether anything was changed.
+// The banner, which states whether anything was changed, is both the first and the last
+// line of a report.
 func TestBannerFirstAndLast(t *testing.T) {
 	for name, build := range goldenRecords {
 		want := "DRY RUN: nothing was changed"
@@ -52,12 +57,14 @@ func TestBannerFirstAndLast(t *testing.T) {
 				last = strings.Join(lines[len(lines)-2:], " ")
 			}
 			if !strings.Contains(first, want) || !strings.Contains(last, want) {
-				t.Errorf("%s as %s: first %q, last %q", name, f, first, last)
+				t.Errorf("%s as %s: first line %q, last line %q; want both to contain %q", name, f, first, last, want)
 			}
 		}
 	}
 }
 
+// The banner is based on the outcomes of the actions, even if they contradict the
+// record's DryRun flag.
 func TestBannerUsesActionOutcomes(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Actions[0].Outcome = "done"
@@ -70,9 +77,9 @@ func TestBannerUsesActionOutcomes(t *testing.T) {
 	}
 }
 
-// The banner, the first line of a report, counts only completed actions as changes, and
-// those with an unknown outcome as possible changes. Each case gives the kind of the
-// first action and the outcomes of both.
+// The banner counts only completed actions as changes, and actions with an unknown
+// outcome as possible changes. The record has two actions. Each case gives the kind of
+// the first action, the outcomes of the first and the second, and the expected banner.
 func TestBannerAfterFailures(t *testing.T) {
 	for _, test := range []struct{ kind, first, second, want string }{
 		{"delete", "failed", "failed", "APPLY: no known changes: all attempted changes failed. Of 2 actions: 0 done, 2 failed."},
@@ -88,41 +95,42 @@ func TestBannerAfterFailures(t *testing.T) {
 		actions := r.Targets[0].Actions
 		actions[0].Kind, actions[0].Outcome, actions[1].Outcome = test.kind, test.first, test.second
 		if b := banner(r); b.text != test.want {
-			t.Errorf("%s, %s: %q", test.first, test.second, b.text)
+			t.Errorf("outcomes %s and %s: banner %q, want %q", test.first, test.second, b.text, test.want)
 		}
 	}
 }
 
+// A custom action is one that the plugin performs itself, so mqhk cannot check it. If a
+// plan has one, a warning follows the banner.
 func TestCustomActionWarning(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Actions[0].Kind = "custom"
 	lines := strings.Split(render(t, r, Options{Width: 200}), "\n")
 	if !strings.Contains(lines[1], "the deletion guard does not check") {
-		t.Errorf("second line is %q", lines[1])
+		t.Errorf("second line is %q, want the warning about custom actions", lines[1])
 	}
 }
 
-// A custom action is one that the plugin performs itself, so mqhk cannot check it. The
-// warning appears as soon as the task allows such actions, because the plugin may plan
-// one later in the run.
+// The warning appears as soon as the task allows custom actions, because the plugin may
+// plan one later in the run.
 func TestCustomActionAllowedWarning(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Allow = []string{"command:BACKUP CFSTRUCT", "delete", "custom"}
 	text := render(t, r, Options{Width: 200})
 	if lines := strings.Split(text, "\n"); !strings.Contains(lines[1], "allows plugin journal to run custom actions: the deletion guard does not check") {
-		t.Errorf("second line is %q", lines[1])
+		t.Errorf("second line is %q, want the warning about custom actions", lines[1])
 	}
 	if want := "allows its plugin to plan only: command:BACKUP CFSTRUCT, delete, custom."; !strings.Contains(text, want) {
 		t.Errorf("the report lacks %q", want)
 	}
 	r.Targets[0].Allow = []string{"delete"}
 	if text := render(t, r, Options{Width: 200}); strings.Contains(text, "the deletion guard does not check") {
-		t.Error("warning about custom actions that the task does not allow")
+		t.Error("the report warns about custom actions although the task does not allow them")
 	}
 }
 
 // Plans of different policies for one target are alternatives, so their totals must not
-// be added up. Totals of different targets are.
+// be added up. The totals of different targets are added up: here 1000 and 6 receivers.
 func TestNoTotalsForAlternatives(t *testing.T) {
 	if !strings.Contains(render(t, fixture.NewRecord(append(fixture.ThreePolicies().Targets, fixture.Figure1().Targets...)...), Options{}), "No totals:") {
 		t.Error("alternative plans were summed")
@@ -146,10 +154,11 @@ func TestTextFitsWidth(t *testing.T) {
 	}
 }
 
+// Colour adds ANSI escape codes to the text report and changes nothing else.
 func TestColour(t *testing.T) {
 	coloured := render(t, fixture.Lost(), Options{Colour: true})
 	if !strings.Contains(coloured, "\x1b[1;31mCRITICAL") {
-		t.Error("critical is not shown in colour")
+		t.Error("CRITICAL is not shown in bold red")
 	}
 	for _, code := range []string{"\x1b[32m", "\x1b[33m", "\x1b[1;31m", "\x1b[2m", "\x1b[0m"} {
 		coloured = strings.ReplaceAll(coloured, code, "")

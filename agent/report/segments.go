@@ -12,7 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// addSegments lists the segments, one row per range or, if verbose, per segment.
+// addSegments adds the table of the target's segments. It has one row per [segmentRange]
+// or, in verbose mode, one row per segment.
 func addSegments(d *document, target record.Target, options Options) {
 	if len(target.Segments) == 0 {
 		return
@@ -23,7 +24,7 @@ func addSegments(d *document, target record.Target, options Options) {
 		title += " in library " + library
 	}
 	d.addHeading(2, title+", oldest first")
-	showManager := hasSeveralManagers(target)
+	showManager := hasSeveralQueueManagers(target)
 	qualify := func(manager, segmentLibrary, text string) string {
 		if library == "" && segmentLibrary != "" {
 			text = segmentLibrary + "/" + text
@@ -47,8 +48,8 @@ func addSegments(d *document, target record.Target, options Options) {
 	d.addTable(t)
 }
 
-// formatRangeCount formats the number of segments in a range. For lost segments it is a
-// lower bound: there may be unknown ones in between.
+// formatRangeCount formats the number of segments in a range. For lost segments the
+// number is a lower bound, because mqhk may not know all of them.
 func formatRangeCount(r segmentRange) string {
 	if r.Verdict == recovery.Lost.String() && r.Count > 1 {
 		return "at least " + strconv.Itoa(r.Count)
@@ -56,6 +57,8 @@ func formatRangeCount(r segmentRange) string {
 	return strconv.Itoa(r.Count)
 }
 
+// verboseSegmentTable returns a table with one row per segment. qualify adds the queue
+// manager and the library to a segment's name where they are needed.
 func verboseSegmentTable(target record.Target, qualify func(manager, library, text string) string) table {
 	t := table{header: []string{segmentNoun(target.Platform), "opened", "size", "state", "verdict", "reason"}, rightAligned: []int{2}}
 	for _, s := range target.Segments {
@@ -67,7 +70,7 @@ func verboseSegmentTable(target record.Target, qualify func(manager, library, te
 	return t
 }
 
-func hasSeveralManagers(target record.Target) bool {
+func hasSeveralQueueManagers(target record.Target) bool {
 	for _, segment := range target.Segments {
 		if segment.QueueManager != target.Segments[0].QueueManager {
 			return true
@@ -84,7 +87,8 @@ func formatReason(reason, explanation string) string {
 	return reason + ": " + explanation
 }
 
-// commonLibrary returns the library shared by all of the target's segments, or "".
+// commonLibrary returns the IBM i library that contains all of the target's segments, or
+// "" if there is no such library.
 func commonLibrary(target record.Target) string {
 	library := ""
 	for i, segment := range target.Segments {
@@ -112,8 +116,8 @@ func verdictTone(verdict string) tone {
 	}
 }
 
-// segmentRange is a run of consecutive segments with the same queue manager, library,
-// verdict and reason.
+// segmentRange is a sequence of consecutive segments with the same queue manager,
+// library, verdict and reason.
 type segmentRange struct {
 	QueueManager string
 	Library      string
@@ -159,6 +163,7 @@ func makeRange(segments []record.Segment, from, to int) segmentRange {
 	return r
 }
 
+// summarizeStates returns the value of segmentRange.States for the given segments.
 func summarizeStates(segments []record.Segment) string {
 	var states []string
 	counts := map[string]int{}

@@ -8,13 +8,16 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
+// For any list of segments, the ranges that the report shows must cover every segment
+// once and in order. The segments of a range share their verdict, reason and queue
+// manager, and no two neighbouring ranges could be merged.
 func TestRangesCoverEachSegmentOnce(t *testing.T) {
-	values := rapid.SampledFrom([]string{"keep", "delete", "hold"})
+	words := rapid.SampledFrom([]string{"keep", "delete", "hold"})
 	segment := rapid.Custom(func(t *rapid.T) record.Segment {
 		return record.Segment{
 			Name:         rapid.StringMatching(`AMQA[0-9]{6}`).Draw(t, "name"),
 			QueueManager: rapid.SampledFrom([]string{"QMA1", "QMA2"}).Draw(t, "queue manager"),
-			Verdict:      values.Draw(t, "verdict"), Reason: values.Draw(t, "reason"), State: values.Draw(t, "state"),
+			Verdict:      words.Draw(t, "verdict"), Reason: words.Draw(t, "reason"), State: words.Draw(t, "state"),
 			Bytes: int64(rapid.IntRange(0, 1<<30).Draw(t, "bytes")),
 		}
 	})
@@ -43,9 +46,10 @@ func TestRangesCoverEachSegmentOnce(t *testing.T) {
 	})
 }
 
+// A range counts its segments by state, in the order in which the states first appear.
 func TestRangeStates(t *testing.T) {
 	ranges := segmentRanges([]record.Segment{{Name: "A", State: "saved"}, {Name: "B", State: "online"}, {Name: "C", State: "saved"}})
 	if len(ranges) != 1 || ranges[0].States != "2 saved, 1 online" || ranges[0].Name() != "A .. C" {
-		t.Errorf("got %+v", ranges)
+		t.Errorf("got %+v, want one range A .. C with 2 saved, 1 online", ranges)
 	}
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// addTarget adds the section for one task of one policy on one target. The sections about
-// recovery, segments and totals are omitted if the task does not manage a log, such as
-// one that only inspects queues.
+// addTarget adds the section for one task of one policy on one target. The parts about
+// recovery, segments and totals are omitted if the task does not manage a log, for
+// example if it only inspects queues.
 func addTarget(d *document, target record.Target, options Options) {
 	d.addHeading(1, fmt.Sprintf("%s (%s): policy %s", target.Name, target.Platform, target.Policy))
 	d.addTable(table{rows: [][]cell{
@@ -83,8 +83,9 @@ func noneManagesLog(plans []record.Target) bool {
 		!slices.ContainsFunc(plans, func(p record.Target) bool { return p.Error == "" && !summary.HasNoLog(p) })
 }
 
-// addFindings lists the findings, most severe first, with their remedies from the
-// catalogue.
+// addFindings lists the findings, most severe first. A finding whose code is in mqhk's
+// catalogue (package finding) is shown with its remedy. For other codes, the report
+// refers to the plugin's documentation.
 func addFindings(d *document, target record.Target) {
 	if len(target.Findings) == 0 {
 		return

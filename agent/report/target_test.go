@@ -10,6 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// These tests check the report section for one target (target.go). See golden_test.go
+// for render, and package fixture for the records.
+
+// longDir is the log directory of a queue manager with a very long name.
 const longDir = "/var/mqm/log/A!QUEUE!MANAGER!WITH!A!NAME!OF!FORTY!EIGHT!CHARS/active"
 
 // extentPlan returns a plan for ten 4 KiB extents: two to delete, four to archive and
@@ -56,7 +60,8 @@ func extentPlan(outcome string) record.Target {
 	return t
 }
 
-// The directory is printed once above the actions table, so that the table fits.
+// If all files are in one directory, the directory is printed once above the actions
+// table, so that the table fits the line width.
 func TestCommonDirPrintedOnce(t *testing.T) {
 	for _, verbose := range []bool{false, true} {
 		text := render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: verbose})
@@ -76,8 +81,8 @@ func TestCommonDirPrintedOnce(t *testing.T) {
 	}
 }
 
-// mqhk copies and deletes files directly, so the report of an apply must not show an rm
-// command.
+// mqhk copies and deletes files directly. A plan shows rm as the manual equivalent, but
+// the report of an apply must not show it, because that command was never run.
 func TestUnsentCommandsHidden(t *testing.T) {
 	planned := strings.Join(strings.Fields(render(t, fixture.NewRecord(extentPlan("planned")), Options{Verbose: true, Width: 200})), " ")
 	for _, want := range []string{"rm -- 'S0000100.LOG'", "no command: mqhk copies the file to the store and verifies the copy"} {
@@ -105,7 +110,7 @@ func TestReplanNote(t *testing.T) {
 		r := fixture.NewRecord(target)
 		r.DryRun = false
 		if got := strings.Contains(strings.Join(strings.Fields(render(t, r, Options{})), " "), "These totals cover only the last plan of this run."); got != want {
-			t.Errorf("%d deleted: note shown is %v", deleted, got)
+			t.Errorf("%d segments deleted: note shown = %v, want %v", deleted, got, want)
 		}
 	}
 }
@@ -139,6 +144,8 @@ func TestNoStore(t *testing.T) {
 				t.Errorf("unexpected %q in the report with a store", want)
 			}
 		}
+		// In a comparison of two policies, the first has 4 segments waiting for a store
+		// and the second has none.
 		other := extentPlan("planned")
 		change(&other)
 		other.Policy = "other"
@@ -169,7 +176,7 @@ func TestPlanWithoutLog(t *testing.T) {
 	failed := queuePlan("third")
 	failed.NoLog, failed.Error, failed.Failure, failed.Findings = false, "plugin dlq: it is not locked", "plugin", nil
 	for name, targets := range map[string][]record.Target{
-		"one": {queuePlan("first")}, "side by side": {queuePlan("first"), queuePlan("second")}, "one failed": {queuePlan("first"), failed},
+		"one plan": {queuePlan("first")}, "two plans": {queuePlan("first"), queuePlan("second")}, "one of two plans failed": {queuePlan("first"), failed},
 	} {
 		text := render(t, fixture.NewRecord(targets...), Options{Format: Text})
 		for _, unwanted := range []string{"Recovery points", "unknown", "undetermined", "extent", "eligible for deletion", "media recovery", "Remedy", "Totals for all targets"} {
@@ -178,11 +185,13 @@ func TestPlanWithoutLog(t *testing.T) {
 			}
 		}
 		const unknownCodesNote = "documentation of plugin dlq: queue-filling,"
+		// The text "950 of 1000" occurs once in each plan that has findings.
 		if folded := strings.Join(strings.Fields(text), " "); strings.Count(folded, unknownCodesNote) != strings.Count(folded, "950 of 1000") {
 			t.Errorf("%s: want %q once per plan in:\n%s", name, unknownCodesNote, text)
 		}
 	}
-	// A log plan next to it still has all sections.
+	// A plan that manages a log keeps all its sections, even in the same report as a plan
+	// that does not.
 	logPlan := queuePlan("fourth")
 	logPlan.NoLog = false
 	text := render(t, fixture.NewRecord(logPlan, queuePlan("first")), Options{Format: Text})
@@ -191,19 +200,21 @@ func TestPlanWithoutLog(t *testing.T) {
 	}
 }
 
-// A chart without data does not leave an empty heading.
+// A chart without data is omitted together with its heading.
 func TestEmptyChartsOmitted(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Charts = []record.Chart{{Kind: "series", Title: "No values"}, {Kind: "window", Title: "No rows"}, {Kind: "chart", Title: "Nobody knows"}}
 	if text := render(t, r, Options{}); strings.Contains(text, "No values") || strings.Contains(text, "No rows") || strings.Contains(text, "Nobody knows") {
-		t.Error(text)
+		t.Errorf("the title of an empty chart appears in:\n%s", text)
 	}
 }
 
+// A chart that cannot be drawn, here a series that has timeline points but no values, is
+// shown as a table of its points.
 func TestUndrawableChartListed(t *testing.T) {
 	r := fixture.Figure1()
 	r.Targets[0].Charts[0].Kind = "series"
 	if text := render(t, r, Options{}); !strings.Contains(text, "Receiver chain of ORDERS (series)") || !strings.Contains(text, "media 13:09:07") {
-		t.Error(text)
+		t.Errorf("the table of the chart's points is missing in:\n%s", text)
 	}
 }

@@ -35,10 +35,11 @@ func renderText(d document, options Options) string {
 	return p.out.String()
 }
 
-// needsBlankLine reports whether a blank line separates two blocks. It does between
-// tables, and between an unindented table and a paragraph.
-func (p *textPrinter) needsBlankLine(before, block any) bool {
-	_, afterTable := before.(table)
+// needsBlankLine reports whether a blank line must separate block from the previous
+// block. One is needed between two tables, and between an unindented table and a
+// paragraph.
+func (p *textPrinter) needsBlankLine(previous, block any) bool {
+	_, afterTable := previous.(table)
 	switch block.(type) {
 	case table:
 		return afterTable
@@ -49,6 +50,7 @@ func (p *textPrinter) needsBlankLine(before, block any) bool {
 	}
 }
 
+// textPrinter writes the blocks of a [document] as wrapped, indented text.
 type textPrinter struct {
 	out    strings.Builder
 	width  int
@@ -102,7 +104,7 @@ func (p *textPrinter) printList(l list) {
 
 // colorize adds colour to text that is already escaped and wrapped.
 func (p *textPrinter) colorize(text string, t tone) string {
-	// ANSI codes for green, yellow, bold red and dim
+	// These are the ANSI codes for green, yellow, bold red and dim.
 	codes := map[tone]string{toneGood: "32", toneWarning: "33", toneError: "1;31", toneDim: "2"}
 	if !p.colour || codes[t] == "" || text == "" {
 		return text
@@ -110,8 +112,8 @@ func (p *textPrinter) colorize(text string, t tone) string {
 	return "\x1b[" + codes[t] + "m" + text + "\x1b[0m"
 }
 
-// printProperties writes a property list. Entries that fit in half a line are arranged in
-// two columns, read downwards; longer ones follow.
+// printProperties writes a property list. Properties that fit in half a line are arranged
+// in two columns, which are read downwards. Longer properties follow below them.
 func (p *textPrinter) printProperties(props propertyList) {
 	p.printParagraph(plain(props.title))
 	outer := p.prefix
@@ -154,7 +156,7 @@ func formatProperty(name, value string, column, width int) []string {
 	return lines
 }
 
-// appendAt pads before to column and appends text.
-func appendAt(before string, column int, text string) string {
-	return before + strings.Repeat(" ", column-len(before)) + text
+// appendAt pads line with spaces up to column and appends text.
+func appendAt(line string, column int, text string) string {
+	return line + strings.Repeat(" ", column-len(line)) + text
 }

@@ -7,6 +7,12 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
+// This file lays out tables for the text report. Columns are normally "inline": printed
+// side by side, with their text wrapped. A flexible column takes the width that the
+// fixed columns leave. If a table is too wide even then, its widest columns are taken
+// out, and their "overflow" cells are printed on separate lines above or below the rest
+// of the row.
+
 // Table dimensions. Cells are ASCII when they are measured, so one byte is one column.
 const (
 	gutter           = 2 // space between columns
@@ -14,9 +20,8 @@ const (
 	maxFixedWidth    = 46 // fits a quoted z/OS data set name
 )
 
-// printTable writes a table. It has no borders other than a rule under the header, so
-// columns can be extracted with command-line tools. Columns that do not fit are written
-// on separate lines; see [textPrinter.inlineColumns].
+// printTable writes a table. The table has no borders other than a line under the header,
+// so columns can be extracted with command-line tools.
 func (p *textPrinter) printTable(t table) {
 	escaped := make([][]cell, 0, len(t.rows)+1)
 	if len(t.header) > 0 {
@@ -30,7 +35,7 @@ func (p *textPrinter) printTable(t table) {
 		escaped = append(escaped, escapedRow)
 	}
 	columns := p.inlineColumns(t, escaped)
-	layout, rows := t.selectColumns(columns), selectColumns(escaped, columns)
+	layout, rows := t.layoutFor(columns), selectColumns(escaped, columns)
 	outer := p.prefix
 	if len(columns) < len(escaped[0]) {
 		p.prefix += indent
@@ -39,12 +44,10 @@ func (p *textPrinter) printTable(t table) {
 	inner := p.prefix
 	for i, cells := range wrapped {
 		p.prefix = outer
-		// cells above the row
-		p.printOverflowCells(escaped[i], columns, false)
+		p.printOverflowCells(escaped[i], columns, aboveRow)
 		p.prefix = inner
 		p.printTableRow(cells, rows[i], widths, layout.rightAligned)
-		// cells below the row
-		p.printOverflowCells(escaped[i], columns, true)
+		p.printOverflowCells(escaped[i], columns, belowRow)
 		if i == 0 && len(t.header) > 0 {
 			p.printLines([]string{strings.Repeat("-", totalWidth(widths))})
 		}
@@ -62,8 +65,8 @@ func totalWidth(widths []int) int {
 }
 
 // columnLimits returns the maximum width of each column. A fixed column gets the width of
-// its widest cell and the flexible columns share the rest. If the rest is too narrow for
-// their words, fixed columns are wrapped too.
+// its widest cell, and the flexible columns share the remaining width. If that is too
+// narrow for their words, the fixed columns are narrowed and wrapped too.
 func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 	limits, longestWords := measure(rows)
 	flexible := t.flexible
@@ -104,8 +107,8 @@ func measure(rows [][]cell) (widestCells, longestWords []int) {
 	return widestCells, longestWords
 }
 
-// shrinkWidest narrows by one the widest column that is wider than its longest word. It
-// reports whether there was such a column.
+// shrinkWidest finds the widest column that is wider than its longest word, and reduces
+// its limit by one. It reports whether there was such a column.
 func shrinkWidest(limits, longestWords []int) bool {
 	widest := -1
 	for i, limit := range limits {
@@ -119,8 +122,8 @@ func shrinkWidest(limits, longestWords []int) bool {
 	return widest >= 0
 }
 
-// wrapCells wraps every cell to its column's limit and returns the resulting column
-// widths.
+// wrapCells wraps every cell to its column's limit. It returns the text, indexed by row,
+// column and line, and the resulting column widths.
 func wrapCells(rows [][]cell, limits []int) (wrapped [][][]string, widths []int) {
 	widths = make([]int, len(limits))
 	for _, cells := range rows {
@@ -137,7 +140,8 @@ func wrapCells(rows [][]cell, limits []int) (wrapped [][][]string, widths []int)
 }
 
 // printTableRow writes one row, which is as high as its tallest cell. cells holds the
-// wrapped lines of each cell, and styles their tones.
+// wrapped lines of each cell. styles holds the unwrapped cells, of which only the tones
+// are used.
 func (p *textPrinter) printTableRow(cells [][]string, styles []cell, widths, rightAligned []int) {
 	height := 0
 	for _, lines := range cells {
@@ -163,15 +167,14 @@ func (p *textPrinter) printTableRow(cells [][]string, styles []cell, widths, rig
 
 // inlineColumns returns the indexes of the columns that are printed side by side. If the
 // table does not fit without splitting words, as when a row has two z/OS data set names,
-// the widest columns are removed until it does. Their cells are printed on separate
-// lines.
+// the widest columns are left out until it fits.
 func (p *textPrinter) inlineColumns(t table, rows [][]cell) []int {
 	columns := make([]int, len(rows[0]))
 	for i := range columns {
 		columns[i] = i
 	}
 	_, longestWords := measure(rows)
-	for len(columns) > 1 && !p.fits(t.selectColumns(columns), selectColumns(rows, columns), len(columns) < len(longestWords)) {
+	for len(columns) > 1 && !p.fits(t.layoutFor(columns), selectColumns(rows, columns), len(columns) < len(longestWords)) {
 		widest := 0
 		for i, column := range columns {
 			if longestWords[column] > longestWords[columns[widest]] {
@@ -194,9 +197,9 @@ func (p *textPrinter) fits(t table, rows [][]cell, indented bool) bool {
 	return totalWidth(widths) <= inner.width-len(inner.prefix)
 }
 
-// selectColumns returns the layout, without rows, of a table reduced to the given
-// columns.
-func (t table) selectColumns(columns []int) table {
+// layoutFor returns the layout (alignment and flexible columns, but no rows) of t reduced
+// to the given columns.
+func (t table) layoutFor(columns []int) table {
 	remap := func(all []int) (remapped []int) {
 		for i, column := range columns {
 			if slices.Contains(all, column) {
@@ -219,11 +222,19 @@ func selectColumns(rows [][]cell, columns []int) [][]cell {
 	return reduced
 }
 
-// printOverflowCells writes the cells of a row that are not in the inline columns. With
-// below set it writes those after the last inline column, otherwise the rest.
-func (p *textPrinter) printOverflowCells(cells []cell, columns []int, below bool) {
+// placement says where an overflow cell is printed, relative to its row.
+type placement bool
+
+const (
+	aboveRow placement = false
+	belowRow placement = true // for columns to the right of the last inline column
+)
+
+// printOverflowCells writes those overflow cells of a row that have the given placement.
+// inline holds the indexes of the inline columns.
+func (p *textPrinter) printOverflowCells(cells []cell, inline []int, where placement) {
 	for i, c := range cells {
-		if slices.Contains(columns, i) || i > slices.Max(columns) != below || c.text == "" {
+		if slices.Contains(inline, i) || placement(i > slices.Max(inline)) != where || c.text == "" {
 			continue
 		}
 		for _, l := range strings.Split(plaintext.Wrap(c.text, p.width-len(p.prefix)), "\n") {

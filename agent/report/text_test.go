@@ -19,7 +19,7 @@ const longDataSetName = "MQPRODXX.QMA1PROD.ARCLOG1.D2026148.A00000001"
 // A data set name that does not fit in a table is printed unbroken on its own line.
 func TestLongDataSetNames(t *testing.T) {
 	if len(longDataSetName) != 44 {
-		t.Fatalf("%d characters", len(longDataSetName))
+		t.Fatalf("longDataSetName has %d characters, want 44", len(longDataSetName))
 	}
 	target := fixture.GroupTarget("archives", "archive")
 	for i := range 3 {
@@ -48,7 +48,9 @@ func TestLongDataSetNames(t *testing.T) {
 	}
 }
 
-// A table contains every word of its cells and fits the width if each word does.
+// A printed table contains every word of its cells, and fits the line width if each
+// single word does. The cells are upper case and the headers lower case, so that the test
+// can tell them apart.
 func TestTableFits(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		columns := rapid.IntRange(1, 6).Draw(t, "columns")
@@ -96,6 +98,8 @@ func TestTableFits(t *testing.T) {
 	})
 }
 
+// Short properties are printed in two columns. A long value is wrapped, and a word that
+// does not fit beside its name is printed below the name.
 func TestPropertyList(t *testing.T) {
 	p := &textPrinter{width: 50}
 	p.printProperties(propertyList{title: "data-set APPSTR1 of QMA1", properties: []property{
@@ -114,6 +118,6 @@ func TestPropertyList(t *testing.T) {
     MQPROD01.QMA1.APPSTR1.SHAREDQ.MESSAGE.SMDS01
 `
 	if diff := cmp.Diff(want, p.out.String()); diff != "" {
-		t.Error(diff)
+		t.Errorf("property list (-want +got):\n%s", diff)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// totalsTable summarizes a plan. noStore is set if no store is available for archiving.
+// totalsTable returns the segment counts and sizes of a plan. noun is the platform's term
+// for a segment. noStore is set if no store is available for archiving.
 func totalsTable(t record.Totals, noun string, noStore bool) table {
 	toArchive := strconv.Itoa(t.Archive)
 	if noStore && t.Archive > 0 {
@@ -51,8 +52,9 @@ func addReplanNote(d *document, targets []record.Target) {
 	}
 }
 
-// addGrandTotals adds the totals over all targets, unless there are alternative plans,
-// which would count the same space more than once.
+// addGrandTotals adds the totals over all targets. If several policies were planned for
+// one target, it adds a note instead, because the totals would count the same space more
+// than once.
 func addGrandTotals(d *document, rec record.Record, groups []summary.Group) {
 	if len(groups) < 2 || noneManagesLog(rec.Targets) {
 		return

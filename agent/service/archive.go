@@ -15,7 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// CopyFilter selects copies in the stores.
+// CopyFilter selects archived copies of segments in the stores.
 type CopyFilter struct {
 	Source
 	Targets []string // patterns; default all queue managers that the stores know
@@ -40,12 +40,12 @@ type Copy struct {
 	QueueManager string `json:"queue_manager"`
 	Library      string `json:"library,omitempty"`
 	Segment      string `json:"segment"`
-	Opened       string `json:"opened,omitempty"` // on the target's clock
-	Closed       string `json:"closed,omitempty"`
-	Incarnation  string `json:"incarnation,omitempty"` // identifies the log
+	Opened       string `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
+	Closed       string `json:"closed,omitempty"`      // detach time of a journal receiver
+	Incarnation  string `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
 	Made         string `json:"made"`                  // on the clock of the machine that made the copy
-	First        string `json:"first,omitempty"`
-	Last         string `json:"last,omitempty"`
+	First        string `json:"first,omitempty"`       // first log entry in the segment
+	Last         string `json:"last,omitempty"`        // last log entry in the segment
 	Bytes        int64  `json:"bytes"`
 	SHA256       string `json:"sha256"`
 	Verified     bool   `json:"verified"`
@@ -58,21 +58,22 @@ func (s *Service) ListCopies(ctx context.Context, filter CopyFilter) (CopyList, 
 	if err != nil {
 		return CopyList{}, err
 	}
-	list := contents.newList()
+	list := contents.newCopyList()
 	for _, e := range contents.entries {
-		list.Copies = append(list.Copies, e.describe(e.Problem))
+		list.Copies = append(list.Copies, e.toCopy(e.Problem))
 	}
 	return list, nil
 }
 
-// VerifyCopies reads each copy in full and compares it with its manifest. Failures
-// appear in [Service.Status] until a later verification succeeds.
+// VerifyCopies reads each copy in full and compares it with its manifest, the description
+// that was stored with it. Failures appear in [Service.Status] until a later verification
+// succeeds.
 func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList, error) {
 	contents, err := s.readStores(ctx, filter, true /* mustExist */)
 	if err != nil {
 		return CopyList{}, err
 	}
-	list := contents.newList()
+	list := contents.newCopyList()
 	list.Damaged = len(list.Problems) > 0
 	for _, e := range contents.entries {
 		s.Log.Debug("verifying", "store", e.catalog.Name(), "segment", e.Copy.Segment.String())
@@ -85,14 +86,15 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (CopyList
 		case err != nil:
 			list.Incomplete = true
 		}
-		list.Copies = append(list.Copies, e.describe(err))
+		list.Copies = append(list.Copies, e.toCopy(err))
 		contents.addProblem(e.catalog.Name(), e.Manifest.QueueManager, err)
 	}
 	s.recordVerification(ctx, filter.Store, contents)
 	return list, nil
 }
 
-// verifyCommand identifies the verification of copies in alarms.
+// verifyCommand is the command name under which [Service.VerifyCopies] records failures
+// in the ledger.
 const verifyCommand = "archive verify"
 
 // recordVerification updates the alarms, which are the failures that the ledger keeps for
@@ -117,8 +119,9 @@ type storeEntry struct {
 	catalog store.Catalog
 }
 
-// describe returns the entry as a Copy. problem is nil if the copy is verified.
-func (e storeEntry) describe(problem error) Copy {
+// toCopy converts the entry to a Copy. problem is the result of verifying the copy, nil
+// if it is intact.
+func (e storeEntry) toCopy(problem error) Copy {
 	manifest := e.Manifest
 	c := Copy{
 		Store: e.catalog.Name(), QueueManager: manifest.QueueManager, Library: manifest.Library, Segment: manifest.Segment,
@@ -133,7 +136,7 @@ func (e storeEntry) describe(problem error) Copy {
 
 // storeContents is the content of the selected stores for the selected targets.
 type storeContents struct {
-	targets  []string       // a single empty name selects all
+	targets  []string       // names of the selected targets; a single empty name means all
 	entries  []storeEntry   // oldest first
 	problems []ledger.Alarm // missing stores and unreadable manifests
 }
@@ -146,8 +149,9 @@ func (c *storeContents) addProblem(storeName, target string, err error) {
 	}
 }
 
-// newList returns a list with the problems so far and no copies.
-func (c *storeContents) newList() CopyList {
+// newCopyList returns a CopyList that contains the problems found while the stores were
+// read. The caller adds the copies.
+func (c *storeContents) newCopyList() CopyList {
 	list := CopyList{Copies: []Copy{}, Problems: []string{}}
 	for _, p := range c.problems {
 		list.Problems = append(list.Problems, p.Error)
@@ -155,9 +159,9 @@ func (c *storeContents) newList() CopyList {
 	return list
 }
 
-// readStores lists the selected copies. A store whose directory does not exist may be
-// unused so far, or may have been lost; the ledger shows which. If there is no ledger,
-// such a store is reported as a problem only if mustExist is set.
+// readStores lists the selected copies. If a store's directory does not exist, the ledger
+// shows whether the store was never used or has been lost, which is a problem. If there
+// is no ledger, a missing directory is a problem only if mustExist is set.
 func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
 	contents := storeContents{targets: []string{""}}
 	config, err := s.LoadConfig()
@@ -214,9 +218,10 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 	return contents, ctx.Err()
 }
 
-// sortOldestFirst sorts copies in the order in which their segments were written:
-// receivers by attach time, and the extents of one log by number, which wraps
-// around. Different logs are ordered by their oldest copy.
+// sortOldestFirst sorts copies in the order in which their segments were written.
+// Receivers are sorted by attach time. Extents of the same log are sorted by number,
+// allowing for numbers that wrap around. Different logs are ordered by the time at which
+// their first copy was made.
 func sortOldestFirst(entries []storeEntry) {
 	type logID struct{ queueManager, incarnation string }
 	logOf := func(e storeEntry) logID { return logID{e.Manifest.QueueManager, e.Manifest.Incarnation} }
@@ -226,6 +231,8 @@ func sortOldestFirst(entries []storeEntry) {
 			oldest[logOf(e)] = e
 		}
 	}
+	// extentOffset returns the distance of an extent from the first copied extent of its
+	// log.
 	extentOffset := func(e storeEntry) int {
 		_, base, baseErr := mq.ParseExtent(oldest[logOf(e)].Manifest.Segment)
 		_, number, err := mq.ParseExtent(e.Manifest.Segment)

@@ -36,26 +36,29 @@ func TestSortOldestFirst(t *testing.T) {
 		list []storeEntry
 		want string
 	}{
-		"extent numbers wrap": {[]storeEntry{newEntry("S0000000.LOG", "qmid=1", "", 9), newEntry("S9999998.LOG", "qmid=1", "", 8), newEntry("S9999999.LOG", "qmid=1", "", 3), newEntry("S0000001.LOG", "qmid=1", "", 1)},
+		"extent numbers wrap around": {[]storeEntry{newEntry("S0000000.LOG", "qmid=1", "", 9), newEntry("S9999998.LOG", "qmid=1", "", 8), newEntry("S9999999.LOG", "qmid=1", "", 3), newEntry("S0000001.LOG", "qmid=1", "", 1)},
 			"S9999998.LOG S9999999.LOG S0000000.LOG S0000001.LOG"},
-		"re-created queue manager": {[]storeEntry{newEntry("S0000000.LOG", "qmid=2", "", 20), newEntry("S0000007.LOG", "qmid=1", "", 10), newEntry("S0000006.LOG", "qmid=1", "", 11)},
+		"the log of a re-created queue manager comes last": {[]storeEntry{newEntry("S0000000.LOG", "qmid=2", "", 20), newEntry("S0000007.LOG", "qmid=1", "", 10), newEntry("S0000006.LOG", "qmid=1", "", 11)},
 			"S0000006.LOG S0000007.LOG S0000000.LOG"},
-		"receivers": {[]storeEntry{newEntry("AMQA000001", "", "2026-05-27-14.00.00.000000", 1), newEntry("AMQA000002", "", "2026-05-27-13.00.00.000000", 2)},
+		"receivers are sorted by attach time": {[]storeEntry{newEntry("AMQA000001", "", "2026-05-27-14.00.00.000000", 1), newEntry("AMQA000002", "", "2026-05-27-13.00.00.000000", 2)},
 			"AMQA000002 AMQA000001"},
 	} {
 		sortOldestFirst(test.list)
 		if got := segmentNames(test.list); got != test.want {
-			t.Errorf("%s: %s, want %s", name, got, test.want)
+			t.Errorf("%s: sorted order %s, want %s", name, got, test.want)
 		}
 	}
 }
 
+// Consecutive extents of one log are sorted correctly, whatever their initial order and
+// the times at which they were copied.
 func TestSortShuffledExtents(t *testing.T) {
 	random := testrun.Rand(0)
 	for attempt := range 100 {
 		from, n := random.IntN(10_000_000), 1+random.IntN(30)
 		if attempt%2 == 0 {
-			from = 9_999_999 - random.IntN(n) // extent numbers wrap
+			// Start near the highest extent number, so that the numbers may wrap around.
+			from = 9_999_999 - random.IntN(n)
 		}
 		var list []storeEntry
 		var want []string
@@ -71,7 +74,7 @@ func TestSortShuffledExtents(t *testing.T) {
 	}
 }
 
-func TestDescribeCopy(t *testing.T) {
+func TestStoreEntryToCopy(t *testing.T) {
 	vault, err := dirstore.New(dirstore.Config{Name: "vault", Path: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +86,7 @@ func TestDescribeCopy(t *testing.T) {
 		Store: "vault", QueueManager: "QM1", Segment: "AMQA000001", Opened: opened, Closed: opened,
 		Incarnation: "qmid=1", Made: "1970-01-01T00:01:00Z", Verified: true,
 	}
-	if got := entry.describe(nil); got != want {
+	if got := entry.toCopy(nil); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -42,12 +42,12 @@ type CheckReport struct {
 // TargetCheck holds the checks of one target.
 type TargetCheck struct {
 	Name         string                 `json:"name"`
-	Unresponsive bool                   `json:"silent,omitempty"` // no check got a response; "silent" is the published JSON key
+	Unresponsive bool                   `json:"silent,omitempty"` // no check got a response; "silent" is the key in the published JSON format
 	Checks       []platform.CheckResult `json:"checks"`
 }
 
-// Failed reports whether a target was unresponsive or a required check failed. With
-// strict, optional checks and unknown results count too.
+// Failed reports whether a target was unresponsive or a required check failed. If strict
+// is set, a failed optional check or an unknown result also counts as a failure.
 func (r CheckReport) Failed(strict bool) bool {
 	isFailure := func(c platform.CheckResult) bool {
 		if strict {
@@ -60,8 +60,8 @@ func (r CheckReport) Failed(strict bool) bool {
 	})
 }
 
-// CheckTargets tests the data, authorities and directories that the configured
-// tasks require. It changes nothing.
+// CheckTargets implements "mqhk check". It tests whether the data, authorities and
+// directories that the configured tasks require are available. It changes nothing.
 func (s *Service) CheckTargets(ctx context.Context, request CheckRequest) (CheckReport, error) {
 	result := CheckReport{Schema: checkSchema}
 	if request.User != "" && request.Estate == "" {
@@ -123,9 +123,9 @@ func checkTarget(ctx context.Context, dialer connect.Dialer, target mq.Target, r
 }
 
 // requirements returns the kinds of access that the user's own (not bundled) policies
-// need on a target, and the names of their stores. If no task matches the target, it
-// returns no specific requirements, which means that all access is checked, and the names
-// of all stores.
+// need on a target, and the names of the stores that they use. If no task matches the
+// target, requirements.Uses is empty, which means that every kind of access is checked,
+// and storeNames lists all stores.
 func (s *Service) requirements(config *policies.Configuration, target mq.Target) (requirements platform.Needs, storeNames []string, err error) {
 	for _, policy := range SitePolicies(config) {
 		for _, task := range policy.Tasks {
@@ -136,7 +136,7 @@ func (s *Service) requirements(config *policies.Configuration, target mq.Target)
 			if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
 				requirements.Uses = append(requirements.Uses, platform.ForBackup)
 			}
-			if builtin, ok := s.Builtins[task.Plugin]; ok { // the settings of other plugins are unknown
+			if builtin, ok := s.Builtins[task.Plugin]; ok { // only the schemas of built-in plugins are known here
 				settings, err := policies.DecodeConfig(task.Config, builtin.Plugin.Describe().Schema)
 				if err != nil {
 					return requirements, nil, err
@@ -182,7 +182,8 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 	checked := map[storeUse]bool{}
 	state := run.AgentState{Ledger: s.openOptionalLedger(ctx), Stores: stores}
 	defer s.closeLedger(state.Ledger)
-	for _, block := range config.Stores { // including those that no task uses any more
+	// Report lost stores first, including stores that no task uses any more.
+	for _, block := range config.Stores {
 		for _, t := range targets {
 			if err := state.CheckStore(ctx, block.Name, t.Name); err != nil {
 				checks = append(checks, platform.CheckResult{
@@ -211,7 +212,8 @@ func (s *Service) checkHost(ctx context.Context, config *policies.Configuration,
 }
 
 // checkDirectory checks that a directory is private and writable, or can be created.
-// The ledger and the stores create theirs with mode 0700.
+// Private means that only its owner has access, as with mode 0700, which the ledger and
+// the stores use. uses lists the operations that depend on the directory.
 func checkDirectory(label, path string, uses []platform.Use) platform.CheckResult {
 	check := platform.CheckResult{Description: label + " " + path, Uses: uses, Verdict: platform.No, Queries: []string{"stat " + path}}
 	info, err := os.Stat(path)
@@ -239,8 +241,8 @@ func checkDirectory(label, path string, uses []platform.Use) platform.CheckResul
 	return check
 }
 
-// shellCommand returns a list with one quoted command line, or nil if an argument
-// has unprintable characters.
+// shellCommand returns a value for CheckResult.Grant, the commands that fix a problem:
+// one quoted command line, or nil if an argument has unprintable characters.
 func shellCommand(args ...string) []string {
 	line, ok := shell.Line(args...)
 	if !ok {
@@ -260,8 +262,9 @@ func existingAncestor(path string) string {
 	}
 }
 
-// checkSeparateFileSystem checks that a store is not on the log's file system. ok is
-// false unless both are on this machine and same_filesystem is not set.
+// checkSeparateFileSystem checks that a store is not on the same file system as the log.
+// ok is false if the check does not apply: the store or the log is not on this machine,
+// or the store sets same_filesystem.
 func checkSeparateFileSystem(block policies.Store, backend store.Store, logDir string) (check platform.CheckResult, ok bool) {
 	localStore, ok := backend.(store.Local)
 	if !ok || logDir == "" || block.SameFilesystem {

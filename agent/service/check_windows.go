@@ -4,5 +4,6 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 )
 
-// checkWritable cannot evaluate Windows access control lists without writing.
+// checkWritable always returns Unknown, because Windows access control lists cannot be
+// evaluated here without writing a file.
 func checkWritable(string) platform.Verdict { return platform.Unknown }

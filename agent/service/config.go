@@ -45,7 +45,8 @@ func (s *Service) checksWithScheduleWarnings() policies.Checks {
 	return checks
 }
 
-// FindConfig returns ConfigPath, or else the first default directory that exists.
+// FindConfig returns s.ConfigPath if it is set, or else the first default configuration
+// directory that exists.
 func (s *Service) FindConfig() (path string, found bool) {
 	if s.ConfigPath != "" {
 		return s.ConfigPath, true
@@ -66,9 +67,9 @@ func (s *Service) FindConfig() (path string, found bool) {
 
 // LoadConfig reads the configuration. The default directory may be missing, but
 // one named in ConfigPath must exist.
-func (s *Service) LoadConfig() (*policies.Configuration, error) { return s.load(s.Checks()) }
+func (s *Service) LoadConfig() (*policies.Configuration, error) { return s.loadConfigWith(s.Checks()) }
 
-func (s *Service) load(checks policies.Checks) (*policies.Configuration, error) {
+func (s *Service) loadConfigWith(checks policies.Checks) (*policies.Configuration, error) {
 	var paths []string
 	if path, ok := s.FindConfig(); ok {
 		paths = []string{path}
@@ -87,8 +88,9 @@ func (s *Service) load(checks policies.Checks) (*policies.Configuration, error) 
 	return config, nil
 }
 
-// loadEmergencyConfig is for operations that must work when an unrelated part of
-// the configuration is invalid. It then returns only the valid targets and stores.
+// loadEmergencyConfig loads the configuration for operations that must work even if an
+// unrelated part of it is invalid, such as a restore or a hold. If the configuration is
+// invalid, the result contains only the valid targets and stores.
 func (s *Service) loadEmergencyConfig() *policies.Configuration {
 	config, err := s.LoadConfig()
 	if err == nil {
@@ -102,9 +104,10 @@ func (s *Service) loadEmergencyConfig() *policies.Configuration {
 	return policies.LoadPartial(s.Checks(), path)
 }
 
-// watchConfig returns a function that reports whether the configuration files, or
-// the files among policyArgs, have changed since this call. Call it before reading
-// them, so that a concurrent edit counts as a change.
+// watchConfig returns a function that reports whether the configuration has changed since
+// this call. It covers the configuration files and those --policy arguments in policyArgs
+// that name files. Call watchConfig before reading the files, so that a concurrent edit
+// counts as a change.
 func (s *Service) watchConfig(policyArgs []string) (changed func() bool) {
 	paths := slices.DeleteFunc(slices.Clone(policyArgs), func(arg string) bool { return !policies.IsFile(arg) })
 	if path, ok := s.FindConfig(); ok {
@@ -130,24 +133,24 @@ func SelectPolicies(config *policies.Configuration, names []string) ([]policies.
 	return config.Policies, nil
 }
 
-// SitePolicies returns the policies that are not bundled with mqhk.
+// SitePolicies returns the user's own policies: those that are not bundled with mqhk.
 func SitePolicies(config *policies.Configuration) []policies.Policy {
 	return slices.DeleteFunc(slices.Clone(config.Policies), func(p policies.Policy) bool { return p.Bundled })
 }
 
 // ValidateConfig reads the configuration and has the plugins check their tasks.
 func (s *Service) ValidateConfig(ctx context.Context) (*policies.Configuration, error) {
-	config, err := s.load(s.checksWithScheduleWarnings())
+	config, err := s.loadConfigWith(s.checksWithScheduleWarnings())
 	if err != nil {
 		return nil, err
 	}
 	return config, s.checkTasks(ctx, s.registryFor(config), config)
 }
 
-// ValidateFiles is like ValidateConfig for the given files and directories. Plugins
-// are those of the first directory among paths, or else of the configuration. If
-// the files can be parsed, it returns the configuration even with an error, so
-// that the caller can show its warnings.
+// ValidateFiles is like ValidateConfig, but for the given files and directories.
+// Third-party plugins are looked up in the first directory among paths, or else in the
+// configuration directory. If the files can be parsed, ValidateFiles returns the
+// configuration even together with an error, so that the caller can show its warnings.
 func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.Configuration, error) {
 	dir := s.configDirAmong(paths)
 	checks, err := withLockedPlugins(s.checksWithScheduleWarnings(), dir)
@@ -162,8 +165,9 @@ func (s *Service) ValidateFiles(ctx context.Context, paths []string) (*policies.
 	if dir != "" {
 		available.Command = []string{"mqhk", "--config", dir}
 	}
+	// If paths have no plugin settings of their own, use those in dir.
 	if available.Settings.At.Line == 0 && dir != "" {
-		// Errors in dir are ignored: only paths are being validated.
+		// Errors in dir are ignored, because only paths are being validated.
 		if dirConfig, err := policies.Load(policies.Checks{}, dir); err == nil {
 			available.Settings = dirConfig.Plugins
 		}
@@ -183,8 +187,8 @@ func (s *Service) configDirAmong(paths []string) string {
 	return lockFileDir(path)
 }
 
-// withLockedPlugins adds to checks the third-party plugins that the lock file in dir
-// lists with their hashes.
+// withLockedPlugins adds to checks the names of the third-party plugins that are listed
+// in the plugin lock file in dir. The lock file records the hash of each approved plugin.
 func withLockedPlugins(checks policies.Checks, dir string) (policies.Checks, error) {
 	if dir == "" {
 		return checks, nil

@@ -23,7 +23,8 @@ const (
 	localKind      = "local"
 )
 
-// connectionSchemas returns the schema of a connection block by kind.
+// connectionSchemas returns, for each kind of connection, the schema of its block in the
+// configuration.
 func connectionSchemas() map[string]schema.Schema {
 	return map[string]schema.Schema{
 		transcriptKind: {Doc: "Responses from a recorded transcript.", Fields: []schema.Field{
@@ -51,8 +52,8 @@ type connection struct {
 	hasAgentState bool // the transcript answers queries about stores and history itself
 }
 
-// newConnection sets up a configured connection. policies.Load has already rejected
-// unknown kinds.
+// newConnection sets up the connection that a configuration block describes.
+// policies.Load has already rejected unknown kinds.
 func (s *Service) newConnection(target mq.Target, block *policies.Connection, estates *sim.Estates) (connection, error) {
 	settings, err := policies.DecodeConfig(block.Settings, connectionSchemas()[block.Kind])
 	if err != nil {
@@ -67,7 +68,7 @@ func (s *Service) newConnection(target mq.Target, block *policies.Connection, es
 			DataRoot: settings.String("data"), Timeout: settings.Duration("timeout"),
 		}))
 		return connection{dialer: dialer}, err
-	default:
+	default: // transcriptKind
 		recorded, err := s.openTranscript(resolvePath(block.Settings.Dir(), settings.String("path")))
 		if err != nil {
 			return connection{}, err
@@ -89,10 +90,11 @@ func (s *Service) openTranscript(path string) (*transcript.Transcript, error) {
 	return recorded, err
 }
 
-// replayConnection returns a connection that replays a transcript. Normally the
-// transcript also answers queries about stores and earlier runs. On a platform that mqhk
-// reaches only through transcripts, the local ledger and stores answer them instead,
-// unless the transcript contains such responses.
+// replayConnection returns a connection that replays a transcript, which is a file of
+// recorded queries and responses. Normally the transcript also answers queries about the
+// agent's state (stores and earlier runs). On a platform that mqhk reaches only through
+// transcripts, the local ledger and stores answer those queries instead, unless the
+// transcript contains responses to them.
 func replayConnection(target mq.Target, recorded *transcript.Transcript) connection {
 	usesLocalState := drivers.For(target).Info().TranscriptsOnly && !recorded.HasAgentState()
 	return connection{dialer: replay.Dial(recorded), isTranscript: true, hasAgentState: !usesLocalState}
@@ -111,6 +113,7 @@ func estateConnection(estates *sim.Estates, target mq.Target, dir, user string) 
 	return connection{dialer: connect.WithUser(dialer, user), estateDir: dir}, nil
 }
 
+// classifyEstateError gives an error from the simulator its [ErrorKind].
 func classifyEstateError(err error) error {
 	if sim.IsUsageError(err) {
 		return invalidError(err)

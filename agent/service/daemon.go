@@ -13,15 +13,15 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// WithAgent sets up an agent for the selected policies and targets, on the system
-// clock, and passes it to serve. It closes the ledger when serve returns.
+// WithAgent sets up the daemon that runs the selected policies on their schedules, and
+// passes it to serve. The ledger stays open until serve returns.
 func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func(*agent.Agent) error) error {
 	sess, err := s.newSession(ctx, selection)
 	if err != nil {
 		return err
 	}
 	defer sess.close()
-	sess.warnUnmatched()
+	sess.warnUnmatchedTargets()
 	tasks, err := agent.Tasks(sess.policies, sess.targets.list)
 	if err != nil {
 		return invalidError(err)
@@ -36,7 +36,7 @@ func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func
 	if err := s.checkThirdPartyTasks(ctx, s.registryFor(sess.config), sess.policies); err != nil {
 		return err
 	}
-	if err := sess.attachWritable(ctx); err != nil {
+	if err := sess.attachLedgerWritable(ctx); err != nil {
 		return err
 	}
 	runScheduled := func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
@@ -47,8 +47,9 @@ func (s *Service) WithAgent(ctx context.Context, selection Selection, serve func
 
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (s *session) runScheduled(ctx context.Context, selection Selection, scheduled agent.ScheduledRun) (record.Record, error) {
-	// Read transcripts again, because a collector may have replaced them. Reuse all
-	// other connections, so that concurrent runs share an open estate.
+	// Read transcripts again, because the job that collects them may have replaced them
+	// since the last run. Reuse all other connections, so that concurrent runs share an
+	// open estate.
 	targets, err := s.resolveTargets(ctx, s.config, selection.Source, selection.Targets)
 	if err != nil {
 		return record.Record{}, err

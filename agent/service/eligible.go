@@ -20,18 +20,18 @@ type EligibleRequest struct {
 	Policies []string // each of them must allow the deletion
 	Target   string
 	Segment  string        // NAME or LIBRARY/NAME
-	MaxAge   time.Duration // maximum age of the observation; 0 means any age
+	MaxAge   time.Duration // maximum age of the data on which the result is based; 0 means any age
 }
 
-// Eligible observes a target and reports whether one segment may be deleted now. Any
-// doubt makes it ineligible.
+// Eligible observes a target and reports whether one segment may be deleted now. If there
+// is any doubt, the segment is reported as not eligible.
 func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.Eligibility, error) {
 	sess, err := s.newSession(ctx, Selection{Source: request.Source, Policies: request.Policies, Targets: []string{request.Target}})
 	if err != nil {
 		return run.Eligibility{}, err
 	}
 	defer sess.close()
-	if err := sess.attachReadOnly(ctx); err != nil {
+	if err := sess.attachLedgerReadOnly(ctx); err != nil {
 		return run.Eligibility{}, err
 	}
 	target, err := sess.targets.single(request.Target)
@@ -39,7 +39,8 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 		return run.Eligibility{}, err
 	}
 	if driver := drivers.For(target); driver.Info().ShortNames {
-		// An invalid name is passed on, and reported as not in the log.
+		// Complete a name that was given without its extension. An invalid name is left
+		// as it is, and is later reported as not being in the log.
 		if name, err := driver.ParseSegment(request.Segment); err == nil {
 			request.Segment = name
 		}
@@ -56,7 +57,7 @@ func (s *Service) Eligible(ctx context.Context, request EligibleRequest) (run.El
 		return result, failedError(err)
 	}
 	if l := sess.state.Ledger; l != nil && result.Eligible {
-		if _, err := l.VerifyChain(ctx); err != nil { // a hold may be missing
+		if _, err := l.VerifyChain(ctx); err != nil { // a damaged ledger may have lost a hold
 			result.Eligible, result.Why = false, err.Error()
 		}
 	}
@@ -108,7 +109,9 @@ func defaultConstraints(config *policies.Configuration, target mq.Target) ([]run
 // matchingConstraints returns the retention constraints of the tasks that match the
 // target, and the names of the policies that have no such task.
 func matchingConstraints(selected []policies.Policy, target mq.Target) (constraints []run.Constraint, unmatched []string) {
-	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand // On platforms with ObserveOnDemand, some tasks never read the log, so only tasks that may delete count.
+	// On a platform with ObserveOnDemand (z/OS), many tasks do not concern the log at
+	// all, so only the tasks that may delete segments count.
+	onlyDeletingTasks := drivers.For(target).Info().ObserveOnDemand
 	for _, policy := range selected {
 		before := len(constraints)
 		for _, task := range policy.Tasks {

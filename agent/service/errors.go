@@ -50,7 +50,8 @@ func invalidErrorf(format string, args ...any) error {
 	return invalidError(fmt.Errorf(format, args...))
 }
 
-// classifyRunError classifies an error from package run. err may be nil.
+// classifyRunError wraps an error from package run in an [Error] of the matching kind. It
+// returns nil if err is nil.
 func classifyRunError(err error) error {
 	var configErr *run.ConfigError
 	switch {
@@ -67,9 +68,9 @@ func classifyRunError(err error) error {
 	}
 }
 
-// classifyLedgerError classifies an error from the ledger, unless it is nil or
-// already classified. A ledger that was modified outside mqhk is critical, because
-// its record of earlier runs cannot be trusted.
+// classifyLedgerError wraps an error from the ledger in an [Error], unless it is nil or
+// already has a kind. The kind is Critical if the ledger was modified outside mqhk,
+// because its record of earlier runs cannot be trusted then.
 func classifyLedgerError(err error) error {
 	switch {
 	case err == nil || KindOf(err) != 0:
@@ -81,8 +82,9 @@ func classifyLedgerError(err error) error {
 	}
 }
 
-// classifyEntryError classifies an error from recording an operator's entry, such
-// as a hold. Unless the ledger itself is at fault, the entry was invalid.
+// classifyEntryError classifies an error from recording an operator's entry, such as a
+// hold or note. The kind is Invalid, unless the ledger itself is at fault or the
+// operation was canceled.
 func classifyEntryError(err error) error {
 	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {

@@ -17,8 +17,8 @@ import (
 // historySchema identifies the JSON format of [History].
 const historySchema = "mqhk.history/v1"
 
-// RestoreMode is the mode of a restore in the ledger. The other modes are plan and
-// apply.
+// RestoreMode is the run mode under which the ledger records a restore. The other modes
+// are plan and apply.
 const RestoreMode = "restore"
 
 // History lists recorded runs, newest first.
@@ -29,7 +29,7 @@ type History struct {
 	Runs     []RunSummary `json:"runs"`
 }
 
-// RunSummary summarizes one run.
+// RunSummary is one run in the [History].
 type RunSummary struct {
 	ID       string        `json:"id"`
 	Mode     string        `json:"mode"`
@@ -40,9 +40,9 @@ type RunSummary struct {
 	Host     string        `json:"host"`
 	Policies []string      `json:"policies"`
 	Targets  []string      `json:"targets"`
-	Totals   record.Totals `json:"totals"` // of the plan
+	Totals   record.Totals `json:"totals"` // what was planned
 
-	Done     *agent.RunSummary `json:"done,omitempty"`     // set for a finished apply
+	Done     *agent.RunSummary `json:"done,omitempty"`     // what was performed; set for a finished apply
 	Restored *RestoreCounts    `json:"restored,omitempty"` // set for a finished restore
 }
 
@@ -99,7 +99,6 @@ func newRunSummary(r ledger.Summary) RunSummary {
 		ID: r.ID, Mode: r.Mode, DryRun: r.DryRun, Started: r.Started, Finished: r.Finished, Outcome: r.Outcome, Host: r.Host,
 		Policies: []string{}, Targets: []string{},
 	}
-	totals := &summary.Totals
 	for _, t := range r.Targets {
 		if !slices.Contains(summary.Policies, t.Policy) {
 			summary.Policies = append(summary.Policies, t.Policy)
@@ -107,17 +106,7 @@ func newRunSummary(r ledger.Summary) RunSummary {
 		if !slices.Contains(summary.Targets, t.Target) {
 			summary.Targets = append(summary.Targets, t.Target)
 		}
-		totals.Delete += t.Totals.Delete
-		totals.Archive += t.Totals.Archive
-		totals.Keep += t.Totals.Keep
-		totals.Hold += t.Totals.Hold
-		totals.Archived += t.Totals.Archived
-		totals.Lost += t.Totals.Lost
-		totals.Segments += t.Totals.Segments
-		totals.BytesFreed += t.Totals.BytesFreed
-		totals.BytesKept += t.Totals.BytesKept
-		totals.Waiting += t.Totals.Waiting
-		totals.BytesWaiting += t.Totals.BytesWaiting
+		summary.Totals.Add(t.Totals)
 	}
 	return summary
 }

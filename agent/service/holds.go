@@ -16,12 +16,14 @@ import (
 type HoldRequest struct {
 	Source
 	Target  string
-	Segment string // first segment to hold; default all
+	Segment string // oldest segment to hold; by default all segments are held
 	Until   string // a duration such as 7d, or an RFC 3339 time; default until lifted
 	Reason  string
 }
 
-// Hold describes a hold. Its times are in the time zone of the target's clock.
+// Hold describes a hold: an operator's entry in the ledger that blocks the deletion of
+// segments until it expires or is lifted. Its times are in the time zone of the target's
+// clock.
 type Hold struct {
 	ID         int64     `json:"id"`
 	Target     string    `json:"target"`
@@ -31,7 +33,7 @@ type Hold struct {
 	By         string    `json:"by"`
 	Since      time.Time `json:"since"`
 	Until      time.Time `json:"until,omitzero"`
-	UntilStart bool      `json:"until_start,omitempty"` // it also ends at the next clean start
+	UntilStart bool      `json:"until_start,omitempty"` // the hold also ends at the queue manager's next clean start
 	Active     bool      `json:"stands"`                // not expired; "stands" is the key in the published JSON format
 }
 
@@ -154,6 +156,7 @@ func (s *Service) Holds(ctx context.Context, source Source, patterns []string) (
 	return all, err
 }
 
+// readHolds returns the holds on one target that have not been lifted.
 func readHolds(ctx context.Context, l *ledger.Ledger, targets targetSet, target mq.Target) ([]Hold, error) {
 	holds := []Hold{}
 	recorded, err := l.Holds(ctx, target.Name)

@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
+// The end of a hold is empty (no end), a duration or a future time. Anything else is an
+// invalid request.
 func TestParseUntil(t *testing.T) {
 	now := time.Date(2026, 1, 5, 16, 0, 0, 0, time.FixedZone("CET", 3600))
 	for text, want := range map[string]time.Time{
 		"": {}, "7d": now.AddDate(0, 0, 7), "1d12h": now.Add(36 * time.Hour), "2026-01-06T00:00:00+01:00": now.Add(8 * time.Hour),
 	} {
 		if got, err := parseUntil(text, now); err != nil || !got.Equal(want) {
-			t.Errorf("%q: %v, %v; want %v", text, got, err, want)
+			t.Errorf("parseUntil(%q) = %v, %v; want %v", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"7", "tomorrow", "-1d", "2026-01-05T16:00:00+01:00", "2020-01-01T00:00:00Z"} {
 		if got, err := parseUntil(text, now); KindOf(err) != Invalid {
-			t.Errorf("%q: %v, %v; want an invalid request", text, got, err)
+			t.Errorf("parseUntil(%q) = %v, %v; want an error of kind Invalid", text, got, err)
 		}
 	}
 }

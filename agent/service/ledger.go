@@ -15,8 +15,9 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 )
 
-// LedgerDirName is the ledger's subdirectory of the state directory. It has mode
-// 0700, whatever else the state directory contains.
+// LedgerDirName is the name of the ledger's subdirectory in the state directory. The
+// ledger has its own directory so that it can have mode 0700, whatever else the state
+// directory contains.
 const LedgerDirName = "ledger"
 
 // stateDir returns StateDir or the user's state directory. It never defaults to the
@@ -96,13 +97,14 @@ func (s *Service) closeLedger(l *ledger.Ledger) {
 	}
 }
 
-// updateLedger calls update with the ledger open for writing, and its directory.
+// updateLedger opens the ledger for writing, calls update with the ledger and its
+// directory, and closes it.
 func (s *Service) updateLedger(ctx context.Context, update func(l *ledger.Ledger, dir string) error) error {
 	return s.useLedger(ctx, s.openLedger, update)
 }
 
-// readLedger calls read with the ledger open for reading, and its directory. The
-// ledger is nil if there is none.
+// readLedger opens the ledger for reading, calls read with the ledger and its directory,
+// and closes it. If there is no ledger, read is called with nil.
 func (s *Service) readLedger(ctx context.Context, read func(l *ledger.Ledger, dir string) error) error {
 	return s.useLedger(ctx, s.openLedgerReadOnly, read)
 }
@@ -121,8 +123,9 @@ func (s *Service) useLedger(ctx context.Context, open func(context.Context) (*le
 }
 
 // updateAlarms records the result of an archive operation as alarms, the unresolved
-// failures that [Service.Status] shows. See [ledger.Ledger.ReplaceAlarms] for the
-// parameters. It never creates a ledger or fails the operation.
+// failures that [Service.Status] shows. It clears the existing alarms for which rechecked
+// returns true, and adds those in raised. It never creates a ledger, and only logs its
+// own errors.
 func (s *Service) updateAlarms(ctx context.Context, rechecked func(ledger.Alarm) bool, raised []ledger.Alarm) {
 	ctx = context.WithoutCancel(ctx)
 	dir, err := s.ledgerDir()
@@ -137,10 +140,11 @@ func (s *Service) updateAlarms(ctx context.Context, rechecked func(ledger.Alarm)
 	}
 }
 
-// recordResult raises the alarm for a command on one target, or clears it if failure is
-// nil. It also clears the alarms of the same command with further arguments: "archive
-// restore" clears that of "archive restore --for media".
-func (s *Service) recordResult(ctx context.Context, command, target string, failure error) {
+// recordCommandResult raises an alarm if a command failed on a target, and clears the
+// command's earlier alarms. failure is nil if the command succeeded. Alarms of the same
+// command with further arguments are cleared too: "archive restore" clears the alarm of
+// "archive restore --for media".
+func (s *Service) recordCommandResult(ctx context.Context, command, target string, failure error) {
 	var raised []ledger.Alarm
 	if failure != nil {
 		raised = append(raised, ledger.Alarm{Command: command, Target: target, Error: failure.Error()})

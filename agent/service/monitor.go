@@ -16,10 +16,14 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Threshold is the least severity of a finding that counts as a failure. With the
-// zero value no finding does.
+// This file decides whether "mqhk status" reports a problem to a monitoring system. It
+// checks the tasks against limits that the caller sets, and collects the failures that
+// have not been resolved.
+
+// Threshold is the lowest severity at which a finding counts as a failure. With the zero
+// value, no finding counts as a failure.
 type Threshold struct {
-	least   finding.Severity
+	lowest  finding.Severity
 	enabled bool
 }
 
@@ -28,21 +32,21 @@ func ParseThreshold(text string) (Threshold, error) {
 	if text == "never" {
 		return Threshold{}, nil
 	}
-	least, err := finding.ParseSeverity(text)
-	if err != nil || least == finding.Info {
+	lowest, err := finding.ParseSeverity(text)
+	if err != nil || lowest == finding.Info {
 		return Threshold{}, invalidErrorf("--fail-on %q is not one of warning, critical, never", text)
 	}
-	return Threshold{least, true}, nil
+	return Threshold{lowest, true}, nil
 }
 
 // Includes reports whether a finding of the given severity counts as a failure.
-func (t Threshold) Includes(severity finding.Severity) bool { return t.enabled && severity >= t.least }
+func (t Threshold) Includes(severity finding.Severity) bool { return t.enabled && severity >= t.lowest }
 
 // StatusLimits are the conditions under which a monitor considers a task healthy.
 // The zero value checks nothing.
 type StatusLimits struct {
-	MaxAge time.Duration // of the last successful run; 0 means any age
-	FailOn Threshold     // for the findings of the last run
+	MaxAge time.Duration // maximum age of the last successful run; 0 means any age
+	FailOn Threshold     // applies to the findings of the last run
 }
 
 func (l StatusLimits) isSet() bool { return l.MaxAge > 0 || l.FailOn.enabled }
@@ -74,6 +78,7 @@ func (l StatusLimits) violations(targets []TargetStatus) []string {
 	return lines
 }
 
+// taskViolations returns one line for each limit that a task violates on the target.
 func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
 	var lines []string
 	taskLabel := target + " " + task.Task
@@ -88,7 +93,7 @@ func (l StatusLimits) taskViolations(target string, task TaskStatus) []string {
 	case time.Duration(lastSuccess.AgeSeconds)*time.Second > l.MaxAge:
 		lines = append(lines, fmt.Sprintf("TOO OLD: %s: the last %s was %s ago (limit %s)", taskLabel, noun, lastSuccess.Age, formatDuration(l.MaxAge)))
 	}
-	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // failedApplies reports a failed apply
+	if l.FailOn.enabled && task.Error != "" && task.Last.Mode != string(policies.Apply) { // a failed apply is reported by failedApplies instead
 		lines = append(lines, fmt.Sprintf("FAILED: %s: the last run: %s", taskLabel, task.Error))
 	}
 	for _, f := range task.Findings {
@@ -113,8 +118,9 @@ func (f Failure) String() string {
 		f.At.UTC().Format(time.RFC3339), strings.ReplaceAll(f.Error, "\n", "; "))
 }
 
-// unresolvedFailures returns the failures of the ledger itself, of applies and
-// of archive commands on the targets. The ledger, which is in dir, may be nil.
+// unresolvedFailures returns the failures that have not been resolved: those of the
+// ledger itself, and those of applies and archive commands on the targets. l may be nil;
+// dir is its directory. See [failedApplies] for maxAge.
 func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targets []TargetStatus, maxAge time.Duration) ([]Failure, error) {
 	failures := []Failure{}
 	if l == nil {
@@ -142,8 +148,8 @@ func unresolvedFailures(ctx context.Context, l *ledger.Ledger, dir string, targe
 	return failures, err
 }
 
-// minLedgerSpace is the free space, in bytes, that an apply may need: SQLite's
-// WAL grows to about 4 MiB, and a checkpoint then copies it into the database.
+// minLedgerSpace is the free space, in bytes, that the ledger may need during an apply.
+// SQLite's write-ahead log grows to about 4 MiB, and is then copied into the database.
 const minLedgerSpace = 8 << 20
 
 // checkLedgerSpace returns an error if the ledger in dir has too little space.
@@ -161,9 +167,10 @@ func checkLedgerSpace(l *ledger.Ledger, dir string) error {
 	return nil
 }
 
-// failedApplies returns the tasks whose latest finished apply on the target
-// failed; a later dry run does not hide that. A task that is not scheduled in
-// apply mode may never run again, so its failure expires after maxAge, if set.
+// failedApplies returns a failure for each task whose latest finished apply on the target
+// failed, even if a dry run has succeeded since. A task that is not scheduled in apply
+// mode may never run again, so its failure is no longer reported after maxAge, unless
+// maxAge is 0.
 func failedApplies(ctx context.Context, l *ledger.Ledger, target TargetStatus, maxAge time.Duration) ([]Failure, error) {
 	var failures []Failure
 	seen := make(map[string]bool)

@@ -18,13 +18,15 @@ type NoteRequest struct {
 	Source
 	Target   string
 	Kind     ledger.NoteKind
-	Member   string // limits the note to one member of a group
+	Member   string // limits the note to one member of a queue-sharing group
 	Segment  string
 	Position string
 	Text     string
 }
 
-// Note describes a note.
+// Note describes a note: an operator's entry in the ledger about an event outside mqhk,
+// such as a backup, together with its position in the log. A note is active until an
+// operator ends it.
 type Note struct {
 	ID       int64     `json:"id"`
 	Target   string    `json:"target"`
@@ -58,14 +60,13 @@ type AddedNotes struct {
 	Notes []Note `json:"notes"`
 	Receipt
 
-	// PerMember is set if there is a note for each member. Otherwise Notes has
-	// exactly one element.
+	// PerMember is set if Notes has one note for each member of a queue-sharing group.
+	// Otherwise Notes has exactly one element.
 	PerMember bool `json:"-"`
 }
 
-// AddNote records a note: an event outside mqhk, such as a backup taken by the user's own
-// job, with its log position. If the request has no log position, the platform's driver
-// may read one from the target.
+// AddNote records a note. If the request has no log position, the platform's driver may
+// read the position from the target.
 func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes, error) {
 	target, err := s.resolveEntryTarget(ctx, request.Source, request.Target)
 	if err != nil {
@@ -113,8 +114,9 @@ func (s *Service) AddNote(ctx context.Context, request NoteRequest) (AddedNotes,
 	return result, err
 }
 
-// noteSource implements [platform.NoteSource]. It opens the ledger on first use, so
-// that an invalid request does not create one.
+// noteSource implements [platform.NoteSource], which gives a platform's driver the data
+// that it needs to complete a note. It opens the ledger on first use, so that an invalid
+// request does not create a ledger.
 type noteSource struct {
 	service *Service
 	target  entryTarget
@@ -181,7 +183,7 @@ func (s *Service) Notes(ctx context.Context, source Source, patterns []string, i
 				return err
 			}
 			if len(recorded) == 0 {
-				continue // avoid opening an estate for its clock
+				continue // skip reading the target's clock, which may have to open an estate
 			}
 			now, err := targets.now(ctx, target)
 			if err != nil {
@@ -245,7 +247,8 @@ func (s *Service) EndNote(ctx context.Context, request EndNoteRequest) (result E
 				return err
 			}
 		}
-		// Oldest first, so that an interruption retains more log rather than less.
+		// End the oldest note first. If this is interrupted, the notes that remain active
+		// are the newer ones, and their part of the log is still retained.
 		result.IDs = append(result.IDs, request.ID)
 		for _, id := range result.IDs {
 			switch err := l.EndNote(ctx, result.Target, id, currentUser(), request.Text); {
@@ -260,7 +263,8 @@ func (s *Service) EndNote(ctx context.Context, request EndNoteRequest) (result E
 	return result, err
 }
 
-// noteOwner returns the member of target that has the note, or else target's name.
+// noteOwner returns the name under which note id is recorded: that of a member of target,
+// or else that of target itself.
 func noteOwner(ctx context.Context, l *ledger.Ledger, target mq.Target, id int64) (string, error) {
 	for _, member := range target.Members {
 		notes, err := l.Notes(ctx, member)

@@ -43,7 +43,8 @@ func (b Builtins) Schemas() map[string]schema.Schema {
 }
 
 // Registry returns the available plugins. It checks only the syntax of the configuration,
-// so a task may name a third-party plugin that is not yet in the plugin lock file.
+// so it works even if a task names a third-party plugin that is not yet in the plugin
+// lock file (the list of approved plugins and their hashes).
 func (s *Service) Registry() (*registry.Registry, error) {
 	var paths []string
 	if path, ok := s.FindConfig(); ok {
@@ -84,8 +85,8 @@ func (s *Service) DescribePlugin(ctx context.Context, pluginRegistry *registry.R
 	return description, hash, nil
 }
 
-// PluginError classifies an error from starting or locking a plugin. Errors in the
-// lock file count as invalid configuration.
+// PluginError classifies an error from starting a plugin or adding it to the lock file.
+// An error in the lock file itself has kind Invalid; any other has kind PluginFailed.
 func PluginError(name string, err error) error {
 	if errors.As(err, new(policies.Diagnostics)) {
 		return invalidError(err)
@@ -107,8 +108,8 @@ func (s *Service) checkTasks(ctx context.Context, pluginRegistry *registry.Regis
 	return err
 }
 
-// checkBuiltinTasks returns the errors that built-in plugins find beyond their
-// schemas. The plugins are called in this process.
+// checkBuiltinTasks has the built-in plugins check their tasks for errors that a schema
+// cannot express. The plugins are called directly, not as child processes.
 func (s *Service) checkBuiltinTasks(ctx context.Context, config *policies.Configuration) policies.Diagnostics {
 	var diagnostics policies.Diagnostics
 	for _, policy := range config.Policies {
@@ -148,9 +149,9 @@ func checkOnTargets(ctx context.Context, checker plugins.Checker, request plugin
 	return slices.Compact(diagnostics)
 }
 
-// checkThirdPartyTasks validates config blocks against the schemas of third-party
-// plugins, which it starts to get them. A plugin that cannot be started causes only
-// a warning, because it need not be installed where policies are written.
+// checkThirdPartyTasks validates the config blocks of tasks that use third-party plugins.
+// It starts each plugin to get its schema. A plugin that cannot be started causes only a
+// warning, because it need not be installed on the machine where policies are written.
 func (s *Service) checkThirdPartyTasks(ctx context.Context, pluginRegistry *registry.Registry, selected []policies.Policy) error {
 	schemas := make(map[string]*schema.Schema) // nil if the plugin is unavailable
 	var diagnostics policies.Diagnostics

@@ -33,9 +33,9 @@ type PruneDecision struct {
 	Why     string `json:"why"`
 }
 
-// Prune finds the copies that no recovery requires and, with request.Apply, removes
-// them. The result is nil if pruning was refused, and otherwise non-nil even with an
-// error.
+// Prune finds the archived copies in the stores that no recovery requires. If
+// request.Apply is set, it removes them. If Prune refuses to start, the result is nil.
+// Otherwise the result lists the decisions made so far, even together with an error.
 func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecision, error) {
 	sess, err := s.newSession(ctx, Selection{Source: request.Source, Targets: []string{request.Target}})
 	if err != nil {
@@ -53,9 +53,9 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	if err := sess.checkStoreName(request.Store); err != nil {
 		return nil, err
 	}
-	mode, attach := connect.Plan, sess.attachReadOnly
+	mode, attach := connect.Plan, sess.attachLedgerReadOnly
 	if request.Apply {
-		mode, attach = connect.Apply, sess.attachWritable
+		mode, attach = connect.Apply, sess.attachLedgerWritable
 	}
 	if err := attach(ctx); err != nil {
 		return nil, err
@@ -65,8 +65,9 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 		return nil, err
 	}
 	results, err := prune.Run(ctx, prune.Options{Env: options.Env(), Target: target, Store: request.Store})
+	// Record the result for mqhk status, unless another agent had locked the target.
 	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
-		s.recordResult(ctx, "archive prune", target.Name, err)
+		s.recordCommandResult(ctx, "archive prune", target.Name, err)
 	}
 	if errors.Is(err, prune.ErrUnbounded) {
 		return nil, &Error{Critical, err}

@@ -45,9 +45,10 @@ func (r RestoreRequest) validate() error {
 	return nil
 }
 
-// Restore copies segments from the stores back to the target and places a hold on
-// them. It works even if the ledger is damaged or unrelated parts of the
-// configuration are invalid. It may return results together with an error.
+// Restore copies segments from the stores back to the target, and places a hold on them
+// so that the next run does not delete them again. It works even if the ledger is damaged
+// or unrelated parts of the configuration are invalid. It may return results together
+// with an error.
 func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restore.Result, error) {
 	if err := request.validate(); err != nil {
 		return nil, err
@@ -70,7 +71,7 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 		if request.For != "" {
 			command += " --for " + request.For
 		}
-		s.recordResult(ctx, command, options.Target.Name, cmp.Or(err, firstRestoreFailure(results)))
+		s.recordCommandResult(ctx, command, options.Target.Name, cmp.Or(err, firstRestoreFailure(results)))
 	}
 	return results, classifyLedgerError(err)
 }
@@ -118,7 +119,7 @@ func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (r
 	if l == nil {
 		l = s.openOptionalLedger(ctx)
 	}
-	s.attach(l)
+	s.attachLedger(l)
 	runOptions, err := s.runOptions(mode)
 	options.Env = runOptions.Env()
 	return options, err

@@ -30,7 +30,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 		return record.Record{}, err
 	}
 	defer sess.close()
-	if err := sess.attachReadOnly(ctx); err != nil {
+	if err := sess.attachLedgerReadOnly(ctx); err != nil {
 		return record.Record{}, err
 	}
 	options, err := sess.planOptions()
@@ -47,8 +47,10 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	return result, classifyRunError(err)
 }
 
+// planOptions returns the options for a dry run, and warns of targets that no task
+// matches.
 func (s *session) planOptions() (run.Options, error) {
-	s.warnUnmatched()
+	s.warnUnmatchedTargets()
 	return s.runOptions(connect.Plan)
 }
 
@@ -72,13 +74,13 @@ type RunRequest struct {
 	Selection
 	Apply    bool          // if false, do a dry run, which is still recorded in the ledger
 	PlanFile string        // if set, run this saved plan instead of a new one
-	Lease    time.Duration // lifetime of the lease on a target; 0 means the default
+	Lease    time.Duration // how long the lease that locks a target lasts; 0 means the default
 }
 
 // Run performs one run and records it in the ledger. After an interruption it
 // returns the record so far together with the error.
 func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, error) {
-	savedPlan, err := request.prepare()
+	savedPlan, err := request.validateAndLoadPlan()
 	if err != nil {
 		return record.Record{}, err
 	}
@@ -97,10 +99,10 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 			}
 		}
 	}
-	if err := sess.attachWritable(ctx); err != nil {
+	if err := sess.attachLedgerWritable(ctx); err != nil {
 		return record.Record{}, err
 	}
-	sess.warnUnmatched()
+	sess.warnUnmatchedTargets()
 	options, err := sess.runOptions(mode)
 	if err != nil {
 		return record.Record{}, err
@@ -117,9 +119,9 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	return result, classifyRunError(err)
 }
 
-// prepare validates r and reads its saved plan, if any. Policies and targets default
-// to those of the saved plan.
-func (r *RunRequest) prepare() (*planfile.Plan, error) {
+// validateAndLoadPlan validates r and reads its saved plan, if any. If r names no
+// policies or no targets, it sets them to those of the saved plan.
+func (r *RunRequest) validateAndLoadPlan() (*planfile.Plan, error) {
 	switch {
 	case r.Lease != 0 && r.Lease < time.Second:
 		return nil, invalidErrorf("--lease %s is less than 1s", r.Lease)

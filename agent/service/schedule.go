@@ -27,24 +27,24 @@ type TaskSchedule struct {
 	Cron     string        `json:"cron,omitempty"`
 	Timezone string        `json:"timezone,omitempty"`
 	Mode     string        `json:"mode,omitempty"`
-	Jitter   string        `json:"jitter,omitempty"`
+	Jitter   string        `json:"jitter,omitempty"` // maximum delay added to each start
 	Warning  string        `json:"warning,omitempty"`
 	Runs     []UpcomingRun `json:"runs"`
 }
 
 // UpcomingRun is one scheduled run.
 type UpcomingRun struct {
-	Key    string    `json:"key"`    // the wall-clock time that the schedule names
+	Key    string    `json:"key"`    // identifies the run: the wall-clock time for which it is scheduled
 	At     time.Time `json:"at"`     // when it is due, in the schedule's time zone
 	Starts time.Time `json:"starts"` // At plus the jitter
 	Local  time.Time `json:"local"`  // Starts in this machine's time zone
 }
 
-// UpcomingRuns returns the first count runs from a given time for each task of the
-// selected policies.
+// UpcomingRuns returns, for each task of the named policies, the next count scheduled
+// runs, starting at from.
 func (s *Service) UpcomingRuns(policyNames []string, from time.Time, count int) (UpcomingRuns, error) {
 	result := UpcomingRuns{Schema: upcomingRunsSchema, From: from, Tasks: []TaskSchedule{}}
-	config, err := s.load(s.checksWithScheduleWarnings())
+	config, err := s.loadConfigWith(s.checksWithScheduleWarnings())
 	if err != nil {
 		return result, err
 	}

@@ -51,7 +51,8 @@ func callHook(hook func()) {
 	}
 }
 
-// currentUser returns user@host for the ledger, as far as both are known.
+// currentUser returns user@host, which the ledger records as the author of an entry. It
+// omits the host if that is unknown.
 func currentUser() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil && u.Username != "" {

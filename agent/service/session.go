@@ -20,13 +20,14 @@ import (
 type session struct {
 	*Service
 	config        *policies.Configuration
-	configChanged func() bool
+	configChanged func() bool // reports whether the files have changed since they were read
 	policies      []policies.Policy
 	targets       targetSet
-	state         run.AgentState // state.Ledger is nil until attach is called
+	state         run.AgentState // the stores and the ledger; the ledger is nil until attachLedger is called
 }
 
-// newSession reads the configuration and resolves a selection.
+// newSession reads the configuration and resolves the selected policies and targets. It
+// does not open the ledger; see [session.attachLedger].
 func (s *Service) newSession(ctx context.Context, selection Selection) (*session, error) {
 	changed := s.watchConfig(selection.Policies)
 	config, err := s.LoadConfig()
@@ -58,28 +59,29 @@ func (s *Service) newTargetSession(ctx context.Context, config *policies.Configu
 	return sess, nil
 }
 
-// attachReadOnly opens the ledger for reading, if there is one, and calls attach.
-func (s *session) attachReadOnly(ctx context.Context) error {
+// attachLedgerReadOnly opens the ledger for reading, if there is one, and calls
+// attachLedger.
+func (s *session) attachLedgerReadOnly(ctx context.Context) error {
 	l, err := s.openLedgerReadOnly(ctx)
 	if err == nil {
-		s.attach(l)
+		s.attachLedger(l)
 	}
 	return err
 }
 
-// attachWritable opens the ledger for writing and calls attach.
-func (s *session) attachWritable(ctx context.Context) error {
+// attachLedgerWritable opens the ledger for writing and calls attachLedger.
+func (s *session) attachLedgerWritable(ctx context.Context) error {
 	l, err := s.openLedger(ctx)
 	if err == nil {
-		s.attach(l)
+		s.attachLedger(l)
 	}
 	return err
 }
 
-// attach sets the session's ledger to l, which may be nil, and makes the targets'
-// connections answer queries about holds, notes, history and stores from l and the
-// session's stores. It must be called at most once.
-func (s *session) attach(l *ledger.Ledger) {
+// attachLedger sets the session's ledger to l, which may be nil. From then on, the
+// targets' connections answer queries about holds, notes, history and stores from l and
+// the session's stores. It must be called at most once.
+func (s *session) attachLedger(l *ledger.Ledger) {
 	s.state.Ledger = l
 	s.targets = s.targets.withAgentState(s.state)
 }
@@ -155,8 +157,8 @@ func newRunID(now time.Time) string {
 	return now.UTC().Format("20060102T150405.000Z") + "-" + hex.EncodeToString(suffix)
 }
 
-// warnUnmatched logs each target that no task will work on.
-func (s *session) warnUnmatched() {
+// warnUnmatchedTargets logs each target that no task of the selected policies matches.
+func (s *session) warnUnmatchedTargets() {
 	for _, t := range s.targets.list {
 		if !s.hasTaskFor(t) {
 			s.Log.Warn("target skipped: no task of the selected policies matches it", "target", t.String())

@@ -13,8 +13,10 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// A task constrains other runs only if it is scheduled in apply mode, may delete, and
-// matches the target.
+// The retention rules of a task constrain other runs only if the task is scheduled in
+// apply mode, may delete, and matches the target. Below, only task "orders" qualifies,
+// and only for ORDERS: "watched" is scheduled in plan mode, "deletes-none" may not
+// delete, and "receivers" has no schedule.
 func TestRetentionConstraints(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	text := `

@@ -22,15 +22,15 @@ type Status struct {
 	Ledger   string         `json:"ledger"`              // directory
 	NoLedger bool           `json:"no_ledger,omitempty"` // the directory contains no ledger
 	Targets  []TargetStatus `json:"targets"`
-	Failures []Failure      `json:"failures"` // unresolved
-	Reasons  []string       `json:"reasons"`  // one line for each violation of the limits
+	Failures []Failure      `json:"failures"` // failures that have not been resolved
+	Reasons  []string       `json:"reasons"`  // one line for each violation of the StatusLimits
 }
 
 // TargetStatus is the status of one target.
 type TargetStatus struct {
 	Name  string       `json:"name"`
 	Tasks []TaskStatus `json:"tasks"`
-	Open  []OpenAction `json:"open"`
+	Open  []OpenAction `json:"open"`  // actions without a recorded outcome
 	Holds []Hold       `json:"holds"` // only active ones
 	Now   time.Time    `json:"now"`   // on this machine's clock
 
@@ -40,7 +40,7 @@ type TargetStatus struct {
 // TaskStatus is the status of one task on one target.
 type TaskStatus struct {
 	Task        string      `json:"task"`                 // policy/task
-	Mode        string      `json:"mode,omitempty"`       // of its schedule; empty if it has none
+	Mode        string      `json:"mode,omitempty"`       // mode of the task's schedule; empty if it has none
 	LastSuccess *RunStatus  `json:"last_good,omitempty"`  // last successful run
 	Last        *RunStatus  `json:"last,omitempty"`       // last run with any outcome
 	LastApply   *RunStatus  `json:"last_apply,omitempty"` // last successful run that was not a dry run
@@ -69,7 +69,7 @@ type RunStatus struct {
 
 // MissedRun is a scheduled run that did not take place.
 type MissedRun struct {
-	Key string `json:"key"`
+	Key string `json:"key"` // the wall-clock time for which it was scheduled
 	Why string `json:"why"`
 }
 
@@ -81,7 +81,7 @@ type OpenAction struct {
 	Action string    `json:"action"`
 	Object string    `json:"object"`
 	At     time.Time `json:"at"`
-	State  string    `json:"state,omitempty"` // pending or unknown, once a run has checked it
+	State  string    `json:"state,omitempty"` // pending or unknown, once a later run has checked the action
 	Live   bool      `json:"live"`            // another process may be performing it now
 }
 
@@ -172,7 +172,8 @@ func (s *TargetStatus) addTasks(ctx context.Context, l *ledger.Ledger, selected 
 	return nil
 }
 
-// newTaskStatus finds the latest runs of a task. runs must be sorted newest first.
+// newTaskStatus returns the status of a task with its last run, last successful run and
+// last successful apply. runs must be sorted newest first.
 func newTaskStatus(runs []ledger.Summary, target, policy, task string, now time.Time) TaskStatus {
 	status := TaskStatus{Task: schedule.Name(policy, task), Findings: []FindingStatus{}}
 	for _, r := range runs {

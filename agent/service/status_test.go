@@ -15,20 +15,27 @@ func TestFormatAge(t *testing.T) {
 		-time.Second: "0s", 5 * time.Second: "5s", 125 * time.Second: "2m5s", 3*time.Hour + 59*time.Minute: "3h59m", 50 * time.Hour: "2d2h",
 	} {
 		if got := formatAge(d); got != want {
-			t.Errorf("%s: %s, want %s", d, got, want)
+			t.Errorf("formatAge(%s) = %s, want %s", d, got, want)
 		}
 	}
 }
 
+// The status of a task names its last run (5), its last successful run (4) and its last
+// successful apply (2). Run 3 belongs to another policy.
 func TestTaskStatusUsesLatestRuns(t *testing.T) {
 	now := time.Date(2026, 5, 28, 12, 0, 0, 0, time.UTC)
 	summary := func(id string, ago time.Duration, dryRun, succeeded bool, policy string) ledger.Summary {
 		return ledger.Summary{ID: id, DryRun: dryRun, Started: now.Add(-ago), Finished: now.Add(-ago + time.Minute), Outcome: "done",
 			Targets: []ledger.TargetSummary{{Target: "ORDERS", Task: "receivers", Policy: policy, Succeeded: succeeded}}}
 	}
+	const dryRun, apply = true, false
+	const succeeded, failed = true, false
 	runs := []ledger.Summary{
-		summary("5", time.Hour, false, false, "night"), summary("4", 2*time.Hour, true, true, "night"),
-		summary("3", 3*time.Hour, false, true, "other"), summary("2", 26*time.Hour, false, true, "night"), summary("1", 50*time.Hour, false, true, "night"),
+		summary("5", time.Hour, apply, failed, "night"),
+		summary("4", 2*time.Hour, dryRun, succeeded, "night"),
+		summary("3", 3*time.Hour, apply, succeeded, "other"),
+		summary("2", 26*time.Hour, apply, succeeded, "night"),
+		summary("1", 50*time.Hour, apply, succeeded, "night"),
 	}
 	got := newTaskStatus(runs, "ORDERS", "night", "receivers", now)
 	if got.Last.Run != "5" || got.LastSuccess.Run != "4" || got.LastApply.Run != "2" || got.LastApply.Age != "1d2h" {
@@ -39,7 +46,8 @@ func TestTaskStatusUsesLatestRuns(t *testing.T) {
 	}
 }
 
-// Only the runs missed since the last one that took place are reported.
+// Only the runs missed since the last run that took place are reported. Here the run of
+// 26 May takes place, and those of 25, 27 and 28 May are missed.
 func TestMissedRuns(t *testing.T) {
 	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	l, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "ledger"), ledger.Options{Clock: func() time.Time { return now }})

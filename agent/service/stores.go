@@ -15,13 +15,14 @@ import (
 // The kinds of store.
 const (
 	directoryKind = "directory"
-	saveFileKind  = "savf" // IBM i save files, downloaded to a directory
-	commandKind   = "command"
-	externalKind  = "external"
+	saveFileKind  = "savf"     // IBM i save files, downloaded to a directory
+	commandKind   = "command"  // the user's own commands archive and restore segments
+	externalKind  = "external" // segments are saved outside mqhk
 )
 
-// storeSchemas returns the schema of a store block by kind. The attributes kind,
-// path and same_filesystem are common to all kinds and not included.
+// storeSchemas returns, for each kind of store, the schema of its block in the
+// configuration. The attributes kind, path and same_filesystem are common to all kinds
+// and are not included.
 func storeSchemas() map[string]schema.Schema {
 	compress := schema.Field{Name: "compress", Kind: schema.Bool, Doc: "Compress copies with zstd."}
 	compressByDefault := compress
@@ -47,7 +48,8 @@ func storeSchemas() map[string]schema.Schema {
 	}
 }
 
-// storeInfos returns the properties of the stores that platform commands depend on.
+// storeInfos returns, by store name, the properties that the platform drivers need to
+// build their commands, such as the library for IBM i save files.
 func storeInfos(config *policies.Configuration) (map[string]connect.Store, error) {
 	infos := make(map[string]connect.Store)
 	for _, block := range config.Stores {
@@ -60,8 +62,8 @@ func storeInfos(config *policies.Configuration) (map[string]connect.Store, error
 	return infos, nil
 }
 
-// newStores returns the configured stores by name. It does not create or open any
-// files. With noRateLimit they read the log at full speed and normal priority.
+// newStores returns the configured stores by name. It does not create or open any files.
+// If noRateLimit is set, the stores read the log at full speed and normal priority.
 func newStores(config *policies.Configuration, noRateLimit bool) (map[string]store.Store, error) {
 	stores := make(map[string]store.Store)
 	for _, block := range config.Stores {
@@ -109,7 +111,8 @@ func storeSettings(block policies.Store) (schema.Value, error) {
 	return policies.DecodeConfig(block.Settings, storeSchemas()[block.Kind])
 }
 
-// checkStore finds errors that the schema cannot, such as an invalid command.
+// checkStore finds errors in a store block that its schema cannot express, such as an
+// invalid command.
 func checkStore(block policies.Store) error {
 	_, err := newStore(block, false /* noRateLimit */)
 	return err

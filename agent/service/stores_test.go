@@ -43,7 +43,7 @@ func TestStoreCompressionDefaults(t *testing.T) {
 		}
 		files, err := filepath.Glob(filepath.Join(dir, "vault", "*.qm", "*.zst"))
 		if err != nil || (len(files) == 1) != test.compressed {
-			t.Errorf("%s: compressed files %v, error %v", test.settings, files, err)
+			t.Errorf("%s: compressed files %v, error %v; want compression = %v", test.settings, files, err, test.compressed)
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 // Source says where targets come from. The zero value means the configuration.
 type Source struct {
-	Transcript string // path of a transcript
+	Transcript string // path of a transcript, a file of recorded queries and responses
 	Estate     string // directory of a simulated estate
 }
 
@@ -45,6 +45,8 @@ func (s *Service) Targets(ctx context.Context, source Source, patterns []string)
 	return targets.list, err
 }
 
+// resolveTargets returns the targets from source that match any of the patterns, or all
+// of them if there are no patterns. A pattern that matches nothing is an error.
 func (s *Service) resolveTargets(ctx context.Context, config *policies.Configuration, source Source, patterns []string) (targetSet, error) {
 	targets := targetSet{connections: make(map[string]connection)}
 	var err error
@@ -128,8 +130,9 @@ func addEstateTargets(ctx context.Context, targets *targetSet, dir string) (err 
 	return nil
 }
 
-// addConfiguredTargets adds all configured targets. It sets up connections only for
-// those that the patterns select, so a broken one does not affect the others.
+// addConfiguredTargets adds all configured targets. It sets up connections only for the
+// targets that the patterns select, so that a broken connection of another target has no
+// effect.
 func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Configuration, patterns []string) error {
 	estates := sim.NewEstates()
 	for _, t := range config.Targets {
@@ -153,7 +156,8 @@ func (s *Service) addConfiguredTargets(targets *targetSet, config *policies.Conf
 	return nil
 }
 
-// single returns the only target, which was selected by pattern.
+// single returns the only target in the set, or an error if there is not exactly one.
+// pattern is used in the error message.
 func (t targetSet) single(pattern string) (mq.Target, error) {
 	if len(t.list) != 1 {
 		return mq.Target{}, invalidErrorf("%q must match one target, but matches %s", pattern, mq.JoinTargets(t.list))

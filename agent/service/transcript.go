@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Recording is a transcript with an optional comment before its first block.
+// Recording is a transcript, which is a file of recorded queries and responses, with an
+// optional comment that is written before it.
 type Recording struct {
 	Comment    string
 	Transcript *transcript.Transcript
@@ -32,8 +33,9 @@ func (r Recording) WriteTo(w io.Writer) (int64, error) {
 }
 
 // RecordTranscript plans one target and returns all queries and responses, including
-// those about the agent's state. The policies default to the bundled ones. With
-// anonymise, names are replaced by pseudonyms.
+// those about the agent's state (stores, holds, notes and history). If no policies are
+// selected, the bundled policies are used. If anonymise is set, names are replaced by
+// pseudonyms.
 func (s *Service) RecordTranscript(ctx context.Context, selection Selection, anonymise bool) (Recording, error) {
 	sess, err := s.newSession(ctx, selection)
 	if err != nil {
@@ -47,7 +49,7 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 		return Recording{}, invalidErrorf("only one target can be recorded at a time: choose one of %s with --target", mq.JoinTargets(sess.targets.list))
 	}
 	target := sess.targets.list[0]
-	if err := sess.attachReadOnly(ctx); err != nil {
+	if err := sess.attachLedgerReadOnly(ctx); err != nil {
 		return Recording{}, err
 	}
 	var result Recording
@@ -67,6 +69,8 @@ func (s *Service) RecordTranscript(ctx context.Context, selection Selection, ano
 	return result, nil
 }
 
+// recordPlan plans the session's policies on target while it records every query and
+// response.
 func (s *session) recordPlan(ctx context.Context, target mq.Target) (*transcript.Transcript, error) {
 	conn := s.targets.connections[target.Name]
 	recorder := replay.Record(conn.dialer, target)
@@ -92,8 +96,9 @@ func (s *session) recordPlan(ctx context.Context, target mq.Target) (*transcript
 	return recorder.Transcript(), nil
 }
 
-// notesRecorder queries the target's notes when it connects, so that the transcript
-// includes them even on a platform whose plans never query them.
+// notesRecorder is a recording connection that also queries the target's notes when it
+// connects. The transcript then includes the notes even on a platform whose plans never
+// query them.
 type notesRecorder struct {
 	*replay.Recording
 	target mq.Target

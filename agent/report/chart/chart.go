@@ -1,5 +1,5 @@
-// Package chart draws the charts of a run record as ASCII art. Each function returns
-// lines that are already escaped.
+// Package chart draws the charts of a run record as ASCII art. [Timeline], [Series] and
+// [Window] each draw one kind of chart, and return lines that are already escaped.
 package chart
 
 import (
@@ -11,8 +11,9 @@ import (
 // left.
 const nameWidth = 19
 
-// markerLine returns a line with symbol at column and text to its right or, if it does
-// not fit there, to its left.
+// markerLine returns a line that has symbol at the given column and text to the right of
+// it. If text does not fit there, it is placed to the left of the symbol or, failing
+// that, omitted.
 func markerLine(column int, symbol, text string, width int) string {
 	if column+2+len(text) <= width {
 		return strings.Repeat(" ", column) + symbol + " " + text
@@ -23,7 +24,7 @@ func markerLine(column int, symbol, text string, width int) string {
 	return strings.Repeat(" ", column) + symbol
 }
 
-func trimRight(lines []string) []string {
+func trimTrailingSpaces(lines []string) []string {
 	for i := range lines {
 		lines[i] = strings.TrimRight(lines[i], " ")
 	}

@@ -13,7 +13,7 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// For any input, a chart fits its width and is printable ASCII.
+// For any input, the series and window charts fit their width and are printable ASCII.
 func TestChartsFitWidth(t *testing.T) {
 	text := rapid.SampledFrom([]string{"", "QMA1", "x\x1b[31m", "\u202eGNP", strings.Repeat("long name ", 30), "two\nlines"})
 	at := rapid.SampledFrom([]string{"", "yesterday", "2026-05-28T02:00:00+02:00", "2026-05-28T02:00:01+02:00", "2026-06-01T00:00:00Z", "0001-01-01T00:00:00Z", "9999-12-31T23:59:59Z"})
@@ -42,16 +42,17 @@ func TestChartsFitWidth(t *testing.T) {
 		width := rapid.IntRange(60, 160).Draw(t, "width")
 		for _, line := range append(Series(ch, width), Window(ch, width)...) {
 			if len(line) > width || line != plaintext.ASCII(line) {
-				t.Fatalf("%d columns of %d: %q", len(line), width, line)
+				t.Fatalf("line is too long or not printable ASCII (%d columns, limit %d): %q", len(line), width, line)
 			}
 		}
 	})
 }
 
-// Spans are drawn in proportion to their duration.
+// Spans are drawn in proportion to their duration. In the two hours of the chart, the log
+// of QMA1 is archived (:) for 60 minutes, missing (!) for 6 and active (#) for the rest.
 func TestWindowScale(t *testing.T) {
 	ch := fixture.GroupWindow()
-	ch.Rows = ch.Rows[2:3] // the log of QMA1: archive, missing, active
+	ch.Rows = ch.Rows[2:3] // keep only the row for the log of QMA1
 	line := ""
 	for _, l := range Window(ch, 70) {
 		if strings.HasPrefix(l, "log QMA1") {
@@ -67,7 +68,7 @@ func TestWindowScale(t *testing.T) {
 func TestFormatValue(t *testing.T) {
 	for want, v := range map[string]float64{"0": 0, "3600": 3600, "12.5": 12.5, "9999999": 9999999, "12M": 12e6, "4300M": 4.3e9, "-12": -12, "16T": 16e12} {
 		if got := formatValue(v); got != want {
-			t.Errorf("%v: %s, want %s", v, got, want)
+			t.Errorf("formatValue(%v) = %s, want %s", v, got, want)
 		}
 	}
 }

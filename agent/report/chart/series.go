@@ -32,8 +32,9 @@ type sample struct {
 	value record.Value
 }
 
-// forecast returns the prediction interval. For a measured value ok is false.
-func (s sample) forecast() (low, high float64, ok bool) {
+// interval returns the prediction interval of a forecast. For a measured value, both
+// bounds are the value itself and isForecast is false.
+func (s sample) interval() (low, high float64, isForecast bool) {
 	if s.value.Low == nil || s.value.High == nil {
 		return s.value.Value, s.value.Value, false
 	}
@@ -54,12 +55,10 @@ func parseSamples(ch record.Chart) []sample {
 
 // plot is the character grid of a series chart.
 type plot struct {
-	cells [][]byte // by row, top first
-	// range of the vertical axis
-	low, high float64
-	// time of the first column
-	first      time.Time
-	span       float64 // seconds from the first column to the last
+	cells      [][]byte  // by row, top first
+	low, high  float64   // range of the vertical axis
+	first      time.Time // time of the first column
+	span       float64   // seconds from the first column to the last
 	columns    int
 	labelWidth int
 }
@@ -79,12 +78,12 @@ func Series(ch record.Chart, width int) []string {
 	}
 	p.fillInterval(samples)
 	for _, s := range samples {
-		if _, _, isForecast := s.forecast(); isForecast {
+		if _, _, isForecast := s.interval(); isForecast {
 			p.set(p.column(s.at), s.value.Value, 'o')
 		}
 	}
 	for _, s := range samples {
-		if _, _, isForecast := s.forecast(); !isForecast {
+		if _, _, isForecast := s.interval(); !isForecast {
 			p.set(p.column(s.at), s.value.Value, '*')
 		}
 	}
@@ -93,7 +92,7 @@ func Series(ch record.Chart, width int) []string {
 	for _, note := range seriesNotes(ch, samples) {
 		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
 	}
-	return trimRight(lines)
+	return trimTrailingSpaces(lines)
 }
 
 func newPlot(ch record.Chart, samples []sample, width int) plot {
@@ -102,13 +101,14 @@ func newPlot(ch record.Chart, samples []sample, width int) plot {
 	include := func(v float64) { p.low, p.high = min(p.low, v), max(p.high, v) }
 	include(0)
 	for _, s := range samples {
-		low, high, _ := s.forecast()
+		low, high, _ := s.interval()
 		include(low)
 		include(high)
 	}
 	for _, limit := range ch.Limits {
 		include(limit.Value)
 	}
+	// Replace a range that is empty, NaN or infinite with one that can be drawn.
 	if !(p.high-p.low > 0) || math.IsInf(p.high-p.low, 0) {
 		p.high = p.low + 1
 	}
@@ -137,14 +137,15 @@ func (p *plot) row(value float64) int {
 
 func (p *plot) set(column int, value float64, char byte) { p.cells[p.row(value)][column] = char }
 
-// fillInterval shades the prediction interval, starting at the last measured value.
+// fillInterval shades the prediction interval with colons, starting at the last measured
+// value and interpolating between samples.
 func (p *plot) fillInterval(samples []sample) {
 	for i := 1; i < len(samples); i++ {
-		if _, _, isForecast := samples[i].forecast(); !isForecast {
+		if _, _, isForecast := samples[i].interval(); !isForecast {
 			continue
 		}
-		lowFrom, highFrom, _ := samples[i-1].forecast()
-		lowTo, highTo, _ := samples[i].forecast()
+		lowFrom, highFrom, _ := samples[i-1].interval()
+		lowTo, highTo, _ := samples[i].interval()
 		from, to := p.column(samples[i-1].at), p.column(samples[i].at)
 		for column := from; column <= to; column++ {
 			fraction := 1.0
@@ -159,6 +160,7 @@ func (p *plot) fillInterval(samples []sample) {
 	}
 }
 
+// lines returns the rows of the plot, with the labels of the vertical axis.
 func (p *plot) lines() []string {
 	var lines []string
 	for row, cells := range p.cells {
@@ -195,7 +197,7 @@ func (p *plot) timeLabels(samples []sample) []string {
 
 func lastMeasured(samples []sample) (sample, bool) {
 	for _, s := range slices.Backward(samples) {
-		if _, _, isForecast := s.forecast(); !isForecast {
+		if _, _, isForecast := s.interval(); !isForecast {
 			return s, true
 		}
 	}
@@ -208,7 +210,7 @@ func seriesNotes(ch record.Chart, samples []sample) []string {
 	withUnit := func(v float64) string { return strings.TrimSpace(formatValue(v) + " " + unit) }
 	legendItems := []string{"* measured"}
 	last := samples[len(samples)-1]
-	low, high, isForecast := last.forecast()
+	low, high, isForecast := last.interval()
 	if isForecast {
 		legendItems = append(legendItems, "o forecast", ": prediction interval")
 	}

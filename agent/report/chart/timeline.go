@@ -20,13 +20,13 @@ import (
 //	|...........|...........#===========|=======>
 //	                           ^ media 13:09:07
 
-// slot is one position on the timeline: a segment or a run of omitted segments.
+// slot is one position on the timeline. It shows either one segment (a "point" of the
+// chart) or a gap, which stands for several consecutive segments that are omitted.
 type slot struct {
-	point   record.TimelinePoint
-	index   int // index in the chart's points; for omitted segments, that of the first
-	omitted int // number of omitted segments; if not 0, only point.Verdict is set
-	// when the next segment was opened; empty if unknown
-	nextOpened string
+	point      record.TimelinePoint
+	index      int    // index in the chart's points; for omitted segments, that of the first
+	omitted    int    // number of omitted segments; if not 0, only point.Verdict is set
+	nextOpened string // when the next segment was opened; empty if unknown
 }
 
 // buildSlots returns a slot for each point of the chart and one for each gap where the
@@ -68,30 +68,33 @@ func commonVerdict(segments []record.Segment) string {
 	return segments[0].Verdict
 }
 
-// collapse omits the middle of long runs with the same verdict so that at most limit
-// slots remain. The ends, the cutoff and marked slots are always kept, even if they
-// exceed the limit.
+// collapse replaces the middle of long runs of slots that have the same verdict with
+// gaps, so that at most limit slots remain. The first and last slots, those on both sides
+// of the cutoff and those with a recovery point are always kept, even if they exceed the
+// limit.
 func collapse(all []slot, ch record.Chart, limit int) []slot {
 	if len(all) <= limit {
 		return all
 	}
-	marked := map[int]bool{0: true, len(ch.Points) - 1: true, ch.Cut: true, ch.Cut - 1: true}
+	mustKeep := map[int]bool{0: true, len(ch.Points) - 1: true, ch.Cut: true, ch.Cut - 1: true}
 	for _, mark := range ch.Marks {
-		marked[mark.Point] = true
+		mustKeep[mark.Point] = true
 	}
 	sameVerdict := func(i, j int) bool {
 		return i >= 0 && j < len(all) && all[i].point.Verdict == all[j].point.Verdict
 	}
+	// First try to keep both ends of every run of equal verdicts as well.
 	withRunEnds := mergeRuns(all, func(i int) bool {
-		return marked[all[i].index] && all[i].omitted == 0 || !sameVerdict(i-1, i) || !sameVerdict(i, i+1)
+		return mustKeep[all[i].index] && all[i].omitted == 0 || !sameVerdict(i-1, i) || !sameVerdict(i, i+1)
 	})
 	if len(withRunEnds) <= limit {
 		return withRunEnds
 	}
-	return mergeRuns(all, func(i int) bool { return marked[all[i].index] && all[i].omitted == 0 })
+	return mergeRuns(all, func(i int) bool { return mustKeep[all[i].index] && all[i].omitted == 0 })
 }
 
-// mergeRuns merges each run of two or more slots for which keep is false into one slot.
+// mergeRuns replaces each run of two or more slots for which keep is false with one gap.
+// keep is called with an index in all.
 func mergeRuns(all []slot, keep func(int) bool) []slot {
 	var result []slot
 	for i := 0; i < len(all); {
@@ -119,6 +122,8 @@ func mergeRuns(all []slot, keep func(int) bool) []slot {
 	return result
 }
 
+// mergeSlots returns the gap that stands for a run of slots. Its verdict is empty if
+// their verdicts differ.
 func mergeSlots(run []slot) slot {
 	merged := slot{point: record.TimelinePoint{Verdict: run[0].point.Verdict}, index: run[0].index}
 	for _, s := range run {
@@ -136,7 +141,7 @@ type lineStyle struct {
 	meaning string
 }
 
-// mixedStyle draws omitted segments with different verdicts.
+// mixedStyle draws a gap whose segments have different verdicts.
 var mixedStyle = lineStyle{"-", "mixed verdicts"}
 
 func styleFor(verdict string) lineStyle {
@@ -179,6 +184,7 @@ func legend(drawn []slot) string {
 	return strings.Join(parts, ";  ")
 }
 
+// isCurrent reports whether the slot shows the segment that is being written.
 func isCurrent(s slot) bool { return s.point.State == recovery.Current.String() }
 
 // splitTimestamp splits a timestamp into date and time of day. The separator is "-" in
@@ -199,8 +205,8 @@ const maxTimelineRows = 2
 // the target, including those that the chart omits.
 func Timeline(ch record.Chart, segments []record.Segment, width int) []string {
 	all := buildSlots(ch, segments)
-	step := slotWidth(all)
-	perRow := max((width-1)/step, 1)
+	slotWidth := maxSlotWidth(all)
+	perRow := max((width-1)/slotWidth, 1)
 	drawn := collapse(all, ch, maxTimelineRows*perRow)
 	var lines []string
 	date := ""
@@ -209,19 +215,20 @@ func Timeline(ch record.Chart, segments []record.Segment, width int) []string {
 		if from > 0 {
 			lines = append(lines, "")
 		}
-		lines = append(lines, drawLabels(row, step, &date)...)
-		lines = append(lines, drawAxis(row, ch, step))
-		lines = append(lines, drawMarks(row, ch, step, width)...)
+		lines = append(lines, drawLabels(row, slotWidth, &date)...)
+		lines = append(lines, drawAxis(row, ch, slotWidth))
+		lines = append(lines, drawMarks(row, ch, slotWidth, width)...)
 	}
 	lines = append(lines, "")
 	for _, note := range timelineNotes(ch, all, drawn) {
 		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
 	}
-	return trimRight(lines)
+	return trimTrailingSpaces(lines)
 }
 
-// slotWidth returns the width of a slot: the longest name or time plus two.
-func slotWidth(all []slot) int {
+// maxSlotWidth returns the width in which every slot is drawn: the longest name or time,
+// plus two spaces.
+func maxSlotWidth(all []slot) int {
 	widest := len("99999 more")
 	for _, s := range all {
 		_, clock := splitTimestamp(s.point.At)
@@ -232,13 +239,13 @@ func slotWidth(all []slot) int {
 
 // drawLabels returns the lines above the axis: dates (where they change), times and
 // names. lastDate holds the date shown most recently.
-func drawLabels(row []slot, step int, lastDate *string) []string {
+func drawLabels(row []slot, slotWidth int, lastDate *string) []string {
 	var dates, clocks, names strings.Builder
 	for i, s := range row {
 		if s.omitted > 0 {
-			fmt.Fprintf(&names, "%-*s", step, fmt.Sprintf("%d more", s.omitted))
-			fmt.Fprintf(&dates, "%-*s", step, "")
-			fmt.Fprintf(&clocks, "%-*s", step, "")
+			fmt.Fprintf(&names, "%-*s", slotWidth, fmt.Sprintf("%d more", s.omitted))
+			fmt.Fprintf(&dates, "%-*s", slotWidth, "")
+			fmt.Fprintf(&clocks, "%-*s", slotWidth, "")
 			continue
 		}
 		day, clock := splitTimestamp(s.point.At)
@@ -246,9 +253,9 @@ func drawLabels(row []slot, step int, lastDate *string) []string {
 		if i == 0 || day != *lastDate {
 			shown, *lastDate = day, day
 		}
-		fmt.Fprintf(&dates, "%-*s", step, shown)
-		fmt.Fprintf(&clocks, "%-*s", step, clock)
-		fmt.Fprintf(&names, "%-*s", step, plaintext.TruncateLeft(plaintext.ASCII(s.point.Name), nameWidth))
+		fmt.Fprintf(&dates, "%-*s", slotWidth, shown)
+		fmt.Fprintf(&clocks, "%-*s", slotWidth, clock)
+		fmt.Fprintf(&names, "%-*s", slotWidth, plaintext.TruncateLeft(plaintext.ASCII(s.point.Name), nameWidth))
 	}
 	lines := []string{clocks.String(), names.String()}
 	if strings.TrimSpace(dates.String()) != "" {
@@ -257,18 +264,19 @@ func drawLabels(row []slot, step int, lastDate *string) []string {
 	return lines
 }
 
-// drawAxis draws the axis, with | at the start of each segment and # at the cutoff.
-func drawAxis(row []slot, ch record.Chart, step int) string {
+// drawAxis draws the axis, with | at the start of each segment, # at the cutoff and // in
+// a gap.
+func drawAxis(row []slot, ch record.Chart, slotWidth int) string {
 	var axis strings.Builder
 	for _, s := range row {
 		axis.WriteString(boundary(s, ch))
-		body := strings.Repeat(styleFor(s.point.Verdict).char, step-1)
+		body := strings.Repeat(styleFor(s.point.Verdict).char, slotWidth-1)
 		if s.omitted > 0 {
-			middle := (step - 1) / 2
+			middle := (slotWidth - 1) / 2
 			body = body[:middle-1] + "//" + body[middle+1:]
 		}
 		if isCurrent(s) {
-			body = body[:step-2] + ">"
+			body = body[:slotWidth-2] + ">"
 		}
 		axis.WriteString(body)
 	}
@@ -278,6 +286,7 @@ func drawAxis(row []slot, ch record.Chart, step int) string {
 	return axis.String()
 }
 
+// boundary returns the character that starts a slot on the axis.
 func boundary(s slot, ch record.Chart) string {
 	if ch.Cut > 0 && s.index == ch.Cut && s.omitted == 0 {
 		return "#"
@@ -285,19 +294,20 @@ func boundary(s slot, ch record.Chart) string {
 	return "|"
 }
 
-// drawMarks returns one line for the cutoff and for each mark in the row.
-func drawMarks(row []slot, ch record.Chart, step, width int) []string {
+// drawMarks returns the lines below the axis: one for the cutoff and one for each
+// recovery point in the row.
+func drawMarks(row []slot, ch record.Chart, slotWidth, width int) []string {
 	var lines []string
 	for i, s := range row {
 		if s.omitted > 0 {
 			continue
 		}
 		if boundary(s, ch) == "#" {
-			lines = append(lines, markerLine(i*step, "#", "cutoff: newer segments are kept", width))
+			lines = append(lines, markerLine(i*slotWidth, "#", "cutoff: newer segments are kept", width))
 		}
 		for _, mark := range ch.Marks {
 			if mark.Point == s.index {
-				column := i*step + 1 + int(relativePosition(s, mark.At)*float64(step-2))
+				column := i*slotWidth + 1 + int(relativePosition(s, mark.At)*float64(slotWidth-2))
 				lines = append(lines, markerLine(column, "^", markText(mark), width))
 			}
 		}
@@ -322,8 +332,9 @@ func relativePosition(s slot, at string) float64 {
 	return min(max(float64(markTime.Sub(from))/float64(to.Sub(from)), 0), 1)
 }
 
-// parseTime parses a time of day with an optional date. The result is used only to place
-// marks: local timestamps can repeat, so they must not drive any decision.
+// parseTime parses a time of day with an optional date. The result is used only to
+// position the marks of recovery points. Local timestamps can repeat, so no decision may
+// depend on them.
 func parseTime(at string) (layout string, t time.Time, ok bool) {
 	date, clock := splitTimestamp(at)
 	clock = strings.ReplaceAll(clock, ".", ":")
@@ -335,8 +346,8 @@ func parseTime(at string) (layout string, t time.Time, ok bool) {
 	return layout, t, err == nil
 }
 
-// timelineNotes returns the legend and notes on omitted segments and on marks outside the
-// chain.
+// timelineNotes returns the legend, and notes on omitted segments and on recovery points
+// outside the chain. all holds the slots before [collapse], and drawn those after it.
 func timelineNotes(ch record.Chart, all, drawn []slot) []string {
 	result := []string{legend(drawn)}
 	if omitted := ch.Hidden - countOmitted(all) + countOmitted(drawn); omitted > 0 {

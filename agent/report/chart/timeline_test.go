@@ -19,9 +19,10 @@ func TestTimelineFigure1(t *testing.T) {
 	lines := Timeline(target.Charts[0], target.Segments, 78)
 	axis := lines[2]
 	if axis != "|...........|...........#===========|===========|===========|==========>" {
-		t.Errorf("axis is %q", axis)
+		t.Errorf("axis is %q, want the cutoff (#) after the second of six receivers", axis)
 	}
-	// the columns at which these receivers start
+	// These are the columns at which the receivers start. Each receiver is 12 columns
+	// wide.
 	third, fourth, fifth := 24, 36, 48
 	for _, l := range lines[3:6] {
 		column := strings.IndexAny(l, "^#")
@@ -30,12 +31,13 @@ func TestTimelineFigure1(t *testing.T) {
 		case strings.Contains(l, "media 13:09:07") && column > third && column < third+6:
 		case strings.Contains(l, "restart 15:09:48") && column > fourth+6 && column < fifth:
 		default:
-			t.Errorf("column %d in %q", column, l)
+			t.Errorf("unexpected marker at column %d in %q", column, l)
 		}
 	}
 }
 
-// For any chain, all lines fit and the cutoff and marks are shown.
+// For any chain of segments, all lines fit the width, and the cutoff and all recovery
+// points (marks, drawn as ^) are shown.
 func TestTimelineFits(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 1200).Draw(t, "segments")
@@ -54,23 +56,25 @@ func TestTimelineFits(t *testing.T) {
 		}
 		lines := Timeline(ch, nil, width)
 		if len(lines) > 60 {
-			t.Fatalf("%d lines for %d segments", len(lines), n)
+			t.Fatalf("%d lines for %d segments, want at most 60", len(lines), n)
 		}
 		text := strings.Join(lines, "\n")
 		for _, l := range lines {
 			if len(l) > width {
-				t.Fatalf("%d columns of %d: %q", len(l), width, l)
+				t.Fatalf("line has %d columns, limit is %d: %q", len(l), width, l)
 			}
 		}
 		if got := strings.Count(text, "^"); got != len(ch.Marks) {
 			t.Fatalf("%d carets for %d marks:\n%s", got, len(ch.Marks), text)
 		}
 		if (strings.Contains(text, "# cutoff") || strings.Contains(text, "cutoff: newer segments are kept #")) != (ch.Cut > 0) {
-			t.Fatalf("cut %d:\n%s", ch.Cut, text)
+			t.Fatalf("Cut is %d; the cutoff must be shown if and only if Cut is positive:\n%s", ch.Cut, text)
 		}
 	})
 }
 
+// The chart has points for only 6 of the 1000 segments. The timeline must show how many
+// segments each gap stands for, and how many are omitted in total.
 func TestTimelineCountsOmittedSegments(t *testing.T) {
 	target := fixture.LongChain().Targets[0]
 	full := target.Charts[0]
@@ -95,7 +99,7 @@ func TestSplitTimestamp(t *testing.T) {
 		"":                           {"", "-"},
 	} {
 		if date, clock := splitTimestamp(at); date != want[0] || clock != want[1] {
-			t.Errorf("splitTimestamp(%q) = %q, %q", at, date, clock)
+			t.Errorf("splitTimestamp(%q) = %q, %q; want %q, %q", at, date, clock, want[0], want[1])
 		}
 	}
 }

@@ -11,8 +11,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A window chart shows the period of log that the recovery of each structure would
-// read, from its backup until now, above the logs of the group's members:
+// A window chart is for a z/OS queue-sharing group. For each coupling facility structure
+// it shows the period of log that a recovery would read (=), from the backup (@) until
+// now. The rows below show where each member's log for that period is, for example in
+// the archive (:) or the active log (#):
 //
 //	                    2026-05-28 01:30       2026-05-28 02:00
 //	structure APPSTR1   |        @@=====================|
@@ -22,14 +24,15 @@ import (
 // and 32 members.
 const maxWindowRows = 128
 
-// spanStyle is the character that draws a span state, with its legend text. Where spans
-// overlap, the later entry in spanStyles wins.
+// spanStyle is the character that draws one state of a span (a time interval in a row),
+// with its legend text.
 type spanStyle struct {
 	state   plugins.SpanState
 	char    byte
 	meaning string
 }
 
+// spanStyles lists the styles by priority. Where spans overlap, the later entry is drawn.
 var spanStyles = []spanStyle{
 	{"", '-', "other"},
 	{plugins.SpanArchive, ':', "archived log"},
@@ -91,11 +94,12 @@ func Window(ch record.Chart, width int) []string {
 	for _, note := range windowNotes(ch, used, hasTimes) {
 		lines = append(lines, strings.Split(plaintext.Wrap(note, width), "\n")...)
 	}
-	return trimRight(lines)
+	return trimTrailingSpaces(lines)
 }
 
-// newTimeAxis returns the chart's period, which defaults to the extent of its spans, and
-// reports whether it is valid.
+// newTimeAxis returns the axis for the chart's period, and reports whether that period is
+// valid. If the chart has no start or end time, the earliest or latest time of its spans
+// is used.
 func newTimeAxis(ch record.Chart, columns int) (timeAxis, bool) {
 	var ends []time.Time
 	for _, row := range ch.Rows {
@@ -131,10 +135,11 @@ func (a timeAxis) header(nameColumns int) []string {
 	return []string{left + "from " + from, left + "to   " + to}
 }
 
-// drawRow draws the spans of a row, each at least one column wide, and sets used for the
-// styles it draws.
+// drawRow draws the spans of a row, each at least one column wide. It sets used[i] if it
+// draws spanStyles[i].
 func (a timeAxis) drawRow(row record.Row, used []bool) string {
-	// by column: the winning index in spanStyles, or -1
+	// top holds for each column the index in spanStyles of the style to draw, or -1 for
+	// none.
 	top := make([]int, a.columns)
 	for i := range top {
 		top[i] = -1
@@ -167,6 +172,8 @@ func (a timeAxis) column(text string, fallback int) int {
 	return int(min(max(fraction, 0), 1) * float64(a.columns))
 }
 
+// windowNotes returns the legend for the styles that were used, and notes on anything
+// that could not be drawn.
 func windowNotes(ch record.Chart, used []bool, hasTimes bool) []string {
 	var legendItems, notes []string
 	for i, style := range spanStyles {

@@ -13,18 +13,22 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// On z/OS a script is a file of jobs: MQSC commands run under CSQUTIL, IDCAMS statements
-// under IDCAMS, and DFSMShsm commands under TSO.
+// On z/OS a script is a file of batch jobs, written in Job Control Language (JCL). A job
+// consists of steps, and each step runs one program: CSQUTIL for MQSC commands, IDCAMS to
+// delete data sets, or TSO for commands to the storage manager DFSMShsm. A step's
+// commands follow it as "in-stream data", which starts after a "DD *" line and ends at a
+// "/*" line.
 
-// jclWidth is the maximum line length. Of the 80 columns of a record, CSQUTIL and IDCAMS
+// jclWidth is the maximum line length. Of the 80 columns of a line, CSQUTIL and IDCAMS
 // read 72 and JCL reads 71.
 const jclWidth = 71
 
 // maxJobSteps is the number of steps after which a new job is started. JCL allows 255.
 const maxJobSteps = 200
 
-// backupPauseSeconds is the wait between two backups. A backup continues after CSQ9022I,
-// and backups should not all write to the log at once.
+// backupPauseSeconds is the wait between two structure backups. A backup continues after
+// its command has been accepted (message CSQ9022I), and several backups should not write
+// to the log at once.
 const backupPauseSeconds = 120
 
 var (
@@ -32,16 +36,16 @@ var (
 	idcamsComment = commentSyntax{" /* ", " */"} // "/*" in column 1 would end the in-stream data
 )
 
-// zosManagerName matches the name of a z/OS queue manager or queue-sharing group.
-var zosManagerName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
+// zosQueueManagerPattern matches the name of a z/OS queue manager or queue-sharing group.
+var zosQueueManagerPattern = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@]{0,3}$`)
 
 // jobWriter writes the jobs of one plan.
 type jobWriter struct {
-	script      *writer
-	plan        record.Target
-	steps       int
-	stepManager string       // queue manager of the step whose in-stream data is open, or ""
-	backups     map[int]bool // indexes of the BACKUP CFSTRUCT actions in the current job
+	script           *writer
+	plan             record.Target
+	steps            int          // number of steps in the current job
+	dataQueueManager string       // queue manager of the step whose in-stream data is open, or ""
+	backups          map[int]bool // indexes of the BACKUP CFSTRUCT actions in the current job
 }
 
 // writeJCLInstructions explains how to submit the jobs.
@@ -76,7 +80,7 @@ func jclBlocker(action record.Action) string {
 	if language != mq.MQSC && language != mq.IDCAMS && language != mq.TSO {
 		return string(language) + " commands cannot be submitted in a job."
 	}
-	if !zosManagerName.MatchString(action.QueueManager) {
+	if !zosQueueManagerPattern.MatchString(action.QueueManager) {
 		return fmt.Sprintf("%q is not a valid z/OS queue manager name.", action.QueueManager)
 	}
 	for _, text := range statements(action) {
@@ -102,8 +106,9 @@ func jclStatement(language mq.Language, text string) string {
 	return " " + text
 }
 
-// writeJobs writes the actions of a plan as job steps. A blocked action, or every action
-// if planBlockedReason is not empty, is written as comments.
+// writeJobs writes the actions of a plan as job steps. An action that must not be
+// submitted is written as comments. If planBlockedReason is not empty, that applies to
+// every action.
 func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
 	w := &jobWriter{script: wr, plan: plan, backups: map[int]bool{}}
 	seq := newSequence(plan)
@@ -116,7 +121,7 @@ func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
 			seq.setDone(i, true)
 			continue
 		}
-		w.endData()
+		w.endInStreamData()
 		wr.writeComment(description)
 		if planBlockedReason == "" {
 			wr.writeComment("DO NOT RUN: " + reason)
@@ -128,7 +133,7 @@ func (wr *writer) writeJobs(plan record.Target, planBlockedReason string) {
 			}
 		}
 	}
-	w.endData()
+	w.endInStreamData()
 }
 
 // writeAction writes action i into a step. Consecutive MQSC commands for one queue
@@ -143,27 +148,27 @@ func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 	case mq.MQSC:
 		switch {
 		case isBackup(action):
-			w.endData()
+			w.endInStreamData()
 			if len(w.backups) > 0 {
-				w.beginStep(fmt.Sprintf("PGM=BPXBATCH,PARM='SH sleep %d'", backupPauseSeconds), always)
+				w.beginStep(fmt.Sprintf("PGM=BPXBATCH,PARM='SH sleep %d'", backupPauseSeconds), runAlways)
 			}
-			w.beginCommandStep(action.QueueManager, always)
-		case w.stepManager != action.QueueManager:
-			w.endData()
-			w.beginCommandStep(action.QueueManager, afterSuccess)
+			w.beginCommandStep(action.QueueManager, runAlways)
+		case w.dataQueueManager != action.QueueManager:
+			w.endInStreamData()
+			w.beginCommandStep(action.QueueManager, runAfterSuccess)
 		}
 	case mq.TSO:
-		w.endData()
-		w.beginStep("PGM=IKJEFT1A", afterSuccess) // IKJEFT1A ends with the code of a failing command
+		w.endInStreamData()
+		w.beginStep("PGM=IKJEFT1A", runAfterSuccess) // IKJEFT1A ends with the code of a failing command
 		w.script.writeLine("//SYSTSPRT DD SYSOUT=*")
 		w.script.writeLine("//SYSTSIN  DD *")
-		w.stepManager = action.QueueManager
+		w.dataQueueManager = action.QueueManager
 	default:
-		w.endData()
-		w.beginStep("PGM=IDCAMS", afterSuccess)
+		w.endInStreamData()
+		w.beginStep("PGM=IDCAMS", runAfterSuccess)
 		w.script.writeLine("//SYSPRINT DD SYSOUT=*")
 		w.script.writeLine("//SYSIN    DD *")
-		w.stepManager = action.QueueManager
+		w.dataQueueManager = action.QueueManager
 	}
 	outer := w.script.syntax
 	w.script.syntax = starComment
@@ -179,7 +184,7 @@ func (w *jobWriter) writeAction(seq sequence, i int, description string) {
 		w.backups[i] = true
 	}
 	if language != mq.MQSC || isBackup(action) {
-		w.endData()
+		w.endInStreamData()
 	}
 }
 
@@ -190,7 +195,7 @@ func isBackup(action record.Action) bool {
 }
 
 // awaitedBackups returns the backups in the current job that must complete before action
-// i.
+// i. A job cannot wait for a backup, so such an action has to start a new job.
 func (w *jobWriter) awaitedBackups(seq sequence, i int) []record.Action {
 	var list []record.Action
 	dependencies, _ := seq.dependencies(i)
@@ -204,7 +209,7 @@ func (w *jobWriter) awaitedBackups(seq sequence, i int) []record.Action {
 
 // beginJob starts a job, preceded by comments on the backups it must wait for.
 func (w *jobWriter) beginJob(awaited []record.Action) {
-	w.endData()
+	w.endInStreamData()
 	w.script.jobCount++
 	w.steps = 0
 	clear(w.backups)
@@ -222,13 +227,14 @@ func (w *jobWriter) beginJob(awaited []record.Action) {
 type stepCondition bool
 
 const (
-	always       stepCondition = false // regardless of earlier return codes
-	afterSuccess stepCondition = true  // only if all earlier steps ended with code 0
+	runAlways       stepCondition = false // regardless of earlier return codes
+	runAfterSuccess stepCondition = true  // only if all earlier steps ended with code 0
 )
 
+// beginStep writes the EXEC statement that starts a step.
 func (w *jobWriter) beginStep(program string, when stepCondition) {
 	w.steps++
-	if w.steps > 1 && when == afterSuccess {
+	if w.steps > 1 && when == runAfterSuccess {
 		program += ",COND=(0,NE)"
 	}
 	w.script.writeLine(fmt.Sprintf("//S%04d    EXEC %s", w.steps, program))
@@ -245,19 +251,19 @@ func (w *jobWriter) beginCommandStep(queueManager string, when stepCondition) {
 	w.script.writeLine("COMMAND DDNAME(CMDS) TGTQMGR(" + queueManager + ") FAILURE(STOP)")
 	w.script.writeLine("/*")
 	w.script.writeLine("//CMDS     DD *")
-	w.stepManager = queueManager
+	w.dataQueueManager = queueManager
 }
 
-// endData ends the in-stream data of the current step, if any.
-func (w *jobWriter) endData() {
-	if w.stepManager != "" {
+// endInStreamData ends the in-stream data of the current step, if any is open.
+func (w *jobWriter) endInStreamData() {
+	if w.dataQueueManager != "" {
 		w.script.writeLine("/*")
-		w.stepManager = ""
+		w.dataQueueManager = ""
 	}
 }
 
-// writeManualRecovery describes RECOVER CFSTRUCT commands, which mqhk never runs, and
-// their estimated cost.
+// writeManualRecovery writes a comment for each RECOVER CFSTRUCT command that the plan
+// recommends, with its estimated cost. mqhk never runs this command itself.
 func (wr *writer) writeManualRecovery(plan record.Target) {
 	for _, o := range plan.Objects {
 		text, ok := o.Attributes["recover_now"]

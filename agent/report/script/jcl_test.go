@@ -10,7 +10,11 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/plaintext"
 )
 
-// inStreamData returns the lines of a JCL script that are neither JCL nor comments.
+// These tests use fixture.SharingGroup. Its Targets[0] has two structure backups
+// followed by two ARCHIVE LOG commands, and its Targets[1] deletes two archive logs.
+
+// inStreamData returns the lines of a JCL script that are neither JCL statements nor
+// comments. These lines are the commands that the jobs would run; see jcl.go.
 func inStreamData(text string) []string {
 	var list []string
 	for _, l := range strings.Split(text, "\n") {
@@ -23,7 +27,8 @@ func inStreamData(text string) []string {
 
 func countJobs(text string) int { return strings.Count(text, " JOB (") }
 
-// Every record is non-empty and fits the JCL width, and all in-stream data is terminated.
+// Every line is non-empty and fits the JCL width. All in-stream data, which starts after
+// "DD *", is terminated by "/*".
 func TestJCLWellFormed(t *testing.T) {
 	text := Render(fixture.SharingGroup(), testBanner)
 	inData := false
@@ -34,7 +39,7 @@ func TestJCLWellFormed(t *testing.T) {
 		switch {
 		case strings.HasSuffix(l, "DD *"):
 			if inData {
-				t.Errorf("data within data: %q", l)
+				t.Errorf("in-stream data starts before the previous data has ended: %q", l)
 			}
 			inData = true
 		case l == "/*":
@@ -43,7 +48,7 @@ func TestJCLWellFormed(t *testing.T) {
 			}
 			inData = false
 		case inData && strings.HasPrefix(l, "//"):
-			t.Errorf("JCL within data: %q", l)
+			t.Errorf("JCL statement inside in-stream data: %q", l)
 		case !inData && !strings.HasPrefix(l, "//"):
 			t.Errorf("data outside of a step: %q", l)
 		}
@@ -59,7 +64,7 @@ func TestJCLNewJobAfterBackup(t *testing.T) {
 	r.Targets = r.Targets[:1]
 	text := Render(r, testBanner)
 	if countJobs(text) != 3 { // one for each of the two backups, and one for the ARCHIVE LOG commands
-		t.Errorf("%d jobs:\n%s", countJobs(text), text)
+		t.Errorf("got %d jobs, want 3:\n%s", countJobs(text), text)
 	}
 	want := []string{
 		"COMMAND DDNAME(CMDS) TGTQMGR(QMBK) FAILURE(STOP)", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)",
@@ -68,15 +73,15 @@ func TestJCLNewJobAfterBackup(t *testing.T) {
 		"COMMAND DDNAME(CMDS) TGTQMGR(QMBK) FAILURE(STOP)", "ARCHIVE LOG CMDSCOPE(QMBK)",
 	}
 	if got := inStreamData(text); strings.Join(got, "\n") != strings.Join(want, "\n") {
-		t.Errorf("got\n%s", strings.Join(got, "\n"))
+		t.Errorf("in-stream data is\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	if !strings.Contains(text, "NEVER AUTOMATIC: APPSTR1") {
 		t.Error("the manual recovery note is missing")
 	}
 }
 
-// Independent backups are started some time apart, and a rejected one does not block the
-// others.
+// Backups that do not depend on each other share one job, with a pause between them.
+// Their steps have no COND parameter, so a rejected backup does not block the others.
 func TestJCLStaggersBackups(t *testing.T) {
 	r := fixture.SharingGroup()
 	r.Targets = r.Targets[:1]
@@ -94,20 +99,22 @@ func TestJCLStaggersBackups(t *testing.T) {
 	}
 	want := []string{"//S0001 PGM=CSQUTIL,PARM='QMBK'", "//S0002 PGM=BPXBATCH,PARM='SH sleep 120'", "//S0003 PGM=CSQUTIL,PARM='QMBK'"}
 	if !slices.Equal(steps, want) || countJobs(text) != 1 {
-		t.Errorf("%d jobs, steps %q", countJobs(text), steps)
+		t.Errorf("got %d jobs with steps %q, want 1 job with steps %q", countJobs(text), steps, want)
 	}
 }
 
+// Each case makes the plan's only action unsafe to submit, so the script must have no
+// commands.
 func TestJCLBlocksUnsafeActions(t *testing.T) {
 	for name, change := range map[string]func(*record.Action){
-		"data delimiter":        func(a *record.Action) { a.Command = "/*" },
-		"JCL":                   func(a *record.Action) { a.Command = "//X EXEC PGM=IEFBR14" },
-		"two lines":             func(a *record.Action) { a.Command += "\n//X EXEC PGM=IEFBR14" },
-		"a second command":      func(a *record.Action) { a.Command += ";RECOVER CFSTRUCT(A)" },
-		"a long value":          func(a *record.Action) { a.Command = "ALTER CFSTRUCT(A) DESCR('" + strings.Repeat("x", 64) + "')" },
-		"injection in the name": func(a *record.Action) { a.QueueManager = "Q',X" },
-		"another language":      func(a *record.Action) { a.Language = "CL" },
-		"done already":          func(a *record.Action) { a.Outcome = "done" },
+		"command is the end-of-data delimiter": func(a *record.Action) { a.Command = "/*" },
+		"command is a JCL statement":           func(a *record.Action) { a.Command = "//X EXEC PGM=IEFBR14" },
+		"command has two lines":                func(a *record.Action) { a.Command += "\n//X EXEC PGM=IEFBR14" },
+		"second command appended":              func(a *record.Action) { a.Command += ";RECOVER CFSTRUCT(A)" },
+		"parameter is too long for a line":     func(a *record.Action) { a.Command = "ALTER CFSTRUCT(A) DESCR('" + strings.Repeat("x", 64) + "')" },
+		"quote in the queue manager name":      func(a *record.Action) { a.QueueManager = "Q',X" },
+		"command is not for z/OS":              func(a *record.Action) { a.Language = "CL" },
+		"action is already done":               func(a *record.Action) { a.Outcome = "done" },
 	} {
 		r := fixture.SharingGroup()
 		r.Targets = r.Targets[:1]
@@ -119,6 +126,8 @@ func TestJCLBlocksUnsafeActions(t *testing.T) {
 	}
 }
 
+// A long MQSC command is continued on a second line with +. The first line of in-stream
+// data is the COMMAND statement for CSQUTIL.
 func TestJCLFoldsLongCommands(t *testing.T) {
 	r := fixture.SharingGroup()
 	r.Targets = r.Targets[:1]
@@ -127,7 +136,7 @@ func TestJCLFoldsLongCommands(t *testing.T) {
 	a.Command = "ALTER CFSTRUCT(APPSTR1) OFFLD1SZ(32K) OFFLD1TH(60) OFFLD2SZ(4K) OFFLD2TH(70) OFFLD3SZ(0K) OFFLD3TH(80)"
 	got := inStreamData(Render(r, testBanner))
 	if len(got) != 3 || !strings.HasSuffix(got[1], " +") || len(got[1]) > jclWidth || strings.TrimSuffix(got[1], "+")+strings.TrimLeft(got[2], " ") != a.Command {
-		t.Errorf("got %q", got)
+		t.Errorf("in-stream data is %q, want the COMMAND statement and the command on two lines", got)
 	}
 }
 
@@ -144,11 +153,12 @@ func TestJCLStepLimit(t *testing.T) {
 	}
 	r.Targets = []record.Target{archive}
 	if text := Render(r, testBanner); countJobs(text) != 3 || strings.Count(text, "PGM=IDCAMS") != 450 {
-		t.Errorf("%d jobs", countJobs(text))
+		t.Errorf("got %d jobs and %d IDCAMS steps, want 3 and 450", countJobs(text), strings.Count(text, "PGM=IDCAMS"))
 	}
 }
 
-// Each HMIGRATE is a separate TSO step with its own return code.
+// Each HMIGRATE command, which moves an archive log to cheaper storage, is a separate TSO
+// step (program IKJEFT1A) with its own return code.
 func TestJCLMigrateSteps(t *testing.T) {
 	r := fixture.SharingGroup()
 	r.Targets = r.Targets[1:]
@@ -159,7 +169,7 @@ func TestJCLMigrateSteps(t *testing.T) {
 	text := Render(r, testBanner)
 	if got := inStreamData(text); len(got) != 2 || got[0] != " HMIGRATE 'MQP.A1.ARC1.A0000001' WAIT" || strings.Count(text, "EXEC PGM=IKJEFT1A") != 2 ||
 		strings.Count(text, "//SYSTSIN  DD *") != 2 || !strings.Contains(text, ",COND=(0,NE)") || strings.Contains(text, "IDCAMS") {
-		t.Errorf("%q\n%s", got, text)
+		t.Errorf("want two TSO steps, the second conditional on the first; in-stream data is %q in\n%s", got, text)
 	}
 	r.Targets[0].Actions[0].Command += "\nDELETE 'A'"
 	if got := inStreamData(Render(r, testBanner)); len(got) != 1 {

@@ -1,8 +1,11 @@
 // Package script renders a plan as commands for an operator to review and submit: CL
-// on IBM i, a shell or PowerShell script on Multiplatforms, and JCL on z/OS.
+// (control language) on IBM i, a shell or PowerShell script on Multiplatforms, and JCL
+// (batch jobs) on z/OS.
 //
-// Many sites give mqhk no authority to make changes and rely on these scripts instead.
-// Any command that mqhk itself would refuse to run is therefore commented out.
+// Many installations give mqhk no authority to make changes and rely on these scripts
+// instead. Any command that mqhk itself would refuse to run is therefore commented out.
+// Functions whose names end in "blocker" return the reason for commenting out a command,
+// or "" if it may be submitted.
 package script
 
 import (
@@ -28,30 +31,30 @@ func Render(rec record.Record, banner string) string {
 	if rec.DryRun && len(rec.Targets) > 0 {
 		banner += " Submitting this script will make changes."
 	}
-	s := &writer{syntax: commentSyntaxFor("")}
+	wr := &writer{syntax: commentSyntaxFor("")}
 	if len(rec.Targets) > 0 {
-		s.setDialect(rec.Targets[0])
+		wr.setDialect(rec.Targets[0])
 	}
-	if s.isShell && !s.isPowerShell {
-		s.writeLine("#!/bin/sh")
+	if wr.isShell && !wr.isPowerShell {
+		wr.writeLine("#!/bin/sh")
 	}
-	s.writeComment(banner)
-	s.writeComment("mqhk: planned commands, for an operator to review and submit.")
+	wr.writeComment(banner)
+	wr.writeComment("mqhk: planned commands, for an operator to review and submit.")
 	if len(rec.Targets) == 0 {
-		s.writeComment("No targets: no policy task matched a target, so there is nothing to submit.")
+		wr.writeComment("No targets: no policy task matched a target, so there is nothing to submit.")
 	}
 	if len(rec.Targets) > 1 {
-		s.writeComment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
+		wr.writeComment(fmt.Sprintf("This file has %d parts, one per plan. Each starts with a line of = signs, uses the "+
 			"comment syntax of its own language, and must be submitted on its own system.", len(rec.Targets)))
 	}
 	for _, g := range summary.GroupTargets(rec.Targets) {
 		for _, plan := range g.Plans {
-			s.writePlan(plan, planBlocker(g, plan))
+			wr.writePlan(plan, planBlocker(g, plan))
 		}
 	}
-	s.writeBlankLine()
-	s.writeComment(banner)
-	return s.out.String()
+	wr.writeBlankLine()
+	wr.writeComment(banner)
+	return wr.out.String()
 }
 
 // planBlocker returns the reason why none of the plan's commands may be submitted, or "".
@@ -69,10 +72,11 @@ func planBlocker(g summary.Group, plan record.Target) string {
 	}
 }
 
-// isRemedial reports whether a plan deletes no log: it does not manage one, and all its
-// actions are commands in the planned state. Critical findings do not block such a plan,
-// because its commands are what resolves them, as when a structure has never been backed
-// up. A command that the agent refused is marked skipped and stays commented out.
+// isRemedial reports whether a plan only runs commands and deletes no log: its task does
+// not manage a log, and all its actions are commands in the planned state. Critical
+// findings do not block such a plan, because its commands resolve them, for example by
+// taking the first backup of a structure. A plan with a command that the agent refused
+// (state skipped) is not remedial.
 func isRemedial(plan record.Target) bool {
 	return summary.HasNoLog(plan) && !slices.ContainsFunc(plan.Actions, func(a record.Action) bool {
 		return plugins.Kind(a.Kind) != plugins.KindCommand || summary.Outcome(a) != plugins.Planned
@@ -244,8 +248,8 @@ func commentSyntaxFor(language mq.Language) commentSyntax {
 	}
 }
 
-// commentWidth is the maximum length of a comment line without its delimiters, chosen to
-// fit a source member.
+// commentWidth is the maximum length of a comment line without its delimiters. It makes
+// the line fit an IBM i source file member or a line of JCL.
 const commentWidth = 66
 
 // writer builds a script from comments and commands.
@@ -261,7 +265,7 @@ type writer struct {
 func (wr *writer) writeLine(text string) { wr.out.WriteString(text + "\n") }
 
 // writeBlankLine writes an empty line. In JCL it writes an empty comment instead, because
-// a blank record would be read as data for the previous job.
+// an empty line would be read as data for the previous job.
 func (wr *writer) writeBlankLine() {
 	if wr.isJCL {
 		wr.writeLine("//*")
@@ -289,7 +293,7 @@ func sanitizeComment(l string) string {
 	return l
 }
 
-// writeStatements writes the statements of an action.
+// writeStatements writes the statements of an action in the syntax of the current script.
 func (wr *writer) writeStatements(language mq.Language, action record.Action) {
 	if wr.isPowerShell {
 		wr.writePowerShellStatements(language, action)

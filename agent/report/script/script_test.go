@@ -30,6 +30,8 @@ func commandLines(text string) []string {
 	return result
 }
 
+// The script for an IBM i plan consists of the CL commands that delete the two eligible
+// receivers.
 func TestCLScript(t *testing.T) {
 	got := commandLines(Render(fixture.Figure1(), testBanner))
 	want := []string{
@@ -37,11 +39,12 @@ func TestCLScript(t *testing.T) {
 		"DLTJRNRCV JRNRCV(QMORDERS/AMQA000002) DLTOPT(*NONE)",
 	}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %q", got)
+		t.Errorf("commands are %q, want %q", got, want)
 	}
 }
 
-// An action that mqhk would refuse to run is commented out.
+// An action that mqhk would refuse to run is commented out, and so is everything that
+// depends on it. No case may leave a command in the script.
 func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 	modified := func(modify func(*record.Target)) record.Record {
 		r := fixture.Figure1()
@@ -53,16 +56,16 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 		"a critical finding": modified(func(t *record.Target) {
 			t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "AMQ7462 is not known.")}
 		}),
-		"no plan":             modified(func(t *record.Target) { t.Error = "killed" }),
-		"done already":        modified(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
-		"unknown outcome":     modified(func(t *record.Target) { t.Actions[0].Outcome = "unknown" }),
-		"no statement":        modified(func(t *record.Target) { t.Actions[0].Command = "" }),
-		"no language":         modified(func(t *record.Target) { t.Actions[0].Language = "" }),
-		"two lines":           modified(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
-		"unknown dependency":  modified(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
-		"dependency cycle":    modified(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
-		"no actions":          modified(func(t *record.Target) { t.Actions = nil }),
-		"a comment left open": modified(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
+		"planning failed":          modified(func(t *record.Target) { t.Error = "killed" }),
+		"actions are already done": modified(func(t *record.Target) { t.Actions[0].Outcome, t.Actions[1].Outcome = "done", "done" }),
+		"unknown outcome":          modified(func(t *record.Target) { t.Actions[0].Outcome = "unknown" }),
+		"empty command":            modified(func(t *record.Target) { t.Actions[0].Command = "" }),
+		"no language":              modified(func(t *record.Target) { t.Actions[0].Language = "" }),
+		"command has two lines":    modified(func(t *record.Target) { t.Actions[0].Command += "\nDLTLIB QMORDERS" }),
+		"unknown dependency":       modified(func(t *record.Target) { t.Actions[0].After = []string{"nothing"} }),
+		"dependency cycle":         modified(func(t *record.Target) { t.Actions[0].After = []string{t.Actions[1].ID} }),
+		"no actions":               modified(func(t *record.Target) { t.Actions = nil }),
+		"a comment left open":      modified(func(t *record.Target) { t.Actions[0].Command += " /* and" }),
 		"archive without command": modified(func(t *record.Target) {
 			save := record.Action{ID: "save", Kind: "archive", Object: t.Actions[0].Object, QueueManager: t.Name}
 			t.Actions = append([]record.Action{save}, t.Actions...)
@@ -74,7 +77,8 @@ func TestCLScriptBlocksUnsafeActions(t *testing.T) {
 	}
 }
 
-// A save precedes the delete that depends on it, whatever the plan order.
+// The save (SAVOBJ) of a receiver precedes its delete (DLTJRNRCV), even if the plan lists
+// them in reverse order.
 func TestScriptSavesFirst(t *testing.T) {
 	r := fixture.Archived()
 	actions := r.Targets[0].Actions
@@ -87,11 +91,11 @@ func TestScriptSavesFirst(t *testing.T) {
 		}
 	}
 	if !slices.Equal(verbs, []string{"SAVOBJ", "DLTJRNRCV", "SAVOBJ", "DLTJRNRCV"}) {
-		t.Errorf("got %q", got)
+		t.Errorf("commands are %q, want each save before its delete", got)
 	}
 }
 
-func TestScriptComments(t *testing.T) {
+func TestWriteCommentNeutralizesSpecialCharacters(t *testing.T) {
 	for _, test := range []struct {
 		language mq.Language
 		text     string
@@ -106,7 +110,7 @@ func TestScriptComments(t *testing.T) {
 		s := writer{syntax: commentSyntaxFor(test.language)}
 		s.writeComment(test.text)
 		if got := s.out.String(); strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(test.want), " ") || strings.Count(got, "\n") != 1 {
-			t.Errorf("%q became %q", test.text, got)
+			t.Errorf("comment for %q is %q, want %q", test.text, got, test.want)
 		}
 	}
 }
@@ -135,28 +139,30 @@ func TestStatementBlocker(t *testing.T) {
 		{"", "X", false},
 	} {
 		if reason := statementBlocker(test.language, test.text); (reason == "") != test.safe {
-			t.Errorf("%s %q: %q", test.language, test.text, reason)
+			t.Errorf("statementBlocker(%s, %q) = %q, want safe = %v", test.language, test.text, reason, test.safe)
 		}
 	}
 }
 
-// Joining the folded lines as CL does yields the original statement.
+// foldCL breaks a long statement into lines. Joining them again as CL does must yield the
+// original statement.
 func TestFoldCL(t *testing.T) {
 	text := "SAVOBJ OBJ(AMQA000001 AMQA000002) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQHK/AMQA000001) TEXT('it''s  (one') CLEAR(*ALL)"
 	folded := foldCL(text)
 	joined := ""
 	for _, l := range strings.Split(folded, "\n") {
 		if len(l) > clWidth+1 {
-			t.Errorf("%d columns: %q", len(l), l)
+			t.Errorf("line is too long (%d columns): %q", len(l), l)
 		}
 		joined += strings.TrimSuffix(strings.TrimLeft(l, " "), "+")
 	}
 	if joined != text || !strings.Contains(folded, "\n") {
-		t.Errorf("got %q", folded)
+		t.Errorf("folded into %q, want several lines that join to the original", folded)
 	}
 }
 
-// No text can escape from a comment, and folding does not change a statement.
+// No text can escape from a comment, and folding (breaking a statement into lines) does
+// not change the statement.
 func FuzzCommentAndFold(f *testing.F) {
 	for _, seed := range []string{"", "AMQA000001", "\x1b]0;x\a", "*/ DLTLIB QM */", "**//", "a\u202eb", "\xc2", "x -", "|`<&"} {
 		f.Add(seed)
@@ -189,12 +195,12 @@ func TestUntrustedTextCannotInject(t *testing.T) {
 // statements.
 var shellBoilerplate = regexp.MustCompile("^(#!/bin/sh|extent '[^'`]+'|runmqsc [A-Za-z0-9._/%]{1,48} <<'MQSC'|MQSC)$")
 
-// checkScript checks that every line is a comment, boilerplate or the target's one
-// command, and that a blocked plan has no commands.
+// checkScript checks that every line is a comment, boilerplate or the command of the
+// target's only action, and that a blocked plan has no commands.
 func checkScript(t *rapid.T, text string, target record.Target) {
-	statements := 0
-	shell := strings.HasPrefix(text, "#!/bin/sh\n")
-	if shell {
+	commandCount := 0
+	isShell := strings.HasPrefix(text, "#!/bin/sh\n")
+	if isShell {
 		parse := exec.CommandContext(t.Context(), "sh", "-n")
 		parse.Stdin = strings.NewReader(text)
 		if output, err := parse.CombinedOutput(); err != nil {
@@ -206,14 +212,14 @@ func checkScript(t *rapid.T, text string, target record.Target) {
 		case l == "", strings.HasPrefix(l, "# "), strings.HasPrefix(l, "* "):
 		case strings.HasPrefix(l, "/* ") && strings.HasSuffix(l, " */") && strings.Count(l, "*/") == 1 && strings.Count(l, "/*") == 1:
 		case target.Platform == "zos" && (l == "//*" || strings.HasPrefix(l, "//* ")):
-		case shell && (shellBoilerplate.MatchString(l) || slices.Contains(shellPrologue, l)):
+		case isShell && (shellBoilerplate.MatchString(l) || slices.Contains(shellPrologue, l)):
 		case l == target.Actions[0].Command:
-			statements++
+			commandCount++
 		default:
 			t.Fatalf("neither comment nor statement: %q", l)
 		}
 	}
-	if statements > 0 && (statements > 1 || summary.CountCritical(target) > 0 || target.Error != "") {
-		t.Fatalf("%d statements to submit", statements)
+	if commandCount > 0 && (commandCount > 1 || summary.CountCritical(target) > 0 || target.Error != "") {
+		t.Fatalf("the script has %d statements, want at most one, and none in a blocked plan", commandCount)
 	}
 }

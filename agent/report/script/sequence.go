@@ -13,15 +13,17 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// sequence tracks the actions of a plan and their dependencies while the script is
-// written.
+// sequence puts the actions of a plan in dependency order, and decides which of them may
+// be submitted. It is used while the script is written: for each index from order, the
+// caller asks blocker and then reports the result with setDone. An action that is
+// commented out blocks all actions that depend on it.
 type sequence struct {
 	actions        []record.Action
 	usesFiles      bool // segments are files that mqhk copies itself
 	byID           map[string]int
 	archiveActions map[segmentKey][]int // indexes of the actions that archive each segment
 	needsStoreCopy map[segmentKey]bool  // segments that are eligible only because a store has a copy
-	done           []bool               // by index: already done, or written as a command
+	done           []bool               // by action index: mqhk has performed it, or the script will
 	firstBlocked   map[string]string    // by queue manager: object of the oldest delete that is not done
 }
 
@@ -53,8 +55,8 @@ func newSequence(plan record.Target) sequence {
 }
 
 // dependencies returns the indexes of the actions that must be done before action i:
-// those it names and, for a delete, any that archive the same segment. unknownID is a
-// named ID that is not in the plan.
+// those in its After list and, for a delete, those that archive the same segment. If the
+// After list has an ID that is not in the plan, it is returned as unknownID.
 func (s sequence) dependencies(i int) (indexes []int, unknownID string) {
 	action := s.actions[i]
 	for _, id := range action.After {
@@ -94,8 +96,8 @@ func (s sequence) order() []int {
 	return result
 }
 
-// blocker returns the reason why action i must not be submitted, given the results
-// recorded so far, or "".
+// blocker returns the reason why action i must not be submitted, or "". It relies on the
+// earlier calls to setDone.
 func (s sequence) blocker(i int) string {
 	action := s.actions[i]
 	state := summary.Outcome(action)
@@ -146,7 +148,8 @@ func (s sequence) deleteBlocker(i int) string {
 	return ""
 }
 
-// setDone records whether action i is done or will be by the script.
+// setDone records whether action i is done, either already by mqhk or by a command in the
+// script. A delete that is not done blocks all later deletes for its queue manager.
 func (s sequence) setDone(i int, done bool) {
 	action := s.actions[i]
 	if s.done[i] = done; done || plugins.Kind(action.Kind) != plugins.KindDelete {
@@ -163,6 +166,7 @@ func statements(action record.Action) []string {
 	return append(slices.Clone(action.Prepare), action.Command)
 }
 
+// noCommandReason explains why an action of the given kind has no command to submit.
 func noCommandReason(kind plugins.Kind) string {
 	switch kind {
 	case plugins.KindArchive:

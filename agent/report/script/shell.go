@@ -13,8 +13,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// shellPrologue stops the script at the first error and defines the check that precedes
-// each delete. The check rejects symbolic links.
+// On Multiplatforms a script is a POSIX shell script or, for a Windows target, a
+// PowerShell script. Control commands (language CTL) are written as they are, and MQSC
+// commands are piped to runmqsc.
+
+// shellPrologue is the start of a shell script. It stops the script at the first error,
+// and defines the shell function "extent", which is called before each delete to check
+// that the file exists and is not a symbolic link.
 var shellPrologue = []string{
 	`set -eu`,
 	`LC_ALL=C; export LC_ALL`,
@@ -58,8 +63,8 @@ func (wr *writer) writeShellInstructions(plan record.Target) {
 	}
 }
 
-// managerName matches a valid queue manager name.
-var managerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+// queueManagerPattern matches a valid queue manager name.
+var queueManagerPattern = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
 
 // heredocEnd terminates the here-document passed to runmqsc.
 const heredocEnd = "MQSC"
@@ -67,9 +72,9 @@ const heredocEnd = "MQSC"
 // shellBlocker returns the reason why an action cannot be in a shell script, or "".
 func shellBlocker(action record.Action) string {
 	switch mq.Language(action.Language) {
-	case mq.CTL:
+	case mq.CTL: // a control command is already a shell command
 	case mq.MQSC:
-		if !managerName.MatchString(action.QueueManager) {
+		if !queueManagerPattern.MatchString(action.QueueManager) {
 			return fmt.Sprintf("%q is not a valid queue manager name.", action.QueueManager)
 		}
 		if slices.Contains(statements(action), heredocEnd) {
@@ -90,7 +95,7 @@ func shellBlocker(action record.Action) string {
 }
 
 // quotePath quotes a path for the shell. It returns false if the path is empty, is not
-// printable or contains quotes that [statementBlocker] would reject.
+// printable, or contains an apostrophe or a backquote.
 func quotePath(path string) (string, bool) {
 	word, ok := shell.Word(path)
 	return word, ok && path != "" && !strings.ContainsAny(path, "'`")
@@ -125,8 +130,8 @@ var powerShellPrologue = []string{
 }
 
 // powerShellBlocker returns the reason why an action cannot be in a PowerShell script, or
-// "". Windows PowerShell reads a script in the system code page, where bytes of UTF-8
-// text can become quotes.
+// "". Windows PowerShell reads a script in the system code page, in which some bytes of a
+// UTF-8 character can be misread as quotation marks.
 func powerShellBlocker(action record.Action) string {
 	if strings.ContainsFunc(action.Object+strings.Join(statements(action), ""), func(r rune) bool { return r > unicode.MaxASCII }) {
 		return "it contains non-ASCII characters, which PowerShell may misread in a script; run it by hand."

@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// shellEnv is a temporary directory with log extents and a fake runmqsc.
+// shellEnv is a temporary directory in which tests run the generated shell scripts. It
+// has log extents in log, and a fake runmqsc in bin.
 type shellEnv struct {
 	t             *testing.T
 	dir, log, bin string
@@ -45,6 +46,7 @@ func newShellEnv(t *testing.T) shellEnv {
 	return e
 }
 
+// path returns the path of the extent with the given number.
 func (e shellEnv) path(number int) string {
 	return filepath.Join(e.log, fmt.Sprintf("S%07d.LOG", number))
 }
@@ -66,8 +68,8 @@ func (e shellEnv) addDelete(target *record.Target, number int) {
 	e.addAction(target, "delete", "CTL", number, "rm -- '"+e.path(number)+"'")
 }
 
-// plan returns a plan that deletes three extents without archiving and runs one MQSC
-// command.
+// plan returns a plan that deletes the extents 100 to 102 without archiving them, and
+// then runs one MQSC command.
 func (e shellEnv) plan() record.Target {
 	target := record.Target{Name: "QM1", Platform: "multiplatforms", Policy: "p"}
 	for number := 100; number < 103; number++ {
@@ -77,7 +79,7 @@ func (e shellEnv) plan() record.Target {
 	return target
 }
 
-// run runs the script of a plan.
+// run renders the script of a plan, checks its syntax, runs it and returns its output.
 func (e shellEnv) run(target record.Target) (string, error) {
 	e.t.Helper()
 	file := filepath.Join(e.dir, "script")
@@ -105,38 +107,41 @@ func (e shellEnv) listDir(dir string) []string {
 	return names
 }
 
+// The script deletes the planned extents and passes the MQSC command to runmqsc. A second
+// run fails, because the first extent no longer exists.
 func TestShellScriptRuns(t *testing.T) {
 	e := newShellEnv(t)
 	if output, err := e.run(e.plan()); err != nil {
-		t.Fatalf("%v: %s", err, output)
+		t.Fatalf("the script failed: %v: %s", err, output)
 	}
 	if names := e.listDir(e.log); !slices.Equal(names, []string{"S0000103.LOG", "S0000104.LOG"}) {
-		t.Errorf("remaining extents: %q", names)
+		t.Errorf("remaining extents are %q, want 103 and 104", names)
 	}
 	if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err != nil || string(input) != "ALTER QMGR DESCR(x)\n" {
-		t.Errorf("reading the runmqsc input: %v, %q", err, input)
+		t.Errorf("reading the runmqsc input: error %v, content %q; want the ALTER QMGR command", err, input)
 	}
 	if output, err := e.run(e.plan()); err == nil || !strings.Contains(output, "S0000100.LOG is missing") {
-		t.Errorf("second run: %v: %s", err, output)
+		t.Errorf("second run: error %v, output %s; want a failure on the missing extent", err, output)
 	}
 }
 
-// mqhk can restore only copies that it made, so the script must comment out archive
-// actions, whatever depends on them and all later deletes, in any plan order. The same
-// applies to SET LOG ARCHIVED and to deletes that rely on a copy in the store.
+// mqhk can restore only copies that it made itself. The script must therefore comment out
+// archive actions, the actions that depend on them and all later deletes, in any plan
+// order. It must also comment out SET LOG ARCHIVED and deletes that rely on a copy in the
+// store.
 func TestShellScriptDoesNotArchive(t *testing.T) {
 	for name, test := range map[string]struct {
 		plan func(shellEnv, *record.Target)
 		// the extents left after the script has run; nil means all five
 		remaining []string
 	}{
-		"archive first": {func(e shellEnv, t *record.Target) {
+		"only the delete before the archive action runs": {func(e shellEnv, t *record.Target) {
 			e.addDelete(t, 100)
 			e.addAction(t, "archive", "", 101, "")
 			e.addDelete(t, 101)
 			e.addDelete(t, 102)
 		}, []string{"S0000101.LOG", "S0000102.LOG", "S0000103.LOG", "S0000104.LOG"}},
-		"delete without dependencies": {func(e shellEnv, t *record.Target) {
+		"deletes declare no dependencies": {func(e shellEnv, t *record.Target) {
 			e.addAction(t, "archive", "", 101, "")
 			e.addDelete(t, 101)
 			e.addDelete(t, 102)
@@ -144,17 +149,17 @@ func TestShellScriptDoesNotArchive(t *testing.T) {
 				t.Actions[i].After = nil
 			}
 		}, nil},
-		"newest first": {func(e shellEnv, t *record.Target) {
+		"delete is listed before its archive action": {func(e shellEnv, t *record.Target) {
 			e.addAction(t, "archive", "", 101, "")
 			e.addDelete(t, 101)
 			slices.Reverse(t.Actions)
 		}, nil},
-		"copy in store": {func(e shellEnv, t *record.Target) {
+		"delete relies on a copy in the store": {func(e shellEnv, t *record.Target) {
 			t.Segments = []record.Segment{{Name: "S0000101.LOG", QueueManager: "QM1", Verdict: "delete", Reason: "in-store"}}
 			e.addDelete(t, 101)
 			e.addDelete(t, 102)
 		}, nil},
-		"LogManagement=Archive": {func(e shellEnv, t *record.Target) {
+		"extents are marked as archived": {func(e shellEnv, t *record.Target) {
 			e.addAction(t, "archive", "", 100, "")
 			e.addAction(t, "mark-archived", "MQSC", 100, "SET LOG ARCHIVED(S0000100.LOG)")
 			e.addAction(t, "mark-archived", "MQSC", 101, "SET LOG ARCHIVED(S0000101.LOG)")
@@ -170,13 +175,13 @@ func TestShellScriptDoesNotArchive(t *testing.T) {
 				want = []string{"S0000100.LOG", "S0000101.LOG", "S0000102.LOG", "S0000103.LOG", "S0000104.LOG"}
 			}
 			if names := e.listDir(e.log); err != nil || !slices.Equal(names, want) {
-				t.Errorf("%v: %s; left: %q", err, output, names)
+				t.Errorf("error %v, output %s; remaining extents %q, want %q", err, output, names, want)
 			}
 			if input, err := os.ReadFile(filepath.Join(e.bin, "input")); err == nil {
 				t.Errorf("unexpected runmqsc input %s", input)
 			}
 			if text := Render(fixture.NewRecord(target), testBanner); !strings.Contains(strings.ReplaceAll(text, "\n# ", " "), "mqhk run --apply") {
-				t.Error(text)
+				t.Errorf("the script does not recommend mqhk run --apply:\n%s", text)
 			}
 		})
 	}
@@ -204,16 +209,18 @@ func TestShellScriptStopsAtFirstFailure(t *testing.T) {
 			}
 			output, err := e.run(e.plan())
 			if names := e.listDir(e.log); err == nil || len(names) != test.remaining {
-				t.Errorf("%v: %s; left: %q", err, output, names)
+				t.Errorf("error %v, output %s; remaining extents %q; want a failure that leaves %d", err, output, names, test.remaining)
 			}
 		})
 	}
 }
 
+// Each case makes the plan unsafe to submit. The script must still run without an error,
+// and must delete none of the five extents.
 func TestShellScriptBlocksUnsafeActions(t *testing.T) {
 	e := newShellEnv(t)
 	for name, modify := range map[string]func(*record.Target){
-		"critical":            func(t *record.Target) { t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "x")} },
+		"a critical finding":  func(t *record.Target) { t.Findings = []finding.Finding{finding.New(finding.RecoveryPointMissing, "x")} },
 		"a quote in the path": func(t *record.Target) { injectIntoPaths(t, "it's") },
 		"invalid queue manager name": func(t *record.Target) {
 			for i := range t.Actions {
@@ -235,7 +242,7 @@ func TestShellScriptBlocksUnsafeActions(t *testing.T) {
 		modify(&target)
 		output, err := e.run(target)
 		if names := e.listDir(e.log); err != nil || len(names) != 5 {
-			t.Errorf("%s: %v: %s; left: %q", name, err, output, names)
+			t.Errorf("%s: error %v, output %s; remaining extents %q, want all five", name, err, output, names)
 		}
 	}
 }

@@ -48,8 +48,8 @@ func statementBlocker(language mq.Language, text string) string {
 }
 
 // stripQuoted removes the text between apostrophes and reports whether apostrophes and
-// parentheses are balanced. A doubled apostrophe closes and reopens the string, which has
-// the same effect as an escape.
+// parentheses are balanced. An escaped (doubled) apostrophe needs no special case: it
+// closes the string and reopens it at once.
 func stripQuoted(text string) (unquoted string, balanced bool) {
 	var out strings.Builder
 	quoted, depth := false, 0
@@ -74,12 +74,13 @@ func stripQuoted(text string) (unquoted string, balanced bool) {
 	return out.String(), !quoted && depth == 0
 }
 
-// clWidth is the maximum length of a CL line. Source members have 80 columns of data, of
-// which SEU shows 71.
+// clWidth is the maximum length of a line of CL, the IBM i control language. A source
+// file member has 80 columns of data, of which the editor SEU shows 71.
 const clWidth = 70
 
-// foldCL breaks a long CL statement between parameters. A trailing + discards the leading
-// blanks of the next line, so the blank before the + is the separator.
+// foldCL breaks a long CL statement into lines between its parameters. Each line but the
+// last ends in " +". The + makes CL discard the leading spaces of the next line, so the
+// space before it separates the parameters.
 func foldCL(text string) string { return foldAt(text, clWidth) }
 
 // foldAt breaks a CL or MQSC statement between parameters into lines of at most width
@@ -94,7 +95,7 @@ func foldAt(text string, width int) string {
 		switch {
 		case current == "":
 			current = parameter
-		// 1 for the blank, 2 for " +"
+		// The parameter needs one column for a space before it, and two for " +".
 		case len(current)+1+len(parameter)+2 > width:
 			lines = append(lines, current+" +")
 			current = "    " + parameter

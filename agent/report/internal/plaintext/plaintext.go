@@ -20,7 +20,7 @@ func EscapeControl(text string) string {
 }
 
 // ASCII is like [EscapeControl] but also escapes non-ASCII characters. It is used for
-// text reports and script comments, which are read on 5250 and 3270 screens.
+// text reports and script comments, which are read on IBM i and z/OS terminals.
 func ASCII(text string) string {
 	return escapeRunes(text, func(r rune) bool { return r >= ' ' && r <= '~' })
 }

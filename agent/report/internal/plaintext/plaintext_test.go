@@ -14,6 +14,6 @@ func TestEscapeControl(t *testing.T) {
 		}
 	}
 	if got := ASCII("täglich"); got != `t\xe4glich` {
-		t.Errorf("got %q", got)
+		t.Errorf("ASCII returned %q, want the non-ASCII letter escaped", got)
 	}
 }

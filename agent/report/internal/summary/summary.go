@@ -1,5 +1,5 @@
-// Package summary derives from a run record the information that both reports and
-// scripts show.
+// Package summary derives from a run record the information that both reports and scripts
+// show. A "plan" here is a [record.Target]: the result of one task on one target.
 package summary
 
 import (
@@ -37,24 +37,24 @@ func GroupTargets(targets []record.Target) []Group {
 // exclusive.
 func (g Group) HasAlternatives() bool { return len(g.Plans) > 1 }
 
-// Label names a plan of the group by its policy, adding the task if the policy is
-// ambiguous.
+// Label returns the name under which a plan is shown: its policy, followed by its task if
+// several plans in the group have that policy.
 func (g Group) Label(plan record.Target) string {
-	same := 0
+	samePolicy := 0
 	for _, other := range g.Plans {
 		if other.Policy == plan.Policy {
-			same++
+			samePolicy++
 		}
 	}
 	name := cmp.Or(plan.Policy, "(no policy)")
-	if same > 1 {
+	if samePolicy > 1 {
 		name += ", task " + plan.Task
 	}
 	return name
 }
 
-// CountCritical returns the number of critical findings of a target. One is enough to
-// block all deletion there.
+// CountCritical returns the number of critical findings of a target. A single critical
+// finding blocks all deletion on the target.
 func CountCritical(target record.Target) int {
 	n := 0
 	for _, f := range target.Findings {

@@ -86,15 +86,16 @@ func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.
 	}
 }
 
-// imageAtEnd records the images that MQ records at every clean shutdown: those of
-// processes, non-local queues and empty local queues.
-func (m *Manager) imageAtEnd(ctx context.Context, e *engine.Engine) error {
+// recordShutdownImages records the media images that MQ records automatically at every
+// clean shutdown of a queue manager with a linear log. They cover process definitions,
+// remote, alias and model queues, and empty local queues.
+func (m *Manager) recordShutdownImages(ctx context.Context, e *engine.Engine) error {
 	if !m.isLinear() {
 		return nil
 	}
 	var selected []engine.Object
 	for _, object := range e.Objects() {
-		if !object.Damaged && isImagedAtEnd(object) {
+		if !object.Damaged && needsShutdownImage(object) {
 			selected = append(selected, object)
 		}
 	}
@@ -102,7 +103,7 @@ func (m *Manager) imageAtEnd(ctx context.Context, e *engine.Engine) error {
 	return err
 }
 
-func isImagedAtEnd(object engine.Object) bool {
+func needsShutdownImage(object engine.Object) bool {
 	switch object.Ref.Kind {
 	case objects.Process, objects.RemoteQueue, objects.AliasQueue, objects.ModelQueue:
 		return true

@@ -253,7 +253,7 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	}
 	// A newly damaged object, or a log with no space for the images, does not prevent the
 	// end.
-	if err := m.imageAtEnd(ctx, e); err != nil && errors.Is(err, engine.ErrStopped) {
+	if err := m.recordShutdownImages(ctx, e); err != nil && errors.Is(err, engine.ErrStopped) {
 		return err
 	}
 	// A file system with no space for the last checkpoint does not prevent the end

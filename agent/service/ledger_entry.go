@@ -19,6 +19,10 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// An "entry" is a hold or a note, which an operator records in the ledger. This file has
+// the code that holds.go and notes.go share: finding the target of an entry, and warning
+// about likely mistakes in it.
+
 // entryQueryTimeout limits the queries that are made for a hold or note.
 const entryQueryTimeout = 20 * time.Second
 
@@ -31,6 +35,8 @@ type entryTarget struct {
 	stores  map[string]store.Store
 }
 
+// resolveEntryTarget finds the one target that name selects. It works even if unrelated
+// parts of the configuration are invalid.
 func (s *Service) resolveEntryTarget(ctx context.Context, source Source, name string) (entryTarget, error) {
 	config := s.loadEmergencyConfig()
 	var target entryTarget
@@ -79,8 +85,8 @@ func (t entryTarget) readInventory(ctx context.Context, l *ledger.Ledger) (recov
 	return merged, err
 }
 
-// Receipt says where a hold or note was recorded, and why it may not have the
-// intended effect.
+// Receipt tells the operator in which ledger a hold or note was recorded, and warns if
+// the entry may not have the intended effect.
 type Receipt struct {
 	Ledger   string   `json:"ledger"` // directory
 	Warnings []string `json:"warnings"`
@@ -95,8 +101,8 @@ type entryCheck struct {
 
 // checkEntry checks a recorded hold or note for likely mistakes and returns them as
 // warnings: the wrong state directory, a mistyped segment name, or a queue manager that
-// removes segments itself. It runs after the entry is durable, so an unreachable target
-// cannot delay or undo it.
+// removes segments itself. It is called after the entry has been written to the ledger,
+// so an unreachable target cannot delay or undo the entry.
 func (t entryTarget) checkEntry(ctx context.Context, l *ledger.Ledger, ledgerDir string, check entryCheck) Receipt {
 	receipt := Receipt{Ledger: ledgerDir, Warnings: []string{}}
 	warnf := func(format string, args ...any) {

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// buildDocument builds the text and Markdown report. The banner, which states whether
-// anything was changed, is both its first and its last line.
+// buildDocument builds the content of the text and Markdown reports. The banner, which
+// states whether anything was changed, is both the first and the last line of a report.
 func buildDocument(rec record.Record, options Options) document {
 	var d document
 	d.addParagraph(banner(rec))
@@ -41,16 +41,16 @@ func buildDocument(rec record.Record, options Options) document {
 
 // banner states whether the run changed anything and which targets are simulated.
 func banner(rec record.Record) cell {
-	b := changeSummary(rec)
+	b := describeChanges(rec)
 	if names := rec.Run.Simulated; len(names) > 0 {
 		b.text += " SIMULATED: " + strings.Join(names, ", ") + "."
 	}
 	return b
 }
 
-// changeSummary states whether the run changed anything. The outcomes of the actions take
-// precedence over the record's DryRun flag.
-func changeSummary(rec record.Record) cell {
+// describeChanges states whether the run changed anything. The outcomes of the actions
+// take precedence over the record's DryRun flag.
+func describeChanges(rec record.Record) cell {
 	states, alerts := map[plugins.State]int{}, 0
 	total := 0
 	for _, target := range rec.Targets {
@@ -77,13 +77,14 @@ func changeSummary(rec record.Record) cell {
 			parts = append(parts, fmt.Sprintf("%d %s", n, outcomeLabel(state)))
 		}
 	}
-	return styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", applyEffect(states, states[plugins.Done]-alerts), humanize.Count(total, "action"), strings.Join(parts, ", ")))
+	return styled(toneWarning, fmt.Sprintf("%s Of %s: %s.", describeApply(states, states[plugins.Done]-alerts), humanize.Count(total, "action"), strings.Join(parts, ", ")))
 }
 
-// applyEffect describes the effect of an apply. done is the number of completed actions
-// other than alerts. A failed action is assumed to have changed nothing, but one with an
-// unknown outcome may have changed a system.
-func applyEffect(states map[plugins.State]int, done int) string {
+// describeApply states whether an apply changed any system. states counts the actions by
+// outcome, and done is the number of completed actions other than alerts. A failed action
+// is assumed to have changed nothing, but an action with an unknown outcome may have
+// changed a system.
+func describeApply(states map[plugins.State]int, done int) string {
 	unresolved := states[plugins.Unknown] + states[plugins.Pending] + states[plugins.Retry]
 	switch {
 	case done > 0:
@@ -145,13 +146,15 @@ func highlights(rec record.Record) [][]cell {
 		switch n := countCustomActions(target); {
 		case n > 0:
 			add(toneWarning, target, fmt.Sprintf("%s planned: the deletion guard does not check custom actions.", humanize.Count(n, "custom action")))
-		case slices.Contains(target.Allow, string(plugins.KindCustom)): // a plugin can plan again during an apply, and may then add one
+		case slices.Contains(target.Allow, string(plugins.KindCustom)):
+			// The plugin may plan again during an apply, and add a custom action then.
 			add(toneWarning, target, fmt.Sprintf("the task allows plugin %s to run custom actions: the deletion guard does not check custom actions.", target.Plugin))
 		}
 	}
 	return items
 }
 
+// criticalCodes returns the distinct codes of the target's critical findings.
 func criticalCodes(target record.Target) []string {
 	var codes []string
 	seen := map[finding.Code]bool{}
@@ -164,6 +167,7 @@ func criticalCodes(target record.Target) []string {
 	return codes
 }
 
+// countCustomActions counts the actions that the plugin, not mqhk, performs.
 func countCustomActions(target record.Target) int {
 	n := 0
 	for _, action := range target.Actions {
@@ -181,18 +185,18 @@ func addRunInfo(d *document, run record.Run, options Options) {
 		row("run", cmp.Or(run.ID, "(not recorded)")), row("mode", run.Mode), row("outcome", run.Outcome),
 		row("started", run.Started), row("finished", run.Finished), row("host", run.Host),
 	}})
-	var origin [][]cell
+	var originRows [][]cell
 	if run.Key != "" {
 		due := run.Key
 		if run.Late {
 			due += ", late: catching up on a missed run"
 		}
-		origin = append(origin, row("due", due))
+		originRows = append(originRows, row("due", due))
 	}
 	if run.Plan != "" {
-		origin = append(origin, row("saved plan", run.Plan))
+		originRows = append(originRows, row("saved plan", run.Plan))
 	}
-	d.addTable(table{rows: origin})
+	d.addTable(table{rows: originRows})
 	var rows [][]cell
 	for _, p := range run.Plugins {
 		hash := p.SHA256
