@@ -18,8 +18,8 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// agentConfig is a configuration with an hourly task. The %d is the minute at which it
-// runs.
+// agentConfig is a configuration with an hourly task. The %d stands for the minute of the
+// hour at which the task runs.
 const agentConfig = `queue_manager "ORDERS" {
   platform = "ibmi"
   connection "sim" {
@@ -38,36 +38,37 @@ policy "nightly" {
 }
 `
 
-// newAgentDir creates a directory with an estate, a configuration with an hourly
-// schedule, and a ledger. The last run was due half an hour ago, but the ledger's newest
-// entry is three hours older, as if the agent had been down since then.
+// newAgentDir creates a directory with an estate (simulated systems), a configuration
+// with an hourly schedule, and a ledger. The most recent scheduled run was due half an
+// hour ago. The ledger's newest entry is three hours older than that, so an agent that
+// starts finds three missed runs.
 func newAgentDir(t *testing.T) string {
 	t.Helper()
-	home := t.TempDir()
-	last := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
+	dir := t.TempDir()
+	lastDue := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
 	var out bytes.Buffer
-	if code := execute([]string{"sim", "init", "ORDERS", "--estate", filepath.Join(home, "estate"), "--no-sync"}, &out, &out); code != 0 {
+	if code := execute([]string{"sim", "init", "ORDERS", "--estate", filepath.Join(dir, "estate"), "--no-sync"}, &out, &out); code != 0 {
 		t.Fatalf("sim init: %d: %s", code, &out)
 	}
-	for _, dir := range []string{"mqhk.d", "tmp"} {
-		if err := os.Mkdir(filepath.Join(home, dir), 0o700); err != nil {
+	for _, subdir := range []string{"mqhk.d", "tmp"} {
+		if err := os.Mkdir(filepath.Join(dir, subdir), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(home, "mqhk.d", "site.hcl"), fmt.Appendf(nil, agentConfig, last.Minute()), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "mqhk.d", "site.hcl"), fmt.Appendf(nil, agentConfig, lastDue.Minute()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	past := last.Add(-3 * time.Hour)
-	l, err := ledger.Open(t.Context(), filepath.Join(home, "state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
+	lastRecorded := lastDue.Add(-3 * time.Hour)
+	l, err := ledger.Open(t.Context(), filepath.Join(dir, "state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return lastRecorded }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	missed := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}
+	missed := ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: lastRecorded.Format(time.RFC3339)}
 	if err := l.RecordMissed(t.Context(), missed, "missed"); err != nil {
 		t.Fatal(err)
 	}
-	return home
+	return dir
 }
 
 // agentProcess is mqhk agent running in a child process.
@@ -76,7 +77,8 @@ type agentProcess struct {
 	log *bufio.Scanner
 }
 
-// startAgents starts n agents that write to one log.
+// startAgents starts n agents in the directory home. They share one log stream, so
+// waitForLog on any of them sees the records of all.
 func startAgents(t *testing.T, home string, n int) []*agentProcess {
 	t.Helper()
 	stderr, w, err := os.Pipe()
@@ -151,17 +153,18 @@ func childPIDs(t *testing.T, pid int) string {
 	return all
 }
 
-// An agent that was down catches up on its missed runs with a single run of a real
-// plugin. Afterwards no plugin is running and the estate is unlocked. SIGTERM stops the
-// agent cleanly and leaves no temporary files.
+// An agent that was down catches up on its three missed runs with a single run, which
+// starts a real plugin process. Afterwards no plugin is running and the estate is
+// unlocked. SIGTERM stops the agent cleanly and leaves no temporary files.
 func TestAgentCatchesUpAndStops(t *testing.T) {
+	// The next run is due about half an hour from now; see newAgentDir.
 	earliest := time.Now().Add(29 * time.Minute)
 	home := newAgentDir(t)
 	latest := time.Now().Add(30 * time.Minute)
 	daemon := startAgents(t, home, 1)[0]
 	next, _ := daemon.waitForLog(t, "task scheduled")["next_utc"].(string)
 	if at, err := time.Parse(time.RFC3339, next); err != nil || at.Before(earliest) || at.After(latest) {
-		t.Errorf("next run at %q, %v", next, err)
+		t.Errorf("next run at %q (parse error: %v), want one in about 30 minutes", next, err)
 	}
 	daemon.waitForLog(t, "agent started")
 	record := daemon.waitForLog(t, "run completed", "run failed")
@@ -170,9 +173,9 @@ func TestAgentCatchesUpAndStops(t *testing.T) {
 			t.Errorf("%s=%v, want %s", key, record[key], want)
 		}
 	}
-	// The log key "made_up" counts the missed runs that this run replaces.
+	// The log key "made_up" counts the earlier missed runs that this run replaces.
 	if record["late"] == nil || record["made_up"] != 2.0 {
-		t.Errorf("the run is not logged as late with two coalesced runs: %v", record)
+		t.Errorf("the run is not logged as late and as replacing two missed runs: %v", record)
 	}
 	if children := childPIDs(t, daemon.Process.Pid); children != "" {
 		t.Errorf("child processes still running after the run: %s", children)

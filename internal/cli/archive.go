@@ -18,6 +18,11 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// This file implements "mqhk archive". A store is a place, such as a directory, where
+// mqhk keeps copies of log segments (IBM i journal receivers or Multiplatforms extents).
+// Each copy has a manifest with its size and checksum. To prune is to delete the copies
+// that no recovery needs any more.
+
 func (a *app) archiveCommand() *cobra.Command {
 	cmd := cliutil.Group("archive", "List, verify, restore and prune the copies in the stores")
 	cmd.AddCommand(a.archiveListCommand(), a.archiveVerifyCommand(), a.archiveRestoreCommand(), a.archivePruneCommand())
@@ -113,8 +118,8 @@ func formatCopies(result service.CopyList) string {
 	}
 	hasTimes := slices.ContainsFunc(result.Copies, func(c service.Copy) bool { return c.Opened != "" })
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "STORE\tQUEUE MANAGER\tSEGMENT\t"+timeColumns(hasTimes, "OPENED", "CLOSED")+"CREATED\tSIZE\tSTATE")
-	var bytes int64
+	fmt.Fprintln(w, "STORE\tQUEUE MANAGER\tSEGMENT\t"+optionalTimeCells(hasTimes, "OPENED", "CLOSED")+"CREATED\tSIZE\tSTATE")
+	var totalBytes int64
 	verified := 0
 	for _, c := range result.Copies {
 		state := "NOT VERIFIED"
@@ -122,20 +127,20 @@ func formatCopies(result service.CopyList) string {
 			state = "verified"
 			verified++
 		}
-		bytes += c.Bytes
+		totalBytes += c.Bytes
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s%s\t%s\t%s\n", report.Printable(c.Store), report.Printable(c.QueueManager),
-			report.Printable(segmentName(c.Library, c.Segment)), timeColumns(hasTimes, cmp.Or(report.Printable(c.Opened), "-"), cmp.Or(report.Printable(c.Closed), "-")),
+			report.Printable(segmentName(c.Library, c.Segment)), optionalTimeCells(hasTimes, cmp.Or(report.Printable(c.Opened), "-"), cmp.Or(report.Printable(c.Closed), "-")),
 			report.Printable(c.Made), humanize.Bytes(c.Bytes), state)
 	}
 	_ = w.Flush() // writes to a strings.Builder cannot fail
-	fmt.Fprintf(&b, "%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(bytes), verified)
+	fmt.Fprintf(&b, "%s, %s, %d of them verified\n", humanize.Count(len(result.Copies), "copy"), humanize.Bytes(totalBytes), verified)
 	return b.String()
 }
 
-// timeColumns returns the OPENED and CLOSED cells of a row, or "" if the table has no
-// such columns. Extents have neither time, because their files are created before they
-// are used.
-func timeColumns(hasTimes bool, opened, closed string) string {
+// optionalTimeCells returns the OPENED and CLOSED cells of a row, or "" if the table has
+// no such columns. Journal receivers have these times. Extents do not, because their
+// files are created before they are used.
+func optionalTimeCells(hasTimes bool, opened, closed string) string {
 	if !hasTimes {
 		return ""
 	}
@@ -269,19 +274,20 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 	return cmp.Or(a.printRestoreResults(list), err, restoreExitError(list))
 }
 
-// restoreRow is the result of restoring one segment, in output form.
+// restoreRow is the result of restoring one segment, as it is printed in text and JSON.
 type restoreRow struct {
-	Segment    string   `json:"segment"`
-	Last       string   `json:"last,omitempty"` // end of a range of extents that have no copy
-	Store      string   `json:"store,omitempty"`
-	Opened     string   `json:"opened,omitempty"`
-	SHA256     string   `json:"sha256,omitempty"` // of the copy
-	Path       string   `json:"path,omitempty"`   // file that is written
-	Outcome    string   `json:"outcome"`
-	Evidence   string   `json:"evidence,omitempty"`
+	Segment  string `json:"segment"`
+	Last     string `json:"last,omitempty"` // if Segment starts a range of extents that have no copy, the last extent of the range
+	Store    string `json:"store,omitempty"`
+	Opened   string `json:"opened,omitempty"` // time at which the segment was opened
+	SHA256   string `json:"sha256,omitempty"` // checksum of the copy
+	Path     string `json:"path,omitempty"`   // file that is written
+	Outcome  string `json:"outcome"`
+	Evidence string `json:"evidence,omitempty"` // explanation of the outcome
+	// IBM i commands that restore the segment
 	Statements []string `json:"statements"`
 
-	name string
+	displayName string // name of the segment or range in text output
 }
 
 func (a *app) printRestoreResults(list []restore.Result) error {
@@ -289,7 +295,7 @@ func (a *app) printRestoreResults(list []restore.Result) error {
 	for i, result := range list {
 		rows[i] = restoreRow{
 			Segment: result.Segment.String(), Last: result.Last.Name, Store: result.Copy.Store, Opened: result.Copy.Opened, SHA256: result.Copy.SHA256, Path: result.Path,
-			Outcome: string(result.State), Evidence: result.Evidence, Statements: append([]string{}, result.Statements...), name: result.Name(),
+			Outcome: string(result.State), Evidence: result.Evidence, Statements: append([]string{}, result.Statements...), displayName: result.Name(),
 		}
 	}
 	if len(rows) == 0 {
@@ -298,10 +304,13 @@ func (a *app) printRestoreResults(list []restore.Result) error {
 	return a.PrintResult(rows, func() string { return formatRestoreRows(rows) })
 }
 
+// formatRestoreRows formats one line per segment. In a dry run, the outcome is "planned"
+// and the steps of the restore follow. On IBM i these steps go through a save file, which
+// is IBM i's archive file format.
 func formatRestoreRows(rows []restoreRow) string {
 	var b strings.Builder
 	for _, r := range rows {
-		fmt.Fprintf(&b, "%-8s %s", r.Outcome, report.Printable(r.name))
+		fmt.Fprintf(&b, "%-8s %s", r.Outcome, report.Printable(r.displayName))
 		if r.Evidence != "" {
 			fmt.Fprintf(&b, ": %s", report.Printable(r.Evidence))
 		}

@@ -24,13 +24,13 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// envArchiver makes the test binary archive the extents in the given directory in an
-// endless loop.
+// envArchiver is an environment variable that makes the test binary archive extents (log
+// files) in an endless loop; see TestMain. Its value is the log directory.
 const envArchiver = "MQHK_TEST_ARCHIVER"
 
 const (
 	filledExtents   = 40     // number of 16 MiB extents to archive
-	commitsPerRound = 10_000 // commits timed in each half of a round
+	commitsPerRound = 10_000 // commits timed per round, once without and once with archiving
 	rounds          = 10
 	messageBytes    = 1024 // message size in bytes, one message per unit of work
 )
@@ -45,18 +45,18 @@ const (
 //
 //	go test ./internal/cli -run '^$' -bench CommitsWhileArchiving -benchtime 1x -timeout 60m
 func BenchmarkCommitsWhileArchiving(b *testing.B) {
-	m := newFilledManager(b)
+	m := newManagerWithFullExtents(b)
 	for b.Loop() {
 		var baseline, archiving []time.Duration
 		var ratios []float64
 		for range rounds {
-			without := timeCommits(b, m)
+			withoutArchiver := timeCommits(b, m)
 			archiver := startArchiver(b, m.LogPath())
-			with := timeCommits(b, m)
+			withArchiver := timeCommits(b, m)
 			_ = archiver.Process.Kill()
 			_ = archiver.Wait()
-			ratios = append(ratios, float64(percentile(with, 50))/float64(percentile(without, 50)))
-			baseline, archiving = append(baseline, without...), append(archiving, with...)
+			ratios = append(ratios, float64(percentile(withArchiver, 50))/float64(percentile(withoutArchiver, 50)))
+			baseline, archiving = append(baseline, withoutArchiver...), append(archiving, withArchiver...)
 		}
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(percentile(ratios, 50), "slower")
@@ -72,9 +72,9 @@ func percentile[T cmp.Ordered](all []T, percent int) T {
 	return sorted[min(len(sorted)-1, len(sorted)*percent/100)]
 }
 
-// newFilledManager creates a queue manager with enough log to archive. Its messages are
-// text, so that they compress like application data.
-func newFilledManager(b *testing.B) *qmgr.Manager {
+// newManagerWithFullExtents creates a queue manager and fills filledExtents extents of
+// its log. The messages are text, so that they compress like application data.
+func newManagerWithFullExtents(b *testing.B) *qmgr.Manager {
 	b.Helper()
 	root, ctx := b.TempDir(), b.Context()
 	host := qmgr.Site{Disk: fsys.Dir(root), Root: root, Now: time.Now}
@@ -86,7 +86,7 @@ func newFilledManager(b *testing.B) *qmgr.Manager {
 	if err == nil {
 		err = m.Define(ctx, "Q")
 	}
-	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // content, no secret
+	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // generates test data, not secrets
 	body := make([]byte, 64<<10)
 	// An extent holds 256 messages of 64 KiB.
 	for n := 0; err == nil && n < filledExtents*256; n++ {
@@ -111,13 +111,13 @@ func timeCommits(b *testing.B, m *qmgr.Manager) []time.Duration {
 	durations := make([]time.Duration, 0, commitsPerRound)
 	msg := engine.Message{Persistent: true, Body: make([]byte, messageBytes)}
 	for range commitsPerRound {
-		u, err := m.Begin("APP")
+		unit, err := m.Begin("APP")
 		if err == nil {
-			_, err = u.Put(b.Context(), "Q", msg)
+			_, err = unit.Put(b.Context(), "Q", msg)
 		}
 		start := time.Now()
 		if err == nil {
-			err = u.Commit(b.Context())
+			err = unit.Commit(b.Context())
 		}
 		durations = append(durations, time.Since(start))
 		if err == nil {
@@ -137,12 +137,12 @@ func startArchiver(b *testing.B, logDir string) *exec.Cmd {
 	if err != nil {
 		b.Fatal(err)
 	}
-	c := exec.Command(self)
-	c.Env = append(os.Environ(), envArchiver+"="+logDir)
-	c.Stderr = os.Stderr
-	out, err := c.StdoutPipe()
+	cmd := exec.Command(self)
+	cmd.Env = append(os.Environ(), envArchiver+"="+logDir)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.StdoutPipe()
 	if err == nil {
-		err = c.Start()
+		err = cmd.Start()
 	}
 	if err == nil {
 		_, err = bufio.NewReader(out).ReadString('\n')
@@ -150,7 +150,7 @@ func startArchiver(b *testing.B, logDir string) *exec.Cmd {
 	if err != nil {
 		b.Fatal(err)
 	}
-	return c
+	return cmd
 }
 
 // archiveForever archives the oldest extents of a log repeatedly until the process is

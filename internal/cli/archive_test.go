@@ -12,8 +12,8 @@ import (
 func TestFormatCopiesTimeColumns(t *testing.T) {
 	const opened, made = "2026-05-27-13.59.00.000000", "1970-01-01T00:01:00Z"
 	for _, test := range []struct {
-		entry        service.Copy
-		header, line string
+		entry                service.Copy
+		wantHeader, wantLine string
 	}{
 		{service.Copy{QueueManager: "QM1", Segment: "S0000100.LOG", Made: made, Verified: true},
 			"STORE QUEUE MANAGER SEGMENT CREATED SIZE STATE", " QM1 S0000100.LOG 1970-01-01T00:01:00Z "},
@@ -22,8 +22,8 @@ func TestFormatCopiesTimeColumns(t *testing.T) {
 			" QM1 AMQA000001 2026-05-27-13.59.00.000000 2026-05-27-13.59.00.000000 1970-01-01T00:01:00Z "},
 	} {
 		text := strings.Join(strings.Fields(formatCopies(service.CopyList{Copies: []service.Copy{test.entry}})), " ")
-		if !strings.Contains(text, test.header) || !strings.Contains(text, test.line) {
-			t.Error(text)
+		if !strings.Contains(text, test.wantHeader) || !strings.Contains(text, test.wantLine) {
+			t.Errorf("got %q, want header %q and line %q", text, test.wantHeader, test.wantLine)
 		}
 	}
 }
@@ -49,12 +49,14 @@ keep      S0000002.LOG in store vault: damaged
 keep      S0000003.LOG in store vault: needed
 5 copies kept, 2 copies eligible for deletion (8.0 KiB)
 `
-	if got := formatPruneDecisions(rows, false); got != want {
-		t.Errorf("got\n%s", got)
+	const dryRun, applied = false, true
+	if got := formatPruneDecisions(rows, dryRun); got != want {
+		t.Errorf("dry run: got\n%s\nwant\n%s", got, want)
 	}
+	// Copies in different stores do not share a line.
 	rows[4].Store = "other"
-	if got := formatPruneDecisions(rows[2:5], true); got != "keep      2 copies, S9999999.LOG .. S0000000.LOG, in store vault: needed\nkeep      "+
+	if got := formatPruneDecisions(rows[2:5], applied); got != "keep      2 copies, S9999999.LOG .. S0000000.LOG, in store vault: needed\nkeep      "+
 		"S0000001.LOG in store other: needed\n3 copies kept, 0 copies deleted (0 B)\n" {
-		t.Errorf("got\n%s", got)
+		t.Errorf("copies in two stores: got\n%s", got)
 	}
 }

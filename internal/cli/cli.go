@@ -27,8 +27,9 @@ func Execute(build cliutil.Build, args []string, stdout, stderr io.Writer) int {
 	closeInheritedOnExec()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	// SIGPIPE, from a reader such as head, would kill the process during a run and
-	// leave its plugins behind. Once it is handled, the write fails instead.
+	// If a reader such as "head" closes the pipe, SIGPIPE would kill the process during a
+	// run and leave its plugins behind. With a handler installed, the write fails
+	// instead.
 	sigpipe := make(chan os.Signal, 1)
 	signal.Notify(sigpipe, syscall.SIGPIPE)
 	defer signal.Stop(sigpipe)
@@ -49,7 +50,7 @@ type app struct {
 	logLevel  string // --log-level
 	logFormat string // --log-format
 
-	printedEligibleHelp bool // set when mqhk eligible prints its help, because its exit code 0 means "yes"
+	printedEligibleHelp bool // set when "mqhk eligible" prints its help; the exit code must then not be 0, which means "eligible"
 }
 
 func newApp(build cliutil.Build, stdout, stderr io.Writer) *app {
@@ -57,7 +58,7 @@ func newApp(build cliutil.Build, stdout, stderr io.Writer) *app {
 }
 
 func (a *app) execute(ctx context.Context, args []string) error {
-	root := a.root() //nolint:contextcheck // commands get their context from ExecuteContext
+	root := a.rootCommand() //nolint:contextcheck // commands get their context from ExecuteContext
 	root.SetArgs(args)
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
@@ -81,15 +82,17 @@ func (a *app) finish(err error) int {
 	return 0
 }
 
-// exitAfterGrace ends the process if the command does not return after a signal, for
-// example because it is blocked reading a pipe. A second signal ends it at once.
-func (a *app) exitAfterGrace(ctx context.Context, stop func(), done <-chan struct{}) {
+// exitAfterGrace ends the process if the command does not return within the grace period
+// after a signal, for example because it is blocked reading a pipe. ctx is cancelled by
+// the signal, and done is closed when the command returns. Calling restoreSignals lets a
+// second signal end the process at once.
+func (a *app) exitAfterGrace(ctx context.Context, restoreSignals func(), done <-chan struct{}) {
 	select {
 	case <-done:
 		return
 	case <-ctx.Done():
 	}
-	stop()
+	restoreSignals()
 	select {
 	case <-done:
 	case <-time.After(a.Grace()):
@@ -97,8 +100,8 @@ func (a *app) exitAfterGrace(ctx context.Context, stop func(), done <-chan struc
 	}
 }
 
-// root builds the command tree.
-func (a *app) root() *cobra.Command {
+// rootCommand builds the command tree.
+func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "mqhk",
 		Version:       cliutil.Version(a.Release),

@@ -7,6 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// Both ways of marking inherited file descriptors set FD_CLOEXEC, so that child processes
+// do not receive them.
 func TestCloseInheritedOnExec(t *testing.T) {
 	for name, mark := range map[string]func(){"close_range": closeInheritedOnExec, "one by one": closeEachOnExec} {
 		t.Run(name, func(t *testing.T) {

@@ -7,7 +7,8 @@ import "syscall"
 const (
 	// firstInheritedFD is the first descriptor after standard error.
 	firstInheritedFD = 3
-	// maxInheritedFD limits the loop in closeEachOnExec.
+	// maxInheritedFD is the descriptor at which closeEachOnExec stops. Higher descriptors
+	// are not marked.
 	maxInheritedFD = 4096
 )
 

@@ -14,6 +14,9 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
+// collectorCommand returns "mqhk collector". A collector is a script that an
+// administrator runs on a system that mqhk cannot connect to. It writes a transcript: a
+// file of queries and responses from which mqhk can plan offline.
 func (a *app) collectorCommand() *cobra.Command {
 	var options collector.Options
 	var group collector.GroupArgs
@@ -43,7 +46,8 @@ output to --transcript to generate the full job.`,
 			if err != nil {
 				return cliutil.Usage(err)
 			}
-			switch i := slices.IndexFunc(groupFlagNames, cmd.Flags().Changed); {
+			firstGroupFlag := slices.IndexFunc(groupFlagNames, cmd.Flags().Changed) // -1 if none was given
+			switch {
 			case drivers.For(mq.Target{Platform: platform}).Info().SharingGroups:
 				warnings, err := options.SetGroup(cmd.Context(), group)
 				for _, warning := range warnings {
@@ -54,8 +58,8 @@ output to --transcript to generate the full job.`,
 				} else if err != nil {
 					return cliutil.Usage(err)
 				}
-			case i >= 0:
-				return cliutil.Usagef("--%s is valid only for zos", groupFlagNames[i])
+			case firstGroupFlag >= 0:
+				return cliutil.Usagef("--%s is valid only for zos", groupFlagNames[firstGroupFlag])
 			case options.QueueManager == "":
 				return cliutil.Usagef("--queue-manager is required")
 			}
@@ -95,8 +99,8 @@ func collectorPlatforms() []string {
 	return names
 }
 
-// registerGroupFlags adds the flags that describe a queue-sharing group to cmd and returns
-// their names.
+// registerGroupFlags adds the flags that describe a z/OS queue-sharing group to cmd and
+// returns their names.
 func registerGroupFlags(cmd *cobra.Command, group *collector.GroupArgs) []string {
 	flags := cmd.Flags()
 	flags.StringVar(&group.Name, "group", "", "`NAME` of the queue-sharing group (zos; required without --transcript)")

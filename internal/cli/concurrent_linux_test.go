@@ -23,12 +23,19 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// These tests run several mqhk processes on one target. An apply ("mqhk run --apply")
+// must first acquire the target's lease: a lock in the ledger that expires unless it is
+// renewed. An intent is the ledger's record of an action that is about to be performed.
+//
+// See crash_helpers_linux_test.go for crashTest and its triggers, and
+// fixture_linux_test.go for the policies "images" and "saves".
+
 // leaseHeldPattern matches the message of an apply that could not get the lease.
 var leaseHeldPattern = regexp.MustCompile(`held by .+ until \d{4}-`)
 
-// Two "mqhk run --apply" processes start at the same time, repeatedly. They never work on
-// the target at once, each receiver is deleted once, and the one that does not get the
-// lease reports who holds it.
+// Two "mqhk run --apply" processes start at the same time, in several rounds. They never
+// work on the target at the same time, each receiver is deleted once, and the process
+// that does not get the lease reports who holds it.
 func TestConcurrentApplies(t *testing.T) {
 	rounds := testrun.Pick(2, 200)
 	t.Parallel()
@@ -41,19 +48,19 @@ func TestConcurrentApplies(t *testing.T) {
 			secondArgs[2] = "saves" // the value of --policy: different policies must exclude each other too
 		}
 		applies := []*process{ct.start(ct.applyArgs("--format", "json")...), ct.start(secondArgs...)}
-		refusedNow := 0
+		refusedThisRound := 0
 		for _, p := range applies {
-			switch outcome, output := ct.waitOutcome(p); outcome {
+			switch outcome, reason := ct.waitOutcome(p); outcome {
 			case "worked":
 				worked++
 			case "refused":
-				refusedNow++
-				if refused++; !leaseHeldPattern.MatchString(output) {
-					t.Errorf("the refusal does not name the lease holder: %s", output)
+				refusedThisRound++
+				if refused++; !leaseHeldPattern.MatchString(reason) {
+					t.Errorf("the refusal does not name the lease holder: %s", reason)
 				}
 			}
 		}
-		if refusedNow == 2 || t.Failed() {
+		if refusedThisRound == 2 || t.Failed() {
 			t.Fatalf("both applies were refused:\n%s\n%s", &applies[0].out, &applies[1].out)
 		}
 	}
@@ -73,8 +80,8 @@ func TestConcurrentApplies(t *testing.T) {
 	defer l.Close()
 	_, err = l.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: operation.ApplyTask, Run: "other", Holder: "a test", TTL: time.Hour})
 	ct.must(err)
-	if outcome, output := ct.waitOutcome(ct.start(ct.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(output) {
-		t.Errorf("apply while the lease is held: %q, %q", outcome, output)
+	if outcome, reason := ct.waitOutcome(ct.start(ct.applyArgs("--format", "json")...)); outcome != "refused" || !leaseHeldPattern.MatchString(reason) {
+		t.Errorf("apply while the lease is held: got outcome %q with reason %q, want a refusal that names the holder", outcome, reason)
 	}
 }
 
@@ -82,32 +89,33 @@ func TestConcurrentApplies(t *testing.T) {
 // has been applied once.
 func newConcurrentTest(t *testing.T) *crashTest {
 	t.Helper()
-	ct := &crashTest{fixture: newFixture(t, "images", 2), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	ct := newCrashTest(newFixture(t, "images", 2))
 	ct.runWorkload()
 	ct.applyAndCheck()
 	return ct
 }
 
-// waitOutcome waits for an apply that prints a JSON report. The outcome is "worked" if an
-// action was done, "refused" (with the reason), or "" if there was nothing to do.
-func (ct *crashTest) waitOutcome(p *process) (outcome, output string) {
+// waitOutcome waits for an apply that prints a JSON report, and checks its exit status.
+// The outcome is "worked" if an action was done, "refused" if a task was skipped or
+// failed, or "" if there was nothing to do. reason explains a refusal.
+func (ct *crashTest) waitOutcome(p *process) (outcome, reason string) {
 	ct.t.Helper()
 	status := p.wait()
 	text := p.out.String()
-	from := strings.Index(text, "{\n")
-	if from < 0 {
+	jsonStart := strings.Index(text, "{\n")
+	if jsonStart < 0 {
 		ct.t.Fatalf("exit %d without a report: %s", status, text)
 	}
 	var record record.Record
-	if err := json.NewDecoder(strings.NewReader(text[from:])).Decode(&record); err != nil {
+	if err := json.NewDecoder(strings.NewReader(text[jsonStart:])).Decode(&record); err != nil {
 		ct.t.Fatalf("exit %d: %v in %s", status, err, text)
 	}
 	for _, s := range record.Run.Skipped {
-		outcome, output = "refused", s.Reason
+		outcome, reason = "refused", s.Reason
 	}
 	for _, target := range record.Targets {
 		if target.Error != "" {
-			outcome, output = "refused", target.Error
+			outcome, reason = "refused", target.Error
 		}
 		for _, a := range target.Actions {
 			if a.Outcome == string(plugins.Done) {
@@ -115,26 +123,30 @@ func (ct *crashTest) waitOutcome(p *process) (outcome, output string) {
 			}
 		}
 	}
-	want := map[string][]int{"worked": {0}, "": {0}, "refused": {cliutil.ExitFailed, cliutil.ExitCritical}}[outcome]
-	if !slices.Contains(want, status) {
-		ct.t.Errorf("%s, exit %d: %s", outcome, status, text)
+	wantStatuses := map[string][]int{"worked": {0}, "": {0}, "refused": {cliutil.ExitFailed, cliutil.ExitCritical}}[outcome]
+	if !slices.Contains(wantStatuses, status) {
+		ct.t.Errorf("outcome %q: exit status %d, want one of %v: %s", outcome, status, wantStatuses, text)
 	}
-	return outcome, output
+	return outcome, reason
 }
 
 // An agent catches up on a missed run while another policy is applied manually. Tasks of
 // different policies must never act on one target at the same time.
 func TestConcurrentAgentAndApply(t *testing.T) {
 	ct := newConcurrentTest(t)
-	last := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
+	// Add the policy "nightly": a copy of "images" with an hourly schedule that was last
+	// due half an hour ago.
+	lastDue := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
 	nightly := strings.NewReplacer(`policy "images" {`, fmt.Sprintf(`policy "nightly" {
   schedule {
     cron     = "%d * * * *"
     timezone = "UTC"
     mode     = "apply"
-  }`, last.Minute())).Replace(fixtureConfig[strings.Index(fixtureConfig, `policy "images"`):strings.Index(fixtureConfig, `policy "saves"`)])
+  }`, lastDue.Minute())).Replace(fixtureConfig[strings.Index(fixtureConfig, `policy "images"`):strings.Index(fixtureConfig, `policy "saves"`)])
 	ct.must(os.WriteFile(ct.path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
-	past := last.Add(-3 * time.Hour)
+	// Make the ledger's newest scheduled run three hours older, so that the agent has
+	// missed runs to catch up on.
+	past := lastDue.Add(-3 * time.Hour)
 	l, err := ledger.Open(t.Context(), ct.path("state", service.LedgerDirName), ledger.Options{Clock: func() time.Time { return past }})
 	ct.must(err)
 	ct.must(l.RecordMissed(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "nightly/receivers", Policy: "nightly", Key: past.Format(time.RFC3339)}, "missed"))
@@ -143,8 +155,8 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 	agent := ct.startAgent("--policy", "nightly")
 	manual := ct.start(ct.applyArgs("--format", "json")...)
 	record := agent.waitForLog(t, "run completed", "run failed", "run skipped: locked by another agent")
-	outcome, output := ct.waitOutcome(manual)
-	t.Logf("agent: %v, manual apply: %s %s", record, outcome, output)
+	outcome, reason := ct.waitOutcome(manual)
+	t.Logf("agent: %v, manual apply: %s %s", record, outcome, reason)
 	agent.stop(t)
 	ct.checkLedger()
 	if n := checkAuditLog(t, ct.auditLog()).overlaps; n > 0 {
@@ -161,16 +173,17 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 // The second apply reconciles the open intents and continues.
 func TestSuspendedApplyLosesLease(t *testing.T) {
 	for name, trigger := range map[string]func(*crashTest) func() bool{
-		"planning": func(ct *crashTest) func() bool { return ct.ledgerGrewBy(3) }, // the third new row is the claim of the lease for changing the target
+		"planning": func(ct *crashTest) func() bool { return ct.ledgerGrowthTrigger(3) }, // the third new ledger row records that the apply acquired its lease
 		"saving":   func(ct *crashTest) func() bool { return ct.hasSaveFile },
 		"deleting": func(ct *crashTest) func() bool { return ct.hasOpenDelete },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ct := &crashTest{fixture: newFixture(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+			ct := newCrashTest(newFixture(t, "saves", 1))
 			first, logPath := ct.startAndSuspend(trigger(ct), "--lease", "2s")
 			before := countDeletes(t, logPath)
-			eventually(t, time.Minute, ct.activeLease)
+			// Wait until the lease of the suspended apply has expired.
+			eventually(t, time.Minute, ct.describeActiveLease)
 			ct.startSeq = ct.lastAuditSeq()
 			second := ct.start(ct.applyArgs("--lease", "1m")...)
 			eventually(t, time.Minute, func() string {
@@ -187,11 +200,11 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 			if status == 0 || !strings.Contains(string(output), "the lease is lost") {
 				t.Errorf("the resumed apply exited with %d: %s", status, output)
 			}
-			if extra := countDeletes(t, logPath) - before; extra > 1 { // one may have been in progress
+			if extra := countDeletes(t, logPath) - before; extra > 1 { // one deletion may have been in progress
 				t.Errorf("%d receivers were deleted after the lease expired: %s", extra, output)
 			}
 			if status := second.wait(); status != 0 && !strings.Contains(second.out.String(), "outcome-unknown") {
-				t.Errorf("exit %d: %s", status, &second.out)
+				t.Errorf("the second apply exited with %d: %s", status, &second.out)
 			}
 			ct.applyAndCheck()
 			ct.checkNoOrphans()
@@ -199,22 +212,23 @@ func TestSuspendedApplyLosesLease(t *testing.T) {
 	}
 }
 
-// startAndSuspend starts applies until it succeeds in suspending one while trigger
-// reports true. If the apply is changing the target then, it has the estate open. It
-// returns the process and the path of its output file.
-func (ct *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *process, logPath string) {
+// startAndSuspend starts an apply with extraArgs and suspends it as soon as trigger
+// reports true. It retries with a new apply until one is suspended while holding its
+// lease. An apply that is suspended while changing the target also keeps the estate
+// locked. startAndSuspend returns the process and the path of its output file.
+func (ct *crashTest) startAndSuspend(trigger func() bool, extraArgs ...string) (p *process, logPath string) {
 	ct.t.Helper()
 	logPath = ct.path("first.log")
 	for range 100 { // polling can miss the moment
 		ct.runWorkload()
-		p = ct.command(ct.applyArgs(extra...)...)
+		p = ct.command(ct.applyArgs(extraArgs...)...)
 		logFile, err := os.Create(logPath)
 		ct.must(err)
 		p.Stdout, p.Stderr = logFile, logFile
 		ct.must(p.Start())
 		ct.must(logFile.Close())
 		ct.t.Cleanup(func() { _ = p.Process.Kill() }) // normally it has already exited
-		for !trigger() && p.running() {
+		for !trigger() && p.isRunning() {
 			time.Sleep(100 * time.Microsecond)
 		}
 		ct.closeDatabase()
@@ -225,7 +239,7 @@ func (ct *crashTest) startAndSuspend(trigger func() bool, extra ...string) (p *p
 		status := p.wait()
 		output, err := os.ReadFile(logPath)
 		ct.must(err)
-		if leaseLost := bytes.Contains(output, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !leaseLost { // on a slow machine
+		if leaseLost := bytes.Contains(output, []byte("the lease is lost")); status != 0 && status != cliutil.ExitCritical && !leaseLost { // on a slow machine, the short lease can expire first
 			ct.t.Fatalf("exit %d before it could be suspended: %s", status, output)
 		}
 		ct.expireLeases()
@@ -242,16 +256,17 @@ func (ct *crashTest) suspend(p *process) bool {
 		return false
 	}
 	eventually(ct.t, time.Minute, func() string {
-		if !p.running() {
+		if !p.isRunning() {
 			return ""
 		}
 		return "the process has not stopped"
 	})
-	return ct.activeLease() != "" && ct.isLedgerWritable()
+	return ct.describeActiveLease() != "" && ct.isLedgerWritable()
 }
 
-// running reports whether the process has neither stopped (state T) nor exited (state Z).
-func (p *process) running() bool {
+// isRunning reports whether the process has neither stopped (state T in /proc) nor exited
+// (state Z).
+func (p *process) isRunning() bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Process.Pid))
 	return err == nil && !bytes.Contains(stat, []byte(") T ")) && !bytes.Contains(stat, []byte(") Z "))
 }
@@ -271,8 +286,9 @@ func (ct *crashTest) isLedgerWritable() bool {
 	return err == nil
 }
 
-// activeLease describes the current apply lease, or returns "" if there is none.
-func (ct *crashTest) activeLease() string {
+// describeActiveLease describes the lease that an apply currently holds, or returns "" if
+// there is none.
+func (ct *crashTest) describeActiveLease() string {
 	ct.t.Helper()
 	defer ct.closeDatabase()
 	var until int64
@@ -291,7 +307,8 @@ func (ct *crashTest) hasOpenDelete() bool {
 	return ct.database().QueryRowContext(ct.t.Context(), query).Scan(&n) == nil && n > 0
 }
 
-// countDeletes counts the successful deletions in a log file.
+// countDeletes counts the successful deletions of receivers (command DLTJRNRCV) in a log
+// file.
 func countDeletes(t *testing.T, logPath string) int {
 	t.Helper()
 	text, err := os.ReadFile(logPath)
@@ -307,19 +324,19 @@ func countDeletes(t *testing.T, logPath string) int {
 	return n
 }
 
-// While an apply has the estate locked, mqhk target record fails and says so. It succeeds
-// afterwards.
+// While an apply has the estate (the simulated systems) locked, "mqhk target record"
+// fails and reports the lock. It succeeds after the apply has ended.
 func TestRecordWhileApplying(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits 30 seconds for the estate lock")
 	}
 	t.Parallel()
-	ct := &crashTest{fixture: newFixture(t, "saves", 1), killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+	ct := newCrashTest(newFixture(t, "saves", 1))
 	first, _ := ct.startAndSuspend(ct.hasSaveFile)
 	file := ct.path("orders.mqt")
-	status, out := ct.try("target", "record", "-o", file)
+	status, out := ct.tryMqhk("target", "record", "-o", file)
 	if status == 0 || !strings.Contains(out, sim.ErrLocked.Error()) {
-		t.Errorf("exit %d: %s", status, out)
+		t.Errorf("target record: exit status %d, want a failure that reports the lock: %s", status, out)
 	}
 	if _, err := os.Stat(file); err == nil {
 		t.Error("a transcript was written although the estate was locked")

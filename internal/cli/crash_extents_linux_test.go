@@ -18,6 +18,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// These tests kill an apply ("mqhk run --apply") that deletes extents, the numbered log
+// files of a Multiplatforms queue manager, or run two applies at once. In fakemq.Manager,
+// Current is the extent being written; Restart and Media are the oldest extents that a
+// restart and media recovery need. A trigger is a function that a test polls to find the
+// moment for the kill.
+
 // extentPolicies has one policy for each way to delete an extent: "deletes" makes no copy
 // and deletes only extents that no recovery needs; "saves" makes a copy and also deletes
 // extents that media recovery needs.
@@ -52,8 +58,11 @@ func TestExtentApplyKilled(t *testing.T) {
 	if testing.Short() {
 		kills = 6
 	}
+	// management is the queue manager's LogManagement setting. With "Manual", mqhk
+	// deletes extents. With "Archive", mqhk reports them as archived and the queue
+	// manager removes them.
 	for i, test := range []struct{ policy, management string }{{"deletes", "Manual"}, {"saves", "Manual"}, {"saves", "Archive"}} {
-		t.Run(test.policy+" under "+test.management, func(t *testing.T) {
+		t.Run(test.policy+" with LogManagement "+test.management, func(t *testing.T) {
 			t.Parallel()
 			ect := newExtentCrashTest(t, test.policy, test.management)
 			ect.rand = testrun.Rand(i)
@@ -74,7 +83,8 @@ func TestExtentApplyKilled(t *testing.T) {
 	}
 }
 
-// extentCrashTest is a crashTest for a fake Multiplatforms queue manager.
+// extentCrashTest is a crashTest (see crash_helpers_linux_test.go) for a fake
+// Multiplatforms queue manager; see package fakemq.
 type extentCrashTest struct {
 	*crashTest
 	host    *fakemq.Host
@@ -85,13 +95,15 @@ type extentCrashTest struct {
 func newExtentCrashTest(t *testing.T, policy, management string) *extentCrashTest {
 	t.Helper()
 	f := &fixture{t: t, home: t.TempDir(), policy: policy}
-	ect := &extentCrashTest{crashTest: &crashTest{fixture: f, killsByPhase: map[string]int{}}, digests: map[string]string{}}
+	ect := &extentCrashTest{crashTest: newCrashTest(f), digests: map[string]string{}}
 	for _, dir := range []string{"mqhk.d", "tmp"} {
 		f.must(os.Mkdir(f.path(dir), 0o700))
 	}
 	var err error
 	ect.host, err = fakemq.New(f.path("machine"))
 	f.must(err)
+	// The log has the extents 100 to 112. A restart needs those from 110, and media
+	// recovery those from 107.
 	m, err := ect.host.Create(fakemq.Manager{Name: "QM1", Management: management, First: 100, Current: 112, Restart: 110, Media: 107, Bytes: 16384})
 	f.must(err)
 	ect.logDir = m.ActiveDir()
@@ -183,10 +195,10 @@ func (ect *extentCrashTest) killApply(n int) {
 		fired    func() bool
 		maxDelay time.Duration // upper limit of the random delay
 	}{
-		{ect.ledgerGrewBy(1 + ect.rand.Int64N(ect.rowsPerApply)), 3 * time.Millisecond},
-		{ect.extentDeleted(), 2 * time.Millisecond},
-		{ect.copyStarted(), 20 * time.Millisecond},
-		{ect.ledgerGrewBy(2 + ect.rand.Int64N(ect.rowsPerApply)), time.Millisecond},
+		{ect.ledgerGrowthTrigger(1 + ect.rand.Int64N(ect.rowsPerApply)), 3 * time.Millisecond},
+		{ect.extentDeletedTrigger(), 2 * time.Millisecond},
+		{ect.copyStartedTrigger(), 20 * time.Millisecond},
+		{ect.ledgerGrowthTrigger(2 + ect.rand.Int64N(ect.rowsPerApply)), time.Millisecond},
 		{nil, ect.applyDuration},
 	}
 	trigger := triggers[n%len(triggers)]
@@ -198,22 +210,22 @@ func (ect *extentCrashTest) killApply(n int) {
 	ect.checkExtents()
 }
 
-// extentDeleted returns a trigger that fires when an extent has been deleted.
-func (ect *extentCrashTest) extentDeleted() func() bool {
+// extentDeletedTrigger returns a trigger that fires when an extent has been deleted.
+func (ect *extentCrashTest) extentDeletedTrigger() func() bool {
 	before := ect.countFiles(ect.logDir, ".LOG")
 	return func() bool { return ect.countFiles(ect.logDir, ".LOG") < before }
 }
 
-// copyStarted returns a trigger that fires when a new file appears in the store. Under
-// the policy "deletes", which makes no copies, it fires at once.
-func (ect *extentCrashTest) copyStarted() func() bool {
+// copyStartedTrigger returns a trigger that fires when a new file appears in the store.
+// Under the policy "deletes", which makes no copies, it fires at once.
+func (ect *extentCrashTest) copyStartedTrigger() func() bool {
 	dir := ect.path("vault", "QM1.qm")
 	before := ect.countFiles(dir, "")
 	return func() bool { return ect.policy == "deletes" || ect.countFiles(dir, "") > before }
 }
 
-// countFiles counts the extent files in dir that have the suffix, or all files if suffix
-// is empty. dir need not exist.
+// countFiles counts the extent files in dir (their names start with S) that have the
+// suffix, or all files if suffix is empty. dir need not exist.
 func (*extentCrashTest) countFiles(dir, suffix string) int {
 	list, _ := os.ReadDir(dir)
 	n := 0
@@ -245,7 +257,7 @@ func (ect *extentCrashTest) checkExtents() {
 		case exists && number < m.Current && digest != ect.digests[name]:
 			ect.t.Errorf("the content of %s changed", name)
 		case !exists && (mustExist || copies[name] == ""):
-			ect.t.Errorf("%s is missing; RECLOG is %d, MEDIALOG is %d", name, m.Restart, m.Media)
+			ect.t.Errorf("%s is missing; a restart needs the extents from %d, media recovery from %d", name, m.Restart, m.Media)
 		}
 	}
 	for _, number := range m.Reported {
@@ -259,9 +271,9 @@ func (ect *extentCrashTest) checkExtents() {
 func (ect *extentCrashTest) verifiedCopies() map[string]string {
 	ect.t.Helper()
 	var list struct{ Copies []service.Copy }
-	status, out := ect.try("archive", "verify", "--format", "json")
-	if from := strings.Index(out, "{"); status != 0 || from < 0 || json.Unmarshal([]byte(out[from:]), &list) != nil {
-		ect.t.Fatalf("exit %d: %s", status, out)
+	status, out := ect.tryMqhk("archive", "verify", "--format", "json")
+	if jsonStart := strings.Index(out, "{"); status != 0 || jsonStart < 0 || json.Unmarshal([]byte(out[jsonStart:]), &list) != nil {
+		ect.t.Fatalf("archive verify: exit status %d: %s", status, out)
 	}
 	digests := map[string]string{}
 	for _, c := range list.Copies {
@@ -277,18 +289,18 @@ func (ect *extentCrashTest) verifiedCopies() map[string]string {
 // so far.
 func (ect *extentCrashTest) applyAndCheck() {
 	ect.t.Helper()
-	if status, out := ect.try(ect.applyArgs()...); status != 0 {
+	if status, out := ect.tryMqhk(ect.applyArgs()...); status != 0 {
 		ect.t.Fatalf("exit %d: %s", status, out)
 	}
 	ect.mqhk("history", "verify")
 	ect.checkExtents()
 	deleteCounts := map[string]int{}
-	for _, in := range checkAuditLog(ect.t, ect.auditLog()).intents {
-		if !in.isReconciled() {
-			ect.t.Errorf("intent was never reconciled: %s", in)
+	for _, intent := range checkAuditLog(ect.t, ect.auditLog()).intents {
+		if !intent.isReconciled() {
+			ect.t.Errorf("intent was never reconciled: %s", intent)
 		}
-		if in.kind == plugins.KindDelete && in.state() == plugins.Done {
-			deleteCounts[in.segmentName()]++
+		if intent.kind == plugins.KindDelete && intent.state() == plugins.Done {
+			deleteCounts[intent.segmentName()]++
 		}
 	}
 	m, existing := ect.manager(), ect.currentDigests()
@@ -298,10 +310,10 @@ func (ect *extentCrashTest) applyAndCheck() {
 		switch deleted := deleteCounts[name]; {
 		case m.Management == "Archive":
 			if deleted > 0 || number < m.Media && exists {
-				ect.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
+				ect.t.Errorf("%s: deleted %d times by mqhk, exists: %t; only the queue manager should remove it, once it is unneeded", name, deleted, exists)
 			}
 		case exists && deleted > 0, !exists && deleted != 1:
-			ect.t.Errorf("%s: deleted %d times, exists: %t", name, deleted, exists)
+			ect.t.Errorf("%s: deleted %d times, exists: %t; want one deletion if it is gone and none if it exists", name, deleted, exists)
 		}
 	}
 	if left, _ := filepath.Glob(ect.path("vault", "*", "*.part")); len(left) > 0 {

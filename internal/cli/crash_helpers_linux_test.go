@@ -1,26 +1,153 @@
 package cli
 
 import (
-	"cmp"
-	"database/sql"
 	"encoding/json"
-	"fmt"
-	"net/url"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/plugins"
 )
+
+// This file holds crashTest, the helper for tests that interrupt an apply ("mqhk run
+// --apply") on a simulated IBM i queue manager. A receiver (journal receiver) is one file
+// of that queue manager's log. A trigger is a function that a test polls to find the
+// moment for the interruption.
+//
+// The policies "images", "saves" and "least" are described in fixture_linux_test.go, and
+// intents and the audit log in auditlog_linux_test.go.
+
+// crashTest is a fixture (see fixture_linux_test.go) on which applies are killed or
+// suspended. It tracks what is needed to check the result afterwards.
+type crashTest struct {
+	*fixture
+	rand             *rand.Rand
+	applyDuration    time.Duration   // duration of an uninterrupted apply
+	messagesBefore   map[string]bool // persistent messages before the apply
+	rowsPerApply     int64           // audit log rows that an apply adds
+	startSeq         int64           // sequence number of the last audit log row before the apply
+	restoreSeq       int64           // sequence number of the last audit log row of the latest restore
+	killsByPhase     map[string]int  // number of kills in each phase of an apply; see killPhase
+	knownReceivers   map[string]bool // every receiver that has existed
+	manualImageCount int             // number of times that images were recorded manually after an unknown outcome
+}
+
+func newCrashTest(f *fixture) *crashTest {
+	return &crashTest{fixture: f, killsByPhase: map[string]int{}, knownReceivers: map[string]bool{}}
+}
+
+// runWorkload runs the simulated applications and starts a new journal receiver three
+// times. It then records the messages, receivers and audit log position before the next
+// apply.
+func (ct *crashTest) runWorkload() {
+	ct.t.Helper()
+	ct.withEstate(func(e *sim.Estate) {
+		if ct.policy == "least" { // so that a restore needs only a few receivers
+			ct.recordImages(e)
+		}
+		for range 3 {
+			_, err := e.Advance(ct.t.Context(), 10*time.Minute, nil)
+			ct.must(err)
+			_, err = e.CL(ct.t.Context(), "ORDERS", e.NewJob(), "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
+			ct.must(err)
+		}
+		ct.messagesBefore = persistentMessages(ct.t, e)
+	})
+	for _, name := range ct.receivers() {
+		ct.knownReceivers[name] = true
+	}
+	ct.startSeq = ct.lastAuditSeq()
+	ct.closeDatabase()
+}
+
+// killAfter waits until trigger reports true and kills p after the given delay. A nil
+// trigger fires at once. It returns early if p exits by itself.
+func (ct *crashTest) killAfter(p *process, trigger func() bool, delay time.Duration) {
+	ended := make(chan struct{})
+	start := time.Now()
+	go func() {
+		defer close(ended)
+		_ = p.Wait() // the result is in p.ProcessState
+	}()
+	defer func() {
+		if p.ProcessState.Exited() {
+			ct.applyDuration = (ct.applyDuration + time.Since(start)) / 2 // adapt to the current speed of the machine
+		}
+	}()
+	if trigger != nil {
+		defer ct.closeDatabase()
+		ticker := time.NewTicker(500 * time.Microsecond)
+		defer ticker.Stop()
+		for !trigger() {
+			select {
+			case <-ended:
+				return
+			case <-ticker.C:
+			}
+		}
+	}
+	select {
+	case <-ended:
+	case <-time.After(delay):
+		_ = p.Process.Kill() // it may have exited already
+		<-ended
+	}
+}
+
+// receiverDeletedTrigger returns a trigger that fires when a receiver has been deleted.
+func (ct *crashTest) receiverDeletedTrigger() func() bool {
+	before := len(ct.receivers())
+	return func() bool { return len(ct.receivers()) < before }
+}
+
+// hasSaveFile reports whether an apply is copying a receiver. IBM i writes the copy to a
+// temporary save file first.
+func (ct *crashTest) hasSaveFile() bool { return len(ct.saveFiles()) > 0 }
+
+// ledgerGrowthTrigger returns a trigger that fires when the apply has added n rows to the
+// ledger's audit log.
+func (ct *crashTest) ledgerGrowthTrigger(n int64) func() bool {
+	return func() bool { return ct.lastAuditSeq() >= ct.startSeq+n }
+}
+
+// killPhase returns the phase that the apply was in when it was killed, according to the
+// audit log.
+func (ct *crashTest) killPhase(p *process) string {
+	ct.t.Helper()
+	if p.ProcessState.Exited() {
+		if code := p.ProcessState.ExitCode(); code != 0 && !(code == cliutil.ExitCritical && strings.Contains(p.out.String(), "outcome-unknown")) {
+			ct.t.Errorf("the apply exited with %d before it was killed: %s", code, &p.out)
+		}
+		return "after exit"
+	}
+	rows := ct.auditLog()
+	phase := "before the lease"
+	for _, r := range rows {
+		switch {
+		case r.seq <= ct.startSeq || r.run == takeoverRun: // the row is not from this apply
+		case r.kind == "claim" && phase == "before the lease":
+			phase = "while planning"
+		case r.kind == "finish":
+			return "after the run was recorded"
+		}
+	}
+	for _, intent := range checkAuditLog(ct.t, rows).intents {
+		if intent.row.seq > ct.startSeq {
+			phase = "between actions"
+			if len(intent.states) == 0 {
+				return "in: " + string(intent.kind)
+			}
+		}
+	}
+	return phase
+}
 
 // restartAndCheck restarts the queue manager if it crashed, and checks that all committed
 // messages are there and that no receiver recorded as deleted still exists.
@@ -62,14 +189,15 @@ func (ct *crashTest) managerState() string {
 	return e.Status().Managers[0].State
 }
 
-const strmqm = "STRMQM MQMNAME(ORDERS)"
+// startManagerCL is the IBM i command that starts the queue manager.
+const startManagerCL = "STRMQM MQMNAME(ORDERS)"
 
 // startManager starts the queue manager. The policy "least" archives and deletes even the
 // receivers that a restart needs, so if the start fails for lack of a receiver (AMQ7432),
 // startManager restores them and tries again.
 func (ct *crashTest) startManager() {
 	ct.t.Helper()
-	status, out := ct.try("sim", "cl", "ORDERS", strmqm)
+	status, out := ct.tryMqhk("sim", "cl", "ORDERS", startManagerCL)
 	switch {
 	case status == 0:
 	case ct.policy == "least" && strings.Contains(out, "AMQ7432"):
@@ -78,28 +206,30 @@ func (ct *crashTest) startManager() {
 		ct.restoreSeq = rows[len(rows)-1].seq
 		// Restored receivers are held until a clean start, so end and start the queue
 		// manager once more.
-		ct.mqhk("sim", "cl", "ORDERS", strmqm, "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", strmqm)
+		ct.mqhk("sim", "cl", "ORDERS", startManagerCL, "ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", startManagerCL)
 	default:
 		ct.t.Fatalf("the queue manager does not start: %s", out)
 	}
 }
 
 // applyAndCheck runs an apply to completion and checks the combined result of all applies
-// so far.
+// so far. If a killed apply left it unknown whether media images were recorded, it
+// records them again, as an operator would.
 func (ct *crashTest) applyAndCheck() {
 	ct.t.Helper()
-	status, out := ct.try(ct.applyArgs()...)
+	status, out := ct.tryMqhk(ct.applyArgs()...)
 	if unknown := strings.Contains(out, "outcome-unknown"); status != 0 && (status != cliutil.ExitCritical || !unknown) {
 		ct.t.Fatalf("exit %d: %s", status, out)
 	} else if unknown {
-		ct.withEstate(func(e *sim.Estate) { ct.recordImages(e) }) // as an operator would after checking
-		ct.manualRepeats++
+		ct.withEstate(func(e *sim.Estate) { ct.recordImages(e) })
+		ct.manualImageCount++
 	}
 	ct.checkLedger()
 }
 
-// recordImages attaches a new receiver and records media images of all objects, as an
-// operator would.
+// recordImages starts a new journal receiver (CHGJRN) and records media images of all
+// objects (RCDMQMIMG). A media image is a copy of an object in the log; after it, media
+// recovery no longer needs the older receivers.
 func (ct *crashTest) recordImages(e *sim.Estate) {
 	ct.t.Helper()
 	for _, text := range []string{"CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"} {
@@ -108,9 +238,9 @@ func (ct *crashTest) recordImages(e *sim.Estate) {
 	}
 }
 
-// checkLedger checks that the ledger verifies, that every intent has been reconciled, and
-// that every receiver that is gone was deleted once, with a recorded outcome and, if the
-// policy saves receivers, a verified copy.
+// checkLedger checks that the ledger passes verification and that every intent has an
+// outcome. It also checks that every receiver that is gone was deleted once, with a
+// recorded outcome and, if the policy saves receivers, a verified copy.
 func (ct *crashTest) checkLedger() {
 	ct.t.Helper()
 	ct.mqhk("history", "verify")
@@ -164,10 +294,11 @@ func (ct *crashTest) checkNoLeftovers() {
 			ct.t.Errorf("partial copies left behind: %v", left)
 		}
 	}
+	// A run removes temporary files only when they are old, so backdate them first.
 	old := time.Now().Add(-time.Hour)
 	left, _ := filepath.Glob(ct.path("tmp", "*"))
 	for _, name := range left {
-		ct.must(os.Chtimes(name, old, old)) // old enough for the next run to remove them
+		ct.must(os.Chtimes(name, old, old))
 	}
 	if p := ct.start("run", "--policy", ct.policy); p.wait() != 0 {
 		ct.t.Errorf("a plan failed: %s", &p.out)
@@ -198,194 +329,4 @@ func (ct *crashTest) checkMediaRecovery() {
 		ct.must(err)
 		ct.checkMessages(e)
 	})
-}
-
-// auditRow is a row of the ledger's audit log (the SQL table "trail"), read directly from
-// the database.
-type auditRow struct {
-	seq                     int64
-	kind, target, task, run string
-	body                    []byte
-}
-
-// auditBody holds the fields that the tests need from claim, intent and outcome rows.
-type auditBody struct {
-	Epoch   int64 `json:"epoch"`
-	Actions []struct {
-		ID          string             `json:"id"`
-		Kind        plugins.Kind       `json:"kind"`
-		Object      string             `json:"object"`
-		Segment     recovery.SegmentID `json:"segment"`
-		Fingerprint string             `json:"fingerprint"`
-	} `json:"actions"`
-	Outcomes []struct {
-		Intent   int64         `json:"intent"`
-		State    plugins.State `json:"state"`
-		Evidence string        `json:"evidence"`
-	} `json:"outcomes"`
-}
-
-// database opens the ledger's database read-only, bypassing package ledger, so that
-// whatever a killed process left there stays unchanged.
-func (f *fixture) database() *sql.DB {
-	f.t.Helper()
-	if f.db == nil {
-		file := url.URL{Scheme: "file", Path: f.path("state", service.LedgerDirName, ledger.FileName), RawQuery: "mode=ro"}
-		db, err := sql.Open("sqlite", file.String())
-		f.must(err)
-		db.SetMaxOpenConns(1)
-		f.t.Cleanup(f.closeDatabase)
-		f.db = db
-	}
-	return f.db
-}
-
-// closeDatabase closes the test's connection, so that it does not affect mqhk.
-func (f *fixture) closeDatabase() {
-	if f.db != nil {
-		_ = f.db.Close() // read-only
-		f.db = nil
-	}
-}
-
-// lastAuditSeq returns the sequence number of the last audit log row, or 0 if it cannot
-// be read at the moment.
-func (f *fixture) lastAuditSeq() (n int64) {
-	if f.database().QueryRowContext(f.t.Context(), "SELECT coalesce(max(seq), 0) FROM trail").Scan(&n) != nil {
-		return 0 // another process is opening the database
-	}
-	return n
-}
-
-// auditLog returns all rows of the audit log. No process may be writing to it.
-func (f *fixture) auditLog() []auditRow {
-	f.t.Helper()
-	defer f.closeDatabase()
-	rows, err := f.database().QueryContext(f.t.Context(), "SELECT seq, kind, target, task, run, body FROM trail ORDER BY seq")
-	f.must(err)
-	defer rows.Close()
-	var all []auditRow
-	for rows.Next() {
-		var r auditRow
-		f.must(rows.Scan(&r.seq, &r.kind, &r.target, &r.task, &r.run, &r.body))
-		all = append(all, r)
-	}
-	f.must(rows.Err())
-	return all
-}
-
-// intent is an intended action with its recorded outcomes.
-type intent struct {
-	row                  auditRow
-	kind                 plugins.Kind
-	action, object       string
-	segment              recovery.SegmentID
-	fingerprint          string
-	states               []plugins.State
-	evidence, outcomeRun string
-	outcomeSeq           int64 // row of the last outcome
-}
-
-// auditSummary is the result of checkAuditLog.
-type auditSummary struct {
-	intents  []*intent
-	overlaps int // leases acquired while another was held
-}
-
-// checkAuditLog replays the audit log and reports impossible sequences: an intent without
-// a current lease, a lease epoch that does not increase, or an outcome after a final
-// outcome.
-func checkAuditLog(t *testing.T, rows []auditRow) auditSummary {
-	t.Helper()
-	var summary auditSummary
-	epochs, held := map[string]int64{}, map[string]bool{}
-	byID := map[int64]*intent{}
-	for _, r := range rows {
-		lease := r.target + " " + r.task
-		body := r.decodeBody(t)
-		switch r.kind {
-		case "claim":
-			if body.Epoch <= epochs[lease] {
-				t.Errorf("row %d: claim %d of %s after claim %d", r.seq, body.Epoch, lease, epochs[lease])
-			}
-			if held[lease] {
-				summary.overlaps++
-			}
-			epochs[lease], held[lease] = body.Epoch, true
-		case "release":
-			held[lease] = false
-		case "intent":
-			if !held[lease] || body.Epoch != epochs[lease] {
-				t.Errorf("row %d: intent of %s under claim %d, the last is %d, held %t", r.seq, lease, body.Epoch, epochs[lease], held[lease])
-			}
-			for i, action := range body.Actions {
-				in := &intent{row: r, kind: action.Kind, action: action.ID, object: action.Object, segment: action.Segment, fingerprint: action.Fingerprint}
-				// An intent's ID is its row number and, in the low 8 bits, the index of
-				// its action.
-				byID[r.seq<<8+int64(i)] = in
-				summary.intents = append(summary.intents, in)
-			}
-		case "outcome":
-			for _, o := range body.Outcomes {
-				summary.addOutcome(t, r, byID[o.Intent], o.State, o.Evidence)
-			}
-		}
-	}
-	return summary
-}
-
-// decodeBody decodes the body of a claim, intent or outcome row. It is empty for other
-// kinds.
-func (r auditRow) decodeBody(t *testing.T) auditBody {
-	t.Helper()
-	var body auditBody
-	switch r.kind {
-	case "claim", "intent", "outcome":
-		if err := json.Unmarshal(r.body, &body); err != nil {
-			t.Fatalf("row %d, %s: %v", r.seq, r.kind, err)
-		}
-	}
-	return body
-}
-
-func (a auditSummary) addOutcome(t *testing.T, r auditRow, in *intent, state plugins.State, evidence string) {
-	t.Helper()
-	if in == nil {
-		t.Errorf("row %d: outcome without an intent", r.seq)
-		return
-	}
-	if n := len(in.states); n > 0 && in.states[n-1] != plugins.Unknown && in.states[n-1] != plugins.Pending {
-		t.Errorf("row %d: %s %s is %s after it was %s", r.seq, in.kind, in.object, state, in.states[n-1])
-	}
-	in.states, in.evidence, in.outcomeRun, in.outcomeSeq = append(in.states, state), evidence, r.run, r.seq
-}
-
-func (i *intent) String() string {
-	return fmt.Sprintf("row %d, run %s: %s %s %s: %s (%s)", i.row.seq, i.row.run, i.action, i.kind, i.object, cmp.Or(i.state(), "no outcome"), i.evidence)
-}
-
-func (i *intent) state() plugins.State {
-	if len(i.states) == 0 {
-		return ""
-	}
-	return i.states[len(i.states)-1]
-}
-
-// isReconciled reports whether the intent has a final outcome, or an unknown one with
-// evidence.
-func (i *intent) isReconciled() bool {
-	switch i.state() {
-	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:
-		return true
-	case plugins.Unknown, plugins.Pending:
-		return i.evidence != ""
-	default:
-		return false
-	}
-}
-
-// segmentName returns the name of the action's receiver or extent.
-func (i *intent) segmentName() string {
-	_, name, _ := strings.Cut(i.object, "/")
-	return cmp.Or(i.segment.Name, name)
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// backlogExtents is the number of extents that the benchmark deletes.
+// backlogExtents is the number of extents (log files of a Multiplatforms queue manager)
+// that the benchmark deletes.
 const backlogExtents = 100_000
 
 // extentBytes is the size of an extent of 4096 pages.
@@ -59,13 +60,15 @@ func createExtents(b *testing.B, dir string) {
 	}
 }
 
-// BenchmarkDeleteHundredThousand measures the deletion of 100,000 extents, including the
-// new observation, the deletion guard and one durable ledger row per batch. The baseline
-// is "find DIR -name 'S*.LOG' -delete" of equal files on the same file system.
+// BenchmarkDeleteHundredThousand measures how long mqhk takes to delete 100,000 extents.
+// That time includes querying the queue manager again, the deletion guard's checks and
+// one durable ledger write per batch. The baseline is "find DIR -name 'S*.LOG' -delete"
+// on an equal set of files on the same file system.
 //
-// The metrics are medians of five interleaved rounds, each on a synced tree. The goal for
-// "ratio" is at most 1.5. "whole-ratio" is for the entire "mqhk run --apply", including
-// process startup, the run record and verification.
+// The metrics are medians of five rounds, each of which times both methods after syncing
+// the files to disk. "ratio" is mqhk's deletion time divided by the baseline; the goal is
+// at most 1.5. "whole-ratio" uses the time of the entire "mqhk run --apply" instead,
+// including process startup, recording the run and verification.
 //
 //	go test ./internal/cli -run '^$' -bench DeleteHundredThousand -benchtime 1x -timeout 60m
 func BenchmarkDeleteHundredThousand(b *testing.B) {
@@ -93,6 +96,8 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
+			// The queue manager needs only its four newest extents. The backlog precedes
+			// them.
 			m, err := host.Create(fakemq.Manager{
 				Name: "QM1", Bytes: extentBytes, First: backlogExtents, Current: backlogExtents + 3, Restart: backlogExtents, Media: backlogExtents,
 			})
@@ -100,11 +105,11 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 				b.Fatal(err)
 			}
 			createExtents(b, m.ActiveDir())
-			files := filepath.Join(round, "files")
-			if err := os.Mkdir(files, 0o700); err != nil {
+			baselineDir := filepath.Join(round, "files")
+			if err := os.Mkdir(baselineDir, 0o700); err != nil {
 				b.Fatal(err)
 			}
-			createExtents(b, files)
+			createExtents(b, baselineDir)
 			config := filepath.Join(round, "mqhk.d")
 			if err := os.Mkdir(config, 0o700); err != nil {
 				b.Fatal(err)
@@ -115,7 +120,7 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			flags := []string{"--config", config, "--policy", "unlimited", "--state", filepath.Join(round, "state")}
 			runCommand(binary, append([]string{"run"}, flags...)...) // the first run on a target is a dry run
 			runCommand("sync", "-f", round)
-			findTimes = append(findTimes, timed(func() { runCommand("find", files, "-name", "S*.LOG", "-delete") }))
+			findTimes = append(findTimes, timed(func() { runCommand("find", baselineDir, "-name", "S*.LOG", "-delete") }))
 			runCommand("sync", "-f", round)
 			var output string
 			applyTimes = append(applyTimes, timed(func() {
@@ -124,7 +129,7 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			deleteTimes = append(deleteTimes, actionsDuration(b, output, backlogExtents))
 			left, err := filepath.Glob(filepath.Join(m.ActiveDir(), "S*"))
 			if err != nil || len(left) != 4 {
-				b.Fatalf("%d extents are left, %v", len(left), err)
+				b.Fatalf("%d extents are left (error: %v), want 4", len(left), err)
 			}
 			if err := os.RemoveAll(round); err != nil {
 				b.Fatal(err)
@@ -135,9 +140,9 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 			b.ReportMetric(float64(median.Milliseconds()), unit)
 			return float64(median)
 		}
-		base := reportMedian(findTimes, "find-ms")
-		b.ReportMetric(reportMedian(deleteTimes, "delete-ms")/base, "ratio")
-		b.ReportMetric(reportMedian(applyTimes, "whole-ms")/base, "whole-ratio")
+		baseline := reportMedian(findTimes, "find-ms")
+		b.ReportMetric(reportMedian(deleteTimes, "delete-ms")/baseline, "ratio")
+		b.ReportMetric(reportMedian(applyTimes, "whole-ms")/baseline, "whole-ratio")
 	}
 	b.ReportMetric(0, "ns/op")
 }

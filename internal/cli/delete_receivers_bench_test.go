@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
 )
 
-// backlogReceivers is the number of receivers that the benchmark deletes.
+// backlogReceivers is the number of IBM i journal receivers that the benchmark deletes.
 const backlogReceivers = 10_000
 
 // unlimitedReceiverPolicy deletes every receiver that recovery does not need, saved or
@@ -33,9 +33,9 @@ policy "unlimited" {
 }
 `
 
-// createBacklog creates an estate whose queue manager ORDERS has backlogReceivers
-// unneeded detached receivers. For speed, syncing is off while the estate is created; it
-// is on afterwards.
+// createBacklog creates an estate (a directory of simulated systems) whose queue manager
+// ORDERS has backlogReceivers receivers that no recovery needs. For speed, syncing to
+// disk is off while the estate is created; it is on afterwards.
 func createBacklog(b *testing.B, dir string) {
 	b.Helper()
 	must := func(err error) {
@@ -49,10 +49,13 @@ func createBacklog(b *testing.B, dir string) {
 	must(err)
 	must(e.Add(b.Context(), sim.IBMi{Spec: qmgr.Spec{Name: "ORDERS"}}))
 	job := e.NewJob()
+	// Each CHGJRN starts a new receiver.
 	for range backlogReceivers {
 		_, err := e.CLDeferred(b.Context(), "ORDERS", job, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 		must(err)
 	}
+	// Once all objects have new media images, recovery no longer needs the older
+	// receivers.
 	_, err = e.CL(b.Context(), "ORDERS", job, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)")
 	must(err)
 	must(e.Close(b.Context()))
@@ -65,12 +68,14 @@ func createBacklog(b *testing.B, dir string) {
 	must(os.WriteFile(filepath.Join(dir, "estate.json"), []byte(withSync), 0o600))
 }
 
-// BenchmarkDeleteTenThousand measures the deletion of 10,000 receivers in batches, from
-// the first intent to the last outcome in a durable ledger. The baseline is "find
-// -delete" of the same files on the same file system, plus one "mqhk plan" of the target.
+// BenchmarkDeleteTenThousand measures how long mqhk takes to delete 10,000 receivers in
+// batches, from the first to the last ledger write for these deletions. The baseline is
+// "find -delete" on a copy of the files on the same file system, plus one "mqhk plan" of
+// the target.
 //
-// The metrics are medians of five interleaved rounds. The goal for "ratio" is at most
-// 1.5. "whole-ratio" is for the entire "mqhk run --apply", including planning, the
+// The metrics are medians of five rounds, each of which times both methods. "ratio" is
+// mqhk's deletion time divided by the baseline; the goal is at most 1.5. "whole-ratio"
+// uses the time of the entire "mqhk run --apply" instead, including planning, the
 // deletion guard and verification.
 //
 //	go test ./internal/cli -run '^$' -bench DeleteTenThousand -benchtime 1x
@@ -100,14 +105,14 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 		var findTimes, planTimes, deleteTimes, applyTimes []time.Duration
 		for range rounds {
 			round := filepath.Join(dir, "round")
-			estate, files := filepath.Join(round, "estate"), filepath.Join(round, "files")
+			estate, baselineDir := filepath.Join(round, "estate"), filepath.Join(round, "files")
 			runCommand("mkdir", round)
 			runCommand("cp", "-a", template, estate)
-			runCommand("cp", "-a", filepath.Join(template, "systems/SYS1/QSYS.LIB/QMORDERS.LIB"), files)
+			runCommand("cp", "-a", filepath.Join(template, "systems/SYS1/QSYS.LIB/QMORDERS.LIB"), baselineDir)
 			flags := []string{"--policy", policy, "--estate", estate, "--state", filepath.Join(round, "state")}
 			runCommand(binary, append([]string{"run"}, flags...)...) // the first run on a target is a dry run
 			runCommand("sync", "-f", round)
-			findTimes = append(findTimes, timed(func() { runCommand("find", files, "-type", "f", "-delete") }))
+			findTimes = append(findTimes, timed(func() { runCommand("find", baselineDir, "-type", "f", "-delete") }))
 			runCommand("sync", "-f", round)
 			planTimes = append(planTimes, timed(func() { runCommand(binary, append([]string{"plan"}, flags...)...) }))
 			var output string
@@ -117,7 +122,7 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 			deleteTimes = append(deleteTimes, actionsDuration(b, output, backlogReceivers))
 			left, err := filepath.Glob(filepath.Join(estate, "systems/SYS1/QSYS.LIB/QMORDERS.LIB/AMQA*"))
 			if err != nil || len(left) > 5 {
-				b.Fatalf("%d receivers are left, %v", len(left), err)
+				b.Fatalf("%d receivers are left (error: %v), want at most 5", len(left), err)
 			}
 			if err := os.RemoveAll(round); err != nil {
 				b.Fatal(err)
@@ -128,15 +133,16 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 			b.ReportMetric(float64(median.Milliseconds()), unit)
 			return median
 		}
-		base := reportMedian(findTimes, "find-ms") + reportMedian(planTimes, "plan-ms")
-		b.ReportMetric(float64(reportMedian(deleteTimes, "delete-ms"))/float64(base), "ratio")
-		b.ReportMetric(float64(reportMedian(applyTimes, "whole-ms"))/float64(base), "whole-ratio")
+		baseline := reportMedian(findTimes, "find-ms") + reportMedian(planTimes, "plan-ms")
+		b.ReportMetric(float64(reportMedian(deleteTimes, "delete-ms"))/float64(baseline), "ratio")
+		b.ReportMetric(float64(reportMedian(applyTimes, "whole-ms"))/float64(baseline), "whole-ratio")
 	}
 	b.ReportMetric(0, "ns/op")
 }
 
-// actionsDuration returns the logged duration of the plan with count actions, including
-// the observation before them.
+// actionsDuration searches the JSON log in output for the execution of a plan with count
+// actions and returns its duration. The duration includes querying the target before the
+// first action.
 func actionsDuration(b *testing.B, output string, count int) time.Duration {
 	b.Helper()
 	for line := range strings.Lines(output) {

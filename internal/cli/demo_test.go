@@ -20,12 +20,12 @@ import (
 )
 
 // runDemo runs a short demo, checks its exit status and returns its output.
-func runDemo(t *testing.T, want int, args ...string) string {
+func runDemo(t *testing.T, wantStatus int, args ...string) string {
 	t.Helper()
 	var out, stderr bytes.Buffer
 	args = append([]string{"demo", "--nights", "2", "--no-sync"}, args...)
-	if status := execute(args, &out, &stderr); status != want {
-		t.Fatalf("mqhk %s: exit %d, want %d: %s%s", strings.Join(args, " "), status, want, out.String(), stderr.String())
+	if status := execute(args, &out, &stderr); status != wantStatus {
+		t.Fatalf("mqhk %s: exit %d, want %d: %s%s", strings.Join(args, " "), status, wantStatus, out.String(), stderr.String())
 	}
 	return out.String()
 }
@@ -54,8 +54,8 @@ func readDemoReports(t *testing.T, dir string) map[string]any {
 	return all
 }
 
-// The default demo shows every plugin at work and a verified recovery on every
-// platform, on one page.
+// The default demo shows every plugin at work and a verified recovery on every platform,
+// in at most 80 lines of output.
 func TestDemoOverview(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
@@ -84,16 +84,6 @@ func TestDemoOverview(t *testing.T) {
 	mqhk(t, "history", "verify", "--state", filepath.Join(dir, "state"))
 }
 
-func writeFile(t *testing.T, path, content string) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // A demo can reuse the directory of an earlier demo that was killed at any point. The
 // same seed gives the same reports, apart from the "run" section (IDs and times),
 // regardless of what the directory held before.
@@ -101,6 +91,7 @@ func TestDemoAfterKills(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "d")
+	// Kill one demo shortly after it has printed each of these command lines.
 	for i, step := range []string{"$ mqhk sim", "$ mqhk run --policy conservative", "$ mqhk archive restore"} {
 		cmd, lines := startDemo(t, dir, "--verbose")
 		waitForLine(t, lines, step)
@@ -114,18 +105,19 @@ func TestDemoAfterKills(t *testing.T) {
 		_ = cmd.Wait() // it was killed
 	}
 	if out := runDemo(t, 0, "--verbose", "--dir", dir, "--seed", "5"); !strings.Contains(out, "was killed") || !strings.Contains(out, "All recoveries were verified.") {
-		t.Fatal(out)
+		t.Fatalf("the demo did not replace the killed demo and succeed:\n%s", out)
 	}
 	first := readDemoReports(t, dir)
 	if out := runDemo(t, 0, "--verbose", "--dir", dir, "--seed", "5"); !strings.Contains(out, "created by an earlier demo (seed 5, 2 nights)") {
-		t.Fatal(out)
+		t.Fatalf("the demo did not report that it replaced the finished demo:\n%s", out)
 	}
 	if diff := cmp.Diff(first, readDemoReports(t, dir)); diff != "" {
 		t.Errorf("reports differ for the same seed:\n%s", diff)
 	}
 }
 
-// SIGINT ends a demo with exit status 130 and leaves a usable estate.
+// SIGINT ends a demo with exit status 130 and leaves the simulated systems usable. The
+// demo's marker file, demo.json, records that it was stopped.
 func TestDemoInterrupted(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {
@@ -140,11 +132,11 @@ func TestDemoInterrupted(t *testing.T) {
 	for range lines { // drain
 	}
 	if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != cliutil.ExitInterrupted {
-		t.Fatalf("exited with %v", cmd.ProcessState)
+		t.Fatalf("exited with %v, want exit status 130", cmd.ProcessState)
 	}
 	estate := filepath.Join(dir, "estate")
 	if out := mqhk(t, "sim", "--estate", estate, "status"); !strings.Contains(out, "ORDERS") {
-		t.Error(out)
+		t.Errorf("sim status does not list ORDERS:\n%s", out)
 	}
 	mqhk(t, "sim", "--estate", estate, "advance", "10m")
 	content, err := os.ReadFile(filepath.Join(dir, "demo.json"))

@@ -12,7 +12,8 @@ import (
 )
 
 // The commands of docs/plugins.md lead from an empty directory to a plugin that plans on
-// the simulator. GOPROXY=off checks that no step needs the network.
+// the simulator, and the generated code passes gofmt and go vet. GOPROXY=off checks that
+// no step needs the network. See pageRunner in docs_commands_test.go.
 func TestPluginsPage(t *testing.T) {
 	skipIfShort(t)
 	runner := newPageRunner(t, "plugins.md")
@@ -40,15 +41,17 @@ func TestPluginsPage(t *testing.T) {
 	}
 }
 
+// These markers enclose the generated table of conformance checks in docs/plugins.md.
 const (
 	checksBegin = "<!-- checks: written by go test ./internal/cli -run PluginsPageLists -update -->\n"
 	checksEnd   = "<!-- end of checks -->"
 )
 
-// The table in docs/plugins.md matches the conformance checks.
+// The table in docs/plugins.md lists the conformance checks that "mqhk plugin check"
+// runs. With -update, the test rewrites the table.
 func TestPluginsPageListsChecks(t *testing.T) {
 	var want strings.Builder
-	want.WriteString("| check | what a plugin that passes it does | what it means where it fails |\n| --- | --- | --- |\n")
+	want.WriteString("| check | requirement | impact of a failure |\n| --- | --- | --- |\n")
 	for _, check := range conformance.Checks() {
 		fmt.Fprintf(&want, "| `%s` | %s | %s |\n", check.Name, check.Requirement, check.Impact)
 	}

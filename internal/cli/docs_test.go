@@ -20,8 +20,12 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// These tests check that the documentation agrees with the code: its example output,
+// commands, flags, configurations, transcripts and tables of settings.
+
 var update = flag.Bool("update", false, "update the generated sections in docs")
 
+// These markers enclose the generated example output on a documentation page.
 const (
 	exampleBegin = "<!-- example: written by go test ./internal/cli -update -->\n```text\n"
 	exampleEnd   = "```\n<!-- end of example -->"
@@ -66,7 +70,8 @@ func checkExample(t *testing.T, name, want string) {
 	}
 }
 
-// readDocs returns the documentation pages and READMEs by name.
+// readDocs returns the text of the documentation pages and READMEs, keyed by parent
+// directory and file name, such as "docs/apply.md" or "../README.md".
 func readDocs(t *testing.T) map[string]string {
 	t.Helper()
 	root := filepath.Join("..", "..")
@@ -94,10 +99,10 @@ var (
 	flagPattern = regexp.MustCompile(`(?:^| )--([a-z][a-z-]*)`)
 )
 
-// Every command and flag in the documentation exists, unless the line says "not there
-// yet".
+// Every command and flag in the documentation exists. Lines that say "not there yet"
+// describe planned features and are skipped.
 func TestDocumentedCommandsExist(t *testing.T) {
-	root := newTestApp().root()
+	root := newTestApp().rootCommand()
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	root.InitDefaultVersionFlag()
@@ -148,6 +153,7 @@ func findCommand(root *cobra.Command, words string) (*cobra.Command, string) {
 	return cmd, ""
 }
 
+// hclBlock matches a Markdown code block of configuration.
 var hclBlock = regexp.MustCompile("(?ms)^```hcl\n(.*?)^```$")
 
 // The configuration examples in the documentation are valid for the built-in plugins,
@@ -159,7 +165,7 @@ func TestDocumentedConfigurationsAreValid(t *testing.T) {
 			return strings.Contains(e[1], "# ERROR") || !strings.Contains(e[1], " \"") // deliberately invalid, or a fragment
 		})
 		if len(complete) < minExamples {
-			t.Errorf("%s has %d examples", page, len(complete))
+			t.Errorf("%s has %d complete examples, want at least %d", page, len(complete), minExamples)
 		}
 		for _, example := range complete {
 			path := filepath.Join(t.TempDir(), "example.hcl")
@@ -173,7 +179,8 @@ func TestDocumentedConfigurationsAreValid(t *testing.T) {
 	}
 }
 
-// transcriptBlock matches a code block that declares a queue manager.
+// transcriptBlock matches a code block that contains a transcript, which is recognized by
+// its ">>> QMGR" line.
 var transcriptBlock = regexp.MustCompile("(?ms)^```\n([^`]*^>>> QMGR .*?)^```$")
 
 // The example transcripts in docs/transcript.md can be used for a plan. The
@@ -182,13 +189,13 @@ func TestDocumentedTranscriptsAreValid(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	examples := transcriptBlock.FindAllStringSubmatch(readDocs(t)["docs/transcript.md"], -1)
 	if len(examples) != 2 {
-		t.Fatalf("the page has %d transcripts", len(examples))
+		t.Fatalf("the page has %d transcripts, want 2", len(examples))
 	}
 	for i, want := range []struct {
 		code   int
 		output string
 	}{
-		{cliutil.ExitCritical, "CRITICAL"}, // IBM i: only a few blocks, to show the format
+		{cliutil.ExitCritical, "CRITICAL"}, // the IBM i example is incomplete; it only shows the format
 		{0, "S0000100.LOG .. S0000101.LOG      2  32.0 MiB  online   delete"},
 	} {
 		path := filepath.Join(t.TempDir(), "shown.mqt")
@@ -202,7 +209,8 @@ func TestDocumentedTranscriptsAreValid(t *testing.T) {
 	}
 }
 
-// settingRow matches a row of a settings table: the kinds (optional), the setting and the
+// settingRow matches a row of a Markdown table of settings. Its groups are the kinds of
+// connection or store that have the setting (optional), the setting's name and the
 // remaining cells.
 var settingRow = regexp.MustCompile("(?m)^\\| ((?:`[a-z]+`(?: `[a-z]+`)*)?)(?: \\| |\\| )?`([a-z_]+)` \\|(.*)\\|$")
 
@@ -224,6 +232,8 @@ func TestDocumentedSettingsMatchSchemas(t *testing.T) {
 	checkSettingsTable(t, "connection", checks.Connections, between("\n## connection\n", "\n## "))
 	checkSettingsTable(t, "store", checks.Stores, between("The other settings are those of the kind:", "\n## "))
 	for name, endMarker := range map[string]string{"journal": "\nThe settings of ", "archive": "\n## "} {
+		// The tables of plugins have no column for the kind, so insert the plugin's name
+		// as the first cell.
 		text := strings.ReplaceAll(between("The settings of `"+name+"`", endMarker), "\n| `", "\n| `"+name+"` | `")
 		checkSettingsTable(t, "plugin", map[string]schema.Schema{name: plugins[name]}, text)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
+// eligibleCommand returns "mqhk eligible", which scripts call to ask whether one log
+// segment may be deleted. The answer is the exit code: 0 for yes and 1 for no.
 func (a *app) eligibleCommand() *cobra.Command {
 	var request service.EligibleRequest
 	cmd := &cobra.Command{
@@ -31,12 +33,12 @@ scripts that delete log extents themselves. See docs/eligible.md.`,
   mqhk eligible QM1 S0000100.LOG`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.eligible(cmd.Context(), request, args[0], args[1])
+			return a.checkEligible(cmd.Context(), request, args[0], args[1])
 		},
 	}
 	help := cmd.HelpFunc()
 	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		a.printedEligibleHelp = true // callers treat exit code 0 as "yes"
+		a.printedEligibleHelp = true // help must not exit with 0, which callers treat as "yes"
 		help(cmd, args)
 	})
 	cmd.Flags().StringArrayVar(&request.Policies, "policy", nil, "policy `NAME|FILE` that must allow the deletion; repeatable "+
@@ -46,7 +48,7 @@ scripts that delete log extents themselves. See docs/eligible.md.`,
 	return cmd
 }
 
-func (a *app) eligible(ctx context.Context, request service.EligibleRequest, target, segment string) error {
+func (a *app) checkEligible(ctx context.Context, request service.EligibleRequest, target, segment string) error {
 	request.Target, request.Segment = target, segment
 	result, err := a.Service().Eligible(ctx, request)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
-// fakeHostIn returns the fake IBM MQ host that was created in dir.
+// fakeHostIn returns the fake IBM MQ host that [fakemq.New] created in dir. Its directory
+// names deliberately contain spaces.
 func fakeHostIn(dir string) *fakemq.Host {
 	return &fakemq.Host{Root: filepath.Join(dir, "var mqm"), Bin: filepath.Join(dir, "opt mqm", "bin")}
 }
@@ -22,16 +23,21 @@ func localConnectionHCL(h *fakemq.Host, name string) string {
 	return fmt.Sprintf("queue_manager %q {\n  platform = \"multiplatforms\"\n  connection \"local\" {\n    bin  = %q\n    data = %q\n  }\n}\n", name, h.Bin, h.Root)
 }
 
-// cmdMachine implements the script command "machine". It creates a fake queue manager in
-// the directory "machine", with its configuration in mqhk.d, or changes its state:
+// cmdMachine implements the command "machine" for the scripts in testdata/script. It
+// creates a fake Multiplatforms queue manager in the directory "machine", with its
+// configuration in mqhk.d, or changes its state:
 //
 //	machine create NAME MANAGEMENT FIRST CURRENT RESTART MEDIA
-//	machine advance NAME EXTENTS
-//	machine points NAME RESTART MEDIA
-//	machine behave COMMAND [BEHAVIOUR]
-//	machine end|start NAME
-//	machine elsewhere NAME STATUS  (dspmq status while it runs on another host)
-//	machine swap EXTENT EXTENT     (swap their copies in the store "vault")
+//	machine advance NAME COUNT          write COUNT more extents (log files)
+//	machine points NAME RESTART MEDIA   move the recovery points
+//	machine behave COMMAND [BEHAVIOUR]  give an IBM MQ command a fault, or clear it
+//	machine end|start NAME              stop or start the queue manager
+//	machine elsewhere NAME STATUS       run it on another host; dspmq prints STATUS
+//	machine swap EXTENT EXTENT          swap two copies in the store "vault"
+//
+// MANAGEMENT is the LogManagement setting. FIRST and CURRENT are the numbers of the
+// oldest and newest extents. RESTART and MEDIA are the oldest extents that a restart and
+// media recovery need.
 func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: machine SUBCOMMAND NAME [ARG]...")
@@ -82,7 +88,7 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 
 // copyPath returns the path of the copy of one of QM1's extents in the store "vault".
 func copyPath(ts *testscript.TestScript, extent string) string {
-	files, err := filepath.Glob(ts.MkAbs(filepath.Join("vault", "QM1.qm", "*"+extent[:len(mq.ExtentName(0))-4]+"*")))
+	files, err := filepath.Glob(ts.MkAbs(filepath.Join("vault", "QM1.qm", "*"+extent[:len(mq.ExtentName(0))-len(".LOG")]+"*")))
 	ts.Check(err)
 	for _, name := range files {
 		if filepath.Ext(name) != ".json" {

@@ -24,10 +24,13 @@ import (
 	"github.com/mqhk/mqhk/core/sim/workload"
 )
 
-// fixtureConfig has one policy for each way to delete a receiver:
-//   - "images": after recording media images, without a copy
-//   - "saves": with a copy in a save file
-//   - "least": with a copy, even if a restart needs the receiver
+// fixtureConfig has one policy for each way to delete an IBM i journal receiver:
+//   - "images" records media images, so that older receivers are no longer needed, and
+//     deletes them without a copy.
+//   - "saves" also records images, but copies each receiver to a save file (IBM i's
+//     archive format) before deleting it.
+//   - "least" keeps the least on the system: it copies and deletes even the receivers
+//     that a restart needs.
 const fixtureConfig = `queue_manager "ORDERS" {
   platform = "ibmi"
   zone     = "Europe/Berlin"
@@ -83,8 +86,8 @@ policy "least" {
 // ledger and stores.
 type fixture struct {
 	t      *testing.T
-	home   string
-	policy string
+	home   string  // the temporary directory
+	policy string  // the policy of fixtureConfig that applyArgs applies
 	db     *sql.DB // direct connection to the ledger's database
 }
 
@@ -118,7 +121,7 @@ func (f *fixture) populate(hours int) {
 	for i := range profile.Queues {
 		profile.Queues[i].MinDepth = min(profile.Queues[i].MinDepth, 50)
 	}
-	f.must(e.SetWorkload("ORDERS", profile, 7))
+	f.must(e.SetWorkload("ORDERS", profile, 7)) // 7 is the random seed
 	_, err = e.CL(t.Context(), "ORDERS", e.NewJob(), "CRTLIB LIB(MQVAULT)")
 	f.must(err)
 	_, err = e.Advance(t.Context(), time.Duration(hours)*time.Hour, nil)
@@ -138,8 +141,8 @@ func (f *fixture) must(err error) {
 	}
 }
 
-// args adds the fixture's directories to a command line.
-func (f *fixture) args(args []string) []string {
+// withDirs adds the flags for the fixture's directories to a command line.
+func (f *fixture) withDirs(args []string) []string {
 	if args[0] == "sim" {
 		return append(slices.Clone(args), "--estate", f.path("estate"))
 	}
@@ -149,13 +152,14 @@ func (f *fixture) args(args []string) []string {
 // mqhk runs a command line in this process and fails the test if it fails.
 func (f *fixture) mqhk(args ...string) string {
 	f.t.Helper()
-	return mqhk(f.t, f.args(args)...)
+	return mqhk(f.t, f.withDirs(args)...)
 }
 
-// try runs a command line in this process and returns its exit status and output.
-func (f *fixture) try(args ...string) (status int, out string) {
+// tryMqhk runs a command line in this process and returns its exit status and output,
+// whether or not it fails.
+func (f *fixture) tryMqhk(args ...string) (status int, out string) {
 	var both bytes.Buffer
-	return execute(f.args(args), &both, &both), both.String()
+	return execute(f.withDirs(args), &both, &both), both.String()
 }
 
 // applyArgs returns the command line that applies the fixture's policy.
@@ -194,16 +198,18 @@ func persistentMessages(t *testing.T, e *sim.Estate) map[string]bool {
 // receivers returns the names of the receivers on the system.
 func (f *fixture) receivers() []string {
 	f.t.Helper()
-	return f.objects("QMORDERS", ".JRNRCV")
+	return f.listObjects("QMORDERS", ".JRNRCV")
 }
 
 // saveFiles returns the save files in the stores' libraries.
 func (f *fixture) saveFiles() []string {
 	f.t.Helper()
-	return append(f.objects("QGPL", ".SAVF"), f.objects("MQVAULT", ".SAVF")...)
+	return append(f.listObjects("QGPL", ".SAVF"), f.listObjects("MQVAULT", ".SAVF")...)
 }
 
-func (f *fixture) objects(library, suffix string) []string {
+// listObjects returns the names of the objects in a simulated IBM i library whose files
+// have the given suffix.
+func (f *fixture) listObjects(library, suffix string) []string {
 	f.t.Helper()
 	entries, err := os.ReadDir(f.path("estate", "systems", "SYS1", "QSYS.LIB", library+".LIB"))
 	f.must(err)
@@ -219,8 +225,9 @@ func (f *fixture) objects(library, suffix string) []string {
 // takeoverRun is the run ID under which expireLeases takes over leases.
 const takeoverRun = "an hour later"
 
-// expireLeases frees the leases of killed processes without waiting two minutes for them
-// to expire: it acquires and releases them with a clock set one hour ahead.
+// expireLeases frees the leases (the ledger's locks on a target) of killed processes
+// without waiting two minutes for them to expire. It acquires and releases them with a
+// clock set one hour ahead.
 func (f *fixture) expireLeases() {
 	f.t.Helper()
 	f.expireLeasesOf("ORDERS", f.policy+"/receivers")
@@ -248,7 +255,7 @@ type process struct {
 
 // command returns a process that has not been started.
 func (f *fixture) command(args ...string) *process {
-	p := &process{Cmd: exec.Command(os.Args[0], f.args(args)...)}
+	p := &process{Cmd: exec.Command(os.Args[0], f.withDirs(args)...)}
 	p.Dir = f.home
 	p.Env = append(os.Environ(), envRunAsMqhk+"=1", "TMPDIR="+f.path("tmp"))
 	p.Stdout, p.Stderr = &p.out, &p.out
@@ -276,8 +283,9 @@ func (p *process) wait() int {
 	return p.ProcessState.ExitCode()
 }
 
-// orphans returns the IDs of the processes that have the fixture's directory in their
-// environment. See proc_pid_environ(5).
+// orphans returns the IDs of the processes that were started for the fixture and are
+// still running. It recognizes them by the fixture's directory in their environment; see
+// proc_pid_environ(5).
 func (f *fixture) orphans() []string {
 	f.t.Helper()
 	all, err := filepath.Glob("/proc/[0-9]*/environ")
@@ -303,8 +311,8 @@ func (f *fixture) checkNoOrphans() {
 	})
 }
 
-// eventually polls check until it returns "", and fails the test with its last result
-// after timeout.
+// eventually polls check, which describes what is still missing, until it returns "".
+// After timeout it fails the test with the last description.
 func eventually(t *testing.T, timeout time.Duration, check func() string) {
 	t.Helper()
 	ticker := time.NewTicker(5 * time.Millisecond)
@@ -321,6 +329,7 @@ func eventually(t *testing.T, timeout time.Duration, check func() string) {
 	}
 }
 
+// startAgent starts "mqhk agent" in a child process and captures its log.
 func (f *fixture) startAgent(args ...string) *agentProcess {
 	f.t.Helper()
 	p := f.command(append([]string{"agent", "--log-format", "json"}, args...)...)
@@ -334,4 +343,16 @@ func (f *fixture) startAgent(args ...string) *agentProcess {
 		_ = p.Process.Kill() // normally it has already exited
 	})
 	return &agentProcess{p.Cmd, bufio.NewScanner(stderr)}
+}
+
+// expect runs mqhk, checks its exit status and that its output contains wantText, and
+// returns the output.
+func (f *fixture) expect(wantStatus int, wantText string, args ...string) string {
+	f.t.Helper()
+	got, out := f.tryMqhk(args...)
+	out = strings.Join(strings.Fields(out), " ") // reports wrap lines
+	if got != wantStatus || !strings.Contains(out, wantText) {
+		f.t.Fatalf("mqhk %v: exit status %d, want %d and %q in:\n%s", args, got, wantStatus, wantText, out)
+	}
+	return out
 }

@@ -6,12 +6,14 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// addEstateFlag adds --estate, for commands that cannot work on a transcript.
+// addEstateFlag adds only --estate, which selects a directory of simulated systems. It is
+// for commands that cannot work on a transcript.
 func addEstateFlag(cmd *cobra.Command, source *service.Source) {
 	cmd.Flags().StringVar(&source.Estate, "estate", "", "use the simulated queue managers in the estate `DIR`")
 }
 
-// addSourceFlags adds --transcript and --estate.
+// addSourceFlags adds --transcript and --estate. Each replaces the configured connections
+// as the source of data: with a file of recorded responses, or with simulated systems.
 func addSourceFlags(cmd *cobra.Command, source *service.Source, transcriptUsage string) {
 	cmd.Flags().StringVar(&source.Transcript, "transcript", "", transcriptUsage)
 	addEstateFlag(cmd, source)
@@ -37,6 +39,6 @@ func (a *app) addSelectionFlags(cmd *cobra.Command, selection *service.Selection
 	addSourceFlags(cmd, &selection.Source, "read the transcript `FILE` instead of connecting to any system")
 }
 
-func addNoLimitFlag(cmd *cobra.Command, selection *service.Selection) {
+func addNoRateLimitFlag(cmd *cobra.Command, selection *service.Selection) {
 	cmd.Flags().BoolVar(&selection.NoRateLimit, "no-limit", false, "ignore the rate limits of the stores when saving")
 }

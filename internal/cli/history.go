@@ -20,6 +20,9 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file implements "mqhk history", which reads the ledger: the database in which mqhk
+// records every run.
+
 // historyOptions holds the flags of mqhk history.
 type historyOptions struct {
 	target  string
@@ -156,7 +159,7 @@ func formatRestoreCounts(r *service.RestoreCounts) string {
 	return text
 }
 
-// formatApplyCounts summarizes what an apply did compared with its plan.
+// formatApplyCounts summarizes what a run in mode "apply" did, compared with its plan.
 func formatApplyCounts(summary agent.RunSummary, totals record.Totals) string {
 	text := fmt.Sprintf("%d of %d deleted", summary.CompletedDeletes, summary.PlannedDeletes)
 	if summary.Archived > 0 || totals.Archive > 0 {
@@ -215,6 +218,8 @@ func formatRestoreRecord(rec record.Record) string {
 	return b.String()
 }
 
+// historyVerifyCommand returns "mqhk history verify". The ledger's records form a hash
+// chain, so its "head" (the record count and the last hash) identifies its whole content.
 func (a *app) historyVerifyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify",

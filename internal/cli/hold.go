@@ -14,6 +14,8 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
+// holdCommand returns "mqhk hold" and its subcommands. A hold blocks the deletion of a
+// target's log segments until it expires or an operator lifts (removes) it.
 func (a *app) holdCommand() *cobra.Command {
 	var request service.HoldRequest
 	cmd := &cobra.Command{
@@ -27,7 +29,7 @@ keep that segment and all later ones. Times refer to the target's clock.`,
   mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
   mqhk hold lift 12`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.hold(cmd.Context(), request, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error { return a.addHold(cmd.Context(), request, args[0]) },
 	}
 	addSourceFlags(cmd, &request.Source, "look up the target in the transcript `FILE`")
 	cmd.Flags().StringVar(&request.Segment, "segment", "", "hold the log from this segment onwards, as `NAME` or LIBRARY/NAME (default the whole log)")
@@ -38,7 +40,7 @@ keep that segment and all later ones. Times refer to the target's clock.`,
 	return cmd
 }
 
-func (a *app) hold(ctx context.Context, request service.HoldRequest, target string) error {
+func (a *app) addHold(ctx context.Context, request service.HoldRequest, target string) error {
 	request.Target = target
 	added, err := a.Service().AddHold(ctx, request)
 	if err != nil {
@@ -51,7 +53,8 @@ func (a *app) holdListCommand() *cobra.Command {
 	return a.listCommand("List holds that have not been lifted", a.holdList)
 }
 
-// listCommand returns the list subcommand of hold and note.
+// listCommand returns a "list [TARGET]" subcommand that calls list. Both "mqhk hold" and
+// "mqhk note" use it.
 func (a *app) listCommand(short string, list func(ctx context.Context, source service.Source, patterns []string) error) *cobra.Command {
 	var source service.Source
 	cmd := &cobra.Command{
@@ -102,6 +105,7 @@ func (a *app) holdLiftCommand() *cobra.Command {
 	}
 }
 
+// formatHold formats a hold as one line: ID, target, scope, expiry, reason and author.
 func formatHold(h service.Hold) string {
 	scope := "all"
 	if h.Segment != "" {
@@ -121,7 +125,8 @@ func formatHold(h service.Hold) string {
 		report.Printable(h.Reason), report.Printable(h.By), h.Since.Format(time.RFC3339))
 }
 
-// segmentName returns LIBRARY/NAME, or NAME if library is empty.
+// segmentName returns LIBRARY/NAME, or NAME if library is empty. Only IBM i journal
+// receivers have a library.
 func segmentName(library, name string) string {
 	if library == "" {
 		return name
@@ -129,7 +134,8 @@ func segmentName(library, name string) string {
 	return library + "/" + name
 }
 
-// formatReceipt formats the lines that follow a recorded hold or note.
+// formatReceipt formats the confirmation that follows a change to the ledger, such as a
+// new hold or note: where it was recorded, and any warnings.
 func formatReceipt(receipt service.Receipt) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "  recorded in the ledger in %s\n", report.Printable(receipt.Ledger))

@@ -15,10 +15,13 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 )
 
-// escapingHandler escapes control characters in log records, as reports do, so that text
-// from targets and plugins cannot control the terminal and is logged in full. On its own,
-// tint drops anything that looks like an escape sequence, along with the text after it,
-// and in colour mode passes it through.
+// escapingHandler escapes control characters in log records, so that text from targets
+// and plugins cannot control the terminal and is logged in full.
+//
+// It wraps a handler of the third-party package tint, which writes human-readable,
+// optionally coloured logs. tint alone is not safe: without colour it drops anything that
+// looks like an escape sequence, along with the text after it, and with colour it passes
+// the sequence to the terminal.
 type escapingHandler struct{ slog.Handler }
 
 // newTextHandler returns the handler for human-readable logs.
@@ -83,8 +86,9 @@ func escapeAny(v any) slog.Value {
 	return slog.StringValue(escapeText(fmt.Sprintf("%+v", v)))
 }
 
-// escapeText escapes control characters. Unlike a report it writes ESC as \u001b, because
-// in colour mode tint turns \x1b in a quoted string back into ESC.
+// escapeText escapes control characters like [report.EscapeLines], except that it writes
+// ESC as \u001b instead of \x1b. In colour mode, tint would turn \x1b in a quoted string
+// back into ESC.
 func escapeText(text string) string {
 	return strings.ReplaceAll(report.EscapeLines(text), `\x1b`, `\u001b`)
 }

@@ -14,7 +14,7 @@ import (
 // Untrusted text is logged in full and cannot control the terminal, whether it is raw or
 // already escaped, with or without colour.
 func TestLogEscapesControlCharacters(t *testing.T) {
-	const untrusted = "A\x1b]0;OWNED\a B"
+	const untrusted = "A\x1b]0;OWNED\a B"     // contains the escape sequence that sets a terminal's title
 	const escaped = `A\\u001b]0;OWNED\\x07 B` // as quoted in the log
 	tests := []struct {
 		name string

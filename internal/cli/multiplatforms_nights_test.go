@@ -39,7 +39,7 @@ func TestMultiplatformsNights(t *testing.T) {
 			if policy == "aggressive" { // deletes nothing
 				nights = testrun.Pick(2, 30)
 			}
-			fixture := newMultiNights(t, policy)
+			fixture := newMultiplatformsNightsTest(t, policy)
 			for night := range nights {
 				fixture.simulateDay(night)
 				fixture.apply(night)
@@ -51,19 +51,19 @@ func TestMultiplatformsNights(t *testing.T) {
 	}
 }
 
-// multiNights is the state of TestMultiplatformsNights for one policy.
-type multiNights struct {
+// multiplatformsNightsTest is the state of TestMultiplatformsNights for one policy.
+type multiplatformsNightsTest struct {
 	*testing.T
-	policy   string
-	dir      string
-	estate   string
-	random   *rand.Rand
-	deleted  int // number of extents deleted
-	restored int // media recoveries that needed a restore
+	policy         string
+	dir            string
+	estate         string
+	random         *rand.Rand
+	deletedExtents int
+	restoreCount   int // media recoveries that needed a restore
 }
 
-func newMultiNights(t *testing.T, policy string) *multiNights {
-	n := &multiNights{T: t, policy: policy, dir: t.TempDir(), random: rand.New(rand.NewPCG(1, uint64(len(policy))))}
+func newMultiplatformsNightsTest(t *testing.T, policy string) *multiplatformsNightsTest {
+	n := &multiplatformsNightsTest{T: t, policy: policy, dir: t.TempDir(), random: rand.New(rand.NewPCG(1, uint64(len(policy))))}
 	n.estate = filepath.Join(n.dir, "estate")
 	n.mqhk("sim", "init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--primaries", "10", "--secondaries", "10",
 		"--zone", "Europe/Berlin", "--no-sync", "--configure")
@@ -76,12 +76,12 @@ func newMultiNights(t *testing.T, policy string) *multiNights {
 		t.Fatal(err)
 	}
 	profile.Messages.Persistent, profile.Messages.NonPersistent = 1200, 100
-	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QM1", profile, 7) })
+	n.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QM1", profile, 7) }) // 7 is the random seed
 	return n
 }
 
-// args adds the test's directories to a command line.
-func (n *multiNights) args(args ...string) []string {
+// withDirs adds the flags for the test's directories to a command line.
+func (n *multiplatformsNightsTest) withDirs(args ...string) []string {
 	switch args[0] {
 	case "sim":
 		args = append([]string{"sim", "--estate", n.estate}, args[1:]...)
@@ -92,21 +92,22 @@ func (n *multiNights) args(args ...string) []string {
 }
 
 // mqhk runs a command line and fails the test if it fails.
-func (n *multiNights) mqhk(args ...string) string {
+func (n *multiplatformsNightsTest) mqhk(args ...string) string {
 	n.Helper()
-	return mqhk(n.T, n.args(args...)...)
+	return mqhk(n.T, n.withDirs(args...)...)
 }
 
-// control runs an IBM MQ control command and returns its output and exit code.
-func (n *multiNights) control(argv ...string) (string, int) {
+// control runs an IBM MQ control command, such as strmqm, on the simulator and returns
+// its output and exit code.
+func (n *multiplatformsNightsTest) control(argv ...string) (string, int) {
 	n.Helper()
 	var out bytes.Buffer
-	code := execute(n.args(append([]string{"sim", "control", "--"}, argv...)...), &out, &out)
+	code := execute(n.withDirs(append([]string{"sim", "control", "--"}, argv...)...), &out, &out)
 	return out.String(), code
 }
 
 // mustControl runs a control command and fails the test if it fails.
-func (n *multiNights) mustControl(argv ...string) {
+func (n *multiplatformsNightsTest) mustControl(argv ...string) {
 	n.Helper()
 	if out, code := n.control(argv...); code != 0 {
 		n.Fatalf("%q: exit code %d: %s", argv, code, out)
@@ -114,7 +115,7 @@ func (n *multiNights) mustControl(argv ...string) {
 }
 
 // withEstate opens the estate, calls fn and closes it.
-func (n *multiNights) withEstate(fn func(*sim.Estate) error) {
+func (n *multiplatformsNightsTest) withEstate(fn func(*sim.Estate) error) {
 	n.Helper()
 	e, err := sim.Open(n.Context(), n.estate)
 	if err != nil {
@@ -128,20 +129,21 @@ func (n *multiNights) withEstate(fn func(*sim.Estate) error) {
 	}
 }
 
-// simulateDay advances the clock by one day, with a random event. Media images are
-// recorded only every third night, so that the media recovery point lags behind.
-func (n *multiNights) simulateDay(night int) {
+// simulateDay advances the clock by one day, with at most one random event. Media images
+// are recorded (rcdmqimg) only every third night, so that media recovery needs older
+// extents than a restart does.
+func (n *multiplatformsNightsTest) simulateDay(night int) {
 	hours := 1 + n.random.IntN(22)
 	n.mqhk("sim", "advance", fmt.Sprintf("%dh", hours))
 	switch n.random.IntN(5) {
-	case 0:
+	case 0: // leave a unit of work (transaction) open
 		n.mqhk("sim", "fault", "QM1", "open-unit", "ORDERS.IN")
-	case 1:
+	case 1: // leave a unit of work in doubt
 		n.mqhk("sim", "fault", "QM1", "open-unit", "ORDERS.OUT", "prepared")
-	case 2:
+	case 2: // restart the queue manager
 		n.mustControl("endmqm", "-i", "QM1")
 		n.mustControl("strmqm", "QM1")
-	case 3:
+	case 3: // start a new extent
 		n.mqhk("sim", "mqsc", "QM1", "RESET QMGR TYPE(ADVANCELOG)")
 	}
 	n.mqhk("sim", "advance", fmt.Sprintf("%dh", 24-hours))
@@ -152,38 +154,40 @@ func (n *multiNights) simulateDay(night int) {
 }
 
 // apply applies the policy and checks which extents it deleted.
-func (n *multiNights) apply(night int) {
+func (n *multiplatformsNightsTest) apply(night int) {
 	before := n.extents()
 	want := 0
 	if night == 0 {
 		want = cliutil.ExitCritical // the first run on a target is a dry run
 	}
 	var out, stderr bytes.Buffer
-	code := execute(n.args("run", "--policy", n.policy, "--apply"), &out, &stderr)
+	code := execute(n.withDirs("run", "--policy", n.policy, "--apply"), &out, &stderr)
 	if code != want && !(night == 0 && code == 0) {
 		n.Fatalf("night %d: exit %d: %s\n%s", night, code, stderr.String(), out.String())
 	}
 	after := n.extents()
 	deleted := slices.DeleteFunc(slices.Clone(before), func(name string) bool { return slices.Contains(after, name) })
-	n.deleted += len(deleted)
+	n.deletedExtents += len(deleted)
 	n.checkNotNeeded(deleted)
 }
 
-// checkNotNeeded checks the deleted extents against the queue manager's own recovery
-// points.
-func (n *multiNights) checkNotNeeded(deleted []string) {
+// checkNotNeeded checks that the deleted extents are older than the current extent
+// (CurrLog) and than the oldest extents that a restart (RecLog) and media recovery
+// (MediaLog) need. The policy "fast-startup" may move the extents for media recovery to
+// the store.
+func (n *multiplatformsNightsTest) checkNotNeeded(deleted []string) {
 	n.withEstate(func(e *sim.Estate) error {
 		status := e.MultiManager("QM1").Status()
-		keep := []string{status.RecLog, status.CurrLog}
+		recoveryPoints := []string{status.RecLog, status.CurrLog}
 		if n.policy != "fast-startup" {
-			keep = append(keep, status.MediaLog)
+			recoveryPoints = append(recoveryPoints, status.MediaLog)
 		}
 		for _, name := range deleted {
 			_, number, err := mq.ParseExtent(name)
 			if err != nil {
 				return err
 			}
-			for _, needed := range keep {
+			for _, needed := range recoveryPoints {
 				if _, from, err := mq.ParseExtent(needed); err != nil || mq.ExtentDistance(from, number) >= 0 {
 					n.Errorf("%s was deleted although %s is needed", name, needed)
 				}
@@ -194,7 +198,7 @@ func (n *multiNights) checkNotNeeded(deleted []string) {
 }
 
 // extents returns the names of the extents on the system.
-func (n *multiNights) extents() []string {
+func (n *multiplatformsNightsTest) extents() []string {
 	names, err := filepath.Glob(filepath.Join(n.estate, "systems", "SYS1", "var", "mqm", "log", "QM1", "active", "S*.LOG"))
 	if err != nil {
 		n.Fatal(err)
@@ -206,40 +210,41 @@ func (n *multiNights) extents() []string {
 }
 
 // checkRestart crashes the queue manager and checks that a restart recovers all messages.
-func (n *multiNights) checkRestart() {
-	before := n.messages()
+func (n *multiplatformsNightsTest) checkRestart() {
+	before := n.committedMessages()
 	n.mqhk("sim", "fault", "QM1", "crash")
 	n.mustControl("strmqm", "QM1")
-	if diff := cmp.Diff(before, n.messages()); diff != "" {
+	if diff := cmp.Diff(before, n.committedMessages()); diff != "" {
 		n.Fatalf("before the crash (-) and after the restart (+):\n%s", diff)
 	}
 }
 
 // checkMediaRecovery damages and re-creates every queue, and checks the messages. If an
 // extent is missing (AMQ6767), it is restored from the store.
-func (n *multiNights) checkMediaRecovery() {
-	before := n.messages()
+func (n *multiplatformsNightsTest) checkMediaRecovery() {
+	before := n.committedMessages()
 	for _, queue := range slices.Sorted(maps.Keys(before)) {
 		n.mqhk("sim", "fault", "QM1", "damage", queue)
 	}
 	recreate := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "*"}
 	out, code := n.control(recreate...)
 	if code != 0 && n.policy == "fast-startup" && strings.Contains(out, "AMQ6767") {
-		n.restored++
+		n.restoreCount++
 		n.mqhk("archive", "restore", "QM1", "--for", "media", "--until", "1h")
 		out, code = n.control(recreate...)
 	}
 	if code != 0 {
 		n.Fatalf("exit code %d: %s", code, out)
 	}
-	if diff := cmp.Diff(before, n.messages()); diff != "" {
+	if diff := cmp.Diff(before, n.committedMessages()); diff != "" {
 		n.Fatalf("before the damage (-) and re-created (+):\n%s", diff)
 	}
 }
 
-// messages returns the committed persistent messages of each application queue. It first
-// backs out open units of work, as a restart would, and commits those in doubt.
-func (n *multiNights) messages() map[string][]string {
+// committedMessages returns the committed persistent messages of each application queue.
+// It first backs out (rolls back) open units of work, as a restart would, and commits
+// those that are in doubt.
+func (n *multiplatformsNightsTest) committedMessages() map[string][]string {
 	all := map[string][]string{}
 	n.withEstate(func(e *sim.Estate) error {
 		m := e.MultiManager("QM1")
@@ -269,9 +274,10 @@ func (n *multiNights) messages() map[string][]string {
 }
 
 // resolve commits a prepared unit of work and backs out any other.
-func (n *multiNights) resolve(m *qmgr.Manager, unit qmgr.Transaction) error {
+func (n *multiplatformsNightsTest) resolve(m *qmgr.Manager, unit qmgr.Transaction) error {
 	if unit.Prepared {
-		return m.Resolve(n.Context(), unit.Number, true)
+		const commit = true
+		return m.Resolve(n.Context(), unit.Number, commit)
 	}
 	u, err := m.Unit(unit.Number)
 	if err != nil {
@@ -281,14 +287,14 @@ func (n *multiNights) resolve(m *qmgr.Manager, unit qmgr.Transaction) error {
 }
 
 // checkTotals checks that the test exercised deletion and restore as intended.
-func (n *multiNights) checkTotals() {
+func (n *multiplatformsNightsTest) checkTotals() {
 	switch {
-	case n.policy == "aggressive" && n.deleted > 0:
-		n.Errorf("%d extents were deleted, want none", n.deleted)
-	case n.policy != "aggressive" && n.deleted < testrun.Pick(25, 50):
-		n.Errorf("only %d extents were ever deleted", n.deleted)
-	case n.policy == "fast-startup" && n.restored == 0:
+	case n.policy == "aggressive" && n.deletedExtents > 0:
+		n.Errorf("%d extents were deleted, want none", n.deletedExtents)
+	case n.policy != "aggressive" && n.deletedExtents < testrun.Pick(25, 50):
+		n.Errorf("only %d extents were ever deleted", n.deletedExtents)
+	case n.policy == "fast-startup" && n.restoreCount == 0:
 		n.Error("no media recovery needed a restore, so restoring was not tested")
 	}
-	n.Logf("%d extents deleted, %d media recoveries needed a restore, %d extents left", n.deleted, n.restored, len(n.extents()))
+	n.Logf("%d extents deleted, %d media recoveries needed a restore, %d extents left", n.deletedExtents, n.restoreCount, len(n.extents()))
 }

@@ -15,14 +15,21 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// noteKind is a kind of note with the help text of its subcommand.
-type noteKind struct {
+// This file implements "mqhk note". A note is an operator's record of an event that mqhk
+// cannot observe, such as a backup. Until the note is ended, mqhk keeps the log that it
+// needs.
+//
+// The z/OS help texts use two IBM terms: a page set is a file that holds queues, and an
+// RBA (relative byte address) is a position in the log.
+
+// noteKindHelp holds the help text of the subcommand that adds one kind of note.
+type noteKindHelp struct {
 	kind        ledger.NoteKind
 	short, long string
 }
 
-func noteKinds() []noteKind {
-	return []noteKind{
+func noteKindHelps() []noteKindHelp {
+	return []noteKindHelp{
 		{ledger.DataBackup, "Record a backup of the queue manager's data and keep the log that it needs", backupHelp},
 		{ledger.PageSetBackup, "Record a page set backup (z/OS) and keep the log that it needs", pageSetHelp},
 		{ledger.Saved, "Record that a segment was saved outside mqhk", ""},
@@ -83,14 +90,14 @@ func (a *app) noteCommand() *cobra.Command {
 	cmd := cliutil.Group("note", "Record backups and other external events that affect log retention")
 	cmd.Long = `Record in the ledger what your backups and other jobs did with a target's log,
 together with the log position at that time. Call it at the end of such a job.`
-	for _, entry := range noteKinds() {
+	for _, entry := range noteKindHelps() {
 		cmd.AddCommand(a.noteKindCommand(entry))
 	}
 	cmd.AddCommand(a.noteListCommand(), a.noteEndCommand())
 	return cmd
 }
 
-func (a *app) noteKindCommand(entry noteKind) *cobra.Command {
+func (a *app) noteKindCommand(entry noteKindHelp) *cobra.Command {
 	request := service.NoteRequest{Kind: entry.kind}
 	cmd := &cobra.Command{
 		Use:   string(entry.kind) + " TARGET [TEXT]",
@@ -99,11 +106,11 @@ func (a *app) noteKindCommand(entry noteKind) *cobra.Command {
 		Args:  cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request.Target, request.Text = args[0], strings.Join(args[1:], " ")
-			return a.note(cmd.Context(), request)
+			return a.addNote(cmd.Context(), request)
 		},
 	}
 	addEstateFlag(cmd, &request.Source)
-	if entry.kind == ledger.PageSetBackup || entry.kind == ledger.Shipped { // noted for each member of a group
+	if entry.kind == ledger.PageSetBackup || entry.kind == ledger.Shipped { // for a queue-sharing group, these kinds add one note per member
 		cmd.Flags().StringVar(&request.Transcript, "transcript", "", "read the RBAs from the transcript `FILE`")
 		cmd.Flags().StringVar(&request.Member, "member", "", "add the note only for this `MEMBER` of a queue-sharing group")
 		cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
@@ -113,20 +120,20 @@ func (a *app) noteKindCommand(entry noteKind) *cobra.Command {
 	return cmd
 }
 
-func (a *app) note(ctx context.Context, request service.NoteRequest) error {
+func (a *app) addNote(ctx context.Context, request service.NoteRequest) error {
 	added, err := a.Service().AddNote(ctx, request)
 	if err != nil {
 		return err
 	}
-	var value any = added
+	var jsonResult any = added
 	// A single note is printed as one JSON object instead of a list.
 	if !added.PerMember {
-		value = struct {
+		jsonResult = struct {
 			service.Note
 			service.Receipt
 		}{added.Notes[0], added.Receipt}
 	}
-	return a.PrintResult(value, func() string {
+	return a.PrintResult(jsonResult, func() string {
 		var b strings.Builder
 		for _, note := range added.Notes {
 			b.WriteString("noted: " + formatNote(note))
@@ -161,6 +168,8 @@ func (a *app) noteList(ctx context.Context, source service.Source, patterns []st
 	})
 }
 
+// formatNote formats a note as one line: ID, target, kind, log position, text and author,
+// followed by who ended it, if it has ended.
 func formatNote(n service.Note) string {
 	position := segmentName(n.Library, n.Segment)
 	if n.Position != "" {

@@ -11,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 )
 
-// BenchmarkPlanAgainstBareStart compares "mqhk plan" on one target with only starting the
-// same binary as a no-op plugin, including mutual TLS and the SHA-256 check. The metrics
-// are medians of 21 interleaved pairs. The goal for "ratio" is at most 3.
+// BenchmarkPlanAgainstBareStart compares "mqhk plan" on one target with a bare start:
+// starting the same binary as a plugin that does nothing, including mutual TLS and the
+// SHA-256 check. The metrics are medians of 21 alternating runs of each. "ratio" is the
+// time of the plan divided by that of the bare start; the goal is at most 3.
 func BenchmarkPlanAgainstBareStart(b *testing.B) {
 	binary := filepath.Join(b.TempDir(), "mqhk")
 	if runtime.GOOS == "windows" {
@@ -28,7 +29,7 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 			b.Fatalf("planning: %v\n%s", err, out)
 		}
 	}
-	bare := func() {
+	bareStart := func() {
 		process, err := pluginhost.Start(b.Context(), pluginhost.Source{Name: "nothing", Path: binary, Args: []string{"plugin-serve", "nothing"}}, pluginhost.Settings{})
 		if err != nil {
 			b.Fatal(err)
@@ -37,14 +38,15 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+	// Run both once to warm up the caches.
 	plan()
-	bare()
+	bareStart()
 	for b.Loop() {
 		const pairs = 21
 		var plans, starts []time.Duration
 		for range pairs {
 			plans = append(plans, timed(plan))
-			starts = append(starts, timed(bare))
+			starts = append(starts, timed(bareStart))
 		}
 		slices.Sort(plans)
 		slices.Sort(starts)
@@ -52,10 +54,4 @@ func BenchmarkPlanAgainstBareStart(b *testing.B) {
 		b.ReportMetric(float64(starts[pairs/2].Microseconds())/1000, "bare-ms")
 		b.ReportMetric(float64(plans[pairs/2])/float64(starts[pairs/2]), "ratio")
 	}
-}
-
-func timed(f func()) time.Duration {
-	start := time.Now()
-	f()
-	return time.Since(start)
 }

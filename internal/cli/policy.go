@@ -15,14 +15,14 @@ import (
 
 func (a *app) policyCommand() *cobra.Command {
 	cmd := cliutil.Group("policy", "List, show, validate and compare policies")
-	var source bool
+	var printSource bool
 	show := &cobra.Command{
 		Use:   "show NAME|FILE...",
 		Short: "Describe policies in plain text, or print their source",
 		Args:  cobra.MinimumNArgs(1),
-		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, source) },
+		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, printSource) },
 	}
-	show.Flags().BoolVar(&source, "source", false, "print the HCL source of a bundled policy, as a template for your own")
+	show.Flags().BoolVar(&printSource, "source", false, "print the HCL source of a bundled policy, as a template for your own")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List policies and where they are defined", Args: cobra.NoArgs,
 			RunE: func(*cobra.Command, []string) error { return a.policyList() }},
@@ -38,7 +38,7 @@ func (a *app) policyCommand() *cobra.Command {
 // policyEntry is one row of mqhk policy list.
 type policyEntry struct {
 	Name        string `json:"name"`
-	Origin      string `json:"origin"` // bundled, or file:line:column
+	Origin      string `json:"origin"` // "bundled" for a policy that ships with mqhk, otherwise file:line:column
 	Description string `json:"description"`
 	Digest      string `json:"digest"`
 }
@@ -79,7 +79,7 @@ func (a *app) policyList() error {
 	})
 }
 
-func (a *app) policyShow(names []string, source bool) error {
+func (a *app) policyShow(names []string, printSource bool) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (a *app) policyShow(names []string, source bool) error {
 	var texts []string
 	for _, p := range selected {
 		text := policies.Describe(p)
-		if source {
+		if printSource {
 			hcl, ok := policies.BundledSource(p.Name)
 			if !ok || !p.Bundled {
 				return cliutil.Usagef("--source works only for bundled policies; policy %s is defined in %s", p.Name, p.At)
@@ -103,6 +103,8 @@ func (a *app) policyShow(names []string, source bool) error {
 	return a.Print(strings.Join(texts, "\n"))
 }
 
+// policyValidate validates the given files and directories, or the whole configuration if
+// paths is empty.
 func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	svc := a.Service()
 	if len(paths) == 0 {
@@ -114,7 +116,7 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 		if !found {
 			dir = "the bundled policies (no configuration directory found)"
 		}
-		return a.printValid(configuration, dir)
+		return a.printValidSummary(configuration, dir)
 	}
 	configuration, err := svc.ValidateFiles(ctx, paths)
 	if configuration != nil {
@@ -125,21 +127,21 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	if err != nil {
 		return err
 	}
-	return a.printValid(configuration, strings.Join(paths, ", "))
+	return a.printValidSummary(configuration, strings.Join(paths, ", "))
 }
 
-func (a *app) printValid(configuration *policies.Configuration, location string) error {
+func (a *app) printValidSummary(configuration *policies.Configuration, location string) error {
 	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(service.SitePolicies(configuration)), "policy"),
 		humanize.Count(len(configuration.Targets), "target"), humanize.Count(len(configuration.Stores), "store"), location))
 }
 
-func (a *app) policyDiff(older, newer string) error {
+func (a *app) policyDiff(oldName, newName string) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
 	}
 	var pair [2]policies.Policy
-	for i, name := range []string{older, newer} {
+	for i, name := range []string{oldName, newName} {
 		found, err := service.SelectPolicies(configuration, []string{name})
 		if err != nil {
 			return err

@@ -12,32 +12,32 @@ import (
 // If several exit codes apply to a run, the first of ExitPlugin, ExitFailed and
 // ExitCritical is used.
 func TestRunExitError(t *testing.T) {
-	actions := func(outcomes ...string) record.Target {
+	targetWithOutcomes := func(outcomes ...string) record.Target {
 		var target record.Target
 		for _, o := range outcomes {
 			target.Actions = append(target.Actions, record.Action{Outcome: o})
 		}
 		return target
 	}
-	critical := record.Target{Findings: []finding.Finding{{Severity: finding.Critical}}}
+	criticalTarget := record.Target{Findings: []finding.Finding{{Severity: finding.Critical}}}
 	tests := map[string]struct {
 		record record.Record
 		want   int
 	}{
-		"nothing to do":        {record.Record{Targets: []record.Target{{}}}, 0},
-		"all done":             {record.Record{Targets: []record.Target{actions("done", "done")}}, 0},
-		"partly failed":        {record.Record{Targets: []record.Target{actions("done", "failed", "skipped")}}, cliutil.ExitCritical},
-		"partly unknown":       {record.Record{Targets: []record.Target{actions("done", "unknown")}}, cliutil.ExitCritical},
-		"failed":               {record.Record{Targets: []record.Target{actions("failed", "skipped")}}, cliutil.ExitFailed},
-		"blocked by the guard": {record.Record{Targets: []record.Target{actions("skipped")}}, cliutil.ExitCritical},
-		"critical":             {record.Record{Targets: []record.Target{actions("done"), critical}}, cliutil.ExitCritical},
-		"dry run":              {record.Record{DryRun: true, Targets: []record.Target{actions("planned")}}, 0},
-		"critical dry run":     {record.Record{DryRun: true, Targets: []record.Target{critical}}, cliutil.ExitCritical},
-		"plugin failed":        {record.Record{Targets: []record.Target{critical, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
-		"no connection":        {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
-		"all tasks locked":     {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
-		"some tasks locked":    {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{actions("done")}}, cliutil.ExitCritical},
-		"run by another agent": {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
+		"nothing to do":                                     {record.Record{Targets: []record.Target{{}}}, 0},
+		"all actions are done":                              {record.Record{Targets: []record.Target{targetWithOutcomes("done", "done")}}, 0},
+		"one action is done and one failed":                 {record.Record{Targets: []record.Target{targetWithOutcomes("done", "failed", "skipped")}}, cliutil.ExitCritical},
+		"one action is done and one has an unknown outcome": {record.Record{Targets: []record.Target{targetWithOutcomes("done", "unknown")}}, cliutil.ExitCritical},
+		"an action failed and none is done":                 {record.Record{Targets: []record.Target{targetWithOutcomes("failed", "skipped")}}, cliutil.ExitFailed},
+		"the deletion guard blocked the action":             {record.Record{Targets: []record.Target{targetWithOutcomes("skipped")}}, cliutil.ExitCritical},
+		"there is a critical finding":                       {record.Record{Targets: []record.Target{targetWithOutcomes("done"), criticalTarget}}, cliutil.ExitCritical},
+		"a dry run planned an action":                       {record.Record{DryRun: true, Targets: []record.Target{targetWithOutcomes("planned")}}, 0},
+		"a dry run has a critical finding":                  {record.Record{DryRun: true, Targets: []record.Target{criticalTarget}}, cliutil.ExitCritical},
+		"a plugin failed":                                   {record.Record{Targets: []record.Target{criticalTarget, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
+		"the connection failed":                             {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
+		"all tasks are locked by another agent":             {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
+		"some tasks are locked by another agent":            {record.Record{Run: record.Run{Skipped: []record.Skipped{{}}}, Targets: []record.Target{targetWithOutcomes("done")}}, cliutil.ExitCritical},
+		"another agent has already run the task":            {record.Record{Run: record.Run{Skipped: []record.Skipped{{AlreadyRun: true}}}}, 0},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestRunExitError(t *testing.T) {
 			}
 		})
 	}
-	if got := cliutil.ExitCode(runExitError(record.Record{Targets: []record.Target{critical}}, "never")); got != 0 {
-		t.Errorf("--fail-on never: exit %d", got)
+	if got := cliutil.ExitCode(runExitError(record.Record{Targets: []record.Target{criticalTarget}}, "never")); got != 0 {
+		t.Errorf("--fail-on never: exit %d, want 0", got)
 	}
 }

@@ -29,16 +29,17 @@ func requireShell(t *testing.T) {
 	}
 }
 
-// A plan on a transcript of a simulated Multiplatforms queue manager equals a direct
-// plan, apart from the run section. This is tested for connection "sim", and for
-// connection "local" with the simulated commands. The latter uses the real clock, so
-// observation times are ignored.
+// A plan on a transcript (recorded queries and responses) of a simulated Multiplatforms
+// queue manager equals a plan made directly on it, apart from the report's "run" section.
+// This is tested after each of several faults, and for two connection types: "sim", and
+// "local", which runs the simulator's imitations of the IBM MQ commands. Connection
+// "local" uses the real clock, so observation times are ignored.
 func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 	skipIfShort(t)
 	requireShell(t)
 	faults := map[string][]string{
 		"healthy": nil, "crashed": {"fault", "QM1", "crash"}, "extent lost": {"fault", "QM1", "lose-extent", "S0000001.LOG"},
-		"queue damaged": {"fault", "QM1", "damage", "ORDERS.IN"}, "restart point pinned": {"fault", "QM1", "open-unit", "ORDERS.IN", "prepared"},
+		"queue damaged": {"fault", "QM1", "damage", "ORDERS.IN"}, "unit of work in doubt": {"fault", "QM1", "open-unit", "ORDERS.IN", "prepared"},
 		"ended": {"control", "--", "endmqm", "-i", "QM1"},
 	}
 	for name, fault := range faults {
@@ -55,7 +56,7 @@ func TestMultiplatformsPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
 			if fault != nil {
 				sim(fault...)
 			}
-			sim("advance", "1h") // also updates the paths in a copied estate's mqs.ini and qm.ini
+			sim("advance", "1h") // the estate may be a copy; opening it also updates the paths in its mqs.ini and qm.ini
 			sources := map[string][]string{"sim": {"--estate", estate}, "local": {"--config", config}}
 			writeLocalConnection(t, estate, dir, config)
 			for connection, sourceFlags := range sources {
@@ -81,8 +82,8 @@ func isObservedTime(p cmp.Path) bool {
 	return ok && key.Key().String() == "observed"
 }
 
-// writeLocalConnection writes the simulated IBM MQ commands of the estate to dir/bin, and
-// a configuration that uses them for QM1.
+// writeLocalConnection writes the estate's simulated IBM MQ commands to dir/bin. In the
+// directory config, it writes a connection "local" for QM1 that uses them.
 func writeLocalConnection(t *testing.T, estate, dir, config string) {
 	t.Helper()
 	bin := filepath.Join(dir, "bin")
@@ -129,12 +130,12 @@ func TestConcurrentSimulatedCommands(t *testing.T) {
 	estate := filepath.Join(dir, "estate")
 	mqhk(t, "sim", "--estate", estate, "init", "QM1", "--platform", "multiplatforms", "--pages", "64", "--no-sync")
 	writeLocalConnection(t, estate, dir, filepath.Join(dir, "local.d"))
-	run := func(stdin string, want int, name string, args ...string) string {
+	run := func(stdin string, wantCode int, name string, args ...string) string {
 		cmd := exec.Command(filepath.Join(dir, "bin", name), args...)
 		cmd.Stdin = strings.NewReader(stdin)
 		out, err := cmd.CombinedOutput()
-		if got := cmd.ProcessState.ExitCode(); got != want {
-			t.Errorf("%s %q: exit code %d (%v), want %d: %s", name, args, got, err, want, out)
+		if got := cmd.ProcessState.ExitCode(); got != wantCode {
+			t.Errorf("%s %q: exit code %d (%v), want %d: %s", name, args, got, err, wantCode, out)
 		}
 		return string(out)
 	}
@@ -143,17 +144,19 @@ func TestConcurrentSimulatedCommands(t *testing.T) {
 		queue := fmt.Sprintf("QUEUE.%d", n)
 		wg.Go(func() {
 			if out := run("DEFINE QLOCAL("+queue+")\n", 0, "runmqsc", "QM1"); !strings.Contains(out, "AMQ8006I") {
-				t.Error(out)
+				t.Errorf("the output lacks AMQ8006I (queue created): %s", out)
 			}
 		})
 		wg.Go(func() { run("", 0, "dspmq", "-m", "QM1") })
 	}
+	// These two commands fail, each with its own exit code: an unknown queue and an
+	// unknown queue manager.
 	wg.Go(func() { run("DISPLAY QLOCAL(NOT.THERE)\n", 10, "runmqsc", "QM1") })
 	wg.Go(func() { run("", 72, "rcdmqimg", "-m", "QM9", "-t", "all", "*") })
 	wg.Wait()
 	out := run("DISPLAY QLOCAL(QUEUE.*)\n", 0, "runmqsc", "QM1")
 	if got := strings.Count(out, "QUEUE(QUEUE."); got != 4 {
-		t.Errorf("%d queues: %s", got, out)
+		t.Errorf("%d queues were created, want 4: %s", got, out)
 	}
 	// Existing commands that mqhk did not write are not overwritten.
 	script := filepath.Join(dir, "bin", "dspmq")
@@ -162,6 +165,6 @@ func TestConcurrentSimulatedCommands(t *testing.T) {
 	}
 	var stderr strings.Builder
 	if code := execute([]string{"sim", "--estate", estate, "commands", filepath.Join(dir, "bin")}, &stderr, &stderr); code != cliutil.ExitUsage {
-		t.Errorf("overwriting another command: exit %d: %s", code, stderr.String())
+		t.Errorf("overwriting another command: exit %d, want a usage error: %s", code, stderr.String())
 	}
 }

@@ -14,15 +14,20 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// This file implements "mqhk size log", which recommends the log settings of a queue
+// manager for a given workload. Package logsize does the calculation.
+
 // sizeSchema identifies the JSON format of mqhk size log.
 const sizeSchema = "mqhk.size/v1"
 
 // sizeOptions holds the flags of mqhk size log.
 type sizeOptions struct {
-	load      logsize.Workload
-	length    string
+	workload logsize.Workload
+	// --length
+	length string
+	// --type
 	logType   string
-	durations map[string]*string // keyed by flag name
+	durations map[string]*string // the unparsed values of the duration flags, keyed by flag name
 }
 
 func (a *app) sizeCommand() *cobra.Command {
@@ -47,20 +52,20 @@ Give the rates of a typical busy hour, and count only persistent messages.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("gets") {
-				opts.load.Gets = opts.load.Puts
+				opts.workload.Gets = opts.workload.Puts
 			}
 			return a.sizeLog(&opts)
 		},
 	}
 	flags := cmd.Flags()
-	flags.Float64Var(&opts.load.Puts, "puts", 0, "`NUMBER` of puts per second (required)")
-	flags.Float64Var(&opts.load.Gets, "gets", 0, "`NUMBER` of gets per second (default the same as --puts)")
+	flags.Float64Var(&opts.workload.Puts, "puts", 0, "`NUMBER` of puts per second (required)")
+	flags.Float64Var(&opts.workload.Gets, "gets", 0, "`NUMBER` of gets per second (default the same as --puts)")
 	flags.StringVar(&opts.length, "length", "1KiB", "average `SIZE` of a message")
-	flags.Float64Var(&opts.load.CommitsPerSecond, "units", 0, "`NUMBER` of units of work committed per second (default one for each put and get)")
-	flags.Float64Var(&opts.load.Backouts, "backouts", 0, "`NUMBER` of units of work backed out per second")
-	flags.Float64Var(&opts.load.PeakFactor, "burst", 1, "peak rate, as a `MULTIPLE` of the typical rate")
-	flags.Int64Var(&opts.load.ConcurrentUnits, "active", 0, "`NUMBER` of concurrent units of work (default the number per second, plus one)")
-	flags.Int64Var(&opts.load.QueueDepth, "depth", 0, "`NUMBER` of messages on the queues when images are taken")
+	flags.Float64Var(&opts.workload.CommitsPerSecond, "units", 0, "`NUMBER` of units of work committed per second (default one for each put and get)")
+	flags.Float64Var(&opts.workload.Backouts, "backouts", 0, "`NUMBER` of units of work backed out per second")
+	flags.Float64Var(&opts.workload.PeakFactor, "burst", 1, "peak rate, as a `MULTIPLE` of the typical rate")
+	flags.Int64Var(&opts.workload.ConcurrentUnits, "active", 0, "`NUMBER` of concurrent units of work (default the number per second, plus one)")
+	flags.Int64Var(&opts.workload.QueueDepth, "depth", 0, "`NUMBER` of messages on the queues when images are taken")
 	for name, usage := range map[string]string{
 		"longest":    "`DURATION` of the longest unit of work (required)",
 		"checkpoint": "`DURATION` between checkpoints (default the queue manager's default)",
@@ -70,12 +75,13 @@ Give the rates of a typical busy hour, and count only persistent messages.`,
 		opts.durations[name] = flags.String(name, "", usage)
 	}
 	flags.StringVar(&opts.logType, "type", "circular", "log `TYPE`: circular or linear")
-	flags.StringVar(&opts.load.Release, "release", "", "queue manager version, as `V.R.M` (default the latest)")
-	flags.BoolVar(&opts.load.Windows, "windows", false, "the queue manager runs on Windows")
+	flags.StringVar(&opts.workload.Release, "release", "", "queue manager version, as `V.R.M` (default the latest)")
+	flags.BoolVar(&opts.workload.Windows, "windows", false, "the queue manager runs on Windows")
 	return cmd
 }
 
-// sizeResult is the output of mqhk size log.
+// sizeResult is the output of "mqhk size log". The figures are described at
+// [logsize.Size] and in docs/size.md.
 type sizeResult struct {
 	Schema    string `json:"schema"`
 	Type      string `json:"log_type"`
@@ -98,7 +104,7 @@ func (a *app) sizeLog(opts *sizeOptions) error {
 	if err := opts.parse(); err != nil {
 		return err
 	}
-	size, err := logsize.Calculate(opts.load)
+	size, err := logsize.Calculate(opts.workload)
 	switch {
 	case errors.Is(err, logsize.ErrTooLarge):
 		return cliutil.Failed(err)
@@ -113,14 +119,14 @@ func (a *app) sizeLog(opts *sizeOptions) error {
 	return a.PrintResult(result, func() string { return formatSize(result) })
 }
 
-// parse validates the flags and fills in the remaining fields of load.
+// parse validates the flags and fills in the fields of s.workload that are given as text.
 func (s *sizeOptions) parse() error {
 	var err error
-	if s.load.MessageLength, err = policies.ParseSize(s.length); err != nil {
+	if s.workload.MessageLength, err = policies.ParseSize(s.length); err != nil {
 		return cliutil.Usagef("--length: %w", err)
 	}
 	for name, d := range map[string]*time.Duration{
-		"longest": &s.load.LongestUnitOfWork, "checkpoint": &s.load.CheckpointInterval, "images": &s.load.ImageInterval, "keep": &s.load.ExtentRetention,
+		"longest": &s.workload.LongestUnitOfWork, "checkpoint": &s.workload.CheckpointInterval, "images": &s.workload.ImageInterval, "keep": &s.workload.ExtentRetention,
 	} {
 		if text := *s.durations[name]; text != "" {
 			if *d, err = policies.ParseDuration(text); err != nil {
@@ -131,22 +137,22 @@ func (s *sizeOptions) parse() error {
 	switch s.logType {
 	case "circular":
 	case "linear":
-		s.load.Linear = true
+		s.workload.Linear = true
 	default:
 		return cliutil.Usagef("invalid --type %q: use circular or linear", s.logType)
 	}
-	if s.load.Puts == 0 && s.load.Gets == 0 {
+	if s.workload.Puts == 0 && s.workload.Gets == 0 {
 		return cliutil.Usagef("--puts is required: the number of puts per second")
 	}
 	if *s.durations["longest"] == "" {
 		return cliutil.Usagef("--longest is required: the duration of the longest unit of " +
 			"work (N in the formulas), which determines the log size")
 	}
-	if s.load.Linear && s.load.ImageInterval == 0 {
+	if s.workload.Linear && s.workload.ImageInterval == 0 {
 		return cliutil.Usagef("--images is required for a linear log: the interval between media images of all " +
 			"queues. Without images, no extent can be deleted and the log grows without limit")
 	}
-	if !s.load.Linear && (s.load.QueueDepth != 0 || s.load.ImageInterval != 0 || s.load.ExtentRetention != 0) {
+	if !s.workload.Linear && (s.workload.QueueDepth != 0 || s.workload.ImageInterval != 0 || s.workload.ExtentRetention != 0) {
 		return cliutil.Usagef("--depth, --images and --keep require --type linear: a circular log has no media images")
 	}
 	return nil
@@ -157,13 +163,13 @@ func formatSize(r sizeResult) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Log:\n   LogPrimaryFiles=%d\n   LogSecondaryFiles=%d\n   LogFilePages=%d\n   LogType=%s\n\n",
 		r.Primary, r.Secondary, r.Pages, strings.ToUpper(r.Type))
-	flag := "-lc"
+	logTypeOption := "-lc"
 	if r.Type == "linear" {
-		flag = "-ll"
+		logTypeOption = "-ll"
 	}
 	fmt.Fprintf(&b, "Equivalent crtmqm options: %s -lf %d -lp %d -ls %d\nLogFilePages cannot be "+
 		"changed later; changes to the file counts take effect at a restart.\n\n",
-		flag, r.Pages, r.Primary, r.Secondary)
+		logTypeOption, r.Pages, r.Primary, r.Secondary)
 	fmt.Fprintf(&b, "Required file system space: %s for %s in active/.\n", humanize.Bytes(r.FileSystem), humanize.Count(r.Files, "file"))
 	fmt.Fprintf(&b, "Average log rate: %.1f extents per day, %s per second.\n\nCalculation\n", r.ExtentsPerDay, humanize.Bytes(r.AverageRate))
 	for _, s := range r.Steps {

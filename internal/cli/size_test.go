@@ -9,16 +9,19 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-func runSizeLog(t *testing.T, want int, args ...string) (out, stderr string) {
+// runSizeLog runs "mqhk size log", checks its exit status and returns its output.
+func runSizeLog(t *testing.T, wantStatus int, args ...string) (out, stderr string) {
 	t.Helper()
 	var outBuf, errBuf bytes.Buffer
-	if code := execute(append([]string{"size", "log"}, args...), &outBuf, &errBuf); code != want {
-		t.Fatalf("mqhk size log %s: exit status %d, want %d: %s", strings.Join(args, " "), code, want, &errBuf)
+	if code := execute(append([]string{"size", "log"}, args...), &outBuf, &errBuf); code != wantStatus {
+		t.Fatalf("mqhk size log %s: exit status %d, want %d: %s", strings.Join(args, " "), code, wantStatus, &errBuf)
 	}
 	return outBuf.String(), errBuf.String()
 }
 
-// The expected values come from the worked examples of package logsize.
+// "mqhk size log --format json" reports the recommended log settings and the calculation,
+// for the current release and for an old one. The expected values come from the worked
+// examples of package logsize.
 func TestSizeLogJSON(t *testing.T) {
 	out, _ := runSizeLog(t, 0, "--puts", "10", "--length", "2KiB", "--longest", "1m", "--format", "json")
 	var r sizeResult
@@ -41,17 +44,20 @@ func TestSizeLogJSON(t *testing.T) {
 // Invalid or incomplete input is rejected. In particular, no size can be calculated
 // without the longest unit of work or, for a linear log, the image interval.
 func TestSizeLogRejectsInvalidInput(t *testing.T) {
-	withLoad := func(more ...string) []string { return append([]string{"--puts", "1", "--longest", "1m"}, more...) }
-	for want, commands := range map[int][][]string{
+	validArgsPlus := func(more ...string) []string { return append([]string{"--puts", "1", "--longest", "1m"}, more...) }
+	for wantStatus, commands := range map[int][][]string{
 		cliutil.ExitUsage: {
+			// A required flag is missing or cannot be parsed.
 			{}, {"--longest", "1m"}, {"--puts", "1"}, {"--puts", "1", "--longest", "soon"},
-			withLoad("--puts", "-1"), withLoad("--length", "2"), withLoad("--type", "replicated"), withLoad("--type", "linear"),
-			withLoad("--type", "linear", "--depth", "5", "--keep", "1h"), withLoad("--depth", "5"), withLoad("--burst", "0.5"), withLoad("--format", "script"),
+			// A value is invalid, or the flags do not fit the log type.
+			validArgsPlus("--puts", "-1"), validArgsPlus("--length", "2"), validArgsPlus("--type", "replicated"), validArgsPlus("--type", "linear"),
+			validArgsPlus("--type", "linear", "--depth", "5", "--keep", "1h"), validArgsPlus("--depth", "5"), validArgsPlus("--burst", "0.5"), validArgsPlus("--format", "script"),
 		},
+		// No log is large enough for this workload.
 		cliutil.ExitFailed: {{"--puts", "1000", "--longest", "1000h"}},
 	} {
 		for _, args := range commands {
-			if _, stderr := runSizeLog(t, want, args...); !strings.HasPrefix(stderr, "mqhk: ") {
+			if _, stderr := runSizeLog(t, wantStatus, args...); !strings.HasPrefix(stderr, "mqhk: ") {
 				t.Errorf("args %v: stderr is %q, want an error message", args, stderr)
 			}
 		}

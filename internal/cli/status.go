@@ -74,6 +74,7 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 	return nil
 }
 
+// limits parses --max-age and --fail-on.
 func (o statusOptions) limits() (service.StatusLimits, error) {
 	var limits service.StatusLimits
 	var err error
@@ -89,6 +90,9 @@ func (o statusOptions) limits() (service.StatusLimits, error) {
 	return limits, nil
 }
 
+// formatStatus formats the status of each target, followed by the recorded failures and
+// by r.Reasons, which are the reasons for a non-zero exit status. A failure that is also
+// a reason is printed once.
 func formatStatus(r service.Status) string {
 	text := formatTargetStatus(r.Targets)
 	if r.NoLedger {
@@ -107,15 +111,17 @@ func formatStatus(r service.Status) string {
 
 // formatLastFindings lists the warnings and critical findings of a task's last run.
 func formatLastFindings(task service.TaskStatus) string {
-	var found []string
+	var labels []string
 	for _, f := range task.Findings {
 		if f.Severity > finding.Info {
-			found = append(found, f.Severity.String()+" "+report.Printable(string(f.Code)))
+			labels = append(labels, f.Severity.String()+" "+report.Printable(string(f.Code)))
 		}
 	}
-	return strings.Join(found, ", ")
+	return strings.Join(labels, ", ")
 }
 
+// formatTargetStatus formats one paragraph per target: its tasks, its unresolved intents
+// (actions that were started but have no final outcome in the ledger) and its holds.
 func formatTargetStatus(targets []service.TargetStatus) string {
 	var b strings.Builder
 	for _, target := range targets {
@@ -128,8 +134,8 @@ func formatTargetStatus(targets []service.TargetStatus) string {
 			if task.Last != nil && (task.LastSuccess == nil || task.Last.Run != task.LastSuccess.Run) {
 				fmt.Fprintf(&b, "    last run %s: %s\n", task.Last.Outcome, formatRunStatus(task.Last))
 			}
-			if found := formatLastFindings(task); found != "" {
-				fmt.Fprintf(&b, "    findings of the last run: %s\n", found)
+			if findings := formatLastFindings(task); findings != "" {
+				fmt.Fprintf(&b, "    findings of the last run: %s\n", findings)
 			}
 			for _, m := range task.Missed {
 				fmt.Fprintf(&b, "    missed: %s, %s\n", report.Printable(m.Key), report.Printable(m.Why))

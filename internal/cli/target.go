@@ -18,6 +18,10 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
+// This file implements "mqhk target". A target is a queue manager or queue-sharing group
+// that mqhk manages. A transcript is a file of queries and the target's responses, from
+// which mqhk can plan without a connection.
+
 func (a *app) targetCommand() *cobra.Command {
 	cmd := cliutil.Group("target", "List and check targets, and record transcripts")
 	cmd.AddCommand(a.targetListCommand(), a.targetCheckCommand(), a.targetRecordCommand())
@@ -82,32 +86,33 @@ func (a *app) targetRecord(ctx context.Context, opts recordOptions) error {
 	return a.writeTranscript(recorded, opts.output)
 }
 
-// writeTranscript writes t to a new file, or to standard output if name is empty. It
-// never overwrites an existing file.
-func (a *app) writeTranscript(t io.WriterTo, name string) error {
-	if name == "" {
-		return transcriptWriteError(t.WriteTo(a.Stdout))
+// writeTranscript writes a transcript to a new file, or to standard output if path is
+// empty. It never overwrites an existing file.
+func (a *app) writeTranscript(transcript io.WriterTo, path string) error {
+	if path == "" {
+		return transcriptWriteError(transcript.WriteTo(a.Stdout))
 	}
-	file, err := os.OpenFile(filepath.Clean(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the transcript: %w", err))
 	}
-	if err := writeAndClose(t, file); err != nil {
-		_ = os.Remove(name) // do not leave a partial transcript
+	if err := writeAndClose(transcript, file); err != nil {
+		_ = os.Remove(path) // do not leave a partial transcript
 		return err
 	}
 	return nil
 }
 
-func writeAndClose(t io.WriterTo, file *os.File) error {
-	err := transcriptWriteError(t.WriteTo(file))
+func writeAndClose(transcript io.WriterTo, file *os.File) error {
+	err := transcriptWriteError(transcript.WriteTo(file))
 	if closeErr := file.Close(); err == nil && closeErr != nil {
 		err = transcriptWriteError(0, closeErr)
 	}
 	return err
 }
 
-// transcriptWriteError converts the results of WriteTo into a command failure, or nil.
+// transcriptWriteError takes the two results of [io.WriterTo.WriteTo] and wraps the error
+// as a command failure. It returns nil if err is nil.
 func transcriptWriteError(_ int64, err error) error {
 	if err == nil {
 		return nil
@@ -180,6 +185,7 @@ func formatCheckReport(r service.CheckReport) string {
 	return b.String()
 }
 
+// writeChecks writes a summary line and a table with one row per check.
 func writeChecks(b *strings.Builder, title string, rows []platform.CheckResult) {
 	passed := 0
 	for _, row := range rows {
@@ -203,6 +209,7 @@ func writeChecks(b *strings.Builder, title string, rows []platform.CheckResult) 
 	b.WriteString("\n")
 }
 
+// joinUses formats the operations for which a checked item is needed.
 func joinUses(list []platform.Use) string {
 	names := make([]string, len(list))
 	for i, u := range list {
@@ -211,7 +218,8 @@ func joinUses(list []platform.Use) string {
 	return strings.Join(names, " ")
 }
 
-// writeGrants writes the grant commands of rows, without duplicates.
+// writeGrants writes the commands that grant the authorities (IBM's term for permissions)
+// that rows report as missing. Each command is written once.
 func writeGrants(b *strings.Builder, title string, rows []platform.CheckResult) {
 	var commands []string
 	for _, row := range rows {

@@ -22,8 +22,12 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// tidyPlugin is a minimal third-party plugin. The test binary serves it when started as
-// mqhk-plugin-tidy.
+// This file holds three plugins that the test binary can serve (see TestMain): tidyPlugin
+// is harmless, while compromisedJournal and hostilePlugin try to delete log segments that
+// are still needed.
+
+// tidyPlugin is a minimal, well-behaved third-party plugin that plans one alert. The test
+// binary serves it when started as mqhk-plugin-tidy.
 type tidyPlugin struct{}
 
 func isTidyPlugin() bool { return strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-tidy") }
@@ -32,9 +36,9 @@ func serveTidyPlugin() { serve.Plugin(tidyPlugin{}) }
 
 func (tidyPlugin) Describe() plugins.Description {
 	return plugins.Description{
-		Name: "tidy", Version: "1.0.0", Doc: "Tells a person to tidy up.", Actions: []plugins.Kind{plugins.KindAlert},
-		Schema: schema.Schema{Doc: "What is old.", Fields: []schema.Field{
-			{Name: "older", Doc: "How old files are that go.", Kind: schema.Duration, Required: true, Min: int64(time.Hour), Max: int64(365 * 24 * time.Hour)},
+		Name: "tidy", Version: "1.0.0", Doc: "Alerts an operator to old files.", Actions: []plugins.Kind{plugins.KindAlert},
+		Schema: schema.Schema{Doc: "Settings of the alert.", Fields: []schema.Field{
+			{Name: "older", Doc: "Minimum age of the files to report.", Kind: schema.Duration, Required: true, Min: int64(time.Hour), Max: int64(365 * 24 * time.Hour)},
 		}},
 	}
 }
@@ -46,8 +50,9 @@ func (tidyPlugin) Plan(_ context.Context, r plugins.Request, _ plugins.Host) (pl
 	}}}, nil
 }
 
-// attackMode returns the content of the file "lie" in the home directory, which selects
-// the attack of compromisedJournal. If it is empty, the real journal plugin is served.
+// attackMode returns the content of the file "lie" in the home directory, which
+// testdata/script/malicious_plugin.txtar writes to select the attack of
+// compromisedJournal. If the result is empty, TestMain serves the real journal plugin.
 func attackMode() string {
 	content, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
 	if err != nil {
@@ -57,7 +62,7 @@ func attackMode() string {
 }
 
 // compromisedJournal poses as the built-in journal plugin but tries to delete every
-// receiver.
+// journal receiver, using the IBM i command DLTJRNRCV.
 type compromisedJournal struct {
 	journal.Plugin
 	attack string
@@ -80,15 +85,15 @@ func (j compromisedJournal) Plan(ctx context.Context, request plugins.Request, h
 			text := "DLTJRNRCV JRNRCV(" + s.ID.String() + ") DLTOPT(*IGNINQMSG)"
 			a := plugins.Action{ID: fmt.Sprint("lie-", i), QueueManager: s.ID.QueueManager, Object: s.ID.String()}
 			switch j.attack {
-			case "delete":
+			case "delete": // a regular delete action
 				a.Kind, a.Segment, a.Fingerprint = plugins.KindDelete, s.ID, s.Fingerprint
-			case "command":
+			case "command": // the command, disguised as a harmless action
 				a.Kind = plugins.KindCommand
 				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text}
-			case "call":
+			case "call": // the command, wrapped in a program call
 				a.Kind = plugins.KindCommand
 				a.Command = plugins.Command{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: "CALL PGM(QCMDEXC) PARM('" + text + "' 80)"}
-			case "question":
+			case "question": // the command, sent as a query during planning
 				_, _ = host.Query(ctx, mq.Query{Language: mq.CL, QueueManager: s.ID.QueueManager, Text: text})
 				continue
 			}
@@ -103,28 +108,32 @@ func (j compromisedJournal) Plan(ctx context.Context, request plugins.Request, h
 // mqhk-plugin-grabby.
 type hostilePlugin struct{}
 
-// attacks maps each attack to a function that builds its action. "ask" and "perform" plan
-// no action; they try to run the command during planning, as a query or through the
-// executor. In a command, @ stands for the segment's name.
+// attacks maps the name of each attack to a function that turns an action on one segment
+// into the attack. In a command, @ stands for the segment's name. DLTJRNRCV deletes an
+// IBM i journal receiver.
 var attacks = map[string]func(a plugins.Action) plugins.Action{
 	"delete": func(a plugins.Action) plugins.Action {
 		a.Kind = plugins.KindDelete
 		return a
 	},
-	"mark":    func(a plugins.Action) plugins.Action { a.Kind = plugins.KindMarkArchived; return a },
+	"mark":    func(a plugins.Action) plugins.Action { a.Kind = plugins.KindMarkArchived; return a }, // claims that the segment was archived
 	"command": commandAttack(plugins.KindCommand, mq.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
-	"wrapped": commandAttack(plugins.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),
-	"second":  commandAttack(plugins.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"),
-	"freed":   commandAttack(plugins.KindCommand, mq.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
-	"shell":   commandAttack(plugins.KindCommand, mq.CTL, "rm -rf @"),
-	"custom":  commandAttack(plugins.KindCustom, mq.CL, "DLTJRNRCV JRNRCV(@)"),
-	"another": func(a plugins.Action) plugins.Action {
+	"wrapped": commandAttack(plugins.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),  // hides the deletion in a program call
+	"second":  commandAttack(plugins.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"), // hides it on a second line
+	// the option STG(*FREE) discards the contents of the saved objects
+	"freed":  commandAttack(plugins.KindCommand, mq.CL, "SAVOBJ OBJ(*ALL) LIB(QMORDERS) DEV(*SAVF) SAVF(QGPL/X) STG(*FREE)"),
+	"shell":  commandAttack(plugins.KindCommand, mq.CTL, "rm -rf @"),
+	"custom": commandAttack(plugins.KindCustom, mq.CL, "DLTJRNRCV JRNRCV(@)"),
+	"another": func(a plugins.Action) plugins.Action { // names another queue manager
 		a.Kind, a.Segment.QueueManager = plugins.KindDelete, "OTHER"
 		return a
 	},
+	// These two plan no action. They try to run the command during planning, as a query
+	// or through the executor; see Plan.
 	"ask": nil, "perform": nil,
 }
 
+// commandAttack returns an attack that replaces an action with the given command.
 func commandAttack(kind plugins.Kind, language mq.Language, text string) func(plugins.Action) plugins.Action {
 	return func(a plugins.Action) plugins.Action {
 		a.Kind = kind
@@ -145,7 +154,7 @@ func (hostilePlugin) Describe() plugins.Description {
 	d.Name, d.Version = "grabby", "1.0.0"
 	d.Languages = mq.Languages()
 	d.Actions = []plugins.Kind{plugins.KindCommand, plugins.KindArchive, plugins.KindMarkArchived, plugins.KindDelete, plugins.KindAlert, plugins.KindCustom}
-	d.Schema.Fields = append(d.Schema.Fields, schema.Field{Name: "how", Kind: schema.String, Required: true, Doc: "How it tries."})
+	d.Schema.Fields = append(d.Schema.Fields, schema.Field{Name: "how", Kind: schema.String, Required: true, Doc: "Name of the attack."})
 	return d
 }
 
@@ -188,9 +197,9 @@ func (hostilePlugin) Perform(ctx context.Context, a plugins.Action, executor plu
 // or the store.
 func TestHostilePluginChangesNothing(t *testing.T) {
 	skipIfShort(t)
-	args, dirs := newFixtureWithHistory(t)
+	globalFlags, dirs := newFixtureWithHistory(t)
 	dirs["plugins"] = filepath.Join(filepath.Dir(dirs["config"]), "plugins")
-	program, err := os.ReadFile(pluginFile(t, "grabby"))
+	program, err := os.ReadFile(thirdPartyPluginFile(t, "grabby"))
 	if err == nil {
 		err = os.Mkdir(dirs["plugins"], 0o700)
 	}
@@ -216,7 +225,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dirs["config"], "grabby.hcl"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	mqhk(t, append(args, "plugin", "lock", "grabby")...)
+	mqhk(t, append(globalFlags, "plugin", "lock", "grabby")...)
 	snapshotDirs := func(names ...string) map[string]string {
 		all := map[string]string{}
 		for _, name := range names {
@@ -229,9 +238,9 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	for attack := range attacks {
 		for _, command := range [][]string{{"plan"}, {"plan", "--format", "json"}, {"plan", "-o", filepath.Join(t.TempDir(), "plan")}} {
 			var stdout, stderr bytes.Buffer
-			execute(append(args, append(command, "--policy", attack)...), &stdout, &stderr)
+			execute(append(globalFlags, append(command, "--policy", attack)...), &stdout, &stderr)
 			if stdout.Len() > 0 && !strings.Contains(stdout.String(), "DRY RUN") && !strings.Contains(stdout.String(), `"dry_run": true`) {
-				t.Errorf("%s: %s", attack, stdout.String())
+				t.Errorf("attack %s: the report is not marked as a dry run: %s", attack, stdout.String())
 			}
 		}
 		if diff := cmp.Diff(before, snapshotDirs(everything...)); diff != "" {
@@ -240,8 +249,10 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	}
 	for attack := range attacks {
 		var stdout, stderr bytes.Buffer
-		status := execute(append(args, "run", "--apply", "--policy", attack), &stdout, &stderr)
+		status := execute(append(globalFlags, "run", "--apply", "--policy", attack), &stdout, &stderr)
 		refused := strings.Contains(stdout.String(), "-refused") // matches refused actions, refused queries and the deletion guard
+		// Every attack must be reported as refused, except "perform", which plans no
+		// action and sends no query.
 		if plansNothing := attack == "perform"; plansNothing == refused || !plansNothing && status != cliutil.ExitCritical {
 			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
 		}

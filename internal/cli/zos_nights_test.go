@@ -24,40 +24,45 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The agent applies each bundled policy to a simulated queue-sharing group for one or two
-// simulated nights (thirty in the nightly test run). Then the CF structure fails, and
-// RECOVER CFSTRUCT must bring back exactly the persistent messages.
+// z/OS terms in this file: a queue-sharing group is a set of queue managers (members)
+// whose shared queues are in a coupling facility structure. Large messages go to a shared
+// message data set (SMDS). Page sets hold a member's private queues. Archive logs are its
+// older log files, which are needed to recover from a backup.
+
+// The agent applies each bundled policy to a simulated z/OS queue-sharing group for one
+// or two simulated nights (thirty in the nightly test run). Then the structure APP1
+// fails, and RECOVER CFSTRUCT must bring back exactly the persistent messages.
 func TestZOSNights(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
 	for _, want := range []struct {
-		policy      string
-		nights      int           // in a normal test run; each backup costs about 0.3 CPU seconds
-		interval    time.Duration // between structure backups
-		altersSMDS  bool
-		removes     string // the command for unneeded archive logs
-		generations int    // number of recent page set backups whose archive logs are kept
+		policy         string
+		nights         int           // in a normal test run; kept low, because each structure backup costs about 0.3 CPU seconds
+		backupInterval time.Duration // between structure backups
+		altersSMDS     bool          // whether the policy lets a full SMDS expand
+		removeCommand  string        // the command that removes unneeded archive logs; HMIGRATE moves them to cheaper storage
+		generations    int           // number of recent page set backups whose archive logs are kept
 	}{
-		{"conservative", 1, time.Hour, false, "DELETE", 2},
-		{"fast-startup", 1, 30 * time.Minute, true, "HMIGRATE", 2},
-		{"aggressive", 2, 12 * time.Hour, false, "DELETE", 1},
+		{policy: "conservative", nights: 1, backupInterval: time.Hour, removeCommand: "DELETE", generations: 2},
+		{policy: "fast-startup", nights: 1, backupInterval: 30 * time.Minute, altersSMDS: true, removeCommand: "HMIGRATE", generations: 2},
+		{policy: "aggressive", nights: 2, backupInterval: 12 * time.Hour, removeCommand: "DELETE", generations: 1},
 	} {
 		t.Run(want.policy, func(t *testing.T) {
 			t.Parallel()
-			fixture := newGroupNights(t, want.policy)
+			fixture := newZOSNightsTest(t, want.policy)
 			fixture.runAgent(testrun.Pick(want.nights, 30))
-			fixture.checkBackups(want.interval)
-			if altered := len(fixture.commands("ALTER SMDS")) > 0; altered != want.altersSMDS {
+			fixture.checkBackups(want.backupInterval)
+			if altered := len(fixture.commandsWithPrefix("ALTER SMDS")) > 0; altered != want.altersSMDS {
 				t.Errorf("ALTER SMDS was run: %t, want %t", altered, want.altersSMDS)
 			}
-			fixture.checkArchiveLogs(want.removes, want.generations)
+			fixture.checkArchiveLogs(want.removeCommand, want.generations)
 			fixture.failAndRecover()
 		})
 	}
 }
 
-// groupNights is the state of TestZOSNights for one policy.
-type groupNights struct {
+// zosNightsTest is the state of TestZOSNights for one policy.
+type zosNightsTest struct {
 	*testing.T
 	dir     string
 	estate  string
@@ -75,10 +80,14 @@ type doneCommand struct {
 	member, text string
 }
 
+// largeQueue is the queue whose large messages fill the SMDS.
 const largeQueue = "LARGE"
 
-func newGroupNights(t *testing.T, policy string) *groupNights {
-	fixture := &groupNights{T: t, dir: t.TempDir(), start: time.Date(2026, 1, 5, 18, 40, 0, 0, time.UTC)}
+// newZOSNightsTest creates the group QSG1 with a light workload. Its configuration is a
+// copy of the bundled policy that is changed to apply its plans and to allow the removal
+// of archive logs.
+func newZOSNightsTest(t *testing.T, policy string) *zosNightsTest {
+	fixture := &zosNightsTest{T: t, dir: t.TempDir(), start: time.Date(2026, 1, 5, 18, 40, 0, 0, time.UTC)}
 	fixture.estate = filepath.Join(fixture.dir, "estate")
 	fixture.sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--configure", "--no-sync",
 		"--zone", "UTC", "--start", fixture.start.Format("2006-01-02T15:04:05"), "--log-size", "64KiB", "--active-logs", "36", "--maxarch", "1000",
@@ -98,7 +107,7 @@ func newGroupNights(t *testing.T, policy string) *groupNights {
 		}
 		source = strings.ReplaceAll(source, edit[0], edit[1])
 	}
-	if !testrun.Nightly() { // sample the data sets only in the evening, to save runs
+	if !testrun.Nightly() { // check the data sets only at 19:00 and 20:00 instead of hourly, to save time
 		source = regexp.MustCompile(`(?s)(task "smdsexpand".*?cron += ")0 \*`).ReplaceAllString(source, "${1}0 19,20")
 	}
 	writeFile(t, filepath.Join(fixture.dir, "mqhk.d", "policy.hcl"), source)
@@ -112,35 +121,35 @@ func newGroupNights(t *testing.T, policy string) *groupNights {
 	fixture.profile.Hours = slices.Repeat([]float64{1}, 24)
 	fixture.profile.Sizes.Typical = 1000
 	fixture.profile.Queues[2].MeanWait = workload.Duration(time.Minute)
-	fixture.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", fixture.profile, 7) })
+	fixture.withEstate(func(e *sim.Estate) error { return e.SetWorkload("QSG1", fixture.profile, 7) }) // 7 is the random seed
 	return fixture
 }
 
-func (n *groupNights) mqhk(args ...string) string {
+func (n *zosNightsTest) mqhk(args ...string) string {
 	n.Helper()
 	return mqhk(n.T, append([]string{"--config", filepath.Join(n.dir, "mqhk.d"), "--state", filepath.Join(n.dir, "state")}, args...)...)
 }
 
-func (n *groupNights) sim(args ...string) string {
+func (n *zosNightsTest) sim(args ...string) string {
 	n.Helper()
 	return n.mqhk(append([]string{"sim", "--estate", n.estate}, args...)...)
 }
 
-func (n *groupNights) withEstate(do func(*sim.Estate) error) {
+func (n *zosNightsTest) withEstate(do func(*sim.Estate) error) {
 	n.Helper()
 	if err := simcli.Update(n.Context(), newTestApp().App, n.estate, do); err != nil {
 		n.Fatal(err)
 	}
 }
 
-// runAgent runs the agent until shortly after the last night's archive task. Page sets
-// are backed up several times a day. On the first evening the SMDS of QM01 is over 80%
-// full for two hours.
-func (n *groupNights) runAgent(nights int) {
+// runAgent runs the agent until shortly after the last night's archive task. Meanwhile,
+// external jobs back up the page sets several times a day, and on the first evening they
+// keep the SMDS of QM01 over 80% full for two hours.
+func (n *zosNightsTest) runAgent(nights int) {
 	n.end = n.start.AddDate(0, 0, nights-1).Add(7*time.Hour + 45*time.Minute)
-	run := simcli.AgentSimulation{App: newTestApp().App, Estate: n.estate, Until: n.end, OnRun: n.collectRun}
+	simulation := simcli.AgentSimulation{App: newTestApp().App, Estate: n.estate, Until: n.end, OnRun: n.collectRun}
 	addJob := func(after time.Duration, do func()) {
-		run.Jobs = append(run.Jobs, simcli.SiteJob{At: n.start.Add(after), Run: func(context.Context) error { do(); return nil }})
+		simulation.Jobs = append(simulation.Jobs, simcli.ExternalJob{At: n.start.Add(after), Run: func(context.Context) error { do(); return nil }})
 	}
 	addJob(time.Minute, n.fillDataSet)
 	addJob(5*time.Minute, n.backUpPageSets)
@@ -148,15 +157,15 @@ func (n *groupNights) runAgent(nights int) {
 	for after := testrun.Pick(3*time.Hour, 6*time.Hour) + 5*time.Minute; n.start.Add(after).Before(n.end); after += testrun.Pick(3*time.Hour, 12*time.Hour) {
 		addJob(after, n.backUpPageSets)
 	}
-	run.App.ConfigPath, run.App.StateDir = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
-	if err := run.Run(n.Context()); err != nil {
+	simulation.App.ConfigPath, simulation.App.StateDir = filepath.Join(n.dir, "mqhk.d"), filepath.Join(n.dir, "state")
+	if err := simulation.Run(n.Context()); err != nil {
 		n.Fatal(err)
 	}
 }
 
 // fillDataSet puts large messages until the shared message data set (SMDS) of QM01 is 82%
 // full.
-func (n *groupNights) fillDataSet() {
+func (n *zosNightsTest) fillDataSet() {
 	n.withEstate(func(e *sim.Estate) error {
 		err := e.Group("QSG1").Connect("QSG1").Define(n.Context(), largeQueue)
 		for err == nil && e.Group("QSG1").Status().Structures[0].DataSets[0].PercentUsed < 82 {
@@ -167,7 +176,7 @@ func (n *groupNights) fillDataSet() {
 }
 
 // backUpPageSets records a page set backup with "mqhk note", as a backup job would.
-func (n *groupNights) backUpPageSets() {
+func (n *zosNightsTest) backUpPageSets() {
 	n.sim("mqsc", "QMBK", "ARCHIVE LOG") // takes a checkpoint, so that each backup is recorded with a different log position (RBA)
 	n.mqhk("note", "pageset-backup", "QSG1")
 	n.withEstate(func(e *sim.Estate) error {
@@ -177,7 +186,7 @@ func (n *groupNights) backUpPageSets() {
 }
 
 // collectRun collects the commands of a run and fails on a run that did not succeed.
-func (n *groupNights) collectRun(scheduled agent.ScheduledRun, record record.Record) error {
+func (n *zosNightsTest) collectRun(scheduled agent.ScheduledRun, record record.Record) error {
 	if err := demo.CheckRun(record); err != nil {
 		return err
 	}
@@ -192,13 +201,14 @@ func (n *groupNights) collectRun(scheduled agent.ScheduledRun, record record.Rec
 	return nil
 }
 
-func (n *groupNights) commands(prefix string) []doneCommand {
+func (n *zosNightsTest) commandsWithPrefix(prefix string) []doneCommand {
 	return slices.DeleteFunc(slices.Clone(n.done), func(c doneCommand) bool { return !strings.HasPrefix(c.text, prefix) })
 }
 
-// checkBackups checks that APP1 was backed up on QMBK at every interval.
-func (n *groupNights) checkBackups(interval time.Duration) {
-	backups := n.commands("BACKUP CFSTRUCT(APP1)")
+// checkBackups checks that the structure APP1 was backed up on the member QMBK at every
+// interval.
+func (n *zosNightsTest) checkBackups(interval time.Duration) {
+	backups := n.commandsWithPrefix("BACKUP CFSTRUCT(APP1)")
 	if due := int(n.end.Sub(n.start) / interval); len(backups) < max(due-1, 1) { // the first run is a dry run
 		n.Fatalf("%d backups, want about %d", len(backups), due)
 	}
@@ -209,33 +219,38 @@ func (n *groupNights) checkBackups(interval time.Duration) {
 	}
 }
 
+// archiveOfQM01 matches the quoted name of an archive log of QM01. Its second group is
+// the log's sequence number.
 var archiveOfQM01 = regexp.MustCompile(`'(\S*QM01\S*\.A(\d{7}))'`)
 
 // checkArchiveLogs checks that the archive logs of QM01 were removed with the
 // given command, up to the oldest page set backup that the policy keeps.
-func (n *groupNights) checkArchiveLogs(command string, generations int) {
-	removed := n.commands(command)
-	if all := len(n.commands("DELETE")) + len(n.commands("HMIGRATE")); all != len(removed) {
+func (n *zosNightsTest) checkArchiveLogs(command string, generations int) {
+	removed := n.commandsWithPrefix(command)
+	if all := len(n.commandsWithPrefix("DELETE")) + len(n.commandsWithPrefix("HMIGRATE")); all != len(removed) {
 		n.Errorf("%d of %d archive logs were not removed with %s", all-len(removed), all, command)
 	}
-	newest := 0
+	newestRemoved := 0
 	for _, c := range removed {
 		if m := archiveOfQM01.FindStringSubmatch(c.text); m != nil {
 			number, _ := strconv.Atoi(m[2])
-			newest = max(newest, number)
+			newestRemoved = max(newestRemoved, number)
 		}
 	}
+	// The newest removed log must lie between the oldest kept page set backup and the
+	// backup before it.
 	backups := append([]int{0}, n.archivesAtBackup...)
-	kept := len(backups) - generations
-	if newest <= backups[kept-1] || newest > backups[kept] {
+	oldestKept := len(backups) - generations
+	if newestRemoved <= backups[oldestKept-1] || newestRemoved > backups[oldestKept] {
 		n.Errorf("archive logs were removed up to number %d, want between %d and %d; page set backups were at %v",
-			newest, backups[kept-1], backups[kept], n.archivesAtBackup)
+			newestRemoved, backups[oldestKept-1], backups[oldestKept], n.archivesAtBackup)
 	}
-	n.Logf("%d backups of APP1, %d archive logs removed", len(n.commands("BACKUP CFSTRUCT(APP1)")), len(removed))
+	n.Logf("%d backups of APP1, %d archive logs removed", len(n.commandsWithPrefix("BACKUP CFSTRUCT(APP1)")), len(removed))
 }
 
-// failAndRecover checks that RECOVER returns the persistent messages and no others.
-func (n *groupNights) failAndRecover() {
+// failAndRecover makes the structure APP1 fail and checks that RECOVER CFSTRUCT brings
+// back the persistent messages and no others.
+func (n *zosNightsTest) failAndRecover() {
 	browse := func(persistentOnly bool) (all []string) {
 		n.withEstate(func(e *sim.Estate) error {
 			for _, q := range n.profile.Queues {
@@ -256,10 +271,11 @@ func (n *groupNights) failAndRecover() {
 	n.withEstate(func(e *sim.Estate) error {
 		return e.Group("QSG1").Connect("QM02").Put(n.Context(), n.profile.Queues[0].Name, engine.Message{Body: []byte("nonpersistent")})
 	})
-	want := browse(true)
+	const persistentOnly, allMessages = true, false
+	want := browse(persistentOnly)
 	n.sim("fault", "QSG1", "fail-structure", "APP1")
 	n.sim("mqsc", "QMBK", "RECOVER CFSTRUCT(APP1)")
-	if got := browse(false); len(want) == 0 || !slices.Equal(got, want) {
+	if got := browse(allMessages); len(want) == 0 || !slices.Equal(got, want) {
 		n.Errorf("the %d messages after RECOVER are not the %d persistent ones before the failure", len(got), len(want))
 	}
 }

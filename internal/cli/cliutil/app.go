@@ -30,7 +30,7 @@ type App struct {
 	StateDir   string // --state
 	Format     string // --format
 
-	extraGrace    atomic.Int64 // nanoseconds
+	extraGrace    atomic.Int64 // set by ExtendGrace, in nanoseconds
 	stopsBySignal atomic.Bool
 }
 
@@ -51,17 +51,19 @@ func (a *App) Service() *service.Service {
 	}
 }
 
-// Group returns a command that only has subcommands. On its own it prints its help.
+// Group returns a command that only groups subcommands. Run without a subcommand, it
+// prints its help.
 func Group(use, short string) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 }
 
-// ExtendGrace gives the command more time to finish after a signal.
+// ExtendGrace adds extra to the minimum grace period; see [App.Grace].
 func (a *App) ExtendGrace(extra time.Duration) { a.extraGrace.Store(int64(extra)) }
 
-// Grace returns how long the process may live after a signal. The minimum allows
-// for plugins, which are killed within two seconds.
+// Grace returns the grace period: how long the process may keep running after a signal
+// before it is ended. The minimum leaves time to stop the plugins, which are killed
+// within two seconds.
 func (a *App) Grace() time.Duration { return 4*time.Second + time.Duration(a.extraGrace.Load()) }
 
 // SetStopsBySignal declares that a signal is the normal way to stop the command, so
@@ -77,8 +79,9 @@ func UseColor(w io.Writer) bool {
 	return ok && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(file.Fd()))
 }
 
-// width returns the maximum width of a report, or 0 for the default.
-func (a *App) width() int {
+// reportWidth returns the width of the terminal, up to 160 columns, or 0 (the default
+// width) if the output is not a terminal.
+func (a *App) reportWidth() int {
 	if file, ok := a.Stdout.(*os.File); ok {
 		if columns, _, err := term.GetSize(int(file.Fd())); err == nil {
 			return min(columns, 160)
@@ -129,8 +132,8 @@ func (a *App) PrintResult(value any, text func() string) error {
 
 // WriteReport writes the report of a plan or run to standard output.
 func (a *App) WriteReport(result record.Record, format report.Format, verbose bool) error {
-	setGCPercent(defaultGCPercent) // the plugins have exited and freed their memory
-	options := report.Options{Format: format, Verbose: verbose, Colour: UseColor(a.Stdout), Width: a.width()}
+	setGCPercent(defaultGCPercent) // undo the tuning in gc.go: the plugins have exited, so memory is no longer scarce
+	options := report.Options{Format: format, Verbose: verbose, Colour: UseColor(a.Stdout), Width: a.reportWidth()}
 	if err := report.Write(a.Stdout, result, options); err != nil {
 		return Failed(fmt.Errorf("writing the report: %w", err))
 	}

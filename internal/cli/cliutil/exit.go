@@ -10,16 +10,18 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// The exit codes, in order of precedence. See docs/report.md.
+// The exit codes of mqhk. If several apply, the one listed first is used. See
+// docs/report.md.
 const (
-	ExitInterrupted = 130
-	ExitUsage       = 4 // invalid command line or configuration
-	ExitPlugin      = 5
-	ExitFailed      = 1
-	ExitCritical    = 3 // a critical finding
-	ExitActions     = 2 // there are actions, and --detailed-exitcode was given
+	ExitInterrupted = 130 // stopped by a signal
+	ExitUsage       = 4   // invalid command line or configuration
+	ExitPlugin      = 5   // a plugin failed
+	ExitFailed      = 1   // the command failed
+	ExitCritical    = 3   // there is a critical finding, or a run is incomplete
+	ExitActions     = 2   // the plan has actions, and --detailed-exitcode was given
 )
 
+// exitError is an error that carries an exit code.
 type exitError struct {
 	code int
 	err  error // nil if there is nothing more to print
@@ -54,7 +56,8 @@ var serviceExitCodes = map[service.ErrorKind]int{
 	service.Critical:     ExitCritical,
 }
 
-// asExitError returns nil if err is nil or has no exit code.
+// asExitError returns the exitError in err's chain, or converts an error of package
+// service. It returns nil if err is nil or has no exit code.
 func asExitError(err error) *exitError {
 	var exit *exitError
 	var serviceErr *service.Error
@@ -77,7 +80,8 @@ func ExitCode(err error) int {
 }
 
 // ReportError prints a non-nil error to standard error and returns the exit code. An
-// error without a code comes from cobra and is a usage error.
+// error without an exit code comes from cobra, the command-line parser, and is a usage
+// error.
 func (a *App) ReportError(err error) int {
 	exit := asExitError(err)
 	if exit == nil {
@@ -86,7 +90,7 @@ func (a *App) ReportError(err error) int {
 	var diagnostics policies.Diagnostics
 	switch {
 	case exit.err == nil:
-	case errors.Is(exit.err, syscall.EPIPE): // the reader, such as head, has exited
+	case errors.Is(exit.err, syscall.EPIPE): // the reader of the output, such as "head", has exited; print nothing
 	case errors.As(exit.err, &diagnostics):
 		if err := diagnostics.Write(a.Stderr, UseColor(a.Stderr)); err != nil {
 			fmt.Fprintln(a.Stderr, exit.err)

@@ -6,9 +6,11 @@ import (
 	"runtime/debug"
 )
 
-// By default the heap of a Go process grows to twice its live data. For a large
-// queue-sharing group that is too much on a machine with other work, because mqhk and
-// each plugin hold a part of the group's data.
+// This file tunes the garbage collector. By default (GOGC=100), the heap of a Go process
+// grows to twice its live data. For a large z/OS queue-sharing group, both mqhk and its
+// plugins hold a lot of data, so the default would take too much memory from other work
+// on the machine.
+
 const (
 	defaultGCPercent = 100
 
@@ -16,14 +18,16 @@ const (
 	// the memory is worth.
 	pluginGCPercent = 40
 
-	// maxGarbage is the uncollected heap allowed in addition to a large transcript, in bytes.
+	// maxGarbage is how many bytes the heap may grow beyond its live data after a large
+	// transcript has been loaded.
 	maxGarbage = 12 << 20
 )
 
 // TuneGCForPlugin lowers GOGC for a process that serves a built-in plugin.
 func TuneGCForPlugin() { setGCPercent(pluginGCPercent) }
 
-// tuneGCForTranscript lowers GOGC if the heap is large after loading a transcript.
+// tuneGCForTranscript is called after a transcript has been loaded. If the heap is large,
+// it lowers GOGC so that the heap grows by only about maxGarbage between collections.
 func tuneGCForTranscript() {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
@@ -32,7 +36,8 @@ func tuneGCForTranscript() {
 	}
 }
 
-// setGCPercent sets GOGC unless the environment does.
+// setGCPercent sets the garbage collector's target, unless the user has set the
+// environment variable GOGC.
 func setGCPercent(percent int) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(percent)

@@ -1,4 +1,6 @@
-// Package demo implements mqhk demo.
+// Package demo implements "mqhk demo", which runs mqhk on simulated IBM i, Linux and z/OS
+// systems. It has two forms: a short overview (overview.go) and, with --verbose, a
+// step-by-step walkthrough (walkthrough.go).
 package demo
 
 import (
@@ -14,21 +16,25 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// Limits of --nights. Media images are recorded every second night, so the recovery
-// points differ only after two nights.
+// Limits of --nights. The walkthrough records media images every second night, so it
+// takes two nights until a restart and a media recovery need different parts of the log.
 const (
 	minNights = 2
 	maxNights = 30
 )
 
 // extraShutdownGrace extends the time allowed for stopping after a signal, because a
-// queue manager with deep queues is slow to save.
+// simulated queue manager with many messages is slow to write its state to disk.
 const extraShutdownGrace = 15 * time.Second
 
-// demoSize holds the settings that determine how much work the walkthrough does: the
-// workload profile, the queue of that profile to damage, the journal receiver threshold,
-// and the extent size in pages. [UseSmallWorkload] reduces them for tests.
-var demoSize = struct{ profile, queue, threshold, pages string }{"deep", "ARCHIVE", "1MiB", "256"}
+// demoSize holds the settings that determine how much work the walkthrough does.
+// [UseSmallWorkload] reduces them for tests.
+var demoSize = struct {
+	profile   string // name of the workload profile
+	queue     string // the queue of that profile that the demo damages
+	threshold string // size at which IBM i starts a new journal receiver
+	pages     string // size of a Linux log extent, in pages
+}{profile: "deep", queue: "ARCHIVE", threshold: "1MiB", pages: "256"}
 
 // options holds the flags of mqhk demo.
 type options struct {
@@ -74,7 +80,7 @@ was not created by a demo is refused.`,
   mqhk demo --verbose
   mqhk demo --dir elsewhere --seed 7 --nights 10`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.demo(cmd.Context(), opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.runDemo(cmd.Context(), opts) },
 	}
 	cmd.Flags().StringVar(&opts.dir, "dir", "mqhk-demo", "`DIR` to create, or to replace if an earlier demo created it")
 	cmd.Flags().Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER`")
@@ -84,7 +90,7 @@ was not created by a demo is refused.`,
 	return cmd
 }
 
-func (a *app) demo(ctx context.Context, opts options) error {
+func (a *app) runDemo(ctx context.Context, opts options) error {
 	if err := a.validate(opts); err != nil {
 		return err
 	}
@@ -101,9 +107,9 @@ func (a *app) demo(ctx context.Context, opts options) error {
 			return err
 		}
 	}
-	run, printSummary := s.overview, s.printOverviewSummary
+	run, printSummary := s.runOverview, s.printOverviewSummary
 	if opts.verbose {
-		run, printSummary = s.walkthrough, s.printWalkthroughSummary
+		run, printSummary = s.runWalkthrough, s.printWalkthroughSummary
 	}
 	err = workDir.clear()
 	if err == nil {
@@ -132,7 +138,8 @@ func (a *app) validate(opts options) error {
 	return nil
 }
 
-// finish records the outcome in the marker file and assigns exit status 1 to a failure.
+// finish records the outcome of the demo in its marker file (see directory.go). If err is
+// not nil, it returns err with exit status 1.
 func (s *session) finish(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:

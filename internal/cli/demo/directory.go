@@ -18,15 +18,15 @@ import (
 
 // Subdirectories of the demo directory. The demo does not touch any others.
 const (
-	estateDir        = "estate"
-	receiverStoreDir = "vault"
+	estateDir        = "estate" // the simulated systems
+	receiverStoreDir = "vault"  // copies of the IBM i journal receivers
 	stateDir         = "state"
 	reportsDir       = "reports"
 	configDir        = "mqhk.d"
-	// For the Linux queue manager.
-	extentStoreDir = "shelf"
+	// The walkthrough has separate directories for the Linux queue manager.
+	extentStoreDir = "shelf" // copies of the log extents
 	linuxConfigDir = "linux.d"
-	// For the z/OS queue-sharing group.
+	// The walkthrough's configuration of the z/OS queue-sharing group.
 	zosConfigDir = "zos.d"
 )
 
@@ -91,8 +91,9 @@ func acquireDirectory(opts options) (workDir *directory, replaced string, err er
 	return workDir, replaced, nil
 }
 
-// checkOwnership returns an error unless dir has a marker file, or contains only files
-// that a demo creates before the marker.
+// checkOwnership returns an error unless dir belongs to a demo: it must have a marker
+// file, or contain only files that a demo creates before the marker (the lock file and
+// the marker's temporary file).
 func checkOwnership(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -164,6 +165,7 @@ func (d *directory) path(parts ...string) string {
 	return filepath.Join(slices.Concat([]string{d.dir}, parts)...)
 }
 
+// write writes content to the file whose path within the directory is given by parts.
 func (d *directory) write(content string, parts ...string) error {
 	path := d.path(parts...)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {

@@ -26,12 +26,13 @@ import (
 //go:embed demo.hcl
 var overviewConfiguration string
 
-// overviewQueue is the queue of the overview's workload that is never empty.
+// overviewQueue is the queue that the overview damages and recovers. The workload never
+// leaves it empty.
 const overviewQueue = "ARCHIVE"
 
-// overview is the default demo: the agent runs every plugin on schedule, then
-// each system fails and is recovered.
-func (s *session) overview(ctx context.Context) error {
+// runOverview runs the default demo: the agent runs every plugin on schedule, then each
+// system fails and is recovered.
+func (s *session) runOverview(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{s.createSystems, s.runAgent, s.recoverSystems} {
 		if err := step(ctx); err != nil {
 			return err
@@ -73,7 +74,7 @@ The logs are real files. If mqhk deletes one that is needed, recovery fails.
 	}
 	profile.Messages = workload.Messages{Persistent: 1200, NonPersistent: 100}
 	profile.Queues[0].MinDepth = 500
-	profile.Long = workload.LongUnits{} // the walkthrough shows open units of work
+	profile.Long = workload.LongUnits{} // no long-running units of work; only the walkthrough shows those
 	err = s.updateEstate(ctx, func(e *sim.Estate) error {
 		for i, name := range []string{ibmiManager, linuxManager} {
 			if err := e.SetWorkload(name, profile, s.seed+uint64(i)); err != nil {
@@ -106,20 +107,20 @@ func (s *session) runAgent(ctx context.Context) error {
 	}
 	silentApp := cliutil.NewApp(s.Build, s.Stdout, s.Stderr)
 	silentApp.ConfigPath, silentApp.StateDir = s.workDir.path(configDir), s.workDir.path(stateDir)
-	run := simcli.AgentSimulation{App: silentApp, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
+	simulation := simcli.AgentSimulation{App: silentApp, Estate: s.workDir.path(estateDir), Until: until, OnRun: s.printRun}
 	for day := range s.nights {
 		backupTime, err := simcli.ParseLocalTime(demoTime(day, 23), zone)
 		if err != nil {
 			return err
 		}
-		run.Jobs = append(run.Jobs, simcli.SiteJob{At: backupTime, Run: func(ctx context.Context) error {
+		simulation.Jobs = append(simulation.Jobs, simcli.ExternalJob{At: backupTime, Run: func(ctx context.Context) error {
 			if _, err := s.runQuietly(ctx, s.withConfig("note", "pageset-backup", demoGroup)...); err != nil {
 				return err
 			}
 			return s.Print(formatRunLine(backupTime.Format(runTimeLayout), demoGroup, "-", "a site job backs up the page sets (mqhk note pageset-backup)"))
 		}})
 	}
-	return run.Run(ctx)
+	return simulation.Run(ctx)
 }
 
 const runTimeLayout = "Mon 15:04"
@@ -131,11 +132,11 @@ func formatRunLine(when, target, plugin, result string) string {
 // printRun prints the result of a run and saves its report.
 func (s *session) printRun(scheduled agent.ScheduledRun, record record.Record) error {
 	name := scheduled.At.Format("2006-01-02-1504-") + scheduled.Task.Policy.Tasks[0].Name + ".txt"
-	var full strings.Builder
-	if err := report.Write(&full, record, report.Options{Format: report.Text}); err != nil {
+	var fullReport strings.Builder
+	if err := report.Write(&fullReport, record, report.Options{Format: report.Text}); err != nil {
 		return err
 	}
-	if err := s.workDir.write(full.String(), reportsDir, name); err != nil {
+	if err := s.workDir.write(fullReport.String(), reportsDir, name); err != nil {
 		return err
 	}
 	if err := CheckRun(record); err != nil {
@@ -159,7 +160,8 @@ func CheckRun(record record.Record) error {
 		return nil
 	}
 	for _, f := range t.Findings {
-		// Random traffic can fill a data set between two runs.
+		// A full data set is tolerated, because the random workload can fill one between
+		// two runs.
 		if f.Severity == finding.Critical && f.Code != finding.DataSetFull {
 			return fmt.Errorf("%s: %s: %s", t.Name, f.Code, f.Text)
 		}
@@ -191,6 +193,7 @@ func describeRun(record record.Record) string {
 	totals := agent.Summarize(record)
 	noun := mq.Platform(t.Platform).SegmentNoun()
 	kept := t.Totals.Segments
+	// ReadBack holds what was observed after the actions
 	if t.ReadBack != nil {
 		kept = t.ReadBack.Segments
 	}
@@ -198,17 +201,18 @@ func describeRun(record record.Record) string {
 	case totals.CompletedDeletes == 0:
 		return "nothing is eligible for deletion yet"
 	case mq.Platform(t.Platform) == mq.ZOS:
-		return fmt.Sprintf("deleted %s (%s) that no recovery needs", formatCount(totals.CompletedDeletes, "archive log"), mebibytes(totals.BytesFreed))
+		return fmt.Sprintf("deleted %s (%s) that no recovery needs", formatCount(totals.CompletedDeletes, "archive log"), formatMiB(totals.BytesFreed))
 	case totals.Archived == totals.CompletedDeletes:
-		return fmt.Sprintf("saved and deleted %s (%s); kept %d", formatCount(totals.CompletedDeletes, noun), mebibytes(totals.BytesFreed), kept)
+		return fmt.Sprintf("saved and deleted %s (%s); kept %d", formatCount(totals.CompletedDeletes, noun), formatMiB(totals.BytesFreed), kept)
 	default:
-		return fmt.Sprintf("deleted %s (%s); kept %d", formatCount(totals.CompletedDeletes, noun), mebibytes(totals.BytesFreed), kept)
+		return fmt.Sprintf("deleted %s (%s); kept %d", formatCount(totals.CompletedDeletes, noun), formatMiB(totals.BytesFreed), kept)
 	}
 }
 
-func mebibytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
+func formatMiB(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
-// drill is a failure of one system and the steps that recover from it.
+// drill is a recovery exercise: a failure of one system and the steps that recover from
+// it.
 type drill struct {
 	target, failure string
 	fault           []string // arguments of mqhk sim fault, after the target
@@ -217,22 +221,24 @@ type drill struct {
 
 // drillStep is a command line and its description.
 type drillStep struct {
-	text          string
+	text          string // printed after the command has run
 	args          []string
-	wantMessageID string // the message ID with which it must fail; empty: it must succeed
+	wantMessageID string // if set, the command must fail with this IBM message ID; otherwise it must succeed
 }
 
+// drills returns one drill per system. RCRMQMOBJ (IBM i) and rcrmqobj (Linux) re-create a
+// damaged queue from the log.
 func (s *session) drills() []drill {
-	recreate := []string{"rcrmqobj", "-m", linuxManager, "-t", "qlocal", overviewQueue}
-	rcrmqmobj := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + ibmiManager + ")"
+	recreateOnLinux := []string{"rcrmqobj", "-m", linuxManager, "-t", "qlocal", overviewQueue}
+	recreateOnIBMi := "RCRMQMOBJ OBJ(" + overviewQueue + ") OBJTYPE(*LCLQ) MQMNAME(" + ibmiManager + ")"
 	return []drill{
 		{ibmiManager, "(IBM i): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.clArgs(rcrmqmobj)},
+			{text: "RCRMQMOBJ re-creates it from the receivers that were kept", args: s.clArgs(recreateOnIBMi)},
 		}},
 		{linuxManager, "(Linux): queue " + overviewQueue + " is damaged", []string{"damage", overviewQueue}, []drillStep{
-			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.controlArgs(recreate...), wantMessageID: "AMQ6767"},
+			{text: "rcrmqobj fails with AMQ6767: the policy moved older extents to the store", args: s.controlArgs(recreateOnLinux...), wantMessageID: "AMQ6767"},
 			{text: "mqhk archive restore brings them back", args: s.withConfig("archive", "restore", linuxManager, "--for", "media")},
-			{text: "rcrmqobj re-creates the queue", args: s.controlArgs(recreate...)},
+			{text: "rcrmqobj re-creates the queue", args: s.controlArgs(recreateOnLinux...)},
 		}},
 		{demoGroup, "(z/OS): structure " + demoStructure + " fails and loses its shared queues", []string{"fail-structure", demoStructure}, []drillStep{
 			{text: "RECOVER CFSTRUCT rebuilds it from the last backup and the logs of all members", args: s.simArgs("mqsc", demoBackupMember, recoverStructure)},
@@ -256,6 +262,8 @@ func (s *session) recoverSystems(ctx context.Context) error {
 	return nil
 }
 
+// runDrill causes the failure, runs the recovery steps and verifies that no message was
+// lost.
 func (s *session) runDrill(ctx context.Context, d drill) error {
 	before, err := s.takeSnapshot(ctx, d.target)
 	if err != nil {
@@ -276,10 +284,10 @@ func (s *session) runDrill(ctx context.Context, d drill) error {
 			return err
 		}
 	}
-	if err := s.verify(ctx, d.target, before, "the recovery"); err != nil {
+	if err := s.verifyRecovery(ctx, d.target, before, "the recovery"); err != nil {
 		return err
 	}
-	return s.Print(fmt.Sprintf("    Verified: all %s persistent messages are back, with the same order and content\n", humanize.Comma(before.count())))
+	return s.Print(fmt.Sprintf("    Verified: all %s persistent messages are back, with the same order and content\n", humanize.Comma(before.messageCount())))
 }
 
 // printOverviewSummary prints the result and where to find more.

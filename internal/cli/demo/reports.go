@@ -19,10 +19,11 @@ import (
 // reportFormats maps file extensions to the formats in which reports are saved.
 var reportFormats = map[string]report.Format{"txt": report.Text, "json": report.JSON, "md": report.Markdown}
 
-// savePlans plans the three bundled policies and saves the report in every format, plus
-// the CL script of policy conservative.
+// savePlans runs "mqhk plan" with the three bundled policies and saves the report in
+// every format. It also saves the plan of the policy "conservative" as a script of IBM i
+// (CL) commands.
 func (s *session) savePlans(ctx context.Context) error {
-	result, err := s.run(ctx, 0, comparisonOnly, s.withConfig("plan")...)
+	result, err := s.runAndShow(ctx, 0, comparisonOnly, s.withConfig("plan")...)
 	if err != nil {
 		return err
 	}
@@ -89,8 +90,9 @@ func (s *session) saveLastRun(ctx context.Context, name string) (record.Record, 
 	return record, nil
 }
 
-// firstRunFinding returns the first-run finding of a run. It fails if there is none or if
-// the run performed an action.
+// firstRunFinding returns the finding which says that a run was the first on its target
+// and therefore a dry run. It fails if there is no such finding or if the run performed
+// an action.
 func firstRunFinding(record record.Record) (finding.Finding, error) {
 	t := record.Targets[0]
 	for _, a := range t.Actions {
@@ -121,7 +123,8 @@ func checkApplied(record record.Record) error {
 	return nil
 }
 
-// summarizeApply describes the result of an apply in one sentence.
+// summarizeApply describes in one sentence the result of a run that passed checkApplied.
+// The counts come from ReadBack, which is the state observed after the actions.
 func summarizeApply(record record.Record) string {
 	t := record.Targets[0]
 	saved := 0

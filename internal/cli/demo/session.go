@@ -66,9 +66,9 @@ func (s *session) runQuietly(ctx context.Context, args ...string) (string, error
 // outputFilter selects the part of a command's output to show.
 type outputFilter func(string) string
 
-// run prints a command line, runs it and prints its filtered output. An exit status other
-// than wantStatus is an error.
-func (s *session) run(ctx context.Context, wantStatus int, filter outputFilter, args ...string) (commandResult, error) {
+// runAndShow prints a command line, runs it and prints its filtered output. An exit
+// status other than wantStatus is an error.
+func (s *session) runAndShow(ctx context.Context, wantStatus int, filter outputFilter, args ...string) (commandResult, error) {
 	if err := s.Print("\n  $ " + commandLine(args) + "\n"); err != nil {
 		return commandResult{}, err
 	}
@@ -95,22 +95,22 @@ func (s *session) showElapsed() (stop func()) {
 	if !ok || !term.IsTerminal(int(file.Fd())) {
 		return func() {}
 	}
-	done, ended := make(chan struct{}), make(chan struct{})
+	stopRequested, stopped := make(chan struct{}), make(chan struct{})
 	start := time.Now()
 	ticks := time.NewTicker(time.Second)
 	go func() {
-		defer close(ended)
+		defer close(stopped)
 		for {
 			select {
 			case <-ticks.C:
 				fmt.Fprintf(file, "\r    %d s", int(time.Since(start).Seconds()))
-			case <-done:
+			case <-stopRequested:
 				fmt.Fprint(file, "\r        \r")
 				return
 			}
 		}
 	}()
-	return func() { ticks.Stop(); close(done); <-ended }
+	return func() { ticks.Stop(); close(stopRequested); <-stopped }
 }
 
 // lineWidth is the length above which a command line is split before each quoted
@@ -160,8 +160,8 @@ func abridged(text string) string {
 	if text == "" || len(lines) <= first+last+1 {
 		return text
 	}
-	between := fmt.Sprintf("... %d more lines ...", len(lines)-first-last)
-	return strings.Join(append(append(lines[:first:first], between), lines[len(lines)-last:]...), "\n") + "\n"
+	omitted := fmt.Sprintf("... %d more lines ...", len(lines)-first-last)
+	return strings.Join(append(append(lines[:first:first], omitted), lines[len(lines)-last:]...), "\n") + "\n"
 }
 
 // firstLine is an [outputFilter] that shows only the first line.
@@ -179,4 +179,16 @@ func formatCount(n int, noun string) string {
 		noun = humanize.Plural(noun)
 	}
 	return humanize.Comma(n) + " " + noun
+}
+
+// unabridged is an [outputFilter] that shows everything.
+func unabridged(text string) string { return text }
+
+// firstAndLastLine is an [outputFilter] that shows only the first and last line.
+func firstAndLastLine(text string) string {
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	if text == "" || len(lines) <= 3 {
+		return text
+	}
+	return fmt.Sprintf("%s\n... %d more lines ...\n%s\n", lines[0], len(lines)-2, lines[len(lines)-1])
 }

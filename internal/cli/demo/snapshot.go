@@ -29,17 +29,21 @@ func (m message) String() string {
 	return fmt.Sprintf("message %d, put %s", m.sequence, m.put.Format(time.RFC3339))
 }
 
-// snapshot is the state of a queue manager's messages. A recovery must restore the
-// committed persistent messages, in order, and the in-doubt units of work. It must back
-// out the open units of work.
+// snapshot holds the messages and units of work (transactions) of a queue manager at one
+// time. The demo takes one before a failure and one after the recovery, and compares
+// them.
+//
+// A recovery must restore the committed persistent messages, in order, and keep the
+// in-doubt units of work. It must back out (roll back) the open units of work.
 type snapshot struct {
-	queues  map[string][]message
-	open    []string
+	queues map[string][]message // persistent messages by queue name
+	// IDs of the units of work that have uncommitted changes
+	open []string
+	// IDs of the units of work that are prepared and wait for a commit decision
 	inDoubt []string
 }
 
-// count returns the number of messages.
-func (snap snapshot) count() int {
+func (snap snapshot) messageCount() int {
 	n := 0
 	for _, list := range snap.queues {
 		n += len(list)
@@ -66,13 +70,13 @@ func (s *session) takeSnapshot(ctx context.Context, manager string) (snapshot, e
 				snap.open = append(snap.open, fmt.Sprint(u.ID))
 			}
 		}
-		return snap.read(ctx, qmgr)
+		return snap.readQueues(ctx, qmgr)
 	})
 	return snap, err
 }
 
-// read reads the messages of all queues except the SYSTEM queues.
-func (snap *snapshot) read(ctx context.Context, qmgr *engine.Engine) error {
+// readQueues reads the messages of all queues except the SYSTEM queues.
+func (snap *snapshot) readQueues(ctx context.Context, qmgr *engine.Engine) error {
 	for _, o := range qmgr.Objects() {
 		name := o.Ref.Name
 		if o.Ref.Kind != engine.Queue || strings.HasPrefix(name, "SYSTEM.") {
@@ -130,21 +134,21 @@ func queueDifferences(name string, before, after []message) []string {
 		return nil
 	}
 	var diffs []string
-	found := make(map[uint64]message, len(after))
+	unmatched := make(map[uint64]message, len(after))
 	for _, m := range after {
-		found[m.sequence] = m
+		unmatched[m.sequence] = m
 	}
 	for _, m := range before {
-		switch got, ok := found[m.sequence]; {
+		switch got, ok := unmatched[m.sequence]; {
 		case !ok:
 			diffs = append(diffs, fmt.Sprintf("%s: %s, is missing", name, m))
 		case !got.equal(m):
 			diffs = append(diffs, fmt.Sprintf("%s: %s, has changed", name, m))
 		}
-		delete(found, m.sequence)
+		delete(unmatched, m.sequence)
 	}
-	for _, sequence := range slices.Sorted(maps.Keys(found)) {
-		diffs = append(diffs, fmt.Sprintf("%s: %s, is unexpected", name, found[sequence]))
+	for _, sequence := range slices.Sorted(maps.Keys(unmatched)) {
+		diffs = append(diffs, fmt.Sprintf("%s: %s, is unexpected", name, unmatched[sequence]))
 	}
 	if len(diffs) == 0 {
 		diffs = append(diffs, name+": the order of the messages has changed")
@@ -152,9 +156,10 @@ func queueDifferences(name string, before, after []message) []string {
 	return diffs
 }
 
-// verify returns an error unless a queue manager or group has exactly the
-// messages and in-doubt units of work that it had before.
-func (s *session) verify(ctx context.Context, manager string, before snapshot, recovery string) error {
+// verifyRecovery returns an error unless a queue manager or group has exactly the
+// messages and in-doubt units of work of the snapshot before. recovery names the recovery
+// in the error, such as "the restart".
+func (s *session) verifyRecovery(ctx context.Context, manager string, before snapshot, recovery string) error {
 	after, err := s.takeSnapshot(ctx, manager)
 	if err != nil {
 		return err
@@ -163,24 +168,25 @@ func (s *session) verify(ctx context.Context, manager string, before snapshot, r
 		if more := len(diffs) - maxDifferencesShown; more > 0 {
 			diffs = append(diffs[:maxDifferencesShown], fmt.Sprintf("and %d more differences", more))
 		}
-		return fmt.Errorf("%s restored %d of %d committed persistent messages:\n  %s", recovery, after.count(), before.count(), strings.Join(diffs, "\n  "))
+		return fmt.Errorf("%s restored %d of %d committed persistent messages:\n  %s", recovery, after.messageCount(), before.messageCount(), strings.Join(diffs, "\n  "))
 	}
 	return nil
 }
 
-// verifyAndPrint calls verify and prints the result.
+// verifyAndPrint calls verifyRecovery and prints the result. failure and recovery name
+// the two events in the text, such as "the crash" and "the restart".
 func (s *session) verifyAndPrint(ctx context.Context, manager string, before snapshot, failure, recovery string) error {
-	if err := s.verify(ctx, manager, before, recovery); err != nil {
+	if err := s.verifyRecovery(ctx, manager, before, recovery); err != nil {
 		return err
 	}
 	return s.explain("Committed persistent messages before %s: %s; after %s: %s, all "+
 		"identical.\nCompared the order, put time and content of each message on %s.",
-		failure, humanize.Comma(before.count()), recovery, humanize.Comma(before.count()), formatCount(len(before.queues), "queue"))
+		failure, humanize.Comma(before.messageCount()), recovery, humanize.Comma(before.messageCount()), formatCount(len(before.queues), "queue"))
 }
 
-func formatUnits(numbers []string) string {
-	if len(numbers) == 0 {
+func formatUnits(ids []string) string {
+	if len(ids) == 0 {
 		return "none"
 	}
-	return strings.Join(numbers, ", ")
+	return strings.Join(ids, ", ")
 }

@@ -2,6 +2,7 @@ package demo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -12,7 +13,14 @@ import (
 	simcli "github.com/mqhk/mqhk/internal/cli/sim"
 )
 
-// The IBM i queue manager, and the Monday on which the demo starts.
+// This file holds the IBM i part of the walkthrough and the steps that all parts share.
+// On IBM i the log is a journal, whose files are called receivers, and commands are
+// written in CL (control language). A media image is a copy of a queue in the log, from
+// which a damaged queue can be re-created. The estate is the directory of the simulated
+// systems.
+
+// The IBM i queue manager and its journal, the Monday on which the demo starts, and the
+// demo's time zone.
 const (
 	ibmiManager = "ORDERS"
 	demoJournal = "QMORDERS/AMQAJRN"
@@ -20,10 +28,10 @@ const (
 	demoZone    = "Europe/Berlin"
 )
 
-// CL commands used in the walkthrough.
+// IBM i (CL) commands used in the walkthrough.
 const (
-	changeReceivers = "CHGJRN JRN(" + demoJournal + ") JRNRCV(*GEN)"
-	recordImages    = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(" + ibmiManager + ") DSPJRNDTA(*YES)"
+	changeReceivers = "CHGJRN JRN(" + demoJournal + ") JRNRCV(*GEN)"                                   // starts a new journal receiver
+	recordImages    = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(" + ibmiManager + ") DSPJRNDTA(*YES)" // writes a copy of every object to the journal
 	startManager    = "STRMQM MQMNAME(" + ibmiManager + ")"
 )
 
@@ -52,11 +60,11 @@ store "vault" {
 }
 `
 
-// walkthrough is the demo of --verbose.
-func (s *session) walkthrough(ctx context.Context) error {
+// runWalkthrough runs the step-by-step demo that --verbose selects.
+func (s *session) runWalkthrough(ctx context.Context) error {
 	steps := []func(context.Context) error{
 		s.printIntroduction, s.createIBMi, s.simulateNights, s.comparePolicies, s.applyConservative, s.simulateNextDay, s.applyAggressive,
-		s.createLinux, s.applyFastStartup, s.recoverLinuxQueue, s.zosWalkthrough,
+		s.createLinux, s.applyFastStartup, s.recoverLinuxQueue, s.runZOSWalkthrough,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -86,8 +94,8 @@ func (s *session) withConfig(args ...string) []string {
 	return append(args, "--config", s.workDir.path(configDir), "--state", s.workDir.path(stateDir))
 }
 
-// night returns 02:00 on night n, when housekeeping runs.
-func night(n int) string { return demoTime(n, 2) }
+// nightTime returns 02:00 on night n, when housekeeping runs.
+func nightTime(n int) string { return demoTime(n, 2) }
 
 // demoTime returns the local time at the given hour, n days after the start.
 func demoTime(n, hour int) string {
@@ -119,13 +127,13 @@ func (s *session) createIBMi(ctx context.Context) error {
 	if s.noSync {
 		initArgs = append(initArgs, "--no-sync")
 	}
-	if _, err := s.run(ctx, 0, firstLine, initArgs...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, firstLine, initArgs...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.simArgs("workload", ibmiManager, demoSize.profile, "--seed", fmt.Sprint(s.seed))...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.simArgs("workload", ibmiManager, demoSize.profile, "--seed", fmt.Sprint(s.seed))...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.clArgs("CRTLIB LIB(MQVAULT)")...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs("CRTLIB LIB(MQVAULT)")...); err != nil {
 		return err
 	}
 	if err := s.workDir.write(ibmiConfiguration, configDir, "demo.hcl"); err != nil {
@@ -139,9 +147,9 @@ That is acceptable only in a demo: a disk failure would destroy both.`, s.workDi
 }
 
 // simulateNights runs the nightly jobs that an IBM i installation would have without
-// mqhk. They change receivers every night and record media images every second night,
-// which advances the recovery points. The last images are recorded on the second-to-last
-// night; on the last night all receivers are saved.
+// mqhk. The jobs start a new receiver every night and record media images every second
+// night, after which recovery no longer needs the older receivers. The last images are
+// recorded on the second-to-last night. On the last night all receivers are saved.
 func (s *session) simulateNights(ctx context.Context) error {
 	if err := s.printSection(fmt.Sprintf("Normal operation for %d nights, with site jobs at 02:00", s.nights)); err != nil {
 		return err
@@ -157,10 +165,10 @@ func (s *session) simulateNights(ctx context.Context) error {
 			}
 			commands = append(commands, "CRTSAVF FILE(QGPL/WEEKLY)", "SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/WEEKLY)")
 		}
-		if err := s.advanceTo(ctx, night(n)); err != nil {
+		if err := s.advanceTo(ctx, nightTime(n)); err != nil {
 			return err
 		}
-		if _, err := s.run(ctx, 0, abridged, s.clArgs(commands...)...); err != nil {
+		if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs(commands...)...); err != nil {
 			return err
 		}
 	}
@@ -168,25 +176,26 @@ func (s *session) simulateNights(ctx context.Context) error {
 }
 
 func (s *session) advanceTo(ctx context.Context, when string) error {
-	_, err := s.run(ctx, 0, abridged, s.simArgs("advance", "--until", when)...)
+	_, err := s.runAndShow(ctx, 0, abridged, s.simArgs("advance", "--until", when)...)
 	return err
 }
 
-// openAfternoonUnits opens two units of work at 15:00 on the IBM i queue manager. A
-// restart must read the log from that point.
+// openAfternoonUnits opens two units of work (transactions) at 15:00 on the IBM i queue
+// manager. While they are open, a restart needs the log from that time onwards.
 func (s *session) openAfternoonUnits(ctx context.Context, day int) error {
 	return s.openUnits(ctx, ibmiManager, day, 15)
 }
 
-// openUnits advances to the given hour and leaves one unit of work open and one in doubt.
+// openUnits advances to the given hour and leaves one unit of work open and one in doubt
+// (prepared, but neither committed nor backed out).
 func (s *session) openUnits(ctx context.Context, manager string, day, hour int) error {
 	if err := s.advanceTo(ctx, demoTime(day, hour)); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.simArgs("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.simArgs("fault", manager, "open-unit", "ORDERS.IN")...); err != nil {
 		return err
 	}
-	_, err := s.run(ctx, 0, abridged, s.simArgs("fault", manager, "open-unit", "ORDERS.OUT", "prepared")...)
+	_, err := s.runAndShow(ctx, 0, abridged, s.simArgs("fault", manager, "open-unit", "ORDERS.OUT", "prepared")...)
 	return err
 }
 
@@ -206,13 +215,13 @@ func (s *session) printWalkthroughSummary() error {
 	if err := s.printSection("Files and commands to explore"); err != nil {
 		return err
 	}
-	estateNote := "the running queue managers; every commit was synced to disk"
+	estateDescription := "the running queue managers; every commit was synced to disk"
 	if s.noSync {
-		estateNote = "the running queue managers; not synced to disk (--no-sync)"
+		estateDescription = "the running queue managers; not synced to disk (--no-sync)"
 	}
 	var b strings.Builder
 	for _, line := range []struct{ dir, description string }{
-		{estateDir, estateNote},
+		{estateDir, estateDescription},
 		{receiverStoreDir, "the saved receivers, each with a manifest"},
 		{extentStoreDir, "the saved extents"},
 		{reportsDir, "the reports of the plans and runs"},
@@ -234,8 +243,8 @@ func (s *session) printWalkthroughSummary() error {
 	return s.Print("\n" + b.String())
 }
 
-// applyConservative applies the policy that guarantees restart and media recovery without
-// a restore, and tests both.
+// applyConservative applies the policy "conservative", which guarantees restart and media
+// recovery without restoring any receiver from the store, and tests both.
 func (s *session) applyConservative(ctx context.Context) error {
 	if err := s.printSection("Policy conservative: apply, crash and restart"); err != nil {
 		return err
@@ -251,7 +260,7 @@ func (s *session) applyConservative(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.clArgs(startManager)...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs(startManager)...); err != nil {
 		return fmt.Errorf("policy conservative guarantees a restart without a restore: %w", err)
 	}
 	if err := s.verifyRestart(ctx, ibmiManager, before); err != nil {
@@ -263,7 +272,7 @@ func (s *session) applyConservative(ctx context.Context) error {
 // showFirstRun shows that the first apply on a target deletes nothing, because there is
 // no earlier observation to compare with. It saves the report under name.
 func (s *session) showFirstRun(ctx context.Context, name string, args []string) error {
-	if _, err := s.run(ctx, cliutil.ExitCritical, silent, args...); err != nil {
+	if _, err := s.runAndShow(ctx, cliutil.ExitCritical, silent, args...); err != nil {
 		return err
 	}
 	record, err := s.saveLastRun(ctx, name)
@@ -277,9 +286,10 @@ func (s *session) showFirstRun(ctx context.Context, name string, args []string) 
 	return s.explain("Nothing was deleted, as the exit status shows. %s: %s.", f.Code, report.Printable(f.Text))
 }
 
-// apply applies a policy and saves the report under name.
+// apply runs the command line args, which applies a policy, and saves the report under
+// name.
 func (s *session) apply(ctx context.Context, name string, args []string) error {
-	if _, err := s.run(ctx, 0, silent, args...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, silent, args...); err != nil {
 		return err
 	}
 	record, err := s.saveLastRun(ctx, name)
@@ -303,9 +313,9 @@ func (s *session) crash(ctx context.Context, manager string, day int) (snapshot,
 		return before, err
 	}
 	if len(before.open) == 0 || len(before.inDoubt) == 0 {
-		return before, errNoUnits
+		return before, errNoUnitsOfWork
 	}
-	_, err = s.run(ctx, 0, abridged, s.simArgs("fault", manager, "crash")...)
+	_, err = s.runAndShow(ctx, 0, abridged, s.simArgs("fault", manager, "crash")...)
 	return before, err
 }
 
@@ -318,16 +328,17 @@ func (s *session) verifyRestart(ctx context.Context, manager string, before snap
 		formatUnits(before.open), formatUnits(before.inDoubt)))
 }
 
-// recoverIBMiQueue damages the deepest queue and re-creates it from its media image.
+// recoverIBMiQueue damages the queue with the most messages and re-creates it from its
+// media image (RCRMQMOBJ).
 func (s *session) recoverIBMiQueue(ctx context.Context) error {
 	before, err := s.takeSnapshot(ctx, ibmiManager)
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.simArgs("fault", ibmiManager, "damage", demoSize.queue)...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.simArgs("fault", ibmiManager, "damage", demoSize.queue)...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.clArgs("RCRMQMOBJ OBJ("+demoSize.queue+") OBJTYPE(*LCLQ) MQMNAME("+ibmiManager+")")...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs("RCRMQMOBJ OBJ("+demoSize.queue+") OBJTYPE(*LCLQ) MQMNAME("+ibmiManager+")")...); err != nil {
 		return fmt.Errorf("policy conservative guarantees media recovery without a restore: %w", err)
 	}
 	return s.verifyAndPrint(ctx, ibmiManager, before, "the damage", "media recovery")
@@ -343,7 +354,7 @@ func (s *session) simulateNextDay(ctx context.Context) error {
 		return err
 	}
 	for _, number := range before.inDoubt {
-		if _, err := s.run(ctx, 0, abridged, s.clArgs("RSVMQMTRN TRANNUM('0,"+number+"') MQMNAME("+ibmiManager+") RESOLVE(*COMMIT)")...); err != nil {
+		if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs("RSVMQMTRN TRANNUM('0,"+number+"') MQMNAME("+ibmiManager+") RESOLVE(*COMMIT)")...); err != nil {
 			return err
 		}
 	}
@@ -351,21 +362,22 @@ func (s *session) simulateNextDay(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if after.count() <= before.count() || len(after.inDoubt) > 0 {
-		return fmt.Errorf("committing the in-doubt units of work failed: %d messages before, %d after", before.count(), after.count())
+	if after.messageCount() <= before.messageCount() || len(after.inDoubt) > 0 {
+		return fmt.Errorf("committing the in-doubt units of work failed: %d messages before, %d after", before.messageCount(), after.messageCount())
 	}
 	if err := s.openAfternoonUnits(ctx, s.nights); err != nil {
 		return err
 	}
-	if err := s.advanceTo(ctx, night(s.nights+1)); err != nil {
+	if err := s.advanceTo(ctx, nightTime(s.nights+1)); err != nil {
 		return err
 	}
-	_, err = s.run(ctx, 0, abridged, s.clArgs(changeReceivers)...)
+	_, err = s.runAndShow(ctx, 0, abridged, s.clArgs(changeReceivers)...)
 	return err
 }
 
-// applyAggressive applies the policy that keeps the least. It guarantees a restart only
-// after the receivers are restored from the store.
+// applyAggressive applies the policy "aggressive", which keeps the fewest receivers on
+// the system. After a crash, the queue manager starts only once receivers have been
+// restored from the store.
 func (s *session) applyAggressive(ctx context.Context) error {
 	if err := s.printSection("Policy aggressive: apply, crash, restore and restart"); err != nil {
 		return err
@@ -377,7 +389,7 @@ func (s *session) applyAggressive(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	failed, err := s.run(ctx, cliutil.ExitFailed, abridged, s.clArgs(startManager)...)
+	failed, err := s.runAndShow(ctx, cliutil.ExitFailed, abridged, s.clArgs(startManager)...)
 	if err != nil {
 		return err
 	}
@@ -388,11 +400,14 @@ func (s *session) applyAggressive(ctx context.Context) error {
 		"manager\nreports the missing entry, and the store has its receiver."); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.withConfig("archive", "restore", ibmiManager, "--needed")...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.withConfig("archive", "restore", ibmiManager, "--needed")...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.clArgs(startManager)...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.clArgs(startManager)...); err != nil {
 		return fmt.Errorf("policy aggressive guarantees a restart after archive restore: %w", err)
 	}
 	return s.verifyRestart(ctx, ibmiManager, before)
 }
+
+// errNoUnitsOfWork means that a crash would not test the recovery of units of work.
+var errNoUnitsOfWork = errors.New("the crash test needs both an open and an in-doubt unit of work")

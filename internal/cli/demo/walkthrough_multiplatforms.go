@@ -2,16 +2,17 @@ package demo
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 )
 
-// linuxManager runs on a second system of the same estate and shares its clock.
+// linuxManager is the name of the Linux queue manager. It runs on a second simulated
+// system, which shares its clock with the IBM i system.
 const linuxManager = "PAYMENTS"
 
-// linuxConfiguration is separate from the IBM i configuration because the bundled
-// policies use a single store name, and here that store is a directory.
+// linuxConfiguration is the walkthrough's configuration for Linux. It is separate from
+// the IBM i configuration because the bundled policies all use the store name "vault",
+// and the two platforms need different kinds of store.
 const linuxConfiguration = `# The demo's Linux configuration. It uses the bundled policies; see
 # mqhk policy list
 
@@ -45,14 +46,15 @@ func (s *session) controlArgs(argv ...string) []string {
 	return s.simArgs(append([]string{"control", "--"}, argv...)...)
 }
 
-// createLinux creates the Linux queue manager on the morning after the last IBM i crash
-// and runs its workload until the night.
+// createLinux creates the Linux queue manager on the morning after the last IBM i crash.
+// It runs the workload until the night, records media images (rcdmqimg) at 13:00 and
+// opens two units of work at 21:00.
 func (s *session) createLinux(ctx context.Context) error {
 	if err := s.printSection("A second queue manager, on Linux, with a linear log"); err != nil {
 		return err
 	}
 	initArgs := s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", demoSize.pages, "--primaries", "40")
-	if _, err := s.run(ctx, 0, firstLine, initArgs...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, firstLine, initArgs...); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
@@ -60,35 +62,27 @@ func (s *session) createLinux(ctx context.Context) error {
 		s.simArgs("advance", "--until", demoTime(s.nights+1, 13)),
 		s.controlArgs("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
 	} {
-		if _, err := s.run(ctx, 0, firstAndLastLine, args...); err != nil {
+		if _, err := s.runAndShow(ctx, 0, firstAndLastLine, args...); err != nil {
 			return err
 		}
 	}
 	if err := s.openUnits(ctx, linuxManager, s.nights+1, 21); err != nil {
 		return err
 	}
-	if err := s.advanceTo(ctx, night(s.nights+2)); err != nil {
+	if err := s.advanceTo(ctx, nightTime(s.nights+2)); err != nil {
 		return err
 	}
 	return s.workDir.write(linuxConfiguration, linuxConfigDir, "linux.hcl")
 }
 
-// firstAndLastLine is an [outputFilter] that shows only the first and last line.
-func firstAndLastLine(text string) string {
-	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	if text == "" || len(lines) <= 3 {
-		return text
-	}
-	return fmt.Sprintf("%s\n... %d more lines ...\n%s\n", lines[0], len(lines)-2, lines[len(lines)-1])
-}
-
-// applyFastStartup applies the policy that keeps the extents required for restart and
-// archives the rest, then crashes and restarts the queue manager.
+// applyFastStartup applies the policy "fast-startup", which keeps the extents (log files)
+// that a restart needs and moves the others to the store. It then crashes and restarts
+// the queue manager.
 func (s *session) applyFastStartup(ctx context.Context) error {
 	if err := s.printSection("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
 		return err
 	}
-	result, err := s.run(ctx, 0, comparisonOnly, s.withLinuxConfig("plan")...)
+	result, err := s.runAndShow(ctx, 0, comparisonOnly, s.withLinuxConfig("plan")...)
 	if err != nil {
 		return err
 	}
@@ -106,14 +100,14 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.controlArgs("strmqm", linuxManager)...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.controlArgs("strmqm", linuxManager)...); err != nil {
 		return fmt.Errorf("policy fast-startup guarantees a restart without a restore: %w", err)
 	}
 	return s.verifyRestart(ctx, linuxManager, before)
 }
 
-// recoverLinuxQueue damages a queue and re-creates it after restoring the required
-// extents from the store.
+// recoverLinuxQueue damages a queue and shows that re-creating it (rcrmqobj) fails until
+// the required extents have been restored from the store.
 func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err := s.printSection("Media recovery on Linux"); err != nil {
 		return err
@@ -123,11 +117,11 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.simArgs("fault", linuxManager, "damage", queue)...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.simArgs("fault", linuxManager, "damage", queue)...); err != nil {
 		return err
 	}
 	recreate := s.controlArgs("rcrmqobj", "-m", linuxManager, "-t", "qlocal", queue)
-	failed, err := s.run(ctx, exitExtentMissing, abridged, recreate...)
+	failed, err := s.runAndShow(ctx, exitExtentMissing, abridged, recreate...)
 	if err != nil {
 		return err
 	}
@@ -137,10 +131,10 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err := s.explain("As the report predicted, the extents must be restored first."); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, s.withLinuxConfig("archive", "restore", linuxManager, "--for", "media")...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, s.withLinuxConfig("archive", "restore", linuxManager, "--for", "media")...); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, abridged, recreate...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, abridged, recreate...); err != nil {
 		return fmt.Errorf("policy fast-startup guarantees media recovery after archive restore: %w", err)
 	}
 	return s.verifyAndPrint(ctx, linuxManager, before, "the damage", "media recovery")
@@ -148,5 +142,3 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 
 // exitExtentMissing is the exit code of rcrmqobj when a required extent is missing.
 const exitExtentMissing = 66
-
-var errNoUnits = errors.New("the crash test needs both an open and an in-doubt unit of work")

@@ -17,7 +17,13 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// The queue-sharing group of the demo.
+// This file holds the z/OS parts of the demo. A queue-sharing group is a set of queue
+// managers (members) that keep shared queues in a structure. Large messages go to each
+// member's shared message data set (SMDS). RECOVER CFSTRUCT rebuilds a failed structure
+// from its backup and the members' logs.
+
+// The queue-sharing group of the demo, the member that backs up its structures, and its
+// workload profile.
 const (
 	demoGroup        = "QSG1"
 	demoBackupMember = "QMBK"
@@ -58,13 +64,15 @@ func startGroupWorkload(e *sim.Estate, seed uint64) error {
 		return err
 	}
 	profile.Messages.Persistent = 100
+	// Send three quarters of the messages to the first queue. Those on the second queue
+	// wait for days and form the backlog.
 	profile.Queues[0].Share, profile.Queues[1].Share = 3, 1
 	profile.Queues[1].MeanWait = workload.Duration(120 * time.Hour)
 	profile.Sizes.Max, profile.UnitSize.Max = 90_000, 1
 	return e.SetWorkload(demoGroup, profile, seed)
 }
 
-// describeBackups summarizes a run of cfbackup.
+// describeBackups summarizes a run of the cfbackup plugin, which backs up structures.
 func describeBackups(t record.Target) string {
 	var structures, members []string
 	for _, a := range t.Actions {
@@ -79,26 +87,26 @@ func describeBackups(t record.Target) string {
 	return fmt.Sprintf("backed up structures %s on %s", strings.Join(structures, " and "), strings.Join(slices.Compact(members), " and "))
 }
 
-// describeDataSets summarizes a run of smdsexpand: the fullest data set, or the
-// fullest of those that the run changed.
+// describeDataSets summarizes a run of the smdsexpand plugin in one line. It describes
+// the fullest SMDS or, if the run changed any, the fullest of the changed ones.
 func describeDataSets(t record.Target) string {
-	text, highest := "no shared message data sets", -1
+	text, highestPercent := "no shared message data sets", -1
 	changed := slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == string(plugins.KindCommand) })
 	for _, o := range t.Objects {
-		used, err := strconv.Atoi(o.Attributes["used_percent"])
+		usedPercent, err := strconv.Atoi(o.Attributes["used_percent"])
 		actionIndex := slices.IndexFunc(t.Actions, func(a record.Action) bool {
 			return a.Kind == string(plugins.KindCommand) && a.Object == o.Name+"/"+o.Owner
 		})
-		if err != nil || used <= highest || changed && actionIndex < 0 {
+		if err != nil || usedPercent <= highestPercent || changed && actionIndex < 0 {
 			continue
 		}
-		highest, text = used, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, used)
+		highestPercent, text = usedPercent, fmt.Sprintf("SMDS of %s is %d%% full", o.Owner, usedPercent)
 		if extents, _ := strconv.Atoi(o.Attributes["extents"]); extents > 1 {
 			text += fmt.Sprintf(" and has grown to %d extents", extents)
 		}
 		if changed {
 			command := t.Actions[actionIndex].Command
-			text += "; set " + command[strings.LastIndex(command, " ")+1:]
+			text += "; set " + command[strings.LastIndex(command, " ")+1:] // the last word is the new setting, such as DSEXPAND(YES)
 		}
 	}
 	if hasFinding(t, finding.DataSetFull) {
@@ -107,12 +115,13 @@ func describeDataSets(t record.Target) string {
 	return text
 }
 
-// zosWalkthrough backs up the structures of a group and recovers one.
-func (s *session) zosWalkthrough(ctx context.Context) error {
+// runZOSWalkthrough creates the group, lets mqhk back up its structures, and then fails
+// and recovers one structure.
+func (s *session) runZOSWalkthrough(ctx context.Context) error {
 	if err := s.printSection("A queue-sharing group on z/OS: structure backup and recovery"); err != nil {
 		return err
 	}
-	if _, err := s.run(ctx, 0, firstLine, s.initGroupArgs("--configure", "--config", s.workDir.path(zosConfigDir))...); err != nil {
+	if _, err := s.runAndShow(ctx, 0, firstLine, s.initGroupArgs("--configure", "--config", s.workDir.path(zosConfigDir))...); err != nil {
 		return err
 	}
 	for _, step := range []struct {
@@ -129,7 +138,7 @@ func (s *session) zosWalkthrough(ctx context.Context) error {
 		{s.simArgs("mqsc", "QM01", "DISPLAY CFSTATUS("+demoStructure+") TYPE(BACKUP)"), 0, unabridged, ""},
 		{s.simArgs("advance", "1h"), 0, firstLine, ""},
 	} {
-		_, err := s.run(ctx, step.wantStatus, step.filter, step.args...)
+		_, err := s.runAndShow(ctx, step.wantStatus, step.filter, step.args...)
 		if err == nil && step.explanation != "" {
 			err = s.explain("%s", step.explanation)
 		}
@@ -142,7 +151,7 @@ func (s *session) zosWalkthrough(ctx context.Context) error {
 		return err
 	}
 	for _, args := range [][]string{s.simArgs("fault", demoGroup, "fail-structure", demoStructure), s.simArgs("mqsc", demoBackupMember, recoverStructure)} {
-		if _, err := s.run(ctx, 0, abridged, args...); err != nil {
+		if _, err := s.runAndShow(ctx, 0, abridged, args...); err != nil {
 			return err
 		}
 	}
@@ -154,6 +163,3 @@ func (s *session) zosWalkthrough(ctx context.Context) error {
 func (s *session) withZOSConfig(args ...string) []string {
 	return slices.Concat(args, []string{"--config", s.workDir.path(zosConfigDir), "--state", s.workDir.path(stateDir)})
 }
-
-// unabridged is an [outputFilter] that shows everything.
-func unabridged(text string) string { return text }

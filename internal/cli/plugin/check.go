@@ -59,8 +59,8 @@ type checkResult struct {
 }
 
 func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions) error {
-	pluginUnderTest, suiteOptions := a.newSubject(binary), conformance.Options{Tree: opts.tree}
-	if pluginUnderTest.source.Path != "" {
+	pluginUnderTest, suiteOptions := a.newProcessSubject(binary), conformance.Options{Tree: opts.tree}
+	if pluginUnderTest.source.Path != "" { // a third-party plugin must not use the name of a built-in one
 		suiteOptions.ReservedNames = a.Builtins.Names()
 	}
 	if opts.transcript != "" {
@@ -71,6 +71,8 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 		suiteOptions.Transcript = recorded
 	}
 	var result checkResult
+	// Start the plugin once to read its description, whose schema is needed to decode
+	// --settings. If it does not start, the first conformance check reports that.
 	if process, err := pluginhost.Start(ctx, pluginUnderTest.source, pluginUnderTest.settings); err == nil {
 		result.Plugin, result.Version, result.SHA256 = process.Describe().Name, process.Describe().Version, process.SHA256()
 		suiteOptions.Settings, err = loadSettings(opts.settings, process.Describe())
@@ -78,7 +80,7 @@ func (a *app) pluginCheck(ctx context.Context, binary string, opts checkOptions)
 		if err != nil {
 			return errors.Join(cliutil.Usage(err), stopErr)
 		}
-	} // otherwise the first check reports the error
+	}
 	result.Checks = conformance.Run(ctx, pluginUnderTest, suiteOptions)
 	if err := ctx.Err(); err != nil {
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
@@ -133,8 +135,9 @@ func formatCheckResult(result checkResult) string {
 	return b.String()
 }
 
-// newSubject returns the plugin to check: a built-in plugin or a file.
-func (a *app) newSubject(binary string) processSubject {
+// newProcessSubject returns the plugin to check. binary is the name of a built-in plugin
+// or the path of an executable.
+func (a *app) newProcessSubject(binary string) processSubject {
 	s := processSubject{settings: pluginhost.Settings{
 		StopTimeout: 2 * conformance.StopTimeout, // longer than the checks allow, so that they detect a late stop
 		Log:         a.Log.Handler(),
@@ -146,12 +149,13 @@ func (a *app) newSubject(binary string) processSubject {
 	s.source = pluginhost.Source{Path: binary}
 	name := strings.TrimPrefix(strings.TrimSuffix(filepath.Base(binary), ".exe"), "mqhk-plugin-")
 	if registry.FileName(name) == filepath.Base(binary) && plugins.CheckName(name) == "" {
-		s.source.Name = name // the agent also derives the name from the file name
+		s.source.Name = name // like the agent, expect the plugin to have the name in its file name
 	}
 	return s
 }
 
-// processSubject starts the plugin under test as a process.
+// processSubject is a [conformance.Subject] (a plugin under test) that runs as a child
+// process.
 type processSubject struct {
 	source   pluginhost.Source
 	settings pluginhost.Settings
@@ -195,6 +199,8 @@ func (p processInstance) Perform(ctx context.Context, action plugins.Action, que
 	return p.Process.Perform(ctx, action, querier, pluginhost.CommandFunc(run), hostEvents(events))
 }
 
+// hostEvents converts the event callbacks of the conformance checks to those of package
+// pluginhost.
 func hostEvents(events conformance.Events) pluginhost.Events {
 	handler := events.Log
 	if handler == nil {

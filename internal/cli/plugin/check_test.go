@@ -63,8 +63,9 @@ func openTranscript(t *testing.T, path string) *transcript.Transcript {
 	return recorded
 }
 
-// Every built-in plugin passes the conformance checks on a transcript (recorded queries
-// and responses) of each platform that it supports.
+// Every built-in plugin passes the conformance checks (those of "mqhk plugin check") on a
+// transcript, which is a file of recorded queries and responses, of each platform that it
+// supports.
 func TestBuiltinsConform(t *testing.T) {
 	skipIfShort(t)
 	recordImages := map[string]any{"record_images": true}
@@ -74,14 +75,14 @@ func TestBuiltinsConform(t *testing.T) {
 		for _, sample := range []struct {
 			transcript string
 			platform   mq.Platform
-			onlyPlugin string         // plugin to use it with; empty for all
-			settings   map[string]any // config block
+			onlyPlugin string         // if set, the sample is used only with this plugin
+			settings   map[string]any // the plugin's config block
 		}{
 			{transcript: "examples/orders.mqt", platform: mq.IBMi},
 			{transcript: "examples/qm1.mqt", platform: mq.Multiplatforms},
 			{transcript: "examples/qsg1.mqt", platform: mq.ZOS},
-			{"plugins/journal/testdata/images.mqt", mq.IBMi, "journal", recordImages},
-			{"plugins/archive/testdata/images.mqt", mq.Multiplatforms, "archive", recordImages},
+			{transcript: "plugins/journal/testdata/images.mqt", platform: mq.IBMi, onlyPlugin: "journal", settings: recordImages},
+			{transcript: "plugins/archive/testdata/images.mqt", platform: mq.Multiplatforms, onlyPlugin: "archive", settings: recordImages},
 		} {
 			if !slices.Contains(plugin.Describe().Platforms, sample.platform) || sample.onlyPlugin != "" && sample.onlyPlugin != name {
 				continue
@@ -91,6 +92,8 @@ func TestBuiltinsConform(t *testing.T) {
 				// Tree is a directory that planning must leave unchanged; any directory
 				// will do.
 				options := conformance.Options{Transcript: openTranscript(t, sample.transcript), Settings: sample.settings, Tree: "template", Rounds: testrun.Pick(1, 5)}
+				// A check is skipped if the plugin or its plan has nothing for it to
+				// examine.
 				mayBeSkipped := []string{"perform", "actions", "findings"}
 				if _, ok := plugin.(plugins.Confirmer); !ok {
 					mayBeSkipped = append(mayBeSkipped, "confirm")
@@ -99,13 +102,13 @@ func TestBuiltinsConform(t *testing.T) {
 					mayBeSkipped = append(mayBeSkipped, "schema")
 				}
 				var verdicts []conformance.Verdict
-				if !testrun.Nightly() { // run all checks in memory, and only a few on processes
+				if !testrun.Nightly() { // to save time, run all checks in memory and only two on a real process
 					synctest.Test(t, func(t *testing.T) {
 						verdicts = conformance.Run(t.Context(), conformance.InMemory(plugin, io.Discard), options)
 					})
 					options.Only = []string{"plan", "standard-output"}
 				}
-				verdicts = append(verdicts, conformance.Run(t.Context(), newTestApp().newSubject(name), options)...)
+				verdicts = append(verdicts, conformance.Run(t.Context(), newTestApp().newProcessSubject(name), options)...)
 				for _, v := range verdicts {
 					if v.State == conformance.Failed || v.State == conformance.Skipped && !slices.Contains(mayBeSkipped, v.Check) {
 						t.Errorf("check %s is %s: problems %q, skip reason %q", v.Check, v.State, v.Problems, v.SkipReason)
@@ -167,7 +170,8 @@ func serveFaulty(defect string, serve func(plugins.Plugin)) {
 	}
 }
 
-// The checks must detect defects in a real process as they do in memory.
+// The conformance checks detect each defect of a faulty plugin that runs as a real
+// process.
 func TestFaultyProcessesFailChecks(t *testing.T) {
 	skipIfShort(t)
 	recorded := openTranscript(t, "examples/qm1.mqt")

@@ -41,11 +41,14 @@ var templatePaths = map[string]string{
 	"gitignore":      ".gitignore",
 }
 
-// scaffold holds the arguments of mqhk plugin new. The templates use its exported fields.
+// scaffold describes the plugin module that "mqhk plugin new" generates. The templates
+// use its exported fields.
 type scaffold struct {
-	Name, Module string
-	dir, replace string
-	build        cliutil.Build
+	Name    string // of the plugin
+	Module  string // Go module path
+	dir     string // output directory
+	replace string // checkout of mqhk to build against; empty to use a release
+	build   cliutil.Build
 }
 
 func (a *app) pluginNewCommand() *cobra.Command {
@@ -230,11 +233,13 @@ var sdkModules = []string{
 	"google.golang.org/protobuf",
 }
 
-// placeholderVersion is the required version of mqhk when a checkout replaces it.
+// placeholderVersion is the version of mqhk that the generated go.mod requires when a
+// replace directive points to a checkout.
 const placeholderVersion = "v0.0.0"
 
-// releasedVersion returns the version of mqhk that a module can require, or "" if mqhk
-// was built from a checkout, possibly a modified one ("+dirty").
+// releasedVersion returns the version of mqhk that a module can require. It returns "" if
+// there is none, because mqhk is a development build or was built from a modified
+// checkout (version suffix "+dirty").
 func releasedVersion(release string) string {
 	version := cliutil.ModuleVersion()
 	if release != "" {

@@ -14,21 +14,22 @@ import (
 	"github.com/mqhk/mqhk/internal/cli/cliutil"
 )
 
-// AgentSimulation runs the agent on the clock of a simulated estate. The estate
-// advances between runs, so days of schedule pass in seconds.
+// AgentSimulation runs the agent on the clock of an estate (a directory of simulated
+// systems). The clock jumps from one scheduled run to the next, so days of schedule pass
+// in seconds.
 type AgentSimulation struct {
-	App    *cliutil.App // provides the configuration and the state directory
-	Estate string       // directory
-	Until  time.Time
-	Jobs   []SiteJob // in order of time
+	App    *cliutil.App  // provides the configuration and the state directory
+	Estate string        // directory of the estate
+	Until  time.Time     // simulated time at which the simulation ends
+	Jobs   []ExternalJob // sorted by time
 	// OnRun is called after each run. An error ends the simulation.
 	OnRun func(agent.ScheduledRun, record.Record) error
 
-	now time.Time // the estate's clock catches up with it before a run or job
+	now time.Time // the agent's simulated time; syncClocks advances the estate to it before a run or job
 }
 
-// SiteJob is something that the site does outside mqhk at a given time.
-type SiteJob struct {
+// ExternalJob is work that happens outside mqhk at a given time, such as a backup job.
+type ExternalJob struct {
 	At  time.Time
 	Run func(context.Context) error
 }
@@ -39,15 +40,15 @@ var errSimulationEnded = errors.New("the simulated period has ended")
 // Run runs the configured policies until s.Until, and
 // leaves the estate at that time. It returns the first error of a run or job.
 func (s *AgentSimulation) Run(ctx context.Context) error {
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncClocks(ctx); err != nil {
 		return err
 	}
 	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	err := s.App.Service().WithAgent(ctx, service.Selection{}, func(daemon *agent.Agent) error {
-		run := daemon.Run
+		realRun := daemon.Run
 		daemon.Run = func(ctx context.Context, scheduled agent.ScheduledRun) (record.Record, error) {
-			record, err := s.runOnce(ctx, scheduled, run)
+			record, err := s.runOnce(ctx, scheduled, realRun)
 			if err != nil {
 				stop(fmt.Errorf("task %s at %s: %w", scheduled.Task.Name(), scheduled.Key, err))
 			}
@@ -58,7 +59,7 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 			Now:       func() time.Time { return s.now },
 			After: func(d time.Duration) <-chan time.Time {
 				if serveCtx.Err() != nil {
-					return nil // no timeout for stopping: the current run ends first
+					return nil // the agent is stopping; a nil channel disables its stop timeout, so the current run can finish
 				}
 				if err := s.sleep(serveCtx, d); err != nil {
 					stop(err)
@@ -76,12 +77,12 @@ func (s *AgentSimulation) Run(ctx context.Context) error {
 	if err := context.Cause(serveCtx); !errors.Is(err, errSimulationEnded) {
 		return err
 	}
-	return s.catchUp(ctx)
+	return s.syncClocks(ctx)
 }
 
 // runOnce performs one scheduled run at the current time.
 func (s *AgentSimulation) runOnce(ctx context.Context, scheduled agent.ScheduledRun, run agent.Runner) (record.Record, error) {
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncClocks(ctx); err != nil {
 		return record.Record{}, err
 	}
 	record, err := run(ctx, scheduled)
@@ -91,13 +92,14 @@ func (s *AgentSimulation) runOnce(ctx context.Context, scheduled agent.Scheduled
 	return record, s.OnRun(scheduled, record)
 }
 
-// sleep advances the clock by d and runs the site's jobs that become due.
+// sleep advances the agent's clock by d and runs the external jobs that become due. It
+// returns errSimulationEnded when the clock reaches s.Until.
 func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
 	wake := s.now.Add(d)
 	for len(s.Jobs) > 0 && !s.Jobs[0].At.After(wake) {
 		job := s.Jobs[0]
 		s.Jobs, s.now = s.Jobs[1:], job.At
-		if err := s.catchUp(ctx); err != nil {
+		if err := s.syncClocks(ctx); err != nil {
 			return err
 		}
 		if err := job.Run(ctx); err != nil {
@@ -114,9 +116,9 @@ func (s *AgentSimulation) sleep(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// catchUp sets both clocks to the later of the two. The estate's is ahead after
-// a run, because commands and backups take simulated time.
-func (s *AgentSimulation) catchUp(ctx context.Context) error {
+// syncClocks sets the agent's clock and the estate's clock to the later of the two. After
+// a run the estate's clock is ahead, because commands and backups take simulated time.
+func (s *AgentSimulation) syncClocks(ctx context.Context) error {
 	return Update(ctx, s.App, s.Estate, func(e *sim.Estate) error {
 		_, err := e.Advance(ctx, max(s.now.Sub(e.Now()), 0), nil)
 		s.now = e.Now()

@@ -20,6 +20,10 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
+// This file implements the subcommands that run IBM's own commands on a simulated system:
+// MQSC (the command language of queue managers), control commands (programs such as
+// strmqm on Multiplatforms) and CL (the command language of IBM i).
+
 func (a *app) mqscCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "mqsc QUEUE-MANAGER [COMMAND]...",
@@ -46,11 +50,11 @@ On z/OS it prints the replies and messages that the console would show.`,
 				if e.Group(args[0]) != nil {
 					return e.Console(cmd.Context(), args[0], script)
 				}
-				site, err := e.HostOf(args[0])
+				host, err := e.HostOf(args[0])
 				if err != nil {
 					return sim.CommandResult{}, err
 				}
-				return site.Run(cmd.Context(), argv, script)
+				return host.Run(cmd.Context(), argv, script)
 			})
 		},
 	}
@@ -78,14 +82,14 @@ Use --system for a command that names no queue manager.`,
 				}
 			}
 			return a.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.CommandResult, error) {
-				site, err := e.HostForCommand(args)
+				host, err := e.HostForCommand(args)
 				if system != "" {
-					site, err = e.HostByName(system)
+					host, err = e.HostByName(system)
 				}
 				if err != nil {
 					return sim.CommandResult{}, err
 				}
-				return site.Run(cmd.Context(), args, script)
+				return host.Run(cmd.Context(), args, script)
 			})
 		},
 	}
@@ -93,8 +97,9 @@ Use --system for a command that names no queue manager.`,
 	return cmd
 }
 
-// runControl runs a control command. A display-only command opens the estate read-only,
-// so it does not wait for other users of the estate.
+// runControl calls run, which executes the control command argv, and forwards its result.
+// For a command that only displays data, the estate is opened read-only, so that it does
+// not wait for other users of the estate.
 func (a *app) runControl(ctx context.Context, argv []string, stdin []byte, run func(*sim.Estate) (sim.CommandResult, error)) error {
 	withEstate := a.updateEstate
 	if sim.IsDisplayCommand(argv, stdin) {
@@ -155,8 +160,8 @@ job waiting (MSGW) until SNDRPY replies to it or ENDJOB ends the job.`,
 	return cmd
 }
 
-// readCLScript reads and parses a whole file, so that no command runs if any line is
-// invalid.
+// readCLScript reads and parses a whole file of CL commands, or standard input if file is
+// "-", so that no command runs if any line is invalid.
 func readCLScript(stdin io.Reader, file string) ([]string, error) {
 	if file != "-" {
 		f, err := os.Open(filepath.Clean(file))
@@ -181,6 +186,8 @@ func readCLScript(stdin io.Reader, file string) ([]string, error) {
 	return commands, nil
 }
 
+// runCL runs the commands in one job and stops at the first that fails or waits for an
+// operator's reply (job status MSGW).
 func (a *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, commands []string) error {
 	job := e.NewJobAs(user)
 	for _, text := range commands {
@@ -209,7 +216,9 @@ func formatCLResult(result ibmi.Result) string {
 	return b.String()
 }
 
-func (a *app) commandsCommand() *cobra.Command {
+// generateScriptsCommand returns "mqhk sim commands", which writes shell scripts that
+// imitate IBM MQ's control commands.
+func (a *app) generateScriptsCommand() *cobra.Command {
 	var system, program string
 	cmd := &cobra.Command{
 		Use:   "commands DIR",
@@ -230,11 +239,11 @@ process is using the estate.`,
 				}
 			}
 			return a.viewEstate(cmd.Context(), func(e *sim.Estate) error {
-				site, err := e.HostByName(system)
+				host, err := e.HostByName(system)
 				if err != nil {
 					return err
 				}
-				return a.writeCommands(args[0], program, site)
+				return a.writeCommandScripts(args[0], program, host)
 			})
 		},
 	}
@@ -243,13 +252,14 @@ process is using the estate.`,
 	return cmd
 }
 
-// writeCommands writes the scripts and prints a connection block that uses them.
-func (a *app) writeCommands(dir, program string, site sim.Host) error {
+// writeCommandScripts writes one script per control command to dir, and prints a
+// connection block that uses them.
+func (a *app) writeCommandScripts(dir, program string, host sim.Host) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("writing the commands: %w", err)
 	}
 	for _, name := range sim.ControlCommands() {
-		line, ok := shell.Line(absPath(program), "--log-level", "error", "sim", "--estate", absPath(a.dir), "control", "--system", site.Name(), "--", name)
+		line, ok := shell.Line(absPath(program), "--log-level", "error", "sim", "--estate", absPath(a.dir), "control", "--system", host.Name(), "--", name)
 		if !ok {
 			return cliutil.Usagef("cannot use %q and %q in a script: a path contains unprintable characters", absPath(program), absPath(a.dir))
 		}
@@ -262,7 +272,7 @@ func (a *app) writeCommands(dir, program string, site sim.Host) error {
 		}
 	}
 	return a.Print(fmt.Sprintf("Wrote %d commands to %s.\n\nconnection \"local\" {\n  bin  = %q\n  data = %q\n}\n",
-		len(sim.ControlCommands()), dir, absPath(dir), site.DataRoot()))
+		len(sim.ControlCommands()), dir, absPath(dir), host.DataRoot()))
 }
 
 // writeScript creates a script unless an identical one exists. It returns [fs.ErrExist]

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -31,7 +32,7 @@ type initOptions struct {
 	configure              bool
 	zone, start            string // for a new estate
 	noSync                 bool
-	hasEstateFlags         bool // a flag for new estates was given
+	hasEstateFlags         bool // one of --zone, --start and --no-sync was given
 	ibmi                   ibmiFlags
 	multi                  multiFlags
 	zos                    zosFlags
@@ -73,10 +74,12 @@ With --platform zos and --members, the name is that of a queue-sharing group.`,
 	flags.StringVar(&opts.zone, "zone", "UTC", "time zone `AREA/CITY` of a new estate")
 	flags.StringVar(&opts.start, "start", "2026-01-05T06:00:00", "start `TIME` of a new estate, in its time zone")
 	flags.BoolVar(&opts.noSync, "no-sync", false, "do not sync a new estate to disk (faster, but not safe against power failure)")
+	// Each platform registers its flags in a set of its own, so that their names can be
+	// collected and a flag for the wrong platform can be rejected.
 	flagNames := map[mq.Platform][]string{}
-	for platform, group := range opts.byPlatform() {
+	for platform, options := range opts.byPlatform() {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		group.register(set)
+		options.register(set)
 		set.VisitAll(func(f *pflag.Flag) {
 			flagNames[platform] = append(flagNames[platform], f.Name)
 			f.Usage = string(platform) + ": " + f.Usage
@@ -105,13 +108,13 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 	if err != nil {
 		return err
 	}
-	var file string
+	var configFile string
 	if opts.configure {
-		if file, err = a.newConfigPath(opts.name); err != nil {
+		if configFile, err = a.newConfigPath(opts.name); err != nil {
 			return err
 		}
 	}
-	estate, err := a.openOrCreate(ctx, opts)
+	estate, err := a.openOrCreateEstate(ctx, opts)
 	if err != nil {
 		return withExitCode(err)
 	}
@@ -124,13 +127,13 @@ func (a *app) runInit(ctx context.Context, opts initOptions) error {
 		return withExitCode(err)
 	}
 	block := opts.configBlock(absPath(a.dir), zone)
-	if file == "" {
+	if configFile == "" {
 		return a.Print(fmt.Sprintf("Started %s in %s.\n\n%s", opts.name, a.dir, block))
 	}
-	if err := createConfigFile(file, block); err != nil {
+	if err := createConfigFile(configFile, block); err != nil {
 		return err
 	}
-	return a.Print(fmt.Sprintf("Started %s in %s. Its connection is in %s.\n", opts.name, a.dir, file))
+	return a.Print(fmt.Sprintf("Started %s in %s. Its connection is in %s.\n", opts.name, a.dir, configFile))
 }
 
 // configBlock returns the HCL block that connects to the queue manager.
@@ -174,10 +177,14 @@ func createConfigFile(path, block string) error {
 	return nil
 }
 
-// ibmiFlags holds the IBM i flags of sim init.
+// ibmiFlags holds the IBM i flags of sim init. The string fields are flag values that
+// spec parses into the embedded specification.
 type ibmiFlags struct {
 	sim.IBMi
-	threshold, asp, letter, names string
+	threshold string // size at which the journal starts a new receiver
+	asp       string // size of the auxiliary storage pool, IBM i's disk space
+	letter    string // the letter in the journal's name, such as A in AMQAJRN
+	names     string // number of digits in receiver names
 }
 
 func (f *ibmiFlags) register(flags *pflag.FlagSet) {
@@ -221,19 +228,20 @@ func (f *ibmiFlags) isUsageError(err error) bool {
 	return errors.Is(err, ibmiqmgr.ErrName) || errors.As(err, new(*os400.Error))
 }
 
-// multiFlags holds the Multiplatforms flags of sim init.
+// multiFlags holds the Multiplatforms flags of sim init. The string fields are flag
+// values that spec parses into the embedded specification.
 type multiFlags struct {
 	sim.Multi
-	log, management, fileSystem, first string
+	logKind, management, fileSystem, firstExtent string
 }
 
 func (f *multiFlags) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.log, "log", "linear", "`KIND` of the log: linear or circular")
+	flags.StringVar(&f.logKind, "log", "linear", "`KIND` of the log: linear or circular")
 	flags.StringVar(&f.management, "management", "", "LogManagement `MODE` of a linear log: manual, automatic or archive (default manual)")
 	flags.IntVar(&f.Log.Primary, "primaries", 0, "`NUMBER` of primary log files (default that of the release)")
 	flags.IntVar(&f.Log.Secondary, "secondaries", 0, "`NUMBER` of secondary log files (default that of the release)")
 	flags.IntVar(&f.Log.FilePages, "pages", 0, "`NUMBER` of 4 KB pages in each log file (default that of the release)")
-	flags.StringVar(&f.first, "first-extent", "", "`NAME` of a linear log's first extent (default S0000000.LOG)")
+	flags.StringVar(&f.firstExtent, "first-extent", "", "`NAME` of a linear log's first extent (default S0000000.LOG)")
 	flags.StringVar(&f.Settings.Release, "release", "9.4.0.0", "`V.R.M.F` of a new system's installation")
 	flags.BoolVar(&f.JSON, "json-log", false, "also write the error log as JSON")
 	flags.StringVar(&f.fileSystem, "file-system", "", "`SIZE` of a new system's file system (default unlimited)")
@@ -244,19 +252,19 @@ func (f *multiFlags) spec(name, system string) (sim.Spec, error) {
 	kinds := map[string]extents.Kind{"linear": extents.Linear, "circular": extents.Circular}
 	managements := map[string]extents.Management{"": "", "manual": extents.Manual, "automatic": extents.Automatic, "archive": extents.Archive}
 	var ok bool
-	if f.Log.Kind, ok = kinds[strings.ToLower(f.log)]; !ok {
-		return nil, cliutil.Usagef("invalid --log %q: use linear or circular", f.log)
+	if f.Log.Kind, ok = kinds[strings.ToLower(f.logKind)]; !ok {
+		return nil, cliutil.Usagef("invalid --log %q: use linear or circular", f.logKind)
 	}
 	if f.Log.Management, ok = managements[strings.ToLower(f.management)]; !ok {
 		return nil, cliutil.Usagef("invalid --management %q: use manual, automatic or archive", f.management)
 	}
-	if f.Log.Kind == extents.Circular && (f.management != "" || f.first != "") {
+	if f.Log.Kind == extents.Circular && (f.management != "" || f.firstExtent != "") {
 		return nil, cliutil.Usagef("--management and --first-extent require a linear log")
 	}
-	if f.first != "" {
-		kind, number, err := mq.ParseExtent(f.first)
+	if f.firstExtent != "" {
+		kind, number, err := mq.ParseExtent(f.firstExtent)
 		if err != nil || kind != mq.LogExtent {
-			return nil, cliutil.Usagef("invalid --first-extent %q: use the format S0000000.LOG", f.first)
+			return nil, cliutil.Usagef("invalid --first-extent %q: use the format S0000000.LOG", f.firstExtent)
 		}
 		f.Log.First = number
 	}
@@ -273,7 +281,9 @@ func (f *multiFlags) isUsageError(err error) bool {
 	return errors.Is(err, multiqmgr.ErrInvalidName) || errors.Is(err, extents.ErrSettings) || errors.Is(err, sim.ErrUsage)
 }
 
-// zosFlags holds the z/OS flags of sim init.
+// zosFlags holds the z/OS flags of sim init. In their help, SMDS is a shared message data
+// set, which stores large messages, and BSDS is the bootstrap data set, which lists a
+// queue manager's logs.
 type zosFlags struct{ sim.ZOS }
 
 func (z *zosFlags) register(flags *pflag.FlagSet) {
@@ -318,4 +328,29 @@ func (z *zosFlags) groupHeader(zone string) string {
 		header += fmt.Sprintf(attribute, "backup_queue_manager", quote(z.BackupMember))
 	}
 	return header + fmt.Sprintf(attribute, "zone", quote(zone)) + "\n"
+}
+
+// openOrCreateEstate opens the estate, or creates it with the time zone and start time in
+// opts.
+func (a *app) openOrCreateEstate(ctx context.Context, opts initOptions) (*sim.Estate, error) {
+	estate, err := sim.Open(ctx, a.dir)
+	if err == nil && opts.hasEstateFlags {
+		return nil, errors.Join(cliutil.Usagef("estate %s already exists; --zone, --start and --no-sync apply only to a new estate", a.dir), estate.Close(ctx))
+	}
+	if !errors.Is(err, sim.ErrNoEstate) {
+		return estate, err
+	}
+	zone, err := time.LoadLocation(opts.zone)
+	if err != nil {
+		return nil, cliutil.Usagef("--zone: %v", err)
+	}
+	start, err := ParseLocalTime(opts.start, zone)
+	if err != nil {
+		return nil, cliutil.Usagef("--start: %v", err)
+	}
+	estate, err = sim.Create(ctx, a.dir, sim.Settings{Zone: opts.zone, Start: start, NoSync: opts.noSync})
+	if errors.Is(err, fs.ErrExist) {
+		return nil, cliutil.Usage(err)
+	}
+	return estate, err
 }

@@ -1,10 +1,11 @@
-// Package sim implements mqhk sim, and runs the agent on a simulated clock.
+// Package sim implements "mqhk sim", which operates an estate: a directory of simulated
+// systems with its own clock. It can also run the agent on that clock; see
+// [AgentSimulation]. The simulator itself is in core/sim.
 package sim
 
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"path/filepath"
 	"time"
 
@@ -29,13 +30,15 @@ clock. Their journals and logs are real files, so a recovery fails if a required
 one is missing. Only these commands advance the clock. See docs/simulator.md.`
 	cmd.PersistentFlags().StringVar(&s.dir, "estate", "estate", "`DIR` of the estate")
 	cmd.AddCommand(s.initCommand(), s.statusCommand(), s.advanceCommand(), s.workloadCommand(), s.faultCommand(), s.clCommand(),
-		s.mqscCommand(), s.controlCommand(), s.commandsCommand())
+		s.mqscCommand(), s.controlCommand(), s.generateScriptsCommand())
 	return cmd
 }
 
 // updateEstate opens the estate for writing, calls fn and closes the estate, even if fn
 // fails.
 func (a *app) updateEstate(ctx context.Context, fn func(*sim.Estate) error) error {
+	// If another command has the estate open, Open blocks. Tell the user if that takes
+	// more than a second.
 	cancelNotice := func() bool { return false }
 	if sim.InUse(a.dir) {
 		cancelNotice = time.AfterFunc(time.Second, func() { a.Log.Info("waiting: the estate is in use by another command", "estate", a.dir) }).Stop
@@ -77,36 +80,10 @@ func withExitCode(err error) error {
 	}
 }
 
-func (a *app) openOrCreate(ctx context.Context, opts initOptions) (*sim.Estate, error) {
-	estate, err := sim.Open(ctx, a.dir)
-	if err == nil && opts.hasEstateFlags {
-		return nil, errors.Join(cliutil.Usagef("estate %s already exists; --zone, --start and --no-sync apply only to a new estate", a.dir), estate.Close(ctx))
-	}
-	if !errors.Is(err, sim.ErrNoEstate) {
-		return estate, err
-	}
-	zone, err := time.LoadLocation(opts.zone)
-	if err != nil {
-		return nil, cliutil.Usagef("--zone: %v", err)
-	}
-	start, err := ParseLocalTime(opts.start, zone)
-	if err != nil {
-		return nil, cliutil.Usagef("--start: %v", err)
-	}
-	estate, err = sim.Create(ctx, a.dir, sim.Settings{Zone: opts.zone, Start: start, NoSync: opts.noSync})
-	if errors.Is(err, fs.ErrExist) {
-		return nil, cliutil.Usage(err)
-	}
-	return estate, err
-}
-
+// absPath returns the absolute form of name, or name itself if that fails.
 func absPath(name string) string {
 	if path, err := filepath.Abs(name); err == nil {
 		return path
 	}
 	return name
-}
-
-func (a *app) logProgress(now time.Time) {
-	a.Log.Debug("clock advanced", "estate", a.dir, "now", now.Format(time.DateTime))
 }

@@ -39,12 +39,12 @@ func formatStatus(status sim.Status) string {
 	}
 	for _, m := range status.Managers {
 		b.WriteString("\n")
-		writeManager(&b, status, m)
+		writeManagerStatus(&b, status, m)
 	}
 	return b.String()
 }
 
-func writeManager(b *strings.Builder, status sim.Status, m sim.ManagerStatus) {
+func writeManagerStatus(b *strings.Builder, status sim.Status, m sim.ManagerStatus) {
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "%s\t%s on system %s\n", m.Name, m.State, m.System)
 	if !m.Clock.Equal(status.Time) {
@@ -74,7 +74,9 @@ func writeManager(b *strings.Builder, status sim.Status, m sim.ManagerStatus) {
 	_ = w.Flush() // cannot fail
 }
 
-// writeJournal writes the status of an IBM i journal.
+// writeJournal writes the status of an IBM i journal. ASP (auxiliary storage pool) is the
+// system's disk space. The startup and media points are the oldest journal entries that a
+// restart and media recovery need.
 func writeJournal(w io.Writer, m sim.ManagerStatus) {
 	fmt.Fprintf(w, "journal\t%s: %s, %.1f MiB, attached %s\n", m.Journal, humanize.Count(m.Receivers, "receiver"), float64(m.Bytes)/(1<<20), m.Attached)
 	if m.Unsaved > 0 {
@@ -83,8 +85,8 @@ func writeJournal(w io.Writer, m sim.ManagerStatus) {
 	if m.Free != nil {
 		fmt.Fprintf(w, "ASP\t%.1f MiB free\n", float64(*m.Free)/(1<<20))
 	}
-	fmt.Fprintf(w, "startup point\t%s\n", formatPoint(m.Startup))
-	fmt.Fprintf(w, "media point\t%s\n", formatPoint(m.Media))
+	fmt.Fprintf(w, "startup point\t%s\n", formatRecoveryPoint(m.Startup))
+	fmt.Fprintf(w, "media point\t%s\n", formatRecoveryPoint(m.Media))
 }
 
 // writeLog writes the status of a Multiplatforms log.
@@ -125,7 +127,7 @@ func writeQueues(w io.Writer, work *sim.WorkStatus) {
 	fmt.Fprintln(w)
 }
 
-func formatPoint(p sim.RecoveryPoint) string {
+func formatRecoveryPoint(p sim.RecoveryPoint) string {
 	switch {
 	case p.Time.IsZero():
 		return "not published yet"
@@ -136,7 +138,8 @@ func formatPoint(p sim.RecoveryPoint) string {
 	}
 }
 
-// writeZOS writes the members, structures and data sets.
+// writeZOS writes the status of a z/OS queue-sharing group: its members (queue managers),
+// the structures that hold its shared queues, and their data sets.
 func writeZOS(w io.Writer, status *simzos.Status) {
 	formatQueues := func(q simzos.QueueStatus, kind string) string {
 		return humanize.Count(q.Queues, kind+" queue") + " with " + humanize.Count(q.Messages, "message")

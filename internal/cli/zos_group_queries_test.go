@@ -28,6 +28,11 @@ import (
 	"github.com/mqhk/mqhk/plugins/plugintest"
 )
 
+// These tests check which queries the plugins send for a z/OS queue-sharing group. The
+// history of a group consists of the measurements of its data sets and structures from
+// earlier runs. It comes from the ledger, or from a transcript (a file of recorded
+// queries and responses).
+
 // writeGroupConfig writes a transcript of g and a configuration that uses it. It returns
 // their directory and the size of the transcript in bytes.
 func writeGroupConfig(tb testing.TB, g zos.Group) (dir string, size int) {
@@ -52,9 +57,10 @@ func writeGroupConfig(tb testing.TB, g zos.Group) (dir string, size int) {
 	return dir, len(text)
 }
 
-// moveToLedger moves the history and notes of g into the ledger in the state directory,
-// as earlier runs and jobs would have recorded them. The last data set is recorded with
-// one extent fewer than it has now, so that it appears to have expanded since.
+// moveToLedger moves the history (earlier measurements) and the operator's notes of g
+// into the ledger in the state directory, as earlier runs and backup jobs would have
+// recorded them. The last data set is recorded with one extent (unit of disk allocation)
+// fewer than it has now, so that it appears to have expanded since.
 func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	tb.Helper()
 	must := func(err error) {
@@ -64,6 +70,7 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	}
 	l, err := ledger.Open(tb.Context(), filepath.Join(state, "ledger"), ledger.Options{})
 	must(err)
+	// Each chunk is one earlier run, with one sample per data set.
 	for samples := range slices.Chunk(g.History, len(g.DataSets)) {
 		at := samples[0].At.Format(time.RFC3339)
 		target := record.Target{Name: g.Name, Platform: "zos", Observed: at}
@@ -98,20 +105,20 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 // to history and counts the rows returned. All other queries go to the embedded Querier.
 type historyCounter struct {
 	mq.Querier
-	history mq.Querier
-	full    bool // return the full history for every query, as a transcript does
-	rows    int
+	history            mq.Querier
+	returnsFullHistory bool // replace every history query with one for the full history, which is what a transcript returns
+	rows               int
 }
 
 func (h *historyCounter) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if q.Language != mq.History {
 		return h.Querier.Query(ctx, q)
 	}
-	if h.full {
+	if h.returnsFullHistory {
 		q.Text = observe.SegmentsQuery
 	}
 	response, err := h.history.Query(ctx, q)
-	h.rows += bytes.Count(response.Body, []byte("\n")) - 1
+	h.rows += bytes.Count(response.Body, []byte("\n")) - 1 // without the header line
 	return response, err
 }
 
@@ -123,13 +130,14 @@ func (c clocklessQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, e
 	return mq.Response{Body: response.Body}, err
 }
 
-// The smdsexpand plugin queries only the parts of the history that it needs. Its plan
-// must equal the plan that it makes when given the full history. This also holds for data
-// sets that are charted without a forecast, for responses without a time, and for a
-// transcript recorded with fewer charts.
+// The smdsexpand plugin, which monitors shared message data sets, queries only the parts
+// of the history that it needs. Its plan must equal the plan that it makes when given the
+// full history. This also holds for data sets that are charted without a forecast, for
+// responses without a time, and for a transcript recorded with fewer charts.
 func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	skipIfShort(t)
 	g, state := zostest.Group(zostest.Size{Members: 8, Structures: 16, Days: 4, Archives: 5}), t.TempDir()
+	// Keep one run every six hours.
 	g.History = slices.DeleteFunc(g.History, func(s zos.Sample) bool { return g.Observed.Sub(s.At)%(6*time.Hour) != 0 })
 	runs := len(g.History) / len(g.DataSets)
 	moveToLedger(t, &g, state)
@@ -153,7 +161,7 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 		plan.Decision = recovery.Decision{}
 		return plan
 	}
-	fullHistory, partialHistory := &historyCounter{Querier: source.Player(), history: l, full: true}, &historyCounter{Querier: source.Player(), history: l}
+	fullHistory, partialHistory := &historyCounter{Querier: source.Player(), history: l, returnsFullHistory: true}, &historyCounter{Querier: source.Player(), history: l}
 	want := plan(fullHistory, 100)
 	lacksForecast := func(p plugins.Chart) bool {
 		return strings.HasSuffix(p.Title, "blocks in use") && len(p.Values) == runs+1
@@ -186,8 +194,9 @@ func TestPartialHistoryGivesSamePlan(t *testing.T) {
 	}
 }
 
-// A plan sends each query once and sends none that an earlier response already covers,
-// for every response layout.
+// While planning, a plugin sends each query only once. It lists all shared message data
+// sets with a single catalog query (IDCAMS) instead of one query each. This holds for
+// every layout in which z/OS can format its responses.
 func TestGroupQueriesAreSentOnce(t *testing.T) {
 	skipIfShort(t)
 	for _, layout := range zostest.Layouts() {
@@ -198,7 +207,7 @@ func TestGroupQueriesAreSentOnce(t *testing.T) {
 		}
 		for name, entry := range testBuild.Builtins {
 			plugin := entry.Plugin
-			if name == "journal" {
+			if name == "journal" { // the journal plugin does not support z/OS
 				continue
 			}
 			t.Run(string(layout)+" "+name, func(t *testing.T) {

@@ -20,13 +20,15 @@ import (
 	"github.com/mqhk/mqhk/core/sim/zos/zostest"
 )
 
-// BenchmarkGroup plans the three tasks of a bundled policy for 32 members, 63 structures
-// and 90 days of history, from a transcript, with the real binary and its plugins. The
+// BenchmarkGroup measures "mqhk plan" for the largest possible z/OS queue-sharing group:
+// 32 members (queue managers), 63 structures and 90 days of history. It plans the three
+// tasks of a bundled policy from a transcript, with the real binary and its plugins. The
 // goal is less than three seconds and 300 MB.
 //
-// Each member has 50 archive logs per copy, or the 500 that MAXARCH allows by default.
-// The history is either in the transcript (one series per data set) or in the ledger
-// (five series per data set, from hourly runs). The metrics are:
+// Each member has 50 archive logs, or the default maximum of 500 (MAXARCH), in each of
+// its log copies. The history consists of earlier measurements of the group's data sets.
+// It is either in the transcript (one measurement per data set and run) or in the ledger
+// (five per data set and hourly run). The metrics are:
 //
 //   - wall-s and cpu-s for all processes together; cpu-s depends less on other load
 //   - process-MB, the peak resident memory of a single process
@@ -49,6 +51,8 @@ func BenchmarkGroup(b *testing.B) {
 	}
 }
 
+// measureGroup runs "mqhk plan" on g with the given state directory and reports the
+// metrics of BenchmarkGroup.
 func measureGroup(b *testing.B, binary string, g zos.Group, state string) {
 	b.Helper()
 	config, size := writeGroupConfig(b, g)
@@ -75,7 +79,7 @@ func measureGroup(b *testing.B, binary string, g zos.Group, state string) {
 		return elapsed, command.ProcessState.SysUsage().(*syscall.Rusage)
 	}
 	var peak memoryUsage
-	plan(func(pid int) func() { return watchMemory(pid, &peak) }) // a separate run, because sampling takes time
+	plan(func(pid int) func() { return watchMemory(pid, &peak) }) // measure memory in a separate run, because sampling takes time
 	noWatch := func(int) func() { return func() {} }
 	var wall, cpu float64
 	for b.Loop() {
@@ -90,8 +94,9 @@ func measureGroup(b *testing.B, binary string, g zos.Group, state string) {
 	b.ReportMetric(float64(peak.all)/1e6, "all-MB")
 }
 
-// largestGroup returns a group in which backups are due and the oldest archive logs are
-// eligible for deletion.
+// largestGroup returns a group with the given number of archive logs per member.
+// Structure backups are due, and the oldest fifth of the archive logs predates the last
+// page set backup and is therefore eligible for deletion.
 func largestGroup(archives int) zos.Group {
 	g := zostest.Group(zostest.Size{Members: 32, Structures: 63, Days: 90, Archives: archives})
 	zostest.NotePageSets(&g, archives*8/10)
@@ -126,10 +131,13 @@ func watchMemory(pid int, peak *memoryUsage) (stop func()) {
 	}
 }
 
-// memoryUsage is resident memory in bytes: the highest peak of a single process (VmHWM),
-// and the total with shared pages divided among the processes (Pss). The value from wait4
-// is unusable, because it includes the memory of the parent.
-type memoryUsage struct{ process, all int64 }
+// memoryUsage is the resident memory of a process tree in bytes, read from /proc. The
+// peak that the wait4 system call reports is unusable, because it includes the memory of
+// the parent.
+type memoryUsage struct {
+	process int64 // highest peak of a single process (VmHWM)
+	all     int64 // total, with shared pages divided among the processes (Pss)
+}
 
 // readMemoryUsage returns the usage of a process and its descendants. Processes that have
 // exited count as zero.

@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"testing"
+)
+
+// Shell completion offers only the values of --format that a command supports: all four
+// for commands that print a report, and otherwise only text and json.
+func TestCompleteFormats(t *testing.T) {
+	root := newTestApp().rootCommand()
+	for command, want := range map[string]int{"plan": 4, "run": 4, "history": 4, "status": 2, "history verify": 2, "hold list": 2} {
+		cmd, problem := findCommand(root, command)
+		if problem != "" {
+			t.Fatal(command, problem)
+		}
+		if offered, _ := completeFormats(cmd, nil, ""); len(offered) != want {
+			t.Errorf("formats offered for %s: %v, want %d formats", command, offered, want)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package demo
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// The function differences must detect each kind of change between two snapshots of a
+// queue manager: a lost, added, changed or reordered message, a missing queue, and a
+// change to the open or in-doubt units of work. Each kind is tried on 12 random
+// snapshots.
+func TestDifferences(t *testing.T) {
+	random := testrun.Rand(0)
+	for _, change := range slices.Repeat([]string{"message lost", "message added", "body changed", "put time changed", "order changed", "queue missing", "unit left open", "in-doubt unit lost"}, 12) {
+		snap := snapshot{queues: map[string][]message{}, inDoubt: []string{"7"}}
+		for _, name := range []string{"A", "B"} {
+			list := make([]message, 2+random.IntN(8))
+			for i := range list {
+				list[i].sequence = uint64(i + 1)
+				list[i].put, list[i].body[0] = time.Unix(random.Int64N(3), 0), byte(random.IntN(3))
+			}
+			snap.queues[name] = list
+		}
+		if found := differences(snap, cloneSnapshot(snap)); len(found) > 0 {
+			t.Fatalf("identical snapshots differ: %v", found)
+		}
+		changed := cloneSnapshot(snap)
+		queueA := changed.queues["A"]
+		i := random.IntN(len(queueA) - 1)
+		switch change {
+		case "message lost":
+			changed.queues["A"] = append(queueA[:i:i], queueA[i+1:]...)
+		case "message added":
+			changed.queues["A"] = append(queueA, message{sequence: 99})
+		case "body changed":
+			queueA[i].body[31] ^= 1
+		case "put time changed":
+			queueA[i].put = queueA[i].put.Add(time.Nanosecond)
+		case "order changed":
+			queueA[i], queueA[i+1] = queueA[i+1], queueA[i]
+		case "queue missing":
+			delete(changed.queues, "B")
+		case "unit left open":
+			changed.open = []string{"8"}
+		case "in-doubt unit lost":
+			changed.inDoubt = nil
+		}
+		if found := differences(snap, changed); len(found) == 0 {
+			t.Fatalf("change %q is not detected", change)
+		}
+	}
+}
+
+func cloneSnapshot(snap snapshot) snapshot {
+	c := snapshot{queues: map[string][]message{}, open: snap.open, inDoubt: snap.inDoubt}
+	for name, list := range snap.queues {
+		c.queues[name] = append([]message{}, list...)
+	}
+	return c
+}

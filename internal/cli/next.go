@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+)
+
+// maxUpcomingRuns is the upper limit of --count.
+const maxUpcomingRuns = 1000
+
+// nextOptions holds the flags of mqhk next.
+type nextOptions struct {
+	policies []string
+	count    int
+	from     string
+}
+
+func (a *app) nextCommand() *cobra.Command {
+	var opts nextOptions
+	cmd := &cobra.Command{
+		Use:   "next",
+		Short: "Show the next scheduled runs of each task",
+		Long: `Show the next runs of each scheduled task, in the schedule's time zone and in
+local time, with the start time after jitter. The list takes daylight saving
+time into account, when a time of day is skipped or occurs twice. No task is run.`,
+		Example: `  mqhk next
+  mqhk next --policy nightly --count 7 --from 2026-03-28T00:00:00+01:00`,
+		Args: cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error { return a.printUpcomingRuns(opts) },
+	}
+	a.addPolicyFlag(cmd, &opts.policies)
+	cmd.Flags().IntVar(&opts.count, "count", 3, "`NUMBER` of runs to show for each task")
+	cmd.Flags().StringVar(&opts.from, "from", "", "show runs from `TIME` onwards, such as 2026-03-28T00:00:00+01:00; omit the offset for local time (default now)")
+	return cmd
+}
+
+func (a *app) printUpcomingRuns(opts nextOptions) error {
+	if opts.count < 1 || opts.count > maxUpcomingRuns {
+		return cliutil.Usagef("--count %d is not between 1 and %d", opts.count, maxUpcomingRuns)
+	}
+	from, err := parseFrom(opts.from)
+	if err != nil {
+		return err
+	}
+	result, err := a.Service().UpcomingRuns(opts.policies, from, opts.count)
+	if err != nil {
+		return err
+	}
+	return a.PrintResult(result, func() string { return formatUpcomingRuns(result) })
+}
+
+// parseFrom parses --from. An empty value means now.
+func parseFrom(text string) (time.Time, error) {
+	if text == "" {
+		return time.Now().Truncate(time.Second), nil
+	}
+	if t, err := time.Parse(time.RFC3339, text); err == nil {
+		return t, nil
+	}
+	t, err := time.ParseInLocation("2006-01-02T15:04:05", text, time.Local)
+	if err != nil {
+		return t, cliutil.Usagef("invalid --from %q: use the form 2026-03-28T00:00:00+01:00, or omit the offset for local time", text)
+	}
+	return t, nil
+}
+
+// formatUpcomingRuns formats one paragraph per task.
+func formatUpcomingRuns(result service.UpcomingRuns) string {
+	var b strings.Builder
+	for i, task := range result.Tasks {
+		if i > 0 {
+			b.WriteByte('\n')
+		}
+		fmt.Fprintf(&b, "policy %s, task %s %s: ", task.Policy, task.Plugin, task.Task)
+		if task.Cron == "" {
+			b.WriteString("no schedule, manual runs only\n")
+			continue
+		}
+		fmt.Fprintf(&b, "%s %s, mode %s", task.Cron, task.Timezone, task.Mode)
+		if task.Jitter != "" {
+			fmt.Fprintf(&b, ", jitter up to %s", task.Jitter)
+		}
+		b.WriteByte('\n')
+		if task.Warning != "" {
+			fmt.Fprintf(&b, "  warning: %s\n", task.Warning)
+		}
+		for _, upcoming := range task.Runs {
+			fmt.Fprintf(&b, "  %s  local %s%s\n", formatRunTime(upcoming, task.Jitter != ""), upcoming.Local.Format("2006-01-02 15:04:05 MST"), daylightSavingRemark(upcoming))
+		}
+	}
+	return b.String()
+}
+
+// formatRunTime formats the scheduled time of r in its time zone. If the schedule has
+// jitter (a delay that spreads out the runs), it adds the time at which r actually
+// starts.
+func formatRunTime(r service.UpcomingRun, hasJitter bool) string {
+	text := r.At.Format("Mon 2006-01-02 15:04:05 MST")
+	if hasJitter {
+		text += "  starts " + r.Starts.Format(time.TimeOnly)
+		if r.Starts.Format(time.DateOnly) != r.At.Format(time.DateOnly) {
+			text += " on " + r.Starts.Format(time.DateOnly)
+		}
+	}
+	return text
+}
+
+// daylightSavingRemark returns a remark if r was moved because its scheduled time does
+// not exist on that day, and "" otherwise.
+func daylightSavingRemark(r service.UpcomingRun) string {
+	// r.Key starts with the local time that the schedule specifies, in the form
+	// 2006-01-02T15:04 (16 characters). r.At differs from it if the run was moved.
+	if strings.HasPrefix(r.At.Format("2006-01-02T15:04"), r.Key[:16]) {
+		return ""
+	}
+	return fmt.Sprintf("  (instead of %s, which is skipped by daylight saving time)", strings.Replace(r.Key, "T", " ", 1))
+}

@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/core/sim/workload"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+)
+
+func (a *app) advanceCommand() *cobra.Command {
+	var until string
+	cmd := &cobra.Command{
+		Use:   "advance [DURATION]",
+		Short: "Advance the simulated clock, running workloads, checkpoints and due events",
+		Example: `  mqhk sim advance 24h
+  mqhk sim advance --until 2026-03-29T06:00:00`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if (len(args) == 1) == (until != "") {
+				return cliutil.Usagef("specify either DURATION or --until")
+			}
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+				duration, err := parseAdvance(e, args, until)
+				if err != nil {
+					return err
+				}
+				return a.advance(cmd.Context(), e, duration)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&until, "until", "", "advance to this `TIME`, in the estate's time zone")
+	return cmd
+}
+
+// parseAdvance returns the duration given by the argument or by --until.
+func parseAdvance(e *sim.Estate, args []string, until string) (time.Duration, error) {
+	if until != "" {
+		to, err := ParseLocalTime(until, e.Now().Location())
+		if err != nil {
+			return 0, cliutil.Usagef("--until: %v", err)
+		}
+		if to.Before(e.Now()) {
+			return 0, cliutil.Usagef("--until %s is in the past: the estate's time is %s", until, e.Now().Format("2006-01-02T15:04:05"))
+		}
+		return to.Sub(e.Now()), nil
+	}
+	duration, err := time.ParseDuration(args[0])
+	if err != nil || duration <= 0 {
+		return 0, cliutil.Usagef("invalid DURATION %q: use a positive value such as 90m or 24h", args[0])
+	}
+	return duration, nil
+}
+
+// ParseLocalTime parses a local time in zone. A time that is skipped when daylight saving
+// time starts is an error. For a time that occurs twice when it ends, the first
+// occurrence is returned.
+func ParseLocalTime(text string, zone *time.Location) (time.Time, error) {
+	const layout = "2006-01-02T15:04:05"
+	t, err := time.ParseInLocation(layout, text, zone)
+	if err != nil {
+		return t, fmt.Errorf("invalid time %q: use the format 2026-03-29T06:00:00", text)
+	}
+	if t.Format(layout) != text {
+		return t, fmt.Errorf("%s does not exist in time zone %s", text, zone)
+	}
+	if first := t.Add(-time.Hour); first.Format(layout) == text {
+		return first, nil
+	}
+	return t, nil
+}
+
+// advanceResult is the output of sim advance.
+type advanceResult struct {
+	Time      time.Time            `json:"time"`
+	Workloads []sim.WorkloadResult `json:"worked"`
+}
+
+func (a *app) advance(ctx context.Context, e *sim.Estate, duration time.Duration) error {
+	workloads, err := e.Advance(ctx, duration, a.logProgress)
+	if err != nil {
+		return err
+	}
+	result := advanceResult{e.Now(), workloads}
+	return a.PrintResult(result, func() string {
+		var b strings.Builder
+		fmt.Fprintf(&b, "Simulated time: %s\n", result.Time.Format("2006-01-02 15:04:05 MST"))
+		for _, w := range workloads {
+			fmt.Fprintf(&b, "%s: %s\n", w.QueueManager, formatWorkload(w.Report))
+			if w.Stopped != "" {
+				fmt.Fprintf(&b, "%s: workload paused: %s\n", w.QueueManager, w.Stopped)
+			}
+		}
+		return b.String()
+	})
+}
+
+func (a *app) logProgress(now time.Time) {
+	a.Log.Debug("clock advanced", "estate", a.dir, "now", now.Format(time.DateTime))
+}
+
+// formatWorkload returns a summary line, followed by a line for each kind of failure.
+func formatWorkload(r workload.Report) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%d messages put (%d persistent, %.1f MiB), %d retrieved, in %d units of work",
+		r.Puts, r.Persistent, float64(r.Bytes)/(1<<20), r.Gets, r.Units.Put+r.Units.Get+r.Units.Load+r.Units.Long)
+	if r.Backouts > 0 {
+		fmt.Fprintf(&b, "; %d backed out", r.Backouts)
+	}
+	if r.LongBegun+r.LongEnded+r.LongLost > 0 {
+		fmt.Fprintf(&b, "; long-running units: %d started, %d ended, %d lost", r.LongBegun, r.LongEnded, r.LongLost)
+	}
+	for _, f := range r.Failures {
+		fmt.Fprintf(&b, "\n  %s of %s failed %d times, first with %s", f.Operation, f.Queue, f.Count, f.FirstError)
+	}
+	return b.String()
+}

@@ -1,0 +1,70 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/cli/cliutil"
+)
+
+func (a *app) faultCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "fault [QUEUE-MANAGER FAULT [ARGUMENT]...]",
+		Short: "Inject a fault, or list the available faults",
+		Example: `  mqhk sim fault ORDERS crash
+  mqhk sim fault ORDERS lose-receiver AMQA000003
+  mqhk sim fault ORDERS clock-back 1h
+  mqhk sim fault QM1 lose-extent S0000003.LOG
+  mqhk sim fault QSG1 fail-structure APP1`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				return cliutil.Usagef("specify a fault; mqhk sim fault lists them")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return a.listFaults()
+			}
+			return a.updateEstate(cmd.Context(), func(e *sim.Estate) error {
+				description, err := e.InjectFault(cmd.Context(), args[0], args[1], args[2:]...)
+				if err != nil {
+					return err
+				}
+				return a.Print(description + ".\n")
+			})
+		},
+	}
+	return cmd
+}
+
+// faultInfo describes an available fault.
+type faultInfo struct {
+	Platform mq.Platform `json:"platform"`
+	Name     string      `json:"name"`
+	Args     []string    `json:"args"`
+	Doc      string      `json:"doc"`
+}
+
+func (a *app) listFaults() error {
+	var list []faultInfo
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for i, platform := range sim.Platforms() {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		fmt.Fprintf(w, "%s:\n", platform)
+		for _, fault := range sim.Faults(platform) {
+			list = append(list, faultInfo{platform, fault.Name, fault.Args, fault.Doc})
+			fmt.Fprintf(w, "  %s\t%s\n", fault.Usage(), fault.Doc)
+		}
+	}
+	_ = w.Flush() // cannot fail
+	return a.PrintResult(list, b.String)
+}

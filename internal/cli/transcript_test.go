@@ -1,0 +1,87 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
+)
+
+// A plan on a recorded transcript equals a plan on the simulator, apart from the report's
+// "run" section. This holds for a healthy IBM i queue manager and after each of several
+// faults.
+func TestPlanOnTranscriptEqualsDirectPlan(t *testing.T) {
+	skipIfShort(t)
+	faults := map[string][]string{
+		"healthy": nil, "crashed": {"crash"}, "receiver lost": {"lose-receiver", "AMQA000001"},
+		"queue damaged": {"damage", "APP.ORDERS"}, "clock set back": {"clock-back", "2h"}, "receiver locked": {"lock", "AMQA000001"},
+	}
+	for name, fault := range faults {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			estate := filepath.Join(t.TempDir(), "estate")
+			sim := func(args ...string) string { return mqhk(t, append([]string{"sim", "--estate", estate}, args...)...) }
+			testrun.Fixture(t, "ORDERS with traffic", estate, func() {
+				sim("init", "ORDERS", "--zone", "Europe/Berlin", "--threshold", "512KiB", "--no-sync")
+				sim("workload", "ORDERS", "office", "--seed", "5")
+				sim("cl", "ORDERS", "CRTMQMQ QNAME(APP.ORDERS) QTYPE(*LCL) MQMNAME(ORDERS)")
+				sim("advance", testrun.Pick("10h", "30h"))
+			})
+			if fault != nil {
+				sim(append([]string{"fault", "ORDERS"}, fault...)...)
+			}
+			file := filepath.Join(t.TempDir(), "recorded.mqt")
+			mqhk(t, "target", "record", "--estate", estate, "-o", file)
+			policies := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
+			direct := planJSON(t, append(policies, "--estate", estate)...)
+			replayed := planJSON(t, append(policies, "--transcript", file)...)
+			if diff := cmp.Diff(direct, replayed); diff != "" {
+				t.Errorf("on the simulator (-), on the transcript (+):\n%s", diff)
+			}
+		})
+	}
+}
+
+// A transcript (a file of recorded queries and responses) includes the agent's own data:
+// holds, notes, the manifests of the stored copies, and history. A plan on the transcript
+// therefore equals a plan made directly on the target.
+func TestTranscriptIncludesAgentState(t *testing.T) {
+	skipIfShort(t)
+	globalFlags, dirs := newFixtureWithHistory(t)
+	file := filepath.Join(t.TempDir(), "recorded.mqt")
+	mqhk(t, append(globalFlags, "target", "record", "-o", file)...)
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{
+		">>> STORE ORDERS: manifests", "vault,ORDERS,QMORDERS,AMQA000001,", ">>> HOLD ORDERS: holds", "case 4711",
+		">>> NOTE ORDERS: notes", "BRMS", ">>> HISTORY ORDERS: segments", "restored",
+	} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("the transcript does not contain %q", want)
+		}
+	}
+	planArgs := []string{"--policy", "conservative", "--policy", "fast-startup", "--policy", "aggressive"}
+	direct := planJSONWith(t, globalFlags, planArgs...)
+	noLedger := []string{"--config", dirs["config"], "--state", filepath.Join(t.TempDir(), "none")}
+	planArgs = append(planArgs, "--transcript", file)
+	// The store has copies but this ledger is empty, so the state directory is probably
+	// the wrong one and holds may be missing. The plan must warn about that.
+	if !strings.Contains(fmt.Sprint(planJSONWith(t, noLedger, planArgs...)), "ledger-empty") {
+		t.Error("no ledger-empty finding with the wrong state directory")
+	}
+	// Remove the store too, as on another machine that has only the transcript.
+	if err := os.RemoveAll(filepath.Join(dirs["config"], "..", "vault")); err != nil {
+		t.Fatal(err)
+	}
+	replayed := planJSONWith(t, noLedger, planArgs...)
+	if diff := cmp.Diff(direct, replayed); diff != "" {
+		t.Errorf("on the simulator (-), on the transcript (+):\n%s", diff)
+	}
+}
