@@ -12,16 +12,20 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// WithAgentState returns a dialer whose readers send queries about stores, holds,
-// notes and earlier runs to state, and all other queries to the target.
+// Agent state is data that the agent keeps itself and that a target does not know: the
+// copies in stores, holds, notes and earlier runs. Plugins request it with the same kind
+// of query as they send to a target. The dialers in this file route those queries.
+
+// WithAgentState returns a dialer whose readers send queries about agent state to state,
+// and all other queries to the target.
 func WithAgentState(dialer Dialer, state mq.Querier) Dialer {
 	return agentStateDialer{dialer, state}
 }
 
-// MergeAgentState returns a dialer for a target that reports agent state itself,
-// as a transcript may. Its readers add the holds and notes from state to the
-// target's, so that an old transcript cannot hide a new hold. This is safe
-// because holds and notes can only retain more.
+// MergeAgentState returns a dialer for a target that reports agent state itself, as a
+// transcript (a file of recorded responses) may. Its readers add the holds and notes from
+// state to the target's, so that an old transcript cannot hide a new hold. This is safe
+// because an additional hold or note can only cause more segments to be kept.
 func MergeAgentState(dialer Dialer, state mq.Querier) Dialer {
 	return mergingDialer{dialer, state}
 }
@@ -86,8 +90,8 @@ var mergedColumns = map[mq.Language]struct{ required, optional []string }{
 	mq.Note: {[]string{"ID", "AT", "KIND"}, []string{"LIBRARY", "SEGMENT", "POSITION", "TEXT"}},
 }
 
-// Query merges the holds or notes of both sources. It fails if either response
-// is unreadable, because the other alone would be incomplete.
+// Query merges the holds or notes of the target with those of the agent. It fails if
+// either response is unreadable, because the other alone would be incomplete.
 func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	columns, isMerged := mergedColumns[q.Language]
 	if !isMerged {
@@ -108,8 +112,9 @@ func (r mergingReader) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	return mq.Response{Body: body}, nil
 }
 
-// mergeTables combines CSV responses. It drops duplicate rows, which occur when
-// the transcript was recorded from this agent's ledger.
+// mergeTables combines CSV responses into one table with the given columns. Each response
+// must have the required columns. Duplicate rows, which occur when the transcript was
+// recorded from this agent's ledger, are dropped.
 func mergeTables(required, columns []string, responses []mq.Response) ([]byte, error) {
 	lines := [][]string{columns}
 	for _, response := range responses {

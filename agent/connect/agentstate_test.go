@@ -22,35 +22,34 @@ func (s fixedState) Query(context.Context, mq.Query) (mq.Response, error) {
 // Holds protect segments from deletion. A transcript (a file of recorded responses) may
 // list holds, and so may the agent's ledger. A query for holds must return those of both.
 func TestMergeAgentState(t *testing.T) {
-	const file = ">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\ngroup\n"
+	const header = ">>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n>>> MQSC QSG1: DISPLAY GROUP\ngroup\n"
 	const columns = "ID,UNTIL,SEGMENT,REASON,SINCE,LIBRARY\n"
 	const transcriptHold, agentHold = "1,,MQP.A1,\"a, b\",,\n", "2,,,case 4711,2026-05-28T00:00:00Z,\n"
 	hold := mq.Query{Language: mq.Hold, QueueManager: "QSG1", Text: observe.HoldsQuery}
-	// In each case, file is the transcript, state the agent's holds and want the merged
-	// response. An empty want means an error.
-	for name, test := range map[string]struct{ file, state, want string }{
-		"holds in both":              {file + ">>> HOLD QSG1: holds\n" + columns + transcriptHold, columns + agentHold, columns + transcriptHold + agentHold},
-		"same hold in both":          {file + ">>> HOLD QSG1: holds\n" + columns + agentHold, columns + agentHold, columns + agentHold},
-		"columns in another order":   {file + ">>> HOLD QSG1: holds\nREASON,ID,SEGMENT,UNTIL\n\"a, b\",1,MQP.A1,\n", columns + agentHold, columns + transcriptHold + agentHold},
-		"no holds in the transcript": {file, columns + agentHold, columns + agentHold},
-		"no holds":                   {file, columns, columns},
-		"unreadable holds":           {file + ">>> HOLD QSG1: holds\nREASON\nx\n", columns + agentHold, ""},
+	// An empty want means that the query must fail.
+	for name, test := range map[string]struct{ transcript, agentHolds, want string }{
+		"holds in both":              {header + ">>> HOLD QSG1: holds\n" + columns + transcriptHold, columns + agentHold, columns + transcriptHold + agentHold},
+		"same hold in both":          {header + ">>> HOLD QSG1: holds\n" + columns + agentHold, columns + agentHold, columns + agentHold},
+		"columns in another order":   {header + ">>> HOLD QSG1: holds\nREASON,ID,SEGMENT,UNTIL\n\"a, b\",1,MQP.A1,\n", columns + agentHold, columns + transcriptHold + agentHold},
+		"no holds in the transcript": {header, columns + agentHold, columns + agentHold},
+		"no holds":                   {header, columns, columns},
+		"unreadable holds":           {header + ">>> HOLD QSG1: holds\nREASON\nx\n", columns + agentHold, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			parsed, err := transcript.Parse("t", strings.NewReader(test.file), nil)
+			parsed, err := transcript.Parse("t", strings.NewReader(test.transcript), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			reader, err := connect.MergeAgentState(replay.Dial(parsed), fixedState{test.state}).Reader(t.Context())
+			reader, err := connect.MergeAgentState(replay.Dial(parsed), fixedState{test.agentHolds}).Reader(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
 			response, err := reader.Query(t.Context(), hold)
 			if string(response.Body) != test.want || (err != nil) != (test.want == "") {
-				t.Errorf("holds: %q, %v", response.Body, err)
+				t.Errorf("merged holds: got %q, %v; want %q", response.Body, err, test.want)
 			}
 			if response, err := reader.Query(t.Context(), mq.Query{Language: mq.MQSC, QueueManager: "QSG1", Text: "DISPLAY GROUP"}); err != nil || string(response.Body) != "group\n" {
-				t.Errorf("query of the target: %q, %v", response.Body, err)
+				t.Errorf("MQSC query: got %q, %v; want the transcript's response", response.Body, err)
 			}
 		})
 	}

@@ -39,22 +39,24 @@ type Reader interface {
 // Unknown (a timeout or a broken connection). For Failed and Unknown the error
 // gives the reason. The response holds the system's output.
 type Writer interface {
-	// Do sends one command that changes the target. It returns *mq.RefusedError for
-	// a command outside the target's [Scope] and for any other class of command,
-	// in particular one that deletes or frees a log: use Remove for that.
+	// Do sends one command that changes the target. It returns *mq.RefusedError if the
+	// command is outside the target's [Scope], or if package classify does not class it
+	// as an ordinary change. In particular, Do refuses commands that delete or free a
+	// segment: use Remove or MarkArchived instead.
 	Do(context.Context, plugins.Command) (mq.Response, plugins.State, error)
-	// Remove deletes one segment. The caller must have consulted the deletion
-	// guard, and must call Sync before it records the deletion as done.
+	// Remove deletes one segment. The deletion guard (the last safety check, in
+	// agent/run) must have approved the deletion. The caller must call Sync before it
+	// records the deletion as done.
 	Remove(context.Context, Removal) (mq.Response, plugins.State, error)
-	// Migrate has the system's storage manager move a segment off primary
-	// storage. The caller must have consulted the deletion guard.
+	// Migrate asks the system's storage manager (DFSMShsm on z/OS) to move a segment off
+	// primary storage. The deletion guard must have approved the migration.
 	Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
-	// MarkArchived tells the queue manager that it may delete or reuse a segment
-	// (SET LOG ARCHIVED). The copy must already be durable, and the caller must
-	// have consulted the deletion guard.
+	// MarkArchived tells the queue manager that it may delete or reuse a segment (SET LOG
+	// ARCHIVED). The copy must already be durable, and the deletion guard must have
+	// approved the action.
 	MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error)
-	// Sync makes earlier calls of Remove durable. Until then a power failure
-	// can undo the most recent ones.
+	// Sync makes earlier calls of Remove durable. Until then a power failure can undo the
+	// most recent deletions.
 	Sync(context.Context) error
 	// Save opens a segment for copying. Closing the content deletes any
 	// temporary object that Save created (on IBM i, the save file).
@@ -70,11 +72,12 @@ type Writer interface {
 // Removal identifies a segment to delete.
 type Removal struct {
 	Segment recovery.SegmentID
-	// Fingerprint is the segment's fingerprint when it was found eligible. If the
-	// system does not protect the segment itself, the writer compares it again.
+	// Fingerprint identifies the version of the segment that was found eligible for
+	// deletion, for example by size and modification time. If the system itself does not
+	// protect segments that are in use, the writer compares the fingerprint again.
 	Fingerprint string
 	Unsaved     bool // delete the segment although it was never saved
-	Migrated    bool // z/OS: DFSMShsm has migrated it
+	Migrated    bool // z/OS: the storage manager has migrated the segment
 }
 
 // Content is a segment that is open for reading.
@@ -84,10 +87,11 @@ type Content struct {
 	SaveFile    bool   // the content is an IBM i save file that holds the segment
 	Origin      string // for display: a path, or LIBRARY/NAME of the save file
 	LocalPath   string // a local path on the log's file system; empty if the log is remote
-	Fingerprint string // in the format of the segment's fingerprint; empty if unknown
+	Fingerprint string // comparable with [Removal.Fingerprint]; empty if unknown
 }
 
-// Store describes a store as far as save and restore commands depend on it.
+// Store holds the settings of a store (a place for archived copies of segments) on which
+// save and restore commands depend.
 type Store struct {
 	Kind   string // directory, savf, external or command; empty if none is configured
 	OnDisk bool   // the store may be on the log's file system
@@ -102,9 +106,9 @@ type Clock interface {
 	Advance(context.Context, time.Duration) error
 }
 
-// WithUser returns a dialer that acts as the given user profile on a simulated
-// IBM i system. Other dialers are returned unchanged: their user is the one who
-// signed on.
+// WithUser returns a dialer that acts as the given user profile on a simulated IBM i
+// system. Dialers of other systems are returned unchanged, because they always act as the
+// user who signed on.
 func WithUser(d Dialer, user string) Dialer {
 	if d, ok := d.(interface{ WithUser(string) Dialer }); ok {
 		return d.WithUser(user)

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Errors of the gate and of connections.
+// Errors of the [Gate] and of connections.
 var (
 	// ErrDryRun means that a writer was requested outside apply mode.
 	ErrDryRun = errors.New("this is a dry run: nothing can be changed")
@@ -27,20 +27,22 @@ var (
 var (
 	// ErrNoLibrary means that a store for IBM i has no library for save files.
 	ErrNoLibrary = errors.New(`receivers can be copied only through a save file; set "library" in the store block`)
-	// ErrExternalStore means that mqhk does not copy to or from the store.
+	// ErrExternalStore means that a store is of kind "external": other backup tools fill
+	// it, and mqhk does not copy to or from it.
 	ErrExternalStore = errors.New("the store is external: save and restore with the site's own backup tools")
 	// ErrNoStores is returned for store operations on a z/OS target.
 	ErrNoStores = errors.New("stores do not hold z/OS archive logs; DFSMShsm migrates and recalls them")
 	// ErrExists means that the segment to restore already exists.
 	ErrExists = errors.New("a segment with that name already exists")
-	// ErrNotLocal means that another host may be writing the log.
+	// ErrNotLocal means that the queue manager may be running on another host, which
+	// would then be writing to the log.
 	ErrNotLocal = errors.New("the queue manager is neither running nor ended on this host")
 )
 
 // Errors of a [Dir].
 var (
-	// ErrFileChanged means that a file does not match its fingerprint, or
-	// changed while it was read.
+	// ErrFileChanged means that a file does not match its [FileFingerprint], or changed
+	// while it was read.
 	ErrFileChanged = errors.New("the file has changed")
 	// ErrNotLogDir means that a directory is not, or is no longer, a queue
 	// manager's log directory.
@@ -50,7 +52,7 @@ var (
 	ErrUnsupportedOS = errors.New("mqhk cannot change files on " + runtime.GOOS + "; run the plan's commands yourself (--format script)")
 )
 
-// MessageError means that the system rejected a request.
+// MessageError means that the system rejected a request with an error message.
 type MessageError struct {
 	ID      string // message ID, such as CPF7022
 	Text    string // may be translated, so do not match on it
@@ -63,8 +65,8 @@ func (e *MessageError) Error() string { return fmt.Sprintf("%s: %s: %s", e.Reque
 type TimeoutError struct {
 	Command  plugins.Command
 	After    time.Duration
-	JobEnded bool  // its job was ended, so the command cannot complete later
-	Err      error // the cause, such as an unanswered CPA7025
+	JobEnded bool  // the command's job was ended, so it cannot complete later
+	Err      error // the cause, such as an IBM i inquiry message that got no reply
 }
 
 func (e *TimeoutError) Error() string {
@@ -80,14 +82,15 @@ func (e *TimeoutError) Error() string {
 
 func (e *TimeoutError) Unwrap() error { return e.Err }
 
-// Outcome returns the state of a command given the error from sending it. Unless
-// the command was rejected or not sent, it may have been executed.
+// Outcome returns the state of a command, given the error from sending it. The state is
+// Failed only if the command was rejected or not sent. After any other error it is
+// Unknown, because the command may have been executed.
 func Outcome(err error) plugins.State {
 	switch {
 	case err == nil:
 		return plugins.Done
 	case errors.As(err, new(*TimeoutError)):
-		return plugins.Unknown // although it may wrap the inquiry message
+		return plugins.Unknown // tested first, because a TimeoutError may wrap a MessageError
 	case errors.Is(err, ErrNotSent), errors.As(err, new(*MessageError)):
 		return plugins.Failed
 	default:

@@ -9,7 +9,9 @@ import (
 	"time"
 )
 
-// FileSystem accesses the files of a [Host].
+// FileSystem accesses the files of a [Host]. List and Space return the text of a response
+// to a LOGDIR query (a directory listing) and to a SPACE query (disk space), in the
+// format that docs/transcript.md specifies.
 type FileSystem interface {
 	// ReadFile returns the content of a regular file of at most [MaxOutput] bytes.
 	ReadFile(ctx context.Context, path string) ([]byte, error)
@@ -24,8 +26,9 @@ type FileSystem interface {
 // Dir is an open log directory. It verifies the identity of files; the caller
 // decides whether they may be deleted.
 type Dir interface {
-	// Verify returns [ErrNotLogDir] unless the path still leads to this directory
-	// and a file named marker exists in it or in its parent.
+	// Verify returns [ErrNotLogDir] unless the path still leads to this directory and a
+	// file named marker exists in it or in its parent. The marker is a file that only a
+	// log directory has, such as MQ's log control file.
 	Verify(ctx context.Context, marker string) error
 	// Names returns the names of all entries.
 	Names(ctx context.Context) ([]string, error)
@@ -36,8 +39,9 @@ type Dir interface {
 	Sync(ctx context.Context) error
 	// Open opens a file for copying. Reading fails if the file changes meanwhile.
 	Open(ctx context.Context, name string) (Content, error)
-	// Restore creates a file with the owner and mode of the file named sibling,
-	// which must have the same size. It returns [ErrExists] if name exists.
+	// Restore creates the file name from content. sibling names an existing extent in the
+	// directory: the new file gets its owner and mode, and must have its size. Restore
+	// returns [ErrExists] if name exists.
 	Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error
 	// Discard deletes the temporary file of an interrupted Restore, if any.
 	Discard(ctx context.Context, name string) error
@@ -48,8 +52,8 @@ type Dir interface {
 // not mistake it for an extent.
 func TempName(name string) string { return ".mqhk-restore-" + name }
 
-// FileFingerprint identifies a version of a file, in the format that an
-// observation uses for segments that are files.
+// FileFingerprint returns a text that identifies a version of a file. Package
+// core/observe/multi uses the same format for the fingerprints of extents.
 func FileFingerprint(size int64, modified time.Time) string {
 	return fmt.Sprintf("bytes=%d modified=%s", size, modified.UTC().Format(time.RFC3339Nano))
 }
@@ -79,7 +83,8 @@ func (e DirEntry) AppendLine(out []byte) []byte {
 	return append(out, '\n')
 }
 
-// IsPlainName reports whether a name can appear unquoted in a LOGDIR response.
+// IsPlainName reports whether a name can appear unquoted in a LOGDIR response. In a
+// transcript, # starts a comment and >>> starts a header.
 func IsPlainName(name string) bool {
 	return name != "" && !strings.ContainsFunc(name, func(c rune) bool {
 		return c <= ' ' || c > '~' || c == '"' || c == '\\' || c == '#'

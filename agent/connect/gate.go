@@ -19,12 +19,14 @@ type Mode uint8
 
 // The zero Mode permits no changes, so a mode that was never set is safe.
 const (
+	// not set; behaves like Plan
 	NoMode Mode = iota
-	Plan        // observe only
+	Plan        // dry run: observe only
 	Apply       // observe, then change
 )
 
-// Scope checks what a command acts on. Each platform driver implements it.
+// Scope checks that a command acts only on objects of its target. Each platform driver
+// implements it.
 type Scope interface {
 	// CheckScope returns an error unless c acts only on the target. library is the
 	// queue manager library on platforms that have one.
@@ -101,7 +103,7 @@ func (g Gate) Writer(ctx context.Context, target mq.Target, scope Scope) (Writer
 	if err != nil {
 		return nil, fmt.Errorf("target %s: connecting to make changes: %w", target, err)
 	}
-	return &scopedWriter{Writer: writer, gate: g, target: target, scope: scope, librarySem: semaphore.NewWeighted(1)}, nil
+	return &scopedWriter{Writer: writer, gate: g, target: target, scope: scope, libraryLock: semaphore.NewWeighted(1)}, nil
 }
 
 // ClockOf returns the clock on which to wait for a writer's commands, or nil if
@@ -122,7 +124,8 @@ type scopedWriter struct {
 	target mq.Target
 	scope  Scope
 
-	librarySem   *semaphore.Weighted // guards foundLibrary
+	libraryLock *semaphore.Weighted // guards foundLibrary
+	// the cached result of [LibraryFinder.FindLibrary]
 	foundLibrary string
 }
 
@@ -134,7 +137,7 @@ func (w *scopedWriter) Do(ctx context.Context, c plugins.Command) (mq.Response, 
 	case err != nil:
 		return Refuse(c, err.Error())
 	case class == classify.Release:
-		return Refuse(c, "it releases a log segment, which only an action on a named segment may do")
+		return Refuse(c, "it deletes or frees a log segment, which only an action on a named segment may do")
 	case class != classify.Change:
 		return Refuse(c, "it is not a change command (class: "+class.String()+")")
 	case !w.owns(c.QueueManager):
@@ -159,10 +162,10 @@ func (w *scopedWriter) library(ctx context.Context) (string, error) {
 	if !ok || w.target.Library != "" {
 		return w.target.Library, nil
 	}
-	if err := w.librarySem.Acquire(ctx, 1); err != nil {
+	if err := w.libraryLock.Acquire(ctx, 1); err != nil {
 		return "", err
 	}
-	defer w.librarySem.Release(1)
+	defer w.libraryLock.Release(1)
 	if w.foundLibrary != "" {
 		return w.foundLibrary, nil
 	}

@@ -20,21 +20,23 @@ func (d writableDialer) Writer(context.Context) (Writer, error) {
 
 type stubWriter struct{ Writer }
 
+// A gate in any mode other than Apply returns ErrDryRun and does not open a connection
+// for writing.
 func TestNoWriterInDryRun(t *testing.T) {
 	target := mq.Target{Name: "QM1", Platform: mq.IBMi}
 	opened := 0
 	dialers := map[string]Dialer{"QM1": writableDialer{&opened}}
-	for name, gate := range map[string]Gate{"zero": {}, "no mode": NewGate(NoMode, dialers), "plan": NewGate(Plan, dialers), "unknown mode": NewGate(9, dialers)} {
+	for name, gate := range map[string]Gate{"zero Gate": {}, "no mode": NewGate(NoMode, dialers), "plan": NewGate(Plan, dialers), "unknown mode": NewGate(9, dialers)} {
 		w, err := gate.Writer(t.Context(), target, anyScope{})
 		if w != nil || !errors.Is(err, ErrDryRun) {
 			t.Errorf("%s: writer %v, error %v; want none and ErrDryRun", name, w, err)
 		}
 	}
 	if opened != 0 {
-		t.Errorf("%d connections were opened to write", opened)
+		t.Errorf("%d connections were opened for writing, want 0", opened)
 	}
 	if w, err := NewGate(Apply, dialers).Writer(t.Context(), target, anyScope{}); err != nil || w == nil || opened != 1 {
-		t.Errorf("applying: writer %v, error %v, opened %d", w, err, opened)
+		t.Errorf("apply mode: got writer %v, error %v, %d connections; want a writer on 1 connection", w, err, opened)
 	}
 }
 
@@ -44,7 +46,7 @@ func TestGroupWriterOwnsMembers(t *testing.T) {
 	w := &scopedWriter{target: mq.Target{Name: "QSG1", Group: true, Members: []string{"QM01", "QM02"}}}
 	for name, want := range map[string]bool{"QSG1": true, "QM02": true, "QM03": false, "qm01": false, "": false} {
 		if w.owns(name) != want {
-			t.Errorf("owns(%q) = %v", name, !want)
+			t.Errorf("owns(%q) = %v, want %v", name, !want, want)
 		}
 	}
 }

@@ -14,12 +14,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Transport carries commands to a system. It implements one or more of
-// [CLTransport], [SubmitTransport] and [HostTransport].
-//
-// A transport never retries a command that changes something. Its errors
-// distinguish three cases: [ErrNotSent], rejected ([*MessageError] or a nonzero
-// exit code), and any other error, after which the outcome is unknown.
+// A transport never retries a command that changes something. Its errors distinguish
+// three cases: the command was not sent ([ErrNotSent]), it was rejected ([*MessageError]
+// or a nonzero exit code), or its outcome is unknown (any other error).
 type Transport any
 
 // QueryTransport is a transport that answers queries itself.
@@ -30,7 +27,7 @@ type QueryTransport interface {
 	LocalDir() string
 }
 
-// CLTransport runs CL commands.
+// CLTransport runs commands in CL, the control language of IBM i.
 type CLTransport interface {
 	QueryTransport
 	OpenCLJob(context.Context) (CLJob, error)
@@ -39,34 +36,37 @@ type CLTransport interface {
 	WithUser(profile string) CLTransport
 }
 
-// CLJob is one job on a system, which several queue managers may share. Its
-// methods must not be called concurrently.
+// CLJob is one job (the IBM i equivalent of a process) on a system, which several queue
+// managers may share. Its methods must not be called concurrently.
 type CLJob interface {
-	// Run runs one command and returns its messages. If the job waits for a
-	// reply, or outlasts the context, Run ends the job and returns a
-	// [*TimeoutError]. The next command then starts a new job.
+	// Run runs one command and returns its messages. If the job waits for an operator's
+	// reply to a message, or is still running when ctx ends, Run ends the job and returns
+	// a [*TimeoutError]. The next command then starts a new job.
 	Run(ctx context.Context, c plugins.Command) (mq.Response, error)
 	// RunUnsynced is like Run, but the effect need not be durable until Sync returns.
 	RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response, error)
 	Sync(ctx context.Context) error
-	// ReadSaveFile returns the content of a save file and its exact length.
+	// ReadSaveFile returns the content of a save file (an IBM i archive file) and its
+	// exact length.
 	ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error)
 	// WriteSaveFile replaces the content of an existing save file.
 	WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error
-	// AssociateReceivers adds restored receivers, if any, to the chain of the
-	// queue manager's journal: option 9 of WRKJRN, or
+	// AssociateReceivers adds restored receivers, if any, to the receiver chain of the
+	// queue manager's journal. It does the same as option 9 of WRKJRN, or
 	// QSYS2.ASSOCIATE_JOURNAL_RECEIVER.
 	AssociateReceivers(ctx context.Context, queueManager string) error
 	io.Closer
 }
 
-// SubmitTransport submits MQSC, IDCAMS and TSO commands.
+// SubmitTransport submits commands to z/OS: MQSC to a queue manager, and IDCAMS and TSO
+// commands that act on data sets.
 type SubmitTransport interface {
 	QueryTransport
 	OpenSubmitter(context.Context) (Submitter, error)
 }
 
-// Submitter sends commands one at a time. A simulated one is also a [Clock].
+// Submitter sends commands one at a time. The Submitter of a simulated system is also a
+// [Clock].
 type Submitter interface {
 	// Submit returns the reply without interpreting it, even if the command was
 	// rejected.
@@ -89,7 +89,7 @@ type Host struct {
 	Files    FileSystem
 	Bin      string        // the directory of the MQ commands; empty to search for them
 	DataRoot string        // the directory of mqs.ini; empty for the default
-	Timeout  time.Duration // for one query; zero for [DefaultTimeout]
+	Timeout  time.Duration // limits one query; zero means [DefaultTimeout]
 	Now      func() time.Time
 	Close    func() error
 }

@@ -11,20 +11,26 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// Use is an operation for which a target is checked.
+// Preflight checks, which "mqhk target check" runs, test whether mqhk can read the data
+// and has the authorities that it needs on a target. A check that fails suggests grants:
+// commands with which an administrator can give the missing authority.
+
+// Use is a purpose for which mqhk uses a target, such as planning or deleting. Each check
+// is needed for one or more uses.
 type Use string
 
-// The operations.
+// The uses.
 const (
 	ForPlan    Use = "plan"
 	ForDelete  Use = "delete"
-	ForSave    Use = "save"    // to a store
+	ForSave    Use = "save"    // saving segments to a store
 	ForImages  Use = "images"  // recording media images
-	ForRestore Use = "restore" // from a store
-	ForBackup  Use = "backup"  // of coupling facility structures
+	ForRestore Use = "restore" // restoring segments from a store
+	ForBackup  Use = "backup"  // backing up coupling facility structures (z/OS)
 )
 
-// SegmentUses returns the uses of platforms with stores, in the order reported.
+// SegmentUses returns the uses that apply to platforms with stores (IBM i and
+// Multiplatforms), in the order in which they are reported.
 func SegmentUses() []Use { return []Use{ForPlan, ForDelete, ForSave, ForImages, ForRestore} }
 
 // Verdict is the result of one check.
@@ -49,7 +55,7 @@ type Needs struct {
 // Includes reports whether the target is checked for a use.
 func (n Needs) Includes(u Use) bool { return len(n.Uses) == 0 || slices.Contains(n.Uses, u) }
 
-// Filter returns the uses that the target is checked for.
+// Filter returns those of the given uses that the target is checked for.
 func (n Needs) Filter(uses ...Use) []Use {
 	return slices.DeleteFunc(slices.Clone(uses), func(u Use) bool { return !n.Includes(u) })
 }
@@ -58,12 +64,12 @@ func (n Needs) Filter(uses ...Use) []Use {
 type CheckResult struct {
 	Description string `json:"what"` // the JSON keys are fixed and predate the field names
 	Uses        []Use  `json:"for"`
-	// Optional is set if mqhk can work without it. Each plan then reports the missing
-	// data.
+	// Optional is set if mqhk can work although the check fails. Each plan then reports
+	// the missing data.
 	Optional bool     `json:"wanted,omitempty"`
 	Verdict  Verdict  `json:"verdict"`
 	Detail   string   `json:"detail,omitempty"` // the response, or the reason for the verdict
-	LogDir   string   `json:"log,omitempty"`    // the log directory, in the result that found it
+	LogDir   string   `json:"log,omitempty"`    // set only by the check that found the log directory
 	Queries  []string `json:"questions"`        // the queries that were sent
 	// Grant lists the commands with which an administrator can fix the problem. They
 	// grant everything that mqhk needs on the object, not only what is missing, because
@@ -87,9 +93,9 @@ func Check(ctx context.Context, driver Driver, target mq.Target, querier mq.Quer
 const unprintableGrant = "the command that grants it is not printed because a name contains unprintable characters"
 
 // dropUnprintableGrant clears Grant if one of its commands is empty or contains
-// unprintable characters. Names come from the target's responses, and could hide part of
-// a command that an administrator is told to run. All commands are removed, since running
-// only some is useless.
+// unprintable characters. The names in a command come from the target's responses, so
+// control characters in them could hide part of a command that an administrator is told
+// to run. All commands are removed, since running only some is useless.
 func (row *CheckResult) dropUnprintableGrant() {
 	if !slices.ContainsFunc(row.Grant, func(text string) bool { return text == "" || !shell.Printable(text) }) {
 		return

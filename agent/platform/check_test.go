@@ -19,7 +19,7 @@ func TestDropUnprintableGrant(t *testing.T) {
 		result := CheckResult{Verdict: No, Detail: "why", Grant: test.grant}
 		result.dropUnprintableGrant()
 		if !slices.Equal(result.Grant, test.want) || result.Verdict != No || !strings.HasPrefix(result.Detail, "why") {
-			t.Errorf("%q: %+v", test.grant, result)
+			t.Errorf("grant %q: got %+v, want grant %q with the verdict and detail kept", test.grant, result, test.want)
 		}
 	}
 }

@@ -2,8 +2,10 @@ package platform
 
 import "github.com/mqhk/mqhk/core/recovery"
 
-// LogIdentity compares incarnations. An incarnation is the text that identifies a queue
-// manager's log in inventories, manifests and saved plans.
+// LogIdentity tells whether two observations are of the same log. A queue manager that is
+// deleted and created again has a new log, whose segments reuse the old names. An
+// incarnation is the text that tells such logs apart in inventories, manifests and saved
+// plans; each platform defines its format.
 type LogIdentity interface {
 	// SameLog reports whether two incarnations describe the same log. If there is no
 	// evidence either way, same is true and known is false.
@@ -12,7 +14,7 @@ type LogIdentity interface {
 	// as an earlier one.
 	ContinuesLog(earlier, later string) bool
 	// SameStart reports whether the queue manager is known not to have restarted between
-	// two incarnations.
+	// the observations of two incarnations.
 	SameStart(a, b string) bool
 	// LogTitle returns a short name for an inventory's log, for use in reports.
 	LogTitle(recovery.Inventory) string

@@ -29,16 +29,16 @@ type Driver interface {
 	// error.
 	Observe(ctx context.Context, querier mq.Querier, target mq.Target, task Retention) (Snapshot, error)
 
-	// Commands returns the commands that perform a delete, archive or
-	// mark-archived action, as a script shows them. There are none for an action
+	// Commands returns the commands that perform a delete, archive or mark-archived
+	// action, for a script that an operator runs by hand. It returns none for an action
 	// that only mqhk can perform. unsaved is set if the segment was never saved.
 	Commands(action plugins.Action, unsaved bool, store connect.Store) ([]plugins.Command, error)
 
 	// RestoreCommands returns the commands that restore a segment from a store.
 	RestoreCommands(id recovery.SegmentID, store connect.Store) ([]plugins.Command, error)
 
-	// Preflight tests, with read-only queries, the data and authorities that
-	// needs requires. Call it through [Check].
+	// Preflight tests, with read-only queries, whether the target provides the data and
+	// authorities for the uses in needs. Call it through [Check].
 	Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs Needs) []CheckResult
 }
 
@@ -55,30 +55,32 @@ type Info struct {
 	// MarksArchived is set if a queue manager can be told that a segment is archived.
 	MarksArchived bool
 
-	// SaveFiles is set if a store needs a library for save files.
+	// SaveFiles is set if segments are copied through IBM i save files, for which a store
+	// must name a library.
 	SaveFiles bool
 	// UserProfiles is set if a simulated connection can act as a named user.
 	UserProfiles bool
 
-	// Migrates is set if the system's storage manager performs archive actions.
-	// Such a platform uses no stores, so required segments are kept under every
-	// strategy.
+	// Migrates is set if the system's storage manager performs archive actions. Such a
+	// platform uses no stores, so no copy can replace a segment that recovery needs,
+	// whatever the retention strategy.
 	Migrates bool
 
-	// ObserveOnDemand is set if reading the log is expensive and many tasks do not
-	// concern it. The agent then reads it only for actions on segments, and keeps
-	// no history of it.
+	// ObserveOnDemand is set if reading the log is expensive and many tasks do not need
+	// it. The agent then reads the log only for actions on segments, and keeps no history
+	// of the log.
 	ObserveOnDemand bool
 
-	// StablePositions is set if log positions from different snapshots can be
-	// compared, as RBAs can.
+	// StablePositions is set if log positions from different snapshots can be compared,
+	// as the relative byte addresses (RBAs) of z/OS can.
 	StablePositions bool
 
 	// RemovesSegments is set if a queue manager can be configured to remove
 	// segments itself, regardless of holds and notes.
 	RemovesSegments bool
 
-	// ShortNames is set if a segment's name may be written without its extension.
+	// ShortNames is set if a segment's name may be written without its extension, such as
+	// S0000123 for S0000123.LOG.
 	ShortNames bool
 
 	// SharingGroups is set if queue managers can form queue-sharing groups.
@@ -97,7 +99,8 @@ type Info struct {
 	// LogFiles is set if segments are files that mqhk copies and deletes itself.
 	LogFiles bool
 
-	// Samples is set if the ledger keeps time series of the objects that plugins report.
+	// Samples is set if the ledger keeps a time series of measurements for the objects
+	// that plugins report.
 	Samples bool
 
 	// Script is the language of a script that an operator submits by hand.
@@ -107,8 +110,8 @@ type Info struct {
 	// placeholder {library} stands for the library of the segments.
 	ManualCheck string
 
-	// OptIn maps an action kind to the capability that a task must list before
-	// such actions are run. Without it they are only reported.
+	// OptIn maps an action kind to the capability that a task's allow list must contain
+	// before such actions are run. Without the capability, the actions are only reported.
 	OptIn map[plugins.Kind]string
 }
 
@@ -117,7 +120,9 @@ type ScriptLanguage string
 
 // The script languages.
 const (
+	// IBM i control language
 	CLScript    ScriptLanguage = "CL"
 	ShellScript ScriptLanguage = "shell" // PowerShell if the target runs on Windows
-	JCLScript   ScriptLanguage = "JCL"
+	// z/OS job control language
+	JCLScript ScriptLanguage = "JCL"
 )

@@ -5,11 +5,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Snapshot is the agent's own observation of a target's log.
+// Snapshot is the agent's own observation of a target's log, against which the deletion
+// guard checks a plugin's plan.
 type Snapshot struct {
 	Inventories []recovery.Inventory // one per queue manager
 	Segments    map[recovery.SegmentID]SegmentInfo
-	Reverted    bool // the log was reverted to an older state, and no run has yet stopped to report that
+
+	// Reverted is set if the log was reverted to an older state, for example by a restore
+	// of the disk, and no run in apply mode has recorded that yet.
+	Reverted bool
 
 	// These fields are set where segments are files.
 	Directory string
@@ -22,12 +26,12 @@ type Snapshot struct {
 	Decider func(Retention) recovery.Decision
 }
 
-// SegmentInfo is the metadata of a segment beyond what retention needs.
+// SegmentInfo is the metadata of a segment that its inventory does not hold.
 type SegmentInfo struct {
-	Facts    store.Metadata           // for its manifest
-	CopiedBy func(recovery.Copy) bool // reports whether a stored copy is of this segment
-	LogCopy  int                      // 1 or 2 with dual logging, otherwise 0
-	Migrated bool
+	Facts/*rename:Facts:Metadata*/ store.Metadata // written to the manifest of a copy
+	CopiedBy                                      func(recovery.Copy) bool // reports whether a stored copy is of this segment
+	LogCopy                                       int                      // z/OS: 1 or 2 with dual logging, otherwise 0
+	Migrated                                      bool                     // z/OS: the storage manager has migrated the segment
 }
 
 // File is a file in the log directory.
@@ -39,8 +43,8 @@ type File struct {
 // Retention is what one task requires to be kept.
 type Retention struct {
 	Rule        recovery.RetentionRule
-	Generations int  // number of page set backups that are kept; 0 means all
-	Migrate     bool // decide on migration instead of deletion
+	Generations int  // z/OS: number of page set backups that are kept; 0 means all
+	Migrate     bool // z/OS: decide on migration instead of deletion
 }
 
 // Decide returns a verdict for each segment under one task's retention.

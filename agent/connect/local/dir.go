@@ -38,8 +38,8 @@ func (d *logDir) Close() error { return d.root.Close() }
 
 func (d *logDir) Names(context.Context) ([]string, error) { return readDirNames(d.root) }
 
-// Verify looks for marker in the directory and in two parents, which differ if the path
-// is a symbolic link.
+// Verify looks for marker in the directory, in the parent of its path, and in the parent
+// of its resolved path. The two parents differ if the path is a symbolic link.
 func (d *logDir) Verify(_ context.Context, marker string) error {
 	opened, err := d.root.Stat(".")
 	if err != nil {
@@ -64,7 +64,8 @@ func (d *logDir) Verify(_ context.Context, marker string) error {
 	return fmt.Errorf("%w: there is no %s in %s or its parent", connect.ErrNotLogDir, marker, d.path)
 }
 
-// Remove costs one lstat and one unlink, regardless of the directory's size.
+// Remove checks the file's type, link count and fingerprint, and then unlinks it. It does
+// not list the directory, so its cost does not depend on the number of extents.
 func (d *logDir) Remove(_ context.Context, name, fingerprint string) error {
 	info, err := d.root.Lstat(name)
 	if err != nil {
@@ -85,8 +86,9 @@ func (d *logDir) Remove(_ context.Context, name, fingerprint string) error {
 	return d.root.Remove(name)
 }
 
-// Sync syncs the directory where the system allows it. AIX returns EBADF for a descriptor
-// that is not open for writing, which a directory never is.
+// Sync syncs the directory where the operating system allows it. AIX syncs only
+// descriptors that are open for writing, which a directory never is, so its error is
+// ignored.
 func (d *logDir) Sync(context.Context) (err error) {
 	if runtime.GOOS == "windows" {
 		return nil // NTFS journals directory changes
@@ -103,7 +105,7 @@ func (d *logDir) Sync(context.Context) (err error) {
 	return err
 }
 
-// Open does not follow a symbolic link.
+// Open opens a regular file for copying. It does not follow a symbolic link.
 func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error) {
 	before, err := d.root.Lstat(name)
 	if err != nil {
@@ -135,16 +137,17 @@ func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error)
 // unchangedReader reads a file. It returns [connect.ErrFileChanged] instead of io.EOF if
 // the file changed meanwhile.
 type unchangedReader struct {
-	file   *os.File
-	before fs.FileInfo
-	root   *os.Root
-	name   string
-	count  int64
+	file *os.File
+	// the file's state when it was opened
+	before    fs.FileInfo
+	root      *os.Root
+	name      string
+	bytesRead int64
 }
 
 func (r *unchangedReader) Read(b []byte) (int, error) {
 	n, err := r.file.Read(b)
-	r.count += int64(n)
+	r.bytesRead += int64(n)
 	if errors.Is(err, io.EOF) {
 		if err := r.verify(); err != nil {
 			return n, err
@@ -153,24 +156,26 @@ func (r *unchangedReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// verify checks that the file is unchanged and still has its name.
+// verify checks that the file is unchanged, was read completely, and has not been renamed
+// or replaced.
 func (r *unchangedReader) verify() error {
 	after, err := r.file.Stat()
 	if err != nil {
 		return err
 	}
-	named, err := r.root.Lstat(r.name)
+	fileAtName, err := r.root.Lstat(r.name)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: while it was read: %w", connect.ErrFileChanged, err)
-	case fingerprintOf(after) != fingerprintOf(r.before), !os.SameFile(named, after), r.count != r.before.Size():
-		return fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %s; after: %s)", connect.ErrFileChanged, r.name, r.count, fingerprintOf(r.before), fingerprintOf(after))
+	case fingerprintOf(after) != fingerprintOf(r.before), !os.SameFile(fileAtName, after), r.bytesRead != r.before.Size():
+		return fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %s; after: %s)", connect.ErrFileChanged, r.name, r.bytesRead, fingerprintOf(r.before), fingerprintOf(after))
 	}
 	return nil
 }
 
 // Restore writes the copy under a temporary name, and links it to its final name once it
-// is complete and durable.
+// is complete and durable. sibling names an existing extent, whose size, owner and mode
+// the restored file must have.
 func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error {
 	siblingInfo, err := d.root.Lstat(sibling)
 	switch {

@@ -39,7 +39,7 @@ func (e *startError) Unwrap() []error { return []error{e.err, connect.ErrNotSent
 func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	cmd, err := t.command(ctx, argv)
+	cmd, err := t.newCommand(ctx, argv)
 	if err != nil {
 		return connect.ExecResult{}, err
 	}
@@ -70,7 +70,8 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 	}
 }
 
-func (t *Transport) command(ctx context.Context, argv []string) (*exec.Cmd, error) {
+// newCommand prepares the process for argv without starting it.
+func (t *Transport) newCommand(ctx context.Context, argv []string) (*exec.Cmd, error) {
 	argv = t.commandLine(ctx, argv)
 	path, err := exec.LookPath(argv[0])
 	if err == nil {
@@ -90,8 +91,8 @@ func (t *Transport) command(ctx context.Context, argv []string) (*exec.Cmd, erro
 type limitedBuffer struct {
 	buf    bytes.Buffer
 	limit  int
-	onFull func()      // optional; called once
-	isFull atomic.Bool // set only if onFull is
+	onFull func()      // optional; called once, when the limit is reached
+	isFull atomic.Bool // onFull has been called
 }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
@@ -105,12 +106,12 @@ func (b *limitedBuffer) Write(p []byte) (int, error) {
 // Start implements [shellfs.Shell].
 func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	cmd, err := t.command(ctx, argv)
+	cmd, err := t.newCommand(ctx, argv)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	s := &stream{stderr: &limitedBuffer{limit: connect.MaxStderr}, cmd: cmd, cancel: cancel}
+	s := &commandOutput{stderr: &limitedBuffer{limit: connect.MaxStderr}, cmd: cmd, cancel: cancel}
 	cmd.Stderr = s.stderr
 	s.stdout, err = cmd.StdoutPipe()
 	if err == nil {
@@ -123,17 +124,17 @@ func (t *Transport) Start(ctx context.Context, argv []string) (io.ReadCloser, er
 	return s, nil
 }
 
-// stream is the standard output of a running command.
-type stream struct {
+// commandOutput is the standard output of a running command.
+type commandOutput struct {
 	stdout io.Reader
 	stderr *limitedBuffer
 	cmd    *exec.Cmd
 	cancel context.CancelFunc
-	err    error // sticky; nil while the command may be running
+	err    error // returned by every later Read; nil while the command may be running
 }
 
 // Read returns io.EOF only if the command succeeded.
-func (s *stream) Read(b []byte) (int, error) {
+func (s *commandOutput) Read(b []byte) (int, error) {
 	if s.err != nil {
 		return 0, s.err
 	}
@@ -144,7 +145,7 @@ func (s *stream) Read(b []byte) (int, error) {
 	return n, s.err
 }
 
-func (s *stream) wait() error {
+func (s *commandOutput) wait() error {
 	err := s.cmd.Wait()
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && exit.Exited() {
@@ -154,11 +155,11 @@ func (s *stream) wait() error {
 }
 
 // Close stops the command if its output was not read to the end.
-func (s *stream) Close() error {
+func (s *commandOutput) Close() error {
 	s.cancel()
 	if s.err == nil {
 		s.err = errors.New("the output of the command was closed")
-		_ = s.cmd.Wait() // reports the cancellation above
+		_ = s.cmd.Wait() // its error only repeats the cancellation above
 		procgroup.Kill(s.cmd)
 	}
 	return nil

@@ -44,7 +44,8 @@ func newFixture(t *testing.T, m fakemq.Manager, prefix ...string) *fixture {
 	return &fixture{t, New(Settings{Prefix: prefix}).files(), m.ActiveDir()}
 }
 
-// forEachFS runs test with direct file access, and again through shell commands.
+// forEachFS runs test twice: with direct file access, and through shell commands. The
+// prefix "env" stands in for "docker exec": it runs the commands on this machine.
 func forEachFS(t *testing.T, m fakemq.Manager, test func(*testing.T, *fixture)) {
 	t.Helper()
 	t.Run("direct", func(t *testing.T) { test(t, newFixture(t, m)) })
@@ -80,6 +81,8 @@ func errorContains(err error, parts ...string) bool {
 	return err != nil && !slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(err.Error(), p) })
 }
 
+// A restore whose content has the wrong length, or cannot be read, fails and leaves
+// neither the extent nor a temporary file.
 func TestFailedRestoreLeavesNoFile(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		must(t, os.Remove(fx.path(105)))
@@ -88,21 +91,21 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 		content := bytes.Repeat([]byte("x"), 65536)
 		dir := fx.openDir()
 		for name, test := range map[string]struct {
-			bytes   int64
+			size    int64
 			content io.Reader
 			want    string
 		}{
-			"short":                 {65536, strings.NewReader("x"), "65536 bytes"},
-			"long":                  {65536, bytes.NewReader(append(content, 'x')), "65536 bytes"},
-			"wrong size":            {65535, bytes.NewReader(content[1:]), "extent size"},
+			"content too short":     {65536, strings.NewReader("x"), "65536 bytes"},
+			"content too long":      {65536, bytes.NewReader(append(content, 'x')), "65536 bytes"},
+			"other extent size":     {65535, bytes.NewReader(content[1:]), "extent size"},
 			"read error at the end": {65536, io.MultiReader(bytes.NewReader(content), iotest.ErrReader(errDamaged)), errDamaged.Error()},
 		} {
-			if err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.bytes, test.content); !errorContains(err, test.want) {
-				t.Errorf("%s: %v", name, err)
+			if err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.size, test.content); !errorContains(err, test.want) {
+				t.Errorf("%s: got error %v, want one containing %q", name, err, test.want)
 			}
 		}
 		if after := fx.listExtents(); !slices.Equal(before, after) {
-			t.Errorf("files after the failed restores: %q", after)
+			t.Errorf("files after the failed restores: %q, want %q", after, before)
 		}
 	})
 }
@@ -110,10 +113,10 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 // Reading an extent fails if the file changes after it was opened.
 func TestOpenDetectsChanges(t *testing.T) {
 	changes := map[string]func(string) error{
-		"written": func(path string) error { return os.WriteFile(path, bytes.Repeat([]byte("y"), 1<<20), 0o600) },
-		"longer":  func(path string) error { return os.Truncate(path, 2<<20) },
-		"shorter": func(path string) error { return os.Truncate(path, 100) },
-		"deleted": os.Remove,
+		"overwritten": func(path string) error { return os.WriteFile(path, bytes.Repeat([]byte("y"), 1<<20), 0o600) },
+		"extended":    func(path string) error { return os.Truncate(path, 2<<20) },
+		"truncated":   func(path string) error { return os.Truncate(path, 100) },
+		"deleted":     os.Remove,
 		"replaced": func(path string) error {
 			info, err := os.Stat(path)
 			return errors.Join(err, os.Rename(path, path+".old"), os.WriteFile(path, bytes.Repeat([]byte("x"), 1<<20), 0o600), os.Chtimes(path, time.Time{}, info.ModTime()))
@@ -159,7 +162,7 @@ func TestList(t *testing.T) {
 			t.Errorf("no line %q in\n%s", want, body)
 		}
 		if len(lines) != 31+7 { // the extents, the six files and the link
-			t.Errorf("%d lines:\n%s", len(lines), body)
+			t.Errorf("got %d lines, want 38:\n%s", len(lines), body)
 		}
 		for _, quoted := range []string{`"with blank" 1 `, `"line\nend" 1 `, `"quote\"" 1 `, strconv.Quote("größe") + " 1 ", `-rf 1 `, `">>> QMGR" 1 `} {
 			if !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, quoted) }) {
@@ -181,18 +184,20 @@ func TestFormatMode(t *testing.T) {
 		"brw-rw----": fs.ModeDevice | 0o660, "srwx------": fs.ModeSocket | 0o700,
 	} {
 		if got := formatMode(mode); got != want {
-			t.Errorf("%s, want %s", got, want)
+			t.Errorf("formatMode = %s, want %s", got, want)
 		}
 	}
 }
 
-// As in df, blocks reserved for root are neither used nor free. This file system is 52%
-// full according to df, but 82% of its blocks are unavailable.
+// As in df, blocks reserved for root count as neither used nor free. The numbers are the
+// block size and the total, unused and available blocks of a real file system. df reports
+// it as 52% full, although 82% of its blocks are unavailable to ordinary users.
 func TestSpaceExcludesReservedBlocks(t *testing.T) {
 	const want = "size 97793294336\nfree 47235854336\n"
 	if got := string(connect.FormatSpace(fsys.UsableSpace(4096, 66053021, 53709896, 11532191))); got != want {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("direct access: got %q, want %q", got, want)
 	}
+	// Put a fake stat command that prints the same numbers first in PATH.
 	bin := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(bin, "stat"), []byte("#!/bin/sh\ncase $3 in '%S %b %f %a') echo '4096 66053021 53709896 11532191';; *) exit 1; esac\n"), 0o700))
 	fx := newFixture(t, defaultManager(), "env", "PATH="+bin+":"+os.Getenv("PATH"))

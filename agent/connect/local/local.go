@@ -68,7 +68,7 @@ var inheritedEnv = []string{
 // containerEnv lists the additional variables that container tools need.
 var containerEnv = []string{"DOCKER_HOST", "DOCKER_CONFIG", "DOCKER_CONTEXT", "DOCKER_CERT_PATH", "DOCKER_TLS_VERIFY", "CONTAINER_HOST", "CONTAINERS_CONF", "XDG_RUNTIME_DIR", "KUBECONFIG"}
 
-// cLocaleEnv makes commands print English.
+// cLocaleEnv selects the C locale, so that commands print English.
 var cLocaleEnv = []string{"LC_ALL=C", "LANG=C", "LANGUAGE=C"}
 
 func (t *Transport) environment() []string {
@@ -85,9 +85,9 @@ func (t *Transport) environment() []string {
 	return append(env, cLocaleEnv...)
 }
 
-// commandLine applies the Prefix setting to argv. A signal to docker exec
-// does not reach the command in the container, so that command gets its own
-// timeout, which expires shortly before the context's.
+// commandLine applies the Prefix setting to argv. A signal to docker exec does not reach
+// the command in the container, so that command is wrapped in timeout(1), which expires
+// shortly before ctx does.
 func (t *Transport) commandLine(ctx context.Context, argv []string) []string {
 	if t.IsLocal() {
 		return argv

@@ -28,10 +28,12 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
+// A command in a container runs in the C locale and under timeout(1), which expires one
+// second before the transport's own timeout.
 func TestContainerCommandLine(t *testing.T) {
 	transport := New(Settings{Prefix: []string{"docker", "exec", "-i", "mq"}, Timeout: 10 * time.Second})
 	want := "docker exec -i mq timeout -k 2 9.000 env LC_ALL=C LANG=C LANGUAGE=C /opt/mqm/bin/dspmq"
 	if got := strings.Join(transport.commandLine(context.Background(), []string{"/opt/mqm/bin/dspmq"}), " "); got != want {
-		t.Errorf("%s, want %s", got, want)
+		t.Errorf("command line: got %s, want %s", got, want)
 	}
 }

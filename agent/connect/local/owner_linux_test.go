@@ -24,8 +24,8 @@ type fakeOwner struct {
 
 func (o fakeOwner) Sys() any { return &o.stat }
 
-// withoutChown calls do without the privilege to change file owners. Under root it uses a
-// thread whose file system user is otherUID.
+// withoutChown calls do without the privilege to change file owners. If the tests run as
+// root, it calls do on a thread whose file system user is otherUID.
 func withoutChown(t *testing.T, do func()) {
 	t.Helper()
 	if os.Getuid() != 0 {
@@ -45,8 +45,9 @@ func withoutChown(t *testing.T, do func()) {
 	<-done
 }
 
-// The queue manager could not open an extent with the wrong owner, so the restore must
-// fail, clean up and name the user to run as.
+// A restore must fail if it cannot give the extent the right owner, because the queue
+// manager could not open the file. The error names the user to run as, and no file is
+// left behind. The fixture is in fs_test.go.
 func TestRestoreCannotSetOwner(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	must(t, os.Remove(fx.path(105)))
@@ -65,7 +66,7 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 		err = dir.(*logDir).writeFile(t.Context(), connect.TempName("S0000105.LOG"), sibling, bytes.NewReader(content))
 	})
 	if !errors.Is(err, fs.ErrPermission) || !errorContains(err, "changing the owner to 64008:", "like the other extents", "run mqhk as that user") {
-		t.Errorf("writing the temporary file: %v", err)
+		t.Errorf("writing the temporary file: got %v, want a permission error that names the owner", err)
 	}
 	must(t, dir.Discard(t.Context(), "S0000105.LOG"))
 	if os.Getuid() != 0 {
@@ -77,10 +78,10 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 		err = dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(content))
 	})
 	if !errors.Is(err, fs.ErrPermission) || !errorContains(err, "changing the owner to root:") {
-		t.Errorf("restore: %v", err)
+		t.Errorf("restore: got %v, want a permission error that names root", err)
 	}
 	if after := fx.listExtents(); !slices.Equal(before, after) {
-		t.Errorf("files after the failed restore: %q", after)
+		t.Errorf("files after the failed restore: %q, want %q", after, before)
 	}
 	// Root can change the owner.
 	must(t, os.Chown(fx.path(104), otherUID, otherUID))
@@ -92,10 +93,13 @@ func TestRestoreCannotSetOwner(t *testing.T) {
 	}
 }
 
+// A restore through shell commands also fails, and leaves no file, if chown fails. Fake
+// chown and stat commands come first in PATH.
 func TestRestoreCannotSetOwnerInContainer(t *testing.T) {
 	bin := t.TempDir()
 	must(t, os.WriteFile(bin+"/chown", []byte("#!/bin/sh\necho 'chown: changing ownership: Operation not permitted' >&2\nexit 1\n"), 0o700))
-	// Report a different owner for the temporary file.
+	// The fake stat reports a different owner for the temporary file, so that chown is
+	// needed.
 	must(t, os.WriteFile(bin+"/stat", []byte("#!/bin/sh\ncase $2/$4 in %u:%g/.mqhk*) echo 64007:64007 ;; *) exec /usr/bin/stat \"$@\" ;; esac\n"), 0o700))
 	if _, err := os.Stat("/usr/bin/stat"); err != nil {
 		t.Skip(err)
@@ -106,9 +110,9 @@ func TestRestoreCannotSetOwnerInContainer(t *testing.T) {
 	dir := fx.openDir()
 	err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", 65536, bytes.NewReader(make([]byte, 65536)))
 	if !errorContains(err, "Operation not permitted") {
-		t.Errorf("restore: %v", err)
+		t.Errorf("restore: got %v, want the error of chown", err)
 	}
 	if after := fx.listExtents(); !slices.Equal(before, after) {
-		t.Errorf("files after the failed restore: %q", after)
+		t.Errorf("files after the failed restore: %q, want %q", after, before)
 	}
 }

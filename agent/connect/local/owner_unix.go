@@ -49,7 +49,8 @@ func linkCount(info fs.FileInfo) (uint64, error) {
 	return uint64(stat.Nlink), nil //nolint:unconvert // the type differs between systems
 }
 
-// copyOwnerAndMode gives f the owner and mode of sibling.
+// copyOwnerAndMode gives f the owner and mode of sibling, an existing extent in the same
+// directory.
 func copyOwnerAndMode(f *os.File, sibling fs.FileInfo) error {
 	info, err := f.Stat()
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
+// openNonblock is not needed on Windows; see owner_unix.go.
 const openNonblock = 0
 
 // ownerCache reports no owners: Windows uses access control lists, which mqhk does not

@@ -1,5 +1,6 @@
-// Package replay connects to a target through a transcript, and records
-// transcripts from other connections. All its dialers are read-only.
+// Package replay connects to a target through a transcript (a file of recorded queries
+// and responses), and records transcripts from other connections. All its dialers are
+// read-only.
 package replay
 
 import (
@@ -30,13 +31,13 @@ type player struct{ mq.Querier }
 
 func (player) Close() error { return nil }
 
-// ErrStale means that a transcript is older than its max_age.
+// ErrStale means that a transcript is older than the max_age setting of its connection.
 var ErrStale = errors.New("the transcript is stale")
 
-// WithMaxAge returns a dialer that fails with [ErrStale] once a transcript is
-// older than maxAge, or if written is zero. A plan uses the transcript's clock,
-// so without this check the last file of a failed collector would look healthy
-// forever.
+// WithMaxAge returns a dialer that fails with [ErrStale] if the transcript was written
+// more than maxAge ago, or at an unknown (zero) time. A plan takes the current time from
+// the transcript. Without this check, a target would therefore look healthy forever after
+// the job that writes its transcripts had stopped.
 func WithMaxAge(d connect.Dialer, written time.Time, maxAge time.Duration) connect.Dialer {
 	return maxAgeDialer{d, written, maxAge}
 }

@@ -19,7 +19,7 @@ func TestWithMaxAge(t *testing.T) {
 	}{
 		"an hour old": {time.Now().Add(-time.Hour), nil},
 		"a week old":  {time.Now().AddDate(0, 0, -7), ErrStale},
-		"no clock":    {time.Time{}, ErrStale},
+		"unknown age": {time.Time{}, ErrStale},
 	} {
 		dialer := WithMaxAge(Dial(new(transcript.Transcript)), test.written, 26*time.Hour)
 		if _, err := dialer.Reader(t.Context()); !errors.Is(err, test.want) {
@@ -28,6 +28,8 @@ func TestWithMaxAge(t *testing.T) {
 	}
 }
 
+// A transcript cannot be opened for writing even in apply mode. The gate also rejects a
+// target that has no connection.
 func TestTranscriptHasNoWriter(t *testing.T) {
 	parsed, err := transcript.Parse("t", strings.NewReader(">>> QMGR QM1 ibmi\n"), nil)
 	if err != nil {

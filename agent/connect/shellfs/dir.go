@@ -15,17 +15,24 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 )
 
-// The scripts below take the directory as $1 and a file name as $2. Each checks and acts
-// in one shell process, to keep the window for a race small.
+// Exit codes of the scripts below, which repeat them as literal numbers.
 const (
 	exitNotLogDir = 61
 	exitChanged   = 62
 	exitExists    = 63
+)
 
+// The scripts that implement [connect.Dir]. They take the directory as $1 and a file name
+// as $2. Each checks and acts in one shell process, to keep the window for a race small.
+//
+// In the formats of stat, %F is the file type, %h the link count, %s the size, %i the
+// inode and %.9Y the modification time with nanoseconds.
+const (
 	changeDir = `cd -- "$1" || exit 61; `
 
 	verifyScript = changeDir + `test -f "$2" || test -f "$1/../$2" || test -f "../$2" || exit 61`
 
+	// $3 is the output that stat must print; see expectedStat.
 	removeScript = changeDir + `found=$(stat -c '%F|%h|%s|%.9Y' -- "$2") || exit 1
 test "$found" = "$3" || { printf '%s\n' "$2 is $found, expected $3" >&2; exit 62; }
 exec unlink "$2"`
@@ -38,7 +45,9 @@ exec unlink "$2"`
 
 	discardScript = changeDir + `test ! -e "$2" && exit 0; test -f "$2" && exec rm -- "$2"; exit 62`
 
-	// $3 is the temporary name, $4 the sibling, $5 the size that both must have.
+	// restoreScript reads the content from standard input. $3 is the temporary name, $4
+	// an existing extent whose owner and mode are copied, and $5 the size that both files
+	// must have.
 	restoreScript = changeDir + `test -e "$2" && exit 63
 test "$(stat -c '%F %s' -- "$4")" = "regular file $5" || { echo "the copy does not match the extent size of $4" >&2; exit 62; }
 set -C; umask 077
@@ -154,12 +163,12 @@ func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, 
 	return err
 }
 
-// holdbackReader withholds the last chunk until its source returns io.EOF. The receiving
-// process cannot distinguish a read error from the end of its input, so it must see too
-// few bytes in that case.
+// holdbackReader withholds the last chunk until its source returns io.EOF. The process
+// that receives the data cannot distinguish a read error from the end of its input. After
+// a read error it therefore has to get too few bytes, so that its size check fails.
 type holdbackReader struct {
 	source   io.Reader
-	ready    []byte // may be returned
+	ready    []byte // bytes that Read may return
 	withheld []byte // the most recent chunk
 	err      error  // from source
 }
@@ -213,8 +222,8 @@ func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error)
 	checked := &checkedReader{source: stream}
 	checked.check = func() error {
 		after, err := d.runScript(ctx, statScript, nil, name)
-		if err == nil && (!bytes.Equal(after.Stdout, before.Stdout) || checked.count != size) {
-			err = fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %q; after: %q)", connect.ErrFileChanged, name, checked.count, before.Stdout, after.Stdout)
+		if err == nil && (!bytes.Equal(after.Stdout, before.Stdout) || checked.bytesRead != size) {
+			err = fmt.Errorf("%w: %s changed while it was read (%d bytes read; before: %q; after: %q)", connect.ErrFileChanged, name, checked.bytesRead, before.Stdout, after.Stdout)
 		}
 		return err
 	}
@@ -226,13 +235,13 @@ func (d *logDir) Open(ctx context.Context, name string) (connect.Content, error)
 	return connect.Content{ReadCloser: content, Bytes: size, Origin: d.path + "/" + name, Fingerprint: fingerprint}, nil
 }
 
-// checkedReader calls check when source ends, and returns its error, if any,
+// checkedReader calls check when source ends. If check fails, Read returns that error
 // instead of io.EOF.
 type checkedReader struct {
-	source io.Reader
-	check  func() error
-	count  int64 // bytes read
-	err    error // sticky
+	source    io.Reader
+	check     func() error
+	bytesRead int64
+	err       error // returned by every later Read
 }
 
 func (r *checkedReader) Read(b []byte) (int, error) {
@@ -240,7 +249,7 @@ func (r *checkedReader) Read(b []byte) (int, error) {
 		return 0, r.err
 	}
 	n, err := r.source.Read(b)
-	r.count += int64(n)
+	r.bytesRead += int64(n)
 	if errors.Is(err, io.EOF) {
 		err = cmp.Or(r.check(), err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// fileSystem passes paths as arguments or positional parameters, never as script text, so
-// they need no quoting.
+// fileSystem implements [connect.FileSystem]. It passes paths as arguments or positional
+// parameters, never as script text, so they need no quoting.
 type fileSystem struct{ shell Shell }
 
 // Shell runs commands on the host that has the files.
@@ -63,7 +63,8 @@ func (f fileSystem) List(ctx context.Context, path string) ([]byte, error) {
 }
 
 // parseLsLine parses a line of ls -l with C-style quoting and times in seconds. It
-// returns false for the total and for devices, which have no size.
+// returns false for the "total" line, and for block and character devices, which have no
+// size.
 func parseLsLine(line string) (connect.DirEntry, bool, error) {
 	if strings.HasPrefix(line, "total ") || strings.HasPrefix(line, "b") || strings.HasPrefix(line, "c") {
 		return connect.DirEntry{}, false, nil
@@ -72,6 +73,7 @@ func parseLsLine(line string) (connect.DirEntry, bool, error) {
 		return connect.DirEntry{}, false, fmt.Errorf("unexpected output from ls (GNU coreutils is required): %q", line)
 	}
 	beforeName, _, found := strings.Cut(line, `"`)
+	// The fields are mode, link count, owner, group, size and modification time.
 	fields := strings.Fields(beforeName)
 	if !found || len(fields) != 6 || len(fields[0]) < len("-rwxrwxrwx") {
 		return parseError()

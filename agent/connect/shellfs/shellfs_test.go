@@ -65,6 +65,8 @@ func TestParseLsLine(t *testing.T) {
 	}
 }
 
+// Any line that parseLsLine accepts becomes exactly one listing line, with a size that is
+// not negative.
 func FuzzParseLsLine(f *testing.F) {
 	f.Add(`-rw-rw---- 1 mqm mqm 16785408 1779840000.123456789 "S0000100.LOG"`)
 	f.Add(`lrwxrwxrwx 1 mqm mqm 5 1779840000.000000000 "l" -> "x"`)

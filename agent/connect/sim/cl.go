@@ -16,11 +16,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// MaxReplyWait limits the simulated time that a job waits for the reply to an
-// inquiry message. No operator ever replies in the simulator.
+// MaxReplyWait limits the simulated time that an IBM i job waits for an operator's reply
+// to an inquiry message. No operator ever replies in the simulator.
 const MaxReplyWait = 10 * time.Minute
 
-// OpenCLJob opens the estate for writing.
+// OpenCLJob opens the estate for writing and returns a job that runs CL (IBM i control
+// language) commands.
 func (t Transport) OpenCLJob(ctx context.Context) (connect.CLJob, error) {
 	s, err := t.shared.openWrite(ctx)
 	if err != nil {
@@ -33,11 +34,11 @@ func (t Transport) OpenCLJob(ctx context.Context) (connect.CLJob, error) {
 type clJob struct {
 	*session
 	user string
-	job  *os400.Job // nil until the next command starts one; guarded by busy
+	job  *os400.Job // nil until the next command starts one; guarded by session.lock
 }
 
-// begin locks the estate and starts a job if there is none.
-func (j *clJob) begin(ctx context.Context) error {
+// lockAndStartJob locks the estate and starts a job if there is none.
+func (j *clJob) lockAndStartJob(ctx context.Context) error {
 	if err := j.lock(ctx); err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func (j *clJob) RunUnsynced(ctx context.Context, c plugins.Command) (mq.Response
 }
 
 func (j *clJob) Sync(ctx context.Context) error {
-	if err := j.begin(ctx); err != nil {
+	if err := j.lockAndStartJob(ctx); err != nil {
 		return err
 	}
 	defer j.unlock()
@@ -64,13 +65,14 @@ func (j *clJob) Sync(ctx context.Context) error {
 }
 
 func (j *clJob) run(ctx context.Context, c plugins.Command, execute func(context.Context, string, *os400.Job, string) (machine.Result, error)) (mq.Response, error) {
-	if err := j.begin(ctx); err != nil {
+	if err := j.lockAndStartJob(ctx); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}
 	defer j.unlock()
 	result, err := execute(ctx, c.QueueManager, j.job, c.Text)
 	response := mq.Response{Body: []byte(result.String()), At: j.estate.Now()}
 	var waiting *os400.WaitError
+	// an escape message, which is IBM i's form of an error
 	var escape *os400.Error
 	switch {
 	case err == nil:
@@ -98,8 +100,9 @@ func transportError(request string, err error) error {
 	}
 }
 
-// timeOut advances the simulated clock to the deadline and then ends a job that
-// is waiting for a reply, as an operator would end a job in MSGW.
+// timeOut handles a job that is waiting for a reply (status MSGW). It advances the
+// simulated clock to the deadline, ends the job as an operator would, and returns a
+// [connect.TimeoutError].
 func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.WaitError) error {
 	wait := MaxReplyWait
 	if deadline, ok := ctx.Deadline(); ok {
@@ -117,7 +120,7 @@ func (j *clJob) timeOut(ctx context.Context, c plugins.Command, waiting *os400.W
 }
 
 func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Qualified) (io.ReadCloser, int64, error) {
-	if err := j.begin(ctx); err != nil {
+	if err := j.lockAndStartJob(ctx); err != nil {
 		return nil, 0, err
 	}
 	defer j.unlock()
@@ -126,17 +129,17 @@ func (j *clJob) ReadSaveFile(ctx context.Context, queueManager string, file cl.Q
 }
 
 func (j *clJob) WriteSaveFile(ctx context.Context, queueManager string, file cl.Qualified, content io.Reader) error {
-	if err := j.begin(ctx); err != nil {
+	if err := j.lockAndStartJob(ctx); err != nil {
 		return err
 	}
 	defer j.unlock()
 	return transportError("writing "+file.String(), j.estate.WriteSaveFile(ctx, queueManager, file.Library, file.Name, content))
 }
 
-// AssociateReceivers uses JRNRCV(*ASSOC), which exists only in the simulator and
-// replaces the WRKJRN screen.
+// AssociateReceivers uses CHGJRN JRNRCV(*ASSOC). That value exists only in the simulator,
+// and stands in for option 9 of the interactive WRKJRN screen.
 func (j *clJob) AssociateReceivers(ctx context.Context, queueManager string) error {
-	if err := j.begin(ctx); err != nil {
+	if err := j.lockAndStartJob(ctx); err != nil {
 		return err
 	}
 	manager := j.estate.IBMiManager(queueManager)

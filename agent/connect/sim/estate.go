@@ -15,9 +15,10 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 )
 
-// Estates tracks the simulated estates that one run has open. An estate is
-// opened for writing when the first writer needs it, is shared by all its
-// targets, and is closed with its last session.
+// Estates tracks the estates (directories of simulated systems) that one run has open.
+// Each reader or writer has a [session] with an estate. An estate is opened for writing
+// when the first writer needs it, is shared by all its targets, and is closed with its
+// last session.
 type Estates struct {
 	mu    sync.Mutex
 	byDir map[string]*sharedEstate
@@ -26,7 +27,8 @@ type Estates struct {
 // NewEstates returns an empty set of estates.
 func NewEstates() *Estates { return &Estates{byDir: make(map[string]*sharedEstate)} }
 
-// shared returns the same value for every path that leads to dir.
+// shared returns the sharedEstate for dir. All paths that lead to the same directory get
+// the same one.
 func (e *Estates) shared(dir string) *sharedEstate {
 	key := dir
 	if absolute, err := filepath.Abs(dir); err == nil {
@@ -38,21 +40,21 @@ func (e *Estates) shared(dir string) *sharedEstate {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.byDir[key] == nil {
-		e.byDir[key] = &sharedEstate{dir: dir, busy: semaphore.NewWeighted(1)}
+		e.byDir[key] = &sharedEstate{dir: dir, commandLock: semaphore.NewWeighted(1)}
 	}
 	return e.byDir[key]
 }
 
 // sharedEstate counts the sessions that this process has with one estate.
 type sharedEstate struct {
-	dir  string
-	busy *semaphore.Weighted // an estate runs one command at a time
+	dir         string
+	commandLock *semaphore.Weighted // an estate runs one command at a time
 
 	// mu is locked to open or close writable, and read-locked to open a reader.
-	mu       sync.RWMutex
-	writable *sim.Estate  // nil unless the estate is open for writing
-	refs     atomic.Int64 // sessions that use writable
-	readers  atomic.Int64 // sessions with their own read-only handle
+	mu               sync.RWMutex
+	writable         *sim.Estate  // nil unless the estate is open for writing
+	writableSessions atomic.Int64 // sessions that use writable
+	readOnlySessions atomic.Int64 // sessions with their own read-only handle
 }
 
 // openRead opens the estate read-only. If this process already has it open for
@@ -61,16 +63,16 @@ func (e *sharedEstate) openRead(ctx context.Context) (*session, error) {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	if e.writable != nil {
-		e.refs.Add(1)
-		return &session{estate: e.writable, busy: e.busy, release: e.release}, nil
+		e.writableSessions.Add(1)
+		return &session{estate: e.writable, commandLock: e.commandLock, release: e.release}, nil
 	}
 	estate, err := sim.OpenReadOnly(ctx, e.dir)
 	if err != nil {
 		return nil, err
 	}
-	e.readers.Add(1)
-	return &session{estate: estate, busy: e.busy, release: func() error {
-		defer e.readers.Add(-1)
+	e.readOnlySessions.Add(1)
+	return &session{estate: estate, commandLock: e.commandLock, release: func() error {
+		defer e.readOnlySessions.Add(-1)
 		return estate.Close(context.WithoutCancel(ctx))
 	}}, nil
 }
@@ -86,7 +88,7 @@ func (e *sharedEstate) openWrite(ctx context.Context) (*session, error) {
 	}
 	if e.writable == nil {
 		estate, err := sim.Open(ctx, e.dir)
-		if n := e.readers.Load(); n > 0 && errors.Is(err, sim.ErrLocked) {
+		if n := e.readOnlySessions.Load(); n > 0 && errors.Is(err, sim.ErrLocked) {
 			err = fmt.Errorf("%w: readers of this run that are still open: %d", err, n)
 		}
 		if err != nil {
@@ -94,15 +96,16 @@ func (e *sharedEstate) openWrite(ctx context.Context) (*session, error) {
 		}
 		e.writable = estate
 	}
-	e.refs.Add(1)
-	return &session{estate: e.writable, busy: e.busy, release: e.release}, nil
+	e.writableSessions.Add(1)
+	return &session{estate: e.writable, commandLock: e.commandLock, release: e.release}, nil
 }
 
-// release drops a reference to the writable handle, and closes it with the last.
+// release drops a reference to the writable handle, and closes the handle when the last
+// reference is dropped.
 func (e *sharedEstate) release() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.refs.Add(-1) > 0 {
+	if e.writableSessions.Add(-1) > 0 {
 		return nil
 	}
 	estate := e.writable
@@ -112,15 +115,15 @@ func (e *sharedEstate) release() error {
 
 // session is one reference to an open estate.
 type session struct {
-	estate  *sim.Estate
-	busy    *semaphore.Weighted
-	release func() error
-	closed  bool // guarded by busy
+	estate      *sim.Estate
+	commandLock *semaphore.Weighted
+	release     func() error
+	closed      bool // guarded by commandLock
 }
 
 // lock waits for exclusive use of the estate. Its errors wrap [connect.ErrNotSent].
 func (s *session) lock(ctx context.Context) error {
-	if err := s.busy.Acquire(ctx, 1); err != nil {
+	if err := s.commandLock.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 	}
 	if s.closed {
@@ -132,10 +135,10 @@ func (s *session) lock(ctx context.Context) error {
 
 // lockAlways is like lock, but cannot be canceled and works on a closed session.
 func (s *session) lockAlways() {
-	_ = s.busy.Acquire(context.Background(), 1) // fails only if the context ends
+	_ = s.commandLock.Acquire(context.Background(), 1) // fails only if the context ends
 }
 
-func (s *session) unlock() { s.busy.Release(1) }
+func (s *session) unlock() { s.commandLock.Release(1) }
 
 // Close releases the estate once no command is running. Later calls do nothing.
 func (s *session) Close() error {

@@ -28,24 +28,26 @@ func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Hos
 	if err != nil {
 		return connect.Host{}, err
 	}
-	site, err := s.estate.HostOf(t.target)
+	simHost, err := s.estate.HostOf(t.target)
 	if err != nil {
 		return connect.Host{}, errors.Join(err, s.Close()) //nolint:contextcheck // Close must release the estate after cancellation too
 	}
 	return connect.Host{
-		Exec:     executor{s, site, run},
-		Files:    quotaFS{quota: site.DiskSpace},
-		DataRoot: site.DataRoot(),
-		Now:      site.Now,
+		Exec:     executor{s, simHost, run},
+		Files:    quotaFS{quota: simHost.DiskSpace},
+		DataRoot: simHost.DataRoot(),
+		Now:      simHost.Now,
 		Close:    s.Close,
 	}, nil
 }
 
-// executor runs the control commands of one simulated host.
+// executor runs the MQ control commands, such as dspmq and runmqsc, of one simulated
+// host.
 type executor struct {
 	*session
-	site sim.Host
-	run  func(site sim.Host, ctx context.Context, argv []string, input []byte) (sim.CommandResult, error)
+	simHost sim.Host
+	// [sim.Host.Run], or [sim.Host.Display] if the host is read-only
+	run func(simHost sim.Host, ctx context.Context, argv []string, input []byte) (sim.CommandResult, error)
 }
 
 func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
@@ -63,7 +65,7 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 	if len(argv) == 1 && argv[0] == "id" {
 		return connect.ExecResult{Stdout: []byte(idOutput())}, nil
 	}
-	result, err := e.run(e.site, ctx, argv, input)
+	result, err := e.run(e.simHost, ctx, argv, input)
 	switch {
 	case errors.Is(err, sim.ErrUsage):
 		return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
@@ -73,8 +75,8 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 	return connect.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr[:min(len(result.Stderr), connect.MaxStderr)], ExitCode: result.ExitCode}, err
 }
 
-// idOutput imitates id(1). The user of this process owns the files of a simulated
-// host and counts as a member of mqm.
+// idOutput imitates the output of id(1). The user of this process owns the files of a
+// simulated host and counts as a member of mqm, the group of MQ administrators.
 func idOutput() string {
 	uid, gid := os.Getuid(), os.Getgid()
 	name := strconv.Itoa(uid)

@@ -72,33 +72,34 @@ func TestReadOnlyHost(t *testing.T) {
 	fx := newFixture(t)
 	host := fx.openRead("QM1")
 	if out := fx.run(host, "DISPLAY QMSTATUS LOG\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "CURRLOG(S0000000.LOG)") {
-		t.Error(out)
+		t.Errorf("runmqsc did not print the current extent:\n%s", out)
 	}
 	if out := fx.run(host, "", "dspmq", "-m", "QM1", "-o", "status", "-x"); !strings.Contains(out, "QMNAME(QM1)") || !strings.Contains(out, "STATUS(Running)") {
-		t.Error(out)
+		t.Errorf("dspmq did not report QM1 as running:\n%s", out)
 	}
 	if out := fx.run(host, "", "id"); !strings.HasPrefix(out, "uid=") || !strings.Contains(out, "(mqm)") {
-		t.Error(out)
+		t.Errorf("id did not report membership of mqm:\n%s", out)
 	}
 	for _, argv := range [][]string{{"rcdmqimg", "-m", "QM1", "-t", "all", "*"}, {"endmqm", "-i", "QM1"}, {"runmqsc", "QM1"}} {
 		if _, err := host.Exec.Run(t.Context(), argv, strings.NewReader("SET LOG ARCHIVED(S0000000.LOG)\n")); !errors.Is(err, connect.ErrNotSent) {
-			t.Errorf("%q: %v", argv, err)
+			t.Errorf("%q: got %v, want ErrNotSent", argv, err)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(host.DataRoot, "mqs.ini")); err != nil {
 		t.Error(err)
 	}
 	if at := host.Now(); at.Format(time.DateTime) != "2026-01-05 06:00:04" {
-		t.Errorf("time is %s", at)
+		t.Errorf("simulated time is %s, want 4 seconds after the estate's start", at)
 	}
 	if _, _, limited := host.Files.(quotaFS).quota(); limited {
 		t.Error("the file system has a quota")
 	}
+	// A second Close must succeed too.
 	for range 2 {
 		fx.must(host.Close())
 	}
 	if _, err := host.Exec.Run(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) {
-		t.Errorf("after Close: %v", err)
+		t.Errorf("Run after Close: got %v, want ErrNotSent", err)
 	}
 }
 
@@ -115,8 +116,9 @@ func TestWritableHost(t *testing.T) {
 		t.Errorf("the clock advanced by %s, want 2s", elapsed)
 	}
 	if out := fx.run(readOnly, "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
-		t.Error(out)
+		t.Errorf("the read-only host does not see the new queue:\n%s", out)
 	}
+	// Both hosts share one estate, and must accept concurrent commands.
 	var wg sync.WaitGroup
 	for _, manager := range []struct {
 		host connect.Host
@@ -130,7 +132,7 @@ func TestWritableHost(t *testing.T) {
 		fx.must(host.Close())
 	}
 	if out := fx.run(fx.openRead("QM1"), "DISPLAY QLOCAL(A)\nend\n", "runmqsc", "QM1"); !strings.Contains(out, "QUEUE(A)") {
-		t.Error(out)
+		t.Errorf("the new queue is missing after the estate was reopened:\n%s", out)
 	}
 }
 
@@ -141,14 +143,14 @@ func TestHostLocking(t *testing.T) {
 		fx := newFixture(t)
 		readOnly := fx.openRead("QM1")
 		if _, err := fx.Transport(fx.dir, "QM1").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrLocked) {
-			t.Errorf("with an open reader: %v", err)
+			t.Errorf("opening for writing while a reader is open: got %v, want ErrLocked", err)
 		}
 		fx.must(readOnly.Close())
 		if _, err := fx.Transport(fx.dir, "QM9").OpenHost(t.Context(), connect.Apply); !errors.Is(err, sim.ErrNoManager) {
-			t.Error(err)
+			t.Errorf("opening an unknown queue manager for writing: got %v, want ErrNoManager", err)
 		}
 		if _, err := fx.Transport(fx.dir, "QM9").OpenHost(t.Context(), connect.Plan); !errors.Is(err, sim.ErrNoManager) {
-			t.Error(err)
+			t.Errorf("opening an unknown queue manager read-only: got %v, want ErrNoManager", err)
 		}
 		fx.must(fx.openWrite("QM1").Close())
 	})
@@ -157,6 +159,6 @@ func TestHostLocking(t *testing.T) {
 func TestSpaceReportsQuota(t *testing.T) {
 	files := quotaFS{quota: func() (int64, int64, bool) { return 8192, 4096, true }}
 	if body, err := files.Space(t.Context(), t.TempDir()); err != nil || string(body) != "size 8192\nfree 4096\n" {
-		t.Errorf("%q: %v", body, err)
+		t.Errorf("Space = %q, %v; want the size and free space of the quota", body, err)
 	}
 }

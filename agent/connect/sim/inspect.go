@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 )
 
-// Targets returns the targets of the estate in dir.
+// Targets returns the targets of the estate (the simulated systems) in dir.
 func Targets(ctx context.Context, dir string) ([]mq.Target, error) {
 	estate, err := sim.OpenReadOnly(ctx, dir)
 	if err != nil {

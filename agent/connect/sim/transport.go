@@ -1,4 +1,5 @@
-// Package sim is the transport to the systems of a simulated estate.
+// Package sim is the transport to the systems of an estate, which is a directory of
+// simulated systems.
 package sim
 
 import (
@@ -56,13 +57,13 @@ type reader struct {
 	user string
 }
 
-// Query queries the simulated system. Queries about agent state get an empty
-// response; see [connect.WithAgentState].
+// Query queries the simulated system. Queries about the agent's own state, such as holds
+// and notes, get an empty response; see [connect.WithAgentState].
 func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	if !q.Language.ServedByAgent() {
 		return r.estate.QueryAs(ctx, r.user, q)
 	}
-	if err := r.busy.Acquire(ctx, 1); err != nil {
+	if err := r.commandLock.Acquire(ctx, 1); err != nil {
 		return mq.Response{}, err
 	}
 	defer r.unlock()

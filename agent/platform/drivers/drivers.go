@@ -14,7 +14,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-var all = map[mq.Platform]platform.Driver{
+var byPlatform = map[mq.Platform]platform.Driver{
 	mq.IBMi:           ibmi.Driver{},
 	mq.Multiplatforms: multi.Driver{},
 	mq.ZOS:            zos.Driver{},
@@ -23,7 +23,7 @@ var all = map[mq.Platform]platform.Driver{
 // For returns the driver of a target. Platform names are validated when a target
 // is parsed, so For panics on an unknown one.
 func For(target mq.Target) platform.Driver {
-	driver, ok := all[target.Platform]
+	driver, ok := byPlatform[target.Platform]
 	if !ok {
 		panic(fmt.Sprintf("no driver for the platform of target %s", target))
 	}
@@ -33,14 +33,14 @@ func For(target mq.Target) platform.Driver {
 // Info returns the properties of the platform named in a run record, or the zero Info if
 // the name is unknown.
 func Info(name string) platform.Info {
-	if driver, ok := all[mq.Platform(name)]; ok {
+	if driver, ok := byPlatform[mq.Platform(name)]; ok {
 		return driver.Info()
 	}
 	return platform.Info{}
 }
 
-// Generations returns the value of [platform.Retention.Generations] for a task's settings.
-// Only z/OS has such a setting.
+// Generations returns the number of page set backups that a task's settings keep; see
+// [platform.Retention.Generations]. Only z/OS has such a setting.
 func Generations(settings policies.Settings) int {
 	generations, _ := settings.Get(archives.GenerationsSetting).(int64)
 	return int(max(generations, 0))

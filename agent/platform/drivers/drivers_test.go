@@ -36,7 +36,7 @@ func TestUnreachableTarget(t *testing.T) {
 			retention := platform.Retention{Rule: recovery.RetentionRule{Strategy: recovery.Conservative}}
 			snapshot, err := For(target).Observe(t.Context(), unreachableQuerier{t}, target, retention)
 			if err != nil || len(snapshot.Inventories) != max(len(target.Members), 1) {
-				t.Fatalf("%d inventories, %v", len(snapshot.Inventories), err)
+				t.Fatalf("Observe returned %d inventories, %v; want one per queue manager", len(snapshot.Inventories), err)
 			}
 			for _, m := range snapshot.Decide(retention).Managers {
 				if worst, _ := finding.MaxSeverity(m.Inventory.Findings); worst != finding.Critical {
@@ -45,7 +45,7 @@ func TestUnreachableTarget(t *testing.T) {
 			}
 			results, err := platform.Check(t.Context(), For(target), target, unreachableQuerier{t}, platform.Needs{})
 			if err != nil || len(results) == 0 {
-				t.Fatalf("%d checks, %v", len(results), err)
+				t.Fatalf("Check returned %d results, %v; want at least one", len(results), err)
 			}
 			for _, result := range results {
 				if result.Verdict != platform.Unknown {

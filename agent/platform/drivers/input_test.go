@@ -11,6 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// A segment name is converted to its platform's canonical form, or rejected with an error
+// that contains wantErr.
 func TestParseSegment(t *testing.T) {
 	for _, test := range []struct {
 		platform   mq.Platform
@@ -36,11 +38,13 @@ func TestParseSegment(t *testing.T) {
 	} {
 		got, err := platform.ParseOptionalSegment(For(mq.Target{Platform: test.platform}), test.text)
 		if got != test.want || (err == nil) != (test.wantErr == "") || err != nil && !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("%s %q: %q, %v", test.platform, test.text, got, err)
+			t.Errorf("%s %q: got %q, %v; want %q, error %q", test.platform, test.text, got, err, test.want, test.wantErr)
 		}
 	}
 }
 
+// The argument of a restore is converted to canonical form. An empty want means that it
+// is rejected.
 func TestParseRange(t *testing.T) {
 	for _, test := range []struct {
 		platform   mq.Platform
@@ -54,7 +58,7 @@ func TestParseRange(t *testing.T) {
 	} {
 		got, err := For(mq.Target{Platform: test.platform}).ParseRange(test.text)
 		if got != test.want || (err == nil) != (test.want != "") {
-			t.Errorf("%q: %q, %v", test.text, got, err)
+			t.Errorf("ParseRange(%q) = %q, %v; want %q", test.text, got, err, test.want)
 		}
 	}
 }

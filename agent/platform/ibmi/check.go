@@ -15,7 +15,9 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// checker runs the preflight checks of one target.
+// checker runs the preflight checks of one target ("mqhk target check"). This file checks
+// the user profile and the queries; check_authority.go checks the authorities to objects.
+// A failed check suggests a grant: a CL command that gives the missing authority.
 type checker struct {
 	ctx     context.Context
 	target  mq.Target
@@ -31,7 +33,7 @@ func (c *checker) run() []platform.CheckResult {
 	if err != nil {
 		return nil // the context has ended
 	}
-	objects := newLayout(c.target, state)
+	objects := newManagerObjects(c.target, state)
 	for _, check := range objects.queryChecks(c.user) {
 		if result, ok := c.checkQuery(check); ok {
 			results = append(results, result)
@@ -53,7 +55,7 @@ func (c *checker) query(result *platform.CheckResult, language mq.Language, text
 	return response.Body, err
 }
 
-// mqsIni lists the library of each queue manager.
+// mqsIni is the path of the file that lists the library of each queue manager.
 const mqsIni = "/QIBM/UserData/mqm/mqs.ini"
 
 // queryCheck is a query that must succeed.
@@ -65,13 +67,14 @@ type queryCheck struct {
 	text        string
 	// validate, if not nil, returns the problem with a response, or "" if there is none.
 	validate func([]byte) string
-	// grant is the command that authorizes the query, if no objectCheck covers it.
+	// grant is the command that authorizes the query. It is empty if an [objectCheck]
+	// already suggests that command.
 	grant string
 }
 
-// queryChecks returns the queries that docs/ibmi.md lists. Their text must equal that in
-// core/observe/ibmi, so that a transcript can answer them.
-func (l layout) queryChecks(user profile) []queryCheck {
+// queryChecks returns the queries that docs/ibmi.md lists. Each must have the same text
+// as in core/observe/ibmi, so that a recorded transcript can answer it.
+func (l managerObjects) queryChecks(user profile) []queryCheck {
 	plan := []platform.Use{platform.ForPlan}
 	return []queryCheck{
 		{description: "mqs.ini", uses: plan, optional: true, language: mq.File, text: mqsIni,
@@ -110,7 +113,7 @@ func requireTable(minRows int, columns ...string) func([]byte) string {
 	}
 }
 
-func (l layout) validateReceiverList(body []byte) string {
+func (l managerObjects) validateReceiverList(body []byte) string {
 	if problem := requireTable(1, "JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP")(body); problem != "" {
 		return problem
 	}
@@ -120,8 +123,9 @@ func (l layout) validateReceiverList(body []byte) string {
 	return ""
 }
 
-// validateJournalInfo checks only that AMQJRNINF has its documented length of 37
-// characters. A plan parses its content.
+// validateJournalInfo checks only the documented length, 37 characters, of AMQJRNINF, the
+// user space in which MQ records the oldest journal entries that it needs. The content is
+// parsed later, by each plan.
 func validateJournalInfo(body []byte) string {
 	if len(body) < 37 {
 		return fmt.Sprintf("it has %d characters, expected 37", len(body))
@@ -129,7 +133,8 @@ func validateJournalInfo(body []byte) string {
 	return ""
 }
 
-// checkQuery runs one check. It returns false if no selected use needs it.
+// checkQuery runs one check. It returns false if none of the selected uses needs the
+// check.
 func (c *checker) checkQuery(check queryCheck) (platform.CheckResult, bool) {
 	result := platform.CheckResult{Description: check.description, Uses: c.needs.Filter(check.uses...), Optional: check.optional, Verdict: platform.Yes}
 	if len(result.Uses) == 0 {
@@ -164,13 +169,13 @@ const userPlaceholder = "PROFILE"
 
 // profile is the user profile of the connection.
 type profile struct {
-	name          string
-	special       []string // special authorities
-	hasOtherGroup bool     // it has a group profile other than QMQMADM
+	name               string
+	specialAuthorities []string // such as *ALLOBJ
+	hasOtherGroup      bool     // the user has a group profile other than QMQMADM
 }
 
 // hasSpecial reports whether the profile has the given special authority.
-func (p profile) hasSpecial(name string) bool { return slices.Contains(p.special, name) }
+func (p profile) hasSpecial(name string) bool { return slices.Contains(p.specialAuthorities, name) }
 
 // joinAdminsCommand returns the command that adds the profile to QMQMADM without
 // replacing its group profile.
@@ -182,15 +187,16 @@ func (p profile) joinAdminsCommand() string {
 }
 
 var (
-	// fieldValue matches the value after the dots and the colon of a printed field.
+	// fieldValue matches the value of a printed field, such as "Name . . . : VALUE".
 	fieldValue = regexp.MustCompile(`\. *:\s+(\S+)\s*$`)
 	// specialAuthority matches special authorities, which are never translated.
 	specialAuthority = regexp.MustCompile(`\*(ALLOBJ|AUDIT|IOSYSCFG|JOBCTL|SAVSYS|SECADM|SERVICE|SPLCTL)\b`)
 	groupLine        = regexp.MustCompile(`(?i)^\s*group profile.*:\s+(\S+)\s*$`)
 )
 
-// parseProfile parses the output of DSPUSRPRF. The name is the first value in every
-// language; the group is recognized only in English.
+// parseProfile parses the output of DSPUSRPRF (Display User Profile). The profile's name
+// is the first value, whatever the system's language. The group profile is recognized
+// only in English output.
 func parseProfile(output string) profile {
 	var p profile
 	for line := range strings.Lines(output) {
@@ -198,7 +204,7 @@ func parseProfile(output string) profile {
 		if value := fieldValue.FindStringSubmatch(line); value != nil && p.name == "" && shell.Printable(value[1]) {
 			p.name = value[1]
 		}
-		p.special = append(p.special, specialAuthority.FindAllString(line, -1)...)
+		p.specialAuthorities = append(p.specialAuthorities, specialAuthority.FindAllString(line, -1)...)
 		if group := groupLine.FindStringSubmatch(line); len(group) > 1 && group[1] != "*NONE" && group[1] != mqAdministrators {
 			p.hasOtherGroup = true
 		}
@@ -225,7 +231,7 @@ func (c *checker) checkProfile() platform.CheckResult {
 		c.user.name = userPlaceholder
 		result.Detail = "the user profile is unknown; replace " + userPlaceholder + " in the grants with its name"
 	default:
-		result.Verdict, result.Detail = platform.Yes, strings.Join(c.user.special, " ")
+		result.Verdict, result.Detail = platform.Yes, strings.Join(c.user.specialAuthorities, " ")
 		result.Description += " " + c.user.name
 	}
 	return result

@@ -14,15 +14,20 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file holds the preflight checks of the user's authorities to IBM i objects. An
+// authority is a permission such as *READ or *OBJEXIST. CHKOBJ tests it, and GRTOBJAUT
+// grants it. A use is a purpose for which mqhk needs an authority; see [platform.Use].
+
 // objectCheck lists the authorities that each use requires on one object.
 type objectCheck struct {
 	description string
 	object      object
 	required    map[platform.Use][]string
-	optional    bool // mqhk works without it, but observes less
-	// instances are tested instead of object if its name is generic.
+	optional    bool // mqhk works without the authorities, but observes less
+	// instances are tested instead of object if its name is generic (has a wildcard).
 	instances []object
-	// grant is the command that fixes a failure which GRTOBJAUT cannot.
+	// grant is the command to suggest for a failure that GRTOBJAUT cannot fix, such as a
+	// missing library.
 	grant string
 }
 
@@ -37,24 +42,26 @@ func (check objectCheck) authoritiesFor(needs platform.Needs) (authorities []str
 	return authorities, uses
 }
 
-// layout names the objects of a queue manager.
-type layout struct {
+// managerObjects names the IBM i objects that belong to a queue manager.
+type managerObjects struct {
 	library, journal string
 	receiverPrefix   string
 	// receivers are the receivers to test.
-	receivers                         []recovery.SegmentID
-	listedReceivers, journalReceivers int // receivers that the user can list, and that the journal reports (0 if unknown)
-	queues                            []object
+	receivers        []recovery.SegmentID
+	listedReceivers  int // number of receivers that the user can list
+	journalReceivers int // number of receivers that the journal reports; 0 if unknown
+	messageQueues    []object
 }
 
 // maxTestedReceivers limits the receivers that are tested. Half are the oldest, which are
 // deleted next; half are the newest, whose authorities new receivers inherit.
 const maxTestedReceivers = 64
 
-// newLayout uses default names for the objects that state does not identify.
-func newLayout(target mq.Target, state ibmi.JournalState) layout {
+// newManagerObjects takes the names from the observed journal, and uses default names for
+// the objects that state does not identify.
+func newManagerObjects(target mq.Target, state ibmi.JournalState) managerObjects {
 	journal := state.Journal
-	objects := layout{
+	objects := managerObjects{
 		library:         cmp.Or(journal.Library, target.Library, "QM"+target.Name),
 		journal:         cmp.Or(journal.Name, "AMQAJRN"),
 		listedReceivers: len(state.Receivers), journalReceivers: journal.Receivers,
@@ -66,20 +73,20 @@ func newLayout(target mq.Target, state ibmi.JournalState) layout {
 	if n := len(objects.receivers); n > maxTestedReceivers {
 		objects.receivers = slices.Concat(objects.receivers[:maxTestedReceivers/2], objects.receivers[n-maxTestedReceivers/2:])
 	}
-	objects.queues = []object{{objects.library, "QMQMMSG", "*MSGQ"}, {"QSYS", "QSYSOPR", "*MSGQ"}}
-	if q := (object{journal.MessageQueue.Library, journal.MessageQueue.Name, "*MSGQ"}); q.name != "" && !slices.Contains(objects.queues, q) {
-		objects.queues = append(objects.queues, q)
+	objects.messageQueues = []object{{objects.library, "QMQMMSG", "*MSGQ"}, {"QSYS", "QSYSOPR", "*MSGQ"}}
+	if q := (object{journal.MessageQueue.Library, journal.MessageQueue.Name, "*MSGQ"}); q.name != "" && !slices.Contains(objects.messageQueues, q) {
+		objects.messageQueues = append(objects.messageQueues, q)
 	}
 	return objects
 }
 
-// objectChecks returns the authorities that mqhk requires. *SAVSYS replaces the object
-// authorities for saving and restoring.
+// objectChecks returns the authorities that mqhk requires. A user with the special
+// authority *SAVSYS needs fewer object authorities for saving and restoring.
 //
 // Sources: the IBM i Security Reference (tables "Journal commands", "Journal receiver
 // commands", "Common commands for most objects" and "File commands"), the QSYS2 services,
 // and "Access authorities for IBM MQ objects on IBM i".
-func (l layout) objectChecks(stores []connect.Store, user profile) []objectCheck {
+func (l managerObjects) objectChecks(stores []connect.Store, user profile) []objectCheck {
 	saveReceiver := []string{"*OBJEXIST"}
 	addToLibrary := []string{"*READ", "*ADD", "*EXECUTE"}
 	restoreToLibrary := addToLibrary
@@ -98,7 +105,7 @@ func (l layout) objectChecks(stores []connect.Store, user profile) []objectCheck
 		}},
 		{description: "user space", object: object{l.library, "AMQJRNINF", "*USRSPC"}, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}},
 	}
-	for _, q := range l.queues {
+	for _, q := range l.messageQueues {
 		checks = append(checks, objectCheck{description: "message queue", object: q, optional: true, required: map[platform.Use][]string{platform.ForPlan: {"*USE"}}})
 	}
 	checks = append(checks, commandChecks(user)...)
@@ -116,7 +123,7 @@ func (l layout) objectChecks(stores []connect.Store, user profile) []objectCheck
 	return mergeChecks(checks)
 }
 
-func (l layout) receiverObjects() []object {
+func (l managerObjects) receiverObjects() []object {
 	objects := make([]object, len(l.receivers))
 	for i, id := range l.receivers {
 		objects[i] = object{id.Library, id.Name, "*JRNRCV"}
@@ -124,8 +131,8 @@ func (l layout) receiverObjects() []object {
 	return objects
 }
 
-// commandChecks returns the checks for the commands that mqhk runs. RCDMQMIMG requires
-// membership of QMQMADM, regardless of other grants.
+// commandChecks returns the checks for the commands that mqhk runs. RCDMQMIMG (record
+// media images) requires membership of the group QMQMADM, regardless of other grants.
 func commandChecks(user profile) []objectCheck {
 	var checks []objectCheck
 	for _, c := range []struct {
@@ -163,8 +170,9 @@ func mergeChecks(checks []objectCheck) []objectCheck {
 	return merged
 }
 
-// checkObjects runs one check. It returns false if no selected use needs it.
-func (c *checker) checkObjects(check objectCheck, names layout) (platform.CheckResult, bool) {
+// checkObjects runs one check. It returns false if none of the selected uses needs the
+// check.
+func (c *checker) checkObjects(check objectCheck, manager managerObjects) (platform.CheckResult, bool) {
 	authorities, uses := check.authoritiesFor(c.needs)
 	if len(uses) == 0 {
 		return platform.CheckResult{}, false
@@ -173,7 +181,7 @@ func (c *checker) checkObjects(check objectCheck, names layout) (platform.CheckR
 	objects := []object{check.object}
 	if check.object.kind == "*JRNRCV" {
 		objects = check.instances
-		c.checkReceiverCount(&result, names)
+		c.checkReceiverCount(&result, manager)
 	}
 	for _, o := range objects {
 		c.checkInstance(&result, check, o, authorities)
@@ -186,17 +194,17 @@ func (c *checker) checkObjects(check objectCheck, names layout) (platform.CheckR
 
 // checkReceiverCount detects receivers that the user is not authorized to:
 // JOURNAL_RECEIVER_INFO silently omits them.
-func (c *checker) checkReceiverCount(result *platform.CheckResult, objects layout) {
+func (c *checker) checkReceiverCount(result *platform.CheckResult, manager managerObjects) {
 	switch {
-	case objects.listedReceivers == 0:
+	case manager.listedReceivers == 0:
 		result.Verdict, result.Detail = platform.Unknown, "no receiver was listed, so none could be tested"
-		if objects.journalReceivers > 0 {
-			result.Verdict, result.Detail = platform.No, fmt.Sprintf("none of %d receivers is listed", objects.journalReceivers)
+		if manager.journalReceivers > 0 {
+			result.Verdict, result.Detail = platform.No, fmt.Sprintf("none of %d receivers is listed", manager.journalReceivers)
 		}
-	case objects.journalReceivers > objects.listedReceivers:
-		result.Verdict, result.Detail = platform.No, fmt.Sprintf("%d of %d receivers are listed", objects.listedReceivers, objects.journalReceivers)
-	case objects.listedReceivers > len(objects.receivers):
-		result.Detail = fmt.Sprintf("%d of %d were tested", len(objects.receivers), objects.listedReceivers)
+	case manager.journalReceivers > manager.listedReceivers:
+		result.Verdict, result.Detail = platform.No, fmt.Sprintf("%d of %d receivers are listed", manager.listedReceivers, manager.journalReceivers)
+	case manager.listedReceivers > len(manager.receivers):
+		result.Detail = fmt.Sprintf("%d of %d were tested", len(manager.receivers), manager.listedReceivers)
 	}
 }
 
@@ -245,15 +253,16 @@ func (c *checker) setGrant(result *platform.CheckResult, check objectCheck, auth
 	}
 }
 
-// deleteCommand must not appear in a CL query (see [classify.Classify]), so it is checked
-// with OBJECT_PRIVILEGES instead of CHKOBJ.
+// deleteCommand is checked with the SQL view OBJECT_PRIVILEGES instead of CHKOBJ, because
+// [classify.Classify] rejects any CL query that contains its name.
 const deleteCommand = "DLTJRNRCV"
 
 // sufficientForCommand lists the predefined authorities that allow a command to be run.
 var sufficientForCommand = []string{"*USE", "*CHANGE", "*ALL"}
 
 // checkCommand checks the authority to run a command. The user's private authority takes
-// precedence over that of QMQMADM, and that over the public authority.
+// precedence over that of the group QMQMADM, which takes precedence over the public
+// authority.
 func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, authorities []string) {
 	body, err := c.query(result, mq.SQL, "QSYS2.OBJECT_PRIVILEGES SYSTEM_OBJECT_SCHEMA='QSYS' AND SYSTEM_OBJECT_NAME='"+check.object.name+"' AND OBJECT_TYPE='*CMD'")
 	if err != nil {
@@ -273,21 +282,21 @@ func (c *checker) checkCommand(result *platform.CheckResult, check objectCheck, 
 				continue
 			}
 			result.Detail = user + " has " + privilege.Text("OBJECT_AUTHORITY")
-			if result.Verdict = useVerdict(privilege); result.Verdict == platform.No {
+			if result.Verdict = commandAuthorityVerdict(privilege); result.Verdict == platform.No {
 				c.setGrant(result, check, authorities)
 			}
 			return
 		}
 	}
 	result.Verdict, result.Detail = platform.Unknown, "the user cannot see the command's authorities"
-	if slices.Contains(c.user.special, "*ALLOBJ") {
+	if slices.Contains(c.user.specialAuthorities, "*ALLOBJ") {
 		result.Verdict, result.Detail = platform.Yes, "*ALLOBJ"
 	}
 }
 
-// useVerdict returns whether a row of OBJECT_PRIVILEGES includes *USE, as a predefined
-// set or as individual authorities.
-func useVerdict(privilege mq.Row) platform.Verdict {
+// commandAuthorityVerdict returns whether a row of OBJECT_PRIVILEGES includes the
+// authority *USE, either as a predefined set or as individual authorities.
+func commandAuthorityVerdict(privilege mq.Row) platform.Verdict {
 	switch authority := strings.ToUpper(privilege.Text("OBJECT_AUTHORITY")); {
 	case slices.Contains(sufficientForCommand, authority):
 		return platform.Yes
@@ -315,8 +324,8 @@ var authorityOrder = []string{
 // useAuthorities are the authorities that make up *USE.
 var useAuthorities = []string{"*OBJOPR", "*READ", "*EXECUTE"}
 
-// unionAuthorities returns the sorted union of lists, abbreviated to *USE if it is
-// exactly that.
+// unionAuthorities returns the union of lists, in the order of authorityOrder. A union
+// that equals useAuthorities is abbreviated to *USE.
 func unionAuthorities(lists ...[]string) []string {
 	all := slices.Concat(lists...)
 	if slices.Contains(all, "*USE") {

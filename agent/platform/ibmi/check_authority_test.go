@@ -21,7 +21,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// userFixture is a fixture with an additional unprivileged user profile, MQHK.
+// userFixture is a fixture (see fixture_test.go) with an additional unprivileged user
+// profile, MQHK. The tests grant and revoke its authorities, and compare the preflight
+// checks with what MQHK can really do.
 type userFixture struct {
 	*fixture
 	userGate connect.Gate // connects as MQHK
@@ -72,7 +74,8 @@ func notPassed(results []platform.CheckResult) []platform.CheckResult {
 	return slices.DeleteFunc(slices.Clone(results), func(result platform.CheckResult) bool { return result.Verdict == platform.Yes })
 }
 
-// grantAll runs the suggested grants until all checks pass.
+// grantAll runs the suggested grants until all checks pass. This takes several rounds,
+// because objects cannot be checked until the user may use their library.
 func (f *userFixture) grantAll(needs platform.Needs) {
 	f.t.Helper()
 	for range 4 {
@@ -89,9 +92,9 @@ func (f *userFixture) grantAll(needs platform.Needs) {
 	f.t.Fatal("checks still suggest grants after four rounds")
 }
 
-// revoke takes one authority on o away from MQHK, and leaves it the rest of authorities.
-// MQ commands (library QMQM) are authorized through a group, so for these it removes MQHK
-// from its group.
+// revoke takes one authority on o away from MQHK, and leaves it the others in
+// authorities. MQ commands (library QMQM) are authorized through a group, so for these
+// revoke removes MQHK from its group.
 func (f *userFixture) revoke(o object, authorities []string, authority string) {
 	f.t.Helper()
 	if o.kind == "*CMD" && o.library == "QMQM" {
@@ -123,19 +126,20 @@ func expandUse(authorities []string) []string {
 	return expanded
 }
 
-// needsFor returns the options for checking a run that plans and then performs use, with
-// vault as its store.
+// needsFor selects the checks for a run that plans and then performs use, with vault as
+// its store.
 func needsFor(use platform.Use) platform.Needs {
 	return platform.Needs{Uses: []platform.Use{platform.ForPlan, use}, Stores: []connect.Store{vault}}
 }
 
-// layout returns the current names of the queue manager's library, journal and receivers.
-func (f *userFixture) layout() (objects layout) {
+// objects returns the current names of the queue manager's library, journal and
+// receivers.
+func (f *userFixture) objects() (objects managerObjects) {
 	f.t.Helper()
 	f.withEstate(func(e *sim.Estate) {
 		state, err := ibmi.ReadJournal(f.t.Context(), e, f.target("ORDERS"))
 		f.must(err)
-		objects = newLayout(f.target("ORDERS"), state)
+		objects = newManagerObjects(f.target("ORDERS"), state)
 	})
 	return objects
 }
@@ -152,7 +156,7 @@ func TestEachAuthorityIsNecessary(t *testing.T) {
 			f.grantAll(needs)
 			f.must(f.perform(use))
 			f.grantAll(needs) // a restored receiver has no private authorities
-			for _, check := range f.layout().objectChecks(needs.Stores, profile{name: "MQHK"}) {
+			for _, check := range f.objects().objectChecks(needs.Stores, profile{name: "MQHK"}) {
 				authorities, _ := check.authoritiesFor(needs)
 				toRevoke := expandUse(check.required[use])
 				if testing.Short() {
@@ -206,7 +210,7 @@ func (f *userFixture) perform(use platform.Use) error {
 		return f.plan()
 	case platform.ForDelete:
 		f.runAsAdmin("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
-		oldest := f.layout().receivers[0]
+		oldest := f.objects().receivers[0]
 		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
 			_, _, err := w.Remove(ctx, connect.Removal{Segment: oldest, Unsaved: true})
 			return err
@@ -217,7 +221,7 @@ func (f *userFixture) perform(use platform.Use) error {
 				f.sendCL(ctx, w, "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"))
 		})
 	case platform.ForSave:
-		oldest := f.layout().receivers[0]
+		oldest := f.objects().receivers[0]
 		defer f.discard(oldest)
 		return f.withWriter(func(ctx context.Context, w connect.Writer) error {
 			content, err := w.Save(ctx, oldest, vault)
@@ -262,7 +266,7 @@ func (f *userFixture) plan() error {
 // restore saves and deletes the oldest receiver as an administrator, then restores it as
 // MQHK.
 func (f *userFixture) restore() error {
-	oldest := f.layout().receivers[0]
+	oldest := f.objects().receivers[0]
 	defer f.discard(oldest)
 	var content []byte
 	w, err := f.gate.Writer(f.t.Context(), f.target("ORDERS"), Driver{})

@@ -16,8 +16,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// fakeSystem maps a query prefix to its response. A response that begins with a message
-// ID is returned as a failure.
+// fakeSystem maps a query prefix to its response. A response that begins with an IBM
+// message ID is returned as a failure.
 type fakeSystem map[string]string
 
 func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
@@ -32,6 +32,8 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{}, &mq.NoResponseError{Query: q}
 }
 
+// The response to CHKOBJ (Check Object) determines the verdict of an authority check, and
+// the commands that it suggests as a remedy (grants).
 func TestCheckObjects(t *testing.T) {
 	check := objectCheck{description: "library", object: object{"QSYS", "MQVAULT", "*LIB"}, required: map[platform.Use][]string{platform.ForSave: {"*READ", "*ADD"}}, grant: "CRTLIB LIB(MQVAULT)"}
 	grant := "GRTOBJAUT OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) USER(MQHK) AUT(*READ *ADD)"
@@ -50,17 +52,17 @@ func TestCheckObjects(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": test.response}, user: profile{name: "MQHK"}}
-			got, ok := c.checkObjects(check, layout{})
+			got, ok := c.checkObjects(check, managerObjects{})
 			if !ok || got.Verdict != test.want || !slices.Equal(got.Grant, test.grants) || got.Detail != test.detail {
-				t.Errorf("ran: %t, result: %+v", ok, got)
+				t.Errorf("ran: %t, result: %+v; want verdict %s, grants %q, detail %q", ok, got, test.want, test.grants, test.detail)
 			}
 			if want := "CL : CHKOBJ OBJ(QSYS/MQVAULT) OBJTYPE(*LIB) AUT(*READ *ADD)"; !slices.Equal(got.Queries, []string{want}) {
-				t.Errorf("queries: %q", got.Queries)
+				t.Errorf("queries: %q, want %q", got.Queries, want)
 			}
 		})
 	}
 	c := &checker{ctx: t.Context(), querier: fakeSystem{}, needs: platform.Needs{Uses: []platform.Use{platform.ForPlan}}}
-	if got, ok := c.checkObjects(check, layout{}); ok {
+	if got, ok := c.checkObjects(check, managerObjects{}); ok {
 		t.Errorf("the check ran although a plan does not need it: %+v", got)
 	}
 }
@@ -74,52 +76,55 @@ func TestCheckDeleteCommand(t *testing.T) {
 		name, rows string
 		want       platform.Verdict
 	}{
-		{"public use", "DLTJRNRCV,*PUBLIC,*USE,,,\n", platform.Yes},
-		{"public exclude", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\n", platform.No},
-		{"private exclude", "DLTJRNRCV,*PUBLIC,*USE,,,\nDLTJRNRCV,MQHK,*EXCLUDE,,,\n", platform.No},
-		{"private all", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\nDLTJRNRCV,MQHK,*ALL,,,\n", platform.Yes},
-		{"user-defined", "DLTJRNRCV,MQHK,USER DEFINED,YES,YES,YES\n", platform.Yes},
-		{"user-defined, one missing", "DLTJRNRCV,MQHK,USER DEFINED,YES,NO,YES\n", platform.No},
-		{"user-defined, not shown", "DLTJRNRCV,MQHK,USER DEFINED,,,\n", platform.Unknown},
-		{"other command", "SAVOBJ,MQHK,*ALL,,,\n", platform.Unknown},
-		{"other user", "DLTJRNRCV,OTHER,*ALL,,,\n", platform.Unknown},
+		{"everyone may use it", "DLTJRNRCV,*PUBLIC,*USE,,,\n", platform.Yes},
+		{"everyone is excluded", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\n", platform.No},
+		{"only the user is excluded", "DLTJRNRCV,*PUBLIC,*USE,,,\nDLTJRNRCV,MQHK,*EXCLUDE,,,\n", platform.No},
+		{"only the user is authorized", "DLTJRNRCV,*PUBLIC,*EXCLUDE,,,\nDLTJRNRCV,MQHK,*ALL,,,\n", platform.Yes},
+		{"individual authorities, all present", "DLTJRNRCV,MQHK,USER DEFINED,YES,YES,YES\n", platform.Yes},
+		{"individual authorities, one missing", "DLTJRNRCV,MQHK,USER DEFINED,YES,NO,YES\n", platform.No},
+		{"individual authorities, not shown", "DLTJRNRCV,MQHK,USER DEFINED,,,\n", platform.Unknown},
+		{"row of another command", "SAVOBJ,MQHK,*ALL,,,\n", platform.Unknown},
+		{"row of another user", "DLTJRNRCV,OTHER,*ALL,,,\n", platform.Unknown},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			c := &checker{ctx: t.Context(), querier: fakeSystem{"QSYS2.OBJECT_PRIVILEGES": header + test.rows}, user: profile{name: "MQHK"}}
-			got, _ := c.checkObjects(check, layout{})
+			got, _ := c.checkObjects(check, managerObjects{})
 			if got.Verdict != test.want || (got.Verdict == platform.No) != (len(got.Grant) == 1) {
-				t.Errorf("result: %+v", got)
+				t.Errorf("result: %+v; want verdict %s, and a grant only with verdict no", got, test.want)
 			}
 		})
 	}
 	for name, system := range map[string]fakeSystem{"no response": {}, "empty response": {"QSYS2": ""}, "no such service": {"QSYS2": "SQL0204: not found"}} {
 		c := &checker{ctx: t.Context(), querier: system, user: profile{name: "MQHK"}}
-		if got, _ := c.checkObjects(check, layout{}); got.Verdict != platform.Unknown {
-			t.Errorf("%s: %+v", name, got)
+		if got, _ := c.checkObjects(check, managerObjects{}); got.Verdict != platform.Unknown {
+			t.Errorf("%s: got %+v, want verdict unknown", name, got)
 		}
 	}
 }
 
+// parseProfile reads the user's name, special authorities and group from the output of
+// DSPUSRPRF. The group determines the command that adds the user to the MQ
+// administrators.
 func TestParseProfile(t *testing.T) {
 	for _, test := range []struct {
 		name, output    string
 		want            profile
 		wantJoinCommand string
 	}{
-		{"plain", " Display User Profile\n User profile  . . . :   MQHK\n Special authority . :   *NONE\n Group profile . . . :   *NONE\n",
+		{"English", " Display User Profile\n User profile  . . . :   MQHK\n Special authority . :   *NONE\n Group profile . . . :   *NONE\n",
 			profile{name: "MQHK"}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
 		{"German", " Benutzerprofil . . . . . . :   MQHK\r\n Sonderberechtigung . . . . :   *SAVSYS\r\n                                *JOBCTL\r\n",
-			profile{name: "MQHK", special: []string{"*SAVSYS", "*JOBCTL"}}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
+			profile{name: "MQHK", specialAuthorities: []string{"*SAVSYS", "*JOBCTL"}}, "CHGUSRPRF USRPRF(MQHK) GRPPRF(QMQMADM)"},
 		{"another group", " User profile  . . . :   MQHK\n Group profile . . . :   OPERATORS\n",
 			profile{name: "MQHK", hasOtherGroup: true}, "CHGUSRPRF USRPRF(MQHK) SUPGRPPRF(QMQMADM)"},
 		{"empty", "", profile{}, ""},
 	} {
 		got := parseProfile(test.output)
-		if got.name != test.want.name || !slices.Equal(got.special, test.want.special) || got.hasOtherGroup != test.want.hasOtherGroup {
-			t.Errorf("%s: %+v", test.name, got)
+		if got.name != test.want.name || !slices.Equal(got.specialAuthorities, test.want.specialAuthorities) || got.hasOtherGroup != test.want.hasOtherGroup {
+			t.Errorf("%s: got %+v, want %+v", test.name, got, test.want)
 		}
 		if test.wantJoinCommand != "" && got.joinAdminsCommand() != test.wantJoinCommand {
-			t.Errorf("%s: %s", test.name, got.joinAdminsCommand())
+			t.Errorf("%s: got command %s, want %s", test.name, got.joinAdminsCommand(), test.wantJoinCommand)
 		}
 	}
 }
@@ -143,7 +148,7 @@ func TestCheckManyReceivers(t *testing.T) {
 	for range 1000 {
 		state.Receivers = append(state.Receivers, ibmi.Receiver{ID: recovery.SegmentID{Library: "QMX", Name: "AMQB000001"}})
 	}
-	objects := newLayout(mq.Target{Name: "X", Platform: mq.IBMi}, state)
+	objects := newManagerObjects(mq.Target{Name: "X", Platform: mq.IBMi}, state)
 	c := &checker{ctx: t.Context(), querier: fakeSystem{"CHKOBJ": ""}, user: profile{name: "MQHK"}}
 	for _, check := range objects.objectChecks(nil, c.user) {
 		if check.object.kind != "*JRNRCV" {
@@ -151,7 +156,7 @@ func TestCheckManyReceivers(t *testing.T) {
 		}
 		result, _ := c.checkObjects(check, objects)
 		if len(result.Queries) != maxTestedReceivers || result.Detail != "64 of 1000 were tested" || result.Verdict != platform.Yes || check.object.name != "AMQB*" {
-			t.Errorf("%s %d queries: %+v", check.object, len(result.Queries), result.Detail)
+			t.Errorf("%s: got %d queries and detail %q; want 64 receivers named AMQB* to be tested and to pass", check.object, len(result.Queries), result.Detail)
 		}
 	}
 }
@@ -159,8 +164,8 @@ func TestCheckManyReceivers(t *testing.T) {
 // A user with the special authority *SAVSYS needs no object authorities to save and
 // restore. If a store uses the queue manager's own library, the store's authorities are
 // added to the check of that library.
-func TestObjectChecks(t *testing.T) {
-	objects := layout{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
+func TestRequiredAuthorities(t *testing.T) {
+	objects := managerObjects{library: "QMX", journal: "AMQAJRN", receiverPrefix: "AMQA"}
 	required := func(checks []objectCheck, name string) map[platform.Use][]string {
 		for _, check := range checks {
 			if check.object.name == name {
@@ -169,12 +174,12 @@ func TestObjectChecks(t *testing.T) {
 		}
 		return nil
 	}
-	plain, withSavsys := objects.objectChecks(nil, profile{}), objects.objectChecks(nil, profile{special: []string{"*SAVSYS"}})
+	plain, withSavsys := objects.objectChecks(nil, profile{}), objects.objectChecks(nil, profile{specialAuthorities: []string{"*SAVSYS"}})
 	if len(required(plain, "AMQA*")[platform.ForSave]) == 0 || len(required(withSavsys, "AMQA*")[platform.ForSave]) > 0 || required(plain, "QMQM") == nil || required(withSavsys, "QMQM") != nil {
 		t.Errorf("checks without *SAVSYS: %v\nwith *SAVSYS: %v", plain, withSavsys)
 	}
 	if got := required(objects.objectChecks([]connect.Store{{Kind: "savf", Library: "QMX"}}, profile{}), "QMX")[platform.ForSave]; !slices.Equal(got, []string{"*READ", "*ADD", "*EXECUTE"}) {
-		t.Errorf("the library needs %v to save in it", got)
+		t.Errorf("authorities required to save into the library: got %v, want *READ *ADD *EXECUTE", got)
 	}
 }
 
@@ -185,12 +190,12 @@ func TestUnionAuthorities(t *testing.T) {
 		a, b := authorityLists.Draw(t, "a"), authorityLists.Draw(t, "b")
 		got := unionAuthorities(a, b)
 		if !slices.Equal(got, unionAuthorities(b, a)) || !slices.Equal(got, unionAuthorities(got)) {
-			t.Fatalf("%v and %v give %v", a, b, got)
+			t.Fatalf("union of %v and %v is %v, but changes if reordered or repeated", a, b, got)
 		}
 		want := expandUse(append(slices.Clone(a), b...))
 		for _, authority := range authorityOrder {
 			if slices.Contains(want, authority) != slices.Contains(expandUse(got), authority) {
-				t.Fatalf("%v and %v give %v: %s", a, b, got, authority)
+				t.Fatalf("union of %v and %v is %v, which is wrong about %s", a, b, got, authority)
 			}
 		}
 	})
@@ -211,7 +216,7 @@ func TestCheckCanceled(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := platform.Check(canceled, Driver{}, mq.Target{Name: "Q", Platform: mq.IBMi}, fakeSystem{}, platform.Needs{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("error %v", err)
+		t.Errorf("got error %v, want context.Canceled", err)
 	}
 }
 

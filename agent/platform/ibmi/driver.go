@@ -48,14 +48,14 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	}
 	for _, r := range state.Receivers {
 		snapshot.Segments[r.ID] = platform.SegmentInfo{
-			Facts:    store.Metadata{Opened: formatStamp(r.Attach), Closed: formatStamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
+			Facts:    store.Metadata{Opened: formatTimestamp(r.Attach), Closed: formatTimestamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
 			CopiedBy: r.MatchesCopy,
 		}
 	}
 	return snapshot, nil
 }
 
-func formatStamp(s mq.Timestamp) string {
+func formatTimestamp(s mq.Timestamp) string {
 	if s.IsZero() {
 		return ""
 	}
@@ -69,12 +69,12 @@ func formatSequence(n uint64) string {
 	return strconv.FormatUint(n, 10)
 }
 
-// Commands returns the CL commands that delete or save a receiver. There are none
-// for a store without a library for save files.
+// Commands returns the CL commands that delete a receiver, or save it to a save file. It
+// returns no save commands if the store has no library for save files.
 func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([]plugins.Command, error) {
 	switch action.Kind {
 	case plugins.KindDelete:
-		c, err := deleteReceiver(action.Segment, unsaved)
+		c, err := deleteReceiverCommand(action.Segment, unsaved)
 		if err != nil {
 			return nil, err
 		}
@@ -93,8 +93,9 @@ func (Driver) Commands(action plugins.Action, unsaved bool, to connect.Store) ([
 	}
 }
 
-// RestoreCommands returns the CL commands that restore a receiver. mqhk fills the
-// save file between the first two.
+// RestoreCommands returns the CL commands that restore a receiver: create a save file,
+// restore from it, and delete it. mqhk uploads the copy to the save file after the first
+// command.
 func (Driver) RestoreCommands(id recovery.SegmentID, from connect.Store) ([]plugins.Command, error) {
 	savf, err := saveFileFor(id, from)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// Commands returns the CL commands for deleting a receiver, or for archiving it through a
+// save file. A store that cannot use save files gets no commands.
 func TestCommands(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
 	stores := map[string]connect.Store{"vault": {Kind: "savf", Library: "MQVAULT"}, "disk": {Kind: "directory"},
@@ -27,7 +29,7 @@ func TestCommands(t *testing.T) {
 	}{
 		{"delete a saved receiver", plugins.Action{Kind: plugins.KindDelete, Segment: id}, false, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*NONE)"},
 		{"delete an unsaved receiver", plugins.Action{Kind: plugins.KindDelete, Segment: id}, true, "DLTJRNRCV JRNRCV(QMORDERS/AMQA000004) DLTOPT(*IGNINQMSG)"},
-		{"archive", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
+		{"archive to a save file store", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "vault"}, false,
 			saveCommands},
 		{"archive to a store without a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "disk"}, false, ""},
 		{"archive to a command store with a library", plugins.Action{Kind: plugins.KindArchive, Segment: id, Store: "program"}, false,
@@ -55,6 +57,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
+// RestoreCommands creates a save file, restores the receiver from it and deletes it. It
+// fails for a store that has no valid library or is external.
 func TestRestoreCommands(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA000004"}
 	commands, err := (Driver{}).RestoreCommands(id, connect.Store{Kind: "directory", Library: "MQVAULT"})
@@ -64,7 +68,7 @@ func TestRestoreCommands(t *testing.T) {
 	want := []string{"CRTSAVF FILE(MQVAULT/MQHKNK6WOS) TEXT('mqhk: QMORDERS/AMQA000004 of ORDERS')",
 		"RSTOBJ OBJ(AMQA000004) SAVLIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/MQHKNK6WOS)", "DLTF FILE(MQVAULT/MQHKNK6WOS)"}
 	if len(commands) != len(want) {
-		t.Fatalf("%d commands", len(commands))
+		t.Fatalf("got %d commands, want %d", len(commands), len(want))
 	}
 	for i, c := range commands {
 		if c.Text != want[i] || c.Language != mq.CL || c.QueueManager != "ORDERS" {
@@ -81,7 +85,7 @@ func TestRestoreCommands(t *testing.T) {
 		{id, connect.Store{Kind: "savf", Library: "MQ VAULT"}, nil},
 	} {
 		if commands, err := (Driver{}).RestoreCommands(test.id, test.store); err == nil || len(commands) > 0 || test.want != nil && !errors.Is(err, test.want) {
-			t.Errorf("%+v: %v, %v", test.store, commands, err)
+			t.Errorf("store %+v: got commands %v, error %v; want no commands and an error", test.store, commands, err)
 		}
 	}
 }

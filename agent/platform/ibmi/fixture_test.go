@@ -23,7 +23,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// vault is a store with the save file library MQVAULT.
+// vault is a store that copies receivers through save files (IBM i archive files) in
+// library MQVAULT.
 var vault = connect.Store{Kind: "savf", Library: "MQVAULT"}
 
 // fixture is a simulated IBM i system, with a gate that opens readers and writers for its
@@ -118,9 +119,9 @@ func (f *fixture) query(name string, language mq.Language, text string) string {
 	return string(response.Body)
 }
 
-// receivers lists a queue manager's receivers, oldest first, by the last digit of the
-// name and the status. In "1:saved 2:online 3:attached", AMQA000001 is detached and
-// saved, AMQA000002 is detached and unsaved, and AMQA000003 is attached.
+// receivers summarizes a queue manager's receivers, oldest first, by the last digit of
+// the name and the status. In "1:saved 2:online 3:attached", AMQA000001 is detached and
+// saved, AMQA000002 is detached and unsaved, and AMQA000003 is attached (being written).
 func (f *fixture) receivers(name string) string {
 	f.t.Helper()
 	text := f.query(name, mq.SQL, "QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='QM"+name+"'")
@@ -160,6 +161,7 @@ func (f *fixture) digest() string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
+// receiverID returns the ID of receiver number n of the named queue manager.
 func receiverID(name string, n int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: name, Library: "QM" + name, Name: fmt.Sprintf("AMQA%06d", n)}
 }
@@ -172,7 +174,7 @@ func (f *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
 	data, err := io.ReadAll(content)
 	f.must(err)
 	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.LocalPath != f.dir {
-		f.t.Fatalf("%d bytes read of %+v", len(data), content)
+		f.t.Fatalf("read %d bytes; the content's description does not match: %+v", len(data), content)
 	}
 	f.must(content.Close())
 	return data

@@ -18,6 +18,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// A journal receiver cannot be read or written directly. mqhk copies it through a save
+// file, IBM i's archive file: SAVOBJ writes the receiver to a temporary save file, whose
+// bytes become the copy in a store, and RSTOBJ restores the receiver from such a file.
+
 // maxTextLength is the limit of the CL parameter TEXT, in characters.
 const maxTextLength = 50
 
@@ -75,8 +79,8 @@ var (
 // caller's context has ended.
 const cleanupTimeout = time.Minute
 
-// Save saves the receiver to a new save file and opens that. The save file is deleted
-// when the content is closed or the save fails.
+// Save saves the receiver to a new save file and opens the save file for reading. The
+// save file is deleted when the content is closed or the save fails.
 func (w *writer) Save(ctx context.Context, id recovery.SegmentID, store connect.Store) (connect.Content, error) {
 	savf, err := saveFileFor(id, store)
 	if err != nil {
@@ -170,8 +174,8 @@ func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, store conne
 }
 
 // Restore uploads the copy to a save file, restores the receiver from it and returns the
-// messages of RSTOBJ. Restore several receivers newest first, so that each can be linked
-// to its successor in the chain.
+// messages of RSTOBJ. The caller should restore several receivers newest first, so that
+// each can be linked to its successor in the journal's receiver chain.
 func (w *writer) Restore(ctx context.Context, copied recovery.Copy, store connect.Store, content io.Reader) (mq.Response, error) {
 	savf, err := saveFileFor(copied.Segment, store)
 	if err == nil {
@@ -201,7 +205,7 @@ func (w *writer) uploadAndRestore(ctx context.Context, savf saveFile, content io
 		return response, fmt.Errorf("%w: %w", connect.ErrExists, err)
 	case isRejectedWith(err, "CPF3782", "CPF3770", "CPF3707"): // not a save file, no matching object, no data
 		return response, fmt.Errorf("%w: %w", errInvalidCopy, err)
-	case isRejectedWith(err, "CPF707F"):
+	case isRejectedWith(err, "CPF707F"): // the receiver cannot be restored to this library
 		return response, fmt.Errorf("%w: %w", errWrongLibrary, err)
 	case err != nil:
 		return response, err

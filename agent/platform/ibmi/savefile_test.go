@@ -23,7 +23,11 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Names are stable and distinct, even for IDs whose concatenated fields are equal.
+// mqhk copies a journal receiver through a temporary save file, IBM i's archive file. See
+// fixture_test.go for the fixture and for the notation "0:saved 1:online 2:attached".
+
+// Save file names are stable and distinct, even for IDs whose concatenated fields are
+// equal.
 func TestSaveFileNames(t *testing.T) {
 	seen := map[string]recovery.SegmentID{}
 	for _, id := range []recovery.SegmentID{
@@ -59,14 +63,15 @@ func TestSaveFileTexts(t *testing.T) {
 			t.Errorf("%s: %v, want %q", savf.create.Text, err, test.want)
 		}
 		if class, _, err := classify.Classify(mq.CL, savf.create.Text); class != classify.Change || err != nil {
-			t.Errorf("%s: %s, %v", savf.create.Text, class, err)
+			t.Errorf("%s: classified as %s, %v; want a change", savf.create.Text, class, err)
 		}
 	}
 }
 
 // flakyJob is a [connect.CLJob] that tracks save files and fails on demand.
 type flakyJob struct {
-	t     *rapid.T
+	t *rapid.T
+	// the existing save files, as LIBRARY/NAME
 	files map[string]bool
 	fails []bool // whether each of the next calls fails; later calls succeed
 }
@@ -122,8 +127,9 @@ func (fx *flakyJob) WriteSaveFile(_ context.Context, _ string, file cl.Qualified
 func (fx *flakyJob) AssociateReceivers(context.Context, string) error { return nil }
 func (fx *flakyJob) Close() error                                     { return nil }
 
-// No sequence of operations and failures deletes a save file that mqhk did not create.
-// The save files that mqhk leaves behind after a failure never block a later save.
+// No sequence of operations and failures deletes a foreign save file, that is, one that
+// mqhk did not create. The save files that mqhk leaves behind after a failure never block
+// a later save.
 func TestForeignSaveFilesAreNeverDeleted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		names := rapid.StringMatching(`AMQA00000[0-9]|MQHK[A-Z2-7]{6}|[A-Z$#@][A-Z0-9_]{0,9}`)
@@ -164,7 +170,7 @@ func TestForeignSaveFilesAreNeverDeleted(t *testing.T) {
 			}
 		}
 		if !maps.Equal(job.files, foreignFiles) {
-			t.Fatalf("remaining save files: %v", slices.Sorted(maps.Keys(job.files)))
+			t.Fatalf("remaining save files: %v, want only the foreign ones", slices.Sorted(maps.Keys(job.files)))
 		}
 	})
 }
@@ -193,8 +199,8 @@ func runOperation(w *writer, id recovery.SegmentID, store connect.Store, operati
 	return content.Close()
 }
 
-// A restart fails without the deleted receivers (AMQ7432), and recovers every message
-// once they are restored.
+// After a crash, the queue manager cannot restart without the deleted receivers
+// (AMQ7432). Once they are restored, it recovers all 60 messages.
 func TestSaveRemoveRestore(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -214,24 +220,24 @@ func TestSaveRemoveRestore(t *testing.T) {
 	w = fx.writer("ORDERS")
 	for n := range 3 {
 		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", n), Unsaved: true}); state != plugins.Done {
-			t.Fatalf("state %s, error %v", state, err)
+			t.Fatalf("deleting a receiver: state %s, error %v; want done", state, err)
 		}
 	}
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
 		if _, err := estate.CL(t.Context(), "ORDERS", estate.NewJob(), "STRMQM MQMNAME(ORDERS)"); err == nil || !strings.Contains(err.Error(), "AMQ7432") {
-			t.Errorf("started without its receivers: %v", err)
+			t.Errorf("starting without the receivers: got %v, want AMQ7432", err)
 		}
 	})
 	w = fx.writer("ORDERS")
 	for n := 2; n >= 0; n-- {
 		response, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", n)}, vault, bytes.NewReader(copies[n]))
 		if err != nil || !strings.Contains(string(response.Body), "CPC3703") {
-			t.Fatalf("%v, response %q", err, response.Body)
+			t.Fatalf("restore: got %v, response %q; want completion message CPC3703", err, response.Body)
 		}
 	}
 	if got := fx.receivers("ORDERS"); got != "0:saved 1:saved 2:saved 3:attached" || fx.saveFiles("MQVAULT") != "" {
-		t.Errorf("receivers %s, save files %s", got, fx.saveFiles("MQVAULT"))
+		t.Errorf("after the restore: receivers %s, save files %s; want all receivers and no save files", got, fx.saveFiles("MQVAULT"))
 	}
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
@@ -239,7 +245,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 		found := 0
 		fx.must(estate.IBMiManager("ORDERS").Browse("WORK", func(engine.Message) bool { found++; return true }))
 		if found != 60 {
-			t.Errorf("%d messages of 60", found)
+			t.Errorf("recovered %d messages, want 60", found)
 		}
 	})
 }
@@ -273,6 +279,7 @@ func TestRestoreOldestFirst(t *testing.T) {
 	})
 }
 
+// A failed Save returns the cause, leaves no save file and does not change the receivers.
 func TestSaveFails(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -298,7 +305,7 @@ func TestSaveFails(t *testing.T) {
 		var message *connect.MessageError
 		switch {
 		case test.want != nil && !errors.Is(err, test.want):
-			t.Errorf("%s: %v", test.name, err)
+			t.Errorf("%s: got %v, want %v", test.name, err, test.want)
 		case test.want == nil && (!errors.As(err, &message) || message.ID != test.messageID):
 			t.Errorf("%s: %v, want %s", test.name, err, test.messageID)
 		}
@@ -307,7 +314,7 @@ func TestSaveFails(t *testing.T) {
 		t.Error("an invalid library name was accepted")
 	}
 	if got := fx.saveFiles("MQVAULT"); got != "" || fx.receivers("ORDERS") != "0:online 1:online 2:online 3:attached" {
-		t.Errorf("save files %s, receivers %s", got, fx.receivers("ORDERS"))
+		t.Errorf("after the failed saves: save files %s, receivers %s; want no change", got, fx.receivers("ORDERS"))
 	}
 }
 
@@ -321,13 +328,13 @@ func TestSaveFileCleanup(t *testing.T) {
 	content, err := w.Save(ctx, receiverID("ORDERS", 0), connect.Store{Kind: "directory", Library: "MQVAULT"})
 	fx.must(err)
 	if _, err := io.CopyN(io.Discard, content, 10); err != nil || fx.saveFiles("MQVAULT") != saveFileName(receiverID("ORDERS", 0))+".SAVF" {
-		t.Errorf("%v, save files %s", err, fx.saveFiles("MQVAULT"))
+		t.Errorf("while reading: error %v, save files %s; want the receiver's save file", err, fx.saveFiles("MQVAULT"))
 	}
 	cancel()
 	fx.must(content.Close())
 	fx.must(content.Close())
 	if got := fx.saveFiles("MQVAULT"); got != "" {
-		t.Errorf("save files %s", got)
+		t.Errorf("save files after Close: %s, want none", got)
 	}
 	fx.must(w.Close())
 	fx.withEstate(func(estate *sim.Estate) {
@@ -336,11 +343,11 @@ func TestSaveFileCleanup(t *testing.T) {
 	w = fx.writer("ORDERS")
 	for _, store := range []connect.Store{vault, vault, {Kind: "directory"}, {Kind: "external"}} {
 		if err := w.Discard(t.Context(), receiverID("ORDERS", 0), store); err != nil || fx.saveFiles("MQVAULT") != "" {
-			t.Errorf("%+v: %v, save files %s", store, err, fx.saveFiles("MQVAULT"))
+			t.Errorf("Discard with store %+v: %v, save files %s; want no error and no save files", store, err, fx.saveFiles("MQVAULT"))
 		}
 	}
 	if err := w.Discard(ctx, receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
-		t.Error(err)
+		t.Errorf("Discard with a canceled context: got %v, want ErrNotSent", err)
 	}
 }
 
@@ -368,7 +375,7 @@ func TestLeftoverSaveFiles(t *testing.T) {
 	}
 	fx.must(w.Discard(t.Context(), receiverID("ORDERS", 0), vault))
 	if got := fx.saveFiles("MQVAULT"); got != "AMQA000000.SAVF" || fx.receivers("ORDERS") != "0:saved 1:online 2:online 3:attached" {
-		t.Errorf("save files %s, receivers %s", got, fx.receivers("ORDERS"))
+		t.Errorf("save files %s, receivers %s; want only the foreign save file, and receiver 0 restored", got, fx.receivers("ORDERS"))
 	}
 }
 
@@ -383,16 +390,18 @@ func TestSharedLibrary(t *testing.T) {
 		open = append(open, content)
 	}
 	if got := strings.Fields(fx.saveFiles("MQVAULT")); len(got) != 2 {
-		t.Errorf("save files %v", got)
+		t.Errorf("save files while both are open: %v, want two", got)
 	}
 	for _, content := range open {
 		fx.must(content.Close())
 	}
 	if got := fx.saveFiles("MQVAULT"); got != "" {
-		t.Errorf("save files %s", got)
+		t.Errorf("save files after Close: %s, want none", got)
 	}
 }
 
+// A failed Restore returns the cause, leaves no save file and does not change the
+// receivers.
 func TestRestoreFails(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	w := fx.writer("ORDERS")
@@ -407,22 +416,22 @@ func TestRestoreFails(t *testing.T) {
 		{"receiver exists", vault, copied, connect.ErrExists},
 		{"copy of another queue manager's receiver", vault, other, errInvalidCopy},
 		{"not a save file", vault, []byte("of no use"), errInvalidCopy},
-		{"truncated", vault, copied[:len(copied)-1], errInvalidCopy},
-		{"empty", vault, nil, errInvalidCopy},
+		{"truncated copy", vault, copied[:len(copied)-1], errInvalidCopy},
+		{"empty copy", vault, nil, errInvalidCopy},
 		{"no library", connect.Store{Kind: "directory"}, copied, connect.ErrNoLibrary},
 		{"external store", connect.Store{Kind: "external"}, copied, connect.ErrExternalStore},
 	} {
 		_, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", 0)}, test.store, bytes.NewReader(test.content))
 		if !errors.Is(err, test.want) || fx.saveFiles("MQVAULT") != "" {
-			t.Errorf("%s: %v, save files %s", test.name, err, fx.saveFiles("MQVAULT"))
+			t.Errorf("%s: got %v, save files %s; want %v and no save files", test.name, err, fx.saveFiles("MQVAULT"), test.want)
 		}
 	}
 	errBroken := errors.New("store unavailable")
 	_, err := w.Restore(t.Context(), recovery.Copy{Segment: receiverID("ORDERS", 0)}, vault, io.MultiReader(bytes.NewReader(copied[:20]), iotest.ErrReader(errBroken)))
 	if !errors.Is(err, errBroken) || fx.saveFiles("MQVAULT") != "" {
-		t.Errorf("%v, save files %s", err, fx.saveFiles("MQVAULT"))
+		t.Errorf("unreadable copy: got %v, save files %s; want the read error and no save files", err, fx.saveFiles("MQVAULT"))
 	}
 	if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:attached" {
-		t.Errorf("receivers %s", got)
+		t.Errorf("receivers after the failed restores: %s, want no change", got)
 	}
 }

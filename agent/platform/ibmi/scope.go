@@ -72,8 +72,8 @@ func (s scopeCheck) describe(keyword string) string {
 	return s.Name + " without " + keyword
 }
 
-// checkQueueManager requires an explicit name. Without one, or with *DFT, the command
-// acts on the default queue manager.
+// checkQueueManager requires the parameter keyword to name the queue manager explicitly.
+// Without a name, or with *DFT, the command would act on the default queue manager.
 func (s scopeCheck) checkQueueManager(keyword string) error {
 	name, _ := s.Get(keyword)
 	if isName := name.Kind == cl.Word || name.Kind == cl.Text; !isName || name.Text != s.queueManager {
@@ -113,8 +113,10 @@ func (s scopeCheck) checkSave() error {
 	return s.checkSaveFile("SAVF")
 }
 
-// checkSaveFile rejects save files in system and MQ libraries (QMQM1 is the library of
-// queue manager QM1), and names that mqhk reserves and may delete.
+// checkSaveFile rejects save files in libraries whose names begin with QSYS or QMQM.
+// These belong to the system, to MQ or to a queue manager (QMQM1 is the library of QM1).
+// It also rejects the names that mqhk reserves for its own save files, which it may
+// delete.
 func (s scopeCheck) checkSaveFile(keyword string) error {
 	files := s.values(keyword)
 	if len(files) != 1 {

@@ -13,6 +13,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// A CL command is in the scope of queue manager ORDERS only if it provably acts on that
+// queue manager, on objects in its library QMORDERS, or on an ordinary save file.
 func TestCheckScope(t *testing.T) {
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	tests := []struct {
@@ -76,6 +78,9 @@ func TestCheckScope(t *testing.T) {
 	}
 }
 
+// CheckScope rejects a command for another queue manager or in another language, and one
+// that needs the queue manager library if that is unknown. want is part of the error, or
+// empty if the command is in scope.
 func TestCheckScopeTargetAndLibrary(t *testing.T) {
 	orders := mq.Target{Name: "ORDERS", Platform: mq.IBMi}
 	changeJournal, recordImages := "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)", "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS)"
@@ -107,16 +112,17 @@ func TestLibraryLookup(t *testing.T) {
 	w, err := fx.gate.Writer(t.Context(), target, Driver{})
 	fx.must(err)
 	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMPAY/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
-		t.Errorf("state %s, error %v", state, err)
+		t.Errorf("command on another queue manager's journal: state %s, error %v; want it refused", state, err)
 	}
 	if _, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")); state != plugins.Done {
-		t.Errorf("state %s, error %v", state, err)
+		t.Errorf("command on the target's journal: state %s, error %v; want done", state, err)
 	}
 	fx.must(w.Close())
 	if fx.receivers("PAY") != "0:online 1:online 2:online 3:attached" || fx.receivers("ORDERS") != "0:online 1:online 2:online 3:online 4:attached" {
-		t.Errorf("receivers %s, %s", fx.receivers("PAY"), fx.receivers("ORDERS"))
+		t.Errorf("receivers of PAY: %s; of ORDERS: %s; want a new receiver only in ORDERS", fx.receivers("PAY"), fx.receivers("ORDERS"))
 	}
 
+	// An empty transcript answers no query, so the library cannot be found.
 	empty, err := transcript.Parse("t", strings.NewReader(">>> QMGR ORDERS ibmi\n"), nil)
 	fx.must(err)
 	sent := 0
@@ -125,7 +131,7 @@ func TestLibraryLookup(t *testing.T) {
 	fx.must(err)
 	_, state, err := w.Do(t.Context(), clCommand("ORDERS", "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)"))
 	if state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) || !strings.Contains(err.Error(), "library of queue manager ORDERS is not known") || sent != 0 {
-		t.Errorf("state %s, error %v, %d sent", state, err, sent)
+		t.Errorf("unknown library: state %s, error %v, %d commands sent; want the command refused and not sent", state, err, sent)
 	}
 }
 

@@ -18,7 +18,8 @@ import (
 )
 
 // The writers and readers of one run share one handle of the estate (the directory of
-// simulated systems). The estate is unlocked when the last of them is closed.
+// simulated systems). The estate is unlocked when the last of them is closed. See
+// fixture_test.go for the notation "1:online 2:attached".
 func TestTargetsShareEstate(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	orders, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
@@ -29,28 +30,29 @@ func TestTargetsShareEstate(t *testing.T) {
 	fx.must(err)
 	for name, w := range map[string]connect.Writer{"ORDERS": orders, "PAY": pay} {
 		if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, 0), Unsaved: true}); state != plugins.Done {
-			t.Errorf("%s: %s, %v", name, state, err)
+			t.Errorf("deleting a receiver of %s: state %s, error %v; want done", name, state, err)
 		}
 		if got := fx.receivers(name); got != "1:online 2:online 3:attached" {
-			t.Errorf("%s has %s", name, got)
+			t.Errorf("receivers of %s: %s, want receiver 0 deleted", name, got)
 		}
 	}
 	fx.must(orders.Close())
 	fx.must(pay.Close())
 	if _, err := reader.Query(t.Context(), mq.Query{Language: mq.CL, QueueManager: "PAY", Text: "DSPJRNRCVA JRNRCV(QMPAY/AMQA000001)"}); err != nil {
-		t.Error(err)
+		t.Errorf("query after the writers were closed: %v", err)
 	}
 	fx.must(reader.Close())
 	fx.must(reader.Close())
 	fx.withEstate(func(estate *sim.Estate) {
 		for _, m := range estate.Status().Managers {
 			if m.State != "RUNNING" || m.Receivers != 3 {
-				t.Errorf("status of the queue manager: %+v", m)
+				t.Errorf("status of the queue manager: %+v, want it running with 3 receivers", m)
 			}
 		}
 	})
 }
 
+// Deletions and queries on two queue managers of one estate can run concurrently.
 func TestConcurrentReadersAndWriters(t *testing.T) {
 	fx := newFixture(t, "ORDERS", "PAY")
 	var wg sync.WaitGroup
@@ -58,7 +60,7 @@ func TestConcurrentReadersAndWriters(t *testing.T) {
 		wg.Go(func() {
 			for n := range 3 {
 				if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID(name, n), Unsaved: true}); state != plugins.Done {
-					t.Errorf("%s: %s, %v", name, state, err)
+					t.Errorf("deleting a receiver of %s: state %s, error %v; want done", name, state, err)
 				}
 			}
 		})
@@ -92,29 +94,31 @@ func TestEstateLocking(t *testing.T) {
 		other, err := sim.Open(t.Context(), fx.dir)
 		fx.must(err)
 		if _, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) {
-			t.Errorf("with another writer: %v", err)
+			t.Errorf("while another writer is open: got %v, want ErrLocked", err)
 		}
 		fx.must(other.Close(t.Context()))
 		reader, err := fx.gate.Reader(t.Context(), fx.target("ORDERS"))
 		fx.must(err)
 		if _, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{}); !errors.Is(err, sim.ErrLocked) || !strings.Contains(err.Error(), "readers of this run that are still open: 1") {
-			t.Errorf("with an open reader: %v", err)
+			t.Errorf("while a reader is open: got %v, want ErrLocked with the number of readers", err)
 		}
 		fx.must(reader.Close())
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := fx.gate.Writer(canceled, fx.target("ORDERS"), anyScope{}); !errors.Is(err, context.Canceled) {
-			t.Errorf("canceled context: %v", err)
+			t.Errorf("canceled context: got %v, want context.Canceled", err)
 		}
 		w, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
 		fx.must(err)
 		if _, err := sim.Open(t.Context(), fx.dir); !errors.Is(err, sim.ErrLocked) {
-			t.Errorf("opening the estate during a write: %v", err)
+			t.Errorf("opening the estate while a writer is open: got %v, want ErrLocked", err)
 		}
 		fx.must(w.Close())
 	})
 }
 
+// Different paths to the same estate share one handle, so a second writer is not locked
+// out.
 func TestEquivalentPathsShareEstate(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	link := filepath.Join(t.TempDir(), "link")
@@ -131,6 +135,6 @@ func TestEquivalentPathsShareEstate(t *testing.T) {
 	}
 	fx.must(first.Close())
 	if _, err := Dial(simconn.NewEstates().Transport(t.TempDir(), "ORDERS")).Writer(t.Context()); !errors.Is(err, sim.ErrNoEstate) {
-		t.Error(err)
+		t.Errorf("empty directory: got %v, want ErrNoEstate", err)
 	}
 }

@@ -58,10 +58,11 @@ func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugin
 	return w.send(ctx, c, w.job.Run)
 }
 
-// Remove sends DLTJRNRCV. For a receiver that was never saved, unless r.Unsaved is set,
-// the job waits for a reply to CPA7025 until it times out.
+// Remove deletes a receiver with DLTJRNRCV. If the receiver was never saved and r.Unsaved
+// is not set, IBM i asks for confirmation (inquiry message CPA7025), and the job waits
+// for a reply until it times out.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
-	c, err := deleteReceiver(r.Segment, r.Unsaved)
+	c, err := deleteReceiverCommand(r.Segment, r.Unsaved)
 	if err != nil {
 		return mq.Response{}, plugins.Failed, err
 	}
@@ -111,9 +112,10 @@ func isRejectedWith(err error, ids ...string) bool {
 	return errors.As(err, &message) && connect.Outcome(err) == plugins.Failed && slices.Contains(ids, message.ID)
 }
 
-// deleteReceiver returns a DLTJRNRCV that keeps all the system's checks. If unsaved is
-// set it suppresses inquiry CPA7025, for which the job would otherwise wait indefinitely.
-func deleteReceiver(id recovery.SegmentID, unsaved bool) (plugins.Command, error) {
+// deleteReceiverCommand returns a DLTJRNRCV command that keeps all the system's checks. If
+// unsaved is set, the command suppresses the confirmation for an unsaved receiver
+// (CPA7025), for which the job would otherwise wait indefinitely.
+func deleteReceiverCommand(id recovery.SegmentID, unsaved bool) (plugins.Command, error) {
 	var options []cl.DeleteOption
 	if unsaved {
 		options = append(options, cl.IgnoreInquiry)

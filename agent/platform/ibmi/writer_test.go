@@ -15,6 +15,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// These tests run the writer against a simulated IBM i system. See fixture_test.go for
+// the fixture and for the notation "0:saved 1:online 2:attached".
+
+// clCommand returns a CL command for the named queue manager.
 func clCommand(name, text string) plugins.Command {
 	return plugins.Command{Language: mq.CL, QueueManager: name, Text: text}
 }
@@ -68,11 +72,11 @@ func TestDoRefusesDisallowedCommands(t *testing.T) {
 	for _, c := range commands {
 		response, state, err := w.Do(t.Context(), c)
 		if !errors.As(err, new(*mq.RefusedError)) || state != plugins.Failed || len(response.Body) > 0 {
-			t.Errorf("%s %q: state %s, error %v, response %q", c.Language, c.Text, state, err, response.Body)
+			t.Errorf("%s %q: state %s, error %v, response %q; want it refused", c.Language, c.Text, state, err, response.Body)
 		}
 	}
 	if fx.digest() != before {
-		t.Error("the estate changed")
+		t.Error("a refused command changed the simulated system")
 	}
 }
 
@@ -87,14 +91,15 @@ func TestSegmentsOfOtherTargetsAreRefused(t *testing.T) {
 		"remove": removeErr, "save": saveErr, "restore": restoreErr, "discard": w.Discard(t.Context(), receiverID("PAY", 0), vault),
 	} {
 		if !errors.Is(err, connect.ErrOtherTarget) {
-			t.Errorf("%s: %v", operation, err)
+			t.Errorf("%s: got %v, want ErrOtherTarget", operation, err)
 		}
 	}
 	if state != plugins.Failed || fx.digest() != before {
-		t.Errorf("state %s, or the estate changed", state)
+		t.Errorf("Remove returned state %s; want failed, and no change to the simulated system", state)
 	}
 }
 
+// Do reports a command as done, or as failed if the system rejects it or it was not sent.
 func TestDo(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -117,15 +122,15 @@ func TestDo(t *testing.T) {
 			text += err.Error()
 		}
 		if state != test.want || (err == nil) != (state == plugins.Done) || !strings.Contains(text, test.wantText) {
-			t.Errorf("%s: state %s, error %v, response %q", test.name, state, err, response.Body)
+			t.Errorf("%s: state %s, error %v, response %q; want %s and %q", test.name, state, err, response.Body, test.want, test.wantText)
 		}
 		var message *connect.MessageError
 		if errors.As(err, &message) && (message.ID != "CPF9801" || !strings.Contains(string(response.Body), "CPF9801: ")) {
-			t.Errorf("%s: %+v, response %q", test.name, message, response.Body)
+			t.Errorf("%s: message %+v, response %q; want CPF9801 in both", test.name, message, response.Body)
 		}
 	}
 	if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:online 4:attached" {
-		t.Errorf("receivers %s", got)
+		t.Errorf("receivers: %s, want exactly one new receiver", got)
 	}
 }
 
@@ -135,7 +140,7 @@ func TestDiskFull(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	fx.withEstate(func(estate *sim.Estate) {
 		fx.runCL(estate, "ORDERS", "CRTSAVF FILE(MQVAULT/X)")
-		// limit the disk pool (ASP) so that it is full
+		// Limit the disk pool (ASP) so that it is full.
 		if _, err := estate.InjectFault(t.Context(), "ORDERS", "asp", "1"); err != nil {
 			t.Fatal(err)
 		}
@@ -143,16 +148,17 @@ func TestDiskFull(t *testing.T) {
 	w := fx.writer("ORDERS")
 	_, state, err := w.Do(t.Context(), clCommand("ORDERS", "SAVOBJ OBJ(AMQA000000) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/X)"))
 	if state != plugins.Unknown || err == nil || errors.As(err, new(*connect.MessageError)) {
-		t.Errorf("state %s, error %v", state, err)
+		t.Errorf("state %s, error %v; want state unknown and an error that is not an IBM i message", state, err)
 	}
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); err == nil {
 		t.Error("the save succeeded on a full disk")
 	}
 	if got := fx.saveFiles("MQVAULT"); got != "X.SAVF" {
-		t.Errorf("save files %s", got)
+		t.Errorf("save files: %s, want only the one that the test created", got)
 	}
 }
 
+// A writer can be closed twice, and sends nothing after it is closed.
 func TestClosedWriter(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w, err := fx.gate.Writer(t.Context(), fx.target("ORDERS"), anyScope{})
@@ -160,16 +166,18 @@ func TestClosedWriter(t *testing.T) {
 	fx.must(w.Close())
 	fx.must(w.Close())
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
-		t.Errorf("state %s, error %v", state, err)
+		t.Errorf("Remove after Close: state %s, error %v; want failed with ErrNotSent", state, err)
 	}
 	if _, err := w.Save(t.Context(), receiverID("ORDERS", 0), vault); !errors.Is(err, connect.ErrNotSent) {
-		t.Error(err)
+		t.Errorf("Save after Close: got %v, want ErrNotSent", err)
 	}
 	if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:attached" {
-		t.Errorf("receivers %s", got)
+		t.Errorf("receivers: %s, want no change", got)
 	}
 }
 
+// Remove deletes only the oldest detached receiver; IBM i rejects any other deletion. The
+// cases run in order.
 func TestRemove(t *testing.T) {
 	fx := newFixture(t, "ORDERS")
 	w := fx.writer("ORDERS")
@@ -193,10 +201,10 @@ func TestRemove(t *testing.T) {
 		}
 	}
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: recovery.SegmentID{QueueManager: "ORDERS", Library: "QMORDERS", Name: "AMQA*"}, Unsaved: true}); state != plugins.Failed || err == nil {
-		t.Errorf("generic name: state %s, error %v", state, err)
+		t.Errorf("name with a wildcard: state %s, error %v; want failed", state, err)
 	}
 	if got := fx.receivers("ORDERS"); got != "2:online 3:attached" {
-		t.Errorf("receivers %s", got)
+		t.Errorf("receivers: %s, want receivers 0 and 1 deleted", got)
 	}
 }
 
@@ -213,27 +221,27 @@ func TestRemoveUnsavedTimesOut(t *testing.T) {
 		var timeout *connect.TimeoutError
 		var message *connect.MessageError
 		if state != plugins.Unknown || !errors.As(err, &timeout) || !timeout.JobEnded || !errors.As(err, &message) || message.ID != "CPA7025" {
-			t.Fatalf("state %s, error %v", state, err)
+			t.Fatalf("state %s, error %v; want state unknown, a timeout on CPA7025 and the job ended", state, err)
 		}
 		if timeout.After < 4*time.Minute || timeout.After > simconn.MaxReplyWait || timeout.Command.Text != "DLTJRNRCV JRNRCV(QMORDERS/AMQA000000) DLTOPT(*NONE)" {
 			t.Errorf("timeout error: %+v", timeout)
 		}
 		if got := fx.receivers("ORDERS"); got != "0:online 1:online 2:online 3:attached" {
-			t.Fatalf("receivers %s", got)
+			t.Fatalf("receivers after the timeout: %s, want no change", got)
 		}
 	}
 	if response, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 0), Unsaved: true}); state != plugins.Done || !strings.Contains(string(response.Body), "CPC2191") {
-		t.Errorf("state %s, error %v, response %q", state, err, response.Body)
+		t.Errorf("Remove with Unsaved set: state %s, error %v, response %q; want done with CPC2191", state, err, response.Body)
 	}
 	_ = fx.save(w, receiverID("ORDERS", 1)) // mqhk's own copy does not mark the receiver as saved
 	if got := fx.receivers("ORDERS"); got != "1:online 2:online 3:attached" {
-		t.Errorf("receivers %s", got)
+		t.Errorf("receivers after mqhk's save: %s, want receiver 1 still unsaved", got)
 	}
 	for _, text := range []string{"CRTSAVF FILE(QGPL/NIGHT)", "SAVOBJ OBJ(AMQA000001) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/NIGHT)"} {
 		_, _, err := w.Do(t.Context(), clCommand("ORDERS", text))
 		fx.must(err)
 	}
 	if _, state, err := w.Remove(t.Context(), connect.Removal{Segment: receiverID("ORDERS", 1)}); state != plugins.Done { // saved, so no inquiry
-		t.Errorf("state %s, error %v", state, err)
+		t.Errorf("deleting a saved receiver: state %s, error %v; want done", state, err)
 	}
 }

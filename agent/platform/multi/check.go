@@ -13,8 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// The queries that docs/multiplatforms.md lists. Their text must equal that in
-// core/observe/multi, so that a transcript can answer them.
+// The queries that docs/multiplatforms.md lists, and the default paths. Each query must
+// have the same text as in core/observe/multi, so that a recorded transcript can answer
+// it.
 const (
 	queryStatus      = "DISPLAY QMSTATUS ALL"
 	queryLogStatus   = "DISPLAY QMSTATUS LOG"
@@ -27,8 +28,8 @@ const (
 	defaultLogDir  = "/var/mqm/log/"
 )
 
-// statusRunning is the only STATUS that permits work on the log. A translation of it is
-// not trusted.
+// statusRunning is the only STATUS of DISPLAY QMSTATUS that permits work on the log. Any
+// other value, even a translation of this one, counts as not running.
 const statusRunning = "RUNNING"
 
 // Values for the isOptional argument of checker.add.
@@ -37,7 +38,9 @@ const (
 	optional  = true
 )
 
-// checker runs the preflight checks of one queue manager.
+// checker runs the preflight checks of one queue manager ("mqhk target check"). This file
+// gathers the data that the checks share; the checks are in check_queries.go and
+// check_permissions.go.
 type checker struct {
 	ctx     context.Context
 	target  mq.Target
@@ -47,14 +50,17 @@ type checker struct {
 	results []platform.CheckResult
 	cache   map[mq.Query]cachedResponse
 
-	user           identity
-	status         mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
-	dataDir        string
-	ini            mqini.LogSettings
-	hasIni         bool
-	logDir         string     // the directory of the extents
-	extents        []dirEntry // the log extents (Snnnnnnn.LOG) in logDir
-	logDirEntry    dirEntry   // logDir as listed in its parent
+	user    identity
+	status  mqsc.Object // from DISPLAY QMSTATUS; empty if that failed
+	dataDir string
+	// from qm.ini
+	logSettings mqini.LogSettings
+	// qm.ini could be read
+	hasQMIni    bool
+	logDir      string     // the directory of the extents
+	extents     []dirEntry // the log extents (Snnnnnnn.LOG) in logDir
+	logDirEntry dirEntry   // logDir as listed in its parent
+	// the log control file, amqhlctl.lfh, was found
 	hasControlFile bool
 }
 
@@ -76,8 +82,8 @@ func (c *checker) query(result *platform.CheckResult, language mq.Language, text
 	return response.Body, err
 }
 
-// add runs check and appends its result, unless no selected use needs it. See
-// [platform.CheckResult] for the meaning of isOptional.
+// add runs check and appends its result, unless none of the given uses was selected. See
+// [platform.CheckResult.Optional] for the meaning of isOptional.
 func (c *checker) add(description string, isOptional bool, uses []platform.Use, check func(*platform.CheckResult)) {
 	result := platform.CheckResult{Description: description, Uses: c.needs.Filter(uses...), Optional: isOptional, Verdict: platform.Unknown}
 	if len(result.Uses) == 0 {
@@ -89,14 +95,15 @@ func (c *checker) add(description string, isOptional bool, uses []platform.Use, 
 
 // gather collects the data that several checks share.
 func (c *checker) gather() {
+	// these queries are listed later, by the checks that use them
 	var discard platform.CheckResult
 	if body, err := c.query(&discard, mq.CTL, "id"); err == nil {
 		c.user = parseIdentity(string(body))
 	}
 	c.status, _ = c.readStatus(&discard)
 	c.dataDir, _, _ = c.findDataDir(&discard)
-	if body, err := c.query(&discard, mq.File, c.qmIni()); err == nil {
-		c.ini, c.hasIni = mqini.Log(mqini.Parse(body)), true
+	if body, err := c.query(&discard, mq.File, c.qmIniPath()); err == nil {
+		c.logSettings, c.hasQMIni = mqini.Log(mqini.Parse(body)), true
 	}
 	c.logDir = c.findLogDir()
 	if body, err := c.query(&discard, mq.LogDir, c.logDir); err == nil {
@@ -162,7 +169,7 @@ func (c *checker) findDataDir(result *platform.CheckResult) (dataDir, origin str
 	return defaultDataDir + mqini.MangledName(c.target.Name), "", findErr
 }
 
-func (c *checker) qmIni() string { return mq.JoinPath(c.dataDir, "qm.ini") }
+func (c *checker) qmIniPath() string { return mq.JoinPath(c.dataDir, "qm.ini") }
 
 // findLogDir returns the directory of the extents from LOGPATH, from qm.ini, or else the
 // default.
@@ -170,8 +177,8 @@ func (c *checker) findLogDir() string {
 	if path, _ := c.status.Get("LOGPATH"); path != "" {
 		return strings.TrimRight(path, `/\`)
 	}
-	if c.ini.Path.Known() {
-		return mqini.ActiveDir(c.ini.Path.Value)
+	if c.logSettings.Path.Known() {
+		return mqini.ActiveDir(c.logSettings.Path.Value)
 	}
 	return defaultLogDir + mqini.MangledName(c.target.Name) + "/active"
 }
@@ -181,11 +188,12 @@ func parentDir(path string) string {
 	return parent
 }
 
-// logType returns the log type and log management, or the reason why they are unknown.
-func (c *checker) logType() (mqini.LogType, mqini.LogManagement, string) {
+// logType returns the log type and the LogManagement setting, or the reason why they are
+// unknown.
+func (c *checker) logType() (_ mqini.LogType, _ mqini.LogManagement, problem string) {
 	reported, _ := c.status.Get("LOGTYPE")
-	kind, management := mqini.LogType(strings.ToUpper(strings.TrimSpace(reported))), c.ini.Management.Value
-	switch configured := c.ini.Type; {
+	kind, management := mqini.LogType(strings.ToUpper(strings.TrimSpace(reported))), c.logSettings.Management.Value
+	switch configured := c.logSettings.Type; {
 	case kind == "" && !configured.Known():
 		return "", "", "neither LOGTYPE nor LogType in qm.ini is available"
 	case kind == "":
@@ -198,9 +206,9 @@ func (c *checker) logType() (mqini.LogType, mqini.LogManagement, string) {
 		return kind, management, ""
 	case kind != mqini.Linear:
 		return "", "", string(kind) + " is not a known log type"
-	case !c.hasIni:
+	case !c.hasQMIni:
 		return kind, "", "the log is LINEAR, but LogManagement is unknown without qm.ini"
-	case c.ini.Management.State == mqini.Unclear:
+	case c.logSettings.Management.State == mqini.Unclear:
 		return kind, "", "LogManagement in qm.ini is ambiguous"
 	case management == "":
 		management = mqini.Manual // the default

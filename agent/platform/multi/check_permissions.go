@@ -4,13 +4,18 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 )
+
+// This file holds the preflight checks of file permissions and MQ authorities. A failed
+// check suggests grants: shell commands that give the user the missing permission.
+//
+// Some checks repeat a query and ignore its cached response. This lists the query in the
+// result, as the evidence for its verdict.
 
 // checkPermissions checks the permissions needed to make changes.
 func (c *checker) checkPermissions() {
@@ -23,7 +28,7 @@ func (c *checker) checkPermissions() {
 		case mqini.Replicated:
 			explanation = "the queue manager does (a REPLICATED log)"
 		}
-		c.add("mqhk need not delete extents: "+explanation, mandatory, []platform.Use{platform.ForDelete}, c.checkNoDelete)
+		c.add("mqhk need not delete extents: "+explanation, mandatory, []platform.Use{platform.ForDelete}, c.checkDeleteNotNeeded)
 	} else {
 		c.add("delete in "+c.logDir, mandatory, []platform.Use{platform.ForDelete}, c.checkDelete)
 	}
@@ -36,14 +41,16 @@ func (c *checker) checkPermissions() {
 	c.add("rcdmqimg", mandatory, []platform.Use{platform.ForImages}, c.checkAdministrator)
 }
 
-func (c *checker) checkNoDelete(result *platform.CheckResult) {
+// checkDeleteNotNeeded always passes. It only lists the queries that determined the log
+// type.
+func (c *checker) checkDeleteNotNeeded(result *platform.CheckResult) {
 	_, _ = c.readStatus(result)
-	_, _ = c.query(result, mq.File, c.qmIni())
+	_, _ = c.query(result, mq.File, c.qmIniPath())
 	result.Verdict = platform.Yes
 }
 
-// checkDelete checks write and search permission on the log directory. If it is sticky,
-// the user must also own it or the extents.
+// checkDelete checks write and search permission on the log directory. If the directory
+// has the sticky bit, the user must also own the directory or the extents.
 func (c *checker) checkDelete(result *platform.CheckResult) {
 	c.checkWrite(result)
 	if result.Verdict != platform.Yes || !c.logDirEntry.isSticky() || c.user.isRoot() || c.user.matches(c.logDirEntry.owner) {
@@ -82,9 +89,9 @@ func (c *checker) checkWrite(result *platform.CheckResult) {
 	}
 }
 
-// checkLogDirExists reports whether the log directory's owner and mode can be evaluated;
-// otherwise it records the reason in result. For root it is enough that the directory
-// exists. listErr is the error from listing the parent.
+// checkLogDirExists reports whether the log directory exists and its owner and mode can
+// be evaluated; otherwise it records the reason in result. For root it is enough that the
+// directory exists. listErr is the error from listing the parent directory.
 func (c *checker) checkLogDirExists(result *platform.CheckResult, listErr error) bool {
 	_, err := c.query(result, mq.LogDir, c.logDir)
 	switch entry := c.logDirEntry; {
@@ -165,9 +172,9 @@ func (c *checker) checkSetLog(result *platform.CheckResult) {
 	}
 }
 
-// checkRestoredOwner checks that a restored extent would have the same owner as the
-// others. Otherwise the queue manager could not open it, and only root can change a
-// file's owner.
+// checkRestoredOwner checks that a restored extent would have the same owner as the other
+// extents, so that the queue manager can open it. Only that owner and root can create
+// such a file.
 func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 	_, _ = c.query(result, mq.CTL, "id")
 	_, err := c.query(result, mq.LogDir, c.logDir)
@@ -190,7 +197,8 @@ func (c *checker) checkRestoredOwner(result *platform.CheckResult) {
 }
 
 // failIfAbsent fails the check and returns true if both runmqsc and dspmq report that the
-// queue manager does not exist. dspmq still lists one that has ended.
+// queue manager does not exist. A queue manager that has merely ended is still listed by
+// dspmq.
 func (c *checker) failIfAbsent(result *platform.CheckResult) bool {
 	_, statusErr := c.readStatus(result)
 	_, err := c.query(result, mq.CTL, c.dspmqCommand())
@@ -224,106 +232,6 @@ func (c *checker) checkAdministrator(result *platform.CheckResult) {
 	}
 }
 
-const logControlFile = "amqhlctl.lfh"
-
-// dirEntry is one line of a directory listing (the response to an [mq.LogDir] query).
-type dirEntry struct {
-	name, owner, group, mode string // empty if unknown
-}
-
-// parseListing parses a LOGDIR response, whose lines are "name size [mtime owner mode]"
-// with a dash for an unknown value. Unlike a plan, it tolerates malformed lines.
-func parseListing(body []byte) []dirEntry {
-	var files []dirEntry
-	for line := range strings.Lines(string(body)) {
-		line = strings.TrimSpace(line)
-		name, rest, _ := strings.Cut(line, " ")
-		if quoted, err := strconv.QuotedPrefix(line); err == nil {
-			name, _ = strconv.Unquote(quoted) // cannot fail after QuotedPrefix
-			rest = line[len(quoted):]
-		}
-		f := dirEntry{name: name}
-		if fields := strings.Fields(rest); len(fields) == 4 && fields[2] != "-" && fields[3] != "-" {
-			f.owner, f.group, _ = strings.Cut(fields[2], ":")
-			f.mode = fields[3]
-		}
-		if name != "" {
-			files = append(files, f)
-		}
-	}
-	return files
-}
-
-// parseExtents returns the log extents in a LOGDIR response, and whether it lists the log
-// control file.
-func parseExtents(body []byte) (extents []dirEntry, hasControlFile bool) {
-	for _, f := range parseListing(body) {
-		if kind, _, err := mq.ParseExtent(f.name); err == nil && kind == mq.LogExtent {
-			extents = append(extents, f)
-		}
-		hasControlFile = hasControlFile || f.name == logControlFile
-	}
-	return extents, hasControlFile
-}
-
-// Offsets in a mode string such as drwxrws--T.
-const (
-	ownerOffset, groupOffset, otherOffset = 1, 4, 7
-	modeLength                            = 10
-	stickyOffset                          = 9
-)
-
-// classOffset returns the offset of the permissions that apply to user, or false if that
-// cannot be determined. The owner gets only the owner's permissions, even if the group
-// has more.
-func (e dirEntry) classOffset(user identity) (int, bool) {
-	switch {
-	case !user.isKnown || e.owner == "" || len(e.mode) < modeLength:
-		return 0, false
-	case user.matches(e.owner):
-		return ownerOffset, true
-	case e.group == "":
-		return otherOffset, e.mode[groupOffset:otherOffset] == e.mode[otherOffset:modeLength]
-	case user.inGroup(e.group):
-		return groupOffset, true
-	}
-	return otherOffset, true
-}
-
-// allows reports whether user has the given permissions, a subset of "rwx". If the mode
-// denies them but shows an access control list, the verdict is unknown.
-func (e dirEntry) allows(user identity, perms string) platform.Verdict {
-	if user.isRoot() {
-		return platform.Yes
-	}
-	offset, known := e.classOffset(user)
-	if !known {
-		return platform.Unknown
-	}
-	for _, perm := range perms {
-		if e.hasPermission(offset, perm) {
-			continue
-		}
-		if len(e.mode) > modeLength {
-			return platform.Unknown
-		}
-		return platform.No
-	}
-	return platform.Yes
-}
-
-// hasPermission reports whether the class at an offset has a permission. A lowercase s or
-// t includes execute permission.
-func (e dirEntry) hasPermission(class int, perm rune) bool {
-	index := strings.IndexRune("rwx", perm)
-	letter := e.mode[class+index]
-	return letter == "rwx"[index] || index == 2 && (letter == 's' || letter == 't')
-}
-
-func (e dirEntry) isSticky() bool {
-	return len(e.mode) >= modeLength && (e.mode[stickyOffset] == 't' || e.mode[stickyOffset] == 'T')
-}
-
 // readGrants returns the commands that let the user read f.
 func (c *checker) readGrants(f dirEntry, path string) []string {
 	var grants []string
@@ -347,8 +255,8 @@ func (c *checker) grantClass(f dirEntry) (class int, letter string) {
 }
 
 // writeGrants returns the commands that let the user create and delete files in the log
-// directory. They give that right to no one else except members of mqm, so mqhk never
-// reports their result as an others-may-delete finding.
+// directory. Apart from the user, only members of mqm gain that right. Running the
+// commands therefore never causes the finding others-may-delete.
 func (c *checker) writeGrants() []string {
 	dir := c.logDirEntry
 	var grants, modes []string

@@ -10,7 +10,8 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 )
 
-// Lines of the healthyHost transcript (see check_test.go), and replacements for them.
+// Lines of the healthyHost transcript, and replacements for them. See check_test.go for
+// the transcript, and for the helpers runChecks, failures and grants.
 const (
 	rootID          = "uid=0(root) gid=0(root)"
 	mqhkID          = "uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm
@@ -19,7 +20,8 @@ const (
 	parentDirHeader = ">>> LOGDIR PAY.1: /var/mqm/log/PAY!1\n"
 )
 
-// A missing directory fails the checks even for root.
+// If the log directory is missing, is not a directory or holds no extents, the permission
+// checks that depend on it do not pass, even for root.
 func TestCheckMissingLogDir(t *testing.T) {
 	// failListing returns the old and new text that make the directory listing with the
 	// given header fail in the transcript.
@@ -39,14 +41,14 @@ func TestCheckMissingLogDir(t *testing.T) {
 		changes      []string
 		wantFailures []string
 	}{
-		"no directory and no parent": {rootID, append(failListing(logDirHeader), failListing(parentDirHeader)...), []string{deleteCheck + "no", readCheck + "no", writeCheck + "no", ownerCheck + "no"}},
-		"no directory":               {rootID, append(failListing(logDirHeader), logDirLine+"\n", ""), []string{deleteCheck + "no", readCheck + "no", writeCheck + "no", ownerCheck + "no"}},
-		"regular file":               {rootID, []string{logDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{deleteCheck + "no", writeCheck + "no"}},
-		"symlink, as root":           {rootID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, nil},
-		"symlink":                    {mqhkID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{deleteCheck + "unknown", writeCheck + "unknown", ownerCheck + "no"}},
-		"no extent":                  {rootID, removeExtents, []string{readCheck + "unknown", ownerCheck + "no"}},
-		"no extent, and sticky":      {mqhkID, append(removeExtents, logDirLine, strings.Replace(logDirLine, "s---", "s--T", 1)), []string{deleteCheck + "unknown", readCheck + "unknown", ownerCheck + "no"}},
-		"parent not listed":          {rootID, failListing(parentDirHeader), nil},
+		"no directory and no parent":       {rootID, append(failListing(logDirHeader), failListing(parentDirHeader)...), []string{deleteCheck + "no", readCheck + "no", writeCheck + "no", ownerCheck + "no"}},
+		"no directory":                     {rootID, append(failListing(logDirHeader), logDirLine+"\n", ""), []string{deleteCheck + "no", readCheck + "no", writeCheck + "no", ownerCheck + "no"}},
+		"directory is a regular file":      {rootID, []string{logDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm -rw-rw----"}, []string{deleteCheck + "no", writeCheck + "no"}},
+		"directory is a symlink, as root":  {rootID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, nil},
+		"directory is a symlink":           {mqhkID, []string{logDirLine, "active 20 2026-05-28T02:00:00Z mqm:mqm lrwxrwxrwx"}, []string{deleteCheck + "unknown", writeCheck + "unknown", ownerCheck + "no"}},
+		"no extent":                        {rootID, removeExtents, []string{readCheck + "unknown", ownerCheck + "no"}},
+		"no extent in a sticky directory":  {mqhkID, append(removeExtents, logDirLine, strings.Replace(logDirLine, "s---", "s--T", 1)), []string{deleteCheck + "unknown", readCheck + "unknown", ownerCheck + "no"}},
+		"parent cannot be listed, as root": {rootID, failListing(parentDirHeader), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, append(test.changes, mqhkID, test.id)...)
@@ -60,20 +62,22 @@ func TestCheckMissingLogDir(t *testing.T) {
 // The checks fail for a queue manager that does not exist on this host, but not for one
 // that has ended.
 func TestCheckMissingQueueManager(t *testing.T) {
-	const status, state = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n", ">>> CTL PAY.1: dspmq -m PAY.1 -o status -x\n"
-	failQuery := func(block, message string) []string {
-		start := strings.Index(healthyHost, block)
+	const qmstatusHeader, dspmqHeader = ">>> MQSC PAY.1: DISPLAY QMSTATUS ALL\n", ">>> CTL PAY.1: dspmq -m PAY.1 -o status -x\n"
+	// failQuery returns the old and new text that make the query with the given header
+	// fail in the transcript.
+	failQuery := func(header, message string) []string {
+		start := strings.Index(healthyHost, header)
 		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
-		return []string{healthyHost[start:end], strings.Replace(block, ">>> ", ">>> ERROR ", 1) + message + "\n"}
+		return []string{healthyHost[start:end], strings.Replace(header, ">>> ", ">>> ERROR ", 1) + message + "\n"}
 	}
-	notInstalled := append(failQuery(status, "cannot run runmqsc: no such file or directory"), failQuery(state, "cannot run dspmq: no such file or directory")...)
+	notInstalled := append(failQuery(qmstatusHeader, "cannot run runmqsc: no such file or directory"), failQuery(dspmqHeader, "cannot run dspmq: no such file or directory")...)
 	for name, test := range map[string]struct {
 		changes      []string
 		wantFailures []string
 	}{
-		"no MQ":     {notInstalled, []string{"rcdmqimg: no"}},
-		"archiving": {append(notInstalled, "LogManagement=Manual", archiveMode), []string{"SET LOG authority: no", "rcdmqimg: no"}},
-		"ended":     {failQuery(status, "AMQ8146E: IBM MQ queue manager not available."), nil},
+		"MQ not installed":                         {notInstalled, []string{"rcdmqimg: no"}},
+		"MQ not installed, archive log management": {append(notInstalled, "LogManagement=Manual", archiveMode), []string{"SET LOG authority: no", "rcdmqimg: no"}},
+		"queue manager has ended":                  {failQuery(qmstatusHeader, "AMQ8146E: IBM MQ queue manager not available."), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := failures(runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForSave, platform.ForImages}}, test.changes...)); !slices.Equal(got, test.wantFailures) {
@@ -83,11 +87,11 @@ func TestCheckMissingQueueManager(t *testing.T) {
 	}
 }
 
-// The suggested commands must not let anyone outside group mqm delete extents, which mqhk
-// would then report as an others-may-delete finding.
+// The suggested commands (grants) must not let anyone outside group mqm delete extents,
+// which mqhk would then report as the finding others-may-delete.
 func TestGrantsAdmitNoOtherUsers(t *testing.T) {
 	for name, test := range map[string]struct {
-		id, directory string
+		id, directory string // the output of id; the log directory's owner and mode
 		grants        []string
 	}{
 		"another group": {mqhkID, "mqm:staff drwxr-s---", []string{"chgrp mqm '/var/mqm/log/PAY!1/active'", "chmod g+w '/var/mqm/log/PAY!1/active'"}},

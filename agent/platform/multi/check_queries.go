@@ -12,7 +12,9 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// checkQueries checks the queries that a plan and media images rely on.
+// checkQueries runs the preflight checks of the queries that planning and recording media
+// images rely on. A check that fails for lack of authority suggests grants: commands that
+// give the user that authority. See check.go for the checker.
 func (c *checker) checkQueries() {
 	plan := []platform.Use{platform.ForPlan}
 	c.add(strings.TrimSuffix("user "+c.user.name, " "), optional, plan, c.checkUser)
@@ -20,7 +22,7 @@ func (c *checker) checkQueries() {
 	c.add("queue manager is running on this host", mandatory, plan, c.checkRunning)
 	c.add("recovery points", mandatory, plan, c.checkRecoveryPoints)
 	c.add("data directory from mqs.ini or dspmqinf", optional, plan, c.checkDataDir)
-	c.add("qm.ini "+c.qmIni(), mandatory, plan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIni()) })
+	c.add("qm.ini "+c.qmIniPath(), mandatory, plan, func(result *platform.CheckResult) { c.checkReadFile(result, c.qmIniPath()) })
 	c.add("log type", mandatory, plan, c.checkLogType)
 	c.add("log directory "+c.logDir, mandatory, plan, c.checkLogDir)
 	c.add("log control file "+logControlFile, mandatory, plan, c.checkControlFile)
@@ -65,7 +67,7 @@ func (c *checker) displayGrants() []string {
 }
 
 // recordFailure records a failed query in result. If the query failed for lack of
-// authority, it adds the commands that grants returns.
+// authority and grants is not nil, it adds the commands that grants returns.
 func (c *checker) recordFailure(result *platform.CheckResult, err error, grants func() []string) {
 	var cause failureCause
 	cause, result.Detail = classifyFailure(err)
@@ -92,7 +94,8 @@ func (c *checker) queryCheck(language mq.Language, text string) func(*platform.C
 	}
 }
 
-// checkRecoveryPoints checks for RECLOG and MEDIALOG. A circular log has neither.
+// checkRecoveryPoints checks that the status names the oldest extents needed for restart
+// (RECLOG) and for media recovery (MEDIALOG). A circular log has neither.
 func (c *checker) checkRecoveryPoints(result *platform.CheckResult) {
 	_, err := c.readStatus(result)
 	kind, _, _ := c.logType()
@@ -132,11 +135,11 @@ func (c *checker) checkReadFile(result *platform.CheckResult, path string) {
 
 func (c *checker) checkLogType(result *platform.CheckResult) {
 	_, _ = c.readStatus(result)
-	_, _ = c.query(result, mq.File, c.qmIni())
+	_, _ = c.query(result, mq.File, c.qmIniPath())
 	kind, management, problem := c.logType()
 	result.Detail = problem
 	switch {
-	case problem != "" && !c.hasIni:
+	case problem != "" && !c.hasQMIni:
 		result.Verdict = platform.Unknown
 	case problem != "":
 		result.Verdict = platform.No

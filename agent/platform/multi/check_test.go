@@ -77,7 +77,7 @@ func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform
 	}
 	for _, result := range results {
 		if len(result.Queries) == 0 || len(result.Uses) == 0 {
-			t.Errorf("%s: queries %q, uses %v", result.Description, result.Queries, result.Uses)
+			t.Errorf("%s: queries %q, uses %v; want at least one of each", result.Description, result.Queries, result.Uses)
 		}
 		if result.Verdict == platform.No && result.Detail == "" || result.Verdict == platform.Yes && len(result.Grant) > 0 {
 			t.Errorf("a failure without detail, or a success with grants: %+v", result)
@@ -97,8 +97,10 @@ func failures(results []platform.CheckResult) []string {
 	return list
 }
 
+// allExceptRestore selects the checks that all pass on healthyHost.
 var allExceptRestore = platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave, platform.ForImages}}
 
+// Texts for editing healthyHost, and the grant commands that the checks suggest.
 const (
 	archiveMode    = "LogManagement=Archive"
 	notMemberOfMqm = "groups=1001(mqhk)"
@@ -110,6 +112,8 @@ const (
 	dspmqautBlock  = ">>> CTL PAY.1: dspmqaut -m PAY.1 -t qmgr -p mqhk\nEntity mqhk has the following authorizations for object PAY.1:\n"
 )
 
+// Each case edits healthyHost, and lists the preflight checks that then do not pass and
+// the commands (grants) that they suggest as a remedy.
 func TestCheck(t *testing.T) {
 	directory, extents := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
 	header := func(text string) string { return ">>> " + text }
@@ -122,11 +126,11 @@ func TestCheck(t *testing.T) {
 		grants       []string
 	}{
 		{"healthy", allExceptRestore, nil, nil, nil},
-		{"restored as another user", platform.Needs{}, nil, []string{"restored extents' owner: no"}, nil},
-		{"restored as mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
-		{"not in mqm", allExceptRestore, []string{memberOfMqm, notMemberOfMqm},
+		{"restore as a user other than mqm", platform.Needs{}, nil, []string{"restored extents' owner: no"}, nil},
+		{"restore as user mqm", platform.Needs{}, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, nil, nil},
+		{"user not in group mqm", allExceptRestore, []string{memberOfMqm, notMemberOfMqm},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
-		{"world-writable", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
+		{"world-writable directory", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
 			[]string{memberOfMqm, notMemberOfMqm, "drwxrws---", "drwxrwsrwx", extents, "mqm:mqm -rw-rw-r--"}, nil, nil},
 		{"directory not writable", allExceptRestore, []string{directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'"}},
@@ -134,19 +138,19 @@ func TestCheck(t *testing.T) {
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'", joinMqm}},
 		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod u+w '/var/mqm/log/PAY!1/active'"}},
-		{"an access control list", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxr-s---+"},
+		{"directory has an access control list", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxr-s---+"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, nil},
-		{"sticky", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)},
+		{"sticky directory", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod -t '/var/mqm/log/PAY!1/active'"}},
-		{"sticky, as the owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
-		{"root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
+		{"sticky directory, as its owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
+		{"user is root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
 		{"id fails", allExceptRestore, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
 			[]string{"user: unknown", "delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "rcdmqimg: unknown"}, nil},
 		{"owners not listed", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{" 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "", " 2026-05-28T01:00:00Z mqm:mqm -rw-rw----", "", " 2026-05-28T02:00:00Z mqm:mqm -rw-rw----", " - - -"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "write into /var/mqm/log/PAY!1/active: unknown", "restored extents' owner: unknown"}, nil},
 		{"qm.ini unreadable", allExceptRestore, []string{header("FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\n"), header("ERROR FILE PAY.1: /var/mqm/qmgrs/PAY!1/qm.ini\nopen /x/qm.ini: permission denied\n")},
 			[]string{"qm.ini /var/mqm/qmgrs/PAY!1/qm.ini: no", "log type: unknown"}, []string{joinMqm}},
-		{"qm.ini and the queue manager differ", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"log type: no"}, nil},
+		{"qm.ini and the status differ in log type", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"LogType=LINEAR", "LogType=CIRCULAR"}, []string{"log type: no"}, nil},
 		{"no media recovery point", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
 		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
 		{"archive log management", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
@@ -186,7 +190,7 @@ func TestCheckSelfManagedLog(t *testing.T) {
 			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete}}, append(test.changes, memberOfMqm, notMemberOfMqm)...)
 			last := results[len(results)-1]
 			if last.Verdict != platform.Yes || !strings.Contains(last.Description, "need not delete") || !strings.Contains(last.Description, test.want) || len(notPassed(results)) > 0 {
-				t.Errorf("last result: %+v\nfailures: %+v", last, notPassed(results))
+				t.Errorf("last result: %+v\nfailures: %+v\nwant no failures, and a last result that says mqhk need not delete", last, notPassed(results))
 			}
 		})
 	}
@@ -231,10 +235,12 @@ func TestCheckStatusFailures(t *testing.T) {
 	}
 }
 
+// If the host answers no query, every check has the verdict "unknown" and suggests no
+// grant.
 func TestCheckWithoutResponses(t *testing.T) {
 	results, err := platform.Check(t.Context(), Driver{}, mq.Target{Name: "QM1", Platform: mq.Multiplatforms}, fakeSystem{}, platform.Needs{})
 	if err != nil || len(results) < 20 || len(grants(results)) > 0 {
-		t.Errorf("%v, %d results, grants %q", err, len(results), grants(results))
+		t.Errorf("error %v, %d results, grants %q; want at least 20 results and no grants", err, len(results), grants(results))
 	}
 	for _, result := range results {
 		if result.Verdict != platform.Unknown {
@@ -255,7 +261,7 @@ func TestParseIdentity(t *testing.T) {
 		"":                                    {},
 	} {
 		if got := parseIdentity(output); got.isKnown != want.isKnown || got.uid != want.uid || got.name != want.name || got.primaryGroup != want.primaryGroup || !slices.Equal(got.groups, want.groups) {
-			t.Errorf("%q: %+v", output, got)
+			t.Errorf("parseIdentity(%q) = %+v, want %+v", output, got, want)
 		}
 	}
 }
@@ -318,7 +324,7 @@ func TestCheckOmitsUnprintableGrants(t *testing.T) {
 		wantFailures []string
 		wantNotice   bool // the detail says that the grant was omitted
 	}{
-		"user from id": {platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{mqhkID, "uid=1001(r\x00\x7ft) gid=1001(mqhk)"},
+		"user name in the output of id": {platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{mqhkID, "uid=1001(r\x00\x7ft) gid=1001(mqhk)"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, false},
 		"user from the command line": {platform.Needs{Uses: []platform.Use{platform.ForDelete}, User: "mqhk\nreboot"}, []string{memberOfMqm, notMemberOfMqm},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, true},
@@ -331,7 +337,7 @@ func TestCheckOmitsUnprintableGrants(t *testing.T) {
 				t.Errorf("failures %q, want %q", got, test.wantFailures)
 			}
 			if got := grants(results); len(got) > 0 {
-				t.Errorf("grants %q", got)
+				t.Errorf("grants %q, want none", got)
 			}
 			if hasNotice := strings.Contains(notPassed(results)[0].Detail, "is not printed"); hasNotice != test.wantNotice {
 				t.Errorf("wrong notice about the omitted grant: %+v", notPassed(results))

@@ -17,8 +17,8 @@ const adminGroup = "mqm"
 // suggests for giving the user a missing permission.
 const userPlaceholder = "PROFILE"
 
-// groupPlaceholder replaces the group in a grant if the user has no private group, since
-// a grant applies to all members of a group.
+// groupPlaceholder replaces the group in a grant if the user has no private group. Naming
+// a shared group would give the permission to all of its members.
 const groupPlaceholder = "GROUP"
 
 // identity is the user of the connection, as id(1) reports it.
@@ -95,8 +95,8 @@ func (c *checker) grantUser() string {
 	return userPlaceholder
 }
 
-// hasContainerLayout reports whether the log has the ownership that the MQ container
-// image gives it: an unprivileged user and group root. That image has no mqm
+// hasContainerLayout reports whether the log directory has the ownership that the MQ
+// container image gives it: an unprivileged user and group root. That image has no mqm
 // user or group.
 func (c *checker) hasContainerLayout() bool {
 	return observe.IsRootGroup(c.logDirEntry.group) && !slices.Contains([]string{"root", "0", adminGroup}, c.logDirEntry.owner)

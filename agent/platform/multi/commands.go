@@ -14,9 +14,10 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Commands returns the commands for an action on an extent; action.Object is the extent's
-// absolute path. There are none for an archive action: only a copy that mqhk wrote and
-// verified has a manifest, and without one it cannot be found or restored.
+// Commands returns the commands with which an operator can perform an action on an extent
+// by hand; action.Object is the extent's absolute path. It returns none for an archive
+// action: only a copy that mqhk wrote and verified has a manifest, and a copy without a
+// manifest cannot be found or restored.
 func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
 	if action.Kind == plugins.KindMarkArchived {
 		c, err := markArchivedCommand(action.Segment)
@@ -107,24 +108,25 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	return checkControlScope(target.Name, c.Text)
 }
 
-// checkControlScope requires exactly one "-m NAME". With several the last one would
-// apply, and -mNAME counts as one.
+// checkControlScope requires a control command, such as rcdmqimg, to have exactly one -m
+// option, written as "-m NAME". If there were several, the last would apply. The form
+// -mNAME is rejected.
 func checkControlScope(queueManager, text string) error {
 	args, err := classify.ControlArgs(text)
 	if err != nil {
 		return err
 	}
-	count := 0
+	matches, hasOther := 0, false
 	for i, arg := range args {
 		switch {
 		case !strings.HasPrefix(arg, "-m"):
 		case arg == "-m" && i+1 < len(args) && args[i+1] == queueManager:
-			count++
+			matches++
 		default:
-			count = 2 // any other -m makes the command invalid
+			hasOther = true
 		}
 	}
-	if count != 1 {
+	if matches != 1 || hasOther {
 		return fmt.Errorf("%s must name only queue manager %s, as -m %s", args[0], queueManager, queueManager)
 	}
 	return nil

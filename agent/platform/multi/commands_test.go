@@ -29,8 +29,8 @@ func TestCommands(t *testing.T) {
 		"delete": {extentAction(plugins.KindDelete, path, "S0000127.LOG"), disk, "CTL rm -- '" + path + "'"},
 		"mark-archived": {extentAction(plugins.KindMarkArchived, "S0000127.LOG", "S0000127.LOG"), disk,
 			"MQSC SET LOG ARCHIVED(S0000127.LOG)"},
-		"archive":        {extentAction(plugins.KindArchive, path, "S0000127.LOG"), disk, ""},
-		"external store": {extentAction(plugins.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
+		"archive":                      {extentAction(plugins.KindArchive, path, "S0000127.LOG"), disk, ""},
+		"archive to an external store": {extentAction(plugins.KindArchive, path, "S0000127.LOG"), connect.Store{Kind: "external"}, ""},
 	} {
 		commands, err := (Driver{}).Commands(test.action, false, test.store)
 		var lines []string
@@ -43,6 +43,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
+// Commands fails unless the action names a log extent and, where needed, its clean
+// absolute path. RestoreCommands never returns commands, and fails for an external store.
 func TestCommandsRejectInvalidActions(t *testing.T) {
 	for _, action := range []plugins.Action{
 		extentAction(plugins.KindDelete, "S0000127.LOG", "S0000127.LOG"),
@@ -57,7 +59,7 @@ func TestCommandsRejectInvalidActions(t *testing.T) {
 		extentAction(plugins.KindMarkArchived, "", "S0000127.LOG) X("),
 	} {
 		if commands, err := (Driver{}).Commands(action, false, connect.Store{Kind: "directory"}); err == nil || len(commands) > 0 {
-			t.Errorf("%s %q: %v", action.Kind, action.Object, commands)
+			t.Errorf("%s %q: got commands %v, want an error", action.Kind, action.Object, commands)
 		}
 	}
 	for _, test := range []struct {
@@ -66,7 +68,7 @@ func TestCommandsRejectInvalidActions(t *testing.T) {
 	}{{"S0000127.LOG", "directory", nil}, {"S0000127.LOG", "external", connect.ErrExternalStore}} {
 		id := recovery.SegmentID{QueueManager: "QM.1", Name: test.name}
 		if commands, err := (Driver{}).RestoreCommands(id, connect.Store{Kind: test.kind}); !errors.Is(err, test.want) || len(commands) > 0 {
-			t.Errorf("%v: %v, %v", test, commands, err)
+			t.Errorf("RestoreCommands from a %s store: got %v, %v; want no commands and error %v", test.kind, commands, err, test.want)
 		}
 	}
 }
@@ -88,10 +90,10 @@ func TestCheckScope(t *testing.T) {
 	} {
 		err := Driver{}.CheckScope(target, "", plugins.Command{Language: mq.CTL, QueueManager: "QM.1", Text: text})
 		if (err == nil) != inScope {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("%s: got error %v, want in scope: %t", text, err, inScope)
 		}
 	}
 	if err := (Driver{}).CheckScope(target, "", plugins.Command{Language: mq.MQSC, QueueManager: "QM.1", Text: "ALTER QMGR DESCR('x')"}); err != nil {
-		t.Error(err)
+		t.Errorf("an MQSC command is always in scope, but got %v", err)
 	}
 }

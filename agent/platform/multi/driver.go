@@ -61,20 +61,25 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	for _, e := range state.Extents {
 		info := extentInfo(e, state.Inventory.Incarnation)
 		if incarnation, ok := state.Damaged[e.Name]; ok {
-			info.Facts.Incarnation = incarnation // same store key, so that a new copy replaces the damaged one
+			// The stored copy of this extent is damaged. Reuse its store key, so that a
+			// new copy replaces it.
+			info.Facts.Incarnation = incarnation
 		}
 		snapshot.Segments[recovery.SegmentID{QueueManager: target.Name, Name: e.Name}] = info
 	}
 	return snapshot, nil
 }
 
+// extentInfo returns the metadata of an extent. incarnation identifies its log; see
+// [platform.LogIdentity].
 func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	number := strconv.Itoa(e.Number)
 	owner, group, _ := strings.Cut(e.Owner, ":")
 	return platform.SegmentInfo{
 		Facts: store.Metadata{First: number, Last: number, Incarnation: incarnation, Mode: e.Mode, Owner: owner, Group: group, Bytes: e.Bytes},
 		CopiedBy: func(c recovery.Copy) bool {
-			// A stopped queue manager reports less about its log than the manifest has.
+			// The incarnations need not be equal: a stopped queue manager reports less
+			// about its log than the copy's manifest records.
 			same, _ := multi.SameLog(incarnation, c.Incarnation)
 			return c.Segment.Name == e.Name && same && (c.Bytes == 0 || c.Bytes == e.Bytes)
 		},
@@ -91,7 +96,7 @@ func (Driver) ContinuesLog(earlier, later string) bool { return multi.ContinuesL
 func (Driver) SameStart(a, b string) bool { return multi.SameStart(a, b) }
 
 // LogTitle returns the queue manager and its log directory, because the whole incarnation
-// is too long to show.
+// (the text that identifies the log) is too long to show.
 func (Driver) LogTitle(inv recovery.Inventory) string {
 	if dir, _ := multi.LogDirectory(inv.Incarnation); dir != "" {
 		return inv.QueueManager + ", log in " + dir

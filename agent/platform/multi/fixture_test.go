@@ -19,6 +19,7 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
+// TestMain lets the test binary act as the fake MQ commands; see package fakemq.
 func TestMain(m *testing.M) {
 	fakemq.Main()
 	remove := fakemq.Prepare()
@@ -32,6 +33,7 @@ type fixture struct {
 	t      *testing.T
 	host   *fakemq.Host
 	dialer connect.Dialer
+	// the queue manager's name
 	name   string
 	logDir string // the directory of the extents
 }
@@ -87,8 +89,8 @@ func (fx *fixture) writer() connect.Writer {
 	return w
 }
 
-// id returns the ID of the extent with the given number.
-func (fx *fixture) id(number int) recovery.SegmentID {
+// extentID returns the ID of the extent with the given number.
+func (fx *fixture) extentID(number int) recovery.SegmentID {
 	return recovery.SegmentID{QueueManager: fx.name, Name: mq.ExtentName(number)}
 }
 
@@ -97,7 +99,7 @@ func (fx *fixture) removal(number int) connect.Removal {
 	fx.t.Helper()
 	info, err := os.Lstat(fx.path(number))
 	fx.must(err)
-	return connect.Removal{Segment: fx.id(number), Fingerprint: fingerprintOf(info)}
+	return connect.Removal{Segment: fx.extentID(number), Fingerprint: fingerprintOf(info)}
 }
 
 func (fx *fixture) path(number int) string { return filepath.Join(fx.logDir, mq.ExtentName(number)) }
@@ -133,7 +135,7 @@ func (fx *fixture) calls() []string {
 }
 
 // gatedWriter returns a writer that is opened through a [connect.Gate], as in a real run.
-// Unlike the result of writer, it also checks the class and scope of each command.
+// Unlike [fixture.writer], it also checks the class and scope of each command.
 func (fx *fixture) gatedWriter() connect.Writer {
 	fx.t.Helper()
 	target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}

@@ -13,6 +13,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file locates the log directory for the writer, and checks whether an extent may be
+// changed. It uses these attributes of DISPLAY QMSTATUS: LOGPATH (the directory), LOGTYPE,
+// CURRLOG (the extent being written) and RECLOG (the oldest extent that a restart needs).
+
 // errSelfManaged means that mqhk must not change the log's extents.
 var errSelfManaged = errors.New("the queue manager manages its extents itself")
 
@@ -24,9 +28,9 @@ type logDir struct {
 	settings mqini.LogSettings
 }
 
-// openLogDir locates and opens the directory of the extents. LOGPATH and qm.ini must
-// agree; if the queue manager does not respond, qm.ini alone is used. The path is never
-// derived from the queue manager's name.
+// openLogDir locates and opens the directory of the extents. LOGPATH and the LogPath in
+// qm.ini must agree; if the queue manager does not respond, qm.ini alone is used. The
+// path is never derived from the queue manager's name.
 func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir, error) {
 	settings, err := s.readLogSettings(ctx, queueManager)
 	if err != nil {
@@ -72,7 +76,9 @@ func (s *session) sameLog(a, b string) bool {
 	return errA == nil && errB == nil && realA == realB
 }
 
-// refreshStatus queries the log status. On failure the cached status remains.
+// refreshStatus queries the log status, which [session.runmqsc] caches. If the queue
+// manager rejects the first form of the query, the second is tried. On failure the cached
+// status remains.
 func (s *session) refreshStatus(ctx context.Context, queueManager string) (parsed mqsc.Response, err error) {
 	for _, query := range []string{queryStatus, queryLogStatus} {
 		queryCtx, cancel := context.WithTimeout(ctx, s.host.Timeout)
@@ -138,7 +144,7 @@ func parseDataDir(body []byte, queueManager string) (string, error) {
 }
 
 // requireManual returns an error unless the log is linear with LogManagement=Manual,
-// which is the default and the only mode before 9.0.2. In other modes only the queue
+// which is the default, and the only mode before MQ 9.0.2. In other modes only the queue
 // manager may delete extents.
 func (dir *logDir) requireManual(status logStatus) error {
 	kind, management := dir.settings.Type, dir.settings.Management
@@ -157,11 +163,11 @@ func (dir *logDir) requireManual(status logStatus) error {
 	return nil
 }
 
-// completeExtentNumber returns the number of an extent, or an error unless it is a log
-// extent (Snnnnnnn.LOG) older than the current one, CURRLOG. If the queue manager reports
-// no CURRLOG, as when a policy trusts the error log, only the deletion guard protects the
-// current extent.
-func completeExtentNumber(name string, status logStatus) (int, error) {
+// closedExtentNumber returns the number of an extent that is no longer being written. It
+// returns an error unless name is a log extent (Snnnnnnn.LOG) older than CURRLOG. If the
+// queue manager reports no CURRLOG, as when a policy relies on the error log instead,
+// only the deletion guard protects the current extent.
+func closedExtentNumber(name string, status logStatus) (int, error) {
 	kind, number, err := mq.ParseExtent(name)
 	switch {
 	case err != nil:

@@ -11,7 +11,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
-	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
@@ -43,7 +42,7 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 	status := func(archLog string) string {
 		return "AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)                             CURRLOG(S0000130.LOG)\n   RECLOG(S0000128.LOG)                    MEDIALOG(S0000126.LOG)\n   " + archLog + "\n"
 	}
-	waiting, advanced, none := status("ARCHLOG(S0000120.LOG)"), status("ARCHLOG(S0000121.LOG)"), status("ARCHLOG( )")
+	waitsFor120, waitsFor121, waitsForNone := status("ARCHLOG(S0000120.LOG)"), status("ARCHLOG(S0000121.LOG)"), status("ARCHLOG( )")
 	tests := map[string]struct {
 		reply string
 		// runmqsc's exit code for SET LOG
@@ -55,23 +54,23 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 		// whether SET LOG must have been sent
 		sent bool
 	}{
-		"accepted":                     {"AMQ8005I: IBM MQ queue manager changed.", 0, waiting, advanced, plugins.Done, "", true},
-		"accepted, translated message": {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waiting, none, plugins.Done, "", true},
-		"accepted, without a severity": {"AMQ7999: Log extent archived.", 0, waiting, none, plugins.Done, "", true},
-		"accepted, out of order":       {"AMQ7999I: x", 0, status("ARCHLOG(S0000119.LOG)"), status("ARCHLOG(S0000119.LOG)"), plugins.Done, "", true},
-		"ARCHLOG unchanged":            {"AMQ7999I: x", 0, waiting, waiting, plugins.Failed, "still waits", true},
-		"no message":                   {"", 0, waiting, advanced, plugins.Unknown, "returned no message", true},
-		"text without a message ID":    {"OK", 0, waiting, advanced, plugins.Unknown, "returned no message", true},
-		"refused":                      {"AMQ7998E: The log extent is not known.", 10, waiting, waiting, plugins.Failed, "AMQ7998E", true},
-		"refused, with the wrong code": {"AMQ7998E: The log extent is not known.", 0, waiting, waiting, plugins.Failed, "AMQ7998E", true},
-		"refused, without a severity":  {"AMQ7998: The log extent is not known.", 10, waiting, waiting, plugins.Failed, "exit code 10", true},
-		"a syntax error of severity I": {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nARCHIVED", 0, waiting, waiting, plugins.Failed, "AMQ8405I", true},
-		"not found":                    {"AMQ8147E: IBM MQ object S0000120.LOG not found.", 10, waiting, waiting, plugins.Failed, "AMQ8147E", true},
-		"failure in runmqsc's summary": {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waiting, advanced, plugins.Failed, "exit code 0", true},
-		"no status afterwards":         {"AMQ7999I: x", 0, waiting, "", plugins.Unknown, "AMQ8146E", true},
-		"no ARCHLOG afterwards":        {"AMQ7999I: x", 0, waiting, status("LOGINUSE(12)"), plugins.Unknown, "does not show ARCHLOG", true},
-		"version without ARCHLOG":      {"AMQ7999I: x", 0, status("LOGINUSE(12)"), none, plugins.Failed, "does not show ARCHLOG", false},
-		"no status before":             {"AMQ7999I: x", 0, "", none, plugins.Failed, "does not show ARCHLOG", false},
+		"accepted":                              {"AMQ8005I: IBM MQ queue manager changed.", 0, waitsFor120, waitsFor121, plugins.Done, "", true},
+		"accepted, translated message":          {"AMQ7999I: Das Protokoll wurde archiviert.", 0, waitsFor120, waitsForNone, plugins.Done, "", true},
+		"accepted, without a severity":          {"AMQ7999: Log extent archived.", 0, waitsFor120, waitsForNone, plugins.Done, "", true},
+		"accepted, an older extent still waits": {"AMQ7999I: x", 0, status("ARCHLOG(S0000119.LOG)"), status("ARCHLOG(S0000119.LOG)"), plugins.Done, "", true},
+		"ARCHLOG unchanged":                     {"AMQ7999I: x", 0, waitsFor120, waitsFor120, plugins.Failed, "still waits", true},
+		"no message":                            {"", 0, waitsFor120, waitsFor121, plugins.Unknown, "returned no message", true},
+		"text without a message ID":             {"OK", 0, waitsFor120, waitsFor121, plugins.Unknown, "returned no message", true},
+		"refused":                               {"AMQ7998E: The log extent is not known.", 10, waitsFor120, waitsFor120, plugins.Failed, "AMQ7998E", true},
+		"refused, but with exit code 0":         {"AMQ7998E: The log extent is not known.", 0, waitsFor120, waitsFor120, plugins.Failed, "AMQ7998E", true},
+		"refused, without a severity":           {"AMQ7998: The log extent is not known.", 10, waitsFor120, waitsFor120, plugins.Failed, "exit code 10", true},
+		"a syntax error of severity I":          {"AMQ8405I: Syntax error detected at or near end of command segment below:-\nARCHIVED", 0, waitsFor120, waitsFor120, plugins.Failed, "AMQ8405I", true},
+		"extent not found":                      {"AMQ8147E: IBM MQ object S0000120.LOG not found.", 10, waitsFor120, waitsFor120, plugins.Failed, "AMQ8147E", true},
+		"failure in runmqsc's summary":          {"AMQ7999I: x\nOne valid MQSC command could not be processed.", 0, waitsFor120, waitsFor121, plugins.Failed, "exit code 0", true},
+		"no status afterwards":                  {"AMQ7999I: x", 0, waitsFor120, "", plugins.Unknown, "AMQ8146E", true},
+		"no ARCHLOG afterwards":                 {"AMQ7999I: x", 0, waitsFor120, status("LOGINUSE(12)"), plugins.Unknown, "does not show ARCHLOG", true},
+		"version without ARCHLOG":               {"AMQ7999I: x", 0, status("LOGINUSE(12)"), waitsForNone, plugins.Failed, "does not show ARCHLOG", false},
+		"no status before":                      {"AMQ7999I: x", 0, "", waitsForNone, plugins.Failed, "does not show ARCHLOG", false},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -83,12 +82,12 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 				must(t, os.WriteFile(program+suffix, []byte(text), 0o700))
 			}
 			fx.dialer = Dial(local.New(local.Settings{Bin: bin, DataRoot: fx.host.Root}))
-			response, state, err := fx.gatedWriter().MarkArchived(t.Context(), fx.id(120))
+			response, state, err := fx.gatedWriter().MarkArchived(t.Context(), fx.extentID(120))
 			if state != test.state || (err == nil) != (state == plugins.Done) || test.wantErr != "" && !errorContains(err, test.wantErr) {
-				t.Errorf("MarkArchived: %s, %v", state, err)
+				t.Errorf("MarkArchived: got %s, %v; want %s, error %q", state, err, test.state, test.wantErr)
 			}
 			if _, statErr := os.Stat(program + ".sent"); (statErr == nil) != test.sent || errors.Is(err, connect.ErrNotSent) == test.sent {
-				t.Errorf("sent: %t, %v", statErr == nil, err)
+				t.Errorf("SET LOG sent: %t (error %v), want %t", statErr == nil, err, test.sent)
 			}
 			// For a rejected command, the response holds the queue manager's messages
 			// without runmqsc's banner and summary.
@@ -99,31 +98,8 @@ func TestMarkArchivedOutcomes(t *testing.T) {
 	}
 }
 
-// When the queue manager rejects a command, the error's output holds only its messages.
-// When runmqsc itself fails, the output holds everything except the banner.
-func TestRejectionOutput(t *testing.T) {
-	framed := func(text string) []byte {
-		return []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000120.LOG)\n" + text +
-			"\n       : \nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n")
-	}
-	for name, test := range map[string]struct {
-		result connect.ExecResult
-		want   string
-	}{
-		"one message":  {connect.ExecResult{Stdout: framed("AMQ7998E: The log extent is not known."), ExitCode: 10}, "AMQ7998E: The log extent is not known.\n"},
-		"two messages": {connect.ExecResult{Stdout: framed("AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax."), ExitCode: 10}, "AMQ8405I: Syntax error.\nARCHIVED\nAMQ8427I: Valid syntax.\n"},
-		"with stderr":  {connect.ExecResult{Stdout: framed("AMQ7998E: No."), Stderr: []byte("beside\n"), ExitCode: 10}, "AMQ7998E: No.\nbeside\n"},
-		"not run":      {connect.ExecResult{Stdout: []byte("5724-H72 (C) Copyright IBM Corp. 1994, 2024.\r\nStarting MQSC for queue manager QM1.\r\n\r\nAMQ8146E: not available.\r\n"), ExitCode: 20}, "AMQ8146E: not available.\r\n"},
-	} {
-		for kind, parse := range map[string]func(string, connect.ExecResult) (mqsc.Response, error){"display": parseDisplay, "change": parseChange} {
-			var exitErr *connect.ExitError
-			if _, err := parse("QM1", test.result); !errors.As(err, &exitErr) || string(exitErr.Output) != test.want {
-				t.Errorf("%s, %s: %v, %q, want %q", name, kind, err, exitErr.Output, test.want)
-			}
-		}
-	}
-}
-
+// With LogManagement=Archive, only existing extents that are no longer being written can
+// be marked as archived. The cases run in order.
 func TestMarkArchived(t *testing.T) {
 	fx := newFixture(t, fakemq.Manager{Name: "QM1", Management: "Archive", First: 120, Current: 130, Restart: 128, Media: 126, Reuse: []int{99}})
 	w := fx.gatedWriter()
@@ -133,36 +109,35 @@ func TestMarkArchived(t *testing.T) {
 	}{
 		{"S0000127.LOG", plugins.Done},   // complete, still needed
 		{"S0000130.LOG", plugins.Failed}, // being written
-		// kept for reuse
-		{"R0000099.LOG", plugins.Failed},
+		{"R0000099.LOG", plugins.Failed}, // kept for reuse
 		{"S0000127.LOG", plugins.Done},   // again: accepted without change
 		{"S0000119.LOG", plugins.Failed}, // missing: rejected by the queue manager
 		{"S0000120.LOG", plugins.Done},   // no longer needed, so the queue manager reuses it
 	} {
 		_, state, err := w.MarkArchived(t.Context(), recovery.SegmentID{QueueManager: "QM1", Name: test.name})
 		if state != test.state || (err == nil) != (state == plugins.Done) {
-			t.Errorf("%s: %s, %v", test.name, state, err)
+			t.Errorf("%s: got %s, %v; want %s", test.name, state, err, test.state)
 		}
 	}
 	m, err := fx.host.Manager("QM1")
 	fx.must(err)
 	if !slices.Equal(m.Reported, []int{127, 120}) || fx.exists(120) || !fx.exists(127) {
-		t.Errorf("extents marked as archived: %v, remaining files: %q", m.Reported, fx.listLogDir())
+		t.Errorf("extents marked as archived: %v, remaining files: %q; want 127 and 120 marked, and only 120 gone", m.Reported, fx.listLogDir())
 	}
 	sent := slices.DeleteFunc(fx.calls(), func(c string) bool { return c != "runmqsc QM1" })
 	if len(sent) == 0 {
-		t.Error("nothing was sent")
+		t.Error("runmqsc was never run")
 	}
 }
 
 // SET LOG is not sent under LogManagement=Manual, and never through Do.
 func TestMarkArchivedFails(t *testing.T) {
 	fx := newFixture(t, defaultManager())
-	if _, state, err := fx.writer().MarkArchived(t.Context(), fx.id(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
-		t.Errorf("under LogManagement=Manual: %s, %v", state, err)
+	if _, state, err := fx.writer().MarkArchived(t.Context(), fx.extentID(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "Manual") {
+		t.Errorf("under LogManagement=Manual: got %s, %v; want failed with ErrNotSent", state, err)
 	}
 	c := plugins.Command{Language: mq.MQSC, QueueManager: "QM1", Text: "SET LOG ARCHIVED(S0000100.LOG)"}
 	if _, state, err := fx.gatedWriter().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
-		t.Errorf("SET LOG through Do: %s, %v", state, err)
+		t.Errorf("SET LOG through Do: got %s, %v; want it refused", state, err)
 	}
 }

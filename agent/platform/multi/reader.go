@@ -15,7 +15,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// reader answers queries with runmqsc, control commands and files.
+// reader answers queries by running runmqsc and MQ control commands, such as dspmq, and
+// by reading files on the queue manager's host.
 type reader struct{ *session }
 
 var errUnsupportedQuery = errors.New("unsupported query")
@@ -24,8 +25,8 @@ var errUnsupportedQuery = errors.New("unsupported query")
 // command line.
 var validQueueManagerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
 
-// Query runs one query. Queries about agent state get an empty response; see
-// [connect.WithAgentState].
+// Query runs one query. Queries about the agent's own state, such as holds and notes, get
+// an empty response; see [connect.WithAgentState].
 func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	class, _, err := classify.Classify(q.Language, q.Text)
 	switch {
@@ -67,7 +68,8 @@ func (s *session) dispatch(ctx context.Context, q mq.Query) ([]byte, error) {
 	}
 }
 
-// resolvePath maps the default path of mqs.ini, which queries use, to the host's.
+// resolvePath replaces the default path of mqs.ini, which queries always use, with its
+// actual path on the host.
 func (s *session) resolvePath(path string) string {
 	if path == defaultMQSIni {
 		return s.mqsIniPath()
@@ -93,8 +95,8 @@ func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
 	}
 }
 
-// isNotExist reports whether err means that a file does not exist. An error log that was
-// never written must be distinguished from an unreadable one.
+// isNotExist reports whether err means that a file does not exist. Callers need this to
+// distinguish an error log that was never written from an unreadable one.
 func isNotExist(err error) bool {
 	var exitErr *connect.ExitError
 	if errors.As(err, &exitErr) { // from a shell command, in the C locale
@@ -121,7 +123,7 @@ func (s *session) runControl(ctx context.Context, queueManager, text string) ([]
 		return nil, errUnsupportedQuery
 	}
 	run := s.runMQCommand
-	if name == "id" { // belongs to the operating system
+	if name == "id" { // id is not an MQ command, so it is not in the MQ directory
 		run = s.host.Exec.Run
 	}
 	result, err := run(ctx, append([]string{name}, args[1:]...), nil)

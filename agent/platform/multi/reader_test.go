@@ -20,6 +20,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
+// The reader answers every kind of query that a plan sends. See fixture_test.go for the
+// fake host.
 func TestQueries(t *testing.T) { forEachFSUnlessShort(t, defaultManager(), testQueries) }
 
 func testQueries(t *testing.T, fx *fixture) {
@@ -54,17 +56,20 @@ func testQueries(t *testing.T, fx *fixture) {
 	} {
 		body, err := fx.query(test.language, test.text)
 		if err != nil || !strings.Contains(string(body), test.want) {
-			t.Errorf("%s: %v, %q", test.text, err, body)
+			t.Errorf("%s: got %q, %v; want a response containing %q", test.text, body, err, test.want)
 		}
 	}
 }
 
+// A query that could change something is refused, an unsupported one gets no response,
+// and an unreadable file is an error. None of them runs an MQ command.
 func TestRefusedAndUnsupportedQueries(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	for _, test := range []struct {
 		language mq.Language
 		text     string
-		want     any
+		// a pointer to the expected error type
+		want any
 	}{
 		{mq.MQSC, "SET LOG ARCHIVED(S0000100.LOG)", new(*mq.RefusedError)},
 		{mq.MQSC, "DISPLAY QMSTATUS\nDELETE QLOCAL(A)", new(*mq.RefusedError)},
@@ -83,10 +88,10 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 	}
 	fx.name = "QM1;rm"
 	if _, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS"); !errors.As(err, new(*mq.RefusedError)) {
-		t.Errorf("invalid queue manager name: %v", err)
+		t.Errorf("invalid queue manager name: got %v, want the query refused", err)
 	}
 	if calls := fx.calls(); len(calls) > 0 {
-		t.Errorf("ran %q", calls)
+		t.Errorf("ran %q, want no commands", calls)
 	}
 }
 
@@ -94,6 +99,7 @@ func TestRefusedAndUnsupportedQueries(t *testing.T) {
 // error and returns no output.
 func TestInvalidResponses(t *testing.T) {
 	tests := []struct {
+		// how the fake runmqsc misbehaves
 		behaviour fakemq.Behaviour
 		timeout   time.Duration
 		want      any
@@ -129,7 +135,7 @@ func TestInvalidResponses(t *testing.T) {
 			continue
 		}
 		if !errors.As(got.err, test.want) || !errorContains(got.err, test.wantText) || len(got.body) > 0 {
-			t.Errorf("%s: %v, %d bytes", test.behaviour, got.err, len(got.body))
+			t.Errorf("%s: got %v and %d bytes; want %T containing %q and no output", test.behaviour, got.err, len(got.body), test.want, test.wantText)
 		}
 	}
 }
@@ -163,11 +169,13 @@ func TestTimeoutInContainer(t *testing.T) {
 	wg.Wait()
 	for i, behaviour := range behaviours {
 		if err := results[i].err; !errors.As(err, new(*mq.TimeoutError)) {
-			t.Errorf("%s: %v", behaviour, err)
+			t.Errorf("%s: got %v, want a timeout", behaviour, err)
 		}
 	}
 }
 
+// A query fails, with the reason, if the response is about another queue manager or the
+// command exits with an error.
 func TestControlCommandFailures(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	fx.must(fx.host.SetBehaviour("dspmq", fakemq.WrongManager))
@@ -181,46 +189,6 @@ func TestControlCommandFailures(t *testing.T) {
 	if _, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL"); !errorContains(err, "AMQ8146E", "exit code 20") {
 		t.Errorf("ended queue manager: %v", err)
 	}
-}
-
-// "Not found" is a valid response. A syntax error is not, although its message ID ends in
-// I (informational).
-func TestParseDisplay(t *testing.T) {
-	framed := func(text string) string {
-		return "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : X\n" + text + "\nOne MQSC command read.\n"
-	}
-	for name, test := range map[string]struct {
-		code int
-		text string
-		want string // part of the error; empty if the response is valid
-	}{
-		"nothing found":                      {10, framed("AMQ8147E: IBM MQ object NONE not found."), ""},
-		"nothing found, ID without severity": {10, framed("AMQ8147: WebSphere MQ object NONE not found."), ""},
-		"syntax":                             {0, framed("AMQ8405I: Syntax error detected at or near end of command segment below:-\nLOGTYPE"), "AMQ8405I"},
-		"refused, ID without severity":       {10, framed("AMQ8135: Not authorized."), "exit code 10"},
-		"severe":                             {0, framed("AMQ6004S: An error occurred."), "AMQ6004S"},
-		"another queue manager":              {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM2)       STATUS(RUNNING)"), `"QM2"`},
-		"malformed":                          {0, framed("AMQ8705I: Display Queue Manager Status Details.\n   QMNAME(QM1)       LOGPATH(/var\n\n"), "malformed"},
-		"no trailer":                         {0, strings.TrimSuffix(framed("AMQ8005I: done."), "One MQSC command read.\n"), "incomplete"},
-		"channel to another queue manager":   {0, framed("AMQ8417I: Display Channel Status details.\n   CHANNEL(A)    RQMNAME(QM2)"), ""},
-		"Japanese":                           {0, "キュー・マネージャー QM1 に対して MQSC を開始中です。\nAMQ8705I: x\n   QMNAME(QM1)\n1 つの MQSC コマンドが読み取られました。\n", "English"},
-	} {
-		_, err := parseDisplay("QM1", connect.ExecResult{Stdout: []byte(test.text), ExitCode: test.code})
-		if test.want == "" && err != nil || test.want != "" && !errorContains(err, test.want) {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
-func FuzzParseDisplay(f *testing.F) {
-	f.Add([]byte("Starting MQSC for queue manager QM1.\n   QMNAME(QM1)\nOne MQSC command read.\n"), 0)
-	f.Add([]byte("Starting MQSC for queue manager QM2.\nAMQ8147E: x\nNo MQSC commands read.\n"), 10)
-	f.Fuzz(func(t *testing.T, output []byte, code int) {
-		parsed, err := parseDisplay("QM1", connect.ExecResult{Stdout: output, ExitCode: code})
-		if err == nil && otherQueueManager(parsed, "QM1") != "" {
-			t.Errorf("accepted the response of another queue manager: %q", output)
-		}
-	})
 }
 
 // The caller's deadline is reported as a context error, not as a timeout of the
@@ -237,6 +205,7 @@ func TestCallerDeadline(t *testing.T) {
 	}
 }
 
+// When a command times out, the processes that it started are killed too.
 func TestTimeoutKillsChildren(t *testing.T) {
 	dir := t.TempDir()
 	script := "#!/bin/sh\nsleep 300 &\necho $! > '" + dir + "/pid'\nwait\n"
@@ -255,6 +224,7 @@ func TestTimeoutKillsChildren(t *testing.T) {
 	}
 	for deadline := time.Now().Add(time.Minute); ; {
 		state, err := exec.CommandContext(t.Context(), "ps", "-o", "stat=", "-p", strings.TrimSpace(string(pid))).Output()
+		// the child is gone, or is a zombie
 		if err != nil || strings.HasPrefix(string(state), "Z") {
 			return
 		}
@@ -278,16 +248,16 @@ func TestDefaultInstallationDirectory(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "dspmqver"), []byte("#!/bin/sh\necho 9.4.0.0\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	original := defaultBin
-	t.Cleanup(func() { defaultBin = original })
-	defaultBin = map[string]string{runtime.GOOS: dir}
+	original := defaultBinByOS
+	t.Cleanup(func() { defaultBinByOS = original })
+	defaultBinByOS = map[string]string{runtime.GOOS: dir}
 	t.Setenv("PATH", t.TempDir())
 	sess := openSession(t, local.Settings{})
 	if result, err := sess.runMQCommand(t.Context(), []string{"dspmqver"}, nil); err != nil || string(result.Stdout) != "9.4.0.0\n" {
 		t.Errorf("dspmqver printed %q (error %v), want the version", result.Stdout, err)
 	}
 	if _, err := sess.runMQCommand(t.Context(), []string{"dspmq"}, nil); !errors.Is(err, connect.ErrNotSent) || !errorContains(err, "cannot run dspmq") {
-		t.Errorf("missing dspmq: error %v, want that it cannot be run", err)
+		t.Errorf("missing dspmq: got %v, want ErrNotSent with the command's name", err)
 	}
 }
 
@@ -299,12 +269,12 @@ func TestUnreadableFiles(t *testing.T) {
 		t.Skip(err)
 	}
 	if _, err := fx.query(mq.File, pipe); !errors.As(err, new(*mq.QueryError)) || !errorContains(err, "not a regular file") {
-		t.Errorf("named pipe: %v", err)
+		t.Errorf("named pipe: got %v, want an error that it is not a regular file", err)
 	}
 	large := filepath.Join(t.TempDir(), "large")
 	fx.must(os.WriteFile(large, nil, 0o600))
 	fx.must(os.Truncate(large, connect.MaxOutput+1))
 	if _, err := fx.query(mq.File, large); !errorContains(err, fmt.Sprint(connect.MaxOutput+1)) {
-		t.Errorf("huge file: %v", err)
+		t.Errorf("huge file: got %v, want an error with its size", err)
 	}
 }

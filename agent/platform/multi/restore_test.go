@@ -15,6 +15,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// An extent that was saved and deleted is restored with its original content, even if the
+// queue manager is stopped and an earlier restore left a temporary file. See
+// fixture_test.go for the fake host.
 func TestSaveRemoveRestore(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		want, err := os.ReadFile(fx.path(105))
@@ -22,16 +25,16 @@ func TestSaveRemoveRestore(t *testing.T) {
 		fx.must(os.Chmod(fx.path(106), 0o640))
 		w := fx.gatedWriter()
 		store := connect.Store{Kind: "directory"}
-		content, err := w.Save(t.Context(), fx.id(105), store)
+		content, err := w.Save(t.Context(), fx.extentID(105), store)
 		fx.must(err)
 		saved, err := io.ReadAll(content)
 		fx.must(errors.Join(err, content.Close()))
 		if !bytes.Equal(saved, want) || content.Bytes != int64(len(want)) || content.Origin != fx.path(105) || content.SaveFile {
 			t.Errorf("saved %d bytes of %d, %+v", len(saved), len(want), content)
 		}
-		copied := recovery.Copy{Segment: fx.id(105), Bytes: int64(len(want))}
+		copied := recovery.Copy{Segment: fx.extentID(105), Bytes: int64(len(want))}
 		if _, err := w.Restore(t.Context(), copied, store, bytes.NewReader(saved)); !errors.Is(err, connect.ErrExists) {
-			t.Errorf("restoring an existing extent: %v", err)
+			t.Errorf("restoring an existing extent: got %v, want ErrExists", err)
 		}
 		if _, state, err := w.Remove(t.Context(), fx.removal(105)); state != plugins.Done {
 			t.Fatal(err)
@@ -47,7 +50,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 		info, err := os.Stat(fx.path(105))
 		fx.must(err)
 		if !bytes.Equal(got, want) || info.Mode().Perm() != 0o640 && info.Mode().Perm() != 0o660 {
-			t.Errorf("restored extent has %d bytes, mode %s", len(got), info.Mode())
+			t.Errorf("restored extent has %d bytes and mode %s; want the original content and a neighbour's mode", len(got), info.Mode())
 		}
 		if _, err := os.Stat(leftover); !errors.Is(err, os.ErrNotExist) {
 			t.Error("the temporary file still exists")
@@ -55,6 +58,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 	})
 }
 
+// Restore rejects a copy that cannot be an old extent of this log, and creates no file.
 func TestRestoreRefuses(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	fx.must(os.Remove(fx.path(105)))
@@ -64,19 +68,19 @@ func TestRestoreRefuses(t *testing.T) {
 		id   recovery.SegmentID
 		want string
 	}{
-		"current extent":      {fx.id(130), "CURRLOG"},
+		"current extent":      {fx.extentID(130), "CURRLOG"},
 		"not an extent":       {recovery.SegmentID{QueueManager: fx.name, Name: "x"}, "not a log extent name"},
 		"other queue manager": {recovery.SegmentID{QueueManager: "QM2", Name: "S0000105.LOG"}, "another target"},
 		"kept for reuse":      {recovery.SegmentID{QueueManager: fx.name, Name: "R0000105.LOG"}, "reuse"},
-		"wrong size":          {fx.id(105), "extent size"},
+		"wrong size":          {fx.extentID(105), "extent size"},
 	} {
 		_, err := w.Restore(t.Context(), recovery.Copy{Segment: test.id, Bytes: 100}, connect.Store{}, bytes.NewReader(make([]byte, 100)))
 		if !errorContains(err, test.want) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error containing %q", name, err, test.want)
 		}
 	}
 	if after := fx.listLogDir(); !slices.Equal(before, after) {
-		t.Errorf("files afterwards: %q", after)
+		t.Errorf("files afterwards: %q, want %q", after, before)
 	}
 }
 
@@ -87,10 +91,10 @@ func TestDiscard(t *testing.T) {
 		w := fx.gatedWriter()
 		fx.must(os.WriteFile(filepath.Join(fx.logDir, connect.TempName("S0000100.LOG")), nil, 0o600))
 		for range 2 {
-			fx.must(w.Discard(t.Context(), fx.id(100), connect.Store{}))
+			fx.must(w.Discard(t.Context(), fx.extentID(100), connect.Store{}))
 		}
 		if after := fx.listLogDir(); !slices.Equal(before, after) {
-			t.Errorf("files afterwards: %q", after)
+			t.Errorf("files afterwards: %q, want %q", after, before)
 		}
 		if err := w.Discard(t.Context(), recovery.SegmentID{QueueManager: fx.name, Name: "../x"}, connect.Store{}); err == nil {
 			t.Error("a path was accepted as an extent name")
@@ -100,7 +104,7 @@ func TestDiscard(t *testing.T) {
 
 func TestSaveRefusesCurrentExtent(t *testing.T) {
 	fx := newFixture(t, defaultManager())
-	if _, err := fx.writer().Save(t.Context(), fx.id(130), connect.Store{}); !errorContains(err, "CURRLOG") {
+	if _, err := fx.writer().Save(t.Context(), fx.extentID(130), connect.Store{}); !errorContains(err, "CURRLOG") {
 		t.Errorf("error %v, want one that names CURRLOG", err)
 	}
 }
@@ -114,9 +118,9 @@ func TestRestoreRefusesRemoteLog(t *testing.T) {
 		w := fx.writer()
 		for _, status := range []string{"Running elsewhere", "Running as standby", "Running as secondary", "Replica", "Starting"} {
 			fx.changeManager(func(m *fakemq.Manager) { m.Status, m.Ended = status, true })
-			copied := recovery.Copy{Segment: fx.id(105), Bytes: 65536}
+			copied := recovery.Copy{Segment: fx.extentID(105), Bytes: 65536}
 			if _, err := w.Restore(t.Context(), copied, connect.Store{}, bytes.NewReader(make([]byte, 65536))); !errors.Is(err, connect.ErrNotLocal) {
-				t.Errorf("%s: %v", status, err)
+				t.Errorf("status %q: got %v, want ErrNotLocal", status, err)
 			}
 		}
 		if after := fx.listLogDir(); !slices.Equal(before, after) {

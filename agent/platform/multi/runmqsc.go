@@ -19,7 +19,8 @@ const (
 	exitCommandFailed = 10
 )
 
-// Lines that runmqsc prints in English around its responses.
+// Patterns for the lines that runmqsc prints in English around the queue manager's
+// messages: the banner before them, and the trailer with its command counts after them.
 var (
 	bannerPattern  = regexp.MustCompile(`(?m)^[ \t]*Starting MQSC for queue manager (\S+?)\.?[ \t]*\r?$`)
 	trailerPattern = regexp.MustCompile(`(?im)^[ \t]*(?:one|no|[0-9]+) MQSC commands? read\.[ \t]*\r?$`)
@@ -32,9 +33,9 @@ var (
 // runmqsc runs one MQSC command and returns its output, raw and parsed. A rejected
 // command is a [*connect.ExitError].
 //
-// The command is passed on standard input in bindings mode, which every MQ version
-// supports. The caller must have used [classify.Classify] to ensure that text is a single
-// command.
+// The command is passed on standard input, and runmqsc connects locally (bindings mode),
+// which every MQ version supports. The caller must have used [classify.Classify] to
+// ensure that text is a single command.
 func (s *session) runmqsc(ctx context.Context, queueManager, text string) (mq.Response, mqsc.Response, error) {
 	input := strings.NewReader(text + "\nend\n")
 	result, err := s.runMQCommand(ctx, []string{"runmqsc", queueManager}, input)
@@ -67,9 +68,10 @@ func parseDisplay(queueManager string, result connect.ExecResult) (mqsc.Response
 	return parsed, newRejectionError(result, parsed, cause)
 }
 
-// parseChange parses the response to a change. An object that was not found is a
-// rejection. A response without any message has an unknown outcome regardless of the exit
-// code, because the message IDs that confirm SET LOG are undocumented.
+// parseChange parses the response to a command that changes something. An object that was
+// not found counts as a rejection. Any informational message counts as confirmation,
+// because the message IDs that confirm SET LOG are undocumented. If there is no message
+// at all, the outcome is unknown.
 func parseChange(queueManager string, result connect.ExecResult) (mqsc.Response, error) {
 	parsed, err := parseOutput(queueManager, result)
 	if err != nil {
@@ -88,7 +90,7 @@ func parseChange(queueManager string, result connect.ExecResult) (mqsc.Response,
 }
 
 // newRejectionError returns the error for a rejected command. Its output holds the queue
-// manager's messages without runmqsc's framing.
+// manager's messages without runmqsc's banner and trailer.
 func newRejectionError(result connect.ExecResult, parsed mqsc.Response, cause mqsc.Message) *connect.ExitError {
 	var body []byte
 	for _, message := range parsed.Messages {
@@ -149,10 +151,10 @@ func isQueueManagerObject(object mqsc.Object) bool {
 	return len(object.Attributes) > 0 && object.Attributes[0].Name == "QMNAME"
 }
 
-// firstError returns the first message of severity E, S or T, or a syntax error (AMQ8405,
-// AMQ8406), which has severity I. It ignores "not found" messages (AMQ8147, AMQ8420,
-// AMQ8884). Versions before 9.0.4 print no severity, so there only the exit code shows a
-// failure.
+// firstError returns the first message whose ID ends in an error severity (E, S or T), or
+// the first syntax error (AMQ8405, AMQ8406), although that has the informational severity
+// I. It ignores "not found" messages (AMQ8147, AMQ8420, AMQ8884). MQ versions before
+// 9.0.4 print no severity, so with them only the exit code shows a failure.
 func firstError(parsed mqsc.Response) (mqsc.Message, bool) {
 	for _, message := range parsed.Messages {
 		isError := strings.ContainsAny(message.ID[len(message.ID)-1:], "EST") || message.Is("AMQ8405") || message.Is("AMQ8406")

@@ -18,8 +18,8 @@ import (
 
 const defaultDataRoot = "/var/mqm"
 
-// Dial returns a dialer that reaches a queue manager through t. It uses the MQ
-// control commands and runmqsc in bindings mode.
+// Dial returns a dialer that reaches a queue manager through t. It runs the MQ control
+// commands and runmqsc on the queue manager's own host.
 func Dial(t connect.HostTransport) connect.Dialer {
 	return dialer{t, &statusCache{latest: map[string]logStatus{}}}
 }
@@ -63,7 +63,7 @@ func (d dialer) open(ctx context.Context, mode connect.Mode) (*session, error) {
 	return &session{host: host, isLocal: d.transport.IsLocal(), statuses: d.statuses}, nil
 }
 
-// session is the open host of one reader or writer.
+// session is the connection of one reader or writer to the queue manager's host.
 type session struct {
 	host     connect.Host
 	isLocal  bool
@@ -73,9 +73,9 @@ type session struct {
 // Close closes the host.
 func (s *session) Close() error { return s.host.Close() }
 
-// defaultBin holds the directory of the MQ commands for each operating system on which it
-// is not /opt/mqm/bin.
-var defaultBin = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
+// defaultBinByOS holds the directory of the MQ commands for each operating system on
+// which it is not /opt/mqm/bin.
+var defaultBinByOS = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
 
 // runMQCommand runs a program of the MQ installation. If the host names no directory for
 // it, the program is searched in PATH and then, on this machine, in the default
@@ -87,7 +87,7 @@ func (s *session) runMQCommand(ctx context.Context, argv []string, stdin io.Read
 	}
 	result, err := runFrom(s.host.Bin)
 	if s.host.Bin == "" && s.isLocal && errors.Is(err, exec.ErrNotFound) {
-		dir := cmp.Or(defaultBin[runtime.GOOS], "/opt/mqm/bin")
+		dir := cmp.Or(defaultBinByOS[runtime.GOOS], "/opt/mqm/bin")
 		if fallback, fallbackErr := runFrom(dir); !errors.Is(fallbackErr, connect.ErrNotSent) {
 			return fallback, fallbackErr
 		}
@@ -101,13 +101,14 @@ type statusCache struct {
 	latest map[string]logStatus
 }
 
-// logStatus holds attributes of DISPLAY QMSTATUS. Those not reported are empty.
+// logStatus holds attributes of DISPLAY QMSTATUS. Attributes that were not reported are
+// empty.
 type logStatus struct {
-	path       string // LOGPATH
+	path       string // LOGPATH: the directory of the extents
 	logType    string // LOGTYPE
-	current    string // CURRLOG
-	restart    string // RECLOG
-	hasArchLog bool   // ARCHLOG was reported
+	current    string // CURRLOG: the extent being written
+	restart    string // RECLOG: the oldest extent that a restart needs
+	hasArchLog bool   // ARCHLOG, the oldest extent waiting to be archived, was reported
 }
 
 // cacheStatus records the log status in a response, if any. The writer thereby sees the

@@ -16,7 +16,8 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// fakeTransport returns the same result for every command.
+// fakeTransport is a [connect.HostTransport] that returns the same result for every
+// command. It records the commands, and counts how often the host is opened and closed.
 type fakeTransport struct {
 	root                  string
 	readOpens, writeOpens int
@@ -75,19 +76,19 @@ func TestReaderUsesHost(t *testing.T) {
 	d := Dial(transport)
 	response, err := queryOnce(t, d, mq.MQSC, "DISPLAY QMGR QMID")
 	if err != nil || !strings.Contains(string(response.Body), "QMNAME(QM1)") || response.At.Year() != 2026 {
-		t.Errorf("%s %q: %v", response.At, response.Body, err)
+		t.Errorf("got time %s, body %q, error %v; want runmqsc's output with the host's time", response.At, response.Body, err)
 	}
 	if transport.readOpens != 1 || transport.writeOpens != 0 || transport.closes != 1 || transport.calls[0] != "runmqsc QM1|DISPLAY QMGR QMID\nend\n" {
-		t.Errorf("%d read opens, %d write opens, %d closes: %q", transport.readOpens, transport.writeOpens, transport.closes, transport.calls)
+		t.Errorf("%d read opens, %d write opens, %d closes, calls %q; want 1, 0, 1 and one runmqsc call", transport.readOpens, transport.writeOpens, transport.closes, transport.calls)
 	}
 	transport.result = connect.ExecResult{Stdout: []byte("QMNAME(QM1)  STATUS(Running)\n")}
 	if _, err := queryOnce(t, d, mq.CTL, "dspmq -m QM1 -o status -x"); err != nil || transport.calls[1] != "dspmq -m QM1 -o status -x|" {
-		t.Errorf("%q: %v", transport.calls, err)
+		t.Errorf("calls %q, error %v; want dspmq as the second call", transport.calls, err)
 	}
 	transport.result = connect.ExecResult{Stderr: []byte("AMQ7048E: The queue manager name is either not valid or not known.\n"), ExitCode: 72}
 	var queryErr *mq.QueryError
 	if _, err := queryOnce(t, d, mq.CTL, "dspmqinf QM1"); !errors.As(err, &queryErr) || !strings.Contains(string(queryErr.Body), "AMQ7048E") {
-		t.Errorf("exit code 72: %v", err)
+		t.Errorf("failing dspmqinf: got %v, want a query error with its message", err)
 	}
 }
 
@@ -99,7 +100,7 @@ func TestReaderUsesHostFiles(t *testing.T) {
 	}
 	d := Dial(transport)
 	if response, err := queryOnce(t, d, mq.File, "/var/mqm/mqs.ini"); err != nil || string(response.Body) != "QueueManager:\n" {
-		t.Errorf("%q: %v", response.Body, err)
+		t.Errorf("reading mqs.ini: got %q, %v; want the file in the data root", response.Body, err)
 	}
 	if response, err := queryOnce(t, d, mq.Space, transport.root); err != nil || !strings.HasPrefix(string(response.Body), "size ") {
 		t.Errorf("free space: %q: %v", response.Body, err)
@@ -117,19 +118,19 @@ func TestWriterUsesHost(t *testing.T) {
 	}
 	c := plugins.Command{Language: mq.CTL, QueueManager: "QM1", Text: "rcdmqimg -m QM1 -t all '*'"}
 	if _, state, err := w.Do(t.Context(), c); state != plugins.Done || err != nil || transport.calls[0] != "rcdmqimg -m QM1 -t all *|" {
-		t.Errorf("%s %q: %v", state, transport.calls, err)
+		t.Errorf("rcdmqimg: state %s, calls %q, error %v; want done", state, transport.calls, err)
 	}
 	transport.result.ExitCode = 132
 	if _, state, _ := w.Do(t.Context(), c); state != plugins.Failed {
-		t.Errorf("exit code 132: %s", state)
+		t.Errorf("nonzero exit code: state %s, want failed", state)
 	}
 	transport.result.ExitCode, transport.err = 0, connect.ErrNotSent
 	if _, state, err := w.Do(t.Context(), c); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) {
-		t.Errorf("not sent: %s, %v", state, err)
+		t.Errorf("command not sent: got %s, %v; want failed with ErrNotSent", state, err)
 	}
 	transport.err = io.ErrUnexpectedEOF
 	if _, state, _ := w.Do(t.Context(), c); state != plugins.Unknown {
-		t.Errorf("broken connection: %s", state)
+		t.Errorf("broken connection: state %s, want unknown", state)
 	}
 	for range 2 {
 		if err := w.Close(); err != nil {
@@ -137,16 +138,16 @@ func TestWriterUsesHost(t *testing.T) {
 		}
 	}
 	if transport.readOpens != 0 || transport.writeOpens != 1 || transport.closes != 1 {
-		t.Errorf("%d read opens, %d write opens, %d closes", transport.readOpens, transport.writeOpens, transport.closes)
+		t.Errorf("%d read opens, %d write opens, %d closes; want 0, 1, 1", transport.readOpens, transport.writeOpens, transport.closes)
 	}
 }
 
 func TestOpenHostFails(t *testing.T) {
 	d := Dial(&fakeTransport{openErr: os.ErrNotExist})
 	if _, err := d.Reader(t.Context()); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("reader: %v", err)
+		t.Errorf("opening a reader: got %v, want the transport's error", err)
 	}
 	if _, err := d.Writer(t.Context()); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("writer: %v", err)
+		t.Errorf("opening a writer: got %v, want the transport's error", err)
 	}
 }

@@ -22,7 +22,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// writer implements [connect.Writer] for the queue managers of one host.
+// writer implements [connect.Writer] for the queue managers of one host. It deletes,
+// copies and restores extents as files, and checks each against the queue manager's
+// latest status; see [logStatus] for the attributes CURRLOG, RECLOG and ARCHLOG.
 type writer struct {
 	*session
 	sem     *semaphore.Weighted // serializes operations and guards the fields below
@@ -71,7 +73,7 @@ func (w *writer) closeLogDirs() error {
 	return errors.Join(errs...)
 }
 
-// Do runs an MQSC command or rcdmqimg.
+// Do runs an MQSC command or rcdmqimg, which records media images.
 func (w *writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins.State, error) {
 	class, _, err := classify.Classify(c.Language, c.Text)
 	switch {
@@ -135,8 +137,8 @@ func (w *writer) sendMQSC(ctx context.Context, c plugins.Command) (mq.Response, 
 	return commandOutcome(ctx, c, start, response, err)
 }
 
-// imageTimeout limits rcdmqimg if the context has no deadline. Images of deep queues take
-// a long time.
+// imageTimeout limits rcdmqimg if the context has no deadline. Recording the media image
+// of a queue with many messages takes a long time.
 const imageTimeout = time.Hour
 
 // withDefaultTimeout adds a timeout to a context that has no deadline.
@@ -149,7 +151,8 @@ func withDefaultTimeout(ctx context.Context, timeout time.Duration) (context.Con
 
 // commandOutcome converts the error from running a command to the results of Do. A
 // command that was rejected or not started changed nothing; after any other error the
-// outcome is unknown. The transport has killed a command that timed out.
+// outcome is unknown. A timeout is reported with JobEnded set, because the transport
+// kills the command.
 func commandOutcome(ctx context.Context, c plugins.Command, start time.Time, response mq.Response, err error) (mq.Response, plugins.State, error) {
 	var exitErr *connect.ExitError
 	switch {
@@ -175,8 +178,9 @@ func (w *writer) Migrate(_ context.Context, id recovery.SegmentID) (mq.Response,
 // MarkArchived sends SET LOG ARCHIVED, which requires LogManagement=Archive.
 //
 // The IDs of the response messages are undocumented. Success therefore requires exit code
-// 0, at least one message and no error message, and that ARCHLOG no longer names the
-// extent afterwards. If ARCHLOG cannot be read, the outcome is unknown.
+// 0 and at least one message, none of which is an error. In addition, the status
+// attribute ARCHLOG must no longer name the extent afterwards. If ARCHLOG cannot be read,
+// the outcome is unknown.
 func (w *writer) MarkArchived(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
 	c, err := markArchivedCommand(id)
 	if err == nil {
@@ -237,11 +241,11 @@ func (w *writer) extentToMark(ctx context.Context, id recovery.SegmentID) (int, 
 	if !status.hasArchLog {
 		return 0, errNoArchLog
 	}
-	return completeExtentNumber(id.Name, status)
+	return closedExtentNumber(id.Name, status)
 }
 
-// logDirOf returns the queue manager's log directory. It opens it on first use, and again
-// if LOGPATH has changed.
+// logDirOf returns the queue manager's log directory. The directory is opened on first
+// use, and again if LOGPATH has changed.
 func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, error) {
 	if dir, ok := w.logDirs[queueManager]; ok {
 		status := w.latestStatus(queueManager)
@@ -262,9 +266,9 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 	return dir, err
 }
 
-// Remove deletes one extent. It must be a log extent (Snnnnnnn.LOG) in the queue
-// manager's log directory, be older than the latest CURRLOG and RECLOG, and match the
-// fingerprint.
+// Remove deletes one extent. The extent must be a log extent (Snnnnnnn.LOG) in the queue
+// manager's log directory, be older than both the current extent and the restart point,
+// and match the fingerprint.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
 	if err := w.lock(ctx); err != nil {
 		return mq.Response{}, plugins.Failed, fmt.Errorf("deleting %s: %w", r.Segment, err)
@@ -291,7 +295,7 @@ func (w *writer) remove(ctx context.Context, r connect.Removal) (mayBeDeleted bo
 	if err := dir.requireManual(status); err != nil {
 		return false, err
 	}
-	number, err := completeExtentNumber(r.Segment.Name, status)
+	number, err := closedExtentNumber(r.Segment.Name, status)
 	if err == nil {
 		err = requireBeforeRestart(number, status)
 	}
@@ -312,7 +316,8 @@ func (w *writer) remove(ctx context.Context, r connect.Removal) (mayBeDeleted bo
 	return err != nil && !isUntouched, err
 }
 
-// Sync makes deletions durable, and verifies that each directory is still the log's.
+// Sync makes deletions durable, and verifies that each open directory is still the queue
+// manager's log directory.
 func (w *writer) Sync(ctx context.Context) error {
 	if err := w.lock(ctx); err != nil {
 		return err
@@ -348,7 +353,7 @@ func (w *writer) save(ctx context.Context, id recovery.SegmentID) (connect.Conte
 		return connect.Content{}, err
 	}
 	status := w.latestStatus(id.QueueManager)
-	if _, err := completeExtentNumber(id.Name, status); err != nil {
+	if _, err := closedExtentNumber(id.Name, status); err != nil {
 		return connect.Content{}, err
 	}
 	return dir.Open(ctx, id.Name)
@@ -369,7 +374,7 @@ func (w *writer) Discard(ctx context.Context, id recovery.SegmentID, _ connect.S
 
 func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
 	// With an empty status, this only validates the name.
-	if _, err := completeExtentNumber(id.Name, logStatus{}); err != nil {
+	if _, err := closedExtentNumber(id.Name, logStatus{}); err != nil {
 		return err
 	}
 	dir, err := w.logDirOf(ctx, id.QueueManager)
@@ -379,10 +384,10 @@ func (w *writer) discard(ctx context.Context, id recovery.SegmentID) error {
 	return dir.Discard(ctx, id.Name)
 }
 
-// Restore recreates an extent with the size, owner and mode of the others. It also works
-// while the queue manager is stopped, which is when a restart needs it. It returns
-// [connect.ErrExists] if the extent exists, and [connect.ErrNotLocal] if another host may
-// be writing the log.
+// Restore recreates an extent with the size, owner and mode of the other extents. It also
+// works while the queue manager is stopped, because a missing extent may be what prevents
+// a restart. It returns [connect.ErrExists] if the extent exists, and
+// [connect.ErrNotLocal] if another host may be writing the log.
 func (w *writer) Restore(ctx context.Context, copied recovery.Copy, _ connect.Store, content io.Reader) (mq.Response, error) {
 	id := copied.Segment
 	err := w.lock(ctx)
@@ -405,7 +410,7 @@ func (w *writer) restore(ctx context.Context, copied recovery.Copy, content io.R
 	if kind := cmp.Or(status.logType, string(dir.settings.Type.Value)); kind == string(mqini.Circular) {
 		return fmt.Errorf("%w: the log is circular", errSelfManaged)
 	}
-	number, err := completeExtentNumber(copied.Segment.Name, status)
+	number, err := closedExtentNumber(copied.Segment.Name, status)
 	if err == nil {
 		err = w.requireLocal(ctx, copied.Segment.QueueManager)
 	}
@@ -434,7 +439,7 @@ func (w *writer) requireLocal(ctx context.Context, queueManager string) error {
 }
 
 // nearestExtent returns the name of the existing extent whose number is closest to
-// number. A restored extent takes its size, owner and mode from that one.
+// number. A restored extent takes its size, owner and mode from that extent.
 func (*writer) nearestExtent(ctx context.Context, dir *logDir, number int) (string, error) {
 	names, err := dir.Names(ctx)
 	if err != nil {

@@ -23,18 +23,18 @@ import (
 )
 
 // All extents before the restart point, 100 to 111, can be deleted. The 19 extents from
-// 112 to 130 remain.
+// 112 to 130 remain. See fixture_test.go for the fake host and its default queue manager.
 func TestRemove(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		w := fx.gatedWriter()
 		for number := 100; number < 112; number++ {
 			if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Done || err != nil {
-				t.Fatalf("%d: %s, %v", number, state, err)
+				t.Fatalf("deleting extent %d: got %s, %v; want done", number, state, err)
 			}
 		}
 		fx.must(w.Sync(t.Context()))
 		if names := fx.listLogDir(); len(names) != 19 || names[0] != "S0000112.LOG" {
-			t.Errorf("files afterwards: %q", names)
+			t.Errorf("files afterwards: %q, want extents 112 to 130", names)
 		}
 	})
 }
@@ -68,7 +68,7 @@ func TestRemoveRefuses(t *testing.T) {
 			"after the restart point": {fx.removal(120), "RECLOG"},
 			"kept for reuse":          {removalOf("R0000007.LOG"), "reuse"},
 			"control file":            {removalOf("amqhlctl.lfh"), "not a log extent name"},
-			"path":                    {removalOf("../amqhlctl.lfh"), "not a log extent name"},
+			"name is a path":          {removalOf("../amqhlctl.lfh"), "not a log extent name"},
 			"symlink":                 {fx.removal(101), "has changed"},
 			"hard link":               {fx.removal(102), "has changed"},
 			"directory":               {fx.removal(103), "has changed"},
@@ -78,14 +78,14 @@ func TestRemoveRefuses(t *testing.T) {
 		} {
 			_, state, err := w.Remove(t.Context(), test.removal)
 			if state != plugins.Failed || !errorContains(err, test.want) {
-				t.Errorf("%s: %s, %v", name, state, err)
+				t.Errorf("%s: got %s, %v; want failed with %q", name, state, err, test.want)
 			}
 		}
 		if after := fx.listLogDir(); !slices.Equal(before, after) {
-			t.Errorf("files afterwards: %q", after)
+			t.Errorf("files afterwards: %q, want %q", after, before)
 		}
 		if _, err := os.Stat(outside); err != nil {
-			t.Error(err)
+			t.Errorf("the target of the symbolic link is gone: %v", err)
 		}
 	})
 }
@@ -107,13 +107,13 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 		"no control file": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Log, "amqhlctl.lfh")))
 		}, connect.ErrNotLogDir, "amqhlctl.lfh"},
-		"paths differ": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
+		"log path differs between status and qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			replaceInFile(t, filepath.Join(m.Data, "qm.ini"), m.Log, m.Log+"2")
 		}, connect.ErrNotLogDir, "LogPath"},
 		"no qm.ini": {fakemq.Manager{}, func(t *testing.T, _ *fixture, m fakemq.Manager) {
 			must(t, os.Remove(filepath.Join(m.Data, "qm.ini")))
 		}, nil, "qm.ini"},
-		"no stanza": {fakemq.Manager{}, func(t *testing.T, fx *fixture, _ fakemq.Manager) {
+		"no stanza in mqs.ini": {fakemq.Manager{}, func(t *testing.T, fx *fixture, _ fakemq.Manager) {
 			must(t, fx.host.SetBehaviour("dspmqinf", fakemq.Failing))
 			replaceInFile(t, filepath.Join(fx.host.Root, "mqs.ini"), "Name=QM1", "Name=QM2")
 		}, nil, "no stanza"},
@@ -135,7 +135,7 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 				}
 				_, state, err := fx.writer().Remove(t.Context(), fx.removal(1))
 				if state != plugins.Failed || !errorContains(err, test.wantText) || test.want != nil && !errors.Is(err, test.want) || !fx.exists(1) {
-					t.Errorf("Remove: %s, %v", state, err)
+					t.Errorf("Remove: got %s, %v; want failed with %q, and the extent kept", state, err, test.wantText)
 				}
 			})
 		})
@@ -161,7 +161,7 @@ func TestWriterUsesLatestStatus(t *testing.T) {
 	_, err := fx.query(mq.MQSC, "DISPLAY QMSTATUS ALL")
 	fx.must(err)
 	if _, state, err := w.Remove(t.Context(), fx.removal(101)); state != plugins.Failed || !errorContains(err, "RECLOG(S0000101.LOG)") {
-		t.Errorf("Remove after the restart point moved: %s, %v", state, err)
+		t.Errorf("Remove after the restart point moved: got %s, %v; want failed because of RECLOG", state, err)
 	}
 }
 
@@ -173,7 +173,7 @@ func TestSyncDetectsReplacedDirectory(t *testing.T) {
 	fx.must(os.Rename(fx.logDir, fx.logDir+".old"))
 	fx.must(os.Mkdir(fx.logDir, 0o700))
 	if err := w.Sync(t.Context()); state != plugins.Done || !errors.Is(err, connect.ErrNotLogDir) {
-		t.Errorf("Remove: %s, Sync: %v", state, err)
+		t.Errorf("Remove: %s, Sync: %v; want done and ErrNotLogDir", state, err)
 	}
 }
 
@@ -184,12 +184,12 @@ func TestRemoveAcrossWraparound(t *testing.T) {
 	w := fx.writer()
 	for _, number := range []int{9999995, 9999996, 9999997} {
 		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Done {
-			t.Errorf("%d: %v", number, err)
+			t.Errorf("deleting extent %d: %v", number, err)
 		}
 	}
 	for _, number := range []int{1, 2, 3} {
 		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != plugins.Failed || !fx.exists(number) {
-			t.Errorf("%d: %s, %v", number, state, err)
+			t.Errorf("deleting extent %d: got %s, %v; want failed, and the extent kept", number, state, err)
 		}
 	}
 }
@@ -214,11 +214,14 @@ func TestSymlinkedLog(t *testing.T) {
 	for _, path := range []string{fx.logDir, "active", movedDir} {
 		body, err := fx.query(mq.LogDir, path)
 		if err != nil || strings.Count(string(body), "\n") != 30 || !strings.Contains(string(body), "S0000101.LOG 65536 2") {
-			t.Errorf("%s: %v, %q", path, err, body)
+			t.Errorf("listing %s: got %v, %q; want the 30 remaining extents", path, err, body)
 		}
 	}
 }
 
+// Do runs rcdmqimg (record media images) and MQSC commands that change the queue manager.
+// It refuses all other commands, and those for another queue manager, without running
+// them.
 func TestDo(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	images := plugins.Command{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
@@ -226,11 +229,12 @@ func TestDo(t *testing.T) {
 		t.Errorf("rcdmqimg: %s, %v, %q", state, err, response.Body)
 	}
 	if m, _ := fx.host.Manager(fx.name); m.Media != 130 {
-		t.Errorf("media recovery point %d", m.Media)
+		t.Errorf("media recovery point after rcdmqimg: %d, want the current extent, 130", m.Media)
 	}
 	if calls := fx.calls(); !slices.Equal(calls, []string{"rcdmqimg -m QM.1 -t all *"}) {
-		t.Errorf("ran %q", calls)
+		t.Errorf("ran %q, want only rcdmqimg", calls)
 	}
+	// Make the fake rcdmqimg exit with code 28.
 	fx.changeManager(func(m *fakemq.Manager) { m.ImageCode = 28 })
 	if _, state, err := fx.writer().Do(t.Context(), images); state != plugins.Failed || !errorContains(err, "exit code 28") {
 		t.Errorf("failing rcdmqimg: %s, %v", state, err)
@@ -250,11 +254,11 @@ func TestDo(t *testing.T) {
 		{Language: mq.CL, QueueManager: fx.name, Text: "RCDMQMIMG MQMNAME(X)"},
 	} {
 		if _, state, err := fx.writer().Do(t.Context(), c); state != plugins.Failed || !errors.As(err, new(*mq.RefusedError)) {
-			t.Errorf("%s: %s, %v", c.Text, state, err)
+			t.Errorf("%s: got %s, %v; want it refused", c.Text, state, err)
 		}
 	}
 	if after := fx.calls(); !slices.Equal(before, after) {
-		t.Errorf("ran %q", after)
+		t.Errorf("commands run: %q, want only the earlier %q", after, before)
 	}
 }
 
@@ -295,7 +299,7 @@ func TestDoOutcomes(t *testing.T) {
 	for behaviour, want := range wants {
 		got := outcomes[behaviour]
 		if got.state != want || (got.err == nil) != (want == plugins.Done) {
-			t.Errorf("runmqsc behaviour %q: %s, %v", behaviour, got.state, got.err)
+			t.Errorf("runmqsc behaviour %q: got %s, %v; want %s", behaviour, got.state, got.err, want)
 		}
 		if timeout := new(connect.TimeoutError); got.timedOut && (!errors.As(got.err, &timeout) || !timeout.JobEnded) {
 			t.Errorf("runmqsc behaviour %q: error %v, want a timeout that ended the job", behaviour, got.err)
@@ -303,13 +307,14 @@ func TestDoOutcomes(t *testing.T) {
 	}
 }
 
+// A writer can be closed twice, and deletes nothing after it is closed.
 func TestClosedWriter(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	w, err := fx.dialer.Writer(t.Context())
 	fx.must(err)
 	fx.must(errors.Join(w.Close(), w.Close()))
 	if _, state, err := w.Remove(t.Context(), fx.removal(100)); state != plugins.Failed || !errors.Is(err, connect.ErrNotSent) || !fx.exists(100) {
-		t.Errorf("Remove: %s, %v", state, err)
+		t.Errorf("Remove after Close: got %s, %v; want failed with ErrNotSent", state, err)
 	}
 }
 
@@ -318,11 +323,11 @@ func TestDryRunHasNoWriter(t *testing.T) {
 	target := mq.Target{Name: fx.name, Platform: mq.Multiplatforms}
 	for _, mode := range []connect.Mode{connect.NoMode, connect.Plan} {
 		if _, err := connect.NewGate(mode, map[string]connect.Dialer{fx.name: fx.dialer}).Writer(t.Context(), target, Driver{}); !errors.Is(err, connect.ErrDryRun) {
-			t.Errorf("mode %d: %v", mode, err)
+			t.Errorf("mode %d: got %v, want ErrDryRun", mode, err)
 		}
 	}
 	if calls := fx.calls(); len(calls) > 0 {
-		t.Errorf("ran %q", calls)
+		t.Errorf("ran %q, want no commands", calls)
 	}
 }
 
@@ -387,7 +392,7 @@ func TestObserveThenRemove(t *testing.T) {
 		fx.must(err)
 		for _, f := range observed.Inventory.Findings {
 			if f.Severity == finding.Critical {
-				t.Errorf("%s: %s", f.Code, f.Text)
+				t.Errorf("unexpected critical finding %s: %s", f.Code, f.Text)
 			}
 		}
 		if observed.Log.Directory != fx.logDir || observed.Log.Type != multi.Linear || observed.Log.Management != multi.Manual || observed.Log.Size == 0 {
@@ -409,7 +414,7 @@ func TestObserveThenRemove(t *testing.T) {
 			}
 		}
 		if names := fx.listLogDir(); deleted != 12 || len(names) != 19 || names[0] != "S0000112.LOG" {
-			t.Errorf("%d deleted, remaining: %q", deleted, names)
+			t.Errorf("%d deleted, remaining: %q; want 12 deleted and extents 112 to 130 remaining", deleted, names)
 		}
 	})
 }

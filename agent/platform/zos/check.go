@@ -12,13 +12,16 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// dataCheck is one kind of data that the z/OS tasks read.
+// dataCheck is the preflight check ("mqhk target check") of one kind of data that the
+// z/OS tasks read.
 type dataCheck struct {
 	description string
 	kinds       zos.DataKinds
 	uses        []platform.Use
-	groupOnly   bool
-	optional    bool
+	// the check applies only to a queue-sharing group
+	groupOnly bool
+	// mqhk can work without the data
+	optional bool
 }
 
 var (
@@ -26,7 +29,9 @@ var (
 	forDelete = []platform.Use{platform.ForPlan, platform.ForDelete}
 	forPlan   = []platform.Use{platform.ForPlan}
 
-	// Each check reads its kinds of data in addition to those of the checks before it.
+	// dataChecks lists the checks in the order in which they run. Each check reads its
+	// kinds of data in addition to those of the checks before it, and is judged by the
+	// new queries and findings only.
 	dataChecks = []dataCheck{
 		{description: "members and active logs (DISPLAY GROUP, DISPLAY LOG)", kinds: zos.Logs, uses: forAll},
 		{description: "structures and their backups (DISPLAY CFSTRUCT, DISPLAY CFSTATUS)", kinds: zos.Structures | zos.Backups | zos.Connections, uses: forAll, groupOnly: true},
@@ -40,10 +45,11 @@ var (
 	}
 )
 
-// Preflight runs the queries of the z/OS tasks and checks the members. It cannot
-// test the authority to change anything: no query reports RACF access.
+// Preflight runs the queries of the z/OS tasks and checks the members of a queue-sharing
+// group. It cannot test the authority to change anything, because no query reports the
+// permissions in RACF, the z/OS security manager.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
-	queries := &queryLog{querier: querier, cache: map[mq.Query]cachedResponse{}}
+	queries := &cachingQuerier{querier: querier, cache: map[mq.Query]cachedResponse{}}
 	var results []platform.CheckResult
 	var group zos.Group
 	var wanted zos.DataKinds
@@ -83,8 +89,8 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	if !needs.Includes(platform.ForBackup) {
 		return []platform.CheckResult{configured}
 	}
-	// This check is optional, because a task can name its own backup member or a
-	// fallback.
+	// The backup member is the one that runs BACKUP CFSTRUCT. This check is optional,
+	// because a task can name its own backup member or a fallback.
 	backup := platform.CheckResult{Description: "backup member is active", Uses: []platform.Use{platform.ForBackup}, Optional: true, Verdict: platform.No, Queries: queries}
 	switch m, ok := group.Member(target.Backup); {
 	case target.Backup == "":
@@ -99,10 +105,12 @@ func checkMembers(group *zos.Group, target mq.Target, needs platform.Needs) []pl
 	return []platform.CheckResult{configured, backup}
 }
 
-// queryLog sends each query once and records the new ones.
-type queryLog struct {
-	querier  mq.Querier
-	cache    map[mq.Query]cachedResponse
+// cachingQuerier sends each distinct query only once, and records the queries that it
+// sends.
+type cachingQuerier struct {
+	querier mq.Querier
+	cache   map[mq.Query]cachedResponse
+	// the queries sent for the current check
 	sent     []mq.Query
 	answered bool // at least one query succeeded
 }
@@ -112,7 +120,7 @@ type cachedResponse struct {
 	err      error
 }
 
-func (l *queryLog) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+func (l *cachingQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	r, ok := l.cache[q]
 	if !ok {
 		r.response, r.err = l.querier.Query(ctx, q)
@@ -124,18 +132,19 @@ func (l *queryLog) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 }
 
 // evaluate returns the result for the queries in l.sent, given the problems that the
-// parsers reported.
-func (l *queryLog) evaluate(problems []finding.Finding) platform.CheckResult {
+// parsers reported. The verdict is unknown, not "no", if the only failures were queries
+// without a response.
+func (l *cachingQuerier) evaluate(problems []finding.Finding) platform.CheckResult {
 	result := platform.CheckResult{Verdict: platform.Yes, Queries: []string{}}
-	unanswered, rejected := false, false
+	anyFailed, anyRejected := false, false
 	for _, q := range l.sent {
 		result.Queries = append(result.Queries, q.String())
 		err := l.cache[q].err
-		unanswered = unanswered || err != nil
-		rejected = rejected || errors.As(err, new(*mq.QueryError))
+		anyFailed = anyFailed || err != nil
+		anyRejected = anyRejected || errors.As(err, new(*mq.QueryError))
 	}
 	switch {
-	case len(problems) > 0 && (rejected || !unanswered):
+	case len(problems) > 0 && (anyRejected || !anyFailed):
 		result.Verdict, result.Detail = platform.No, problems[0].Text
 	case len(problems) > 0:
 		result.Verdict, result.Detail = platform.Unknown, problems[0].Text

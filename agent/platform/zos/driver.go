@@ -38,7 +38,8 @@ func (Driver) Info() platform.Info {
 	}
 }
 
-// Observe reads the archive logs of all members.
+// Observe reads the archive logs of all members of a queue-sharing group, or of a
+// stand-alone queue manager.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, task platform.Retention) (platform.Snapshot, error) {
 	group, err := zos.Read(ctx, querier, target, archives.RequiredData|zos.FailureData)
 	if err != nil {
@@ -56,8 +57,9 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	return snapshot, nil
 }
 
-// groupLogs evaluates one observation for several tasks, whose required ranges
-// differ with the number of backup generations they keep.
+// groupLogs evaluates one observation for several tasks. The log ranges that a task
+// requires depend on its strategy and on the number of page set backups that it keeps, so
+// the results are cached for each combination.
 type groupLogs struct {
 	group *zos.Group
 	cache map[archives.Rules]archives.Facts
@@ -65,14 +67,16 @@ type groupLogs struct {
 
 func (g *groupLogs) facts(task platform.Retention) archives.Facts {
 	rules := archives.RulesFor(task.Rule.Strategy, task.Generations)
-	state, ok := g.cache[rules]
+	facts, ok := g.cache[rules]
 	if !ok {
-		state = archives.Build(g.group, rules)
-		g.cache[rules] = state
+		facts = archives.Build(g.group, rules)
+		g.cache[rules] = facts
 	}
-	return state
+	return facts
 }
 
+// decide returns a verdict for each archive log under a task's retention. If the task's
+// strategy only migrates archive logs, no verdict permits a deletion.
 func (g *groupLogs) decide(task platform.Retention) recovery.Decision {
 	if task.Migrate {
 		return g.facts(task).Decide(g.group, task.Rule, archives.Migrate, nil)
@@ -91,15 +95,16 @@ func (g *groupLogs) decide(task platform.Retention) recovery.Decision {
 	return decision
 }
 
-// Commands returns the IDCAMS DELETE or the HMIGRATE for an archive log.
+// Commands returns the command that deletes an archive log (IDCAMS DELETE), or that has
+// the storage manager migrate it (HMIGRATE).
 func (Driver) Commands(action plugins.Action, _ bool, _ connect.Store) ([]plugins.Command, error) {
 	var c plugins.Command
 	var err error
 	switch action.Kind {
 	case plugins.KindDelete:
-		c, err = deleteDataSet(action.Segment, slices.Contains(action.Items, plugins.ItemMigrated))
+		c, err = deleteDataSetCommand(action.Segment, slices.Contains(action.Items, plugins.ItemMigrated))
 	case plugins.KindArchive:
-		c, err = migrateDataSet(action.Segment)
+		c, err = migrateDataSetCommand(action.Segment)
 	default:
 		err = fmt.Errorf("%s %s: z/OS has no command for this action", action.Kind, action.Object)
 	}
@@ -114,8 +119,8 @@ func (Driver) RestoreCommands(id recovery.SegmentID, _ connect.Store) ([]plugins
 	return nil, fmt.Errorf("restoring %s: %w", id, connect.ErrNoStores)
 }
 
-// InProgress reports whether the structure of a BACKUP CFSTRUCT is being backed
-// up. It cannot tell for other commands.
+// InProgress reports whether the coupling facility structure that a BACKUP CFSTRUCT
+// command names is still being backed up. It cannot tell for other commands.
 func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Target, c plugins.Command) (running, known bool) {
 	command, err := mqsc.ParseCommand(c.Text)
 	if err != nil || !strings.EqualFold(command.Verb, "BACKUP") {
@@ -133,9 +138,10 @@ func (Driver) InProgress(ctx context.Context, querier mq.Querier, target mq.Targ
 	return s.Status == zos.InBackup || s.Backup.Status == zos.InBackup, true
 }
 
-// CheckScope returns an error unless the command is MQSC that runs on c.QueueManager;
-// CMDSCOPE could forward it to another member. A command that writes to a member's log
-// must name that member, because a connection to the group can reach any member.
+// CheckScope returns an error unless the command is MQSC that runs on c.QueueManager; its
+// CMDSCOPE parameter could forward it to another member. A command that writes to a
+// member's log must name that member, because a connection to the group can reach any
+// member.
 func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	if c.Language != mq.MQSC {
 		return fmt.Errorf("only MQSC commands can be sent to z/OS, not %s", c.Language)
@@ -161,8 +167,8 @@ func (Driver) CheckScope(target mq.Target, _ string, c plugins.Command) error {
 	return nil
 }
 
-// writesLog reports whether a command fills or switches the log of the member that runs
-// it.
+// writesLog reports whether a command fills (BACKUP CFSTRUCT) or switches (ARCHIVE LOG,
+// abbreviated ARC) the log of the member that runs it.
 func writesLog(c mqsc.Command) bool {
 	verb := strings.ToUpper(c.Verb)
 	return verb == "BACKUP" || strings.HasPrefix(verb, "ARC")

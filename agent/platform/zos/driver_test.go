@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// A data set that DFSMShsm has migrated is deleted without the NONVSAM parameter, which
-// would recall it to disk first.
+// Commands returns the command that deletes or migrates one archive log data set. A data
+// set that DFSMShsm (the storage manager) has migrated is deleted without the NONVSAM
+// parameter, which would recall it to disk first.
 func TestCommands(t *testing.T) {
 	cases := map[string]struct {
 		kind     plugins.Kind
@@ -21,12 +22,12 @@ func TestCommands(t *testing.T) {
 		language mq.Language
 		want     string // empty if an error is expected
 	}{
-		"delete":             {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
-		"delete migrated":    {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
-		"migrate":            {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
-		"generic name":       {plugins.KindDelete, "MQP.*", nil, "", ""},
-		"two names":          {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
-		"unsupported action": {plugins.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
+		"delete":                          {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", nil, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NONVSAM NOPURGE"},
+		"delete migrated":                 {plugins.KindDelete, "MQP.QMA1.ARC2.A0000001", []string{plugins.ItemMigrated}, mq.IDCAMS, "DELETE 'MQP.QMA1.ARC2.A0000001' NOPURGE"},
+		"migrate":                         {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001", nil, mq.TSO, "HMIGRATE 'MQP.QMA1.ARC2.A0000001' WAIT"},
+		"name with a wildcard":            {plugins.KindDelete, "MQP.*", nil, "", ""},
+		"name that injects a second name": {plugins.KindArchive, "MQP.QMA1.ARC2.A0000001' 'B", nil, "", ""},
+		"unsupported action":              {plugins.KindMarkArchived, "MQP.QMA1.ARC2.A0000001", nil, "", ""},
 	}
 	for name, c := range cases {
 		action := plugins.Action{Kind: c.kind, Segment: recovery.SegmentID{QueueManager: "QMA1", Name: c.name}, Items: c.items}
@@ -37,26 +38,27 @@ func TestCommands(t *testing.T) {
 				t.Errorf("%s: commands %v, error %v; want only an error", name, got, err)
 			}
 		case err != nil || len(got) != 1 || got[0].Language != c.language || got[0].QueueManager != "QMA1" || got[0].Text != c.want:
-			t.Errorf("%s: commands %v, error %v", name, got, err)
+			t.Errorf("%s: commands %v, error %v; want %s", name, got, err, c.want)
 		}
 	}
 }
 
-// TSO is neither a query language nor accepted by the command classifier, so that plugins
-// cannot send TSO commands.
+// TSO, the z/OS command shell, is neither a query language nor accepted by the command
+// classifier, so that plugins cannot send TSO commands.
 func TestTSOIsNotClassified(t *testing.T) {
 	if mq.TSO.Known() {
 		t.Error("TSO is a known query language")
 	}
 	for _, text := range []string{"HMIGRATE 'A.B' WAIT", "DELETE 'A.B'"} {
 		if class, _, err := classify.Classify(mq.TSO, text); err == nil {
-			t.Errorf("%s is %s", text, class)
+			t.Errorf("%s was classified as %s, want an error", text, class)
 		}
 	}
 }
 
-// Without CMDSCOPE, a BACKUP fills the log of whichever member receives it. With the
-// wrong CMDSCOPE, it runs on a different member than the plan shows.
+// The CMDSCOPE parameter selects the member of a queue-sharing group that runs a command.
+// Without it, a BACKUP fills the log of whichever member receives the command. With the
+// wrong value, the command runs on a different member than the plan shows.
 func TestCheckScope(t *testing.T) {
 	group := mq.Target{Name: "QSG1", Platform: mq.ZOS, Group: true, Members: []string{"QMA1", "QMBK"}}
 	standAlone := mq.Target{Name: "QM01", Platform: mq.ZOS}
@@ -68,7 +70,7 @@ func TestCheckScope(t *testing.T) {
 		wantErr      string
 	}{
 		{"matching member", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(QMBK) EXCLINT(30)", ""},
-		{"quoted", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE('QMBK')", ""},
+		{"quoted member name", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE('QMBK')", ""},
 		{"no scope, to the member itself", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1)", ""},
 		{"blank scope", group, "QMBK", "BACKUP CFSTRUCT(APPSTR1) CMDSCOPE(' ')", ""},
 		{"no scope, to the group", group, "QSG1", "BACKUP CFSTRUCT(APPSTR1)", "must name the member"},

@@ -17,15 +17,19 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// deleteDataSet returns the IDCAMS statement that deletes an archive log.
-func deleteDataSet(id recovery.SegmentID, migrated bool) (plugins.Command, error) {
+// The writer sends three kinds of commands: MQSC to a queue manager, statements of the
+// IDCAMS utility to delete data sets, and TSO commands that ask DFSMShsm, the storage
+// manager, to migrate data sets to cheaper storage.
+
+// deleteDataSetCommand returns the IDCAMS statement that deletes an archive log.
+func deleteDataSetCommand(id recovery.SegmentID, migrated bool) (plugins.Command, error) {
 	text, err := idcams.Delete(id.Name, migrated)
 	return plugins.Command{Language: mq.IDCAMS, QueueManager: id.QueueManager, Text: text}, err
 }
 
-// migrateDataSet returns the TSO command that migrates an archive log. With WAIT,
+// migrateDataSetCommand returns the TSO command that migrates an archive log. With WAIT,
 // the reply reports the result of the migration.
-func migrateDataSet(id recovery.SegmentID) (plugins.Command, error) {
+func migrateDataSetCommand(id recovery.SegmentID) (plugins.Command, error) {
 	name, err := idcams.Quote(id.Name)
 	return plugins.Command{Language: mq.TSO, QueueManager: id.QueueManager, Text: "HMIGRATE " + name + " WAIT"}, err
 }
@@ -65,25 +69,25 @@ func (w writer) Do(ctx context.Context, c plugins.Command) (mq.Response, plugins
 	if c.Language != mq.MQSC {
 		return connect.Refuse(c, "only MQSC commands can be sent to z/OS")
 	}
-	return w.send(ctx, c, checkMQSC)
+	return w.send(ctx, c, checkMQSCReply)
 }
 
 // Remove deletes an archive log data set.
 func (w writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, plugins.State, error) {
-	c, err := deleteDataSet(r.Segment, r.Migrated)
+	c, err := deleteDataSetCommand(r.Segment, r.Migrated)
 	if err != nil {
 		return mq.Response{}, plugins.Failed, err
 	}
-	return w.send(ctx, c, checkIDCAMS)
+	return w.send(ctx, c, checkIDCAMSReply)
 }
 
-// Migrate has DFSMShsm migrate an archive log data set.
+// Migrate asks DFSMShsm to migrate an archive log data set.
 func (w writer) Migrate(ctx context.Context, id recovery.SegmentID) (mq.Response, plugins.State, error) {
-	c, err := migrateDataSet(id)
+	c, err := migrateDataSetCommand(id)
 	if err != nil {
 		return mq.Response{}, plugins.Failed, err
 	}
-	return w.send(ctx, c, checkHSM)
+	return w.send(ctx, c, checkHSMReply)
 }
 
 // send submits a command. check returns nil if the reply reports success, a
@@ -96,7 +100,7 @@ func (w writer) send(ctx context.Context, c plugins.Command, check func(command 
 	return response, connect.Outcome(err), err
 }
 
-func checkMQSC(command string, reply []byte) error {
+func checkMQSCReply(command string, reply []byte) error {
 	parsed, err := mqsc.ParseReplies(reply)
 	if err != nil {
 		return fmt.Errorf("%s: cannot parse the reply: %w", command, err)
@@ -107,7 +111,8 @@ func checkMQSC(command string, reply []byte) error {
 	}
 	if parsed.Failed || len(parsed.Unresponsive) > 0 {
 		failure := &connect.MessageError{Request: command, ID: "CSQN205I", Text: "the command server reported an error"}
-		// The first message that is not part of the reply's framing gives the reason.
+		// Find the message that gives the reason. Skip the completion message (CSQ9022)
+		// and the command server's own messages (CSQN...), unless they are errors.
 		if i := slices.IndexFunc(messages, func(m mqsc.Message) bool {
 			return !m.Is("CSQ9022") && (!strings.HasPrefix(m.ID, "CSQN") || strings.HasSuffix(m.ID, "E"))
 		}); i >= 0 {
@@ -123,7 +128,7 @@ func checkMQSC(command string, reply []byte) error {
 	return nil
 }
 
-func checkIDCAMS(command string, reply []byte) error {
+func checkIDCAMSReply(command string, reply []byte) error {
 	listing, err := idcams.Parse(reply)
 	switch {
 	case err != nil:
@@ -140,7 +145,7 @@ func checkIDCAMS(command string, reply []byte) error {
 // for success, ARC1001I for failure.
 var hsmResult = regexp.MustCompile(`\b(ARC100[01]I) +([^\r\n]*)`)
 
-func checkHSM(command string, reply []byte) error {
+func checkHSMReply(command string, reply []byte) error {
 	match := hsmResult.FindSubmatch(reply)
 	switch {
 	case match == nil:

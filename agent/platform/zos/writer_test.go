@@ -26,6 +26,9 @@ func (c *fakeSystem) Submit(_ context.Context, command plugins.Command) (mq.Resp
 	return mq.Response{Body: []byte(c.body)}, c.err
 }
 
+// The system's reply determines whether a command counts as done, failed or unknown. The
+// replies come from the queue manager (CSQ messages), from the IDCAMS utility that
+// deletes data sets (IDC), and from the storage manager that migrates them (ARC).
 func TestOutcomeFromReply(t *testing.T) {
 	id := recovery.SegmentID{QueueManager: "QM01", Name: "MQ.QM01.ARC1.A0000001"}
 	const (
@@ -49,8 +52,8 @@ func TestOutcomeFromReply(t *testing.T) {
 		{"connection lost", backup, "", io.ErrUnexpectedEOF, plugins.Unknown, ""},
 		{"deleted", remove, deleted + completed + "0\n", nil, plugins.Done, ""},
 		{"deleted without recall", removeMigrated, deleted + completed + "0\n", nil, plugins.Done, ""},
-		{"not expired", remove, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLEH-0\n" + completed + "8\n", nil, plugins.Failed, "IDC3009I"},
-		{"truncated", remove, deleted, nil, plugins.Unknown, ""},
+		{"deletion rejected before the expiry date", remove, "IDC3009I ** VSAM CATALOG RETURN CODE IS 84 - REASON CODE IS IGG0CLEH-0\n" + completed + "8\n", nil, plugins.Failed, "IDC3009I"},
+		{"truncated IDCAMS reply", remove, deleted, nil, plugins.Unknown, ""},
 		{"migrated", migrate, "ARC1000I MQ.QM01.ARC1.A0000001 MIGRATE PROCESSING ENDED\n", nil, plugins.Done, ""},
 		{"migration failed", migrate, "ARC1001I MQ.QM01.ARC1.A0000001 MIGRATE FAILED, RC=0002, REAS=0000\n", nil, plugins.Failed, "ARC1001I"},
 		{"migration only queued", migrate, "ARC1007I MIGRATE REQUEST 00000042 SENT TO DFSMSHSM\n", nil, plugins.Unknown, ""},

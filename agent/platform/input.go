@@ -10,29 +10,33 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// InputParser is the part of a [Driver] that validates an operator's input.
+// InputParser is the part of a [Driver] that validates an operator's input: segment names
+// and notes (see [Note]).
 type InputParser interface {
-	// ParseSegment returns the canonical form of a non-empty segment name in any
-	// case. An invalid name is an error, because a hold or note on it would
-	// retain either nothing or everything.
+	// ParseSegment returns the canonical form of a non-empty segment name, which may be
+	// in upper or lower case. An invalid name is an error, because a hold or note on it
+	// would retain either nothing or everything.
 	ParseSegment(name string) (string, error)
 
-	// ParseRange returns the canonical form of an argument of a restore: a
-	// segment name or a range A..B.
+	// ParseRange returns the canonical form of an argument of "mqhk restore": a segment
+	// name or a range A..B.
 	ParseRange(text string) (string, error)
 
-	// ResolveNote validates a request and returns the notes to record for it. It
-	// reads a missing log position from source. An invalid request is an
-	// [InvalidNoteError].
+	// ResolveNote validates a request and returns the notes to record for it. If the
+	// request gives no log position, ResolveNote reads the position from source. An
+	// invalid request results in an [InvalidNoteError].
 	ResolveNote(ctx context.Context, source NoteSource, target mq.Target, request NoteRequest) (NoteSet, error)
 }
 
-// The note kinds that need platform-specific handling. The values are those of
+// The note kinds that need platform-specific handling. The values equal those stored in
 // the ledger.
 const (
-	NoteDataBackup    = "data-backup"
+	// the queue manager's data was backed up
+	NoteDataBackup = "data-backup"
+	// the page sets (z/OS data files) were backed up
 	NotePageSetBackup = "pageset-backup"
-	NoteShipped       = "shipped"
+	// a segment was sent to another site
+	NoteShipped = "shipped"
 )
 
 // Note records that a job outside mqhk, such as a backup, has run, and its position in
@@ -50,7 +54,7 @@ type Note struct {
 // NoteRequest is a note as the operator entered it. QueueManager is the target's name.
 type NoteRequest struct {
 	Note
-	Member         string // limits the note to one member of a group
+	Member         string // limits the note to one member of a queue-sharing group
 	FromTranscript bool   // the operator named a transcript to read positions from
 }
 
@@ -58,8 +62,8 @@ type NoteRequest struct {
 type NoteSet struct {
 	Notes []Note
 
-	// PerMember is set if there is a note for each member. Otherwise Notes has
-	// exactly one element.
+	// PerMember is set if Notes has a note for each member of a queue-sharing group.
+	// Otherwise Notes has exactly one element.
 	PerMember bool
 }
 
@@ -88,7 +92,7 @@ func InvalidNotef(format string, args ...any) error {
 	return &InvalidNoteError{fmt.Sprintf(format, args...)}
 }
 
-// RejectPageSets returns an error if r notes a page set backup. Drivers of
+// RejectPageSets returns an error if r is a note of a page set backup. Drivers of
 // platforms without page sets call it.
 func (r NoteRequest) RejectPageSets(target mq.Target) error {
 	if r.Kind != NotePageSetBackup {
@@ -97,8 +101,8 @@ func (r NoteRequest) RejectPageSets(target mq.Target) error {
 	return InvalidNotef("%s note for %s: only z/OS has page sets; note a backup of the data as %s", r.Kind, target, NoteDataBackup)
 }
 
-// SingleNote validates r as a note on one queue manager and returns the note with
-// its segment name in canonical form.
+// SingleNote validates r as a note on a single queue manager (not a queue-sharing group),
+// and returns the note with its segment name in canonical form.
 func (r NoteRequest) SingleNote(parser InputParser, target mq.Target) (Note, error) {
 	if r.FromTranscript || r.Member != "" {
 		return Note{}, InvalidNotef("%s: --transcript and --member are for a sharing group", target)

@@ -21,10 +21,12 @@ func (Driver) ParseSegment(name string) (string, error) {
 	return upper, nil
 }
 
-// ParseRange only converts text to upper case, because a name may end in @TIME.
+// ParseRange only converts text to upper case. It does not validate the names, because
+// they may end in @TIME to select one of several copies.
 func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(text), nil }
 
-// ResolveNote validates a note. It never reads from the queue manager.
+// ResolveNote validates a note (see [platform.Note]). It never reads from the queue
+// manager.
 func (d Driver) ResolveNote(_ context.Context, _ platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	if err := request.RejectPageSets(target); err != nil {
 		return platform.NoteSet{}, err

@@ -12,8 +12,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// ParseSegment accepts S0000123.LOG and S0000123. It rejects extents that are
-// kept for reuse.
+// ParseSegment accepts S0000123.LOG and S0000123. It rejects the empty extents
+// (Rnnnnnnn.LOG) that the queue manager keeps for reuse.
 func (Driver) ParseSegment(name string) (string, error) {
 	name = strings.ToUpper(name)
 	if !strings.Contains(name, ".") {
@@ -28,7 +28,8 @@ func (Driver) ParseSegment(name string) (string, error) {
 	return name, nil
 }
 
-// ParseRange accepts an extent or a range A..B. Each extent may end in @CHECKSUM.
+// ParseRange accepts an extent or a range A..B. Each extent may end in @CHECKSUM, which
+// selects one of several copies.
 func (d Driver) ParseRange(text string) (string, error) {
 	var bounds []string
 	for bound := range strings.SplitSeq(strings.ToUpper(text), "..") {
@@ -45,8 +46,9 @@ func (d Driver) ParseRange(text string) (string, error) {
 	return strings.Join(bounds, ".."), nil
 }
 
-// ResolveNote requires an extent, because a position alone cannot be located in
-// the log. A data backup with neither gets the current recovery points.
+// ResolveNote validates a note (see [platform.Note]). A note must name an extent, because
+// a position alone cannot be located in the log. The exception is a data backup with
+// neither extent nor position: it gets the current recovery points.
 func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	if err := request.RejectPageSets(target); err != nil {
 		return platform.NoteSet{}, err
@@ -70,12 +72,12 @@ func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, tar
 	return platform.NoteSet{Notes: []platform.Note{note}}, nil
 }
 
-// backupStart returns the first extent that a data backup taken now requires, and
-// both recovery points as text. It is the older of the restart and the media
+// backupStart returns the first extent that a data backup taken now requires, and both
+// recovery points as text. That extent is the older of the restart point and the media
 // recovery point (IBM MQ documentation, "Backing up queue manager data").
 //
-// A point known only from the error log is rejected: the backup could appear to
-// require less log than it does.
+// A recovery point that is known only from the error log is rejected: the backup could
+// appear to require less log than it does.
 func backupStart(inventory recovery.Inventory) (extent, position string, err error) {
 	const unknown = "the restart and media recovery points are not both known"
 	restart, media := oldestRequiredExtent(inventory, recovery.Restart), oldestRequiredExtent(inventory, recovery.Media)

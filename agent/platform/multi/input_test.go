@@ -51,7 +51,7 @@ func TestBackupStart(t *testing.T) {
 			continue
 		}
 		if err != nil || segment != test.segment || position != test.position {
-			t.Errorf("%s: %s, %s, %v", test.name, segment, position, err)
+			t.Errorf("%s: got %s, %q, %v; want %s, %q", test.name, segment, position, err, test.segment, test.position)
 		}
 	}
 }

@@ -15,6 +15,11 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
+// A note (see [platform.Note]) records a backup made outside mqhk, with the log position
+// from which that backup needs the log. On z/OS a position is an RBA (relative byte
+// address) in the log of one member. An LRSN (log record sequence number) orders the log
+// records of all members of a queue-sharing group. Page sets are a member's data files.
+
 // ParseSegment converts a data set name to upper case.
 func (Driver) ParseSegment(name string) (string, error) { return strings.ToUpper(name), nil }
 
@@ -24,8 +29,8 @@ func (Driver) ParseRange(text string) (string, error) { return strings.ToUpper(t
 // ResolveNote returns a note for each member of a queue-sharing group, or one for
 // a stand-alone queue manager. It fails if the RBA of a running member is unknown.
 func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
-	isManual := request.Position != "" || request.Segment != ""
-	readsUsage := request.Kind == platform.NotePageSetBackup && !isManual && request.Member == ""
+	hasExplicitPosition := request.Position != "" || request.Segment != ""
+	readsUsage := request.Kind == platform.NotePageSetBackup && !hasExplicitPosition && request.Member == ""
 	if !target.Group && !readsUsage {
 		note, err := d.standAloneNote(target, request)
 		return platform.NoteSet{Notes: []platform.Note{note}}, err
@@ -35,7 +40,7 @@ func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, tar
 	if err := checkMemberRequest(target, request); err != nil {
 		return platform.NoteSet{}, err
 	}
-	if isManual {
+	if hasExplicitPosition {
 		note := request.Note
 		note.QueueManager, note.Text = request.Member, noteText(target, request.Text, "")
 		var err error
@@ -84,8 +89,8 @@ func checkMemberRequest(target mq.Target, request platform.NoteRequest) error {
 	return nil
 }
 
-// noteText joins the operator's comment and the values read from the member. The
-// text is stored in the ledger and parsed by [zos.Note].
+// noteText joins the operator's comment and the log positions (values) that were read
+// from the member. The text is stored in the ledger and parsed by [zos.Note].
 func noteText(target mq.Target, comment, values string) string {
 	if values != "" {
 		comment += ": " + values
@@ -101,7 +106,7 @@ func noteText(target mq.Target, comment, values string) string {
 type memberPosition struct {
 	member     string
 	rba        string
-	lrsn       bsds.LRSN // of the oldest structure backup, if the member showed one
+	lrsn       bsds.LRSN // of the oldest coupling facility structure backup, if the member showed one
 	candidates string    // the RBAs from which rba was chosen, as name=RBA
 }
 
@@ -153,7 +158,9 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 		return nil, errors.New("the time of the responses is unknown (CLOCK)")
 	}
 	for _, f := range group.Findings {
-		if f.Code == finding.ResponseInvalid { // a note based on an invalid response would stay in effect after the warning is gone
+		// A note based on an invalid response would stay in effect long after the
+		// finding about that response has gone.
+		if f.Code == finding.ResponseInvalid {
 			return nil, errors.New(f.Text)
 		}
 	}
@@ -174,9 +181,9 @@ func memberPositions(group zos.Group, member string) ([]memberPosition, error) {
 	return positions, nil
 }
 
-// oldestRequiredRBA returns the oldest RBA in usage, and all its RBAs as text. A
-// page set backup is recovered from the restart RBA at the time of the backup,
-// never from a later one, and it also requires any older RBA shown then.
+// oldestRequiredRBA returns the oldest RBA in the output of DISPLAY USAGE, and all its
+// RBAs as text. To recover from a page set backup, MQ needs the log from the restart RBA
+// at the time of the backup, or from any older RBA that was shown at that time.
 func oldestRequiredRBA(usage zos.LogUsage) (oldest zos.Position, values string, err error) {
 	if !usage.Known || !usage.Restart.Known() {
 		return oldest, "", errors.New("DISPLAY USAGE TYPE(DATASET) does not show the restart RBA (CSQI024I)")
@@ -218,9 +225,9 @@ func oldestRequiredRBA(usage zos.LogUsage) (oldest zos.Position, values string, 
 }
 
 // rewindToPageSetBackup moves p back to the position of the member's newest page set
-// backup. A "shipped" note describes a recovery set: those page set copies and the later
-// structure backups, sent to another site. By the time the set is shipped, DISPLAY USAGE
-// shows positions that are too recent for it.
+// backup. It is used for a "shipped" note, which records that a recovery set was sent to
+// another site. The set consists of that page set backup and the later structure backups.
+// By the time it is shipped, DISPLAY USAGE shows positions that are too recent for it.
 func (p *memberPosition) rewindToPageSetBackup(ctx context.Context, source platform.NoteSource, groupName string, group zos.Group) error {
 	recorded, err := source.Notes(ctx, p.member)
 	if err != nil {
