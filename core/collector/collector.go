@@ -10,12 +10,12 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// Options configures a script. The values are embedded in it, so they are restricted to
-// characters that cannot end a literal.
+// Options configures a collector script. The values are embedded in the script, so they
+// are restricted to characters that cannot end a string literal.
 type Options struct {
-	// QueueManager is the case-sensitive queue manager name. It is required except on
-	// z/OS, where it is the member that the job connects to, and empty means any member
-	// on the job's system.
+	// QueueManager is the case-sensitive queue manager name. It is required on IBM i and
+	// Multiplatforms. On z/OS it is the group member that the job connects to, and empty
+	// means any member on the job's system.
 	QueueManager string
 	// Library is the IBM i queue manager library, as in mqs.ini. The default is QM
 	// followed by the queue manager's name, which works only for a valid CL name of at
@@ -32,7 +32,8 @@ type Options struct {
 	// DataRoot is the directory that contains mqs.ini on Multiplatforms. The default is
 	// /var/mqm.
 	DataRoot string
-	// MQSC selects only the MQSC commands, as input for runmqsc (Multiplatforms).
+	// MQSC makes Script return only the MQSC commands, as input for runmqsc, instead of a
+	// shell script (Multiplatforms).
 	MQSC bool
 	// Group describes the queue-sharing group to query (z/OS).
 	Group Group
@@ -82,23 +83,25 @@ func Script(platform mq.Platform, options Options) (string, error) {
 }
 
 var (
-	// managerName matches an MQ object name (IBM Docs "Rules for naming IBM MQ objects").
-	managerName = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
-	// libraryName matches a simple CL name, plus the period that CRTMQM uses
-	// (QMSATURN.Q).
-	libraryName = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
-	// autoLibraryName matches the queue manager names for which CRTMQM MQMLIB(*AUTO)
-	// simply prefixes QM.
-	autoLibraryName = regexp.MustCompile(`^[A-Z0-9]{1,8}$`)
-	// outputPath matches an absolute path without SQL or shell metacharacters. Its length
-	// is checked separately: a large repeat count would slow down every start.
-	outputPath = regexp.MustCompile(`^/[A-Za-z0-9._/-]+$`)
+	// managerNamePattern matches an MQ object name (IBM Docs "Rules for naming IBM MQ
+	// objects").
+	managerNamePattern = regexp.MustCompile(`^[A-Za-z0-9._/%]{1,48}$`)
+	// libraryNamePattern matches a simple name in IBM i's control language (CL). It also
+	// allows the period that CRTMQM puts in some library names, such as QMSATURN.Q.
+	libraryNamePattern = regexp.MustCompile(`^[A-Z$#@][A-Z0-9$#@_.]{0,9}$`)
+	// autoLibraryPattern matches the queue manager names for which CRTMQM MQMLIB(*AUTO)
+	// forms the library name by simply prefixing QM.
+	autoLibraryPattern = regexp.MustCompile(`^[A-Z0-9]{1,8}$`)
+	// outputPathPattern matches an absolute path without SQL or shell metacharacters. The
+	// length is checked separately, because compiling a large repeat count would slow
+	// down every start of mqhk.
+	outputPathPattern = regexp.MustCompile(`^/[A-Za-z0-9._/-]+$`)
 )
 
 // validateCommon checks the options shared by IBM i and Multiplatforms.
 func (o Options) validateCommon() error {
 	switch {
-	case !managerName.MatchString(o.QueueManager):
+	case !managerNamePattern.MatchString(o.QueueManager):
 		return fmt.Errorf("invalid queue manager name %q: must be 1 to 48 of A-Z a-z 0-9 . _ / %%", o.QueueManager)
 	case o.Group.Name != "":
 		return errors.New("a queue-sharing group is only valid on z/OS")
@@ -127,15 +130,15 @@ func (o Options) forIBMi() (Options, error) {
 		return o, errors.New("the data root and MQSC options are only valid on multiplatforms")
 	}
 	if o.Library == "" {
-		if !autoLibraryName.MatchString(o.QueueManager) {
+		if !autoLibraryPattern.MatchString(o.QueueManager) {
 			return o, fmt.Errorf("cannot derive the library of %s from its name: look it up in /QIBM/UserData/mqm/mqs.ini", o.QueueManager)
 		}
 		o.Library = "QM" + o.QueueManager
 	}
-	if !libraryName.MatchString(o.Library) {
+	if !libraryNamePattern.MatchString(o.Library) {
 		return o, fmt.Errorf("library %q is not a valid CL name", o.Library)
 	}
-	if o.Output != "" && (!outputPath.MatchString(o.Output) || len(o.Output) > 256) {
+	if o.Output != "" && (!outputPathPattern.MatchString(o.Output) || len(o.Output) > 256) {
 		return o, fmt.Errorf("output %q is not an absolute path of 2 to 256 letters, digits and . _ - /", o.Output)
 	}
 	return o, nil

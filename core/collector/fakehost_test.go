@@ -49,7 +49,9 @@ AMQ8705I: Display Queue Manager Status Details.
 One MQSC command read.
 `
 
-// newFakeHost creates a queue manager with blanks and quotes in its data and log paths.
+// newFakeHost creates a host with one queue manager. Its paths and file names contain
+// blanks, quotes and other special characters, to test the script's quoting. runmqsc
+// fails for DISPLAY QLOCAL, and dspmqinf always fails.
 func newFakeHost(t *testing.T, manager string) *fakeHost {
 	t.Helper()
 	if runtime.GOOS == "windows" {
@@ -106,6 +108,7 @@ func (h *fakeHost) fakeCommand(name, script string) {
 	h.must(os.Chmod(filepath.Join(h.bin, name), 0o750))
 }
 
+// responseDir returns the directory from which the fake runmqsc reads its responses.
 func (h *fakeHost) responseDir() string { return filepath.Join(filepath.Dir(h.bin), "answers") }
 
 // setResponse sets the output and exit status of runmqsc for a command.
@@ -116,7 +119,8 @@ func (h *fakeHost) setResponse(command, text string, status int) {
 	h.writeFile(filepath.Join(h.responseDir(), command+".status"), strconv.Itoa(status))
 }
 
-// pathWith returns a PATH with the fake commands, the POSIX tools and extra.
+// pathWith returns a PATH that has only the fake commands, the POSIX tools and the extra
+// tools.
 func (h *fakeHost) pathWith(extra ...string) string {
 	h.t.Helper()
 	dir, err := os.MkdirTemp(filepath.Dir(h.bin), "tools")
@@ -131,8 +135,9 @@ func (h *fakeHost) pathWith(extra ...string) string {
 	return h.bin + string(os.PathListSeparator) + dir
 }
 
-// shells returns the installed shells that the script must support.
-func shells(t *testing.T) map[string][]string {
+// installedShells returns the command line of each supported shell that is installed, by
+// name.
+func installedShells(t *testing.T) map[string][]string {
 	t.Helper()
 	found := map[string][]string{}
 	for _, argv := range [][]string{{"sh"}, {"dash"}, {"bash"}, {"bash", "--posix"}, {"ksh"}, {"ksh93"}, {"mksh"}, {"busybox", "sh"}} {
@@ -182,7 +187,8 @@ func (h *fakeHost) collect(shell ...string) *transcript.Player {
 	return got.Player()
 }
 
-// query returns the response body, also for a failed query.
+// query looks up a query in the transcript. It returns the response body even if the
+// query failed.
 func (h *fakeHost) query(p *transcript.Player, language mq.Language, text string) (string, error) {
 	h.t.Helper()
 	response, err := p.Query(h.t.Context(), mq.Query{Language: language, QueueManager: h.manager, Text: text})
@@ -196,8 +202,8 @@ func (h *fakeHost) query(p *transcript.Player, language mq.Language, text string
 	return string(response.Body), err
 }
 
-// wantLogDir returns the "size mtime owner mode" text that the script's listing of dir (a
-// LOGDIR block) should have for each file name.
+// wantLogDir returns, by file name, the text "size mtime owner mode" that the script
+// should write when it lists dir in a LOGDIR block.
 func (h *fakeHost) wantLogDir(dir string) map[string]string {
 	h.t.Helper()
 	want := map[string]string{}

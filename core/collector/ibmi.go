@@ -9,7 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// ibmiTemplate is the IBM i script: a dynamic compound statement for RUNSQLSTM.
+// ibmiTemplate is the template of the IBM i script, a single SQL compound statement
+// (BEGIN ... END) that the administrator runs with the command RUNSQLSTM.
 //
 //go:embed ibmi.sql.tmpl
 var ibmiTemplate string
@@ -24,20 +25,21 @@ type sqlQuery struct {
 	Attempts []attempt
 }
 
-// Header returns the block's header line without the prefix.
+// Header returns the block's header line without the ">>> " prefix.
 func (q sqlQuery) Header(o Options) string {
 	return mq.Query{Language: q.Language, QueueManager: o.QueueManager, Text: q.Text}.String()
 }
 
-// attempt is one way to run a query. If it fails, the script tries the next, which works
-// on older releases.
+// attempt is one SQL statement that can answer a query. If it fails, the script tries the
+// query's next attempt, which is written for older IBM i releases.
 type attempt struct {
 	Suffix  string // appended to the header
 	Columns string // CSV header line; empty for none
 	Select  string // returns the response lines; columns are marked as described at cellFormat
 }
 
-// Columns of the QSYS2 services, from IBM Docs.
+// The columns that the script selects from IBM i's SQL services, the views and table
+// functions in the library QSYS2. An ASP (auxiliary storage pool) is a group of disks.
 var (
 	journalColumns = append(columnsOf(textCell, `JOURNAL_NAME JOURNAL_LIBRARY JOURNAL_TYPE
 		ATTACHED_JOURNAL_RECEIVER_NAME ATTACHED_JOURNAL_RECEIVER_LIBRARY MESSAGE_QUEUE MESSAGE_QUEUE_LIBRARY
@@ -63,10 +65,10 @@ func selectFrom(columns []column, from string) attempt {
 	return attempt{Columns: csvHeader(columns), Select: "SELECT " + rowExpression(columns) + " FROM " + from}
 }
 
-// queriesBeforeReread returns the queries up to and including the receiver list. They
-// include a read of the user space AMQJRNINF, in which MQ records the oldest receiver
-// that it needs. queriesFromReread reads it again, to detect whether it changed while the
-// list was read.
+// queriesBeforeReread returns the first part of the script's queries, up to and including
+// the receiver list. One of them reads AMQJRNINF, a user space (a small binary object) in
+// which MQ records the oldest receiver that it needs. The second part, queriesFromReread,
+// reads AMQJRNINF again, to detect whether it changed while the receivers were listed.
 func queriesBeforeReread(o Options) []sqlQuery {
 	return []sqlQuery{
 		{
@@ -76,9 +78,9 @@ func queriesBeforeReread(o Options) []sqlQuery {
 			Attempts: withFallback(journalColumns, "NUMBER_REMOTE_JOURNALS RECEIVER_MAXIMUM_SIZE",
 				"QSYS2.JOURNAL_INFO WHERE JOURNAL_LIBRARY = '"+o.Library+"'"),
 		},
-		recoveryMessages(o),
-		operatorMessages(),
-		journalMessages(o),
+		recoveryMessagesQuery(o),
+		operatorMessagesQuery(),
+		journalMessagesQuery(o),
 		userSpaceQuery(o),
 		{
 			Language: mq.SQL,
@@ -111,10 +113,10 @@ func queriesFromReread(o Options) []sqlQuery {
 	}
 }
 
-// withFallback returns two attempts: one selects all columns, and the other omits those
-// in the blank-separated list newer, which older IBM i releases lack.
-func withFallback(columns []column, newer, from string) []attempt {
-	return []attempt{selectFrom(columns, from), selectFrom(withoutColumns(columns, newer), from)}
+// withFallback returns two attempts. The first selects all columns. The second omits
+// newerColumns, a blank-separated list of the columns that older IBM i releases lack.
+func withFallback(columns []column, newerColumns, from string) []attempt {
+	return []attempt{selectFrom(columns, from), selectFrom(withoutColumns(columns, newerColumns), from)}
 }
 
 // userSpaceQuery reads the 37 bytes of the user space AMQJRNINF as BASE64 or, on a
@@ -140,9 +142,12 @@ type step struct {
 	Options Options
 }
 
-// Number returns a unique number for one of the step's at most nine attempts.
+// Number returns the number by which the script identifies one of the step's attempts: 10
+// times the step's number, plus the attempt's number counted from 1. A step can therefore
+// have at most nine attempts.
 func (s step) Number(attempt int) int { return 10*s.N + attempt + 1 }
 
+// ibmiScript returns the SQL script for IBM i.
 func ibmiScript(o Options) (string, error) {
 	t, err := template.New("ibmi").Funcs(template.FuncMap{
 		"literal": sqlLiteral,
@@ -159,7 +164,7 @@ func ibmiScript(o Options) (string, error) {
 		Kinds      []cellFormat
 		Comma      string
 		Steps      []step
-		After      int // the first step after the list
+		After      int // the number of the first step after the receiver list
 	}{Options: o, Path: o.pathSQL(), File: o.displayPath(), Kinds: cellFormats, Comma: comma, After: len(before) + 1}
 	for i, query := range append(before, queriesFromReread(o)...) {
 		data.Steps = append(data.Steps, step{query, i + 1, o})
@@ -178,35 +183,38 @@ var messageColumns = concatColumns(columnsOf(textCell, `MESSAGE_QUEUE_LIBRARY ME
 	columnsOf(messageCell, `MESSAGE_TEXT`), columnsOf(tokensCell, `MESSAGE_TOKENS`), columnsOf(messageCell, `MESSAGE_SECOND_LEVEL_TEXT`),
 	columnsOf(keyCell, `MESSAGE_KEY ASSOCIATED_MESSAGE_KEY`), columnsOf(textCell, `FROM_JOB`))
 
-// Filters for the relevant messages. managerFilter selects the recovery points, missing
-// entries and damaged objects. journalFilter selects, from the last month, failed
-// receiver changes, entries that could not be journaled, deletions waiting for a reply,
-// and the replies.
+// SQL conditions that select the relevant messages. managerFilter selects the queue
+// manager's messages about recovery points, missing journal entries and damaged objects.
+// journalFilter selects the last month's messages about failed receiver changes, entries
+// that could not be journaled and deletions that wait for an operator's reply, as well as
+// the replies.
 const (
 	managerFilter = "M.MESSAGE_ID IN ('AMQ7460', 'AMQ7462', 'AMQ7432', 'AMQ7472')"
 	journalFilter = "(M.MESSAGE_ID IN ('CPI70E3', 'CPA7090', 'CPA7025', 'CPA705E', 'CPF7091', 'CPF8135', 'CPF8136', 'CPF8137') OR M.MESSAGE_TYPE = 'REPLY') AND M.MESSAGE_TIMESTAMP > CURRENT TIMESTAMP - 31 DAYS"
 )
 
-// maxMessages limits a response, since a message queue may not have been cleared for
-// years.
+// maxMessages limits the number of messages in a response, since a message queue may not
+// have been cleared for years.
 const maxMessages = 500
 
-// recoveryMessages reads the message queue QMQMMSG in the queue manager's library, not
-// the queue of the same name in the product library QMQM. The journal may send its
-// messages there too, so the query selects both kinds.
-func recoveryMessages(o Options) sqlQuery {
-	return queueMessages(o.Library, "QMQMMSG", "("+managerFilter+" OR "+journalFilter+")", "The recovery points as messages: AMQ7460 and AMQ7462.")
+// recoveryMessagesQuery returns the query for the message queue QMQMMSG in the queue
+// manager's library (not the queue of the same name in the product library QMQM). The
+// journal may send its messages there too, so the query uses both filters.
+func recoveryMessagesQuery(o Options) sqlQuery {
+	return messageQueueQuery(o.Library, "QMQMMSG", "("+managerFilter+" OR "+journalFilter+")", "The recovery points as messages: AMQ7460 and AMQ7462.")
 }
 
-// operatorMessages reads QSYSOPR, the message queue of most journals.
-func operatorMessages() sqlQuery {
-	return queueMessages("QSYS", "QSYSOPR", journalFilter, "Receivers that could not be changed: CPI70E3 on QSYSOPR.")
+// operatorMessagesQuery returns the query for QSYSOPR, the system operator's message
+// queue, to which most journals send their messages.
+func operatorMessagesQuery() sqlQuery {
+	return messageQueueQuery("QSYS", "QSYSOPR", journalFilter, "Receivers that could not be changed: CPI70E3 on QSYSOPR.")
 }
 
-// journalMessages reads the journal's message queue if it is not QSYSOPR. The queue's
-// name is known only when the script runs, so the transcript header names no queue. On
-// replay, such a block answers the query for any queue that has no block of its own.
-func journalMessages(o Options) sqlQuery {
+// journalMessagesQuery returns the query for the journal's message queue, if that is not
+// QSYSOPR. The queue's name is known only when the script runs, so the transcript header
+// names no queue. When the transcript is replayed, such a block answers the query for any
+// queue that has no block of its own.
+func journalMessagesQuery(o Options) sqlQuery {
 	journal := "QSYS2.JOURNAL_INFO J, "
 	filter := "J.JOURNAL_LIBRARY = '" + o.Library + "' AND J.JOURNAL_NAME LIKE 'AMQ%' AND J.MESSAGE_QUEUE <> 'QSYSOPR'"
 	function := messageSource{
@@ -227,8 +235,8 @@ func journalMessages(o Options) sqlQuery {
 	}
 }
 
-// queueMessages reads a named message queue.
-func queueMessages(library, name, filter, about string) sqlQuery {
+// messageQueueQuery returns the query for a named message queue.
+func messageQueueQuery(library, name, filter, about string) sqlQuery {
 	function := messageSource{
 		columns: fmt.Sprintf("'%s' AS MESSAGE_QUEUE_LIBRARY, '%s' AS MESSAGE_QUEUE_NAME, M.*", library, name),
 		from:    fmt.Sprintf("TABLE(QSYS2.MESSAGE_QUEUE_INFO(QUEUE_LIBRARY => '%s', QUEUE_NAME => '%s')) M", library, name),
@@ -250,10 +258,13 @@ func queueMessages(library, name, filter, about string) sqlQuery {
 // queue.
 type messageSource struct{ columns, from, where string }
 
-// messageAttempts tries the table function first: it opens one queue, whereas the view
-// scans all queues on the system. Older releases may lack the function or the keys that
-// link a reply to its inquiry, or be unable to cast the substitution data; the message
-// texts name the receivers too.
+// messageAttempts returns three attempts to read a message queue:
+//
+//   - The table function with all columns. It is fast, because it opens only one queue.
+//   - The table function with the basic columns. Older releases may lack the message
+//     keys, or be unable to convert MESSAGE_TOKENS. The message texts also name the
+//     receivers.
+//   - The view, for releases without the function. It scans all queues on the system.
 func messageAttempts(function, view messageSource, filter string) []attempt {
 	basic := messageColumns
 	for _, name := range []string{"MESSAGE_TOKENS", "MESSAGE_KEY", "ASSOCIATED_MESSAGE_KEY", "FROM_JOB"} {

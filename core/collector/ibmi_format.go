@@ -5,14 +5,17 @@ import (
 	"strings"
 )
 
-// cellFormat converts a service column to a CSV cell; NULL becomes an empty cell. To stay
-// readable, the script writes a column as T<NAME>T, where T is Letter, and replaces the
-// markers with Open and Close at run time.
+// cellFormat is an SQL expression that converts a column's value to a CSV cell. NULL
+// becomes an empty cell. The column's name goes between Open and Close.
+//
+// To keep the script readable, it abbreviates the expression with markers: T<NAME>T for
+// the format whose Letter is T. The script replaces the markers with Open and Close when
+// it runs.
 type cellFormat struct{ Letter, Open, Close string }
 
-// SQL fragments that open and close a quoted CSV cell, and the removal of line breaks.
-// The services return message texts in UTF-16. U+000A and U+000D must be replaced, or
-// they would end the CSV line.
+// SQL fragments that enclose a value. The first pair quotes it as a CSV cell. The second
+// pair replaces line breaks, which would end the CSV line, with blanks. UX'000A' is a
+// UTF-16 literal, because IBM i returns message texts in UTF-16.
 const (
 	openQuote       = `COALESCE('"' CONCAT REPLACE(`
 	closeQuote      = `, '"', '""') CONCAT '"', '')`
@@ -25,13 +28,16 @@ var (
 	textCell = cellFormat{"T", openQuote + "RTRIM(", ")" + closeQuote}
 	// messageCell is message text, with line breaks replaced by blanks.
 	messageCell = cellFormat{"P", openQuote + openSingleLine + "CAST(", " AS VARGRAPHIC(3000) CCSID 1200)" + closeSingleLine + closeQuote}
-	// tokensCell is substitution data, which may have no CCSID.
+	// tokensCell is a message's substitution data, the values that are inserted into its
+	// text. The data may have no CCSID (character set ID), so it is read as EBCDIC (CCSID
+	// 37) and converted to UTF-16 (CCSID 1200).
 	tokensCell = cellFormat{
 		"K", openQuote + openSingleLine + "CAST(CAST(",
 		" AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + closeSingleLine + closeQuote,
 	}
 	numberCell = cellFormat{"N", "COALESCE(VARCHAR(", "), '')"}
-	// timestampCell has the form 2026-05-27-13.59.00.000000, regardless of DATFMT.
+	// timestampCell has the form 2026-05-27-13.59.00.000000, regardless of the job's date
+	// format.
 	timestampCell = cellFormat{"S", "COALESCE(VARCHAR(CAST(", " AS TIMESTAMP)), '')"}
 
 	// keyCell is a binary key in hexadecimal.
@@ -46,7 +52,7 @@ const (
 	comma      = " CONCAT ',' CONCAT "
 )
 
-// column is one column of a service.
+// column is one column of an SQL view or table function.
 type column struct {
 	name   string
 	format cellFormat
@@ -105,12 +111,14 @@ func withoutColumns(columns []column, names string) []column {
 // uses the last eight columns for sequence numbers.
 const maxSQLColumn = 72
 
-// literalStartColumn is the space reserved for the text before a literal.
+// literalStartColumn is the number of columns reserved for the text that precedes a
+// literal on its first line.
 const literalStartColumn = 24
 
-// sqlLiteral formats text as concatenated SQL literals. The first continues the current
-// line; the others start new lines at indent. Statements are prepared from literals so
-// that a missing service fails at run time, where a handler catches it.
+// sqlLiteral formats text as one or more concatenated SQL string literals that fit the
+// line length. The first literal continues the current line; the others start new lines
+// at indent. The script holds its statements in literals so that a missing view fails at
+// run time, where an error handler catches it, instead of when the script is compiled.
 func sqlLiteral(indent int, text string) string {
 	width := maxSQLColumn - max(indent, literalStartColumn) - len("'';")
 	var literals []string
@@ -123,12 +131,12 @@ func sqlLiteral(indent int, text string) string {
 	return strings.Join(literals, "\n"+strings.Repeat(" ", indent)+"CONCAT ")
 }
 
-// clause matches the SQL clauses that start a new line.
-var clause = regexp.MustCompile(`^(FROM|WHERE|ORDER BY) `)
+// clausePattern matches the SQL clauses that start a new line.
+var clausePattern = regexp.MustCompile(`^(FROM|WHERE|ORDER BY) `)
 
 // breakPoint returns how many bytes of text to put in a literal of the given width. It
 // breaks before a clause, or else after a blank or comma if possible. An apostrophe takes
-// two columns.
+// two columns, because it is doubled in a literal.
 func breakPoint(text string, width int) int {
 	best := 0
 	for i := range len(text) {
@@ -141,7 +149,7 @@ func breakPoint(text string, width int) int {
 			}
 			return i
 		}
-		if i > 0 && clause.MatchString(text[i:]) {
+		if i > 0 && clausePattern.MatchString(text[i:]) {
 			return i
 		}
 		if text[i] == ' ' || text[i] == ',' {
@@ -151,7 +159,8 @@ func breakPoint(text string, width int) int {
 	return len(text)
 }
 
-// sqlComment wraps text without blanks into comment lines.
+// sqlComment formats text that has no blanks, such as a path, as one or more SQL comment
+// lines.
 func sqlComment(text string) string {
 	const head = "--   "
 	var lines []string
@@ -163,8 +172,10 @@ func sqlComment(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// shellAssignment formats a shell variable assignment as SQL comment lines for the user
-// to type. The value must not contain shell metacharacters.
+// shellAssignment formats a shell variable assignment as SQL comment lines, which the
+// script's instructions ask the user to type. A long value is split over several
+// assignments of the form NAME=${NAME}rest. The value must not contain shell
+// metacharacters.
 func shellAssignment(name, value string) string {
 	var lines []string
 	for before := ""; value != ""; before = "${" + name + "}" {

@@ -45,14 +45,14 @@ func mustIBMiScript(t *testing.T, o Options) string {
 	return got
 }
 
-func TestScriptGolden(t *testing.T) {
+func TestIBMiScriptGolden(t *testing.T) {
 	checkGolden(t, "orders.sql", mustIBMiScript(t, Options{QueueManager: "ORDERS"}))
 	checkGolden(t, "saturn.sql", mustIBMiScript(t, Options{
 		QueueManager: "saturn.queue.manager", Library: "QMSATURN.Q", Zone: "Europe/Berlin", Output: "/home/mqadm/saturn.mqt",
 	}))
 }
 
-func TestUnsupported(t *testing.T) {
+func TestScriptRejectsUnsupportedPlatform(t *testing.T) {
 	_, err := Script("vms", Options{QueueManager: "ORDERS"})
 	var unsupported *UnsupportedError
 	if !errors.As(err, &unsupported) || unsupported.Platform != "vms" || !strings.Contains(err.Error(), "supported platforms: ibmi, multiplatforms, zos") {
@@ -60,8 +60,8 @@ func TestUnsupported(t *testing.T) {
 	}
 }
 
-func TestOptions(t *testing.T) {
-	// keyed by the expected library and output path
+func TestIBMiOptions(t *testing.T) {
+	// The key is the expected library and output path.
 	valid := map[string]Options{
 		"QMORDERS /home/YOU/mqhk-ORDERS.mqt": {QueueManager: "ORDERS"},
 		"QMPAY /home/YOU/mqhk-Pay.Roll.mqt":  {QueueManager: "Pay.Roll", Library: "QMPAY"},
@@ -70,10 +70,10 @@ func TestOptions(t *testing.T) {
 	}
 	for want, o := range valid {
 		if got, err := o.forIBMi(); err != nil || got.Library+" "+got.displayPath() != want {
-			t.Errorf("%+v: %+v, %v; want %s", o, got, err, want)
+			t.Errorf("%+v: forIBMi() = %+v, %v; want %s", o, got, err, want)
 		}
 	}
-	// keyed by a part of the expected error
+	// The key is a part of the expected error message.
 	invalid := map[string]Options{
 		"invalid queue manager name": {QueueManager: "A'; DROP"},
 		"queue manager name \"\"":    {},
@@ -88,7 +88,7 @@ func TestOptions(t *testing.T) {
 	}
 	for want, o := range invalid {
 		if _, err := Script(mq.IBMi, o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v, want %q", o, err, want)
+			t.Errorf("%+v: error = %v, want %q", o, err, want)
 		}
 	}
 }
@@ -102,11 +102,11 @@ func TestScriptOnlyReads(t *testing.T) {
 		}
 		calls, writes := strings.Count(got, "CALL "), strings.Count(got, "CALL QSYS2.IFS_WRITE_UTF8(PATH_NAME => V_PATH,")
 		if calls != writes || strings.Count(got, "SET V_PATH = ") != 1 {
-			t.Errorf("%d calls, %d of them write the file", calls, writes)
+			t.Errorf("the script has %d CALL statements, of which %d write the output file; want all, with one output path", calls, writes)
 		}
 		modes := regexp.MustCompile(`OVERWRITE => '[A-Z]*'`).FindAllString(got, -1)
 		if len(modes) != calls || modes[0] != "OVERWRITE => 'NONE'" || strings.Count(strings.Join(modes[1:], ""), "'APPEND'") != calls-1 {
-			t.Errorf("the file is opened as %q", modes)
+			t.Errorf("the file is opened with %q, want 'NONE' once and then 'APPEND'", modes)
 		}
 	}
 }
@@ -119,9 +119,9 @@ var longestOptions = Options{
 
 // RUNSQLSTM silently ignores everything after column 80.
 func TestScriptFitsMargins(t *testing.T) {
-	long := longestOptions
-	long.Output = ""
-	for _, o := range []Options{{QueueManager: "ORDERS"}, longestOptions, long} {
+	longestDefaultPath := longestOptions
+	longestDefaultPath.Output = ""
+	for _, o := range []Options{{QueueManager: "ORDERS"}, longestOptions, longestDefaultPath} {
 		for i, line := range strings.Split(mustIBMiScript(t, o), "\n") {
 			if len(line) > maxSQLColumn {
 				t.Errorf("line %d has %d columns: %s", i+1, len(line), line)
@@ -130,8 +130,9 @@ func TestScriptFitsMargins(t *testing.T) {
 	}
 }
 
-// Literals end on their own line, the script is one complete compound statement, and
-// prepared statements have balanced parentheses.
+// Every string literal ends on the line where it begins, the script is one complete
+// compound statement, and the SQL of each attempt has balanced parentheses and fits the
+// script's variables.
 func TestScriptIsWellFormed(t *testing.T) {
 	got := withoutComments(mustIBMiScript(t, Options{QueueManager: "ORDERS", Zone: "Europe/Berlin"}))
 	for i, line := range strings.Split(got, "\n") {
@@ -141,7 +142,7 @@ func TestScriptIsWellFormed(t *testing.T) {
 	}
 	begins, ends := regexp.MustCompile(`(?m)^ *BEGIN$`).FindAllString(got, -1), regexp.MustCompile(`(?m)^ *END;$`).FindAllString(got, -1)
 	if len(begins) != len(ends) || strings.Count(got, "\nBEGIN\n") != 1 || !strings.HasSuffix(got, "\nEND;\n") {
-		t.Errorf("%d BEGIN, %d END", len(begins), len(ends))
+		t.Errorf("the script has %d BEGIN and %d END, want one balanced compound statement", len(begins), len(ends))
 	}
 	o, _ := longestOptions.forIBMi()
 	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
@@ -150,6 +151,7 @@ func TestScriptIsWellFormed(t *testing.T) {
 			if strings.Count(statement, "(") != strings.Count(statement, ")") || strings.Count(statement, "'")%2 != 0 {
 				t.Errorf("%s attempt %d has unbalanced parentheses or quotes:\n%s", query.Text, i+1, statement)
 			}
+			// The limits are the declared lengths of the variables in ibmi.sql.tmpl.
 			if strings.Contains(attempt.Select, "\n") || len(statement) > 16000 || len(attempt.Columns) > 1000 || len(query.Header(o)) > 300 {
 				t.Errorf("%s attempt %d does not fit into its variable", query.Text, i+1)
 			}
@@ -182,6 +184,7 @@ func TestColumnMarkers(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
 	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
 		for i, attempt := range query.Attempts {
+			// count ends at 0 if each column has one opening and one closing marker.
 			count := 0
 			if attempt.Columns != "" {
 				count = strings.Count(attempt.Columns, ",") + 1
@@ -197,11 +200,12 @@ func TestColumnMarkers(t *testing.T) {
 	}
 }
 
-// Every attempt to read a message queue has a row limit. Only the last attempt uses the
-// view, which is slow because it scans all queues on the system.
+// A query has several attempts: SQL statements that the script tries in turn. Every
+// attempt to read a message queue must have a row limit. Only the last attempt may use
+// the view, which is slow because it scans all queues on the system.
 func TestMessageQueuesAreBounded(t *testing.T) {
 	o, _ := Options{QueueManager: "ORDERS"}.forIBMi()
-	for _, query := range []sqlQuery{recoveryMessages(o), operatorMessages(), journalMessages(o)} {
+	for _, query := range []sqlQuery{recoveryMessagesQuery(o), operatorMessagesQuery(), journalMessagesQuery(o)} {
 		for i, attempt := range query.Attempts {
 			if !strings.Contains(attempt.Select, "FETCH FIRST 500 ROWS ONLY") {
 				t.Errorf("%s attempt %d has no limit", query.Text, i+1)
@@ -218,7 +222,8 @@ func withoutComments(sql string) string {
 	return regexp.MustCompile(`(?m)^ *--.*$`).ReplaceAllString(sql, "")
 }
 
-// The literals concatenate to the statement, and no line is too long.
+// The literals that sqlLiteral returns concatenate to the original statement, and no line
+// is too long.
 func TestSQLLiteral(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		statement := rapid.StringMatching(`[A-Z', ]*`).Draw(t, "statement")
@@ -237,7 +242,7 @@ func TestSQLLiteral(t *testing.T) {
 	})
 }
 
-// A value split over several lines is reassembled correctly.
+// A value that shellAssignment splits over several lines is reassembled correctly.
 func TestShellAssignment(t *testing.T) {
 	value := "/" + strings.Repeat("abcdefghi/", 25)
 	got := ""
@@ -252,7 +257,8 @@ func TestShellAssignment(t *testing.T) {
 	}
 }
 
-// Fallback queries must keep the columns and messages that a plan depends on.
+// Fallback statements for older releases must keep the columns and message IDs that a
+// plan depends on.
 func TestEveryAttemptSelectsRequiredData(t *testing.T) {
 	o := Options{Library: "QMORDERS"}
 	required := map[string][]string{
@@ -260,12 +266,12 @@ func TestEveryAttemptSelectsRequiredData(t *testing.T) {
 		"QSYS2.JOURNAL_RECEIVER_INFO": {"JOURNAL_RECEIVER_ASP_NUMBER"},
 		"QSYS2.MESSAGE_QUEUE_INFO":    {"CPI70E3", "CPA7090", "CPF7091", "CPF8135", "CPF8136", "CPF8137"},
 	}
-	for _, block := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
-		view, _, _ := strings.Cut(block.Text, " ")
-		for i, query := range block.Attempts {
+	for _, query := range append(queriesBeforeReread(o), queriesFromReread(o)...) {
+		view, _, _ := strings.Cut(query.Text, " ")
+		for i, attempt := range query.Attempts {
 			for _, name := range required[view] {
-				if !strings.Contains(query.Select, name) {
-					t.Errorf("%s, attempt %d: %s is missing", block.Text, i+1, name)
+				if !strings.Contains(attempt.Select, name) {
+					t.Errorf("%s, attempt %d: %s is missing", query.Text, i+1, name)
 				}
 			}
 		}
@@ -278,8 +284,9 @@ type fakeIBMi struct {
 	failedAttempts map[string]int                 // how many attempts fail before one succeeds
 }
 
-// ordersSystem has three receivers, a message with every character that is special in CSV
-// or transcripts, and no REMOTE_JOURNAL_INFO view.
+// ordersSystem has three receivers, and a message with every character that is special in
+// CSV or transcripts. The first attempt to read JOURNAL_INFO fails, as do all attempts to
+// read REMOTE_JOURNAL_INFO and QSYSOPR.
 var ordersSystem = fakeIBMi{
 	rows: map[string][]map[string]string{
 		"QSYS2.JOURNAL_INFO": {{
@@ -329,6 +336,7 @@ func (i fakeIBMi) run(o Options) string {
 	return out
 }
 
+// block returns the transcript block that the script would write for one query.
 func (i fakeIBMi) block(o Options, query sqlQuery) string {
 	service, head := query.Text, query.Header(o)
 	if i.failedAttempts[service] >= len(query.Attempts) {

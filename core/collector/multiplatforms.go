@@ -24,9 +24,9 @@ const defaultRoot = "/var/mqm"
 // maxPathLength is the longest path that both AIX and Linux accept.
 const maxPathLength = 1023
 
-// displayCommands are sent to the queue manager in order. The first is repeated after the
-// extents are listed, to detect whether the oldest required extents (RECLOG and MEDIALOG)
-// changed meanwhile.
+// displayCommands are sent to the queue manager in order. The first command is repeated
+// after the extents are listed, to detect whether the oldest required extents (RECLOG and
+// MEDIALOG) changed meanwhile.
 var displayCommands = []string{
 	"DISPLAY QMSTATUS ALL",
 	"DISPLAY QMGR QMID",

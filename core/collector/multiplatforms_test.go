@@ -22,10 +22,13 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// These tests run the collector's shell script for Linux and AIX against a fake host (see
+// fakehost_test.go), and check the transcript that it writes.
+
 // In every installed shell, the script writes a transcript that matches the host's files
 // and command output, and modifies none of the queue manager's files.
 func TestShellScript(t *testing.T) {
-	for name, shell := range shells(t) {
+	for name, shell := range installedShells(t) {
 		t.Run(name, func(t *testing.T) {
 			host := newFakeHost(t, "PAY.%1_a")
 			before := host.snapshot()
@@ -36,19 +39,20 @@ func TestShellScript(t *testing.T) {
 			for _, dir := range []string{host.log, filepath.Dir(host.log)} {
 				body, err := host.query(player, mq.LogDir, dir)
 				if diff := cmp.Diff(host.wantLogDir(dir), parseLogDir(t, body)); diff != "" || err != nil {
-					t.Errorf("%v\n%s", err, diff)
+					t.Errorf("directory listing: error %v, diff (-want +got):\n%s", err, diff)
 				}
 			}
+			// The script sends this command twice: before and after it lists the extents.
 			for range 2 {
 				if body, err := host.query(player, mq.MQSC, "DISPLAY QMSTATUS ALL"); err != nil || !strings.Contains(body, "LOGPATH("+host.log+"/)") {
-					t.Errorf("%v\n%s", err, body)
+					t.Errorf("DISPLAY QMSTATUS ALL: error %v, want a response with LOGPATH; got:\n%s", err, body)
 				}
 			}
 			for name, path := range map[string]string{"/var/mqm/mqs.ini": filepath.Join(host.root, "mqs.ini"), filepath.Join(host.data, "qm.ini"): filepath.Join(host.data, "qm.ini")} {
 				want, err := os.ReadFile(path)
 				host.must(err)
 				if body, err := host.query(player, mq.File, name); err != nil || body != strings.ReplaceAll(string(want), "\r", "") {
-					t.Errorf("%v: %q", err, body)
+					t.Errorf("FILE %s = %q, %v; want the file's contents", name, body, err)
 				}
 			}
 			host.checkOtherQueries(player)
@@ -64,7 +68,7 @@ func (h *fakeHost) checkObservation(p *transcript.Player) {
 	h.must(err)
 	l := got.Log
 	if l.Directory != h.log || l.Type != multi.Linear || l.Management != multi.Automatic || l.Current != "S0000130.LOG" || l.Restart != "S0000112.LOG" || l.Media != "S0000104.LOG" || l.Size == 0 || l.Owner == "" {
-		h.t.Errorf("the log is %+v", l)
+		h.t.Errorf("the observed log does not match the fake host: %+v", l)
 	}
 	namesOf := func(all []multi.Extent) (names []string) {
 		for _, e := range all {
@@ -78,12 +82,13 @@ func (h *fakeHost) checkObservation(p *transcript.Player) {
 	}
 	for _, f := range got.Inventory.Findings {
 		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.NotChecked || f.Code == finding.DirectoryNotVerified {
-			h.t.Errorf("%s %s", f.Code, f.Text)
+			h.t.Errorf("unexpected finding %s: %s", f.Code, f.Text)
 		}
 	}
 }
 
-// checkOtherQueries checks the responses to the remaining queries.
+// checkOtherQueries checks the transcript's responses to the control commands, the MQSC
+// commands other than DISPLAY QMSTATUS, and the query for disk space.
 func (h *fakeHost) checkOtherQueries(p *transcript.Player) {
 	h.t.Helper()
 	for _, want := range []struct {
@@ -102,7 +107,7 @@ func (h *fakeHost) checkOtherQueries(p *transcript.Player) {
 	} {
 		body, err := h.query(p, want.language, want.text)
 		if !strings.Contains(body, want.contains) || (err != nil) != want.fails {
-			h.t.Errorf("%s %s: %v, %q", want.language, want.text, err, body)
+			h.t.Errorf("%s %s = %q, %v; want text containing %q, failure %t", want.language, want.text, body, err, want.contains, want.fails)
 		}
 	}
 	if _, err := h.query(p, mq.File, filepath.Join(h.data, "errors/AMQERR01.LOG")); !errors.As(err, new(*mq.NoResponseError)) {
@@ -129,11 +134,12 @@ func (h *fakeHost) snapshot() map[string]string {
 	return found
 }
 
-// Without stat, perl lists the directory; without both, ls supplies the sizes. Missing
-// timeout, iconv or base64 makes no difference.
+// If stat is not installed, the script lists the directory with perl. If perl is missing
+// too, it uses ls, which supplies no times. The output is the same without timeout, iconv
+// or base64.
 func TestShellScriptWithoutOptionalTools(t *testing.T) {
-	for name, extra := range map[string][]string{"perl": {"perl"}, "nothing": {}, "no iconv": {"stat", "timeout", "base64"}} {
-		for shellName, shell := range shells(t) {
+	for name, extra := range map[string][]string{"perl": {"perl"}, "POSIX tools only": {}, "no iconv": {"stat", "timeout", "base64"}} {
+		for shellName, shell := range installedShells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
 				host := newFakeHost(t, "QM1")
@@ -147,7 +153,7 @@ func TestShellScriptWithoutOptionalTools(t *testing.T) {
 					switch name {
 					case "perl": // reports whole seconds
 						fields[1] = fields[1][:len("2006-01-02T15:04:05")] + "Z"
-					case "nothing":
+					case "POSIX tools only":
 						fields[1] = "-"
 					}
 					want[file] = strings.Join(fields, " ")
@@ -161,18 +167,20 @@ func TestShellScriptWithoutOptionalTools(t *testing.T) {
 	}
 }
 
-// trickyContents are file contents that must survive in a transcript.
+// trickyContents are file contents that are hard to copy into a transcript unchanged. The
+// cases "one" to "four" have that many bytes of binary data, to cover each Base64
+// padding.
 var trickyContents = map[string]string{
-	"empty": "", "no line end": "Log:", "headers": ">>> QMGR X ibmi\n>>>\n >>> no\n\\>>>\n\\\\\n\\", "UTF-8": "Schlüssel=größer\n",
+	"empty": "", "no line end": "Log:", "transcript headers": ">>> QMGR X ibmi\n>>>\n >>> no\n\\>>>\n\\\\\n\\", "UTF-8": "Schlüssel=größer\n",
 	"Latin-1": "Schl\xfcssel\n", "NUL": "a\x00b\n", "one": "\xff", "two": "\xff\xfe", "three": "\xff\xfe\xfd", "four": "\x01\x02\x03\xf4",
-	"long": strings.Repeat("\xfc0123456789", 40), "END": "END\nEND2\n$QM `x` $(x) %s \\n\n", "control": "\x1b[31mred\n", "cut": "gro\xc3",
+	"long": strings.Repeat("\xfc0123456789", 40), "END": "END\nEND2\n$QM `x` $(x) %s \\n\n", "control": "\x1b[31mred\n", "truncated UTF-8": "gro\xc3",
 }
 
 // If DISPLAY QMSTATUS does not name the oldest required extents (here MEDIALOG is blank),
 // the script copies the error logs, which also name them. Their contents must be
 // preserved, apart from an added final newline.
 func TestShellScriptCopiesErrorLogs(t *testing.T) {
-	for name, extra := range map[string][]string{"all": optionalTools, "nothing": nil} {
+	for name, extra := range map[string][]string{"all tools": optionalTools, "POSIX tools only": nil} {
 		t.Run(name, func(t *testing.T) {
 			names := []string{"AMQERR01.LOG", "AMQERR02.LOG", "AMQERR03.LOG", "AMQERR01.json", "AMQERR02.json", "AMQERR03.json"}
 			for cases := range slices.Chunk(slices.Sorted(maps.Keys(trickyContents)), len(names)) {
@@ -202,8 +210,8 @@ func TestShellScriptCopiesErrorLogs(t *testing.T) {
 // Output in another language or character set is preserved. A command that hangs is
 // killed, and its partial output is kept.
 func TestShellScriptEncodingAndTimeout(t *testing.T) {
-	for name, extra := range map[string][]string{"timeout": optionalTools, "no timeout": {"stat"}} {
-		for shellName, shell := range shells(t) {
+	for name, extra := range map[string][]string{"with the timeout command": optionalTools, "without the timeout command": {"stat"}} {
+		for shellName, shell := range installedShells(t) {
 			t.Run(name+" in "+shellName, func(t *testing.T) {
 				t.Parallel()
 				host := newFakeHost(t, "QM1")
@@ -240,11 +248,11 @@ func TestShellScriptWithoutRunmqsc(t *testing.T) {
 	player := host.collect("/bin/sh")
 	for _, text := range []string{"DISPLAY QMSTATUS ALL", "DISPLAY QMSTATUS LOG"} {
 		if got, err := host.query(player, mq.MQSC, text); err == nil || !strings.HasPrefix(got, "mqhk collector: no such command\n") {
-			t.Errorf("%v, %q", err, got)
+			t.Errorf("%s = %q, %v; want the error \"no such command\"", text, got, err)
 		}
 	}
 	if body, err := host.query(player, mq.LogDir, host.log); err != nil || len(parseLogDir(t, body)) != 8 {
-		t.Errorf("%v, %s", err, body)
+		t.Errorf("log directory: error %v, want the fake host's 8 files; got:\n%s", err, body)
 	}
 	// Without mqs.ini, dspmqinf supplies the data directory.
 	host.must(os.Remove(host.out))
@@ -252,31 +260,32 @@ func TestShellScriptWithoutRunmqsc(t *testing.T) {
 	host.fakeCommand("dspmqinf", "printf 'QueueManager:\\n   Name=QM1\\n   Directory=QM1\\n   Prefix=/var/mqm\\n   DataPath=%s\\n' \""+host.data+"\"\n")
 	player = host.collect("/bin/sh")
 	if got, err := host.query(player, mq.File, filepath.Join(host.data, "qm.ini")); err != nil {
-		t.Errorf("%v, %s", err, got)
+		t.Errorf("qm.ini was not found through dspmqinf: %v, %s", err, got)
 	}
 }
 
-// A file name with a newline could forge another file's line.
+// The script refuses to list a directory that has a newline in a file name, because such
+// a name could forge the line of another file.
 func TestShellScriptRejectsNewlineInFileName(t *testing.T) {
 	host := newFakeHost(t, "QM1")
 	host.writeFile(filepath.Join(host.log, "x\n1/2/3/4/5/6/S0000001.LOG"), "")
 	host.writeFile(filepath.Join(host.log, "x\nS0000001.LOG 1"), "")
 	player := host.collect("/bin/sh")
 	if got, err := host.query(player, mq.LogDir, host.log); err == nil || !strings.Contains(got, "line end") {
-		t.Errorf("%v, %q", err, got)
+		t.Errorf("listing: error %v, body %q; want an error about a line end", err, got)
 	}
 }
 
 // The output file is never overwritten, and a symbolic link is not followed.
 func TestShellScriptNeverOverwritesOutput(t *testing.T) {
-	for name, shell := range shells(t) {
+	for name, shell := range installedShells(t) {
 		host := newFakeHost(t, "QM1")
 		host.writeFile(host.out, "mine")
 		if output, err := host.run(shell...); err == nil {
-			t.Errorf("%s: %s", name, output)
+			t.Errorf("%s: the script succeeded although its output file exists: %s", name, output)
 		}
 		if got, err := os.ReadFile(host.out); err != nil || !bytes.Equal(got, []byte("mine")) {
-			t.Errorf("%s: %v, %q", name, err, got)
+			t.Errorf("%s: the existing file was changed: %v, %q", name, err, got)
 		}
 		host.must(os.Remove(host.out))
 		elsewhere := filepath.Join(host.root, "elsewhere")
@@ -285,13 +294,14 @@ func TestShellScriptNeverOverwritesOutput(t *testing.T) {
 			t.Errorf("%s followed a link: %s", name, output)
 		}
 		if _, err := os.Lstat(elsewhere); !errors.Is(err, fs.ErrNotExist) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Lstat of the link's target = %v, want fs.ErrNotExist", name, err)
 		}
 	}
 }
 
-// The file system's size is reported as used plus available space, without the space
-// reserved for root. Usage then matches that of df: 52% here, not 82%.
+// The script reports the file system's size as used plus available space, without the
+// space reserved for root. The usage is then 52%, as df shows it; based on the total size
+// it would be 82%.
 func TestShellScriptDiskSpace(t *testing.T) {
 	for name, line := range map[string]string{
 		"space reserved for root": "/dev/vda 264212084 49372500 46128764 52% /",
@@ -302,13 +312,14 @@ func TestShellScriptDiskSpace(t *testing.T) {
 			host.fakeCommand("df", "printf '%s\\n' 'Filesystem 1024-blocks Used Available Capacity Mounted on' '"+line+"'\n")
 			body, err := host.query(host.collect("sh"), mq.Space, host.log)
 			if want := "size 97793294336\nfree 47235854336\n"; err != nil || body != want {
-				t.Errorf("%v: %q, want %q", err, body, want)
+				t.Errorf("disk space: error %v, got %q, want %q", err, body, want)
 			}
 		})
 	}
 }
 
-// Invalid names and paths are rejected; shell metacharacters in valid ones are quoted.
+// Invalid names and paths are rejected, and shell metacharacters in valid ones are
+// quoted. The table's key is a part of the expected error message.
 func TestMultiplatformsOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"invalid queue manager name": {QueueManager: "Q'; rm -rf /"},
@@ -319,12 +330,12 @@ func TestMultiplatformsOptions(t *testing.T) {
 		`data root "mqm"`:            {QueueManager: "Q", DataRoot: "mqm"},
 	} {
 		if _, err := Script(mq.Multiplatforms, o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v, want %q", o, err, want)
+			t.Errorf("%+v: error = %v, want %q", o, err, want)
 		}
 	}
 	got, err := Script(mq.Multiplatforms, Options{QueueManager: "A.B/C", Output: "/x/$(id)'\"`y`"})
 	if err != nil || !strings.Contains(got, `OUT='/x/$(id)'\''"`+"`y`'") || !strings.Contains(got, "QMDIR='A!B&C'") || !strings.Contains(got, "ROOT=/var/mqm\n") {
-		t.Errorf("%v\n%s", err, got)
+		t.Errorf("error %v, want a script with quoted OUT and QMDIR and the default ROOT; got:\n%s", err, got)
 	}
 	for _, o := range []Options{{QueueManager: "ORDERS", MQSC: true}, {QueueManager: "ORDERS", DataRoot: "/var/mqm"}} {
 		if _, err := Script(mq.IBMi, o); err == nil {
@@ -348,12 +359,12 @@ func TestMQSCScript(t *testing.T) {
 		} else if !strings.HasPrefix(line, "*") {
 			commands = append(commands, line)
 			if class, _, err := classify.Classify(mq.MQSC, line); err != nil || class != classify.Display {
-				t.Errorf("%s is %v, %v", line, class, err)
+				t.Errorf("%s has class %v, %v; want a display command", line, class, err)
 			}
 		}
 	}
 	if diff := cmp.Diff(headers, commands); diff != "" || len(commands) != len(displayCommands)+1 {
-		t.Errorf("%q\n%s", commands, diff)
+		t.Errorf("commands %q must match their headers and repeat the first one:\n%s", commands, diff)
 	}
 }
 
@@ -370,15 +381,15 @@ func TestShellScriptGolden(t *testing.T) {
 func TestShellScriptReportsFailures(t *testing.T) {
 	const runmqsc = "runmqsc"
 	for name, test := range map[string]struct {
-		remove []string // relative to the fake host's directory
-		code   int
-		want   []string
+		remove []string // files to remove first, relative to the fake host's directory
+		code   int      // the expected exit status
+		want   []string // parts of the script's messages
 	}{
-		"complete":                {nil, 0, []string{"not answered: MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE\n"}},
-		"files only":              {[]string{"bin/" + runmqsc}, 0, []string{"not answered: MQSC QM1: DISPLAY QMSTATUS ALL\n", "not answered: MQSC QM1: DISPLAY QMSTATUS LOG\n"}},
-		"nothing":                 {[]string{"bin/" + runmqsc, "bin/dspmq", "bin/dspmqinf", "var mqm", "data of q'm", "log $HOME `x`"}, 1, []string{"not answered: FILE QM1: /var/mqm/mqs.ini\n", "not answered: LOGDIR QM1: ", "no data was collected for queue manager QM1"}},
-		"another host":            {[]string{"bin/" + runmqsc, "data of q'm", "log $HOME `x`"}, 1, []string{"no data was collected for queue manager QM1"}},
-		"only qm.ini and the log": {[]string{"bin/" + runmqsc, "bin/dspmq"}, 0, []string{"not answered: CTL QM1: dspmq -m QM1 -o status -x\n"}},
+		"nothing is missing":               {nil, 0, []string{"not answered: MQSC QM1: DISPLAY QLOCAL(*) MAXMSGL IMGRCOVQ USAGE\n"}},
+		"runmqsc is missing":               {[]string{"bin/" + runmqsc}, 0, []string{"not answered: MQSC QM1: DISPLAY QMSTATUS ALL\n", "not answered: MQSC QM1: DISPLAY QMSTATUS LOG\n"}},
+		"MQ is not installed":              {[]string{"bin/" + runmqsc, "bin/dspmq", "bin/dspmqinf", "var mqm", "data of q'm", "log $HOME `x`"}, 1, []string{"not answered: FILE QM1: /var/mqm/mqs.ini\n", "not answered: LOGDIR QM1: ", "no data was collected for queue manager QM1"}},
+		"queue manager is on another host": {[]string{"bin/" + runmqsc, "data of q'm", "log $HOME `x`"}, 1, []string{"no data was collected for queue manager QM1"}},
+		"runmqsc and dspmq are missing":    {[]string{"bin/" + runmqsc, "bin/dspmq"}, 0, []string{"not answered: CTL QM1: dspmq -m QM1 -o status -x\n"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			host := newFakeHost(t, "QM1")
@@ -391,7 +402,7 @@ func TestShellScriptReportsFailures(t *testing.T) {
 				code = exitErr.ExitCode()
 			}
 			if code != test.code {
-				t.Errorf("exit status %d: %s", code, output)
+				t.Errorf("exit status = %d, want %d; output: %s", code, test.code, output)
 			}
 			for _, want := range test.want {
 				if !strings.Contains(output, want) {
@@ -417,7 +428,7 @@ func TestShellScriptMatchesDocs(t *testing.T) {
 	}
 	for _, line := range []string{". /opt/mqm/bin/setmqenv -m QM1", "sh qm1.sh"} {
 		if !strings.Contains(string(page), "\n"+line+"\n") || !strings.Contains(script, "#     "+line) {
-			t.Errorf("%q is not in both", line)
+			t.Errorf("%q must be in both docs/transcript.md and the script's instructions", line)
 		}
 	}
 }

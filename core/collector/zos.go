@@ -11,8 +11,16 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// zosTemplate is the z/OS job. It needs only IEBGENER, BPXBATCH, IDCAMS and the IBM MQ
-// utilities.
+// This file generates the z/OS collector, a batch job written in JCL (job control
+// language). A job is a sequence of steps, each of which runs one program. A procedure is
+// a reusable sequence of steps, and a DD statement names one of a program's inputs or
+// outputs. For each query, the job appends a block to the transcript: a header line and
+// the response.
+
+// zosTemplate is the template of the z/OS job. The job needs only the standard programs
+// IEBGENER (copies data), BPXBATCH (runs a UNIX command) and IDCAMS (lists the catalog),
+// and the MQ utilities CSQUTIL (runs MQSC commands) and CSQJU004 (prints the log
+// inventory).
 //
 //go:embed zos.jcl.tmpl
 var zosTemplate string
@@ -22,39 +30,41 @@ const (
 	jclWidth = 71
 	// maxSteps limits the steps per job. JCL allows 255.
 	maxSteps = 250
-	// maxOutputLength is the longest path that fits in SET OUT='...'.
+	// maxOutputLength is the longest output path that fits in the job's statement SET
+	// OUT='...'.
 	maxOutputLength = jclWidth - len("// SET OUT=''")
-	// setupSteps create the file and record the time.
+	// setupSteps is the number of steps that create the output file and record the time.
 	setupSteps = 2
-	// stepsPerQuery write the header and the response.
+	// stepsPerQuery is the number of steps for a query: one writes the header, and one
+	// the response.
 	stepsPerQuery = 2
 )
 
 // jobQuery describes one transcript block that the job writes.
 type jobQuery struct {
-	Header string   // without the prefix
+	Header string   // the block's header line without the ">>> " prefix
 	About  string   // comment in the job; empty continues the previous section
 	Proc   string   // JCL procedure: ASK (CSQUTIL), CAT (IDCAMS), MAP (CSQJU004) or COPY
 	Params string   // parameters of the EXEC statement
 	Input  []string // input statements
-	DD     string   // DD name for Input
+	DD     string   // name of the DD statement that supplies Input
 	Number int      // from 1
 }
 
 // Step returns the name of the step that calls the procedure.
 func (q jobQuery) Step() string { return fmt.Sprintf("Q%04d", q.Number) }
 
-// blockHeader formats a transcript header without the prefix.
+// blockHeader formats a transcript header without the ">>> " prefix.
 func blockHeader(language mq.Language, name, text string) string {
 	return strings.TrimSuffix(mq.Query{Language: language, QueueManager: name, Text: text}.String(), ": ")
 }
 
-// mqscQuery returns an MQSC query, which CSQUTIL reads from DD CMDS.
+// mqscQuery returns an MQSC query. CSQUTIL reads the command from the DD statement CMDS.
 func (g Group) mqscQuery(text, about string) jobQuery {
 	return jobQuery{Header: blockHeader(mq.MQSC, g.Name, text), About: about, Proc: "ASK", Input: []string{text}, DD: "CMDS"}
 }
 
-// allMembers routes a command to all active members.
+// allMembers is the command suffix that routes a command to all active members.
 const allMembers = " CMDSCOPE(*)"
 
 // queries returns the job's queries, most volatile data first.
@@ -91,12 +101,14 @@ func (g Group) queries() []jobQuery {
 	return list
 }
 
-// applicationsQuery queries the connections to the backup member. The command is too long
-// for a header, which therefore has only its verb and object.
+// applicationsQuery returns the query for the applications that are connected to the
+// member that backs up structures. The command is too long for one line, so the
+// transcript header has only DISPLAY CONN, and the command's lines are continued with
+// "+".
 func (g Group) applicationsQuery() jobQuery {
 	q := g.mqscQuery(zos.UserConnections, "Applications connected to the member that backs up structures.")
 	q.Header = blockHeader(mq.MQSC, g.Name, "DISPLAY CONN")
-	q.Input = append(wrap([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
+	q.Input = append(wrapSentences([]string{zos.UserConnections}, jclWidth-len(" +")), "  CMDSCOPE("+g.Backup+")")
 	for i := range q.Input[:len(q.Input)-1] {
 		q.Input[i] += " +"
 	}
@@ -115,13 +127,14 @@ func (g Group) bsdsQueries() []jobQuery {
 	return withComment(list, "Each member's log inventory.")
 }
 
-// catalogQueries lists the shared message data sets and each member's archive logs in the
-// catalog. The data set names do not fit in a transcript header, so the first block's
-// header is just LISTCAT, which on replay answers any LISTCAT query for the group.
+// catalogQueries returns the queries that look up the shared message data sets and each
+// member's archive logs in the z/OS catalog. The data set names do not fit in a
+// transcript header, so the first block's header is just LISTCAT. When the transcript is
+// replayed, that block answers any LISTCAT query for the group.
 func (g Group) catalogQueries() []jobQuery {
 	var list []jobQuery
 	if len(g.DataSets) > 0 {
-		list = append(list, jobQuery{Header: blockHeader(mq.IDCAMS, g.Name, "LISTCAT"), Proc: "CAT", Input: listEntries(g.DataSets), DD: "SYSIN"})
+		list = append(list, jobQuery{Header: blockHeader(mq.IDCAMS, g.Name, "LISTCAT"), Proc: "CAT", Input: listcatCommands(g.DataSets), DD: "SYSIN"})
 	}
 	for _, member := range g.Members {
 		for _, prefix := range g.Archives[member] {
@@ -132,8 +145,9 @@ func (g Group) catalogQueries() []jobQuery {
 	return withComment(list, "The catalog: shared message data sets, archive logs.")
 }
 
-// copyQueries copies the data sets that the site prepared: Db2 backup rows and system
-// logs.
+// copyQueries returns the queries that copy data sets into the transcript. The
+// administrator prepares these data sets beforehand: the rows of the Db2 table of
+// structure backups, and the system logs.
 func (g Group) copyQueries() []jobQuery {
 	var list []jobQuery
 	if g.Repository != "" {
@@ -158,9 +172,9 @@ func withComment(list []jobQuery, text string) []jobQuery {
 // maxEntries limits the names per LISTCAT, since a command may have at most 32 KB.
 const maxEntries = 100
 
-// listEntries formats LISTCAT ENTRIES commands for IDCAMS: in columns 2 to 72, with "-"
-// for continuation.
-func listEntries(names []string) []string {
+// listcatCommands formats LISTCAT ENTRIES commands for IDCAMS, which reads columns 2 to
+// 72 and continues a line that ends with "-".
+func listcatCommands(names []string) []string {
 	var lines []string
 	for i, name := range names {
 		before, after := "   '", "' -"
@@ -229,7 +243,7 @@ func (g Group) omissions() []string {
 	if len(g.Members) == 0 {
 		sentences = append(sentences, "data that requires member, structure and data set names: mqhk collector "+
 			"zos --transcript generates a second job from this job's output.")
-		return wrap(sentences, width)
+		return wrapSentences(sentences, width)
 	}
 	noteMissing := func(item string, has func(member string) bool) {
 		if without := slices.DeleteFunc(slices.Clone(g.Members), has); len(without) > 0 {
@@ -242,11 +256,11 @@ func (g Group) omissions() []string {
 	if len(g.Structures) == 0 || len(g.DataSets) == 0 {
 		sentences = append(sentences, "shared message data sets or their extents: no names were specified.")
 	}
-	return wrap(sentences, width)
+	return wrapSentences(sentences, width)
 }
 
-// wrap word-wraps sentences, indenting continuation lines.
-func wrap(sentences []string, width int) []string {
+// wrapSentences word-wraps each sentence, and indents its continuation lines.
+func wrapSentences(sentences []string, width int) []string {
 	var lines []string
 	for _, sentence := range sentences {
 		line := ""

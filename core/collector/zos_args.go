@@ -27,8 +27,8 @@ type GroupArgs struct {
 	BSDS, Archives, Syslog []string
 }
 
-// SetGroup sets o.Group from args, and o.Zone from the transcript if it is empty. The
-// warnings say which optional names the transcript lacks.
+// SetGroup sets o.Group from args. If o.Zone is empty, it is taken from the transcript.
+// The warnings say which optional names the transcript lacks.
 func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []string, err error) {
 	o.Group = Group{Name: args.Name, Libraries: args.Libraries, Repository: args.Repository, Members: args.Members, Backup: args.Backup}
 	if args.Transcript == "" {
@@ -67,7 +67,8 @@ func (o *Options) SetGroup(ctx context.Context, args GroupArgs) (warnings []stri
 	return warnings, nil
 }
 
-// addDataSetArgs expands the data set names and structures of args for g's members.
+// addDataSetArgs adds the data set names and structures in args to g. An asterisk in a
+// name is replaced by the name of each of g's members.
 func (g *Group) addDataSetArgs(args GroupArgs) (err error) {
 	if g.Archives, err = ByMember(g.Members, args.Archives); err != nil {
 		return fmt.Errorf("--archives: %w", err)
@@ -79,12 +80,12 @@ func (g *Group) addDataSetArgs(args GroupArgs) (err error) {
 		return fmt.Errorf("--syslog: %w", err)
 	}
 	for _, text := range args.Structures {
-		name, generic, hasDataSets := strings.Cut(text, "=")
+		name, pattern, hasDataSets := strings.Cut(text, "=")
 		g.Structures = append(g.Structures, name)
 		if !hasDataSets {
 			continue
 		}
-		if err := g.AddDataSets(name, generic); err != nil {
+		if err := g.AddDataSets(name, pattern); err != nil {
 			return fmt.Errorf("--structure: %w", err)
 		}
 	}
@@ -105,8 +106,8 @@ func singleByMember(members, values []string) (map[string]string, error) {
 }
 
 // observeGroup reads a group's members, structures, archive logs and bootstrap data sets
-// (BSDS) from a transcript. A missing BSDS is not among the group's findings, because the
-// short first job does not print one.
+// (BSDS) from a transcript. It reads the BSDS separately and ignores the findings about
+// them, because an earlier job that was given only the group's name cannot print them.
 func observeGroup(ctx context.Context, recorded *transcript.Transcript, target mq.Target) (zos.Group, error) {
 	group, err := zos.Read(ctx, recorded.Player(), target, zos.Structures|zos.Archives)
 	if err != nil {

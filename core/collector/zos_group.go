@@ -22,22 +22,24 @@ type Group struct {
 	// Backup is the member that backs up structures. If it is set, the job lists that
 	// member's connections.
 	Backup string
-	// Structures are the structures that have shared message data sets.
+	// Structures are the coupling facility structures that have shared message data sets.
 	Structures []string
-	// DataSets are the shared message data sets.
+	// DataSets are the shared message data sets, which hold messages that are too large
+	// for their structure.
 	DataSets []string
-	// BSDS maps each member to either copy of its bootstrap data set.
+	// BSDS maps each member to one of the two copies of its bootstrap data set, the
+	// inventory of its logs.
 	BSDS map[string]string
-	// Archives are the prefixes of each member's archive data sets (ARCPFX1 and
-	// ARCPFX2 of CSQ6ARVP).
+	// Archives maps each member to the name prefixes of its archive log data sets (the MQ
+	// parameters ARCPFX1 and ARCPFX2).
 	Archives map[string][]string
 	// Syslog maps each member to a data set with its part of the system log.
 	Syslog map[string]string
-	// Repository is a data set with the rows of CSQ.ADMIN_B_STRBACKUP as CSV, including a
-	// header line.
+	// Repository is a data set that holds the rows of CSQ.ADMIN_B_STRBACKUP, the Db2
+	// table of structure backups, as CSV with a header line.
 	Repository string
-	// Libraries is the prefix of SCSQANLE and SCSQAUTH. The default is the placeholder
-	// MQ.HLQ.
+	// Libraries is the name prefix of the MQ product libraries SCSQANLE and SCSQAUTH. The
+	// default is the placeholder MQ.HLQ.
 	Libraries string
 }
 
@@ -48,18 +50,18 @@ const (
 )
 
 var (
-	// subsystemName matches a z/OS queue manager or group name.
-	subsystemName = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,3}$`)
-	// structureName matches a structure name (DEFINE CFSTRUCT). CSQ_ADMIN is not valid in
-	// the job's commands.
-	structureName = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
-	// dataSetName matches a qualified data set name.
-	dataSetName = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*$`)
+	// subsystemNamePattern matches a z/OS queue manager or group name.
+	subsystemNamePattern = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,3}$`)
+	// structureNamePattern matches a structure name as in DEFINE CFSTRUCT. It excludes
+	// the administration structure CSQ_ADMIN, which the job's commands do not accept.
+	structureNamePattern = regexp.MustCompile(`^[A-Z][A-Z0-9]{0,11}$`)
+	// dataSetNamePattern matches a qualified data set name.
+	dataSetNamePattern = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$-]{0,7}(\.[A-Z@#$][A-Z0-9@#$-]{0,7})*$`)
 )
 
-// isDataSet reports whether text is a data set name of at most maxLength characters.
-func isDataSet(text string, maxLength int) bool {
-	return len(text) <= maxLength && dataSetName.MatchString(text)
+// isDataSetName reports whether text is a data set name of at most maxLength characters.
+func isDataSetName(text string, maxLength int) bool {
+	return len(text) <= maxLength && dataSetNamePattern.MatchString(text)
 }
 
 // forZOS validates the options for z/OS and fills in defaults.
@@ -68,15 +70,15 @@ func (o Options) forZOS() (Options, error) {
 	switch {
 	case o.Library != "" || o.DataRoot != "" || o.MQSC:
 		return o, errors.New("the library, data root and MQSC options are for other platforms")
-	case !subsystemName.MatchString(g.Name):
+	case !subsystemNamePattern.MatchString(g.Name):
 		return o, fmt.Errorf("invalid queue-sharing group %q: must be 1 to 4 of A-Z 0-9 @ # $", g.Name)
-	case o.QueueManager != "" && !subsystemName.MatchString(o.QueueManager):
+	case o.QueueManager != "" && !subsystemNamePattern.MatchString(o.QueueManager):
 		return o, fmt.Errorf("invalid z/OS queue manager %q: must be 1 to 4 of A-Z 0-9 @ # $", o.QueueManager)
 	case o.Zone == "":
 		return o, errors.New("the zone is missing: the group reports backup times in local time, and the job cannot determine the zone")
 	case o.Output == "":
 		return o, errors.New("the output is missing: specify a new z/OS UNIX file in a directory that you own")
-	case !outputPath.MatchString(o.Output) || len(o.Output) > maxOutputLength:
+	case !outputPathPattern.MatchString(o.Output) || len(o.Output) > maxOutputLength:
 		return o, fmt.Errorf("output %q is not an absolute path of 2 to %d letters, digits and . _ - /", o.Output, maxOutputLength)
 	}
 	if err := validateZone(o.Zone); err != nil {
@@ -99,40 +101,40 @@ func sortedUnique(names []string) []string {
 
 // validate checks all names in g.
 func (g Group) validate() error {
-	if !isDataSet(g.Libraries, maxPrefixLength) {
+	if !isDataSetName(g.Libraries, maxPrefixLength) {
 		return fmt.Errorf("invalid prefix for the MQ libraries %q: must be a data set prefix", g.Libraries)
 	}
-	if g.Repository != "" && !isDataSet(g.Repository, maxDataSetLength) {
+	if g.Repository != "" && !isDataSetName(g.Repository, maxDataSetLength) {
 		return fmt.Errorf("repository %q is not a valid data set name", g.Repository)
 	}
-	if g.Backup != "" && !subsystemName.MatchString(g.Backup) {
+	if g.Backup != "" && !subsystemNamePattern.MatchString(g.Backup) {
 		return fmt.Errorf("invalid backup queue manager %q: must be 1 to 4 of A-Z 0-9 @ # $", g.Backup)
 	}
 	for _, name := range g.Members {
-		if !subsystemName.MatchString(name) || name == g.Name {
+		if !subsystemNamePattern.MatchString(name) || name == g.Name {
 			return fmt.Errorf("invalid member %q: must be 1 to 4 of A-Z 0-9 @ # $ and differ from the group name", name)
 		}
 	}
 	for _, name := range g.Structures {
-		if !structureName.MatchString(name) {
+		if !structureNamePattern.MatchString(name) {
 			return fmt.Errorf("invalid structure %q: must be 1 to 12 of A-Z 0-9", name)
 		}
 	}
 	for _, name := range g.DataSets {
-		if !isDataSet(name, maxDataSetLength) {
+		if !isDataSetName(name, maxDataSetLength) {
 			return fmt.Errorf("shared message data set %q is not a valid data set name", name)
 		}
 	}
 	for member, prefixes := range g.Archives {
 		for _, prefix := range prefixes {
-			if !isDataSet(prefix, maxPrefixLength) {
+			if !isDataSetName(prefix, maxPrefixLength) {
 				return fmt.Errorf("invalid prefix %q of the archive logs of %s: must be a data set prefix of at most %d characters", prefix, member, maxPrefixLength)
 			}
 		}
 	}
 	for option, names := range map[string]map[string]string{"BSDS": g.BSDS, "system log": g.Syslog} {
 		for member, name := range names {
-			if !isDataSet(name, maxDataSetLength) {
+			if !isDataSetName(name, maxDataSetLength) {
 				return fmt.Errorf("%s %q of %s is not a valid data set name", option, name, member)
 			}
 		}
@@ -153,9 +155,10 @@ func (g Group) validateMemberKeys() error {
 	return nil
 }
 
-// ByMember expands per-member arguments. Each is either MEMBER=NAME, or a name with one
-// asterisk that stands for every member, as in DSGROUP of DEFINE CFSTRUCT. An explicit
-// member takes precedence.
+// ByMember expands command line arguments into a list of data set names for each member.
+// An argument is either MEMBER=NAME, or a name with one asterisk, which is replaced by
+// each member's name in turn: MQP.*.ARC gives MQP.QMA1.ARC for member QMA1. A member that
+// has a MEMBER=NAME argument gets no names from arguments with an asterisk.
 func ByMember(members, args []string) (map[string][]string, error) {
 	explicit, generic := map[string][]string{}, map[string][]string{}
 	for _, text := range args {
@@ -175,14 +178,14 @@ func ByMember(members, args []string) (map[string][]string, error) {
 	return generic, nil
 }
 
-// AddDataSets adds every member's shared message data set for a structure, given its
-// DSGROUP pattern.
-func (g *Group) AddDataSets(structure, generic string) error {
-	if strings.Count(generic, "*") != 1 {
-		return fmt.Errorf("%q of structure %s must have exactly one asterisk for the member", generic, structure)
+// AddDataSets adds every member's shared message data set for a structure. pattern is the
+// structure's DSGROUP attribute: a data set name with one asterisk for the member's name.
+func (g *Group) AddDataSets(structure, pattern string) error {
+	if strings.Count(pattern, "*") != 1 {
+		return fmt.Errorf("%q of structure %s must have exactly one asterisk for the member", pattern, structure)
 	}
 	for _, member := range g.Members {
-		g.DataSets = append(g.DataSets, strings.Replace(generic, "*", member, 1))
+		g.DataSets = append(g.DataSets, strings.Replace(pattern, "*", member, 1))
 	}
 	return nil
 }

@@ -24,6 +24,9 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
+// These tests run the generated z/OS job on a fake system (package jobtest), and then
+// read the transcript that the job wrote with zos.Read, as a plan does.
+
 // collectedData is the data that a job collects when it is given the names of all
 // members, structures and data sets. No job collects coupling facility allocations or the
 // agent's own state (notes, holds and history).
@@ -74,6 +77,7 @@ func submit(t *testing.T, s *jobtest.Site, o Options) *transcript.Transcript {
 	return written
 }
 
+// readGroup reads the wanted kinds of data about the group from a transcript.
 func readGroup(t *testing.T, source *transcript.Transcript, wanted zos.DataKinds) zos.Group {
 	t.Helper()
 	g, err := zos.Read(t.Context(), source.Player(), source.Targets()[0], wanted)
@@ -106,10 +110,10 @@ func TestJobCollectsSameData(t *testing.T) {
 			t.Error(diff)
 		}
 		if len(got.Findings) > 0 || len(got.DataSets) == 0 || got.Members[0].BSDS == nil || len(got.Members[0].Archives.NonVSAM) != 8 || len(got.Log) != len(g.Log) {
-			t.Errorf("%v, %d data sets, %d events", got.Findings, len(got.DataSets), len(got.Log))
+			t.Errorf("want no findings and complete data; got findings %v, %d data sets, %d system log events", got.Findings, len(got.DataSets), len(got.Log))
 		}
-		if slices.Max(s.Codes) != 0 {
-			t.Errorf("condition codes %v", s.Codes)
+		if slices.Max(s.ConditionCodes) != 0 {
+			t.Errorf("condition codes = %v, want 0", s.ConditionCodes)
 		}
 	}
 }
@@ -128,8 +132,8 @@ func TestJobWithUncatalogedDataSets(t *testing.T) {
 	if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
 		t.Error(diff)
 	}
-	if !got.DataSets[1].NotCatalogued || !slices.Equal(got.Members[0].Archives.Missing, []string{missing}) || slices.Max(s.Codes) != 4 || len(got.Findings) > 0 {
-		t.Errorf("%v, %v, codes %v, %v", got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.Codes, got.Findings)
+	if !got.DataSets[1].NotCatalogued || !slices.Equal(got.Members[0].Archives.Missing, []string{missing}) || slices.Max(s.ConditionCodes) != 4 || len(got.Findings) > 0 {
+		t.Errorf("NotCatalogued = %v, missing archive logs %v, condition codes %v, findings %v; want true, one log, code 4 and no findings", got.DataSets[1].NotCatalogued, got.Members[0].Archives.Missing, s.ConditionCodes, got.Findings)
 	}
 }
 
@@ -204,6 +208,7 @@ func TestFirstJobSuppliesNames(t *testing.T) {
 	if err := got.AddObserved(&observed); err != nil {
 		t.Fatal(err)
 	}
+	// 3 members with 4 structures have 12 shared message data sets.
 	if diff := cmp.Diff(want, got); diff != "" || len(want.DataSets) != 12 {
 		t.Error(diff)
 	}
@@ -213,6 +218,8 @@ func TestFirstJobSuppliesNames(t *testing.T) {
 	}
 }
 
+// AddObserved keeps the names that the user gave, and rejects a data set pattern
+// (DSGROUP) without an asterisk.
 func TestAddObservedKeepsExplicitNames(t *testing.T) {
 	g := testGroup(2, 2)
 	got := Group{Name: "QSG1", Members: []string{"QMX9"}, BSDS: map[string]string{"QMA1": "MY.BSDS"}, Archives: map[string][]string{"QMA1": {"MY.ARC"}}}
@@ -237,12 +244,12 @@ func TestFailedStepIsReported(t *testing.T) {
 	healthy, _ := newFakeSystem(t, g)
 	want := readGroup(t, submit(t, healthy, o), collectedData)
 	for _, q := range o.Group.queries() {
-		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "torn": jobtest.Truncated}
+		failures := map[string]jobtest.Failure{"abend": jobtest.Abend, "truncated": jobtest.Truncated}
 		switch q.Proc {
-		case "ASK":
+		case "ASK": // CSQUTIL
 			maps.Copy(failures, map[string]jobtest.Failure{"not connected": jobtest.NotConnected, "refused": jobtest.Refused})
-		case "COPY": // truncation of a site-prepared data set cannot be detected
-			if delete(failures, "torn"); strings.HasPrefix(q.Header, "SYSLOG ") {
+		case "COPY": // truncation of a data set that the administrator prepared cannot be detected
+			if delete(failures, "truncated"); strings.HasPrefix(q.Header, "SYSLOG ") {
 				failures = nil
 			}
 		}
@@ -260,7 +267,7 @@ func TestFailedStepIsReported(t *testing.T) {
 					}
 				}
 				if len(got.Members) != len(want.Members) {
-					t.Errorf("%d members", len(got.Members))
+					t.Errorf("got %d members, want %d", len(got.Members), len(want.Members))
 				}
 			})
 		}
@@ -295,6 +302,6 @@ func TestJobNeverOverwritesOutput(t *testing.T) {
 	o := optionsFor(t, g)
 	s.Files = map[string][]byte{o.Output: []byte("yesterday")}
 	if err := s.Submit(t.Context(), mustJCL(t, o)); !errors.Is(err, jobtest.ErrAllocation) || string(s.Files[o.Output]) != "yesterday" {
-		t.Errorf("%v: %s", err, s.Files[o.Output])
+		t.Errorf("Submit() = %v, file = %s; want ErrAllocation and an unchanged file", err, s.Files[o.Output])
 	}
 }

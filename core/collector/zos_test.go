@@ -44,7 +44,7 @@ func TestJobGolden(t *testing.T) {
 }
 
 // Invalid names, including any that could end a JCL statement, are rejected with a
-// specific error.
+// specific error. The table's key is a part of the expected error message.
 func TestGroupOptions(t *testing.T) {
 	for want, modify := range map[string]func(o *Options){
 		`group ""`:                           func(o *Options) { o.Group.Name = "" },
@@ -69,7 +69,7 @@ func TestGroupOptions(t *testing.T) {
 		`BSDS "A..B"`:                        func(o *Options) { o.Group.BSDS["QMA1"] = "A..B" },
 		`system log "MQP.\n//X"`:             func(o *Options) { o.Group.Syslog["QMA1"] = "MQP.\n//X" },
 		`prefix "MQP.ABCDEFGHI" of the arch`: func(o *Options) { o.Group.Archives["QMA1"] = []string{"MQP.ABCDEFGHI"} },
-		"at most 35 characters":              func(o *Options) { o.Group.Archives["QMA1"] = []string{"A2345678.A2345678.A2345678.A2345678"} },
+		"at most 35 characters":              func(o *Options) { o.Group.Archives["QMA1"] = []string{"A2345678.A2345678.A2345678.A2345678X"} },
 		"QMA9 is not a listed member":        func(o *Options) { o.Group.BSDS["QMA9"] = "A.B" },
 		`libraries "MQ HLQ"`:                 func(o *Options) { o.Group.Libraries = "MQ HLQ" },
 		`repository "A B"`:                   func(o *Options) { o.Group.Repository = "A B" },
@@ -77,11 +77,8 @@ func TestGroupOptions(t *testing.T) {
 	} {
 		o := groupOptions()
 		modify(&o)
-		if want == "at most 35 characters" {
-			o.Group.Archives["QMA1"][0] += "X"
-		}
 		if _, err := Script(mq.ZOS, o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+			t.Errorf("error = %v, want %q", err, want)
 		}
 	}
 	for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms} {
@@ -140,14 +137,16 @@ func TestJobOnlyReads(t *testing.T) {
 		var headers []string
 		for _, q := range o.Group.queries() {
 			headers = append(headers, q.Header)
+			// q.Proc names the JCL procedure that runs the query (see jobQuery).
 			language := map[string]mq.Language{"ASK": mq.MQSC, "CAT": mq.IDCAMS, "MAP": mq.Job, "COPY": mq.DB2}[q.Proc]
 			text := strings.Join(q.Input, "\n")
+			// The input can hold several LISTCAT commands, each ending in ") ALL".
 			for part := range strings.SplitSeq(text, ") ALL\n") {
 				if q.Proc == "CAT" && !strings.HasSuffix(part, ") ALL") {
 					part += ") ALL"
 				}
 				if class, _, err := classify.Classify(language, part); class != classify.Display && q.Input != nil {
-					t.Errorf("%s is %v: %v", q.Header, class, err)
+					t.Errorf("%s has class %v, %v; want a display command", q.Header, class, err)
 				}
 			}
 		}
@@ -160,7 +159,7 @@ func TestJobOnlyReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		if slices.Sort(programs); !slices.Equal(slices.Compact(programs), []string{"BPXBATCH", "CSQJU004", "CSQUTIL", "IDCAMS", "IEBGENER"}) {
-			t.Errorf("programs %v", slices.Compact(programs))
+			t.Errorf("the job calls %v, want only the five read-only programs", slices.Compact(programs))
 		}
 		for line := range strings.Lines(got) {
 			if strings.Contains(line, "DSN=") && !strings.Contains(line, "DISP=SHR") {
@@ -194,12 +193,15 @@ func TestNamesCannotInjectJCL(t *testing.T) {
 			t.Fatal(err)
 		}
 		checked, _ := o.forZOS()
+		// Each query has two steps, and two more create the file and record the time.
 		if want := 2*len(checked.Group.queries()) + 2; len(programs) != want {
 			t.Fatalf("%d steps, want %d", len(programs), want)
 		}
 	})
 }
 
+// An asterisk is replaced by each member's name, unless the member has a MEMBER=NAME
+// argument.
 func TestByMember(t *testing.T) {
 	members := []string{"QMA1", "QMBK"}
 	got, err := ByMember(members, []string{"MQP.*.ARC1", "MQP.*.ARC2", "QMBK=OLD.ARC"})

@@ -1,4 +1,9 @@
-"""Unit tests of the plugin. Run them with: python3 -I -B dlq_test.py"""
+"""Unit tests of the plugin in mqhk-plugin-dlq. Run them with: python3 -I -B dlq_test.py
+
+Numbers that index a decoded message, or that are the first argument of int_field,
+string_field or bytes_field, are protobuf field numbers from
+plugins/serve/proto/mqhk/plugin/v1/plugin.proto.
+"""
 
 import base64
 import importlib.machinery
@@ -56,6 +61,7 @@ No commands have a syntax error.
             dlq.parse_queues("QUEUE(ORDERS.IN) CURDEPTH(4) MAXDEPTH(50")
 
     def test_random_input(self):
+        """Random text is either parsed or rejected with InputError."""
         rng = random.Random(7)
         for _ in range(5_000):
             response = "".join(rng.choice("QUEUE()' A1\n") for _ in range(rng.randrange(40)))
@@ -66,7 +72,12 @@ No commands have a syntax error.
 
 
 class DecisionTest(unittest.TestCase):
+    """The findings for a given set of queues."""
+
     def decide(self, deadq, *listed, config=DEFAULTS):
+        """Returns the (severity, code) of each finding, and the names of the reported
+        queues. deadq is the name of the dead-letter queue, and each listed queue is
+        (name, current depth, maximum depth)."""
         queues = [{"QUEUE": n, "CURDEPTH": str(d), "MAXDEPTH": str(m)} for n, d, m in listed]
         findings, objects = dlq.decide("QM1", deadq, queues, config)
         return [(s, c) for s, c, _ in findings], [name for _, name, *_ in objects]
@@ -93,6 +104,8 @@ class DecisionTest(unittest.TestCase):
 
 
 class EncodingTest(unittest.TestCase):
+    """The plugin's own protobuf encoder and decoder."""
+
     def test_numbers(self):
         for number, encoded in [(1, b"\x08\x01"), (300, b"\x08\xac\x02"), (-1, b"\x08" + b"\xff" * 9 + b"\x01")]:
             self.assertEqual(dlq.int_field(1, number), encoded)
@@ -104,6 +117,7 @@ class EncodingTest(unittest.TestCase):
             self.assertEqual(dlq.string_value(dlq.decode(dlq.string_field(7, value)), 7), value)
 
     def test_truncated_message(self):
+        """A truncated message is rejected unless it ends exactly between two fields."""
         message = dlq.string_field(1, "ORDERS.IN") + dlq.int_field(2, 300)
         for end in range(1, len(message)):
             try:
@@ -113,8 +127,10 @@ class EncodingTest(unittest.TestCase):
             self.assertEqual(end, len(dlq.string_field(1, "ORDERS.IN")))
 
     def test_settings(self):
+        """Defaults apply, and a wrong range, type or name is rejected."""
+
         def request(name, value):
-            return {5: [dlq.string_field(1, name) + dlq.bytes_field(2, value)]}
+            return {5: [dlq.string_field(1, name) + dlq.bytes_field(2, value)]}  # Request.config
 
         self.assertEqual(dlq.parse_settings({}), DEFAULTS)
         self.assertEqual(dlq.parse_settings(request("depth_percent", dlq.int_field(3, 50)))["depth_percent"], 50)
@@ -124,18 +140,19 @@ class EncodingTest(unittest.TestCase):
                 dlq.parse_settings(request(name, value))
 
     def test_large_plan_is_split(self):
+        """A large plan is sent in parts of at most 256 KiB, and no row is lost."""
         findings = [(dlq.WARNING, "queue-filling", f"QM1: QUEUE.{i:05} holds 9 of 10 messages (90 %)") for i in range(10_000)]
         objects = [("queue", f"QUEUE.{i:05}", "QM1", {"CURDEPTH": "9", "MAXDEPTH": "10"}, "report") for i in range(10_000)]
         parts = list(dlq.PlanEncoder().parts(findings, objects))
         read, names = [], []
         for number, message in enumerate(parts):
             self.assertLessEqual(len(message), 256 << 10)
-            part = dlq.decode(dlq.last_value(dlq.decode(message), 6))
-            self.assertEqual(dlq.last_value(part, 15, 0), int(number == len(parts) - 1))
-            texts = [""] + [t.decode() for t in part.get(1, [])]
-            for row in map(dlq.decode, part.get(14, [])):
+            part = dlq.decode(dlq.last_value(dlq.decode(message), 6))  # FromPlugin.plan
+            self.assertEqual(dlq.last_value(part, 15, 0), int(number == len(parts) - 1))  # PlanPart.last
+            texts = [""] + [t.decode() for t in part.get(1, [])]  # PlanPart.strings
+            for row in map(dlq.decode, part.get(14, [])):  # PlanPart.findings
                 read.append((row[1][0], texts[row[2][0]], texts[row[3][0]]))
-            names += [texts[dlq.decode(row)[2][0]] for row in part.get(12, [])]
+            names += [texts[dlq.decode(row)[2][0]] for row in part.get(12, [])]  # PlanPart.objects
         self.assertGreater(len(parts), 3)
         self.assertEqual(read, findings)
         self.assertEqual(names, [name for _, name, *_ in objects])
@@ -152,7 +169,7 @@ class ProcessTest(unittest.TestCase):
             environment = {dlq.COOKIE[0]: dlq.COOKIE[1], "PLUGIN_UNIX_SOCKET_DIR": socket_dir, "PLUGIN_CLIENT_CERT": public.decode()}
             plugin = subprocess.Popen([os.path.join(HERE, "mqhk-plugin-dlq")], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
             try:
-                handshake = plugin.stdout.readline().decode().strip().split("|")
+                handshake = plugin.stdout.readline().decode().strip().split("|")  # [3] is the socket, [5] the certificate
                 raw = base64.b64decode(handshake[5] + "=" * (-len(handshake[5]) % 4))
                 trust = grpc.ssl_channel_credentials(ssl.DER_cert_to_PEM_cert(raw).encode(), private, public)
                 with grpc.secure_channel("unix:" + handshake[3], trust, [("grpc.ssl_target_name_override", "localhost")]) as channel:

@@ -10,22 +10,25 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 )
 
-// ApplyTask names the lease that every writer holds on a target in addition to its task's
-// lease, so that only one task changes a target at a time.
+// ApplyTask is the task name of a lease that covers a whole target. Every operation that
+// changes a target holds this lease, in addition to any lease for its own task, so that
+// only one operation changes the target at a time.
 const ApplyTask = "apply"
 
 // DefaultLeaseDuration is how long a lease lasts without renewal. A lease is renewed four
 // times in that period.
 const DefaultLeaseDuration = 2 * time.Minute
 
-// Lease is a ledger lease that is renewed in the background.
+// Lease is a lock in the ledger that expires unless it is renewed. A goroutine renews it
+// in the background.
 type Lease struct {
 	*ledger.Lease
 	lost         chan struct{} // closed when the lease is lost
-	StopRenewing func()        // lets the lease expire
+	StopRenewing func()        // ends the renewals without releasing the lease, which then expires
 }
 
-// AcquireLease takes a lease and renews it until it is released.
+// AcquireLease takes the lease for the target and task in claim, and renews it until
+// [Env.ReleaseLease] is called.
 func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Lease, error) {
 	claim.Run, claim.Holder, claim.TTL = e.ID, e.Owner(), cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
 	claimed, err := e.Ledger.Claim(ctx, claim)
@@ -79,9 +82,9 @@ func (e Env) renew(ctx context.Context, lease *Lease, duration time.Duration, do
 	}
 }
 
-// ReleaseLease releases a lease and records the outcome. After an interruption, the same
-// scheduled run can be claimed again. A lost lease is left alone, because another process
-// may hold it.
+// ReleaseLease releases a lease and records the operation's outcome. If the outcome is
+// Interrupted, the same scheduled run can be claimed again. A lease that was lost is not
+// changed, because another process may hold it now.
 func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
 	lease.StopRenewing()
 	release := lease.Release

@@ -22,8 +22,8 @@ import (
 
 // Env is the environment of one run, restore or prune.
 type Env struct {
-	ID   string // of the operation in the ledger
-	Host string // of this process
+	ID   string // the operation's run ID in the ledger
+	Host string // the host that this process runs on
 	By   string // describes the host and process, for display
 
 	// Gate connects to the targets. In plan mode it provides no writer.
@@ -50,9 +50,9 @@ func (e Env) Owner() string { return cmp.Or(e.By, e.Host, "mqhk") }
 const (
 	Planned     = "planned"     // a dry run completed
 	Applied     = "done"        // all actions succeeded
-	Partial     = "partial"     // some did not, or a finding is critical
+	Partial     = "partial"     // some actions did not succeed, or a finding is critical
 	Failed      = "failed"      // a plugin or a connection failed
-	Interrupted = "interrupted" // by a signal or a timeout
+	Interrupted = "interrupted" // a signal or a timeout stopped the operation
 	Skipped     = "skipped"     // all tasks were locked by other agents
 )
 
@@ -82,9 +82,10 @@ func (e Env) Observe(ctx context.Context, target mq.Target, do func(*querycache.
 	return nil
 }
 
-// NewRecord returns the unfinished record of an operation that an operator started on
-// one target. The task is also the record's mode. The target has no observation time, so
-// the operation does not count as its first run (see [ledger.Ledger.HasObserved]).
+// NewRecord returns the initial record of a restore or prune that an operator started on
+// one target. The argument task is used as both the task name and the mode. The record
+// has no observation time, so the operation does not count as the first run on the target
+// (see [ledger.Ledger.HasObserved]).
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
 	unknown := record.Readiness{Ready: recovery.ReadinessUnknown.String()}
 	t := record.Target{

@@ -31,8 +31,8 @@ func (r Reason) Error() string { return string(r) }
 // RejectedError reports why a saved plan is not applied to a target.
 type RejectedError struct {
 	Reason Reason
-	Task   string // policy/task on target
-	Why    string // with the names and times that differ
+	Task   string // as "POLICY/TASK on TARGET"
+	Why    string // the details, including the names and times that differ
 }
 
 func (e *RejectedError) Error() string {
@@ -52,7 +52,7 @@ type State struct {
 	PolicyDigest string
 	Plugin       record.Plugin
 	Inventories  []recovery.Inventory // from a fresh snapshot of the target
-	Identity     platform.LogIdentity
+	Identity     platform.LogIdentity // compares the saved identity of a log (its incarnation) with the current one
 }
 
 // Check returns a [*RejectedError] with the first reason why a task of the plan must not
@@ -98,8 +98,8 @@ func (p Plan) Check(now time.Time, task Task, current State) error {
 	return nil
 }
 
-// inventoryOf returns the inventory of a queue manager. It fails unless there is exactly
-// one.
+// inventoryOf returns the inventory of the named queue manager. It returns false unless
+// there is exactly one such inventory.
 func inventoryOf(inventories []recovery.Inventory, name string) (recovery.Inventory, bool) {
 	var found recovery.Inventory
 	matches := 0
@@ -135,7 +135,7 @@ func (t Task) checkSegments(inventories []recovery.Inventory) (Reason, string) {
 		case !a.hasSegment():
 		case len(found) == 0:
 			return SegmentMissing, fmt.Sprintf("%s is no longer on the system", id)
-		case reason != "":
+		case reason != "": // keep the first change, but continue to look for a missing segment
 		case len(found) > 1:
 			reason, why = SegmentChanged, fmt.Sprintf("%s is listed twice", id)
 		case a.Fingerprint == "" || found[0].Fingerprint != a.Fingerprint:

@@ -13,10 +13,14 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// plannedJournal is the journal that these tests' plan was made on. The plan deletes
-// receivers 1 to 4.
+// plannedJournal is the journal from which the plan in these tests was made: receivers 1
+// to 9, with the restart point in receiver 8 and the media recovery point in receiver 5.
+// The plan deletes receivers 1 to 4. In the journal's inventory, Required[0] is the
+// restart point, Required[1] is the media recovery point, and Segments[i] is receiver
+// i+1.
 var plannedJournal = logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}
 
+// A plan stays valid if recovery points move forward, and for up to 24 hours.
 func TestCheckAcceptsAdvancedPoints(t *testing.T) {
 	saved := planFor(t, plannedJournal)
 	for name, log := range map[string]logtest.Journal{
@@ -27,14 +31,14 @@ func TestCheckAcceptsAdvancedPoints(t *testing.T) {
 		"media point passed restart point": {From: 1, To: 14, Restart: 8, Media: 12},
 	} {
 		if err := saved.Check(logtest.ObservedAt.Add(time.Hour), saved.Tasks[0], stateFor(saved, log.Inventory())); err != nil {
-			t.Errorf("%s: error %v", name, err)
+			t.Errorf("%s: Check() = %v, want nil", name, err)
 		}
 	}
 	for name, now := range map[string]time.Time{
 		"at once": logtest.ObservedAt, "after 24 hours": logtest.ObservedAt.Add(24 * time.Hour), "a clock a minute behind": logtest.ObservedAt.Add(-time.Minute),
 	} {
 		if err := saved.Check(now, saved.Tasks[0], stateFor(saved, plannedJournal.Inventory())); err != nil {
-			t.Errorf("%s: error %v", name, err)
+			t.Errorf("%s: Check() = %v, want nil", name, err)
 		}
 	}
 }
@@ -42,17 +46,17 @@ func TestCheckAcceptsAdvancedPoints(t *testing.T) {
 func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 	saved := planFor(t, plannedJournal)
 	for name, change := range map[string]func(*recovery.Inventory){
-		"a later entry": func(inv *recovery.Inventory) { inv.Required[0].Entry = logtest.EntryTime(8, 30) },
-		"another source": func(inv *recovery.Inventory) {
+		"restart point has a later time": func(inv *recovery.Inventory) { inv.Required[0].Entry = logtest.EntryTime(8, 30) },
+		"restart point has another source": func(inv *recovery.Inventory) {
 			inv.Required[0].Source, inv.Required[0].Entry = "RECLOG of DISPLAY QMSTATUS", ""
 		},
 		"ranges reordered": func(inv *recovery.Inventory) { inv.Required[0], inv.Required[1] = inv.Required[1], inv.Required[0] },
-		"a hold": func(inv *recovery.Inventory) {
+		"a hold was added": func(inv *recovery.Inventory) {
 			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Hold, From: 1})
 		},
 		"another receiver changed":       func(inv *recovery.Inventory) { inv.Segments[5].Fingerprint = "restored" },
 		"a receiver was saved and freed": func(inv *recovery.Inventory) { inv.Segments[0].State = recovery.Freed },
-		"an empty receiver":              func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
+		"an empty receiver was added":    func(inv *recovery.Inventory) { inv.Segments = append(inv.Segments, emptyReceiver()) },
 		"a second, newer restart point": func(inv *recovery.Inventory) {
 			inv.Required = append(inv.Required, recovery.RequiredRange{Kind: recovery.Restart, From: 9, Name: logtest.ReceiverName(9), Source: "RECLOG"})
 		},
@@ -60,7 +64,7 @@ func TestCheckIgnoresUnrelatedChanges(t *testing.T) {
 		inv := plannedJournal.Inventory()
 		change(&inv)
 		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, inv)); err != nil {
-			t.Errorf("%s: error %v", name, err)
+			t.Errorf("%s: Check() = %v, want nil", name, err)
 		}
 	}
 }
@@ -70,6 +74,8 @@ func emptyReceiver() recovery.Segment {
 	return recovery.Segment{ID: logtest.ReceiverID(90), From: 90, To: 90, State: recovery.Empty}
 }
 
+// Each case changes the time or the target's state after the plan was made. Check must
+// reject the plan with the expected reason.
 func TestCheckRejects(t *testing.T) {
 	saved := planFor(t, plannedJournal)
 	stateOf := func(journal logtest.Journal, change func(*recovery.Inventory)) State {
@@ -86,10 +92,10 @@ func TestCheckRejects(t *testing.T) {
 	}
 	for _, test := range []struct {
 		name   string
-		after  time.Duration
+		after  time.Duration // time since the plan was made
 		state  State
 		reason Reason
-		want   string
+		want   string // part of the error message
 	}{
 		{"plan older than a day", 24*time.Hour + 1, stateOf(plannedJournal, nil), TooOld, "24h0m0s"},
 		{"clock is behind", -time.Minute - 1, stateOf(plannedJournal, nil), TooOld, "clock shows 2026-05-28T01:58:59Z"},
@@ -120,26 +126,28 @@ func TestCheckRejects(t *testing.T) {
 		err := saved.Check(logtest.ObservedAt.Add(test.after), saved.Tasks[0], test.state)
 		var rejected *RejectedError
 		if !errors.As(err, &rejected) || !errors.Is(err, test.reason) || rejected.Task != "conservative/receivers on ORDERS" || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s: %v, want %s with %q", test.name, err, test.reason, test.want)
+			t.Errorf("%s: Check() = %v, want reason %s and a message containing %q", test.name, err, test.reason, test.want)
 		}
 	}
-	foreign := saved.Tasks[0]
-	foreign.Target = "PAYROLL"
-	if err := saved.Check(logtest.ObservedAt, foreign, stateOf(plannedJournal, nil)); !errors.Is(err, TargetUnknown) {
-		t.Errorf("a task that is not in the plan: %v", err)
+	unplanned := saved.Tasks[0]
+	unplanned.Target = "PAYROLL"
+	if err := saved.Check(logtest.ObservedAt, unplanned, stateOf(plannedJournal, nil)); !errors.Is(err, TargetUnknown) {
+		t.Errorf("a task that is not in the plan: Check() = %v, want TargetUnknown", err)
 	}
 }
 
-// With fast-startup, the media recovery point can move between receivers that exist only
-// in the store. The plan stays valid although the old one is no longer listed.
+// With the strategy fast-startup, receivers that only media recovery needs are archived
+// and deleted. The media recovery point can then move between receivers that exist only
+// in the store. The plan stays valid if the point moves forward, although the receiver of
+// the saved point is no longer listed.
 func TestCheckPointInDeletedReceiver(t *testing.T) {
 	saved := planFor(t, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 3})
 	if len(saved.Tasks[0].Actions) != 0 {
-		t.Fatalf("actions %+v", saved.Tasks[0].Actions)
+		t.Fatalf("actions = %+v, want none", saved.Tasks[0].Actions)
 	}
 	for name, test := range map[string]struct {
-		log logtest.Journal
-		ok  bool
+		log      logtest.Journal
+		accepted bool
 	}{
 		"moved to another deleted receiver": {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}, true},
 		"moved to a receiver on the system": {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}, true},
@@ -147,8 +155,8 @@ func TestCheckPointInDeletedReceiver(t *testing.T) {
 		"moved back":                        {logtest.Journal{From: 6, To: 9, Restart: 8, Media: 2}, false},
 		"no receiver in common":             {logtest.Journal{From: 20, To: 29, Restart: 28, Media: 25}, false},
 	} {
-		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.ok || err != nil && !errors.Is(err, PointRegressed) {
-			t.Errorf("%s: error %v", name, err)
+		if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, test.log.Inventory())); (err == nil) != test.accepted || err != nil && !errors.Is(err, PointRegressed) {
+			t.Errorf("%s: Check() = %v, want accepted: %t (otherwise PointRegressed)", name, err, test.accepted)
 		}
 	}
 }
@@ -168,10 +176,10 @@ func TestCheckPointInUnnamedReceiver(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, logtest.Journal{From: 6, To: 9, Restart: 8, Media: 7}.Inventory())); err != nil {
-		t.Errorf("forward to a named one: %v", err)
+		t.Errorf("point moved forward to a named receiver: Check() = %v, want nil", err)
 	}
 	if err := saved.Check(logtest.ObservedAt, saved.Tasks[0], stateFor(saved, unnamed(l))); !errors.Is(err, PointRegressed) {
-		t.Errorf("unnamed in both: %v", err)
+		t.Errorf("point still in an unnamed receiver: Check() = %v, want PointRegressed", err)
 	}
 }
 
@@ -179,13 +187,14 @@ func TestCheckPointInUnnamedReceiver(t *testing.T) {
 // identifies receivers by number, so it always knows their order.
 type laterState struct {
 	log      logtest.Journal
-	changed  map[int]bool // receivers with a new fingerprint
-	lacks    string       // missing data: the "restart" point, the "media" point, or "orders" for the whole queue manager
-	replaced string       // what was replaced: "policy", "plugin" or "journal"
-	after    time.Duration
+	changed  map[int]bool  // receivers with a new fingerprint
+	missing  string        // missing data: the "restart" point, the "media" point, or "orders" for the whole queue manager ORDERS
+	replaced string        // what was replaced: "policy", "plugin" or "journal"
+	after    time.Duration // time since the plan was made
 }
 
-func drawLog(t *rapid.T, label string) logtest.Journal {
+// drawJournal generates a random journal of up to 14 receivers.
+func drawJournal(t *rapid.T, label string) logtest.Journal {
 	to := rapid.IntRange(1, 14).Draw(t, label+" newest")
 	return logtest.Journal{
 		From: rapid.IntRange(1, to).Draw(t, label+" oldest"), To: to,
@@ -193,22 +202,25 @@ func drawLog(t *rapid.T, label string) logtest.Journal {
 	}
 }
 
-func drawLater(t *rapid.T, before logtest.Journal) laterState {
+// drawLaterState generates a random state of the target, some time after a plan was made
+// from the journal before.
+func drawLaterState(t *rapid.T, before logtest.Journal) laterState {
 	later := laterState{log: before, changed: map[int]bool{}}
 	if rapid.Bool().Draw(t, "anything") {
-		later.log = drawLog(t, "later")
+		later.log = drawJournal(t, "later")
 	} else { // normal operation
 		later.log.To += rapid.IntRange(0, 4).Draw(t, "attached")
 		later.log.Restart = rapid.IntRange(before.Restart, later.log.To).Draw(t, "restart moved")
 		later.log.Media = rapid.IntRange(before.Media, later.log.To).Draw(t, "media moved")
 	}
+	// rarely returns one of the choices in about one of ten calls, and otherwise "".
 	rarely := func(label string, choices ...string) string {
 		if rapid.IntRange(0, 9).Draw(t, label+"?") > 0 {
 			return ""
 		}
 		return rapid.SampledFrom(choices).Draw(t, label)
 	}
-	later.lacks = rarely("lacks", "restart", "media", "orders")
+	later.missing = rarely("lacks", "restart", "media", "orders")
 	later.replaced = rarely("other", "policy", "plugin", "journal")
 	if rarely("changed", "one") != "" {
 		later.changed[rapid.IntRange(1, later.log.To).Draw(t, "which")] = true
@@ -217,6 +229,7 @@ func drawLater(t *rapid.T, before logtest.Journal) laterState {
 	return later
 }
 
+// state converts the model to the State that Check takes.
 func (l laterState) state(saved Plan) State {
 	inv := l.log.Inventory()
 	for i := range inv.Segments {
@@ -225,7 +238,7 @@ func (l laterState) state(saved Plan) State {
 			s.Fingerprint += " and again"
 		}
 	}
-	inv.Required = slices.DeleteFunc(inv.Required, func(n recovery.RequiredRange) bool { return n.Kind.String() == l.lacks })
+	inv.Required = slices.DeleteFunc(inv.Required, func(n recovery.RequiredRange) bool { return n.Kind.String() == l.missing })
 	state := stateFor(saved, inv)
 	switch l.replaced {
 	case "policy":
@@ -235,14 +248,14 @@ func (l laterState) state(saved Plan) State {
 	case "journal":
 		state.Inventories[0].Incarnation += "0"
 	}
-	if l.lacks == "orders" {
+	if l.missing == "orders" {
 		state.Inventories = nil
 	}
 	return state
 }
 
-// reasons returns every reason to reject a plan that was made on before and deletes the
-// given receivers.
+// reasons returns every reason to reject a plan that was made from the journal before and
+// deletes the receivers with the given numbers.
 func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
 	var list []Reason
 	add := func(reason Reason, applies bool) {
@@ -250,13 +263,13 @@ func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
 			list = append(list, reason)
 		}
 	}
-	exists := func(n int) bool { return l.lacks != "orders" && n >= l.log.From && n <= l.log.To }
+	exists := func(n int) bool { return l.missing != "orders" && n >= l.log.From && n <= l.log.To }
 	add(TooOld, l.after > 24*time.Hour || l.after < -time.Minute)
-	add(TargetUnknown, l.lacks == "orders")
+	add(TargetUnknown, l.missing == "orders")
 	add(PolicyDiffers, l.replaced == "policy")
 	add(PluginDiffers, l.replaced == "plugin")
 	add(IncarnationChanged, l.replaced == "journal")
-	add(PointRegressed, l.lacks == "restart" || l.lacks == "media" || l.mayHaveRegressed(before, before.Restart, l.log.Restart) || l.mayHaveRegressed(before, before.Media, l.log.Media))
+	add(PointRegressed, l.missing == "restart" || l.missing == "media" || l.mayHaveRegressed(before, before.Restart, l.log.Restart) || l.mayHaveRegressed(before, before.Media, l.log.Media))
 	add(SegmentMissing, slices.ContainsFunc(deletes, func(n int) bool { return !exists(n) }))
 	add(SegmentChanged, slices.ContainsFunc(deletes, func(n int) bool {
 		// A receiver's fingerprint changes when it is detached.
@@ -265,18 +278,19 @@ func (l laterState) reasons(before logtest.Journal, deletes []int) []Reason {
 	return list
 }
 
-// mayHaveRegressed reports whether a recovery point moved back or cannot be compared: its
-// old receiver is no longer listed, its new one was not in the plan, and no receiver of
-// the plan precedes the new one.
-func (l laterState) mayHaveRegressed(before logtest.Journal, saved, fresh int) bool {
-	if fresh < saved {
+// mayHaveRegressed reports whether a recovery point that was in receiver saved and is now
+// in receiver current has moved back or cannot be compared. It cannot be compared if the
+// old receiver is no longer listed, the new receiver was not in the plan, and no listed
+// receiver of the plan precedes the new receiver.
+func (l laterState) mayHaveRegressed(before logtest.Journal, saved, current int) bool {
+	if current < saved {
 		return true
 	}
 	inPlan := func(n int) bool { return n >= min(before.Restart, before.Media) && n <= before.To }
-	inFresh := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
-	isComparable := inFresh(saved) || inPlan(fresh)
-	for n := 1; n < fresh; n++ {
-		isComparable = isComparable || inPlan(n) && inFresh(n)
+	isListed := func(n int) bool { return n >= l.log.Oldest() && n <= l.log.To }
+	isComparable := isListed(saved) || inPlan(current)
+	for n := 1; n < current; n++ {
+		isComparable = isComparable || inPlan(n) && isListed(n)
 	}
 	return !isComparable
 }
@@ -285,7 +299,7 @@ func (l laterState) mayHaveRegressed(before logtest.Journal, saved, fresh int) b
 // and must give one of those reasons.
 func TestCheckAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		before := drawLog(t, "planned")
+		before := drawJournal(t, "planned")
 		saved := planFor(t, before)
 		var deletes []int
 		for n := before.From; n <= before.To; n++ {
@@ -293,13 +307,13 @@ func TestCheckAgainstModel(t *testing.T) {
 				deletes = append(deletes, n)
 			}
 		}
-		later := drawLater(t, before)
+		later := drawLaterState(t, before)
 		err := saved.Check(logtest.ObservedAt.Add(later.after), saved.Tasks[0], later.state(saved))
 		want := later.reasons(before, deletes)
 		var rejected *RejectedError
 		switch {
 		case err == nil && len(want) > 0:
-			t.Fatalf("planned on %+v, then %+v: accepted, though %v", before, later, want)
+			t.Fatalf("planned on %+v, then %+v: accepted, want rejection with one of %v", before, later, want)
 		case err != nil && (!errors.As(err, &rejected) || !slices.Contains(want, rejected.Reason)):
 			t.Fatalf("planned on %+v, then %+v: %v, want one of %v", before, later, err, want)
 		}

@@ -64,17 +64,20 @@ type linkFS interface {
 	Link(from, to string) error
 }
 
+// osDir implements linkFS for a directory of the operating system.
 type osDir struct {
 	fsys.FS
 	path string
 }
 
-// Link creates a hard link. Unlike a rename, it cannot replace a file that was written at
-// the same time.
+// Link creates a hard link. Unlike a rename, a link cannot replace a file that another
+// process has created meanwhile.
 func (d osDir) Link(from, to string) error {
 	return os.Link(filepath.Join(d.path, from), filepath.Join(d.path, to))
 }
 
+// writeFile writes the plan to a temporary file, syncs it, and links it to its final
+// name.
 func writeFile(files linkFS, name string, p Plan) error {
 	text, err := p.Text()
 	if err != nil {
@@ -108,7 +111,8 @@ var (
 	ErrModified = errors.New("the plan was modified after it was saved; make a new plan")
 )
 
-// maxFileSize is the size limit of a plan in bytes, about 200,000 deletes.
+// maxFileSize is the size limit of a plan in bytes. It allows about 200,000 delete
+// actions.
 const maxFileSize = 128 << 20
 
 // canonical returns the JSON, without white space, from which the ID is computed.

@@ -36,10 +36,10 @@ func TestWriteAndRead(t *testing.T) {
 	}
 	info, err := os.Stat(path)
 	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v, %v", info.Mode(), err)
+		t.Errorf("file mode = %v, %v; want 0600", info.Mode(), err)
 	}
 	if task, ok := read.Find("conservative", "receivers", "ORDERS"); !ok || len(task.Actions) != 4 || task.Totals.Delete != 4 || read.Totals.Delete != 4 {
-		t.Errorf("%v, %+v", ok, task)
+		t.Errorf("Find() = %t, %+v; want a task with 4 deletes", ok, task)
 	}
 	if _, ok := read.Find("conservative", "receivers", "PAYROLL"); ok {
 		t.Error("found a task that is not in the plan")
@@ -60,24 +60,24 @@ func TestParseRejectsModifiedPlan(t *testing.T) {
 		text []byte
 		want error
 	}{
-		"unchanged":         {text, nil},
-		"other white space": {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
-		"another segment":   {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
-		"another digest":    {edit(`"id": "`, `"id": "0`), ErrModified},
-		"another action ID": {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrModified},
-		"duplicate key":     {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrModified},
-		"upper-case key":    {edit(`"host"`, `"HOST"`), ErrModified},
-		"extra field":       {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrNotAPlan},
-		"trailing data":     {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
-		"truncated":         {text[:len(text)-3], ErrNotAPlan},
-		"empty":             {nil, ErrNotAPlan},
-		"no plan":           {[]byte(`{"schema": ""}`), ErrNotAPlan},
-		"a list":            {[]byte(`[]`), ErrNotAPlan},
-		"a later version":   {edit("mqhk.plan/v1", "mqhk.plan/v2"), ErrVersion},
-		"a report":          {[]byte(`{"schema": "mqhk.report/v1"}`), ErrVersion},
+		"unchanged":           {text, nil},
+		"other white space":   {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n\t")), nil},
+		"segment name edited": {edit(`"name": "AMQA000001"`, `"name": "AMQA000008"`), ErrModified},
+		"plan ID edited":      {edit(`"id": "`, `"id": "0`), ErrModified},
+		"action ID edited":    {edit(`"delete-AMQA000001"`, `"delete-AMQA000009"`), ErrModified},
+		"duplicate key":       {edit(`"host": "host1"`, `"host": "host2", "host": "host1"`), ErrModified},
+		"upper-case key":      {edit(`"host"`, `"HOST"`), ErrModified},
+		"extra field":         {edit(`"host": "host1"`, `"host": "host1", "force": true`), ErrNotAPlan},
+		"trailing data":       {append(bytes.Clone(text), "{}"...), ErrNotAPlan},
+		"truncated":           {text[:len(text)-3], ErrNotAPlan},
+		"empty":               {nil, ErrNotAPlan},
+		"empty schema":        {[]byte(`{"schema": ""}`), ErrNotAPlan},
+		"a JSON array":        {[]byte(`[]`), ErrNotAPlan},
+		"a later version":     {edit("mqhk.plan/v1", "mqhk.plan/v2"), ErrVersion},
+		"a report":            {[]byte(`{"schema": "mqhk.report/v1"}`), ErrVersion},
 	} {
 		if _, err := parse(test.text); !errors.Is(err, test.want) {
-			t.Errorf("%s: %v, want %v", name, err, test.want)
+			t.Errorf("%s: parse() = %v, want %v", name, err, test.want)
 		}
 	}
 }
@@ -101,7 +101,7 @@ func TestConcurrentWritesDoNotOverwrite(t *testing.T) {
 	group.Wait()
 	entries, err := os.ReadDir(dir)
 	if err != nil || wrote.Load() != 1 || len(entries) != 1 {
-		t.Errorf("%d writes succeeded, the directory contains %v, %v", wrote.Load(), entries, err)
+		t.Errorf("%d writes succeeded, the directory contains %v, %v; want one write and one file", wrote.Load(), entries, err)
 	}
 	if _, err := Read(path); err != nil {
 		t.Error(err)
@@ -111,13 +111,13 @@ func TestConcurrentWritesDoNotOverwrite(t *testing.T) {
 func TestReadWriteErrors(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := Read(filepath.Join(dir, "none")); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("none: %v", err)
+		t.Errorf("Read of a missing file = %v, want fs.ErrNotExist", err)
 	}
 	if _, err := Read(dir); err == nil {
-		t.Error("a directory was read")
+		t.Error("Read of a directory succeeded, want an error")
 	}
 	if err := Write(filepath.Join(dir, "none", "plan"), planFor(t, logtest.Journal{From: 1, To: 3, Restart: 3, Media: 2})); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("missing directory: %v", err)
+		t.Errorf("Write to a missing directory = %v, want fs.ErrNotExist", err)
 	}
 	large := filepath.Join(dir, "large")
 	f, err := os.Create(large)
@@ -128,12 +128,13 @@ func TestReadWriteErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Read(large); !errors.Is(err, ErrNotAPlan) || !strings.Contains(err.Error(), "larger than") {
-		t.Errorf("large: %v", err)
+		t.Errorf("Read of an oversized file = %v, want ErrNotAPlan", err)
 	}
 }
 
-// crashDisk adds Link to a disk that loses unsynced data. The disk has no hard links, so
-// Link renames; the caller removes the old name anyway.
+// crashDisk adds Link to a simulated disk that loses unsynced data in a crash. That disk
+// has no hard links, so Link renames the file, and Remove ignores that the old name is
+// already gone.
 type crashDisk struct{ *crashtest.Disk }
 
 func (c crashDisk) Link(from, to string) error {
@@ -150,8 +151,9 @@ func (c crashDisk) Remove(name string) error {
 	return nil
 }
 
-// After a power failure at any operation the plan is complete or absent, and it exists if
-// the write succeeded.
+// The power fails at each disk operation of a write in turn. Afterwards the plan file
+// must be complete or absent, and it must exist if the write succeeded. The seed selects
+// how much unsynced data survives: none, the first part, or random parts.
 func TestWriteSurvivesCrash(t *testing.T) {
 	saved := planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5})
 	text := planText(t, saved)
@@ -173,14 +175,14 @@ func TestWriteSurvivesCrash(t *testing.T) {
 			got, readErr := fsys.ReadAll(d, "friday.plan")
 			switch {
 			case readErr == nil && !bytes.Equal(got, text):
-				t.Fatalf("stopped at operation %d: %d bytes of %d", failAt, len(got), len(text))
+				t.Fatalf("power failure at operation %d: the file has %d bytes, want %d", failAt, len(got), len(text))
 			case readErr != nil && !errors.Is(readErr, fs.ErrNotExist):
 				t.Fatal(readErr)
 			case readErr != nil && err == nil:
-				t.Fatalf("stopped at operation %d: acknowledged and lost", failAt)
+				t.Fatalf("power failure at operation %d: the write succeeded, but the file is missing", failAt)
 			case readErr != nil:
 				if err := writeFile(crashDisk{d}, "friday.plan", saved); err != nil {
-					t.Fatalf("stopped at operation %d, and again: %v", failAt, err)
+					t.Fatalf("power failure at operation %d: writing the plan again: %v", failAt, err)
 				}
 			}
 			done = err == nil
@@ -188,6 +190,7 @@ func TestWriteSurvivesCrash(t *testing.T) {
 	}
 }
 
+// Any text that parse accepts is written back unchanged, apart from white space.
 func FuzzParse(f *testing.F) {
 	saved, err := New(logtest.ObservedAt, "host1", []Task{taskFor(logtest.Journal{From: 1, To: 5, Restart: 4, Media: 3}.Inventory())})
 	if err != nil {
@@ -213,7 +216,7 @@ func FuzzParse(f *testing.F) {
 		}
 		var input, output bytes.Buffer
 		if err := errors.Join(json.Compact(&input, text), json.Compact(&output, again)); err != nil || !bytes.Equal(input.Bytes(), output.Bytes()) {
-			t.Errorf("%q was read, which is written as %q: %v", text, again, err)
+			t.Errorf("parse accepted %q, but Text() returns %q: %v", text, again, err)
 		}
 		for _, task := range read.Tasks {
 			_ = read.Check(read.Created, task, State{Identity: platform.OpaqueIdentity{}}) // must not panic

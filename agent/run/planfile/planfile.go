@@ -42,7 +42,7 @@ type Task struct {
 	Target       string            `json:"target"`
 	Platform     string            `json:"platform"`
 	Policy       string            `json:"policy"`
-	PolicyDigest string            `json:"policy_digest"`
+	PolicyDigest string            `json:"policy_digest"` // a hash of the policy, to detect changes
 	Task         string            `json:"task"`
 	Plugin       record.Plugin     `json:"plugin"`
 	Strategy     string            `json:"strategy"`
@@ -56,20 +56,21 @@ type Task struct {
 // QueueManager is the state of a queue manager's log when the plan was made.
 type QueueManager struct {
 	Name        string  `json:"name"`
-	Incarnation string  `json:"incarnation"`
-	Observed    string  `json:"observed"` // RFC 3339, by its own clock; empty if unknown
+	Incarnation string  `json:"incarnation"` // identifies the log; changes if the log is re-created
+	Observed    string  `json:"observed"`    // RFC 3339, by the queue manager's clock; empty if unknown
 	Points      []Point `json:"marks"`
 	// Segments names the segments from the oldest recovery point onwards, oldest first. A
 	// missing segment whose name is unknown is "".
 	Segments []string `json:"line"`
-	// Restart is where the restart range begins. It is set where positions are stable,
-	// and is then compared instead of Points.
+	// Restart is the oldest log position that a restart needs. It is set only on
+	// platforms where positions from different observations can be compared (z/OS).
+	// [Plan.Check] then compares it instead of Points.
 	Restart *recovery.Position `json:"restart,omitempty"`
 }
 
-// Point is a recovery point.
+// Point is a recovery point: the oldest log entry that one kind of recovery needs.
 type Point struct {
-	Kind    string `json:"kind"`
+	Kind    string `json:"kind"`    // a recovery.RangeKind, such as "restart" or "media"
 	Segment string `json:"segment"` // as named by MQ; may be empty
 	Entry   string `json:"entry"`   // time of the oldest entry, as reported by MQ
 	Source  string `json:"source"`  // the message or command that reported it
@@ -84,8 +85,8 @@ var ErrInvalid = errors.New("cannot save the plan")
 // New returns a plan of the tasks. It returns an error wrapping [ErrInvalid] if the plan
 // could not be applied exactly: for example, if a task lacks its plugin's hash, an action
 // lacks its segment, or a name is not valid UTF-8.
-func New(made time.Time, host string, tasks []Task) (Plan, error) {
-	p := Plan{Schema: Schema, Created: made.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
+func New(created time.Time, host string, tasks []Task) (Plan, error) {
+	p := Plan{Schema: Schema, Created: created.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
 	for _, t := range p.Tasks {
 		p.Totals.Add(t.Totals)
 	}

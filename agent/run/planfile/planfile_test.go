@@ -32,6 +32,7 @@ func taskFor(inv recovery.Inventory) Task {
 	return task
 }
 
+// planFor returns a saved plan that deletes the journal's unneeded receivers.
 func planFor(tb interface {
 	Helper()
 	Fatal(args ...any)
@@ -44,6 +45,8 @@ func planFor(tb interface {
 	return saved
 }
 
+// stateFor returns a current state with the plan's own policy and plugin, and the given
+// inventories.
 func stateFor(saved Plan, inventories ...recovery.Inventory) State {
 	return State{PolicyDigest: saved.Tasks[0].PolicyDigest, Plugin: journalPluginRecord, Inventories: inventories, Identity: platform.OpaqueIdentity{}}
 }
@@ -57,7 +60,8 @@ func planText(t *testing.T, saved Plan) []byte {
 	return text
 }
 
-// The test uses reflection so that it covers fields that are added later.
+// An action is unchanged after conversion to its saved form and back. The test sets the
+// fields by reflection, so that it covers fields that are added later.
 func TestActionRoundTrip(t *testing.T) {
 	var a plugins.Action
 	setAllFields(t, reflect.ValueOf(&a).Elem())
@@ -83,10 +87,11 @@ func setAllFields(t *testing.T, v reflect.Value) {
 	case reflect.Int64:
 		v.SetInt(7)
 	default:
-		t.Fatalf("a %s can't be filled", v.Type())
+		t.Fatalf("setAllFields does not support type %s", v.Type())
 	}
 }
 
+// In both tables, the key is a part of the expected error message.
 func TestNewRejectsInvalidTasks(t *testing.T) {
 	validTask := func() Task { return planFor(t, logtest.Journal{From: 1, To: 9, Restart: 8, Media: 5}).Tasks[0] }
 	for want, change := range map[string]func(*Task){
@@ -106,7 +111,7 @@ func TestNewRejectsInvalidTasks(t *testing.T) {
 		task := validTask()
 		change(&task)
 		if _, err := New(logtest.ObservedAt, "host1", []Task{task}); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+			t.Errorf("New() = %v, want ErrInvalid with %q", err, want)
 		}
 	}
 	for want, err := range map[string]error{
@@ -115,7 +120,7 @@ func TestNewRejectsInvalidTasks(t *testing.T) {
 		"creation time is missing":  errorOf(New(time.Time{}, "host1", []Task{validTask()})),
 	} {
 		if !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+			t.Errorf("New() = %v, want ErrInvalid with %q", err, want)
 		}
 	}
 }

@@ -12,8 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// NewQueueManager returns the recovery points of an inventory and the segments from the
-// oldest point onwards.
+// This file saves a queue manager's recovery points in a plan, and later checks that none
+// of them has moved back. A recovery point is the oldest log entry that one kind of
+// recovery needs. If it has moved back, the segments that the plan deletes may be needed
+// again.
+
+// NewQueueManager returns the state that a plan saves for one queue manager: the recovery
+// points of its inventory, and the names of the segments from the oldest point onwards.
 func NewQueueManager(inv recovery.Inventory) QueueManager {
 	m := QueueManager{Name: inv.QueueManager, Incarnation: inv.Incarnation, Points: []Point{}, Segments: []string{}}
 	if !inv.Observed.IsZero() {
@@ -49,18 +54,20 @@ func isRecoveryPoint(k recovery.RangeKind) bool {
 	}
 }
 
-// writtenSegments omits empty segments, which follow the newest one in no particular
-// order.
+// writtenSegments returns the segments that contain log data. It omits empty segments,
+// which an inventory lists after the newest segment in no particular order.
 func writtenSegments(segments []recovery.Segment) []recovery.Segment {
 	return slices.DeleteFunc(slices.Clone(segments), func(s recovery.Segment) bool {
 		return s.State == recovery.Empty || s.State == recovery.Reuse
 	})
 }
 
-// segmentIndex returns the index of the segment that a range names or, if it names none,
-// of the one in which it begins. The two can differ: if several segments match the time
-// of a recovery point, the range begins in the oldest. It returns -1 if the range begins
-// before all segments.
+// segmentIndex returns the index of the segment that a required range names. If the range
+// names no listed segment, it returns the index of the segment in which the range begins,
+// or -1 if the range begins before all segments.
+//
+// The named segment can be newer than the one in which the range begins: if several
+// segments match the time of a recovery point, the range begins in the oldest of them.
 func segmentIndex(segments []recovery.Segment, required recovery.RequiredRange) int {
 	from := sort.Search(len(segments), func(i int) bool { return segments[i].From > required.From }) - 1
 	if required.Name != "" {
@@ -80,12 +87,13 @@ func segmentName(id recovery.SegmentID) string {
 	return id.String()
 }
 
-// regression describes a recovery point that is older than in the plan or cannot be
-// compared with it, or returns "".
+// regression returns a message if a current recovery point is older than the saved one or
+// cannot be compared with it. Otherwise it returns "".
 //
-// recovery.MovedBack ignores points whose segments no longer exist, which is right for two
-// snapshots of one run. Hours can pass before a plan is approved, so here every kind of
-// point must be known again and provably not be older.
+// It is stricter than recovery.MovedBack, which ignores points whose segments no longer
+// exist. That is sufficient for two snapshots of one run, but hours can pass before a
+// plan is approved. Every saved kind of point must therefore still be known, and must be
+// shown not to have moved back.
 func (m QueueManager) regression(current recovery.Inventory) string {
 	if m.Restart != nil {
 		return snapshot.RestartRegression(*m.Restart, current)
@@ -95,14 +103,14 @@ func (m QueueManager) regression(current recovery.Inventory) string {
 	}
 	segments := writtenSegments(current.Segments)
 	for _, saved := range m.oldestPoints() {
-		fresh, ok := oldestOfKind(segments, current.Required, saved.Kind)
+		currentPoint, ok := oldestOfKind(segments, current.Required, saved.Kind)
 		switch {
 		case !ok:
 			return fmt.Sprintf("the %s point was %s and is now unknown", saved.Kind, describePoint(saved))
-		case fresh.isBefore(saved):
-			return fmt.Sprintf("the %s point was %s and is now %s", saved.Kind, describePoint(saved), describePoint(fresh))
-		case !m.isAtOrAfter(saved, segments, fresh):
-			return fmt.Sprintf("the %s point was %s and is now %s: cannot verify that it has not moved backwards", saved.Kind, describePoint(saved), describePoint(fresh))
+		case currentPoint.isBefore(saved):
+			return fmt.Sprintf("the %s point was %s and is now %s", saved.Kind, describePoint(saved), describePoint(currentPoint))
+		case !m.isAtOrAfter(saved, segments, currentPoint):
+			return fmt.Sprintf("the %s point was %s and is now %s: cannot verify that it has not moved backwards", saved.Kind, describePoint(saved), describePoint(currentPoint))
 		}
 	}
 	return ""
@@ -150,9 +158,9 @@ func oldestOfKind(segments []recovery.Segment, ranges []recovery.RequiredRange, 
 	return oldest, found
 }
 
-// isBefore reports whether p precedes other within one segment, according to the times
-// from the same source. A clock that was set back looks the same; the plan must then be
-// made again.
+// isBefore reports whether p and other are in the same segment, were reported by the same
+// message or command, and p has the earlier time. It is also true if the system's clock
+// was set back between the two points; the operator must then make a new plan.
 func (p Point) isBefore(other Point) bool {
 	source, _, _ := strings.Cut(p.Source, " ")
 	otherSource, _, _ := strings.Cut(other.Source, " ")
@@ -162,39 +170,40 @@ func (p Point) isBefore(other Point) bool {
 		!at.IsZero() && at.WholeSeconds().Before(otherAt.WholeSeconds().Time)
 }
 
-// isAtOrAfter reports whether a fresh recovery point is in the saved point's segment or a
-// newer one.
+// isAtOrAfter reports whether currentPoint is known to be in the same segment as the
+// saved point, or in a newer one. currentPoint.Position is an index into segments, the
+// current list, and saved.Position is an index into m.Segments, the saved list.
 //
-// If the saved point's segment still exists, the current order decides. If it has been
-// deleted, which is normal once it is no longer required, the saved order decides. A
-// segment that is not in the saved list and follows one that is must be newer than all of
-// them.
-func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, fresh Point) bool {
-	if fresh.Position < 0 || saved.Position < 0 {
+// If the saved point's segment still exists, the order of the current list decides. If
+// that segment has been deleted, which is normal once it is no longer required, the order
+// of the saved list decides. If currentPoint's segment is not in the saved list but
+// follows a segment that is, it must be newer than all saved segments.
+func (m QueueManager) isAtOrAfter(saved Point, segments []recovery.Segment, currentPoint Point) bool {
+	if currentPoint.Position < 0 || saved.Position < 0 {
 		return false
 	}
-	index := make(map[string]int, len(segments)) // -1 for a duplicate name, which proves nothing
+	index := make(map[string]int, len(segments)) // by name; -1 for an empty or duplicate name, which identifies no segment
 	for i, s := range segments {
 		name := segmentName(s.ID)
-		if _, twice := index[name]; twice || name == "" {
+		if _, duplicate := index[name]; duplicate || name == "" {
 			index[name] = -1
 			continue
 		}
 		index[name] = i
 	}
-	if current, ok := index[m.nameAt(saved.Position)]; ok && current >= 0 {
-		return fresh.Position >= current
+	if savedIndex, ok := index[m.nameAt(saved.Position)]; ok && savedIndex >= 0 {
+		return currentPoint.Position >= savedIndex
 	}
-	freshName := segmentName(segments[fresh.Position].ID)
-	if index[freshName] < 0 {
+	currentName := segmentName(segments[currentPoint.Position].ID)
+	if index[currentName] < 0 {
 		return false
 	}
-	followsSaved := false // a saved segment precedes the fresh point
+	followsSaved := false // a segment from the saved list precedes currentPoint
 	for i, name := range m.Segments {
-		if name == freshName {
+		if name == currentName {
 			return i > saved.Position
 		}
-		if current, ok := index[name]; ok && current >= 0 && current < fresh.Position {
+		if currentIndex, ok := index[name]; ok && currentIndex >= 0 && currentIndex < currentPoint.Position {
 			followsSaved = true
 		}
 	}

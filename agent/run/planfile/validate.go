@@ -69,6 +69,8 @@ func (m QueueManager) validate() error {
 	return nil
 }
 
+// validateActions checks the task's actions. managers holds the names of the queue
+// managers whose state the task has saved.
 func (t Task) validateActions(managers map[string]bool) error {
 	ids := make(map[string]bool, len(t.Actions))
 	for _, a := range t.Actions {

@@ -1,4 +1,5 @@
-// Package prune deletes from the stores the copies that no recovery requires.
+// Package prune deletes archived copies of segments from the stores once no recovery
+// requires them. It does not delete anything on the target itself.
 package prune
 
 import (
@@ -27,8 +28,8 @@ import (
 // Task is the task name and the mode of a prune in the ledger.
 const Task = "prune"
 
-// Options configures a prune. With a gate in plan mode it is a dry run, which needs no
-// ledger.
+// Options configures a prune. If Env.Gate is in plan mode, the prune is a dry run, which
+// needs no ledger.
 type Options struct {
 	operation.Env
 	Target mq.Target
@@ -36,17 +37,20 @@ type Options struct {
 	Store string
 }
 
-// ErrUnbounded means that no copy can be pruned because the required ranges are unknown.
-var ErrUnbounded = errors.New("cannot prune: the log ranges required for recovery are unknown")
+// ErrRangesUnknown means that no copy can be pruned, because it is unknown which ranges
+// of the log a recovery requires.
+var ErrUnbounded = /*rename:ErrUnbounded:ErrRangesUnknown*/ errors.New("cannot prune: the log ranges required for recovery are unknown")
 
-// Run deletes from the stores, oldest first, the copies that precede every required
-// range: restart and media recovery, noted data backups, a backup queue manager's replay
-// position, and holds. It returns the decision for each copy.
+// Run deletes from the stores, oldest first, the copies that precede every required range
+// of the log. Ranges are required by restart and media recovery, by data backups that an
+// operator has noted, by a backup queue manager that has yet to replay them, and by
+// holds. Run returns the decision for each copy.
 //
-// The error wraps [ErrUnbounded], [*ledger.LeaseHeldError] or [operation.ErrNoLedger], or comes from
-// the connection, a store, the ledger or the context.
+// The error wraps [ErrRangesUnknown], [*ledger.LeaseHeldError] or
+// [operation.ErrNoLedger], or comes from the connection, a store, the ledger or the
+// context.
 func Run(ctx context.Context, opts Options) ([]store.PruneDecision, error) {
-	if drivers.For(opts.Target).Info().Migrates {
+	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	p := &pruner{opts}
@@ -110,8 +114,8 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, 
 }
 
 // unreliablePointsReason returns why the recovery points are not reliable enough to
-// prune, or "". Points from the error log are used only if a policy explicitly permits
-// it, and a prune runs without a policy.
+// prune, or "" if they are reliable. Points read from the queue manager's error log are
+// used only if a policy explicitly permits it, and a prune runs without a policy.
 func unreliablePointsReason(inv recovery.Inventory) string {
 	known := make(map[recovery.RangeKind]bool)
 	for _, required := range inv.Required {
@@ -120,6 +124,8 @@ func unreliablePointsReason(inv recovery.Inventory) string {
 		}
 		known[required.Kind] = true
 	}
+	// The published point (IBM i) is the older of the two, so it is sufficient on its
+	// own.
 	if !known[recovery.Published] && (!known[recovery.Restart] || !known[recovery.Media]) {
 		return "the restart or media recovery point is unknown"
 	}
@@ -153,8 +159,8 @@ func (p *pruner) prunableStores() []store.Pruner {
 	return list
 }
 
-// prune deletes the copies that are not required. It records its intent in the ledger
-// before and the results afterwards.
+// prune deletes the copies that are not required. It records the planned deletions in the
+// ledger first, and their results afterwards.
 func (p *pruner) prune(ctx context.Context) ([]store.PruneDecision, error) {
 	ranges, locate, err := p.requiredRanges(ctx)
 	if err != nil {
@@ -203,6 +209,7 @@ func copyName(c recovery.Copy) string {
 	return fmt.Sprintf("%s in store %s, SHA-256 %s", c.Segment, c.Store, c.SHA256)
 }
 
+// finishRecord stores the outcome of each deletion, and of the whole prune, in rec.
 func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecision, err error) {
 	deleted := make(map[string]bool)
 	for _, decision := range decisions {
@@ -222,9 +229,10 @@ func (p *pruner) finishRecord(rec *record.Record, decisions []store.PruneDecisio
 	rec.Run.Finished = p.Now().Format(time.RFC3339)
 }
 
-// copyLocator returns a function that finds where a copy ends in the log. Copies in the
-// inventory have their segment's position, and other extents of the same log are located
-// by number. An extent that may belong to another log has no position.
+// copyLocator returns a function that finds the log position at which a copy ends. A copy
+// that is listed in the inventory has its segment's position. Any other extent of the
+// same log is located by its number, relative to the current extent. The function returns
+// false for all other copies, including an extent that may belong to another log.
 func copyLocator(inv recovery.Inventory, identity platform.LogIdentity) store.EndFunc {
 	segments := make(map[recovery.SegmentID]recovery.Segment, len(inv.Segments))
 	var current *recovery.Segment

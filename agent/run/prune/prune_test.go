@@ -8,11 +8,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// copyLocator finds the log position of a copy. For an extent it uses the number in the
-// name, also after the numbers wrap around, but only if the copy certainly belongs to
-// this log. That is decided from the incarnation strings (the log's identity), comparing
-// only the fields that both contain. For a receiver it uses the place in the receiver
-// chain.
+// copyLocator finds the log position of a copy.
+//
+// For an extent it uses the number in the name, also after the numbers wrap around, but
+// only if the copy certainly belongs to this log. That is decided by comparing
+// incarnations, the texts that identify a log by queue manager ID (qmid), directory (log)
+// and start time (begun). For a receiver it uses the place in the journal's chain of
+// receivers.
 func TestCopyLocator(t *testing.T) {
 	const log = "log=/var/mqm/log/QM1/"
 	const earlier, current = "qmid=QM1_A; " + log, "qmid=QM1_A; " + log + "; begun=2026-05-01 08.00.00"
@@ -28,7 +30,7 @@ func TestCopyLocator(t *testing.T) {
 	for _, inInventory := range []bool{true, false} {
 		for name, test := range map[string]struct {
 			incarnation string
-			at          recovery.Position
+			at          recovery.Position // the expected position; 0 means unknown
 		}{
 			"same incarnation":         {current, 1000},
 			"before an upgrade":        {earlier, 1000},
@@ -45,12 +47,13 @@ func TestCopyLocator(t *testing.T) {
 				inv.Copies = []recovery.Copy{c}
 			}
 			if at, known := copyLocator(inv, multi.Driver{})(c); at != test.at || known != (test.at > 0) {
-				t.Errorf("%s, in inventory %t: %d, %t; want %d", name, inInventory, at, known, test.at)
+				t.Errorf("%s, in inventory %t: position %d, known %t; want %d", name, inInventory, at, known, test.at)
 			}
 		}
 	}
+	// S9999990.LOG is nine extents before S9999999.LOG, which is at position 1000.
 	if at, known := copyLocator(inv, multi.Driver{})(copyOf("S9999990.LOG", earlier)); at != 991 || !known {
-		t.Errorf("before the oldest segment: %d, %t", at, known)
+		t.Errorf("extent before the oldest segment: position %d, known %t; want 991", at, known)
 	}
 	journal := recovery.Inventory{QueueManager: "ORDERS", Incarnation: "QMORDERS/AMQAJRN", Segments: []recovery.Segment{segment("AMQA000003", 3, recovery.Online)}}
 	receiver := copyOf("AMQA000003", "")
@@ -59,6 +62,6 @@ func TestCopyLocator(t *testing.T) {
 	}
 	journal.Copies = []recovery.Copy{receiver}
 	if at, known := copyLocator(journal, platform.OpaqueIdentity{})(receiver); at != 3 || !known {
-		t.Errorf("a receiver: %d, %t", at, known)
+		t.Errorf("receiver in the chain: position %d, known %t; want 3", at, known)
 	}
 }

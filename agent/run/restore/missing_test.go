@@ -11,6 +11,8 @@ import (
 // Consecutive missing extents are reported as one range, also where the extent numbers
 // wrap around. Receivers are reported individually.
 func TestMissingRanges(t *testing.T) {
+	// absent returns the inventory entry for the missing segments at positions from to
+	// to. For extents, name is that of the first.
 	absent := func(name string, from, to int) recovery.Segment {
 		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: recovery.Position(from), To: recovery.Position(to), State: recovery.Absent}
 	}
@@ -37,12 +39,12 @@ func TestMissingRanges(t *testing.T) {
 		for _, m := range list {
 			result := m.result()
 			if result.State != plugins.Failed {
-				t.Errorf("%s: state %s", name, result.State)
+				t.Errorf("%s: state = %s, want failed", name, result.State)
 			}
 			got = append(got, result.Name()+": "+strings.Fields(result.Evidence)[0])
 		}
 		if text := strings.Join(got, "; "); text != test.want {
-			t.Errorf("%s: %s, want %s", name, text, test.want)
+			t.Errorf("%s: got %s, want %s", name, text, test.want)
 		}
 	}
 }

@@ -18,14 +18,16 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// ErrPointsUnknown reports that a restore cannot select the needed segments.
+// ErrPointsUnknown means that a restore cannot select the needed segments, because the
+// recovery points are unknown.
 var ErrPointsUnknown = errors.New("the recovery points are not available from the queue manager, the ledger or the stores; " +
 	"find them in the queue manager's messages and name the segments to restore as FIRST..LAST")
 
-// observe reads the target for a restore. A stopped queue manager may not report
-// its recovery points. If the ledger does not have them either, those in the
-// newest manifest are used: points only move forward, so they cover all that a
-// recovery reads.
+// observe takes a snapshot of the target for a restore. A stopped queue manager may not
+// report its recovery points. If the ledger does not have them either, observe uses the
+// points recorded in the newest manifest (the metadata file of a stored copy). These
+// points may be out of date, but points only move forward, so they still cover every
+// segment that a recovery reads.
 func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err error) {
 	connectErr := r.Observe(ctx, r.Target, func(cache *querycache.Cache) {
 		snap, err = snapshot.Take(ctx, restoreQuerier{Querier: cache.View()}, r.Target, platform.Retention{})
@@ -45,8 +47,9 @@ func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 	return known[recovery.Published] || known[r.For] || known[recovery.Restart] && known[recovery.Media]
 }
 
-// manifestHistory returns the recovery points in the target's newest manifest as
-// a HISTORY response (docs/transcript.md).
+// manifestHistory returns the recovery points in the target's newest manifest, formatted
+// as the response to a HISTORY query (see docs/transcript.md). The ledger normally
+// answers that query.
 func (r *restorer) manifestHistory(ctx context.Context) []byte {
 	var newest store.Manifest
 	for _, s := range r.Backends {
@@ -67,9 +70,9 @@ func (r *restorer) manifestHistory(ctx context.Context) []byte {
 	return history
 }
 
-// restoreQuerier tolerates a damaged store or ledger. If some manifests are unreadable,
-// it returns the others: a plan must not rely on such a store, but a restore uses
-// whatever copies remain.
+// restoreQuerier wraps a querier so that it tolerates a damaged store or ledger. If some
+// manifests are unreadable, it returns the readable ones without an error. A plan must
+// not rely on such a store, but a restore uses whatever copies remain.
 type restoreQuerier struct {
 	mq.Querier
 	history []byte // used if the ledger's history is empty or unreadable
@@ -80,7 +83,7 @@ func (r restoreQuerier) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	switch {
 	case q.Language == mq.Store && errors.As(err, new(*mq.QueryError)):
 		return response, nil
-	// the first line is the CSV header
+	// A history of at most one line has only the CSV header.
 	case q.Language == mq.History && (err != nil || bytes.Count(response.Body, []byte("\n")) <= 1):
 		return mq.Response{Body: r.history}, nil //nolint:nilerr // a restore does not depend on the ledger
 	}

@@ -18,9 +18,9 @@ import (
 // Task is the task name and the mode of a restore in the ledger.
 const Task = "restore"
 
-// copyObject is the kind of the objects in a restore's record: the candidate copies, each
-// with its store.
-const copyObject = "copy"
+// copyObjectKind is the Kind of the objects in a restore's record. Each object is a
+// stored copy that may be restored, and its Owner is the name of the store.
+const copyObjectKind = "copy"
 
 // newRecord returns the record of the planned restore.
 func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Record {
@@ -29,7 +29,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 	for _, seg := range wanted {
 		for _, c := range seg.copies {
 			t.Objects = append(t.Objects, record.Object{
-				Kind: copyObject, Name: seg.id().String(), Owner: c.Store, Verdict: "restore", Reason: "requested by " + r.Owner(),
+				Kind: copyObjectKind, Name: seg.id().String(), Owner: c.Store, Verdict: "restore", Reason: "requested by " + r.Owner(),
 				Attributes: map[string]string{"opened": c.Opened, "closed": c.Closed, "sha256": c.SHA256},
 			})
 		}
@@ -39,7 +39,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 			ID: fmt.Sprintf("restore-%d", i+1), Kind: string(plugins.KindCommand), Object: result.Name(), QueueManager: result.Segment.QueueManager,
 			After: []string{}, Reason: "requested by " + r.Owner(), Outcome: string(result.State), Evidence: result.Evidence,
 		}
-		if n := len(result.Statements); n > 1 && drivers.For(r.Target).Info().SaveFiles { // create the save file, restore, delete the save file
+		if n := len(result.Statements); n > 1 && drivers.For(r.Target).Info().SaveFiles { // On IBM i the statements create a save file, restore from it, and delete it.
 			action.Language, action.Prepare, action.Command = "CL", result.Statements[:1], result.Statements[1]
 		}
 		t.Actions = append(t.Actions, action)
@@ -47,6 +47,7 @@ func (r *restorer) newRecord(wanted []storedSegment, results []Result) record.Re
 	return rec
 }
 
+// finishRecord stores the outcome of each result, and of the whole restore, in rec.
 func finishRecord(rec *record.Record, results []Result, now time.Time) {
 	for i, result := range results {
 		action := &rec.Targets[0].Actions[i]
@@ -77,9 +78,9 @@ func restoreOutcome(results []Result) string {
 	return operation.Failed
 }
 
-// cleanUpInterrupted closes the records of restores that crashed and deletes their
-// temporary files, which would block this one. None of them can still be running, because
-// this restore holds their lease.
+// cleanUpInterrupted closes the records of earlier restores that crashed, and deletes
+// their temporary files, which would block this restore. The caller must hold the
+// target's lease, which guarantees that none of those restores is still running.
 func (r *restorer) cleanUpInterrupted(ctx context.Context, writer connect.Writer) error {
 	runs, err := r.Ledger.Runs(ctx, ledger.Filter{Target: r.Target.Name, Task: Task, Outcome: ledger.Unfinished})
 	if err != nil {
@@ -108,7 +109,7 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 				library, name = "", o.Name
 			}
 			settings, configured := r.Stores[o.Owner]
-			if o.Kind != copyObject || !configured {
+			if o.Kind != copyObjectKind || !configured {
 				continue
 			}
 			id := recovery.SegmentID{QueueManager: t.Name, Library: library, Name: name}

@@ -1,7 +1,6 @@
-// Package restore copies archived segments from the stores back to a target.
-//
-// A restore is an emergency command, so it needs only a store and the target. It is
-// recorded, and the restored segments are held, if the ledger works.
+// A restore is an emergency command, so it needs only a store and the target. If the
+// ledger works, the restore is recorded, and a hold keeps later runs from deleting the
+// restored segments again.
 package restore
 
 import (
@@ -24,12 +23,12 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// DefaultHoldDuration is the longest that restored segments are held by default, by the
-// target's clock.
+// DefaultHoldDuration is the default time after which the hold on restored segments
+// expires. It is measured by the target's clock.
 const DefaultHoldDuration = 7 * 24 * time.Hour
 
-// Options configures a restore. With a gate in plan mode it is a dry run. The ledger may
-// be nil, read-only or damaged.
+// Options configures a restore. If Env.Gate is in plan mode, the restore is a dry run.
+// The ledger may be nil, read-only or damaged.
 type Options struct {
 	operation.Env
 	Target mq.Target
@@ -43,9 +42,9 @@ type Options struct {
 	For recovery.RangeKind
 	// Store limits the restore to one store. If it is empty, all stores are used.
 	Store string
-	// Until is when the hold on the restored segments expires, unless a successful start
-	// lifts it earlier. The default is DefaultHoldDuration from now, by the target's
-	// clock.
+	// Until is when the hold on the restored segments expires. A successful start of the
+	// queue manager lifts the hold earlier. The default is DefaultHoldDuration from now,
+	// by the target's clock.
 	Until time.Time
 }
 
@@ -53,13 +52,13 @@ type Options struct {
 type Result struct {
 	Segment    recovery.SegmentID
 	Last       recovery.SegmentID // set if the result covers a range of missing segments
-	Copy       recovery.Copy      // the source
-	Statements []string           // the commands that restore it; on IBM i, mqhk fills the save file after the first
+	Copy       recovery.Copy      // the stored copy that is restored
+	Statements []string           // the commands that restore it; on IBM i, the first creates a save file, which mqhk then fills
 	Path       string             // the file that mqhk writes, if any
 	// State is Planned in a dry run, and otherwise Done, Failed or Skipped. A segment is
 	// skipped if it is already on the system or a newer one failed.
 	State    plugins.State
-	Evidence string
+	Evidence string // explains State to the operator
 }
 
 // Run restores segments from the stores, newest first, and places a hold on them. Each
@@ -71,24 +70,24 @@ type Result struct {
 // [connect.ErrNotLocal] or [*ledger.LeaseHeldError], or comes from the connection or the context.
 // Other ledger errors are logged and never stop a restore.
 func Run(ctx context.Context, opts Options) ([]Result, error) {
-	if drivers.For(opts.Target).Info().Migrates {
+	if drivers.For(opts.Target).Info().Migrates { // z/OS migrates its logs instead of using stores
 		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, connect.ErrNoStores)
 	}
 	r := &restorer{Options: opts}
 	if opts.Gate.Mode() != connect.Apply {
 		return r.dryRun(ctx)
 	}
-	var lease *operation.Lease // keeps applies off the target
-	var held *ledger.LeaseHeldError
+	var lease *operation.Lease // keeps other operations from changing the target meanwhile
+	var leaseHeld *ledger.LeaseHeldError
 	r.tryLedger(func() (err error) {
 		lease, err = r.AcquireLease(ctx, ledger.ScheduledRun{Target: opts.Target.Name, Task: operation.ApplyTask, Policy: Task})
-		if errors.As(err, &held) {
+		if errors.As(err, &leaseHeld) {
 			return nil
 		}
 		return err
 	})
-	if held != nil {
-		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, held)
+	if leaseHeld != nil {
+		return nil, fmt.Errorf("restoring on %s: %w", opts.Target, leaseHeld)
 	}
 	results, err := r.restoreAll(ctx)
 	outcome := restoreOutcome(results)
@@ -108,8 +107,8 @@ func (r *restorer) tryLedger(update func() error) {
 	if r.Ledger != nil {
 		err = update()
 	}
-	if err != nil && !r.unrecorded {
-		r.unrecorded = true
+	if err != nil && !r.ledgerFailed {
+		r.ledgerFailed = true
 		r.Log.Warn("this restore is not recorded and its segments may not be held; once the ledger works again, run mqhk hold before the next apply",
 			"target", r.Target.Name, "err", err)
 	}
@@ -121,7 +120,7 @@ type restorer struct {
 
 	holdID int64 // the hold that this restore placed, or 0
 
-	unrecorded bool // a ledger update failed
+	ledgerFailed bool // a ledger update failed, and the warning has been logged
 }
 
 // dryRun returns what would be restored.
@@ -146,12 +145,12 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	if why := snap.NotLocal; why != "" {
 		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)
 	}
-	ofAnyLog := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, r.Log), snap)
-	all, err := restorableExtents(ofAnyLog, snap, r.Segments)
+	storedOfAllLogs := sortStored(listStored(ctx, r.Backends, r.Store, r.Target.Name, r.Log), snap)
+	restorable, err := restorableExtents(storedOfAllLogs, snap, r.Segments)
 	if err != nil {
 		return snap, nil, nil, err
 	}
-	wanted, err := selectByName(all, r.Segments)
+	wanted, err := selectByName(restorable, r.Segments)
 	storeErr := r.checkStoresExist(ctx)
 	if errors.Is(err, ErrNoCopy) {
 		err = cmp.Or(storeErr, err)
@@ -159,23 +158,23 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	if err != nil {
 		return snap, nil, nil, err
 	}
-	results := rangeGaps(all, snap, r.Segments)
+	results := rangeGaps(restorable, snap, r.Segments)
 	if !r.Needed {
 		return snap, wanted, results, nil
 	}
 	if !r.hasRecoveryPoints(snap) {
 		return snap, nil, nil, cmp.Or(storeErr, fmt.Errorf("restoring on %s: %w", r.Target, ErrPointsUnknown))
 	}
-	required, unavailable := selectRequired(all, snap, r.For)
+	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, gap := range unavailable {
 		result := gap.result()
-		result.Evidence += gap.otherLogHint(ofAnyLog)
+		result.Evidence += gap.otherLogHint(storedOfAllLogs)
 		if storeErr != nil {
 			result.Evidence = "required but not on the system; " + storeErr.Error()
 		}
 		results = append(results, result)
 	}
-	return snap, union(all, wanted, required), results, nil
+	return snap, union(restorable, wanted, required), results, nil
 }
 
 // plannedResult returns the commands that restore a segment, or why it is not restored.
@@ -201,7 +200,8 @@ func (r *restorer) plannedResult(snap snapshot.Snapshot, seg storedSegment) Resu
 	return result
 }
 
-// restoreAll restores the selected segments and records that if the ledger works.
+// restoreAll restores the selected segments. If the ledger works, it also records the
+// restore and places the hold.
 func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error) {
 	writer, err := r.Gate.Writer(ctx, r.Target, drivers.For(r.Target))
 	if err != nil {
@@ -215,7 +215,7 @@ func (r *restorer) restoreAll(ctx context.Context) (results []Result, err error)
 	if err != nil {
 		return results, err
 	}
-	if !r.unrecorded { // only with the lease
+	if !r.ledgerFailed { // the cleanup is safe only if the lease was acquired
 		r.tryLedger(func() error { return r.cleanUpInterrupted(ctx, writer) })
 	}
 	results = append(results, r.damagedOnSystem(ctx, writer, snap)...)
@@ -279,9 +279,10 @@ func (r *restorer) damagedOnSystem(ctx context.Context, writer connect.Writer, s
 	return results
 }
 
-// restoreInOrder restores the segments one by one and stops at the first failure, because
-// an older receiver can join the chain only in front of a newer one. The error is the
-// context's.
+// restoreInOrder restores the wanted segments, newest first, and updates the
+// corresponding results. It stops at the first failure, because IBM i links a restored
+// receiver into the journal's chain of receivers only if the next newer receiver is
+// present. It returns an error only if ctx is canceled.
 func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wanted []storedSegment, results []Result) error {
 	stopReason := ""
 	for i := range results {
@@ -302,6 +303,8 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 	return nil
 }
 
+// restoreSegment restores one segment and stores the outcome in result. It returns an
+// error only if ctx is canceled.
 func (r *restorer) restoreSegment(ctx context.Context, writer connect.Writer, seg storedSegment, result *Result) error {
 	if ctx.Err() != nil {
 		result.State, result.Evidence = plugins.Skipped, "not attempted"
@@ -327,8 +330,9 @@ func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, res
 	return r.Ledger.LiftHold(ctx, r.holdID, r.Owner())
 }
 
-// restoreFromAnyStore restores from the first intact copy. A damaged copy is marked in
-// its store.
+// restoreFromAnyStore tries the segment's copies in turn, and returns the copy that it
+// restored. It goes on to the next copy only if a copy is damaged or unreadable, or if
+// its store has no library for save files (IBM i).
 func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, seg storedSegment) (recovery.Copy, error) {
 	var problems []error
 	for _, c := range seg.copies {
@@ -344,7 +348,8 @@ func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Write
 	return seg.copies[0], errors.Join(problems...)
 }
 
-// restoreCopy restores one copy, and reports whether a failure was the copy's fault.
+// restoreCopy restores one copy. If that fails, damaged reports whether the cause was a
+// damaged or unreadable copy.
 func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) (damaged bool, err error) {
 	backend := r.Backends[c.Store]
 	content, err := backend.Open(ctx, c)
@@ -356,6 +361,7 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 	err = errors.Join(err, content.Close())
 	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {
+		// Verify marks the copy as damaged in its store.
 		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
 			r.Log.Warn("the copy is damaged", "store", c.Store, "segment", c.Segment.String(), "err", verifyErr)
 		}
@@ -363,7 +369,8 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 	return damaged, err
 }
 
-// errorRecordingReader remembers a read error, whatever the writer does with it.
+// errorRecordingReader remembers the error of a failed read, so that the error is known
+// even if the caller of Read discards or replaces it.
 type errorRecordingReader struct {
 	io.Reader
 	err error

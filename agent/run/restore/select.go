@@ -17,6 +17,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file selects the stored segments to restore, either by the operator's arguments or
+// because a recovery requires them. The "current chain" is the sequence of segments that
+// make up the target's log now. Segment names are reused, so the stores can also hold
+// segments that have the same name but are not in that chain.
+
 // Errors from selecting the segments to restore.
 var (
 	ErrNoCopy    = errors.New("no readable store has a verified copy of it")
@@ -26,10 +31,10 @@ var (
 
 // storedSegment is a segment with its copies, one from each store that has it.
 type storedSegment struct {
-	opened, closed mq.Timestamp
+	opened, closed mq.Timestamp    // when writing to the segment began and ended; zero for an extent
 	copies         []recovery.Copy // sorted by store name; never empty
-	position       int             // in the current chain, oldest first, from 1; 0 if not in it
-	explicit       bool            // selected by checksum, whichever log it belongs to
+	position       int             // place in the target's current log, oldest first, from 1; 0 if the snapshot does not list it
+	byChecksum     bool            // the operator selected it as NAME@CHECKSUM, so it may belong to any log
 }
 
 func (seg storedSegment) id() recovery.SegmentID { return seg.copies[0].Segment }
@@ -65,10 +70,12 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 	return all
 }
 
-// sortStored sorts segments oldest first. Those that the snapshot placed in the log keep
-// that order, even if the clock was set back. The snapshot only places copies that are
-// required or on the system, so the other copies of this log are merged in by time and
-// number. Copies of other logs come first.
+// sortStored sets the position of each segment and sorts the segments, oldest first.
+//
+// A segment is "placed" if the snapshot lists its copy, which it does only for segments
+// that are required or on the system. Placed segments keep the snapshot's order, even if
+// the clock was set back. The other segments of this log are merged in by time and
+// number. Segments of other logs come first.
 func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 	positions := make(map[observe.CopyKey]int)
 	for _, inv := range snap.Inventories {
@@ -104,8 +111,9 @@ func sortStored(all []storedSegment, snap snapshot.Snapshot) []storedSegment {
 	return append(sorted, unplaced...)
 }
 
-// precedes reports whether seg was written before other. Sequence numbers can be reset,
-// so they decide only within the hour that daylight saving time repeats.
+// precedes reports whether seg was written before other. It compares the times at which
+// they were opened. Sequence numbers can be reset, so they are used only if seg appears
+// to be up to an hour newer, as it can when daylight saving time ends.
 func (seg storedSegment) precedes(other storedSegment) bool {
 	gap := seg.opened.Sub(other.opened.Time)
 	return gap < 0 || gap <= time.Hour && compareNumbers(seg, other) <= 0
@@ -130,6 +138,8 @@ func (seg storedSegment) describe() string {
 	return fmt.Sprintf("the segment written from %s to %s", seg.opened, seg.closed)
 }
 
+// attachedSuffix returns ", attached TIME" for use in a message, or "" if the time is
+// unknown.
 func attachedSuffix(opened string) string {
 	if opened == "" {
 		return ""
@@ -137,9 +147,9 @@ func attachedSuffix(opened string) string {
 	return ", attached " + opened
 }
 
-// selectByName returns the segments that the names and ranges select, without duplicates.
-// They are newest first, because a restored receiver joins the chain in front of a newer
-// one.
+// selectByName returns the segments that the arguments (NAME or FIRST..LAST) select from
+// all, which must be sorted oldest first. The result has no duplicates and is newest
+// first, the order in which IBM i receivers must be restored.
 func selectByName(all []storedSegment, arguments []string) ([]storedSegment, error) {
 	chosen := make(map[int]bool)
 	for _, argument := range arguments {
@@ -176,9 +186,10 @@ func selectByName(all []storedSegment, arguments []string) ([]storedSegment, err
 	return list, nil
 }
 
-// findByName returns the index of the segment given as NAME or LIBRARY/NAME. Among
-// several with that name it prefers the one in the current chain. An attach or detach
-// time selects another: NAME@2026-05-27T13:59:00.
+// findByName returns the index of the segment given as NAME or LIBRARY/NAME. If several
+// segments have that name, it prefers the one in the current chain. To select another
+// receiver, the operator appends the time at which it was attached or detached, as in
+// NAME@2026-05-27T13:59:00. For NAME@CHECKSUM, see otherlog.go.
 func findByName(all []storedSegment, segment string) (int, error) {
 	name, matchesTime := segment, func(storedSegment) bool { return true }
 	if separator := strings.LastIndexByte(segment, '@'); separator >= 0 {
@@ -192,7 +203,7 @@ func findByName(all []storedSegment, segment string) (int, error) {
 	}
 	var found, inChain []int
 	for i, seg := range all {
-		if seg.explicit && seg.selectedBy(segment) {
+		if seg.byChecksum && seg.selectedBy(segment) {
 			return i, nil
 		}
 		id := seg.id()
@@ -239,8 +250,9 @@ func (seg storedSegment) qualifiedName() string {
 }
 
 // selectRequired returns the segments that a recovery requires and that are not on the
-// system, newest first: those that have a copy and those that do not. kind is
-// recovery.Restart, recovery.Media, or zero for every kind of recovery.
+// system, newest first. Those that have a stored copy are in list, and the others are in
+// unavailable. kind is recovery.Restart, recovery.Media, or zero for every kind of
+// recovery.
 func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.RangeKind) (list []storedSegment, unavailable []missingRange) {
 	placed := make(map[recovery.SegmentID]storedSegment)
 	for _, seg := range all {
@@ -264,9 +276,10 @@ func selectRequired(all []storedSegment, snap snapshot.Snapshot, kind recovery.R
 	return list, unavailable
 }
 
-// filterRanges keeps only the required ranges of one kind of recovery. If there are none,
-// it uses the published point, which is the older of the restart and media recovery
-// points.
+// filterRanges returns copies of the inventories that have only the required ranges of
+// one kind of recovery. Restart includes the ranges of open units of work. If an
+// inventory has no range of that kind, it keeps the range of kind Published instead,
+// which begins at the older of the restart and media recovery points.
 func filterRanges(inventories []recovery.Inventory, kind recovery.RangeKind) []recovery.Inventory {
 	if kind == recovery.RangeUnknown {
 		return inventories

@@ -48,8 +48,9 @@ func parseCopy(spec string) recovery.Copy {
 	}
 }
 
-// Among segments with the same name, the one in the current chain is selected. If there
-// is none, the operator must give a time.
+// If several stored receivers have the same name, selectByName selects the one in the
+// journal's current chain of receivers. If none of them is in the chain, the operator
+// must give an attach or detach time, as NAME@TIME.
 func TestSelectByName(t *testing.T) {
 	inChain := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 04:00 21 30"), parseCopy("4 04:00 05:00 31 40")}
 	notInChain := []recovery.Copy{parseCopy("2 09:00 10:30 11 20"), parseCopy("3 10:30 11:00 21 30"), parseCopy("6 12:00 13:00 51 60"), parseCopy("7 13:00 14:00 61 70"), parseCopy("7 13:00 15:00 61 80")}
@@ -89,7 +90,7 @@ func TestSelectByName(t *testing.T) {
 	}
 	_, err := selectByName(all, []string{"AMQA000007"})
 	if want := "AMQA000007@2026-05-27T13:00:00 to 2026-05-27T14:00:00; AMQA000007@2026-05-27T13:00:00 to 2026-05-27T15:00:00"; !strings.Contains(err.Error(), want) {
-		t.Errorf("%v, want %s", err, want)
+		t.Errorf("error = %v, want it to list %s", err, want)
 	}
 }
 
@@ -126,11 +127,11 @@ func FuzzSelectByName(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first, second string) {
 		list, err := selectByName(all, []string{first, second})
 		if err != nil && list != nil {
-			t.Error("both a list and an error")
+			t.Error("selectByName returned both a list and an error")
 		}
 		for i := 1; i < len(list); i++ {
 			if !list[i].opened.Before(list[i-1].opened.Time) {
-				t.Errorf("%s comes after %s", list[i].id(), list[i-1].id())
+				t.Errorf("%s comes after %s, want newest first", list[i].id(), list[i-1].id())
 			}
 		}
 	})

@@ -6,6 +6,13 @@ import (
 	"strings"
 )
 
+// This file parses the subset of JCL that the collector generates. A job is a sequence of
+// steps. Each step begins with an EXEC statement that names a program. The DD (data
+// definition) statements after it name the program's inputs and outputs; "in-stream data"
+// is input that is written in the job itself. A procedure (PROC ... PEND) is a reusable
+// sequence of steps, and a symbol (&NAME) is a variable, defined by SET or as a
+// procedure's parameter.
+
 // Limits of JCL ("z/OS MVS JCL Reference").
 const (
 	lastColumn = 71
@@ -29,8 +36,8 @@ type step struct {
 // dd is a DD statement for in-stream data, a data set or a z/OS UNIX file.
 type dd struct {
 	name    string
-	params  map[string]string
-	records []string // in-stream data
+	params  map[string]string // the NAME=value parameters
+	records []string          // in-stream data
 }
 
 // dd returns the DD statement with the given name.
@@ -46,16 +53,16 @@ func (s step) dd(name string) (dd, bool) {
 // statement is a JCL statement with its continuation lines and in-stream data.
 type statement struct {
 	line             int
-	name, kind, text string
+	name, kind, text string // as in "//NAME KIND TEXT"; kind is JOB, EXEC, DD, PROC, PEND or SET
 	records          []string
 }
 
 var (
-	statementForm = regexp.MustCompile(`^//(\S*) +(JOB|EXEC|DD|PROC|PEND|SET)(?: +(\S.*))?$`)
-	nameForm      = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
-	ddNameForm    = regexp.MustCompile(`^([A-Z@#$][A-Z0-9@#$]{0,7}\.)?[A-Z@#$][A-Z0-9@#$]{0,7}$`)
-	symbol        = regexp.MustCompile(`&([A-Z@#$][A-Z0-9@#$]{0,7})\.?`)
-	paramForm     = regexp.MustCompile(`^([A-Z]+)=('[^']*'|\([^()]*\)|[^',()]*)(?:,|$)`)
+	statementPattern = regexp.MustCompile(`^//(\S*) +(JOB|EXEC|DD|PROC|PEND|SET)(?: +(\S.*))?$`)
+	namePattern      = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	ddNamePattern    = regexp.MustCompile(`^([A-Z@#$][A-Z0-9@#$]{0,7}\.)?[A-Z@#$][A-Z0-9@#$]{0,7}$`)
+	symbolPattern    = regexp.MustCompile(`&([A-Z@#$][A-Z0-9@#$]{0,7})\.?`)
+	paramPattern     = regexp.MustCompile(`^([A-Z]+)=('[^']*'|\([^()]*\)|[^',()]*)(?:,|$)`)
 )
 
 // parseStatements splits JCL into statements.
@@ -70,67 +77,69 @@ func parseStatements(text string) ([]statement, error) {
 		case strings.HasPrefix(row, "//*"), row == "//":
 			continue
 		}
-		parts := statementForm.FindStringSubmatch(row)
+		parts := statementPattern.FindStringSubmatch(row)
 		if parts == nil {
 			return nil, fmt.Errorf("line %d is not a JCL statement: %q", i+1, row)
 		}
-		found := statement{line: i + 1, name: parts[1], kind: parts[2], text: parts[3]}
-		for strings.HasSuffix(found.text, ",") && i+1 < len(rows) {
+		stmt := statement{line: i + 1, name: parts[1], kind: parts[2], text: parts[3]}
+		// A statement that ends with a comma continues on the next line, by column 16.
+		for strings.HasSuffix(stmt.text, ",") && i+1 < len(rows) {
 			i++
 			rest, ok := strings.CutPrefix(rows[i], "// ")
 			indent := len(rows[i]) - len(strings.TrimLeft(rest, " "))
 			if !ok || indent > 15 || len(rows[i]) > lastColumn {
 				return nil, fmt.Errorf("line %d is not a valid continuation of line %d", i+1, i)
 			}
-			found.text += strings.TrimLeft(rest, " ")
+			stmt.text += strings.TrimLeft(rest, " ")
 		}
-		if found.kind == "DD" && (found.text == "*" || strings.HasPrefix(found.text, "*,")) {
+		// DD * is followed by in-stream data, up to a line "/*".
+		if stmt.kind == "DD" && (stmt.text == "*" || strings.HasPrefix(stmt.text, "*,")) {
 			for i++; i < len(rows) && rows[i] != "/*" && !strings.HasPrefix(rows[i], "//"); i++ {
 				if len(rows[i]) > recordSize {
 					return nil, fmt.Errorf("record in line %d has %d characters", i+1, len(rows[i]))
 				}
-				found.records = append(found.records, rows[i])
+				stmt.records = append(stmt.records, rows[i])
 			}
 			if i == len(rows) || rows[i] != "/*" {
-				return nil, fmt.Errorf("unterminated in-stream data after line %d", found.line)
+				return nil, fmt.Errorf("unterminated in-stream data after line %d", stmt.line)
 			}
 		}
-		all = append(all, found)
+		all = append(all, stmt)
 	}
 	return all, nil
 }
 
-// reader assembles statements into a job.
-type reader struct {
+// jobBuilder assembles statements into a job.
+type jobBuilder struct {
 	job         job
 	symbols     map[string]string
 	procs       map[string][]statement // including the PROC statement
 	currentProc string                 // the procedure being read
 }
 
-// readJobs parses one or more jobs.
-func readJobs(text string) ([]job, error) {
+// parseJobs parses one or more jobs.
+func parseJobs(text string) ([]job, error) {
 	statements, err := parseStatements(text)
 	if err != nil {
 		return nil, err
 	}
 	var jobs []job
-	var r *reader
+	var r *jobBuilder
 	for _, stmt := range statements {
 		if stmt.kind == "JOB" {
-			if !nameForm.MatchString(stmt.name) {
+			if !namePattern.MatchString(stmt.name) {
 				return nil, fmt.Errorf("line %d: invalid job name %q", stmt.line, stmt.name)
 			}
 			if r != nil {
 				jobs = append(jobs, r.job)
 			}
-			r = &reader{job: job{name: stmt.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
+			r = &jobBuilder{job: job{name: stmt.name}, symbols: map[string]string{}, procs: map[string][]statement{}}
 			continue
 		}
 		if r == nil {
 			return nil, fmt.Errorf("line %d precedes the JOB statement", stmt.line)
 		}
-		if err := r.read(stmt); err != nil {
+		if err := r.add(stmt); err != nil {
 			return nil, fmt.Errorf("line %d: %w", stmt.line, err)
 		}
 		if len(r.job.steps) > maxSteps {
@@ -140,7 +149,8 @@ func readJobs(text string) ([]job, error) {
 	return append(jobs, r.job), nil
 }
 
-func (r *reader) read(stmt statement) error {
+// add adds a statement to the job, or to the procedure that is being defined.
+func (r *jobBuilder) add(stmt statement) error {
 	switch {
 	case stmt.kind == "PROC":
 		r.currentProc, r.procs[stmt.name] = stmt.name, []statement{stmt}
@@ -149,7 +159,7 @@ func (r *reader) read(stmt statement) error {
 	case r.currentProc != "":
 		r.procs[r.currentProc] = append(r.procs[r.currentProc], stmt)
 	case stmt.kind == "SET":
-		params, err := r.params(stmt.text)
+		params, err := r.parseParams(stmt.text)
 		if err != nil {
 			return err
 		}
@@ -157,29 +167,29 @@ func (r *reader) read(stmt statement) error {
 			r.symbols[name] = value
 		}
 	case stmt.kind == "EXEC":
-		return r.exec(stmt)
+		return r.addSteps(stmt)
 	default:
 		return r.addDD(stmt)
 	}
 	return nil
 }
 
-// exec adds a step, or all steps of a procedure.
-func (r *reader) exec(stmt statement) error {
-	if !nameForm.MatchString(stmt.name) {
+// addSteps handles an EXEC statement. It adds one step, or all steps of a procedure.
+func (r *jobBuilder) addSteps(stmt statement) error {
+	if !namePattern.MatchString(stmt.name) {
 		return fmt.Errorf("invalid step name %q", stmt.name)
 	}
-	first, rest, _ := strings.Cut(stmt.text, ",")
+	procName, rest, _ := strings.Cut(stmt.text, ",")
 	if strings.HasPrefix(stmt.text, "PGM=") {
-		params, err := r.params(stmt.text)
+		params, err := r.parseParams(stmt.text)
 		r.job.steps = append(r.job.steps, step{name: stmt.name, program: params["PGM"], parm: params["PARM"], runsAfterAbend: params["COND"] == "EVEN"})
 		return err
 	}
-	body := r.procs[first]
+	body := r.procs[procName]
 	if body == nil {
-		return fmt.Errorf("unknown procedure %s", first)
+		return fmt.Errorf("unknown procedure %s", procName)
 	}
-	args, err := r.params(rest)
+	args, err := r.parseParams(rest)
 	if err != nil {
 		return err
 	}
@@ -191,14 +201,14 @@ func (r *reader) exec(stmt statement) error {
 	}
 	for name, value := range args {
 		if !strings.Contains(body[0].text, name+"=") {
-			return fmt.Errorf("procedure %s has no parameter %s", first, name)
+			return fmt.Errorf("procedure %s has no parameter %s", procName, name)
 		}
 		r.symbols[name] = value
 	}
 	for _, inner := range body[1:] {
 		if inner.kind == "EXEC" {
 			inner.name = stmt.name + "." + inner.name
-			params, err := r.params(inner.text)
+			params, err := r.parseParams(inner.text)
 			if err != nil {
 				return err
 			}
@@ -212,13 +222,13 @@ func (r *reader) exec(stmt statement) error {
 	return nil
 }
 
-// addDD adds a DD statement to the current step, or to the procedure step that qualifies
-// its name.
-func (r *reader) addDD(stmt statement) error {
+// addDD adds a DD statement to the current step. If its name has the form STEP.NAME, it
+// is added to that step of the latest procedure call instead.
+func (r *jobBuilder) addDD(stmt statement) error {
 	if stmt.name == "" { // concatenated to the previous DD
 		return nil
 	}
-	if !ddNameForm.MatchString(stmt.name) {
+	if !ddNamePattern.MatchString(stmt.name) {
 		return fmt.Errorf("invalid DD name %q", stmt.name)
 	}
 	if len(r.job.steps) == 0 {
@@ -231,37 +241,37 @@ func (r *reader) addDD(stmt statement) error {
 	if text == "DUMMY" {
 		text = ""
 	}
-	params, err := r.params(text)
+	params, err := r.parseParams(text)
 	if err != nil {
 		return err
 	}
 	i := len(r.job.steps) - 1
-	inner, name, qualified := strings.Cut(stmt.name, ".")
+	stepName, name, qualified := strings.Cut(stmt.name, ".")
 	if qualified {
-		for i >= 0 && !strings.HasSuffix(r.job.steps[i].name, "."+inner) {
+		for i >= 0 && !strings.HasSuffix(r.job.steps[i].name, "."+stepName) {
 			i--
 		}
 	} else {
 		name = stmt.name
 	}
 	if i < 0 {
-		return fmt.Errorf("unknown step %s", inner)
+		return fmt.Errorf("unknown step %s", stepName)
 	}
 	r.job.steps[i].dds = append(r.job.steps[i].dds, dd{name, params, stmt.records})
 	return nil
 }
 
-// params parses comma-separated NAME=value parameters and substitutes symbols.
-func (r *reader) params(text string) (map[string]string, error) {
+// parseParams parses comma-separated NAME=value parameters and substitutes symbols.
+func (r *jobBuilder) parseParams(text string) (map[string]string, error) {
 	params := map[string]string{}
 	for text != "" {
-		parts := paramForm.FindStringSubmatch(text)
+		parts := paramPattern.FindStringSubmatch(text)
 		if parts == nil {
 			return nil, fmt.Errorf("invalid parameters %q", text)
 		}
 		missing := ""
-		params[parts[1]] = symbol.ReplaceAllStringFunc(strings.Trim(parts[2], "'"), func(name string) string {
-			value, ok := r.symbols[symbol.FindStringSubmatch(name)[1]]
+		params[parts[1]] = symbolPattern.ReplaceAllStringFunc(strings.Trim(parts[2], "'"), func(name string) string {
+			value, ok := r.symbols[symbolPattern.FindStringSubmatch(name)[1]]
 			if !ok {
 				missing = name
 			}

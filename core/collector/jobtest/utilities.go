@@ -11,13 +11,18 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
+// This file fakes the z/OS programs that answer queries. Each fake reads the step's DD
+// statements (see jcl.go) and returns the lines that it prints and its condition code
+// (exit status).
+
 const (
 	printWidth = 125 // record length of CSQUTIL and CSQJU004
 	pageLines  = 60
 )
 
 // paginate formats lines as a z/OS print file: it adds page headings, pads each record,
-// and prefixes a carriage control character ("1" starts a page, a blank a line).
+// and prefixes a carriage control character ("1" starts a new page, and a blank starts a
+// new line).
 func paginate(heading, lines []string) []string {
 	var all []string
 	record := func(text string) { all = append(all, fmt.Sprintf("%-*s", printWidth, text)) }
@@ -38,8 +43,8 @@ var (
 	listcatEntries  = regexp.MustCompile(`^LISTCAT ENTRIES\((.*)\) ALL$`)
 )
 
-// csqutil fakes CSQUTIL.
-func (r *run) csqutil(s step) ([]string, int, error) {
+// csqutil fakes CSQUTIL, the MQ utility that runs MQSC commands.
+func (r *jobRun) csqutil(s step) ([]string, int, error) {
 	input, ok := s.dd("SYSIN")
 	if !ok || len(input.records) != 1 {
 		return nil, 0, errors.New("SYSIN is not one statement")
@@ -77,14 +82,16 @@ func (r *run) csqutil(s step) ([]string, int, error) {
 			lines = append(lines, strings.Split(strings.TrimSuffix(string(response.Body), "\n"), "\n")...)
 		}
 	}
+	// code is 0 or 8, so code/8 is the number of failed commands.
 	lines = append(lines, fmt.Sprintf(" CSQU057I  %d commands read", len(commands.records)), fmt.Sprintf(" CSQU058I  1 commands issued and responses received, %d failed", code/8),
 		" CSQU143I  1 COMMAND statements attempted", fmt.Sprintf(" CSQU144I  %d  statements executed successfully", 1-code/8),
 		fmt.Sprintf(" CSQU148I CSQUTIL Utility completed, return code=%d", code))
 	return paginate(heading, lines), code, nil
 }
 
-// csqju004 fakes CSQJU004.
-func (r *run) csqju004(s step) ([]string, int, error) {
+// csqju004 fakes CSQJU004, the MQ utility that prints a member's bootstrap data set
+// (BSDS), the inventory of its logs.
+func (r *jobRun) csqju004(s step) ([]string, int, error) {
 	data, ok := s.dd("SYSUT1")
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
@@ -103,8 +110,9 @@ func (r *run) csqju004(s step) ([]string, int, error) {
 	return nil, 0, fmt.Errorf("%s: %w", data.params["DSN"], ErrAllocation)
 }
 
-// idcams fakes IDCAMS, which reads columns 2 to 72.
-func (r *run) idcams(s step) ([]string, int, error) {
+// idcams fakes IDCAMS, the z/OS utility whose LISTCAT command lists data sets in the
+// catalog. Commands must not begin in column 1, and " -" continues a line.
+func (r *jobRun) idcams(s step) ([]string, int, error) {
 	input, ok := s.dd("SYSIN")
 	if !ok {
 		return nil, 0, errors.New("SYSIN is missing")
@@ -136,7 +144,7 @@ func (r *run) idcams(s step) ([]string, int, error) {
 
 // listcat runs one LISTCAT against the catalog of the group or member named in the
 // current header.
-func (r *run) listcat(command string) ([]string, int, error) {
+func (r *jobRun) listcat(command string) ([]string, int, error) {
 	name := strings.TrimSuffix(strings.Fields(r.header)[1], ":")
 	response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.IDCAMS, QueueManager: name, Text: "LISTCAT"})
 	if err != nil {
@@ -165,7 +173,8 @@ func (r *run) listcat(command string) ([]string, int, error) {
 	return append(lines, "         THE NUMBER OF ENTRIES PROCESSED WAS:", fmt.Sprintf("IDC0001I FUNCTION COMPLETED, HIGHEST CONDITION CODE WAS %d", code)), code, nil
 }
 
-// selectEntries returns the lines and names of the wanted entries.
+// selectEntries filters the lines of a LISTCAT listing. It returns the lines and the
+// names of the wanted catalog entries.
 func selectEntries(lines []string, wanted func(name string) bool) (picked, found []string) {
 	isSelected := false
 	for _, line := range lines {

@@ -1,7 +1,8 @@
 // The protocol between mqhk (the host) and a plugin, version 1.
 //
-// A plugin is a process started through go-plugin. Describe and Check are unary
-// calls. Plan, Confirm and Perform each use one bidirectional stream:
+// A plugin is a process that the host starts with HashiCorp's go-plugin library.
+// Describe and Check are unary calls. Plan, Confirm and Perform each use one
+// bidirectional stream, with these messages in this order:
 //
 //   host    Start, then Start.previous_result_parts PreviousResults messages
 //   plugin  any number of Query, Execute, Cancel, Progress and LogRecord
@@ -167,10 +168,10 @@ func (Field_Kind) EnumDescriptor() ([]byte, []int) {
 type RetentionRule_Strategy int32
 
 const (
-	RetentionRule_STRATEGY_NONE         RetentionRule_Strategy = 0
-	RetentionRule_STRATEGY_CONSERVATIVE RetentionRule_Strategy = 1
-	RetentionRule_STRATEGY_FAST_STARTUP RetentionRule_Strategy = 2
-	RetentionRule_STRATEGY_AGGRESSIVE   RetentionRule_Strategy = 3
+	RetentionRule_STRATEGY_NONE         RetentionRule_Strategy = 0 // keep everything
+	RetentionRule_STRATEGY_CONSERVATIVE RetentionRule_Strategy = 1 // keep what restart and media recovery need
+	RetentionRule_STRATEGY_FAST_STARTUP RetentionRule_Strategy = 2 // keep what a restart needs; archive the rest
+	RetentionRule_STRATEGY_AGGRESSIVE   RetentionRule_Strategy = 3 // keep only the current segment; archive the rest
 )
 
 // Enum value maps for RetentionRule_Strategy.
@@ -216,13 +217,13 @@ func (RetentionRule_Strategy) EnumDescriptor() ([]byte, []int) {
 	return file_mqhk_plugin_v1_plugin_proto_rawDescGZIP(), []int{25, 0}
 }
 
-// Unsaved is the treatment of an unneeded segment that was never saved.
+// Unsaved says what to do with an unneeded segment that was never saved.
 type RetentionRule_Unsaved int32
 
 const (
-	RetentionRule_UNSAVED_HOLD   RetentionRule_Unsaved = 0
-	RetentionRule_UNSAVED_SAVE   RetentionRule_Unsaved = 1
-	RetentionRule_UNSAVED_DELETE RetentionRule_Unsaved = 2
+	RetentionRule_UNSAVED_HOLD   RetentionRule_Unsaved = 0 // keep it
+	RetentionRule_UNSAVED_SAVE   RetentionRule_Unsaved = 1 // archive it, then delete it
+	RetentionRule_UNSAVED_DELETE RetentionRule_Unsaved = 2 // delete it without a copy
 )
 
 // Enum value maps for RetentionRule_Unsaved.
@@ -270,7 +271,7 @@ func (RetentionRule_Unsaved) EnumDescriptor() ([]byte, []int) {
 type ManagerHeader_Remover int32
 
 const (
-	ManagerHeader_REMOVER_AGENT                       ManagerHeader_Remover = 0
+	ManagerHeader_REMOVER_AGENT                       ManagerHeader_Remover = 0 // mqhk
 	ManagerHeader_REMOVER_QUEUE_MANAGER               ManagerHeader_Remover = 1
 	ManagerHeader_REMOVER_QUEUE_MANAGER_WHEN_ARCHIVED ManagerHeader_Remover = 2 // only segments reported to it as archived
 )
@@ -372,14 +373,14 @@ type Segment_State int32
 
 const (
 	Segment_STATE_UNKNOWN Segment_State = 0
-	Segment_STATE_CURRENT Segment_State = 1
-	Segment_STATE_ONLINE  Segment_State = 2
-	Segment_STATE_SAVED   Segment_State = 3
-	Segment_STATE_FREED   Segment_State = 4
-	Segment_STATE_PARTIAL Segment_State = 5
-	Segment_STATE_EMPTY   Segment_State = 6
-	Segment_STATE_REUSE   Segment_State = 7
-	Segment_STATE_ABSENT  Segment_State = 8
+	Segment_STATE_CURRENT Segment_State = 1 // being written
+	Segment_STATE_ONLINE  Segment_State = 2 // complete, and not saved since then
+	Segment_STATE_SAVED   Segment_State = 3 // complete, and saved outside mqhk or reported as archived
+	Segment_STATE_FREED   Segment_State = 4 // IBM i: saved, and its storage was freed
+	Segment_STATE_PARTIAL Segment_State = 5 // incomplete
+	Segment_STATE_EMPTY   Segment_State = 6 // never written
+	Segment_STATE_REUSE   Segment_State = 7 // kept by the queue manager for reuse, without log data
+	Segment_STATE_ABSENT  Segment_State = 8 // not on the system
 )
 
 // Enum value maps for Segment_State.
@@ -439,12 +440,12 @@ type Verdict_Kind int32
 
 const (
 	Verdict_KIND_KEEP           Verdict_Kind = 0
-	Verdict_KIND_ARCHIVE        Verdict_Kind = 1
+	Verdict_KIND_ARCHIVE        Verdict_Kind = 1 // copy it to the store and keep it
 	Verdict_KIND_DELETE         Verdict_Kind = 2
-	Verdict_KIND_ARCHIVE_DELETE Verdict_Kind = 3
-	Verdict_KIND_HOLD           Verdict_Kind = 4
-	Verdict_KIND_ARCHIVED       Verdict_Kind = 5
-	Verdict_KIND_LOST           Verdict_Kind = 6
+	Verdict_KIND_ARCHIVE_DELETE Verdict_Kind = 3 // delete it once it is in the store
+	Verdict_KIND_HOLD           Verdict_Kind = 4 // not needed, but something else prevents its deletion
+	Verdict_KIND_ARCHIVED       Verdict_Kind = 5 // needed, and only in a store
+	Verdict_KIND_LOST           Verdict_Kind = 6 // needed, and neither on the system nor in a store
 )
 
 // Enum value maps for Verdict_Kind.
@@ -500,16 +501,16 @@ type RequiredRange_Kind int32
 
 const (
 	RequiredRange_KIND_UNKNOWN      RequiredRange_Kind = 0
-	RequiredRange_KIND_RESTART      RequiredRange_Kind = 1
-	RequiredRange_KIND_MEDIA        RequiredRange_Kind = 2
-	RequiredRange_KIND_PUBLISHED    RequiredRange_Kind = 3
-	RequiredRange_KIND_UNIT_OF_WORK RequiredRange_Kind = 4
-	RequiredRange_KIND_PAGE_SET     RequiredRange_Kind = 5
-	RequiredRange_KIND_STRUCTURE    RequiredRange_Kind = 6
-	RequiredRange_KIND_DATA_BACKUP  RequiredRange_Kind = 7
-	RequiredRange_KIND_RECOVERY_SET RequiredRange_Kind = 8
-	RequiredRange_KIND_REPLAY       RequiredRange_Kind = 9
-	RequiredRange_KIND_HOLD         RequiredRange_Kind = 10
+	RequiredRange_KIND_RESTART      RequiredRange_Kind = 1  // restart after a failure
+	RequiredRange_KIND_MEDIA        RequiredRange_Kind = 2  // media recovery of damaged objects
+	RequiredRange_KIND_PUBLISHED    RequiredRange_Kind = 3  // IBM i: the older of the restart and media recovery points
+	RequiredRange_KIND_UNIT_OF_WORK RequiredRange_Kind = 4  // the oldest unfinished transaction
+	RequiredRange_KIND_PAGE_SET     RequiredRange_Kind = 5  // recovery of a z/OS page set
+	RequiredRange_KIND_STRUCTURE    RequiredRange_Kind = 6  // recovery of a z/OS coupling facility structure
+	RequiredRange_KIND_DATA_BACKUP  RequiredRange_Kind = 7  // rolling a backup of the queue manager's data forward
+	RequiredRange_KIND_RECOVERY_SET RequiredRange_Kind = 8  // recovery from backups at a disaster recovery site
+	RequiredRange_KIND_REPLAY       RequiredRange_Kind = 9  // log that a backup queue manager has not replayed yet
+	RequiredRange_KIND_HOLD         RequiredRange_Kind = 10 // an operator's request to keep the log
 )
 
 // Enum value maps for RequiredRange_Kind.
@@ -900,7 +901,7 @@ func (*FromPlugin_Failure) isFromPlugin_Message() {}
 type Start struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Request             *Request               `protobuf:"bytes,1,opt,name=request" json:"request,omitempty"`                                                       // Plan only
-	Strings             []string               `protobuf:"bytes,2,rep,name=strings" json:"strings,omitempty"`                                                       // string table for action
+	Strings             []string               `protobuf:"bytes,2,rep,name=strings" json:"strings,omitempty"`                                                       // the string table that action refers to
 	Action              *Action                `protobuf:"bytes,3,opt,name=action" json:"action,omitempty"`                                                         // Confirm and Perform only
 	PreviousResultParts uint32                 `protobuf:"varint,4,opt,name=previous_result_parts,json=previousResultParts" json:"previous_result_parts,omitempty"` // number of PreviousResults messages that follow
 	LogLevel            int32                  `protobuf:"varint,5,opt,name=log_level,json=logLevel" json:"log_level,omitempty"`                                    // minimum level to send: -4 debug, 0 info, 4 warning, 8 error
@@ -973,7 +974,8 @@ func (x *Start) GetLogLevel() int32 {
 	return 0
 }
 
-// PreviousResults holds results of actions from earlier rounds of the run.
+// PreviousResults holds results of actions from earlier rounds of the run. A
+// round is one Plan call and the execution of its actions.
 type PreviousResults struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Results       []*Result              `protobuf:"bytes,1,rep,name=results" json:"results,omitempty"`
@@ -1022,9 +1024,9 @@ func (x *PreviousResults) GetResults() []*Result {
 type Query struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id" json:"id,omitempty"`            // chosen by the plugin; unique among pending Query and Execute messages
-	Language      string                 `protobuf:"bytes,2,opt,name=language" json:"language,omitempty"` // one of DescribeReply.languages
+	Language      string                 `protobuf:"bytes,2,opt,name=language" json:"language,omitempty"` // such as MQSC; must be one of DescribeReply.languages
 	QueueManager  string                 `protobuf:"bytes,3,opt,name=queue_manager,json=queueManager" json:"queue_manager,omitempty"`
-	Scope         string                 `protobuf:"bytes,4,opt,name=scope" json:"scope,omitempty"` // command scope on z/OS
+	Scope         string                 `protobuf:"bytes,4,opt,name=scope" json:"scope,omitempty"` // z/OS: the queue-sharing group or command scope (CMDSCOPE), if any
 	Text          string                 `protobuf:"bytes,5,opt,name=text" json:"text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1099,7 +1101,7 @@ func (x *Query) GetText() string {
 // host refuses any other command.
 type Execute struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id" json:"id,omitempty"` // as Query.id
+	Id            uint64                 `protobuf:"varint,1,opt,name=id" json:"id,omitempty"` // see Query.id
 	Command       *Command               `protobuf:"bytes,2,opt,name=command" json:"command,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1201,7 +1203,7 @@ type Response struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id" json:"id,omitempty"`
 	Body          []byte                 `protobuf:"bytes,2,opt,name=body" json:"body,omitempty"`
-	At            *Time                  `protobuf:"bytes,3,opt,name=at" json:"at,omitempty"`           // last part only
+	At            *Time                  `protobuf:"bytes,3,opt,name=at" json:"at,omitempty"`           // when the system responded; last part only
 	Failure       *Failure               `protobuf:"bytes,4,opt,name=failure" json:"failure,omitempty"` // last part only
 	Last          bool                   `protobuf:"varint,5,opt,name=last" json:"last,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1338,7 +1340,7 @@ func (x *Progress) GetLabel() string {
 type LogRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Time          *Time                  `protobuf:"bytes,1,opt,name=time" json:"time,omitempty"`
-	Level         int32                  `protobuf:"varint,2,opt,name=level" json:"level,omitempty"` // as Start.log_level
+	Level         int32                  `protobuf:"varint,2,opt,name=level" json:"level,omitempty"` // see Start.log_level
 	Message       string                 `protobuf:"bytes,3,opt,name=message" json:"message,omitempty"`
 	Attributes    []*LogAttribute        `protobuf:"bytes,4,rep,name=attributes" json:"attributes,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1580,10 +1582,10 @@ type Failure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          Failure_Kind           `protobuf:"varint,1,opt,name=kind,enum=mqhk.plugin.v1.Failure_Kind" json:"kind,omitempty"`
 	Text          string                 `protobuf:"bytes,2,opt,name=text" json:"text,omitempty"`                                      // the complete error message
-	Query         *Query                 `protobuf:"bytes,3,opt,name=query" json:"query,omitempty"`                                    // kinds 1 to 4
+	Query         *Query                 `protobuf:"bytes,3,opt,name=query" json:"query,omitempty"`                                    // KIND_NOT_ANSWERED to KIND_TIMED_OUT: the query that failed
 	Body          []byte                 `protobuf:"bytes,4,opt,name=body" json:"body,omitempty"`                                      // KIND_FAILED: the system's output, at most 256 KiB
-	Reason        string                 `protobuf:"bytes,5,opt,name=reason" json:"reason,omitempty"`                                  // KIND_REFUSED
-	TimeoutNanos  int64                  `protobuf:"varint,6,opt,name=timeout_nanos,json=timeoutNanos" json:"timeout_nanos,omitempty"` // KIND_TIMED_OUT
+	Reason        string                 `protobuf:"bytes,5,opt,name=reason" json:"reason,omitempty"`                                  // KIND_REFUSED: why the host refused
+	TimeoutNanos  int64                  `protobuf:"varint,6,opt,name=timeout_nanos,json=timeoutNanos" json:"timeout_nanos,omitempty"` // KIND_TIMED_OUT: the timeout that expired
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2410,9 +2412,9 @@ func (x *Diagnostic) GetText() string {
 // Request is the input of Plan and Check.
 type Request struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Run           string                 `protobuf:"bytes,1,opt,name=run" json:"run,omitempty"`
+	Run           string                 `protobuf:"bytes,1,opt,name=run" json:"run,omitempty"` // the ID of the run
 	Task          string                 `protobuf:"bytes,2,opt,name=task" json:"task,omitempty"`
-	Round         int64                  `protobuf:"varint,3,opt,name=round" json:"round,omitempty"` // 1 for the first plan of a run
+	Round         int64                  `protobuf:"varint,3,opt,name=round" json:"round,omitempty"` // 1 for the first plan of a run; see PlanPart.replan
 	Target        *Target                `protobuf:"bytes,4,opt,name=target" json:"target,omitempty"`
 	Config        []*Setting             `protobuf:"bytes,5,rep,name=config" json:"config,omitempty"`
 	Retention     *RetentionRule         `protobuf:"bytes,6,opt,name=retention" json:"retention,omitempty"`
@@ -2505,11 +2507,11 @@ type Target struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name" json:"name,omitempty"`
 	Platform      string                 `protobuf:"bytes,2,opt,name=platform" json:"platform,omitempty"`
-	Group         bool                   `protobuf:"varint,3,opt,name=group" json:"group,omitempty"`
-	Members       []string               `protobuf:"bytes,4,rep,name=members" json:"members,omitempty"`
-	Library       string                 `protobuf:"bytes,5,opt,name=library" json:"library,omitempty"`
-	Zone          string                 `protobuf:"bytes,6,opt,name=zone" json:"zone,omitempty"`
-	Backup        string                 `protobuf:"bytes,7,opt,name=backup" json:"backup,omitempty"` // the group member that takes backups
+	Group         bool                   `protobuf:"varint,3,opt,name=group" json:"group,omitempty"`    // the target is a queue-sharing group
+	Members       []string               `protobuf:"bytes,4,rep,name=members" json:"members,omitempty"` // the queue managers of a group
+	Library       string                 `protobuf:"bytes,5,opt,name=library" json:"library,omitempty"` // IBM i: the queue manager library
+	Zone          string                 `protobuf:"bytes,6,opt,name=zone" json:"zone,omitempty"`       // the time zone of local timestamps, as Area/City
+	Backup        string                 `protobuf:"bytes,7,opt,name=backup" json:"backup,omitempty"`   // the group member that backs up coupling facility structures
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2597,7 +2599,7 @@ func (x *Target) GetBackup() string {
 type RetentionRule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Strategy      RetentionRule_Strategy `protobuf:"varint,1,opt,name=strategy,enum=mqhk.plugin.v1.RetentionRule_Strategy" json:"strategy,omitempty"`
-	Margin        int64                  `protobuf:"varint,2,opt,name=margin" json:"margin,omitempty"`                                // segments kept before the oldest required one
+	Margin        int64                  `protobuf:"varint,2,opt,name=margin" json:"margin,omitempty"`                                // extra segments to keep before the oldest required one
 	KeepNewest    int64                  `protobuf:"varint,3,opt,name=keep_newest,json=keepNewest" json:"keep_newest,omitempty"`      // newest segments that are always kept
 	MinAgeNanos   int64                  `protobuf:"varint,4,opt,name=min_age_nanos,json=minAgeNanos" json:"min_age_nanos,omitempty"` // how long a segment must have been unneeded
 	Unsaved       RetentionRule_Unsaved  `protobuf:"varint,5,opt,name=unsaved,enum=mqhk.plugin.v1.RetentionRule_Unsaved" json:"unsaved,omitempty"`
@@ -2758,9 +2760,9 @@ func (x *Command) GetText() string {
 // Result is the outcome of one action.
 type Result struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
-	Action         string                 `protobuf:"bytes,1,opt,name=action" json:"action,omitempty"`                                          // its id
+	Action         string                 `protobuf:"bytes,1,opt,name=action" json:"action,omitempty"`                                          // the action's ID
 	State          string                 `protobuf:"bytes,2,opt,name=state" json:"state,omitempty"`                                            // done, failed, pending, retry, unknown, skipped or planned
-	PollAfterNanos int64                  `protobuf:"varint,3,opt,name=poll_after_nanos,json=pollAfterNanos" json:"poll_after_nanos,omitempty"` // pending: delay before the next Confirm
+	PollAfterNanos int64                  `protobuf:"varint,3,opt,name=poll_after_nanos,json=pollAfterNanos" json:"poll_after_nanos,omitempty"` // if the state is pending: the delay before the next Confirm
 	Evidence       string                 `protobuf:"bytes,4,opt,name=evidence" json:"evidence,omitempty"`                                      // how the state was determined
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -2824,17 +2826,19 @@ func (x *Result) GetEvidence() string {
 	return ""
 }
 
-// PlanPart is one part of a plan. A part is at most about 256 KiB; a larger row
-// is sent in a part of its own. The host concatenates the rows of all parts in
-// the order they were sent.
+// PlanPart is one part of a plan. A plan consists of rows, the elements of the
+// repeated fields below, and is split so that a part has at most about 256 KiB.
+// A larger row is sent in a part of its own. The host concatenates the rows of
+// all parts in the order they were sent.
 type PlanPart struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Strings []string               `protobuf:"bytes,1,rep,name=strings" json:"strings,omitempty"` // string table for this part
 	// Set in the first part of the plan.
 	Retention *RetentionRule `protobuf:"bytes,2,opt,name=retention" json:"retention,omitempty"`
 	Replan    bool           `protobuf:"varint,3,opt,name=replan" json:"replan,omitempty"` // plan again after the actions have run
-	// Rows of one queue manager. The index starts at 0 and never decreases.
-	Manager           uint32           `protobuf:"varint,4,opt,name=manager" json:"manager,omitempty"` // index in the decision, not a string reference
+	// Rows of one queue manager. The value of manager starts at 0 and never
+	// decreases from one part to the next.
+	Manager           uint32           `protobuf:"varint,4,opt,name=manager" json:"manager,omitempty"` // the queue manager's index in the plan, not a string reference
 	Header            *ManagerHeader   `protobuf:"bytes,5,opt,name=header" json:"header,omitempty"`    // set in the queue manager's first part
 	Segments          []*Segment       `protobuf:"bytes,6,rep,name=segments" json:"segments,omitempty"`
 	Verdicts          []*Verdict       `protobuf:"bytes,7,rep,name=verdicts" json:"verdicts,omitempty"`
@@ -2994,12 +2998,12 @@ func (x *PlanPart) GetLast() bool {
 	return false
 }
 
-// ManagerHeader holds the scalar fields of one queue manager's inventory and
-// decision.
+// ManagerHeader holds the fields of one queue manager's inventory (its list of
+// log segments) and retention decision that are not repeated.
 type ManagerHeader struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	QueueManager    uint32                 `protobuf:"varint,1,opt,name=queue_manager,json=queueManager" json:"queue_manager,omitempty"`
-	Incarnation     uint32                 `protobuf:"varint,2,opt,name=incarnation" json:"incarnation,omitempty"`
+	Incarnation     uint32                 `protobuf:"varint,2,opt,name=incarnation" json:"incarnation,omitempty"` // identifies the log; changes when the log is re-created
 	Observed        *Time                  `protobuf:"bytes,3,opt,name=observed" json:"observed,omitempty"`
 	Ordered         bool                   `protobuf:"varint,4,opt,name=ordered" json:"ordered,omitempty"`                      // segments must be deleted oldest first
 	FirstKept       int64                  `protobuf:"varint,5,opt,name=first_kept,json=firstKept" json:"first_kept,omitempty"` // index of the oldest segment that the strategy keeps
@@ -3116,12 +3120,12 @@ func (x *ManagerHeader) GetWeakestStrategy() RetentionRule_Strategy {
 type Recovery struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Ready         Recovery_Readiness     `protobuf:"varint,1,opt,name=ready,enum=mqhk.plugin.v1.Recovery_Readiness" json:"ready,omitempty"`
-	Required      int64                  `protobuf:"varint,2,opt,name=required" json:"required,omitempty"`
-	OnSystem      int64                  `protobuf:"varint,3,opt,name=on_system,json=onSystem" json:"on_system,omitempty"`
-	InStore       int64                  `protobuf:"varint,4,opt,name=in_store,json=inStore" json:"in_store,omitempty"`
-	Missing       int64                  `protobuf:"varint,5,opt,name=missing" json:"missing,omitempty"`
-	First         uint32                 `protobuf:"varint,6,opt,name=first" json:"first,omitempty"` // oldest segment to restore
-	Last          uint32                 `protobuf:"varint,7,opt,name=last" json:"last,omitempty"`   // newest segment to restore
+	Required      int64                  `protobuf:"varint,2,opt,name=required" json:"required,omitempty"`                 // all segments that the recovery reads
+	OnSystem      int64                  `protobuf:"varint,3,opt,name=on_system,json=onSystem" json:"on_system,omitempty"` // those that are on the system
+	InStore       int64                  `protobuf:"varint,4,opt,name=in_store,json=inStore" json:"in_store,omitempty"`    // those that are only in a store
+	Missing       int64                  `protobuf:"varint,5,opt,name=missing" json:"missing,omitempty"`                   // those that are in neither place
+	First         uint32                 `protobuf:"varint,6,opt,name=first" json:"first,omitempty"`                       // oldest segment to restore
+	Last          uint32                 `protobuf:"varint,7,opt,name=last" json:"last,omitempty"`                         // newest segment to restore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3216,9 +3220,9 @@ type Segment struct {
 	Bytes         int64                  `protobuf:"varint,6,opt,name=bytes" json:"bytes,omitempty"`
 	State         Segment_State          `protobuf:"varint,7,opt,name=state,enum=mqhk.plugin.v1.Segment_State" json:"state,omitempty"`
 	Opened        uint32                 `protobuf:"varint,8,opt,name=opened" json:"opened,omitempty"`           // time of the first entry, as the system displays it
-	Fingerprint   uint32                 `protobuf:"varint,9,opt,name=fingerprint" json:"fingerprint,omitempty"` // must be unchanged when the segment is deleted
+	Fingerprint   uint32                 `protobuf:"varint,9,opt,name=fingerprint" json:"fingerprint,omitempty"` // attributes, such as the size, that must be unchanged at deletion
 	Pin           uint32                 `protobuf:"varint,10,opt,name=pin" json:"pin,omitempty"`                // why the platform still needs the segment, if it does
-	Unneeded      *Time                  `protobuf:"bytes,11,opt,name=unneeded" json:"unneeded,omitempty"`       // first observation in which no recovery needed it
+	Unneeded      *Time                  `protobuf:"bytes,11,opt,name=unneeded" json:"unneeded,omitempty"`       // when the segment was first observed to be unneeded
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3330,7 +3334,8 @@ func (x *Segment) GetUnneeded() *Time {
 	return nil
 }
 
-// Verdict is the decision for the segment with the same index.
+// Verdict is the decision for the segment with the same index in the queue
+// manager's list of segments.
 type Verdict struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          Verdict_Kind           `protobuf:"varint,1,opt,name=kind,enum=mqhk.plugin.v1.Verdict_Kind" json:"kind,omitempty"`
@@ -3396,10 +3401,10 @@ func (x *Verdict) GetExplanation() uint32 {
 type RequiredRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          RequiredRange_Kind     `protobuf:"varint,1,opt,name=kind,enum=mqhk.plugin.v1.RequiredRange_Kind" json:"kind,omitempty"`
-	From          uint64                 `protobuf:"varint,2,opt,name=from" json:"from,omitempty"`
+	From          uint64                 `protobuf:"varint,2,opt,name=from" json:"from,omitempty"`                                       // the log position at which the range begins
 	Name          uint32                 `protobuf:"varint,3,opt,name=name" json:"name,omitempty"`                                       // the segment, if MQ named one
 	Entry         uint32                 `protobuf:"varint,4,opt,name=entry" json:"entry,omitempty"`                                     // time of the oldest entry, as MQ reported it
-	Source        uint32                 `protobuf:"varint,5,opt,name=source" json:"source,omitempty"`                                   // where an operator can verify it
+	Source        uint32                 `protobuf:"varint,5,opt,name=source" json:"source,omitempty"`                                   // the message or command that reported the range
 	FromErrorLog  bool                   `protobuf:"varint,6,opt,name=from_error_log,json=fromErrorLog" json:"from_error_log,omitempty"` // found only in an error log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3484,14 +3489,14 @@ type Copy struct {
 	Library       uint32                 `protobuf:"varint,2,opt,name=library" json:"library,omitempty"`
 	Name          uint32                 `protobuf:"varint,3,opt,name=name" json:"name,omitempty"`
 	Store         uint32                 `protobuf:"varint,4,opt,name=store" json:"store,omitempty"`
-	Opened        uint32                 `protobuf:"varint,5,opt,name=opened" json:"opened,omitempty"`
-	Closed        uint32                 `protobuf:"varint,6,opt,name=closed" json:"closed,omitempty"`
-	From          uint32                 `protobuf:"varint,7,opt,name=from" json:"from,omitempty"`
-	To            uint32                 `protobuf:"varint,8,opt,name=to" json:"to,omitempty"`
+	Opened        uint32                 `protobuf:"varint,5,opt,name=opened" json:"opened,omitempty"` // time of the segment's first entry
+	Closed        uint32                 `protobuf:"varint,6,opt,name=closed" json:"closed,omitempty"` // time at which the segment was completed
+	From          uint32                 `protobuf:"varint,7,opt,name=from" json:"from,omitempty"`     // first entry, in the platform's numbering
+	To            uint32                 `protobuf:"varint,8,opt,name=to" json:"to,omitempty"`         // last entry, in the platform's numbering
 	Bytes         int64                  `protobuf:"varint,9,opt,name=bytes" json:"bytes,omitempty"`
 	Sha256        uint32                 `protobuf:"varint,10,opt,name=sha256" json:"sha256,omitempty"`
 	Verified      bool                   `protobuf:"varint,11,opt,name=verified" json:"verified,omitempty"`
-	Incarnation   uint32                 `protobuf:"varint,12,opt,name=incarnation" json:"incarnation,omitempty"`
+	Incarnation   uint32                 `protobuf:"varint,12,opt,name=incarnation" json:"incarnation,omitempty"` // ManagerHeader.incarnation when the segment was copied
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3808,7 +3813,9 @@ func (x *ObjectAttribute) GetValue() uint32 {
 	return 0
 }
 
-// Chart is the data of one chart. It counts as a single row, whatever its size.
+// Chart is the data of one chart in a report. Each field's comment names the kind
+// of chart that uses it; see plugins.Chart for details. A chart counts as a
+// single row of a PlanPart, whatever its size.
 type Chart struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          uint32                 `protobuf:"varint,1,opt,name=kind" json:"kind,omitempty"` // series, window or timeline
@@ -3941,6 +3948,7 @@ func (x *Chart) GetOmitted() int64 {
 	return 0
 }
 
+// ChartValue is one measured or forecast value of a series.
 type ChartValue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	At            *Time                  `protobuf:"bytes,1,opt,name=at" json:"at,omitempty"`
@@ -4017,6 +4025,7 @@ func (x *ChartValue) GetHigh() float64 {
 	return 0
 }
 
+// ChartLimit is a horizontal line in a series, such as a threshold.
 type ChartLimit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          uint32                 `protobuf:"varint,1,opt,name=name" json:"name,omitempty"`
@@ -4069,6 +4078,7 @@ func (x *ChartLimit) GetValue() float64 {
 	return 0
 }
 
+// ChartRow is one row of a window chart: a structure, or one member's log.
 type ChartRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          uint32                 `protobuf:"varint,1,opt,name=kind" json:"kind,omitempty"`
@@ -4137,6 +4147,7 @@ func (x *ChartRow) GetText() uint32 {
 	return 0
 }
 
+// ChartSpan is a time range within a ChartRow.
 type ChartSpan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          *Time                  `protobuf:"bytes,1,opt,name=from" json:"from,omitempty"`
@@ -4205,6 +4216,7 @@ func (x *ChartSpan) GetText() uint32 {
 	return 0
 }
 
+// ChartPoint is a log segment in a timeline.
 type ChartPoint struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          uint32                 `protobuf:"varint,1,opt,name=name" json:"name,omitempty"`
@@ -4273,6 +4285,7 @@ func (x *ChartPoint) GetState() uint32 {
 	return 0
 }
 
+// ChartMark is a recovery point in a timeline.
 type ChartMark struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          uint32                 `protobuf:"varint,1,opt,name=kind" json:"kind,omitempty"`

@@ -1,7 +1,8 @@
 // The protocol between mqhk (the host) and a plugin, version 1.
 //
-// A plugin is a process started through go-plugin. Describe and Check are unary
-// calls. Plan, Confirm and Perform each use one bidirectional stream:
+// A plugin is a process that the host starts with HashiCorp's go-plugin library.
+// Describe and Check are unary calls. Plan, Confirm and Perform each use one
+// bidirectional stream, with these messages in this order:
 //
 //   host    Start, then Start.previous_result_parts PreviousResults messages
 //   plugin  any number of Query, Execute, Cancel, Progress and LogRecord

@@ -1,4 +1,5 @@
-// Package logtest builds journal inventories and plans for tests.
+// Package logtest builds inventories of an IBM i journal, and plans that delete its
+// receivers, for tests.
 package logtest
 
 import (
@@ -14,8 +15,8 @@ var ObservedAt = time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 
 // Journal describes the journal of queue manager ORDERS by receiver numbers.
 type Journal struct {
-	From, To       int // the receivers on the system; To is attached
-	Restart, Media int // the receivers that hold the recovery points
+	From, To       int // the oldest and newest receivers on the system; To is attached (being written)
+	Restart, Media int // the receivers that hold the restart point and the media recovery point
 }
 
 // ReceiverName returns the name of receiver n.
@@ -47,13 +48,15 @@ func (j Journal) Inventory() recovery.Inventory {
 	return inv
 }
 
+// requiredRange returns a range that begins in receiver n, as reported by the MQ message
+// with the given ID.
 func (j Journal) requiredRange(kind recovery.RangeKind, message string, n int) recovery.RequiredRange {
 	entry := EntryTime(n, 0)
 	return recovery.RequiredRange{Kind: kind, From: recovery.Position(n - j.Oldest() + 1), Name: ReceiverName(n), Entry: entry, Source: message + " " + entry}
 }
 
-// EntryTime returns the time of an entry in receiver n. A receiver is attached every
-// minute.
+// EntryTime returns the time of a journal entry that was written the given number of
+// seconds after receiver n was attached. A new receiver is attached every minute.
 func EntryTime(n, second int) string {
 	return time.Date(2026, 5, 27, 0, n, second, 0, time.UTC).Format("2006-01-02 15:04:05")
 }

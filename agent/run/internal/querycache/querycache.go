@@ -16,12 +16,13 @@ import (
 )
 
 // Cache holds the responses of one target, so that several policies are planned from the
-// same data. Each [View] replays them from the beginning; only new queries are sent to
-// the target.
+// same data. Each reader has its own [View]. When a view sends a query for the nth time,
+// it gets the nth cached response to that query. The query goes to the target only if the
+// cache has no such response yet.
 type Cache struct {
 	source mq.Querier
 
-	mu      sync.Mutex // guards entries and the results in each View
+	mu      sync.Mutex // guards entries, and the fields newest, unanswered and refused of each View
 	entries map[mq.Query]*entry
 }
 
@@ -47,8 +48,9 @@ func (c *Cache) Source() mq.Querier { return c.source }
 // SetSource replaces the source and keeps the responses. No query may be in flight.
 func (c *Cache) SetSource(source mq.Querier) { c.source = source }
 
-// entry returns the entry for a query, ignoring case and white space.
-func (c *Cache) entry(q mq.Query) *entry {
+// entryFor returns the entry for a query, and creates it if necessary. Queries that
+// differ only in case or white space share an entry.
+func (c *Cache) entryFor(q mq.Query) *entry {
 	q.Text = classify.Fold(q.Text)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,10 +69,10 @@ func (c *Cache) View() *View {
 type View struct {
 	cache      *Cache
 	lock       *semaphore.Weighted // guards replayed
-	replayed   map[*entry]int
-	newest     time.Time // by the clocks of the responding systems
-	unanswered []string
-	refused    []string // queries that were not read-only
+	replayed   map[*entry]int      // how many of each entry's responses this view has returned
+	newest     time.Time           // see Newest
+	unanswered []string            // see Unanswered
+	refused    []string            // see Refusals
 }
 
 // Query returns the next cached response to q, or queries the target.
@@ -97,7 +99,7 @@ func (v *View) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 // Different queries from different views run concurrently, so that no plugin spends its
 // timeout waiting for another.
 func (v *View) next(ctx context.Context, q mq.Query) cachedResponse {
-	e := v.cache.entry(q)
+	e := v.cache.entryFor(q)
 	if err := v.lock.Acquire(ctx, 1); err != nil {
 		return cachedResponse{err: err}
 	}

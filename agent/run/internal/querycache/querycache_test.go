@@ -19,19 +19,20 @@ func (slowTarget) Query(context.Context, mq.Query) (mq.Response, error) {
 	return mq.Response{}, nil
 }
 
-// Each case sends a second query ten seconds after DISPLAY GROUP, which takes a minute.
-// text is the second query, limit is its timeout, and want is how long it takes.
+// Each case sends a second query ten seconds after DISPLAY GROUP, which takes a minute,
+// and checks how long the second query takes. The time is simulated.
 func TestConcurrentQueries(t *testing.T) {
 	for name, test := range map[string]struct {
-		sameView    bool
-		text        string
-		limit, want time.Duration
-		err         error
+		sameView bool          // both queries use the same View
+		text     string        // the second query
+		timeout  time.Duration // of the second query
+		want     time.Duration // how long the second query takes
+		err      error
 	}{
-		"different query from another view": {false, "DISPLAY LOG", time.Hour, time.Minute, nil},
-		"same query is sent once":           {false, "display group", time.Hour, 50 * time.Second, nil},
-		"context expires while waiting":     {false, "DISPLAY GROUP", time.Second, time.Second, context.DeadlineExceeded},
-		"one query at a time per view":      {true, "DISPLAY LOG", time.Hour, 110 * time.Second, nil},
+		"different query from another view": {text: "DISPLAY LOG", timeout: time.Hour, want: time.Minute},
+		"same query is sent once":           {text: "display group", timeout: time.Hour, want: 50 * time.Second},
+		"context expires while waiting":     {text: "DISPLAY GROUP", timeout: time.Second, want: time.Second, err: context.DeadlineExceeded},
+		"one query at a time per view":      {sameView: true, text: "DISPLAY LOG", timeout: time.Hour, want: 110 * time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			cache := New(slowTarget{})
@@ -43,7 +44,7 @@ func TestConcurrentQueries(t *testing.T) {
 			defer wait.Wait()
 			wait.Go(func() { _, _ = first.Query(t.Context(), mq.Query{Language: mq.MQSC, Text: "DISPLAY GROUP"}) })
 			time.Sleep(10 * time.Second)
-			ctx, cancel := context.WithTimeout(t.Context(), test.limit)
+			ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
 			defer cancel()
 			began := time.Now()
 			if _, err := second.Query(ctx, mq.Query{Language: mq.MQSC, Text: test.text}); !errors.Is(err, test.err) || time.Since(began) != test.want {

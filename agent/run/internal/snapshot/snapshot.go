@@ -19,12 +19,12 @@ import (
 type Snapshot struct {
 	platform.Snapshot
 	Present         map[recovery.SegmentID]recovery.Segment // the segments on the system
-	Identity        platform.LogIdentity                    // compares the incarnations of this target
-	StablePositions bool                                    // see platform.Info.StablePositions
+	Identity        platform.LogIdentity                    // compares incarnations, the texts that identify a queue manager's log
+	StablePositions bool                                    // whether log positions from different snapshots can be compared, as on z/OS
 	StartTime       string                                  // start time of the queue manager; empty if unknown or not queried
 }
 
-// Take observes a target through its driver.
+// Take observes a target through its platform driver and returns the snapshot.
 func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention platform.Retention) (Snapshot, error) {
 	driver := drivers.For(target)
 	observed, err := driver.Observe(ctx, querier, target, retention)
@@ -36,12 +36,12 @@ func Take(ctx context.Context, querier mq.Querier, target mq.Target, retention p
 	return s, nil
 }
 
-// New indexes a driver's observation.
+// New returns a Snapshot that indexes a driver's observation by segment.
 func New(observed platform.Snapshot) Snapshot {
 	snap := Snapshot{Snapshot: observed, Present: make(map[recovery.SegmentID]recovery.Segment, len(observed.Segments))}
 	for _, inv := range observed.Inventories {
 		for _, s := range inv.Segments {
-			if _, twice := snap.Present[s.ID]; s.State != recovery.Absent && !twice {
+			if _, duplicate := snap.Present[s.ID]; s.State != recovery.Absent && !duplicate {
 				snap.Present[s.ID] = s
 			}
 		}
@@ -49,8 +49,9 @@ func New(observed platform.Snapshot) Snapshot {
 	return snap
 }
 
-// ReadStartTime records the queue manager's start time, so that a restart between two
-// snapshots is detected. A restart does not matter where positions are stable.
+// ReadStartTime records the queue manager's start time, so that [Discontinuity] can
+// detect a restart between two snapshots. It does nothing if StablePositions is set,
+// because a restart then does not affect the comparison.
 func (snap *Snapshot) ReadStartTime(ctx context.Context, querier mq.Querier, target mq.Target) {
 	if !snap.StablePositions {
 		snap.StartTime = observe.ReadStartID(ctx, querier, target)
@@ -76,16 +77,19 @@ func (snap Snapshot) Segment(id recovery.SegmentID) (recovery.Segment, bool) {
 	return s, ok
 }
 
-// NotDeletedReason returns why a segment does not count as deleted, or "" if it does. A
-// receiver with another fingerprint is a different one, because receiver names are
-// reused. A file name reappears only through outside interference, so a changed file does
-// not count as deleted.
+// NotDeletedReason verifies a deletion. It returns why the segment with the given ID and
+// former fingerprint does not count as deleted, or "" if it is deleted.
+//
+// IBM i reuses receiver names, so a receiver with another fingerprint is a new receiver,
+// and the old one counts as deleted. The name of an extent file reappears only through
+// outside interference, so any file with that name means that the extent does not count
+// as deleted.
 func (snap Snapshot) NotDeletedReason(id recovery.SegmentID, fingerprint string) string {
 	current, ok := snap.Segment(id)
 	switch {
 	case ok && (snap.StablePositions || current.Fingerprint == fingerprint):
 		return "it still exists"
-	case snap.Directory == "":
+	case snap.Directory == "": // segments are not files
 		return ""
 	case ok:
 		return "it exists with a different fingerprint: " + current.Fingerprint
@@ -127,7 +131,8 @@ func (snap Snapshot) Totals() (count int, bytes int64) {
 }
 
 // Discontinuity returns why a later snapshot is not a continuation of an earlier one, or
-// "" if it is. Within one incarnation of a log, recovery points only move forward.
+// "" if it is. A continuation has the same queue managers and the same logs
+// (incarnations), with no restart in between, and no recovery point has moved back.
 func Discontinuity(earlier, later Snapshot) string {
 	if len(earlier.Inventories) != len(later.Inventories) {
 		return "the number of queue managers has changed"
@@ -156,7 +161,8 @@ func Discontinuity(earlier, later Snapshot) string {
 	return ""
 }
 
-// RestartPosition returns where the restart range begins, or 0 if that is unknown.
+// RestartPosition returns the oldest log position that the queue manager needs for a
+// restart, or 0 if that position is unknown.
 func RestartPosition(inv recovery.Inventory) recovery.Position {
 	for _, required := range inv.Required {
 		if required.Kind == recovery.Restart {
@@ -166,8 +172,9 @@ func RestartPosition(inv recovery.Inventory) recovery.Position {
 	return 0
 }
 
-// RestartRegression describes a restart range that now begins before an earlier position,
-// or returns "". An unknown restart point already blocks deletion.
+// RestartRegression returns a message if the current restart point lies before the
+// position earlier, and otherwise "". It also returns "" if the current restart point is
+// unknown, because that already blocks deletion.
 func RestartRegression(earlier recovery.Position, current recovery.Inventory) string {
 	for _, required := range current.Required {
 		if required.Kind == recovery.Restart && required.From < earlier {

@@ -17,17 +17,19 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// LedgerCheck checks whether the ledger can be trusted. It verifies the ledger only once,
-// so use one per operation. The zero value is ready to use.
+// LedgerCheck checks whether the ledger can be trusted. It caches the result of verifying
+// the ledger, so use a new LedgerCheck for each operation. The zero value is ready to
+// use.
 type LedgerCheck struct {
 	mu   sync.Mutex
-	done bool
+	done bool // the ledger was verified, and err is the result
 	err  error
 }
 
-// Findings returns the reasons why the ledger cannot be trusted for a target, that is,
-// why it may lack holds, operator notes or history. It skips a target whose holds and
-// notes come from elsewhere, such as a transcript.
+// Findings returns the reasons why the ledger may lack holds, operator notes or history
+// for a target: either the ledger is damaged, or a store has copies made by runs that the
+// ledger does not know, which suggests that the ledger was lost or replaced. It skips a
+// target whose holds and notes do not come from the ledger, such as a transcript.
 func (c *LedgerCheck) Findings(ctx context.Context, e Env, target mq.Target) ([]finding.Finding, error) {
 	if !e.Gate.HasAgentState(target) {
 		return nil, nil
@@ -60,7 +62,7 @@ func (c *LedgerCheck) verify(ctx context.Context, e Env) error {
 			verify = e.Ledger.Verify
 		}
 		_, c.err = verify(ctx)
-		c.done = ctx.Err() == nil // another task may still have time
+		c.done = ctx.Err() == nil // do not cache a timeout: another task may still have time to verify
 	}
 	return c.err
 }
@@ -73,10 +75,10 @@ func describeUnknownRuns(runs []string) string {
 }
 
 // UnknownRuns returns the IDs of the runs that made copies in the stores but are not in
-// the ledger. It ignores runs from before an operator accepted the ledger. An empty
-// queueManager selects all queue managers. With a nil ledger, all runs are unknown. An
-// unreadable store is skipped, because the query for its copies fails and that already
-// blocks deletion.
+// the ledger. It ignores runs that ended before an operator accepted the ledger as
+// complete (see [ledger.Ledger.LastAccepted]). An empty queueManager selects all queue
+// managers. With a nil ledger, all runs are unknown. An unreadable store is skipped,
+// because the query for its copies fails and that already blocks deletion.
 func UnknownRuns(ctx context.Context, l *ledger.Ledger, backends map[string]store.Store, queueManager string) ([]string, error) {
 	lastCopyByRun, err := archivingRuns(ctx, backends, queueManager)
 	if err != nil || len(lastCopyByRun) == 0 {

@@ -14,18 +14,25 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+// This file keeps a restore from mixing up the extents of different logs. Extent names
+// repeat when a queue manager gets a new log, so each copy records its incarnation, a
+// text that identifies the log that it came from. By default only copies of the current
+// log are restored. The operator overrides that by selecting copies by their SHA-256
+// checksum, with an argument NAME@CHECKSUM or FIRST@CHECKSUM..LAST.
+
 // ErrOtherLog means that a copy has the name of the requested extent but may
 // belong to an earlier log of the queue manager.
 var ErrOtherLog = errors.New("the copy may belong to a different log")
 
-// checkLogContent refuses to restore copies into a log whose extents are not the
-// ones that were archived. Copies selected by checksum are exempt.
+// checkLogContent returns [ErrOtherLog] if the extents on disk differ from their archived
+// copies, because the log has then been replaced. The check is skipped if every extent to
+// be written was selected by checksum.
 func (r *restorer) checkLogContent(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot, wanted []storedSegment) error {
-	unchecked := func(seg storedSegment) bool {
+	needsCheck := func(seg storedSegment) bool {
 		_, exists := snap.Segment(seg.id())
-		return !exists && !seg.explicit
+		return !exists && !seg.byChecksum
 	}
-	if !slices.ContainsFunc(wanted, unchecked) {
+	if !slices.ContainsFunc(wanted, needsCheck) {
 		return nil
 	}
 	names := r.RewrittenExtents(ctx, writer, snap)
@@ -45,12 +52,13 @@ func (seg storedSegment) selectedBy(argument string) bool {
 	return name == seg.id().Name && len(checksum) >= minChecksumDigits && strings.HasPrefix(seg.copies[0].SHA256, strings.ToLower(checksum))
 }
 
-// selectedByChecksum reports whether an argument names this copy by checksum, or is a
-// range that covers it and starts at a copy of the same log. anchors holds the first copy
-// of each such range, by argument.
-func (seg storedSegment) selectedByChecksum(arguments []string, anchors map[string]recovery.Copy, identity platform.LogIdentity) bool {
-	for argument, anchor := range anchors {
-		if same, _ := identity.SameLog(anchor.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {
+// selectedByChecksum reports whether the operator selected this copy by checksum: either
+// an argument NAME@CHECKSUM names it, or a range FIRST@CHECKSUM..LAST includes it and
+// FIRST belongs to the same log. rangeStarts maps each such argument to its copy of
+// FIRST.
+func (seg storedSegment) selectedByChecksum(arguments []string, rangeStarts map[string]recovery.Copy, identity platform.LogIdentity) bool {
+	for argument, start := range rangeStarts {
+		if same, _ := identity.SameLog(start.Incarnation, seg.copies[0].Incarnation); same && coversExtent(argument, seg.id().Name) {
 			return true
 		}
 	}
@@ -61,28 +69,28 @@ func (seg storedSegment) selectedByChecksum(arguments []string, anchors map[stri
 // current log, or the copy that an argument selects by checksum. It fails if an argument
 // names an extent that only has copies of other logs.
 func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []string) ([]storedSegment, error) {
-	if snap.Directory == "" {
+	if snap.Directory == "" { // segments are not files
 		return all, nil
 	}
-	anchors := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
+	rangeStarts := make(map[string]recovery.Copy) // by argument FIRST@CHECKSUM..LAST
 	for _, argument := range arguments {
 		first, _, _ := strings.Cut(argument, "..")
 		if i := slices.IndexFunc(all, func(seg storedSegment) bool { return seg.selectedBy(first) }); i >= 0 {
-			anchors[argument] = all[i].copies[0]
+			rangeStarts[argument] = all[i].copies[0]
 		}
 	}
 	byName := make(map[string][]storedSegment)
 	for _, seg := range all {
 		for _, c := range seg.copies { // two stores may hold different content
 			seg.copies = []recovery.Copy{c}
-			seg.explicit = seg.selectedByChecksum(arguments, anchors, snap.Identity)
+			seg.byChecksum = seg.selectedByChecksum(arguments, rangeStarts, snap.Identity)
 			byName[c.Segment.Name] = append(byName[c.Segment.Name], seg)
 		}
 	}
 	var list []storedSegment
 	for _, seg := range all {
 		name := seg.id().Name
-		candidates, pending := byName[name]
+		candidates, pending := byName[name] // each name is handled once
 		if !pending {
 			continue
 		}
@@ -96,16 +104,19 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 	return sortStored(list, snap), nil
 }
 
-// mergeCopies combines the usable copies of one extent. Their incarnations differ
-// if the extent was archived again after a restart. It returns false if there
-// are none or if their contents conflict.
+// mergeCopies combines the usable copies of one extent into one entry. If any copies were
+// selected by checksum, those are usable; otherwise the copies of the current log are. It
+// returns false if there are no usable copies or if their contents differ.
+//
+// Copies of the same log can have different incarnations, if the extent was archived
+// again after a restart.
 func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegment, bool) {
-	explicit := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.explicit })
+	anyByChecksum := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.byChecksum })
 	var merged storedSegment
 	for _, seg := range candidates {
-		same, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
+		sameLog, _ := snap.Identity.SameLog(snap.Inventories[0].Incarnation, seg.copies[0].Incarnation)
 		switch {
-		case !seg.explicit && (explicit || !same):
+		case !seg.byChecksum && (anyByChecksum || !sameLog): // not usable
 		case merged.copies == nil:
 			merged = seg
 		case merged.copies[0].SHA256 != seg.copies[0].SHA256:
@@ -128,6 +139,8 @@ func coversExtent(argument, name string) bool {
 	return argument == name || errors.Join(errFrom, errTo, err) == nil && mq.ExtentDistance(from, number) >= 0 && mq.ExtentDistance(number, to) >= 0
 }
 
+// otherLogError returns an [ErrOtherLog] that tells the operator how to select one of the
+// candidates by checksum.
 func otherLogError(candidates []storedSegment, snap snapshot.Snapshot) error {
 	var choices []string
 	for _, seg := range candidates {

@@ -18,27 +18,28 @@ type Failure uint8
 
 // Injectable failures.
 const (
-	Abend        Failure = iota + 1 // no output, as when a library is missing
+	Abend        Failure = iota + 1 // the program ends abnormally without output, as when a library is missing
 	NotConnected                    // CSQUTIL cannot connect
 	Refused                         // the command is not authorized
 	Truncated                       // the output stops halfway
 )
 
-// Site is a fake z/OS system that runs jobs.
-type Site struct {
+// System is a fake z/OS system that runs jobs.
+type Site /*rename:Site:System*/ struct {
 	// Group describes the queue-sharing group and its data sets.
 	Group zos.Group
 	// Querier supplies the group's responses.
 	Querier mq.Querier
 	// Now is the system time.
 	Now time.Time
-	// Fails maps a query's transcript header, without the ">>> " prefix, to the failure
-	// to inject into its step.
-	Fails map[string]Failure
+	// Failures maps a query's transcript header, without the ">>> " prefix, to the
+	// failure to inject into its step.
+	Fails/*rename:Fails:Failures*/ map[string]Failure
 	// Files holds the z/OS UNIX files by path.
 	Files map[string][]byte
-	// Codes holds the highest condition code of each submitted job.
-	Codes []int
+	// ConditionCodes holds the highest condition code (exit status) of each submitted
+	// job.
+	ConditionCodes []int
 }
 
 // ErrAllocation reports the JCL error for a data set that cannot be allocated.
@@ -46,7 +47,7 @@ var ErrAllocation = errors.New("JCL error: not allocated")
 
 // Submit runs the jobs in order.
 func (s *Site) Submit(ctx context.Context, jcl string) error {
-	jobs, err := readJobs(jcl)
+	jobs, err := parseJobs(jcl)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (s *Site) Submit(ctx context.Context, jcl string) error {
 		s.Files = map[string][]byte{}
 	}
 	for _, j := range jobs {
-		r := run{Site: s, ctx: ctx}
+		r := jobRun{Site: s, ctx: ctx}
 		for _, step := range j.steps {
 			if r.abended && !step.runsAfterAbend {
 				continue
@@ -63,14 +64,14 @@ func (s *Site) Submit(ctx context.Context, jcl string) error {
 				return fmt.Errorf("job %s, step %s: %w", j.name, step.name, err)
 			}
 		}
-		s.Codes = append(s.Codes, r.code)
+		s.ConditionCodes = append(s.ConditionCodes, r.code)
 	}
 	return nil
 }
 
 // Programs returns the programs that the jobs call, in order, without running them.
 func Programs(jcl string) ([]string, error) {
-	jobs, err := readJobs(jcl)
+	jobs, err := parseJobs(jcl)
 	var programs []string
 	for _, j := range jobs {
 		for _, s := range j.steps {
@@ -80,17 +81,18 @@ func Programs(jcl string) ([]string, error) {
 	return programs, err
 }
 
-// run is the state of a running job.
-type run struct {
+// jobRun is the state of a running job.
+type jobRun struct {
 	*Site
 	ctx     context.Context
-	header  string // the last header written
-	code    int
-	abended bool
+	header  string // the last transcript header written, which identifies the current query
+	code    int    // the highest condition code so far
+	abended bool   // a step has ended abnormally
 }
 
-// runStep runs one step.
-func (r *run) runStep(s step) error {
+// runStep runs one step's program, injects any failure, and appends the output to the
+// step's output file. Each fake program returns its output lines and condition code.
+func (r *jobRun) runStep(s step) error {
 	programs := map[string]func(step) ([]string, int, error){
 		"IEBGENER": r.iebgener, "BPXBATCH": r.bpxbatch, "CSQUTIL": r.csqutil, "CSQJU004": r.csqju004, "IDCAMS": r.idcams,
 	}
@@ -98,19 +100,19 @@ func (r *run) runStep(s step) error {
 	if program == nil {
 		return fmt.Errorf("unknown program %s", s.program)
 	}
-	output := map[string]string{"IEBGENER": "SYSUT2", "BPXBATCH": "STDOUT"}[s.program]
-	if output == "" {
-		output = "SYSPRINT"
+	outputDD := map[string]string{"IEBGENER": "SYSUT2", "BPXBATCH": "STDOUT"}[s.program]
+	if outputDD == "" {
+		outputDD = "SYSPRINT"
 	}
-	to, ok := s.dd(output)
+	to, ok := s.dd(outputDD)
 	if !ok {
-		return fmt.Errorf("%s is missing", output)
+		return fmt.Errorf("%s is missing", outputDD)
 	}
 	if err := r.open(to); err != nil {
 		return err
 	}
 	from, _ := s.dd("SYSUT1")
-	writesResponse := output == "SYSPRINT" || from.params["DSN"] != "" // as opposed to a header
+	writesResponse := outputDD == "SYSPRINT" || from.params["DSN"] != "" // as opposed to a header
 	if r.Fails[r.header] == Abend && writesResponse {
 		r.abended = true
 		return nil
@@ -132,7 +134,7 @@ func (r *run) runStep(s step) error {
 }
 
 // open opens a z/OS UNIX file for writing.
-func (r *run) open(to dd) error {
+func (r *jobRun) open(to dd) error {
 	path, options := to.params["PATH"], strings.Split(strings.Trim(to.params["PATHOPTS"], "()"), ",")
 	_, exists := r.Files[path]
 	switch {
@@ -153,8 +155,10 @@ func (r *run) open(to dd) error {
 	return nil
 }
 
-// iebgener fakes IEBGENER with fixed-length records.
-func (r *run) iebgener(s step) ([]string, int, error) {
+// iebgener fakes IEBGENER, which copies the input SYSUT1 as fixed-length records. The
+// input is either in-stream data, such as a transcript header, or a data set. The content
+// of a data set is the response to the query in the current header.
+func (r *jobRun) iebgener(s step) ([]string, int, error) {
 	from, ok := s.dd("SYSUT1")
 	if !ok {
 		return nil, 0, errors.New("SYSUT1 is missing")
@@ -179,8 +183,8 @@ func (r *run) iebgener(s step) ([]string, int, error) {
 	return lines, 0, nil
 }
 
-// bpxbatch fakes BPXBATCH, which may only run date.
-func (r *run) bpxbatch(s step) ([]string, int, error) {
+// bpxbatch fakes BPXBATCH, which runs a UNIX command. The fake supports only date.
+func (r *jobRun) bpxbatch(s step) ([]string, int, error) {
 	parm, ok := s.dd("STDPARM")
 	if !ok || len(parm.records) != 1 {
 		return nil, 0, errors.New("STDPARM is not one line")

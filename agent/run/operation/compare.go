@@ -15,14 +15,15 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// ErrContentDiffers means that a segment differs from the copy with its name.
+// ErrContentDiffers means that a segment's content differs from the stored copy that has
+// the same name.
 var ErrContentDiffers = errors.New("the stored copy is not of this segment: their contents differ")
 
-// CompareWithCopy compares a segment that is a file with its copy. Extent numbers repeat
-// after a log is reverted to an older state, and only the content tells such extents
-// apart.
+// CompareWithCopy reads an extent file and returns [ErrContentDiffers] if its SHA-256
+// differs from that of the stored copy c. Extent numbers repeat after a log is reverted
+// to an older state, and only the content tells such extents apart.
 func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recovery.Copy) error {
-	content, err := writer.Save(ctx, c.Segment, e.Stores[c.Store])
+	content, err := writer.Save(ctx, c.Segment, e.Stores[c.Store]) // despite its name, Save only opens an extent for reading
 	if err != nil {
 		return err
 	}
@@ -37,21 +38,23 @@ func (e Env) CompareWithCopy(ctx context.Context, writer connect.Writer, c recov
 	return nil
 }
 
-// CopyTimeout is the default limit for reading or writing one copy.
+// CopyTimeout is the default timeout for reading or writing one stored copy.
 const CopyTimeout = time.Hour
 
-// MinDifferingExtents is the number of extents that must differ from their copies to
-// show a log reset. A single difference may be a damaged extent.
+// MinDifferingExtents is the number of extents that must differ from their copies before
+// the log is considered to have been reset. A single difference may be a damaged extent.
 const MinDifferingExtents = 2
 
-// RewrittenExtents compares the newest extents that are both on disk and in a
-// store with their copies. It returns the names of up to MinDifferingExtents extents
-// that differ, or nil as soon as one matches.
+// RewrittenExtents detects a log that was replaced by a new one with the same extent
+// names. It compares the extents that are both on disk and in a store with their copies,
+// newest first. It returns the names of up to MinDifferingExtents extents that differ, or
+// nil as soon as an extent matches its copy.
 //
-// Only the content reveals a cold start once the new log has passed the old
-// extent numbers and the queue manager has been restarted again.
+// A cold start (restarting the queue manager with a new, empty log) has this effect. Once
+// the new log has passed the old extent numbers and the queue manager has been restarted
+// again, only the content reveals the cold start.
 func (e Env) RewrittenExtents(ctx context.Context, writer connect.Writer, snap snapshot.Snapshot) []string {
-	if snap.Directory == "" {
+	if snap.Directory == "" { // segments are not files
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, CopyTimeout)
