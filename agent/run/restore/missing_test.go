@@ -11,8 +11,8 @@ import (
 // Consecutive missing extents are reported as one range, also where the extent numbers
 // wrap around. Receivers are reported individually.
 func TestMissingRanges(t *testing.T) {
-	// absent returns the inventory entry for the missing segments at positions from to
-	// to. For extents, name is that of the first.
+	// absent returns the inventory entry for the missing segments in a range of
+	// positions. For extents, name is that of the first.
 	absent := func(name string, from, to int) recovery.Segment {
 		return recovery.Segment{ID: recovery.SegmentID{QueueManager: "QM1", Name: name}, From: recovery.Position(from), To: recovery.Position(to), State: recovery.Absent}
 	}
