@@ -88,7 +88,7 @@ func isTracked(k recovery.RangeKind) bool { return k == recovery.Restart || k ==
 func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 	return l.withObservationTx(ctx, obs, func(w *writeTx) error {
 		if obs.Reverted {
-			at, err := w.insertReversionMarker(obs, observe.RevertedKind)
+			at, err := w.insertReversionMarker(obs, observe.RevertHandledKind)
 			if err != nil {
 				return err
 			}
@@ -185,7 +185,7 @@ func (w *writeTx) recordPoint(obs Observation, p ObservedPoint) error {
 // points from before the reversion.
 func (l *Ledger) RecordPendingReversion(ctx context.Context, obs Observation) error {
 	return l.withObservationTx(ctx, obs, func(w *writeTx) error {
-		_, err := w.insertReversionMarker(obs, observe.RevertSeenKind)
+		_, err := w.insertReversionMarker(obs, observe.RevertPendingKind)
 		return err
 	})
 }
@@ -206,11 +206,11 @@ func (w *writeTx) insertReversionMarker(obs Observation, kind string) (time.Time
 		return time.Time{}, err
 	}
 	err = w.tx.QueryRowContext(w.ctx, "SELECT kind, at FROM point WHERE target = ? AND kind IN (?, ?) ORDER BY id DESC LIMIT 1",
-		obs.Target, observe.RevertedKind, observe.RevertSeenKind).Scan(&lastKind, &at)
+		obs.Target, observe.RevertHandledKind, observe.RevertPendingKind).Scan(&lastKind, &at)
 	switch {
 	case err != nil && !errors.Is(err, sql.ErrNoRows):
 		return time.Time{}, err
-	case lastKind == kind && (kind == observe.RevertSeenKind || at == toNanos(obs.At)):
+	case lastKind == kind && (kind == observe.RevertPendingKind || at == toNanos(obs.At)):
 		return fromNanos(at), nil
 	case lastKind != "":
 		// The new marker must be strictly later than the previous marker.

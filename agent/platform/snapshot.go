@@ -28,10 +28,10 @@ type Snapshot struct {
 
 // SegmentInfo is the metadata of a segment that its inventory does not hold.
 type SegmentInfo struct {
-	Facts/*rename:Facts:Metadata*/ store.Metadata // written to the manifest of a copy
-	CopiedBy                                      func(recovery.Copy) bool // reports whether a stored copy is of this segment
-	LogCopy                                       int                      // z/OS: 1 or 2 with dual logging, otherwise 0
-	Migrated                                      bool                     // z/OS: the storage manager has migrated the segment
+	Metadata store.Metadata           // written to the manifest of a copy
+	CopiedBy func(recovery.Copy) bool // reports whether a stored copy is of this segment
+	LogCopy  int                      // z/OS: 1 or 2 with dual logging, otherwise 0
+	Migrated bool                     // z/OS: the storage manager has migrated the segment
 }
 
 // File is a file in the log directory.

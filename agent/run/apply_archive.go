@@ -125,7 +125,7 @@ func (a *applier) recordArchives(ctx context.Context, actions []plugins.Action, 
 
 // manifestMetadata returns the observed metadata of a segment for its manifest.
 func (a *applier) manifestMetadata(id recovery.SegmentID) store.Metadata {
-	metadata := a.guard.snapshot.Segments[id].Facts
+	metadata := a.guard.snapshot.Segments[id].Metadata
 	metadata.Run = a.ID
 	for _, inv := range a.guard.snapshot.Inventories {
 		metadata.RecoveryPoints = append(metadata.RecoveryPoints, store.RecoveryPoints(inv.Required)...)

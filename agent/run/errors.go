@@ -54,7 +54,11 @@ type PluginError struct {
 	Err    error
 }
 
-func (e *PluginError) Error() string { return fmt.Sprintf("plugin %s: %v", e.Plugin, e.Err) }
+// Error names the plugin once, although most errors of package pluginhost name it too.
+func (e *PluginError) Error() string {
+	prefix := "plugin " + e.Plugin + ": "
+	return prefix + strings.TrimPrefix(e.Err.Error(), prefix)
+}
 
 func (e *PluginError) Unwrap() error { return e.Err }
 

@@ -172,7 +172,7 @@ func TestPruneRefusedWithAnotherLedger(t *testing.T) {
 	fixture.ledger = other
 	before := hashTree(t, fixture.storeDir)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
-		if decisions, err := fixture.prune(mode); !errors.Is(err, prune.ErrUnbounded) || len(decisions) > 0 {
+		if decisions, err := fixture.prune(mode); !errors.Is(err, prune.ErrRangesUnknown) || len(decisions) > 0 {
 			t.Errorf("mode %d: decisions %s, error %v; want ErrUnbounded", mode, formatDecisions(decisions), err)
 		}
 	}
@@ -220,7 +220,7 @@ func TestPruneDoesNotTrustErrorLog(t *testing.T) {
 	before := hashTree(t, fixture.storeDir)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {
 		decisions, err := fixture.prune(mode)
-		if !errors.Is(err, prune.ErrUnbounded) || !strings.Contains(err.Error(), "known only from the error log") || len(decisions) > 0 {
+		if !errors.Is(err, prune.ErrRangesUnknown) || !strings.Contains(err.Error(), "known only from the error log") || len(decisions) > 0 {
 			t.Errorf("mode %d: decisions %s, error %v; want ErrUnbounded because of the error log", mode, formatDecisions(decisions), err)
 		}
 	}

@@ -244,7 +244,7 @@ func TestPluginSkippedAfterTimeouts(t *testing.T) {
 				t.Fatalf("results %q, want 2 planned tasks of plugin a and 4 results of plugin b", results)
 			}
 			for i, got := range results["b"] {
-				want := "plugin: plugin b: plugin b: " + call + " timed out after 1m0s"
+				want := "plugin: plugin b: " + call + " timed out after 1m0s"
 				if i > 1 {
 					want = "plugin: plugin b: skipped on this target after 2 timeouts in this run"
 				}

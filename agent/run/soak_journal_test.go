@@ -229,7 +229,7 @@ type groundTruth struct {
 // groundTruthOf reads the internal state of a running queue manager.
 func groundTruthOf(e *sim.Estate) groundTruth {
 	m := e.IBMiManager("ORDERS")
-	marks := m.Engine().Status().Marks
+	marks := m.Engine().Status().RecoveryPoints
 	truth := groundTruth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
 	for _, o := range m.Engine().Objects() {
 		if o.Ref.Kind == engine.Queue {

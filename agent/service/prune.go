@@ -69,7 +69,7 @@ func (s *Service) Prune(ctx context.Context, request PruneRequest) ([]PruneDecis
 	if request.Apply && !errors.As(err, new(*ledger.LeaseHeldError)) {
 		s.recordCommandResult(ctx, "archive prune", target.Name, err)
 	}
-	if errors.Is(err, prune.ErrUnbounded) {
+	if errors.Is(err, prune.ErrRangesUnknown) {
 		return nil, &Error{Critical, err}
 	}
 	decisions := []PruneDecision{}

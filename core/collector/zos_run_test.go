@@ -41,13 +41,13 @@ func testGroup(members, structures int) zos.Group {
 // newFakeSystem returns a fake z/OS system that hosts g and can run jobs. It also returns
 // a transcript of the responses that a direct connection to g would get, for comparison
 // with a job's output.
-func newFakeSystem(t *testing.T, g zos.Group) (*jobtest.Site, *transcript.Transcript) {
+func newFakeSystem(t *testing.T, g zos.Group) (*jobtest.System, *transcript.Transcript) {
 	t.Helper()
 	direct, err := transcript.Parse("plain.mqt", bytes.NewReader(zostest.Transcript(g, zostest.CommandServer)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &jobtest.Site{Group: g, Querier: direct.Player(), Now: g.Observed}, direct
+	return &jobtest.System{Group: g, Querier: direct.Player(), Now: g.Observed}, direct
 }
 
 // optionsFor returns job options with all the names of g.
@@ -65,7 +65,7 @@ func optionsFor(t *testing.T, g zos.Group) Options {
 }
 
 // submit runs the job and parses its output file.
-func submit(t *testing.T, s *jobtest.Site, o Options) *transcript.Transcript {
+func submit(t *testing.T, s *jobtest.System, o Options) *transcript.Transcript {
 	t.Helper()
 	if err := s.Submit(t.Context(), mustJCL(t, o)); err != nil {
 		t.Fatal(err)
@@ -109,8 +109,8 @@ func TestJobCollectsSameData(t *testing.T) {
 		if diff := cmp.Diff(want, got, groupCmpOptions...); diff != "" {
 			t.Error(diff)
 		}
-		if len(got.Findings) > 0 || len(got.DataSets) == 0 || got.Members[0].BSDS == nil || len(got.Members[0].Archives.NonVSAM) != 8 || len(got.Log) != len(g.Log) {
-			t.Errorf("want no findings and complete data; got findings %v, %d data sets, %d system log events", got.Findings, len(got.DataSets), len(got.Log))
+		if len(got.Findings) > 0 || len(got.DataSets) == 0 || got.Members[0].BSDS == nil || len(got.Members[0].Archives.NonVSAM) != 8 || len(got.Events) != len(g.Events) {
+			t.Errorf("want no findings and complete data; got findings %v, %d data sets, %d system log events", got.Findings, len(got.DataSets), len(got.Events))
 		}
 		if slices.Max(s.ConditionCodes) != 0 {
 			t.Errorf("condition codes = %v, want 0", s.ConditionCodes)
@@ -256,7 +256,7 @@ func TestFailedStepIsReported(t *testing.T) {
 		for name, failure := range failures {
 			t.Run(name+" "+q.Header, func(t *testing.T) {
 				s, _ := newFakeSystem(t, g)
-				s.Fails = map[string]jobtest.Failure{q.Header: failure}
+				s.Failures = map[string]jobtest.Failure{q.Header: failure}
 				got := readGroup(t, submit(t, s, o), collectedData)
 				if !slices.ContainsFunc(reportedProblems(got), func(text string) bool { return mentionsQuery(text, q.Header) }) {
 					t.Errorf("failure was not reported: %q", reportedProblems(got))

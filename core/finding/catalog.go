@@ -18,7 +18,7 @@ type Entry struct {
 // Links returns the individual links in [Entry.Docs].
 func (e Entry) Links() []string { return strings.Fields(e.Docs) }
 
-// General and IBM i codes, in catalog order. The strings are a stable interface, so some
+// General and IBM i codes, in catalog order. The strings appear in reports and ledgers, so some
 // differ from the names of their constants.
 const (
 	NoResponse              Code = "no-response"

@@ -43,7 +43,7 @@ const pageHeader = `# Findings
 <!-- Generated from the catalog in core/finding by: go test ./core/finding -update -->
 
 In addition to its verdicts, mqhk reports findings. Each has a severity, a code and a message.
-Codes are stable, so alerts, scripts and tickets can rely on them.
+Alerts, scripts and tickets can match on codes. CHANGELOG.md lists any code that changes.
 
 | severity | effect on a run |
 | --- | --- |

@@ -1,7 +1,7 @@
 // Package finding defines the problems and observations that mqhk reports in addition to
 // its verdicts. A finding has a severity, a code and a message.
 //
-// Codes are a stable interface: alerts, scripts and tickets depend on them. [Catalog]
+// Alerts and scripts match on codes, so list any change in CHANGELOG.md. [Catalog]
 // lists every code with its severity, meaning and remedy, and docs/findings.md is
 // generated from it.
 package finding
@@ -56,7 +56,7 @@ func ParseSeverity(word string) (Severity, error) {
 	return Critical, fmt.Errorf("unknown severity %q; use info, warning or critical", word)
 }
 
-// Code is a stable identifier such as "media-point-not-moving".
+// Code identifies a kind of finding, such as "media-point-not-moving".
 type Code string
 
 // Finding is a problem or observation to report to the operator.

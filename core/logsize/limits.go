@@ -17,12 +17,12 @@ var ErrLimits = errors.New("not allowed in this MQ release")
 // files, which are always allocated, and secondary files, which are added when the
 // primary files are full. Each file has LogFilePages pages.
 type Limits struct {
-	MinPrimary, MaxPrimary     int
-	MinSecondary, MaxSecondary int
-	MinSum, MaxSum             int  // of primary and secondary files
-	SumAppliesToLinear         bool // MaxSum also applies to linear logs
-	MinPages, MaxPages         int
-	Primary /*rename:Primary:DefaultPrimary*/, Secondary /*rename:Secondary:DefaultSecondary*/, Pages/*rename:Pages:DefaultPages*/ int
+	MinPrimary, MaxPrimary                         int
+	MinSecondary, MaxSecondary                     int
+	MinSum, MaxSum                                 int  // of primary and secondary files
+	SumAppliesToLinear                             bool // MaxSum also applies to linear logs
+	MinPages, MaxPages                             int
+	DefaultPrimary, DefaultSecondary, DefaultPages int
 }
 
 // LimitsOf returns the limits of a release such as "9.4.0" or "5.3". An invalid release
@@ -32,23 +32,23 @@ type Limits struct {
 // values have not been checked against IBM's documentation: the minimum of LogFilePages,
 // and its maximum up to MQ 6.0.
 func LimitsOf(release string, windows bool) Limits {
-	l := Limits{MinPrimary: 2, MinSecondary: 1, MinSum: 3, Primary: 3, Secondary: 2, MinPages: 64}
+	l := Limits{MinPrimary: 2, MinSecondary: 1, MinSum: 3, DefaultPrimary: 3, DefaultSecondary: 2, MinPages: 64}
 	if windows {
 		l.MinPages = 32
 	}
 	switch {
 	case majorVersion(release) < 7:
 		l.MaxPrimary, l.MaxSecondary, l.MaxSum = 62, 61, 63
-		l.MaxPages, l.Pages = 16384, 1024
+		l.MaxPages, l.DefaultPages = 16384, 1024
 		if windows {
-			l.Pages = 256
+			l.DefaultPages = 256
 		}
 	case windows:
 		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumAppliesToLinear = 254, 253, 255, true
-		l.MaxPages, l.Pages = 65535, 4096
+		l.MaxPages, l.DefaultPages = 65535, 4096
 	default:
 		l.MaxPrimary, l.MaxSecondary, l.MaxSum, l.SumAppliesToLinear = 510, 509, 511, true
-		l.MaxPages, l.Pages = 65535, 4096
+		l.MaxPages, l.DefaultPages = 65535, 4096
 	}
 	return l
 }

@@ -7,17 +7,17 @@ type Overhead struct {
 	Put        int64 // per put, in addition to the message length
 	PutSegment int64 // per segment, if the message is longer than MaxSegmentLength
 	// longest part of a message in one log record
-	Segment/*rename:Segment:MaxSegmentLength*/ int64
-	Get                                                         int64
-	Commit                                                      int64
-	Backout                                                     int64
-	BackoutEach                                                 int64 // per put or get backed out
-	Image                                                       int64 // per media image, in addition to the queue's content
-	ImageSegment/*rename:ImageSegment:ImagePartOverhead*/ int64 // per part of an image
+	MaxSegmentLength  int64
+	Get               int64
+	Commit            int64
+	Backout           int64
+	BackoutEach       int64 // per put or get backed out
+	Image             int64 // per media image, in addition to the queue's content
+	ImagePartOverhead int64 // per part of an image
 	// bytes of content in one part of an image
-	ImagePart/*rename:ImagePart:ImagePartLength*/ int64
-	Checkpoint int64
-	ActiveUnit int64 // per active unit of work in a checkpoint
+	ImagePartLength int64
+	Checkpoint      int64
+	ActiveUnit      int64 // per active unit of work in a checkpoint
 }
 
 // OverheadOf returns the overheads of a release. Up to 8.0, long messages are split into
@@ -25,11 +25,11 @@ type Overhead struct {
 // documentation.
 func OverheadOf(release string) Overhead {
 	o := Overhead{
-		Put: 750, PutSegment: 300, Segment: 15_700, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12,
-		Image: 800, ImageSegment: 300, ImagePart: 260_000, Checkpoint: 750, ActiveUnit: 200,
+		Put: 750, PutSegment: 300, MaxSegmentLength: 15_700, Get: 260, Commit: 750, Backout: 1000, BackoutEach: 12,
+		Image: 800, ImagePartOverhead: 300, ImagePartLength: 260_000, Checkpoint: 750, ActiveUnit: 200,
 	}
 	if majorVersion(release) >= 9 {
-		o.Segment = 261_844
+		o.MaxSegmentLength = 261_844
 	}
 	return o
 }
@@ -37,15 +37,15 @@ func OverheadOf(release string) Overhead {
 // PutBytes returns the log space used by a persistent message of the given length.
 func (o Overhead) PutBytes(length int64) int64 {
 	bytes := o.Put + length
-	if length > o.Segment {
-		bytes += o.PutSegment * ceilDiv(length, o.Segment)
+	if length > o.MaxSegmentLength {
+		bytes += o.PutSegment * ceilDiv(length, o.MaxSegmentLength)
 	}
 	return bytes
 }
 
 // ImageBytes returns the log space used by a media image of a queue of the given size.
 func (o Overhead) ImageBytes(bytes int64) int64 {
-	return o.Image + bytes + o.ImageSegment*ceilDiv(bytes, o.ImagePart)
+	return o.Image + bytes + o.ImagePartOverhead*ceilDiv(bytes, o.ImagePartLength)
 }
 
 // CheckpointBytes returns the log space used by a checkpoint with the given number of

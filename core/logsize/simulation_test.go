@@ -30,7 +30,7 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		driver := newLogDriver(t, load, size)
-		driver.run(t, 3*(load.LongestUnitOfWork+driver.size.Checkpoint)+2*load.ImageInterval)
+		driver.run(t, 3*(load.LongestUnitOfWork+driver.size.CheckpointInterval)+2*load.ImageInterval)
 		if driver.maxRestartExtents > size.Primary {
 			t.Errorf("a restart needed %d extents, but there are %d primary files: %+v", driver.maxRestartExtents, size.Primary, size)
 		}
@@ -52,7 +52,7 @@ func drawLoad(t *rapid.T) logsize.Workload {
 		Release:            rapid.SampledFrom([]string{"5.3", "9.4.0"}).Draw(t, "release"),
 	}
 	l.Limits = logsize.LimitsOf(l.Release, false)
-	l.Limits.MinPages, l.Limits.Pages = 1, 8
+	l.Limits.MinPages, l.Limits.DefaultPages = 1, 8
 	if rapid.Bool().Draw(t, "images") {
 		l.ImageInterval = time.Duration(rapid.IntRange(2, 30).Draw(t, "every")) * time.Second
 		l.QueueDepth = int64(rapid.IntRange(0, 100).Draw(t, "depth"))
@@ -132,9 +132,9 @@ func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 // put writes a message, splitting a long one into segments.
 func (l *logDriver) put(t *rapid.T) {
 	remaining, header := l.load.MessageLength, l.overhead.Put
-	for remaining > l.overhead.Segment {
-		l.write(t, header+l.overhead.Segment+l.overhead.PutSegment)
-		remaining, header = remaining-l.overhead.Segment, 0
+	for remaining > l.overhead.MaxSegmentLength {
+		l.write(t, header+l.overhead.MaxSegmentLength+l.overhead.PutSegment)
+		remaining, header = remaining-l.overhead.MaxSegmentLength, 0
 	}
 	if header == 0 {
 		header = l.overhead.PutSegment
@@ -182,8 +182,8 @@ func (l *logDriver) activeUnits() int64 {
 func (l *logDriver) writeImage(t *rapid.T) {
 	bytes := l.load.QueueDepth * (l.overhead.Put + l.load.MessageLength)
 	l.mediaPoint = l.write(t, l.overhead.Image)
-	for ; bytes > 0; bytes -= l.overhead.ImagePart {
-		l.write(t, min(bytes, l.overhead.ImagePart)+l.overhead.ImageSegment)
+	for ; bytes > 0; bytes -= l.overhead.ImagePartLength {
+		l.write(t, min(bytes, l.overhead.ImagePartLength)+l.overhead.ImagePartOverhead)
 	}
 }
 

@@ -21,17 +21,17 @@ type Size struct {
 	// LogFilePages, LogPrimaryFiles and LogSecondaryFiles
 	FilePages, Primary, Secondary int
 
-	Average/*rename:Average:AverageRate*/ int64                      // log bytes per second at the typical rate
-	Peak/*rename:Peak:PeakRate*/ int64                               // log bytes per second at the peak rate
-	Checkpoint/*rename:Checkpoint:CheckpointInterval*/ time.Duration // checkpoint interval at the peak rate
-	Span/*rename:Span:RestartSpan*/ int64                            // log bytes that a restart may read
-	Need/*rename:Need:ActiveLogBytes*/ int64                         // required total size of the active log in bytes
-	PerDay/*rename:PerDay:ExtentsPerDay*/ float64                    // new extents per day at the typical rate
+	AverageRate        int64         // log bytes per second at the typical rate
+	PeakRate           int64         // log bytes per second at the peak rate
+	CheckpointInterval time.Duration // checkpoint interval at the peak rate
+	RestartSpan        int64         // log bytes that a restart may read
+	ActiveLogBytes     int64         // required total size of the active log in bytes
+	ExtentsPerDay      float64       // new extents per day at the typical rate
 	// Files is the number of files in the log's "active" directory, and FileSystemBytes
 	// their total size. For a linear log, both include the extents needed for media
 	// recovery.
-	Files int64
-	FileSystem/*rename:FileSystem:FileSystemBytes*/ int64
+	Files           int64
+	FileSystemBytes int64
 
 	// Steps explains the calculation.
 	Steps []Step
@@ -104,9 +104,9 @@ const (
 func (c *calculation) computeRates() {
 	load, overhead := c.load, c.overhead
 	put := overhead.PutBytes(load.MessageLength)
-	if load.MessageLength > overhead.Segment {
+	if load.MessageLength > overhead.MaxSegmentLength {
 		c.addStep("a put", "put + length + segments x segment", ruleTable, formatBytes(put),
-			"%d + %d + %d x %d", overhead.Put, load.MessageLength, ceilDiv(load.MessageLength, overhead.Segment), overhead.PutSegment)
+			"%d + %d + %d x %d", overhead.Put, load.MessageLength, ceilDiv(load.MessageLength, overhead.MaxSegmentLength), overhead.PutSegment)
 	} else {
 		c.addStep("a put", "put + length", ruleTable, formatBytes(put), "%d + %d", overhead.Put, load.MessageLength)
 	}
@@ -126,12 +126,12 @@ func (c *calculation) computeRates() {
 		imageRate = float64(c.imageBytes) / load.ImageInterval.Seconds()
 		c.addStep("an image of all queues", "image + depth x (length + put) + segments x segment, in each interval", ruleTable, formatRate(imageRate),
 			"(%d + %d x (%d + %d) + %d x %d) / %s", overhead.Image, load.QueueDepth, load.MessageLength, overhead.Put,
-			ceilDiv(load.QueueDepth*(overhead.Put+load.MessageLength), overhead.ImagePart), overhead.ImageSegment, load.ImageInterval)
+			ceilDiv(load.QueueDepth*(overhead.Put+load.MessageLength), overhead.ImagePartLength), overhead.ImagePartOverhead, load.ImageInterval)
 	}
-	c.size.Average = roundUp(c.messageRate + checkpointRate + imageRate)
-	c.size.Peak = roundUp(c.messageRate*load.PeakFactor + checkpointRate)
-	c.size.Checkpoint = load.CheckpointInterval
-	c.addStep("B, the peak rate", "burst x messages and units of work + checkpoints", rulePeak, formatRate(float64(c.size.Peak)),
+	c.size.AverageRate = roundUp(c.messageRate + checkpointRate + imageRate)
+	c.size.PeakRate = roundUp(c.messageRate*load.PeakFactor + checkpointRate)
+	c.size.CheckpointInterval = load.CheckpointInterval
+	c.addStep("B, the peak rate", "burst x messages and units of work + checkpoints", rulePeak, formatRate(float64(c.size.PeakRate)),
 		"%g x %.0f + %.0f", load.PeakFactor, c.messageRate, checkpointRate)
 }
 
@@ -143,20 +143,20 @@ func (c *calculation) computeSpan() {
 	checkpointBytes := c.overhead.CheckpointBytes(load.ConcurrentUnits)
 	// Allow one second for the checkpoint to complete.
 	span := c.bytesWritten("restart span", "(N + checkpoint interval + 1) x B + a checkpoint", ruleRestart,
-		longestUnit+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", longestUnit, round(interval), c.size.Peak, checkpointBytes)
+		longestUnit+interval+1, checkpointBytes, "(%g + %g + 1) x %d + %d", longestUnit, round(interval), c.size.PeakRate, checkpointBytes)
 	rule := ruleActive
 	if c.imageBytes > 0 {
 		rule = ruleImages
 	}
-	active := c.bytesWritten("active log", "2 x (N + 1) x B", rule, 2*(longestUnit+1), 0, "2 x (%g + 1) x %d", longestUnit, c.size.Peak)
-	c.size.Span, c.size.Need = roundUp(span), roundUp(max(span, active))
+	active := c.bytesWritten("active log", "2 x (N + 1) x B", rule, 2*(longestUnit+1), 0, "2 x (%g + 1) x %d", longestUnit, c.size.PeakRate)
+	c.size.RestartSpan, c.size.ActiveLogBytes = roundUp(span), roundUp(max(span, active))
 }
 
 // bytesWritten returns the log bytes written in the given number of seconds at the peak
 // rate, plus the media images in that time, plus fixed bytes. It also records the
 // calculation as a step; see addStep for the other parameters.
 func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, fixed int64, numbers string, args ...any) float64 {
-	bytes := seconds*float64(c.size.Peak) + float64(fixed)
+	bytes := seconds*float64(c.size.PeakRate) + float64(fixed)
 	if c.imageBytes > 0 {
 		images := 1 + math.Floor(seconds/c.load.ImageInterval.Seconds())
 		bytes += images * float64(c.imageBytes)
@@ -169,8 +169,8 @@ func (c *calculation) bytesWritten(name, formula, rule string, seconds float64, 
 // chooseFiles chooses the size and number of the log files.
 func (c *calculation) chooseFiles() error {
 	limits := c.load.Limits
-	largestRecord := max(c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.Segment)), min(c.imageBytes, c.overhead.ImagePart+c.overhead.Image)) // a record cannot span files, so this much of each file may stay unused
-	for pages := limits.Pages; ; pages = min(2*pages, limits.MaxPages) {
+	largestRecord := max(c.overhead.PutBytes(min(c.load.MessageLength, c.overhead.MaxSegmentLength)), min(c.imageBytes, c.overhead.ImagePartLength+c.overhead.Image)) // a record cannot span files, so this much of each file may stay unused
+	for pages := limits.DefaultPages; ; pages = min(2*pages, limits.MaxPages) {
 		usable := int64(pages)*PageSize - largestRecord
 		if usable > 0 {
 			primary, secondary := c.fileCounts(usable)
@@ -183,7 +183,7 @@ func (c *calculation) chooseFiles() error {
 		}
 		if pages == limits.MaxPages {
 			return fmt.Errorf("%w: %s are needed, but the maximum is %d files of %d pages",
-				ErrTooLarge, formatBytes(c.size.Need), limits.MaxSum, limits.MaxPages)
+				ErrTooLarge, formatBytes(c.size.ActiveLogBytes), limits.MaxSum, limits.MaxPages)
 		}
 	}
 }
@@ -193,18 +193,18 @@ func (c *calculation) addFileSteps(pages int, usable int64) {
 	c.addStep("LogFilePages", fmt.Sprintf("the smallest size, from the default up, that needs at most %d primary files", preferredMaxPrimary), ruleLargeFiles,
 		fmt.Sprint(pages), "%s each, of which up to %s at the end may be unused", formatBytes(int64(pages)*PageSize), formatBytes(int64(pages)*PageSize-usable))
 	c.addStep("LogPrimaryFiles", "restart span / file + 1, at least the default", ruleRestart, fmt.Sprint(s.Primary),
-		"%d / %d + 1, at least %d", s.Span, usable, limits.Primary)
+		"%d / %d + 1, at least %d", s.RestartSpan, usable, limits.DefaultPrimary)
 	c.addStep("LogSecondaryFiles", "the rest of the active log, at least half the primary files and at least the default", ruleMorePrimary, fmt.Sprint(s.Secondary),
-		"%d / %d + 1 - %d, at least %d and %d", s.Need, usable, s.Primary, s.Primary/2, limits.Secondary)
+		"%d / %d + 1 - %d, at least %d and %d", s.ActiveLogBytes, usable, s.Primary, s.Primary/2, limits.DefaultSecondary)
 }
 
 // fileCounts returns the number of files needed if each file holds usable bytes. The
 // restart span starts and ends in the middle of a file, so it needs one extra file. The
 // result always has more primary than secondary files.
 func (c *calculation) fileCounts(usable int64) (primary, secondary int) {
-	primary = max(c.load.Limits.Primary, clampInt(ceilDiv(c.size.Span, usable)+1))
-	total := clampInt(ceilDiv(c.size.Need, usable) + 1)
-	secondary = max(c.load.Limits.Secondary, primary/2, total-primary)
+	primary = max(c.load.Limits.DefaultPrimary, clampInt(ceilDiv(c.size.RestartSpan, usable)+1))
+	total := clampInt(ceilDiv(c.size.ActiveLogBytes, usable) + 1)
+	secondary = max(c.load.Limits.DefaultSecondary, primary/2, total-primary)
 	if secondary >= primary {
 		sum := primary + secondary
 		primary = sum/2 + 1
@@ -218,18 +218,18 @@ func (c *calculation) computeSpace() {
 	s := &c.size
 	fileBytes := int64(s.FilePages+2) * PageSize
 	extentBytes := int64(s.FilePages) * PageSize
-	s.PerDay = float64(s.Average) * (24 * time.Hour).Seconds() / float64(extentBytes)
+	s.ExtentsPerDay = float64(s.AverageRate) * (24 * time.Hour).Seconds() / float64(extentBytes)
 	s.Files = int64(s.Primary + s.Secondary)
 	if c.load.Linear && c.load.ImageInterval > 0 {
 		extentLifetime := c.load.ImageInterval + c.load.ExtentRetention
-		mediaExtents := (float64(s.Average)*extentLifetime.Seconds() + float64(c.imageBytes)) / float64(extentBytes)
+		mediaExtents := (float64(s.AverageRate)*extentLifetime.Seconds() + float64(c.imageBytes)) / float64(extentBytes)
 		retainedExtents := roundUp(math.Ceil(mediaExtents)) + 1
 		s.Files = max(s.Files, retainedExtents+int64(s.Secondary))
 		c.addStep("extents for media recovery", "(average x (time between images + keep) + an image) / extent + 1", ruleMedia, fmt.Sprint(retainedExtents),
-			"(%d x %s + %d) / %d + 1", s.Average, extentLifetime, c.imageBytes, extentBytes)
+			"(%d x %s + %d) / %d + 1", s.AverageRate, extentLifetime, c.imageBytes, extentBytes)
 	}
-	s.FileSystem = s.Files * fileBytes
-	c.addStep("file system", "files x (LogFilePages + 2) x 4096", ruleFile, formatBytes(s.FileSystem), "%d x (%d + 2) x 4096", s.Files, s.FilePages)
+	s.FileSystemBytes = s.Files * fileBytes
+	c.addStep("file system", "files x (LogFilePages + 2) x 4096", ruleFile, formatBytes(s.FileSystemBytes), "%d x (%d + 2) x 4096", s.Files, s.FilePages)
 }
 
 // roundUp rounds f up to an integer, ignoring digits beyond the third decimal.

@@ -77,11 +77,11 @@ func TestLimits(t *testing.T) {
 		}
 	}
 	for release, want := range map[string]int{"5.2": 1024, "6.0.2": 1024, "7.0": 4096, "9.4.4.0": 4096} {
-		if got := logsize.LimitsOf(release, false).Pages; got != want {
+		if got := logsize.LimitsOf(release, false).DefaultPages; got != want {
 			t.Errorf("%s: LogFilePages %d, want %d", release, got, want)
 		}
 	}
-	if got := logsize.LimitsOf("5.3", true).Pages; got != 256 {
+	if got := logsize.LimitsOf("5.3", true).DefaultPages; got != 256 {
 		t.Errorf("5.3 on Windows: LogFilePages %d", got)
 	}
 }
@@ -140,11 +140,11 @@ func TestWorkedExamples(t *testing.T) {
 			if s.FilePages != c.pages || s.Primary != c.primary || s.Secondary != c.secondary {
 				t.Errorf("LogFilePages %d, %d and %d files; want %d, %d and %d", s.FilePages, s.Primary, s.Secondary, c.pages, c.primary, c.secondary)
 			}
-			if s.Peak != c.peak || s.Span != c.span || s.Need != c.need {
-				t.Errorf("peak %d, span %d, need %d; want %d, %d, %d", s.Peak, s.Span, s.Need, c.peak, c.span, c.need)
+			if s.PeakRate != c.peak || s.RestartSpan != c.span || s.ActiveLogBytes != c.need {
+				t.Errorf("peak %d, span %d, need %d; want %d, %d, %d", s.PeakRate, s.RestartSpan, s.ActiveLogBytes, c.peak, c.span, c.need)
 			}
-			if want := int64(c.primary+c.secondary) * int64(c.pages+2) * 4096; s.FileSystem != want {
-				t.Errorf("file system of %d bytes, want %d", s.FileSystem, want)
+			if want := int64(c.primary+c.secondary) * int64(c.pages+2) * 4096; s.FileSystemBytes != want {
+				t.Errorf("file system of %d bytes, want %d", s.FileSystemBytes, want)
 			}
 		})
 	}
@@ -163,15 +163,15 @@ func TestLinearLogIncludesMediaImages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.Average != 46_369 || s.Peak != 45_590 || s.Span != 25_580_940+2_802_100 {
-		t.Errorf("average %d, peak %d, span %d", s.Average, s.Peak, s.Span)
+	if s.AverageRate != 46_369 || s.PeakRate != 45_590 || s.RestartSpan != 25_580_940+2_802_100 {
+		t.Errorf("average %d, peak %d, span %d", s.AverageRate, s.PeakRate, s.RestartSpan)
 	}
-	if s.Files != 32+2 || s.FileSystem != 34*4098*4096 {
-		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystem)
+	if s.Files != 32+2 || s.FileSystemBytes != 34*4098*4096 {
+		t.Errorf("%d files of %d bytes together", s.Files, s.FileSystemBytes)
 	}
 	circular, err := logsize.Calculate(modified(office, func(l *logsize.Workload) { l.QueueDepth, l.ImageInterval = 1000, time.Hour }))
-	if err != nil || circular.Average != 45_590 {
-		t.Errorf("a circular log has no images: %d, %v", circular.Average, err)
+	if err != nil || circular.AverageRate != 45_590 {
+		t.Errorf("a circular log has no images: %d, %v", circular.AverageRate, err)
 	}
 }
 
@@ -233,7 +233,7 @@ func TestAnyLoad(t *testing.T) {
 		if err := logsize.LimitsOf(l.Release, false).Check(l.Linear, s.Primary, s.Secondary, s.FilePages); err != nil {
 			t.Fatal(err)
 		}
-		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*logsize.PageSize < s.Need || s.FileSystem <= 0 {
+		if s.Secondary >= s.Primary || int64(s.Primary+s.Secondary)*int64(s.FilePages)*logsize.PageSize < s.ActiveLogBytes || s.FileSystemBytes <= 0 {
 			t.Fatalf("want fewer secondary than primary files, enough space and a positive file system size; got %+v", s)
 		}
 	})

@@ -179,7 +179,7 @@ func (o *Observer) readHistory() {
 		}
 		h := HistoryRow{at, strings.ToLower(row.Text("KIND")), row.Text("LIBRARY"), row.Text("SEGMENT"), row.Text("POSITION")}
 		o.History = append(o.History, h)
-		if (h.Kind == RevertedKind || h.Kind == RevertSeenKind) && h.At.After(o.lastRevert.At) {
+		if (h.Kind == RevertHandledKind || h.Kind == RevertPendingKind) && h.At.After(o.lastRevert.At) {
 			o.lastRevert = h
 		}
 		if kind := recovery.ParseRangeKind(h.Kind); kind != recovery.RangeUnknown {
@@ -213,15 +213,15 @@ type PastPoint struct {
 // run with --apply after a revert refuses to delete anything, so that the operator
 // notices. Later runs continue with the reverted log.
 const (
-	RevertedKind   = /*rename:RevertedKind:RevertHandledKind*/ "put-back"        // a run with --apply has refused to delete
-	RevertSeenKind = /*rename:RevertSeenKind:RevertPendingKind*/ "put-back-seen" // only a dry run has detected the revert; the next --apply must refuse
+	RevertHandledKind = "put-back"      // a run with --apply has refused to delete
+	RevertPendingKind = "put-back-seen" // only a dry run has detected the revert; the next --apply must refuse
 )
 
 // LastRevert returns the newest history row that reports a reverted log; ok is false if
 // there is none. pending is true if only a dry run has detected the revert; see
 // [RevertPendingKind].
 func (o *Observer) LastRevert() (last HistoryRow, pending, ok bool) {
-	return o.lastRevert, o.lastRevert.Kind == RevertSeenKind, !o.lastRevert.At.IsZero()
+	return o.lastRevert, o.lastRevert.Kind == RevertPendingKind, !o.lastRevert.At.IsZero()
 }
 
 // BeforeRevert reports whether at is before the last detected revert. Observations from

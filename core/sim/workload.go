@@ -50,7 +50,7 @@ type unitOfWork interface {
 	Put(ctx context.Context, queue string, m engine.Message) (uint64, error)
 	Get(ctx context.Context, queue string) (engine.Message, error)
 	Commit(ctx context.Context) error
-	CommitLater(ctx context.Context) error
+	CommitAsync(ctx context.Context) error
 	Backout(ctx context.Context) error
 	Prepare(ctx context.Context, xid []byte) error
 }

@@ -260,7 +260,7 @@ func (n *multiplatformsNightsTest) committedMessages() map[string][]string {
 			all[q.Name] = []string{}
 			err := m.Browse(q.Name, func(msg engine.Message) bool {
 				if msg.Persistent {
-					all[q.Name] = append(all[q.Name], fmt.Sprintf("%s %s", msg.Put.Format(time.RFC3339Nano), msg.Body))
+					all[q.Name] = append(all[q.Name], fmt.Sprintf("%s %s", msg.PutTime.Format(time.RFC3339Nano), msg.Body))
 				}
 				return true
 			})

@@ -113,8 +113,8 @@ func (a *app) sizeLog(opts *sizeOptions) error {
 	}
 	result := sizeResult{
 		Schema: sizeSchema, Type: opts.logType, Pages: size.FilePages, Primary: size.Primary, Secondary: size.Secondary,
-		AverageRate: size.Average, PeakRate: size.Peak, Checkpoint: size.Checkpoint.Seconds(), RestartSpan: size.Span, ActiveLogBytes: size.Need,
-		ExtentsPerDay: size.PerDay, Files: size.Files, FileSystem: size.FileSystem, Steps: size.Steps,
+		AverageRate: size.AverageRate, PeakRate: size.PeakRate, Checkpoint: size.CheckpointInterval.Seconds(), RestartSpan: size.RestartSpan, ActiveLogBytes: size.ActiveLogBytes,
+		ExtentsPerDay: size.ExtentsPerDay, Files: size.Files, FileSystem: size.FileSystemBytes, Steps: size.Steps,
 	}
 	return a.PrintResult(result, func() string { return formatSize(result) })
 }

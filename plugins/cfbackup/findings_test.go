@@ -15,7 +15,7 @@ import (
 // APP1, and Members[2] is QMBK, which takes the backups.
 func TestFindings(t *testing.T) {
 	addEvent := func(g *zos.Group, id string, age time.Duration, values map[string]string) {
-		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}, Values: values})
+		g.Events = append(g.Events, zos.Event{Member: "QMBK", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}, Values: values})
 	}
 	tests := map[string]struct {
 		settings map[string]any
@@ -62,7 +62,7 @@ func TestFindings(t *testing.T) {
 func TestFailureBeforeLastBackupIsIgnored(t *testing.T) {
 	g := newGroup()
 	setBackupAge(&g, 0, time.Minute)
-	g.Log = []zos.Event{{Member: "QMBK", ID: "CSQE106E", Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-2 * time.Minute)}}}
+	g.Events = []zos.Event{{Member: "QMBK", ID: "CSQE106E", Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-2 * time.Minute)}}}
 	pl := plannerFor(t, &g, withBackupMember(nil))
 	if got := pl.backupFailureFindings(g.Structures[0]); len(got) > 0 {
 		t.Errorf("unexpected findings: %+v", got)

@@ -84,7 +84,7 @@ func (rc *readinessChecker) checkLogFrom(log *logmap.Map, from bsds.LRSN) requir
 	if cached, ok := rc.logCache[key]; ok {
 		return cached
 	}
-	availability := log.FromLRSN(from)
+	availability := log.CheckFromLRSN(from)
 	required := requiredLog{member: key.member, state: answerOf(availability.State), reason: availability.Reason, dataSets: slices.Concat(availability.Archives, availability.Actives)}
 	end := availability.Range.To
 	if latest := log.Member.Log.Latest; end.Before(latest) {

@@ -195,7 +195,7 @@ func (rc *readinessChecker) checkBackup(r *readiness, problems *problemList, s z
 		problems.add(notKnown, "the BSDS of %s, which took the backup, was not read", b.QueueManager)
 		return
 	}
-	image := imageLog.Range(b.Start, b.End)
+	image := imageLog.CheckRange(b.Start, b.End)
 	r.image = slices.Concat(image.Archives, image.Actives)
 	problems.add(answerOf(image.State), "the image (%s to %s of %s): %s", b.Start, b.End, b.QueueManager, image.Reason)
 	from, ok := rc.logs.RecoveryStart(&s)
@@ -344,8 +344,8 @@ func (rc *readinessChecker) logReadError(failed zos.Event) string {
 // every structure.
 func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.Event {
 	var candidates, successes []int // indexes in g.Log
-	for i := range g.Log {
-		switch e := &g.Log[i]; {
+	for i := range g.Events {
+		switch e := &g.Events[i]; {
 		case e.Structure == s.Name && e.Is("CSQE121", "CSQE131"):
 			successes = append(successes, i)
 		case (e.Structure == s.Name || e.Structure == "") && e.Is(ids...) && (e.At.IsZero() || e.At.After(s.Backup.EndedAt.Time)):
@@ -355,7 +355,7 @@ func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.
 	var events []zos.Event
 	for _, i := range candidates {
 		if !slices.ContainsFunc(successes, func(success int) bool { return g.Follows(success, i) }) {
-			events = append(events, g.Log[i])
+			events = append(events, g.Events[i])
 		}
 	}
 	slices.SortStableFunc(events, func(a, b zos.Event) int { return a.At.Compare(b.At.Time) })

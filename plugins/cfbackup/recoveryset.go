@@ -131,11 +131,11 @@ func (s *recoverySet) checkMember(m *zos.Member, pageSets map[string][]zos.Note,
 	if from, err := bsds.ParseRBA(note.Position); err != nil {
 		problems.add(notKnown, "the note of %s gives no RBA: %q", m.Name, note.Position)
 	} else {
-		availability := log.FromRBA(from)
+		availability := log.CheckFromRBA(from)
 		problems.add(answerOf(availability.State), "the log of %s from %s: %s", m.Name, from, availability.Reason)
 	}
 	if s.fromLRSN.Known() {
-		availability := log.FromLRSN(s.fromLRSN)
+		availability := log.CheckFromLRSN(s.fromLRSN)
 		problems.add(answerOf(availability.State), "the log of %s: %s", m.Name, availability.Reason)
 	}
 }

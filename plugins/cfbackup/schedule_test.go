@@ -143,7 +143,7 @@ func sortList(list string) string {
 // backup that runs for longer than the stuck_after setting counts as stuck.
 func TestBusyOrStuck(t *testing.T) {
 	logEvent := func(g *zos.Group, age time.Duration, id string) {
-		g.Log = append(g.Log, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
+		g.Events = append(g.Events, zos.Event{Member: "QMA1", ID: id, Structure: "APP1", At: mq.Timestamp{Time: g.Now.Add(-age)}})
 	}
 	for name, test := range map[string]struct {
 		change     func(*zos.Group)

@@ -174,7 +174,7 @@ type growthEvents struct {
 func recentEvents(g *zos.Group, recent time.Duration) (map[string]*growthEvents, []zos.Event) {
 	found := map[string]*growthEvents{}
 	var emptyRefreshes []zos.Event
-	for _, e := range g.Log {
+	for _, e := range g.Events {
 		if isOlderThan(g, e, recent) {
 			continue
 		}

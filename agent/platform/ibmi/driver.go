@@ -48,7 +48,7 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	}
 	for _, r := range state.Receivers {
 		snapshot.Segments[r.ID] = platform.SegmentInfo{
-			Facts:    store.Metadata{Opened: formatTimestamp(r.Attach), Closed: formatTimestamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
+			Metadata: store.Metadata{Opened: formatTimestamp(r.Attach), Closed: formatTimestamp(r.Detach), First: formatSequence(r.First), Last: formatSequence(r.Last)},
 			CopiedBy: r.MatchesCopy,
 		}
 	}

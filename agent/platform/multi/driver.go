@@ -63,7 +63,7 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		if incarnation, ok := state.Damaged[e.Name]; ok {
 			// The stored copy of this extent is damaged. Reuse its store key, so that a
 			// new copy replaces it.
-			info.Facts.Incarnation = incarnation
+			info.Metadata.Incarnation = incarnation
 		}
 		snapshot.Segments[recovery.SegmentID{QueueManager: target.Name, Name: e.Name}] = info
 	}
@@ -76,7 +76,7 @@ func extentInfo(e multi.Extent, incarnation string) platform.SegmentInfo {
 	number := strconv.Itoa(e.Number)
 	owner, group, _ := strings.Cut(e.Owner, ":")
 	return platform.SegmentInfo{
-		Facts: store.Metadata{First: number, Last: number, Incarnation: incarnation, Mode: e.Mode, Owner: owner, Group: group, Bytes: e.Bytes},
+		Metadata: store.Metadata{First: number, Last: number, Incarnation: incarnation, Mode: e.Mode, Owner: owner, Group: group, Bytes: e.Bytes},
 		CopiedBy: func(c recovery.Copy) bool {
 			// The incarnations need not be equal: a stopped queue manager reports less
 			// about its log than the copy's manifest records.

@@ -39,7 +39,7 @@ type Options struct {
 
 // ErrRangesUnknown means that no copy can be pruned, because it is unknown which ranges
 // of the log a recovery requires.
-var ErrUnbounded = /*rename:ErrUnbounded:ErrRangesUnknown*/ errors.New("cannot prune: the log ranges required for recovery are unknown")
+var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for recovery are unknown")
 
 // Run deletes from the stores, oldest first, the copies that precede every required range
 // of the log. Ranges are required by restart and media recovery, by data backups that an
@@ -93,7 +93,7 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, 
 		return nil, nil, err
 	}
 	if len(problems) > 0 {
-		return nil, nil, fmt.Errorf("%w: %s", ErrUnbounded, problems[0].Text)
+		return nil, nil, fmt.Errorf("%w: %s", ErrRangesUnknown, problems[0].Text)
 	}
 	var snap snapshot.Snapshot
 	var observeErr error
@@ -104,11 +104,11 @@ func (p *pruner) requiredRanges(ctx context.Context) ([]recovery.RequiredRange, 
 		return nil, nil, err
 	}
 	if why := snap.IncompleteReason(); why != "" {
-		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
+		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrRangesUnknown, why)
 	}
 	inv := snap.Inventories[0]
 	if why := unreliablePointsReason(inv); why != "" {
-		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrUnbounded, why)
+		return nil, nil, fmt.Errorf("%s: %w: %s", p.Target.Name, ErrRangesUnknown, why)
 	}
 	return inv.Required, copyLocator(inv, snap.Identity), nil
 }

@@ -83,7 +83,7 @@ func rangeGaps(all []storedSegment, snap snapshot.Snapshot, arguments []string) 
 	// consecutive numbers.
 	onSystem := make(map[string]uint64) // maps the first number of each segment on the system to its last
 	for _, metadata := range snap.Segments {
-		onSystem[metadata.Facts.First], _ = strconv.ParseUint(metadata.Facts.Last, 10, 64)
+		onSystem[metadata.Metadata.First], _ = strconv.ParseUint(metadata.Metadata.Last, 10, 64)
 	}
 	var gaps []Result
 	for _, argument := range arguments {

@@ -25,7 +25,7 @@ const (
 )
 
 // System is a fake z/OS system that runs jobs.
-type Site /*rename:Site:System*/ struct {
+type System struct {
 	// Group describes the queue-sharing group and its data sets.
 	Group zos.Group
 	// Querier supplies the group's responses.
@@ -34,7 +34,7 @@ type Site /*rename:Site:System*/ struct {
 	Now time.Time
 	// Failures maps a query's transcript header, without the ">>> " prefix, to the
 	// failure to inject into its step.
-	Fails/*rename:Fails:Failures*/ map[string]Failure
+	Failures map[string]Failure
 	// Files holds the z/OS UNIX files by path.
 	Files map[string][]byte
 	// ConditionCodes holds the highest condition code (exit status) of each submitted
@@ -46,7 +46,7 @@ type Site /*rename:Site:System*/ struct {
 var ErrAllocation = errors.New("JCL error: not allocated")
 
 // Submit runs the jobs in order.
-func (s *Site) Submit(ctx context.Context, jcl string) error {
+func (s *System) Submit(ctx context.Context, jcl string) error {
 	jobs, err := parseJobs(jcl)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (s *Site) Submit(ctx context.Context, jcl string) error {
 		s.Files = map[string][]byte{}
 	}
 	for _, j := range jobs {
-		r := jobRun{Site: s, ctx: ctx}
+		r := jobRun{System: s, ctx: ctx}
 		for _, step := range j.steps {
 			if r.abended && !step.runsAfterAbend {
 				continue
@@ -83,7 +83,7 @@ func Programs(jcl string) ([]string, error) {
 
 // jobRun is the state of a running job.
 type jobRun struct {
-	*Site
+	*System
 	ctx     context.Context
 	header  string // the last transcript header written, which identifies the current query
 	code    int    // the highest condition code so far
@@ -113,7 +113,7 @@ func (r *jobRun) runStep(s step) error {
 	}
 	from, _ := s.dd("SYSUT1")
 	writesResponse := outputDD == "SYSPRINT" || from.params["DSN"] != "" // as opposed to a header
-	if r.Fails[r.header] == Abend && writesResponse {
+	if r.Failures[r.header] == Abend && writesResponse {
 		r.abended = true
 		return nil
 	}
@@ -121,7 +121,7 @@ func (r *jobRun) runStep(s step) error {
 	if err != nil {
 		return err
 	}
-	if r.Fails[r.header] == Truncated && writesResponse {
+	if r.Failures[r.header] == Truncated && writesResponse {
 		lines = lines[:len(lines)/2]
 	}
 	r.code = max(r.code, code)

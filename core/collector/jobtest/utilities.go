@@ -62,7 +62,7 @@ func (r *jobRun) csqutil(s step) ([]string, int, error) {
 	}
 	heading := []string{" CSQU000I CSQUTIL IBM MQ for z/OS V9.4.0", " CSQU001I CSQUTIL Queue Manager Utility - " + r.Now.Format("2006-01-02 15:04:05"), ""}
 	lines := []string{input.records[0], " CSQU127I  Executing COMMAND using input from " + parts[1] + " data set", " CSQU120I  Connecting to " + s.parm}
-	if r.Fails[r.header] == NotConnected {
+	if r.Failures[r.header] == NotConnected {
 		lines = append(lines, " CSQU009E  MQCONN for "+s.parm+" failed. MQCC=2 MQRC=2058", " CSQU147I CSQUTIL Utility terminated, return code=12")
 		return paginate(heading, lines), 12, nil
 	}
@@ -72,7 +72,7 @@ func (r *jobRun) csqutil(s step) ([]string, int, error) {
 		lines = append(lines, command)
 		response, err := r.Querier.Query(r.ctx, mq.Query{Language: mq.MQSC, QueueManager: r.Group.Name, Text: command})
 		switch {
-		case r.Fails[r.header] == Refused || errors.As(err, new(*mq.NoResponseError)):
+		case r.Failures[r.header] == Refused || errors.As(err, new(*mq.NoResponseError)):
 			code = 8
 			lines = append(lines, "CSQN205I   COUNT=       3, RETURN=00000020, REASON=FFFFFFFF", "CSQ9016E "+r.Group.Members[0].Prefix+" ' DISPLAY' command request not authorized",
 				"CSQ9023E "+r.Group.Members[0].Prefix+" CSQ9SCND ' DISPLAY' ABNORMAL COMPLETION")

@@ -72,7 +72,7 @@ func (c *collector) addDamage(file File, ser *series, err error) error {
 	} else {
 		ser.damages[number] = pos
 	}
-	c.result.Damages++
+	c.result.DamageCount++
 	if len(c.result.Damage) < maxListed {
 		c.result.Damage = append(c.result.Damage, FileDamage{file.Name, damage})
 	}
@@ -118,7 +118,7 @@ func (c *collector) addMark(ser *series, record *candidate, meaning Meaning, own
 		return
 	}
 	ser.rejected[meaning].add(record)
-	c.result.Rejects++
+	c.result.RejectedCount++
 	if len(c.result.Rejected) < maxListed {
 		c.result.Rejected = append(c.result.Rejected, Rejected{record.FileRecord, err})
 	}
@@ -169,7 +169,7 @@ func (c *collector) buildMarks() Marks {
 	marks := &c.result
 	marks.Complete = len(c.series) > 0
 	for _, ser := range c.series {
-		marks.Gaps = append(marks.Gaps, ser.missingFiles()...)
+		marks.MissingFiles = append(marks.MissingFiles, ser.missingFiles()...)
 		_, unfinished := ser.unfinished[ser.newestFileNumber()]
 		marks.Unfinished = marks.Unfinished || unfinished
 		marks.Complete = marks.Complete && !ser.mayHaveDiscarded()

@@ -112,13 +112,13 @@ type Marks struct {
 	SkippedRecords int        // number of records skipped because they belong, or may belong, to other queue managers
 	Rejected       []Rejected // at most 100
 	// RejectedCount is the number of rejected messages, including those not listed.
-	Rejects/*rename:Rejects:RejectedCount*/ int
-	Damage []FileDamage // at most 100
+	RejectedCount int
+	Damage        []FileDamage // at most 100
 	// DamageCount is the number of damaged parts, including those not listed.
-	Damages/*rename:Damages:DamageCount*/ int
-	Complete                                  bool // the logs go back to the very first record; nothing was rotated away
-	Gaps/*rename:Gaps:MissingFiles*/ []string // files that were not passed, but must exist because an older file does
-	Unfinished                                bool // the newest file of a log ends inside a record
+	DamageCount  int
+	Complete     bool     // the logs go back to the very first record; nothing was rotated away
+	MissingFiles []string // files that were not passed, but must exist because an older file does
+	Unfinished   bool     // the newest file of a log ends inside a record
 }
 
 // Missing returns the IDs of the recovery point messages that no log contains. A missing

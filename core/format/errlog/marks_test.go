@@ -213,9 +213,9 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 	if got := strings.Join(systems, ", "); got != "/var/mqm/log/QM1 83, /var/mqm/qmgrs/QM1 12" {
 		t.Errorf("unexpected file systems (path, percent): %s", got)
 	}
-	if marks.SkippedRecords != 1 || marks.Damages != 1 || marks.Damage[0].File != log1 || !marks.Complete || len(marks.Gaps) > 0 || marks.Unfinished {
+	if marks.SkippedRecords != 1 || marks.DamageCount != 1 || marks.Damage[0].File != log1 || !marks.Complete || len(marks.MissingFiles) > 0 || marks.Unfinished {
 		t.Errorf("skipped records %d, damage %v, complete %v, missing files %v, unfinished %v; "+
-			"want 1 skipped record, 1 damaged part and an otherwise complete log", marks.SkippedRecords, marks.Damage, marks.Complete, marks.Gaps, marks.Unfinished)
+			"want 1 skipped record, 1 damaged part and an otherwise complete log", marks.SkippedRecords, marks.Damage, marks.Complete, marks.MissingFiles, marks.Unfinished)
 	}
 	if text := marks.Restart.Source.String(); text != "AMQ7467 in "+log1+", line 15" {
 		t.Error(text)
@@ -249,7 +249,7 @@ func TestWatermarksMissingFiles(t *testing.T) {
 	}
 	for name, test := range tests {
 		marks := test.logs.watermarks(t, "QM1")
-		if got := strings.Join(marks.Gaps, " "); got != test.missingFiles || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
+		if got := strings.Join(marks.MissingFiles, " "); got != test.missingFiles || marks.Complete != test.complete || marks.Unfinished != test.unfinished {
 			t.Errorf("%s: unexpected result: missing files %q, complete %v, unfinished %v", name, got, marks.Complete, marks.Unfinished)
 		}
 	}
@@ -267,8 +267,8 @@ func TestWatermarksErrors(t *testing.T) {
 		t.Error(err)
 	}
 	marks := logFiles{log1: strings.Repeat(restartMessage("QM1", "2026-05-01 10:00:00", "R0000128.LOG").asText(modernStyle)+strings.Repeat("\x00", 3), 300)}.watermarks(t, "QM1")
-	if marks.Rejects != 300 || len(marks.Rejected) != maxListed || marks.Damages != 300 || len(marks.Damage) != maxListed {
-		t.Errorf("rejected messages: %d counted, %d listed; damage: %d counted, %d listed; want 300 and maxListed for both", marks.Rejects, len(marks.Rejected), marks.Damages, len(marks.Damage))
+	if marks.RejectedCount != 300 || len(marks.Rejected) != maxListed || marks.DamageCount != 300 || len(marks.Damage) != maxListed {
+		t.Errorf("rejected messages: %d counted, %d listed; damage: %d counted, %d listed; want 300 and maxListed for both", marks.RejectedCount, len(marks.Rejected), marks.DamageCount, len(marks.Damage))
 	}
 	if err := marks.Rejected[0].Err; err == nil || !strings.Contains(err.Error(), "names no extent") {
 		t.Error(err)

@@ -148,8 +148,8 @@ func (r *logReader) whyPointsUnusable(marks errlog.Marks) string {
 	switch {
 	case len(marks.Missing()) > 0:
 		return "it has no " + strings.Join(marks.Missing(), " and ") + " message for " + r.Target.Name
-	case len(marks.Gaps) > 0:
-		return strings.Join(marks.Gaps, ", ") + " is missing from the sequence of error logs"
+	case len(marks.MissingFiles) > 0:
+		return strings.Join(marks.MissingFiles, ", ") + " is missing from the sequence of error logs"
 	case marks.Unfinished:
 		return "its newest record is incomplete"
 	}

@@ -23,7 +23,7 @@ func (g *Group) Failures() []finding.Finding {
 	type key struct{ member, id, structure, owner string }
 	var keys []key
 	newest := map[key]int{} // index in g.Events
-	for i, e := range g.Log {
+	for i, e := range g.Events {
 		if failureCode(e) == "" {
 			continue
 		}
@@ -38,7 +38,7 @@ func (g *Group) Failures() []finding.Finding {
 	}
 	findings := g.fullLogFindings()
 	for _, k := range keys {
-		e := g.Log[newest[k]]
+		e := g.Events[newest[k]]
 		f := finding.ForTarget(g.Name, failureCode(e), "%s %s: %s %s", e.Member, e.When(), e.ID, e.Text)
 		switch {
 		case g.isUnresolved(newest[k]):
@@ -54,7 +54,7 @@ func (g *Group) Failures() []finding.Finding {
 // Follows reports whether g.Events[i] is known to be later than g.Events[j]. Without
 // distinct time stamps, only messages of the same member have an order.
 func (g *Group) Follows(i, j int) bool {
-	a, b := &g.Log[i], &g.Log[j]
+	a, b := &g.Events[i], &g.Events[j]
 	if a.At.IsZero() || b.At.IsZero() || a.At.Equal(b.At.Time) {
 		return a.Member == b.Member && i > j
 	}
@@ -87,7 +87,7 @@ func failureCode(e Event) finding.Code {
 // isUnresolved reports whether g.Events[i] announces an outage that is still going on:
 // neither a later message nor the current status shows that the outage has ended.
 func (g *Group) isUnresolved(i int) bool {
-	e := g.Log[i]
+	e := g.Events[i]
 	// The console log is collected last, so a message can be newer than the status.
 	statusIsNewer := g.Now.IsZero() || !e.At.After(g.Now.Time)
 	var resolves func(Event) bool
@@ -106,7 +106,7 @@ func (g *Group) isUnresolved(i int) bool {
 	default:
 		return false
 	}
-	for j, later := range g.Log {
+	for j, later := range g.Events {
 		if resolves(later) && g.Follows(j, i) {
 			return false
 		}

@@ -24,13 +24,13 @@ type Group struct {
 	Structures []Structure // all other structures, sorted by name
 	DataSets   []DataSet   // shared message data sets, sorted by structure and owner
 
-	Repository                       []BackupRow  // rows of the Db2 table of structure backups; see BackupRow
-	HasRepository                    bool         // the Db2 table was read; it may be empty
-	Allocated                        []Allocation // structures as reported by XCF
-	Log/*rename:Log:Events*/ []Event // unsolicited messages, in the order of each member's log
-	Notes                            []Note   // operators' notes ("mqhk note") on the group and its members
-	Holds                            []Hold   // active holds on the group and its members
-	History                          []Sample // samples from earlier runs, oldest first
+	Repository    []BackupRow  // rows of the Db2 table of structure backups; see BackupRow
+	HasRepository bool         // the Db2 table was read; it may be empty
+	Allocated     []Allocation // structures as reported by XCF
+	Events        []Event      // unsolicited messages, in the order of each member's log
+	Notes         []Note       // operators' notes ("mqhk note") on the group and its members
+	Holds         []Hold       // active holds on the group and its members
+	History       []Sample     // samples from earlier runs, oldest first
 
 	// Findings holds the findings about missing or invalid data.
 	Findings []finding.Finding

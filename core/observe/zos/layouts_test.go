@@ -172,7 +172,7 @@ N 4000000 SYSA     2026148 04:07:00.00 STC00123 00000090  CSQE217I !QMA1 CSQEDSS
 	for name, text := range map[string]string{"mixed case": log, "capitals": strings.ToUpper(log)} {
 		g := readGroup(t, groupTranscript(text), zos.Messages)
 		var got []parsedEvent
-		for i, e := range g.Log {
+		for i, e := range g.Events {
 			event := parsedEvent{ID: e.ID, Structure: e.Structure}
 			if i < len(want) && want[i].Name != "" {
 				event.Name, event.Value = want[i].Name, e.Values[want[i].Name]

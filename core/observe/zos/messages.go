@@ -102,7 +102,7 @@ func (r *reader) readMessages() {
 				continue
 			}
 			inThisLog[key] = true
-			r.group.Log = append(r.group.Log, event)
+			r.group.Events = append(r.group.Events, event)
 		}
 		for key := range inThisLog {
 			seen[key] = true
@@ -238,7 +238,7 @@ func parseLogTime(text string) mq.Timestamp {
 // IDs are usually given without their last letter, as in "CSQE217".
 func (g *Group) EventsOf(ids ...string) []Event {
 	var result []Event
-	for _, e := range g.Log {
+	for _, e := range g.Events {
 		if e.Is(ids...) {
 			result = append(result, e)
 		}

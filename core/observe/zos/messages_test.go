@@ -47,7 +47,7 @@ func TestMessages(t *testing.T) {
 		{"QMA1", "CSQJ002I", "01:14:00", "", "", "MQP.QMA1.LOGCOPY1.DS01", "ENDRBA=000000001FFF"},
 	}
 	var got []event
-	for i, e := range g.Log {
+	for i, e := range g.Events {
 		value := ""
 		if i < len(want) {
 			name, _, _ := strings.Cut(want[i].Value, "=")
@@ -84,8 +84,8 @@ func TestWrappedMessages(t *testing.T) {
 		for i := 1; i < len(words); i++ {
 			log := fmt.Sprintf(layout, "CSQE158E "+strings.Join(words[:i], " "), strings.Join(words[i:], " "))
 			g := readGroup(t, groupTranscript(">>> SYSLOG QMA1\n"+jobLogDate+log+"\n"), zos.Messages)
-			if len(g.Log) != 1 || g.Log[0].Text != want || g.Log[0].When() != "at 2026-05-28 01:59:00" {
-				t.Errorf("%s, wrapped after word %d: got %+v, want one message with text %q", name, i, g.Log, want)
+			if len(g.Events) != 1 || g.Events[0].Text != want || g.Events[0].When() != "at 2026-05-28 01:59:00" {
+				t.Errorf("%s, wrapped after word %d: got %+v, want one message with text %q", name, i, g.Events, want)
 			}
 		}
 	}

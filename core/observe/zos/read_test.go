@@ -302,7 +302,7 @@ func hasFinding(g zos.Group, code finding.Code, text string) bool {
 // Missing responses must leave the data unknown, not 0 or NO.
 func TestNoResponses(t *testing.T) {
 	g := readGroup(t, groupTranscript(""), zos.Everything)
-	if len(g.Structures)+len(g.DataSets)+len(g.Log)+len(g.Repository) > 0 || len(g.Members) != 3 {
+	if len(g.Structures)+len(g.DataSets)+len(g.Events)+len(g.Repository) > 0 || len(g.Members) != 3 {
 		t.Errorf("group without responses: %+v", g)
 	}
 	for _, m := range g.Members {

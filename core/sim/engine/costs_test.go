@@ -64,7 +64,7 @@ func TestCosts(t *testing.T) {
 		{"define", func() error { return f.engine.Define(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "b"}) }, aligned(1500)},
 		{"alter", func() error { return f.engine.Alter(ctx, Ref{Queue, "B"}, map[string]string{"DESCR": "c"}) }, aligned(1024)},
 		{"delete", func() error { return f.engine.Delete(ctx, Ref{Queue, "B"}, false /* purge */) }, aligned(300)},
-		{"image of an empty queue", func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
+		{"image of an empty queue", func() error { return f.engine.RecordImages(ctx, Ref{Queue, "DEEP"}) }, aligned(800)},
 		{"checkpoint", checkpoint, aligned(750)},
 	} {
 		if got := f.logBytes(c.do); got != c.want {
@@ -85,10 +85,10 @@ func TestCosts(t *testing.T) {
 		f.must(err)
 	}
 	minBytes := int64(800 + messages*bodySize + 300*3) // an image of 600,000 bytes has three parts of at most 260,000
-	if got := f.logBytes(func() error { return f.engine.Image(ctx, Ref{Queue, "DEEP"}) }); got < minBytes || got > minBytes+messages*opOverheadBytes {
+	if got := f.logBytes(func() error { return f.engine.RecordImages(ctx, Ref{Queue, "DEEP"}) }); got < minBytes || got > minBytes+messages*opOverheadBytes {
 		t.Errorf("image of %d message bytes used %d bytes of log, want slightly more than %d", messages*bodySize, got, minBytes)
 	}
-	if report := f.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Rebuilt) != 0 {
+	if report := f.restart(); len(report.BackedOut) != 3 || len(report.Damaged)+len(report.Recovered) != 0 {
 		t.Errorf("restart report = %+v, want 3 units of work backed out and no damage", report)
 	}
 	if o, err := f.engine.Object(a); err != nil || o.Depth != 5 {

@@ -13,7 +13,7 @@ var testTime = time.Date(2026, 5, 28, 2, 0, 0, 1, time.UTC)
 // are arbitrary.
 func sampleRecords() []record {
 	point := LogPoint{LSN: 4096, Time: testTime}
-	message := Message{Sequence: 9, Persistent: true, Put: testTime, Body: []byte("body")}
+	message := Message{Sequence: 9, Persistent: true, PutTime: testTime, Body: []byte("body")}
 	urgent := message
 	urgent.Priority = 9
 	ref := Ref{Queue, "ORDERS.IN"}
@@ -87,8 +87,8 @@ func sampleObjectFile() []byte {
 	var sum uint32
 	for _, changes := range []batch{
 		{hardened: 96, id: 48, nextSequence: 3, hasDefinition: true, ref: Ref{Queue, "A"}, attrs: map[string]string{"GET": "ENABLED"},
-			added: []Message{{Sequence: 1, Put: testTime, Body: []byte("1")}, {Sequence: 2, Put: testTime, Body: []byte("2")}}},
-		{hardened: 480, id: 48, nextSequence: 4, removed: []uint64{1}, added: []Message{{Sequence: 3, Put: testTime}}},
+			added: []Message{{Sequence: 1, PutTime: testTime, Body: []byte("1")}, {Sequence: 2, PutTime: testTime, Body: []byte("2")}}},
+		{hardened: 480, id: 48, nextSequence: 4, removed: []uint64{1}, added: []Message{{Sequence: 3, PutTime: testTime}}},
 	} {
 		frame := changes.encode(make([]byte, batchHeaderSize))
 		sum = fillBatchHeader(frame, sum)

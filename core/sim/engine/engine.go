@@ -130,7 +130,7 @@ func (e *Engine) End(ctx context.Context) error {
 
 // Status describes the log and its recovery points.
 type Status struct {
-	Marks/*rename:Marks:RecoveryPoints*/ RecoveryPoints
+	RecoveryPoints RecoveryPoints
 	// Records is the number of records written since the last checkpoint.
 	Records uint64
 	// Segment is the current segment and Used the number of record bytes in it.
@@ -146,7 +146,7 @@ type Status struct {
 func (e *Engine) Status() Status {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	s := Status{Marks: e.recoveryPoints(), End: e.log.End(), Durable: e.log.Durable(), Log: e.log.Counts()}
+	s := Status{RecoveryPoints: e.recoveryPoints(), End: e.log.End(), Durable: e.log.Durable(), Log: e.log.Counts()}
 	s.Segment, s.Used = e.log.Current()
 	s.Records = e.recordsBeforeResume + s.Log.Records - e.recordsAtCheckpoint
 	return s

@@ -14,7 +14,7 @@ var (
 	// ErrExists means that an object of this kind and name already exists.
 	ErrExists = errors.New("object already exists")
 	// ErrInvalidName means that the object name or kind is invalid.
-	ErrName = /*rename:ErrName:ErrInvalidName*/ errors.New("not a valid object name")
+	ErrInvalidName = errors.New("not a valid object name")
 	// ErrDamaged means that the object is damaged (MQRC 2101); see
 	// [Engine.RecoverObject].
 	ErrDamaged = errors.New("the object is damaged")
@@ -33,18 +33,18 @@ var (
 	// ErrGetInhibited corresponds to MQRC 2016.
 	ErrGetInhibited = errors.New("gets are inhibited for the queue")
 	// ErrQueueFull means that the queue is at its maximum depth (MQRC 2053).
-	ErrFull = /*rename:ErrFull:ErrQueueFull*/ errors.New("the queue is full")
+	ErrQueueFull = errors.New("the queue is full")
 	// ErrTooLong corresponds to MQRC 2030.
 	ErrTooLong = errors.New("the message is too long for the queue")
 	// ErrTooLongForManager corresponds to MQRC 2031.
 	ErrTooLongForManager = errors.New("the message is too long for the queue manager")
 	// ErrTooManyUncommitted means that the unit of work has reached its message limit
 	// (MQRC 2024).
-	ErrTooMany = /*rename:ErrTooMany:ErrTooManyUncommitted*/ errors.New("too many uncommitted messages")
+	ErrTooManyUncommitted = errors.New("too many uncommitted messages")
 	// ErrInvalidPriority means that the priority is out of range (MQRC 2050).
-	ErrPriority = /*rename:ErrPriority:ErrInvalidPriority*/ errors.New("not a valid priority")
+	ErrInvalidPriority = errors.New("not a valid priority")
 	// ErrUnitEnded means that the unit of work was committed, backed out or prepared.
-	ErrEnded = /*rename:ErrEnded:ErrUnitEnded*/ errors.New("the unit of work is no longer open")
+	ErrUnitEnded = errors.New("the unit of work is no longer open")
 	// ErrBackedOut corresponds to MQRC 2003; see [Engine.BackoutByManager].
 	ErrBackedOut = errors.New("the queue manager has backed out the unit of work")
 	// ErrNotRecoverable means that media recovery is disabled for the object; see

@@ -97,7 +97,7 @@ func TestCheckpointFindsDamage(t *testing.T) {
 		}
 		f.wantMessages("B", "3")
 		report := f.restart() // recovers queue A, because the prepared unit of work has changed it
-		if !slices.Equal(report.Rebuilt, []Ref{a}) {
+		if !slices.Equal(report.Recovered, []Ref{a}) {
 			t.Errorf("%s: restart report = %+v, want queue A recovered", name, report)
 		}
 		f.wantMessages("A", "1", "2")

@@ -55,7 +55,7 @@ func TestBodiesStayInLogAndQueueFiles(t *testing.T) {
 			t.Errorf("%s: message body found in %q, want %q", state, found, want)
 		}
 	}
-	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}, Ref{"queue-manager", "QM"}))
+	f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "A"}, Ref{"queue-manager", "QM"}))
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	checkFiles("running", "qm/queue-A.obj")
@@ -108,7 +108,7 @@ func TestEachFileDeleted(t *testing.T) {
 				t.Errorf("without %s: RecoverObject(%s) = %v, %v; want true, nil", name, ref, recovered, err)
 			}
 		}
-		lost := len(report.Damaged) + len(report.Rebuilt)
+		lost := len(report.Damaged) + len(report.Recovered)
 		if want := strings.HasSuffix(name, ".obj"); want && lost != 1 || !want && lost != 0 {
 			t.Errorf("without %s: start report = %+v, want one damaged object only if an object file was deleted", name, report)
 		}
@@ -383,9 +383,9 @@ func TestLifecycleOnRealDisk(t *testing.T) {
 		f.must(err)
 		f.put("A", "3")
 		f.must(f.engine.Rotate(ctx))
-		f.must(f.engine.Image(ctx, Ref{Queue, "A"}))
-		if !slices.Equal(f.platform.images, []Ref{{Queue, "A"}}) || f.platform.published != f.engine.Status().Marks {
-			t.Errorf("the platform was told of images %v and recovery points %+v, want an image of A and %+v", f.platform.images, f.platform.published, f.engine.Status().Marks)
+		f.must(f.engine.RecordImages(ctx, Ref{Queue, "A"}))
+		if !slices.Equal(f.platform.images, []Ref{{Queue, "A"}}) || f.platform.published != f.engine.Status().RecoveryPoints {
+			t.Errorf("the platform was told of images %v and recovery points %+v, want an image of A and %+v", f.platform.images, f.platform.published, f.engine.Status().RecoveryPoints)
 		}
 		f.must(f.engine.Damage(ctx, Ref{Queue, "A"}))
 		f.must(f.engine.Crash())

@@ -124,8 +124,8 @@ func sampleMemoryFiles() []*memoryFile {
 	return []*memoryFile{
 		{end: 480, object: 48, removed: []uint64{2}, hidden: []hiddenMessage{{sequence: 3, gotBy: 3}}},
 		{end: 4096, object: 48, messages: []memoryMessage{
-			{Message: Message{Sequence: 1, Put: testTime, Body: []byte("1")}},
-			{Message: Message{Sequence: 4, Persistent: true, Put: testTime, Body: []byte{}}, putBy: 3, gotBy: 3},
+			{Message: Message{Sequence: 1, PutTime: testTime, Body: []byte("1")}},
+			{Message: Message{Sequence: 4, Persistent: true, PutTime: testTime, Body: []byte{}}, putBy: 3, gotBy: 3},
 		}},
 	}
 }

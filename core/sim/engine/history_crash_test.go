@@ -93,7 +93,7 @@ func (h *history) startAndCheck(candidates ...model) {
 // segments from the restart point on.
 func (h *history) checkOpenedSegments(report RestartReport, listed []wal.Segment) {
 	h.rt.Helper()
-	if len(report.Rebuilt) > 0 {
+	if len(report.Recovered) > 0 {
 		return
 	}
 	var want []string

@@ -238,7 +238,7 @@ func (h *history) recordImage() {
 	if h.damaged[name] {
 		return
 	}
-	h.withPowerFailure(h.model.clone(), func() error { return h.engine.Image(h.t.Context(), Ref{Queue, name}) })
+	h.withPowerFailure(h.model.clone(), func() error { return h.engine.RecordImages(h.t.Context(), Ref{Queue, name}) })
 }
 
 func (h *history) damage() {
@@ -340,7 +340,7 @@ func (h *history) drawLogFormat() {
 // backoutByManager has the queue manager back out u. Sometimes the application then tries
 // to commit, which must fail.
 func (h *history) backoutByManager(u *Unit) error {
-	if err := h.engine.BackOut(h.t.Context(), u.ID()); err != nil {
+	if err := h.engine.BackoutByManager(h.t.Context(), u.ID()); err != nil {
 		return err
 	}
 	if rapid.Bool().Draw(h.rt, "application commits") {
@@ -418,7 +418,7 @@ func (h *history) corruptFile() {
 
 // prune removes the segments that no recovery point needs.
 func (h *history) prune() {
-	points := h.engine.Status().Marks
+	points := h.engine.Status().RecoveryPoints
 	from := points.Restart.older(points.Media).LSN
 	for len(h.platform.segments) > 1 && h.platform.segments[1].Start != 0 && h.platform.segments[1].Start <= from {
 		if err := h.disk.Remove(h.platform.segments[0].Name); err != nil {

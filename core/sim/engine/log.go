@@ -228,7 +228,7 @@ func (e *Engine) force(ctx context.Context, lsn wal.LSN) error {
 
 // LogNote logs an informational record, such as the start of the queue manager. Only log
 // dumps use the record. LogNote does not wait for it to be durable.
-func (e *Engine) Note /*rename:Note:LogNote*/ (ctx context.Context, kind string, text []byte) error {
+func (e *Engine) LogNote(ctx context.Context, kind string, text []byte) error {
 	_, err := e.update(ctx, func() (*record, error) {
 		return &record{kind: recNote, key: kind, value: text}, nil
 	}, func(LogPoint) {})

@@ -245,7 +245,7 @@ func isLogErrorAt(err error, at wal.LSN) bool {
 func TestSegmentHeaderDamaged(t *testing.T) {
 	for bit := 0; bit < 8*512; bit += 37 {
 		f := newMultiSegmentFixture(t)
-		restartSegment := f.segmentAt(f.engine.Status().Marks.Restart.LSN)
+		restartSegment := f.segmentAt(f.engine.Status().RecoveryPoints.Restart.LSN)
 		f.crash()
 		for i := len(f.platform.segments) - 1; i >= 0; i-- {
 			name := f.platform.segments[i].Name

@@ -18,28 +18,28 @@ type EntryKind string
 // Entries of a unit of work also set Unit and, if the log was written with
 // [Options.Detail], Prev and Ref.
 const (
-	EntryPut                                                 EntryKind = "put"      // Object, Sequence, Priority, Body
-	EntryPutPart                                             EntryKind = "put part" // Object, Sequence, Body
-	EntryGet                                                 EntryKind = "get"      // Object, Sequence, Priority
-	EntryBegin                                               EntryKind = "begin"    // start of a unit of work; XID if it is part of a global transaction
-	EntryPrepare                                             EntryKind = "prepare"  // XID
-	EntryCommit                                              EntryKind = "commit"   // no further fields
-	EntryBackout                                             EntryKind = "backout"  // start of a backout
-	EntryEnd/*rename:EntryEnd:EntryBackoutEnd*/ EntryKind    = "end"   // end of a backout
-	EntryDefine                                              EntryKind = "define"           // Object, Ref, Attributes
-	EntryAlter                                               EntryKind = "alter"            // Object, Ref (with Detail), Attributes
-	EntryDelete                                              EntryKind = "delete"           // Object, Ref (with Detail)
-	EntryClear                                               EntryKind = "clear"            // Object, Ref (with Detail)
-	EntryDamage                                              EntryKind = "damage"           // Object, Ref (with Detail)
-	EntryCheckpoint                                          EntryKind = "checkpoint"       // no further fields
-	EntryCheckpointTable                                     EntryKind = "checkpoint table" // Units
-	EntryCheckpointEnd                                       EntryKind = "checkpoint end"   // Begin
-	EntryImage                                               EntryKind = "image"            // Object, Ref, Attributes
-	EntryImagePart                                           EntryKind = "image part"       // Object
-	EntryImageEnd                                            EntryKind = "image end"        // Begin
-	EntryNote                                                EntryKind = "note"             // Key and Value, the arguments of Engine.LogNote
-	EntryKeep/*rename:EntryKeep:EntrySetValue*/ EntryKind    = "keep"  // Key, Value
-	EntryDrop/*rename:EntryDrop:EntryDeleteValue*/ EntryKind = "drop"  // Key
+	EntryPut             EntryKind = "put"              // Object, Sequence, Priority, Body
+	EntryPutPart         EntryKind = "put part"         // Object, Sequence, Body
+	EntryGet             EntryKind = "get"              // Object, Sequence, Priority
+	EntryBegin           EntryKind = "begin"            // start of a unit of work; XID if it is part of a global transaction
+	EntryPrepare         EntryKind = "prepare"          // XID
+	EntryCommit          EntryKind = "commit"           // no further fields
+	EntryBackout         EntryKind = "backout"          // start of a backout
+	EntryBackoutEnd      EntryKind = "end"              // end of a backout
+	EntryDefine          EntryKind = "define"           // Object, Ref, Attributes
+	EntryAlter           EntryKind = "alter"            // Object, Ref (with Detail), Attributes
+	EntryDelete          EntryKind = "delete"           // Object, Ref (with Detail)
+	EntryClear           EntryKind = "clear"            // Object, Ref (with Detail)
+	EntryDamage          EntryKind = "damage"           // Object, Ref (with Detail)
+	EntryCheckpoint      EntryKind = "checkpoint"       // no further fields
+	EntryCheckpointTable EntryKind = "checkpoint table" // Units
+	EntryCheckpointEnd   EntryKind = "checkpoint end"   // Begin
+	EntryImage           EntryKind = "image"            // Object, Ref, Attributes
+	EntryImagePart       EntryKind = "image part"       // Object
+	EntryImageEnd        EntryKind = "image end"        // Begin
+	EntryNote            EntryKind = "note"             // Key and Value, the arguments of Engine.LogNote
+	EntrySetValue        EntryKind = "keep"             // Key, Value
+	EntryDeleteValue     EntryKind = "drop"             // Key
 )
 
 // Entry is a decoded log record. Its slices are valid only during one iteration of
@@ -78,11 +78,11 @@ type EntryUnit struct {
 
 var entryKinds = [numKinds]EntryKind{
 	recPut: EntryPut, recPutLong: EntryPut, recPutPart: EntryPutPart, recGet: EntryGet,
-	recUnitBegin: EntryBegin, recPrepare: EntryPrepare, recCommit: EntryCommit, recBackout: EntryBackout, recBackoutEnd: EntryEnd,
+	recUnitBegin: EntryBegin, recPrepare: EntryPrepare, recCommit: EntryCommit, recBackout: EntryBackout, recBackoutEnd: EntryBackoutEnd,
 	recDefine: EntryDefine, recAlter: EntryAlter, recDelete: EntryDelete, recClear: EntryClear, recDamage: EntryDamage,
 	recCheckpoint: EntryCheckpoint, recCheckpointPart: EntryCheckpointTable, recCheckpointEnd: EntryCheckpointEnd,
 	recImage: EntryImage, recImagePart: EntryImagePart, recImageEnd: EntryImageEnd,
-	recNote: EntryNote, recSetValue: EntryKeep, recDeleteValue: EntryDrop,
+	recNote: EntryNote, recSetValue: EntrySetValue, recDeleteValue: EntryDeleteValue,
 }
 
 // Entries iterates over the records in the LSN range [from, to), for printing a log dump.

@@ -57,7 +57,7 @@ func TestEntries(t *testing.T) {
 	f := newMultiplatformsFixture(t, 1<<20)
 	from := f.engine.Status().End
 	f.define("A")
-	f.must(f.engine.Note(ctx, "start", []byte("2026-05-28")))
+	f.must(f.engine.LogNote(ctx, "start", []byte("2026-05-28")))
 	u, err := f.engine.BeginGlobal([]byte("xid"))
 	f.must(err)
 	_, err = u.Put(ctx, "A", Message{Persistent: true, Priority: 7, Body: []byte(strings.Repeat("a", 16_000))})
@@ -74,7 +74,7 @@ func TestEntries(t *testing.T) {
 	f.must(open.Backout(ctx))
 	f.must(f.engine.Alter(ctx, Ref{Queue, "A"}, map[string]string{"GET": "DISABLED"}))
 	f.must(f.engine.Clear(ctx, "A"))
-	f.must(f.engine.Image(ctx, Ref{Queue, "A"}))
+	f.must(f.engine.RecordImages(ctx, Ref{Queue, "A"}))
 	f.must(f.engine.Damage(ctx, Ref{Queue, "A"}))
 	f.must(f.engine.Delete(ctx, Ref{Queue, "A"}, false /* purge */))
 	f.must(f.engine.End(ctx))

@@ -62,7 +62,7 @@ func TestLongMessages(t *testing.T) {
 				t.Fatalf("%s: RecoverObject = %v, %v; want true, nil", stage, recovered, err)
 			}
 			check(stage)
-			f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
+			f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "A"}))
 		}
 		if u, err = f.engine.Unit(u.ID()); err != nil {
 			t.Fatal(err)

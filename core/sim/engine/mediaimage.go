@@ -10,7 +10,7 @@ import (
 // An image is a complete copy of an object in the log. It includes uncommitted changes,
 // so media recovery needs no older log records. RecordImages blocks other calls. If it
 // fails for one object, the preceding objects keep their new images.
-func (e *Engine) Image /*rename:Image:RecordImages*/ (ctx context.Context, objects ...Ref) error {
+func (e *Engine) RecordImages(ctx context.Context, objects ...Ref) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.checkRunning(); err != nil {

@@ -23,7 +23,7 @@ func TestImageBytes(t *testing.T) {
 		estimate, err := f.engine.ImageBytes(Ref{Queue, "A"})
 		f.must(err)
 		before := f.engine.Position()
-		f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
+		f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "A"}))
 		used := int64(f.engine.Position() - before)
 		const overhead = 600 // begin and end records, and record headers
 		// 8,901 is the sum of the sizes of the message bodies.

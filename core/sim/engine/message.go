@@ -24,9 +24,9 @@ type Message struct {
 	Persistent bool
 	// PersistenceAsQueue makes a put use the queue's default persistence instead of
 	// Persistent (MQPER_PERSISTENCE_AS_Q_DEF).
-	AsQueue/*rename:AsQueue:PersistenceAsQueue*/ bool
+	PersistenceAsQueue bool
 	// PutTime is the time of the put according to the platform's clock, in UTC.
-	Put/*rename:Put:PutTime*/ time.Time
+	PutTime time.Time
 	// Body is copied by a put. Do not modify the body returned by a get or browse: the
 	// message may still be on the queue, or a backout may restore it.
 	Body []byte
@@ -52,7 +52,7 @@ func (m *message) availableTo(u *Unit) bool {
 
 // appendMessage encodes m without its priority, which log records store in their header.
 func appendMessage(b []byte, m *Message) []byte {
-	return appendText(appendTime(binary.AppendUvarint(b, m.Sequence), m.Put), m.Body)
+	return appendText(appendTime(binary.AppendUvarint(b, m.Sequence), m.PutTime), m.Body)
 }
 
 // appendFileMessage encodes m preceded by its priority.
@@ -62,7 +62,7 @@ func appendFileMessage(b []byte, m *Message) []byte {
 
 // message decodes a persistent message.
 func (d *decoder) message() Message {
-	m := Message{Sequence: d.number(), Persistent: true, Put: d.time()}
+	m := Message{Sequence: d.number(), Persistent: true, PutTime: d.time()}
 	m.Body = d.ownedBytes()
 	return m
 }

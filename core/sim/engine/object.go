@@ -32,11 +32,11 @@ const maxNameLength = 48
 func (r Ref) validate() error {
 	validKind := r.Kind != "" && len(r.Kind) <= maxNameLength && strings.Trim(string(r.Kind), "abcdefghijklmnopqrstuvwxyz-") == ""
 	if !validKind || r.Name == "" || len(r.Name) > maxNameLength {
-		return fmt.Errorf("%w: %q", ErrName, r.String())
+		return fmt.Errorf("%w: %q", ErrInvalidName, r.String())
 	}
 	for _, c := range []byte(r.Name) {
 		if !isLetter(c) && !strings.ContainsRune("0123456789./_%", rune(c)) {
-			return fmt.Errorf("%w: %q", ErrName, r.String())
+			return fmt.Errorf("%w: %q", ErrInvalidName, r.String())
 		}
 	}
 	return nil

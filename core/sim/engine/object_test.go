@@ -22,8 +22,8 @@ func TestObjects(t *testing.T) {
 		want error
 	}{
 		{"defining an existing queue", f.engine.Define(ctx, a, nil), ErrExists},
-		{"defining a name with a space", f.engine.Define(ctx, Ref{Queue, "A B"}, nil), ErrName},
-		{"defining a kind with a capital letter", f.engine.Define(ctx, Ref{"Queue", "A"}, nil), ErrName},
+		{"defining a name with a space", f.engine.Define(ctx, Ref{Queue, "A B"}, nil), ErrInvalidName},
+		{"defining a kind with a capital letter", f.engine.Define(ctx, Ref{"Queue", "A"}, nil), ErrInvalidName},
 		{"altering an undefined queue", f.engine.Alter(ctx, Ref{Queue, "B"}, nil), ErrNoObject},
 		{"clearing a queue with an uncommitted put", f.engine.Clear(ctx, "A"), ErrInUse},
 		{"deleting a queue with an uncommitted put", f.engine.Delete(ctx, a, true /* purge */), ErrInUse},

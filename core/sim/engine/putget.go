@@ -82,7 +82,7 @@ func (e *Engine) put(ctx context.Context, u *Unit, queue string, m Message) (uin
 		if err := e.checkPut(u, o, &m); err != nil {
 			return nil, fmt.Errorf("putting on %s: %w", o.ref, err)
 		}
-		m.Sequence, m.Put, m.AsQueue = o.nextSequence, e.now(), false
+		m.Sequence, m.PutTime, m.PersistenceAsQueue = o.nextSequence, e.now(), false
 		if !m.Persistent {
 			return nil, nil // non-persistent messages are not logged
 		}
@@ -191,9 +191,9 @@ func (e *Engine) rules(o *object) *Rules {
 func (e *Engine) checkPut(u *Unit, o *object, m *Message) error {
 	queue, manager := e.rules(o), e.rules(e.objects[e.opts.Manager])
 	if m.Priority < PriorityAsQueue || m.Priority > MaxPriority {
-		return fmt.Errorf("%w: %d", ErrPriority, m.Priority)
+		return fmt.Errorf("%w: %d", ErrInvalidPriority, m.Priority)
 	}
-	if m.AsQueue {
+	if m.PersistenceAsQueue {
 		m.Persistent = queue.Persistent
 	}
 	if m.Priority == PriorityAsQueue || queue.FIFO {
@@ -208,7 +208,7 @@ func (e *Engine) checkPut(u *Unit, o *object, m *Message) error {
 	case manager.MaxLength >= 0 && length > manager.MaxLength:
 		return fmt.Errorf("%w: %d bytes, limit %d", ErrTooLongForManager, length, manager.MaxLength)
 	case queue.MaxDepth >= 0 && o.currentDepth >= queue.MaxDepth:
-		return fmt.Errorf("%w: it holds %d messages", ErrFull, o.currentDepth)
+		return fmt.Errorf("%w: it holds %d messages", ErrQueueFull, o.currentDepth)
 	}
 	return manager.checkMaxChanges(u)
 }
@@ -222,14 +222,14 @@ func (e *Engine) checkGet(u *Unit, o *object) error {
 
 func (r *Rules) checkMaxChanges(u *Unit) error {
 	if u != nil && r.MaxChanges >= 0 && len(u.ops) >= r.MaxChanges {
-		return fmt.Errorf("unit of work %d: %w: %d", u.id, ErrTooMany, r.MaxChanges)
+		return fmt.Errorf("unit of work %d: %w: %d", u.id, ErrTooManyUncommitted, r.MaxChanges)
 	}
 	return nil
 }
 
 // IsPersistent reports whether m would be persistent on a queue.
 func (e *Engine) IsPersistent(queue string, m Message) bool {
-	if !m.AsQueue {
+	if !m.PersistenceAsQueue {
 		return m.Persistent
 	}
 	e.mu.Lock()

@@ -60,14 +60,14 @@ func TestRules(t *testing.T) {
 	putter, getter := f.begin(), f.begin()
 	put(putter, "1", nil)
 	put(nil, "2", nil)
-	put(nil, "3", ErrFull)
+	put(nil, "3", ErrQueueFull)
 	f.getInUnit(getter, "Q", "2")
 	put(nil, "3", nil)
 	if o, err := f.engine.Object(q); err != nil || o.Current != 2 || o.Depth != 2 {
 		t.Errorf("queue = %+v, %v; want Current and Depth to be 2", o, err)
 	}
 	f.must(getter.Backout(t.Context())) // the queue now exceeds its maximum depth
-	put(nil, "4", ErrFull)
+	put(nil, "4", ErrQueueFull)
 	alter(map[string]string{"put": "no", "get": "no"})
 	put(nil, "5", ErrPutInhibited)
 	_, err := f.engine.Get(t.Context(), "Q")
@@ -84,8 +84,8 @@ func TestRules(t *testing.T) {
 	for _, body := range []string{"a", "b", "c", "d"} {
 		put(putter, body, nil)
 	}
-	put(putter, "e", ErrTooMany)
-	if _, err := putter.Get(t.Context(), "Q"); !errors.Is(err, ErrTooMany) {
+	put(putter, "e", ErrTooManyUncommitted)
+	if _, err := putter.Get(t.Context(), "Q"); !errors.Is(err, ErrTooManyUncommitted) {
 		t.Errorf("fifth change in a unit of work: got %v, want the limit to be enforced", err)
 	}
 	put(nil, "f", nil)
@@ -106,7 +106,7 @@ func TestQueueDefaults(t *testing.T) {
 	f.must(f.engine.Define(t.Context(), q, map[string]string{"priority": "3", "persistent": "yes"}))
 	put := func(body string, priority int) {
 		t.Helper()
-		_, err := f.engine.Put(t.Context(), "Q", Message{AsQueue: true, Priority: priority, Body: []byte(body)})
+		_, err := f.engine.Put(t.Context(), "Q", Message{PersistenceAsQueue: true, Priority: priority, Body: []byte(body)})
 		f.must(err)
 	}
 	put("as queue", PriorityAsQueue)
@@ -115,7 +115,7 @@ func TestQueueDefaults(t *testing.T) {
 	f.restart() // the messages survive, because the queue's default is persistent
 	f.wantMessages("Q", "high", "as queue", "low")
 	f.must(f.engine.Alter(t.Context(), q, map[string]string{"order": "fifo", "priority": "3"}))
-	if f.engine.IsPersistent("Q", Message{AsQueue: true}) || !f.engine.IsPersistent("Q", Message{Persistent: true}) {
+	if f.engine.IsPersistent("Q", Message{PersistenceAsQueue: true}) || !f.engine.IsPersistent("Q", Message{Persistent: true}) {
 		t.Error("IsPersistent ignores the queue's default (now non-persistent) or the message's own setting")
 	}
 	put("first", 0)
@@ -126,7 +126,7 @@ func TestQueueDefaults(t *testing.T) {
 	f.restart() // "first" and "second" are lost: the Alter removed the persistent default
 	f.wantMessages("Q", "high", "as queue", "low")
 	f.must(f.engine.Alter(t.Context(), q, nil))
-	if _, err := f.engine.Put(t.Context(), "Q", Message{Priority: -2}); !errors.Is(err, ErrPriority) {
+	if _, err := f.engine.Put(t.Context(), "Q", Message{Priority: -2}); !errors.Is(err, ErrInvalidPriority) {
 		t.Errorf("put with priority -2: got %v, want an invalid priority error", err)
 	}
 }
@@ -175,7 +175,7 @@ func TestPriority(t *testing.T) {
 	f.wantMessages("A", persistent...)
 	f.restart() // reads the messages from the queue file
 	f.wantMessages("A", persistent...)
-	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
+	f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "A"}))
 	f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 	_, err = f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 	f.must(err)

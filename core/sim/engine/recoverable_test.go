@@ -45,7 +45,7 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		f.crash()
 		corrupt(f, "qm/queue-A.obj")
 		report, err := f.start()
-		if err != nil || !slices.Equal(report.Damaged, []Ref{a}) || len(report.Rebuilt) != 0 {
+		if err != nil || !slices.Equal(report.Damaged, []Ref{a}) || len(report.Recovered) != 0 {
 			t.Fatalf("%s: start = %+v, %v; want queue A damaged and nothing recovered", name, report, err)
 		}
 		if len(report.BackedOut) != 1 || len(report.InDoubt) != 1 || report.InDoubt[0].Changes != 1 {
@@ -102,7 +102,7 @@ func TestRecoverableByAttributes(t *testing.T) {
 		f.must(f.engine.Define(t.Context(), Ref{Queue, "A"}, recoveryOff))
 		f.define("B")
 		f.put("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
-		f.must(f.engine.Image(t.Context(), Ref{Queue, "B"}))
+		f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "B"}))
 		points, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		b, err := f.engine.Object(Ref{Queue, "B"})
@@ -118,7 +118,7 @@ func TestRecoverableByAttributes(t *testing.T) {
 			err := f.engine.Alter(t.Context(), Ref{Queue, "A"}, recoveryOn)
 			f.must(err)
 		}
-		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {
+		if now := f.engine.Status().RecoveryPoints.Media; now.LSN < points.Media.LSN {
 			t.Errorf("power failure after %d operations: the media recovery point moved back from %s to %s", opsLeft, points.Media.LSN, now.LSN)
 		}
 		// Delete the segments before the media recovery point.
@@ -157,8 +157,8 @@ func TestNotRecoverableIsRemembered(t *testing.T) {
 			t.Fatalf("start report = %+v, want both queues damaged", report)
 		}
 		o, err := f.engine.Object(recoverable)
-		if f.must(err); f.engine.Status().Marks.Media != o.Media {
-			t.Errorf("media recovery point = %+v, want that of %s: %+v", f.engine.Status().Marks.Media, recoverable, o.Media)
+		if f.must(err); f.engine.Status().RecoveryPoints.Media != o.Media {
+			t.Errorf("media recovery point = %+v, want that of %s: %+v", f.engine.Status().RecoveryPoints.Media, recoverable, o.Media)
 		}
 		if _, err := f.engine.RecoverObject(t.Context(), unrecoverable); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
@@ -225,7 +225,7 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 		f.put("A", long, long, "1")
 		f.put("B", long, "2")
 		f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
-		f.must(f.engine.Image(t.Context(), managerRef))
+		f.must(f.engine.RecordImages(t.Context(), managerRef))
 		points, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		f.prune(points)
@@ -241,7 +241,7 @@ func TestAlterManagerEnablesRecovery(t *testing.T) {
 		} else {
 			f.must(f.engine.Damage(t.Context(), a))
 		}
-		after := f.engine.Status().Marks
+		after := f.engine.Status().RecoveryPoints
 		if after.Media.LSN < points.Media.LSN {
 			t.Fatalf("power failure after %d operations: the media recovery point moved back from %s to %s", opsLeft, points.Media.LSN, after.Media.LSN)
 		}
@@ -312,7 +312,7 @@ func TestImageBeforeAlter(t *testing.T) {
 	f.engine.DiscardEarlyImages()
 	o, err := f.engine.Object(a)
 	f.must(err)
-	f.must(f.engine.Image(t.Context(), managerRef))
+	f.must(f.engine.RecordImages(t.Context(), managerRef))
 	if points, err := f.engine.Checkpoint(t.Context()); err != nil || points.Media.LSN <= o.Media.LSN {
 		t.Errorf("recovery points %+v retain the log for a discarded image; error: %v", points, err)
 	}
@@ -327,7 +327,7 @@ func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 	f.define("A")
 	f.put("A", "1")
 	f.must(f.engine.Damage(t.Context(), a))
-	f.must(f.engine.Image(t.Context(), managerRef))
+	f.must(f.engine.RecordImages(t.Context(), managerRef))
 	points, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.must(f.engine.Alter(t.Context(), managerRef, maps.Clone(recoveryOn)))
@@ -336,7 +336,7 @@ func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 		if _, err := f.engine.RecoverObject(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
-		if now := f.engine.Status().Marks.Media; now.LSN < points.Media.LSN {
+		if now := f.engine.Status().RecoveryPoints.Media; now.LSN < points.Media.LSN {
 			t.Errorf("the media recovery point moved back to %s", now.LSN)
 		}
 	}

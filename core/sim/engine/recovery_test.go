@@ -18,7 +18,7 @@ import (
 // A restart opens exactly the segments from the restart point on.
 func TestRestartOpensOnlyRequiredSegments(t *testing.T) {
 	f := newMultiSegmentFixture(t)
-	restartPoint := f.engine.Status().Marks.Restart
+	restartPoint := f.engine.Status().RecoveryPoints.Restart
 	first := f.segmentAt(restartPoint.LSN)
 	var want []string
 	for _, seg := range f.platform.segments {
@@ -52,12 +52,12 @@ func TestOpenUnitPinsRestartPoint(t *testing.T) {
 		t.Fatalf("recovery points = %+v, want the restart point at the unit of work's first record, %+v", points, first)
 	}
 	f.must(u.Commit(t.Context()))
-	if now := f.engine.Status().Marks.Restart; now != first {
+	if now := f.engine.Status().RecoveryPoints.Restart; now != first {
 		t.Errorf("the restart point moved to %v without a checkpoint", now)
 	}
 	f.restart()
 	f.wantMessages("A", "long")
-	if now := f.engine.Status().Marks.Restart; now.LSN <= points.Checkpoint.LSN {
+	if now := f.engine.Status().RecoveryPoints.Restart; now.LSN <= points.Checkpoint.LSN {
 		t.Errorf("restart point after the restart = %v, want it past the previous checkpoint", now)
 	}
 }
@@ -66,7 +66,7 @@ func TestOpenUnitPinsRestartPoint(t *testing.T) {
 // names the segment, and succeeds once it is restored.
 func TestRequiredSegmentMissing(t *testing.T) {
 	f := newMultiSegmentFixture(t)
-	restartPoint := f.engine.Status().Marks.Restart
+	restartPoint := f.engine.Status().RecoveryPoints.Restart
 	required := f.segmentAt(restartPoint.LSN)
 	f.crash()
 	restore := f.removeFile(required)
@@ -106,7 +106,7 @@ func TestSegmentListStartsAfterRestartPoint(t *testing.T) {
 // segment and offset. In an older segment the damage goes unnoticed.
 func TestFlippedByte(t *testing.T) {
 	f := newMultiSegmentFixture(t)
-	restartPoint := f.engine.Status().Marks.Restart
+	restartPoint := f.engine.Status().RecoveryPoints.Restart
 	f.crash()
 	flip := func(name string, offset int) (restore func()) {
 		content, err := f.disk.Contents(name)
@@ -146,7 +146,7 @@ func TestMediaRecovery(t *testing.T) {
 	f.putInUnit(open, "A", "4")
 	f.getInUnit(prepared, "A", "2")
 	f.must(prepared.Prepare(t.Context(), nil))
-	f.must(f.engine.Image(t.Context(), a))
+	f.must(f.engine.RecordImages(t.Context(), a))
 	f.put("A", "5")
 	f.putInUnit(open, "A", "6")
 	f.must(f.engine.Damage(t.Context(), a))
@@ -196,7 +196,7 @@ func TestMediaRecoveryDiskFull(t *testing.T) {
 func TestImageSegmentMissing(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	a := Ref{Queue, "A"}
-	f.must(f.engine.Image(t.Context(), a))
+	f.must(f.engine.RecordImages(t.Context(), a))
 	image, err := f.engine.Object(a)
 	f.must(err)
 	for range 4 {
@@ -229,13 +229,13 @@ func TestImageSegmentMissing(t *testing.T) {
 // both recovery points.
 func TestUnneededSegmentsDeleted(t *testing.T) {
 	f := newMultiSegmentFixture(t)
-	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}, Ref{Queue, "B"}))
+	f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "A"}, Ref{Queue, "B"}))
 	for range 3 {
 		f.put("A", strings.Repeat("a", 9000))
 	}
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
-	points := f.engine.Status().Marks
+	points := f.engine.Status().RecoveryPoints
 	if points.Media.LSN >= points.Restart.LSN {
 		t.Fatalf("recovery points = %+v, want the media recovery point before the restart point", points)
 	}
@@ -290,7 +290,7 @@ func TestStartRecoversRequiredObjects(t *testing.T) {
 		restore()
 		report, err := f.start()
 		f.must(err)
-		if !slices.Equal(report.Rebuilt, []Ref{ref}) || len(report.BackedOut) != 1 {
+		if !slices.Equal(report.Recovered, []Ref{ref}) || len(report.BackedOut) != 1 {
 			t.Errorf("start report = %+v, want the object recovered and one unit of work backed out", report)
 		}
 		f.wantMessages("A", "1", "2")

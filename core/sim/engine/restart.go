@@ -15,7 +15,7 @@ type RestartReport struct {
 	Records uint64   // number of records read
 	// UnfinishedRecords is the number of records read that belong to unfinished units of
 	// work. In IBM MQ, recovery processes such records a second time.
-	Undone/*rename:Undone:UnfinishedRecords*/ uint64
+	UnfinishedRecords uint64
 	// Torn means that a crash left partly written records at the end of the log. They
 	// were never reported as durable.
 	Torn bool
@@ -26,8 +26,8 @@ type RestartReport struct {
 	InDoubt   []UnitInfo
 	// Recovered lists the damaged objects that the start repaired by media recovery.
 	// Damaged lists the objects that are still damaged.
-	Rebuilt/*rename:Rebuilt:Recovered*/ []Ref
-	Damaged []Ref
+	Recovered []Ref
+	Damaged   []Ref
 	// UnstartedSegment names the last listed segment if the engine had not begun to use
 	// it, and is empty otherwise. The platform adds such a segment to end the previous
 	// one while the queue manager is stopped, so the start writes its first record there.
@@ -80,7 +80,7 @@ func (e *Engine) recoverState(ctx context.Context) (RestartReport, wal.Tail, err
 	e.values, e.deleted, e.needsCleanup = replayed.values, replayed.deleted, true
 	active := replayed.tracker.active()
 	for _, logged := range active {
-		report.Undone += logged.records
+		report.UnfinishedRecords += logged.records
 	}
 	e.restoreUnits(active)
 	err = e.recoverRequiredObjects(ctx, tail.LSN, &report)
@@ -159,7 +159,7 @@ func (e *Engine) recoverRequiredObjects(ctx context.Context, end wal.LSN, report
 		if _, err := e.recoverFromLog(ctx, o, end); err != nil {
 			return fmt.Errorf("%s is damaged and required for startup: %w", o.ref, err)
 		}
-		report.Rebuilt = append(report.Rebuilt, o.ref)
+		report.Recovered = append(report.Recovered, o.ref)
 	}
 	for _, u := range e.orderedUnits() {
 		if u.state == unitPrepared {

@@ -32,7 +32,7 @@ func newPinnedFixture(t *testing.T) *fixture {
 		f.must(f.engine.Rotate(t.Context()))
 		f.put("A", "4+")
 	}
-	if restartPoint := f.engine.Status().Marks.Restart; f.segmentAt(restartPoint.LSN) != f.platform.segments[0].Name {
+	if restartPoint := f.engine.Status().RecoveryPoints.Restart; f.segmentAt(restartPoint.LSN) != f.platform.segments[0].Name {
 		t.Fatalf("restart point = %s, want it in the first segment", restartPoint.LSN)
 	}
 	return f

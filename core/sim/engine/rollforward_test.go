@@ -68,7 +68,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 		f.define("AGAIN", "NEW")
 		f.put("AGAIN", "after")
 		takeBackup()
-		f.must(f.engine.Image(ctx, Ref{Queue, "A"}))
+		f.must(f.engine.RecordImages(ctx, Ref{Queue, "A"}))
 		f.put("NEW", strings.Repeat("3", 9000), "4")
 		_, err := f.engine.Get(ctx, "A")
 		f.must(err)
@@ -87,7 +87,7 @@ func TestRollForwardFromBackup(t *testing.T) {
 		for i, b := range backups {
 			f.restoreBackup(b)
 			report, err := f.start()
-			if err != nil || len(report.Damaged)+len(report.Rebuilt)+len(report.InDoubt) != 0 {
+			if err != nil || len(report.Damaged)+len(report.Recovered)+len(report.InDoubt) != 0 {
 				t.Fatalf("start from backup %d = %+v, %v; want no damage and nothing in doubt", i, report, err)
 			}
 			f.wantMessages("A", "in doubt", strings.Repeat("2", 9000))

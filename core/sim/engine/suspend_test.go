@@ -26,7 +26,7 @@ type snapshot struct {
 func (f *fixture) snapshot() snapshot {
 	f.t.Helper()
 	status := f.engine.Status()
-	snap := snapshot{RecoveryPoints: status.Marks, Records: status.Records, Units: f.engine.Units(), Objects: f.engine.Objects(), Queues: map[string][]Message{}}
+	snap := snapshot{RecoveryPoints: status.RecoveryPoints, Records: status.Records, Units: f.engine.Units(), Objects: f.engine.Objects(), Queues: map[string][]Message{}}
 	for i := range snap.Objects {
 		// Ignore the log position of the object's file, which may differ for a recovered
 		// queue.
@@ -73,7 +73,7 @@ func newBusyFixture(t *testing.T) *fixture {
 	f.getInUnit(oldest, "A", "1")
 	_, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
-	f.must(f.engine.Image(t.Context(), Ref{Queue, "A"}))
+	f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "A"}))
 	f.putNonPersistent(nil, "A", "m1")
 	f.put("A", "4")
 	f.putNonPersistent(nil, "B", "m2")

@@ -81,7 +81,7 @@ func (e *Engine) Unit(id uint64) (*Unit, error) {
 			return u, nil
 		}
 	}
-	return nil, fmt.Errorf("unit of work %d: %w", id, ErrEnded)
+	return nil, fmt.Errorf("unit of work %d: %w", id, ErrUnitEnded)
 }
 
 // ID returns the ID of the unit of work.
@@ -101,7 +101,7 @@ func (u *Unit) checkState(states ...unitState) error {
 	if u.state == unitBackedOut {
 		return fmt.Errorf("unit of work %d: %w", u.id, ErrBackedOut)
 	}
-	return fmt.Errorf("unit of work %d: %w", u.id, ErrEnded)
+	return fmt.Errorf("unit of work %d: %w", u.id, ErrUnitEnded)
 }
 
 // trackRecord updates the first and last log record of u.
@@ -239,11 +239,11 @@ func (e *Engine) backoutOpenUnits(ctx context.Context) error {
 // MQ does when the log is full. Further puts and gets in the unit of work, and its
 // commit, return [ErrBackedOut]; the application ends it with a commit or backout. A
 // prepared unit of work is left unchanged, and the error is [ErrUnitEnded].
-func (e *Engine) BackOut /*rename:BackOut:BackoutByManager*/ (ctx context.Context, unit uint64) error {
+func (e *Engine) BackoutByManager(ctx context.Context, unit uint64) error {
 	var u *Unit
 	_, err := e.update(ctx, func() (*record, error) {
 		if u = e.units[unit]; u == nil || u.state != unitOpen {
-			return nil, fmt.Errorf("backing out unit of work %d: %w", unit, ErrEnded)
+			return nil, fmt.Errorf("backing out unit of work %d: %w", unit, ErrUnitEnded)
 		}
 		return u.endRecord(recBackout), nil
 	}, func(LogPoint) {
@@ -266,14 +266,14 @@ func (u *Unit) acknowledgeBackout() bool {
 }
 
 // QueueUsers counts the active units of work that have put to or got from a queue.
-type Users /*rename:Users:QueueUsers*/ struct{ Putting, Getting int }
+type QueueUsers struct{ Putting, Getting int }
 
 // QueueUsers returns the counts of active units of work by queue name, omitting unused
 // queues.
-func (e *Engine) Users /*rename:Users:QueueUsers*/ () map[string]Users {
+func (e *Engine) QueueUsers() map[string]QueueUsers {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	all := map[string]Users{}
+	all := map[string]QueueUsers{}
 	for _, u := range e.units {
 		putting, getting := map[uint64]bool{}, map[uint64]bool{}
 		for i := range u.ops {
@@ -284,18 +284,18 @@ func (e *Engine) Users /*rename:Users:QueueUsers*/ () map[string]Users {
 			}
 		}
 		for id := range putting {
-			e.addUsers(all, id, Users{Putting: 1})
+			e.addUsers(all, id, QueueUsers{Putting: 1})
 		}
 		for id := range getting {
-			e.addUsers(all, id, Users{Getting: 1})
+			e.addUsers(all, id, QueueUsers{Getting: 1})
 		}
 	}
 	return all
 }
 
-func (e *Engine) addUsers(all map[string]Users, id uint64, delta Users) {
+func (e *Engine) addUsers(all map[string]QueueUsers, id uint64, delta QueueUsers) {
 	if o := e.objectsByID[id]; o != nil {
 		prev := all[o.ref.Name]
-		all[o.ref.Name] = Users{prev.Putting + delta.Putting, prev.Getting + delta.Getting}
+		all[o.ref.Name] = QueueUsers{prev.Putting + delta.Putting, prev.Getting + delta.Getting}
 	}
 }

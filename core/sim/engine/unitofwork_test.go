@@ -32,7 +32,7 @@ func TestUnitOfWork(t *testing.T) {
 	f.wantMessages("B")
 	f.must(other.Commit(t.Context()))
 	f.wantMessages("A", "1", "3")
-	if err := other.Commit(t.Context()); !errors.Is(err, ErrEnded) {
+	if err := other.Commit(t.Context()); !errors.Is(err, ErrUnitEnded) {
 		t.Errorf("second commit: got %v, want ErrUnitEnded", err)
 	}
 	f.restart()
@@ -67,7 +67,7 @@ func TestInDoubtAfterCrashes(t *testing.T) {
 		open := f.begin()
 		f.putInUnit(open, "A", "lost")
 		f.must(u.Prepare(t.Context(), []byte("xid")))
-		if _, err := u.Get(t.Context(), "A"); !errors.Is(err, ErrEnded) {
+		if _, err := u.Get(t.Context(), "A"); !errors.Is(err, ErrUnitEnded) {
 			t.Errorf("get in a prepared unit of work: got %v, want ErrUnitEnded", err)
 		}
 		f.restart()
@@ -76,7 +76,7 @@ func TestInDoubtAfterCrashes(t *testing.T) {
 			t.Fatalf("units of work in doubt = %+v, want one with its XID and 2 changes", report.InDoubt)
 		}
 		f.wantMessages("A", "2")
-		if points := f.engine.Status().Marks; points.Restart != report.InDoubt[0].First {
+		if points := f.engine.Status().RecoveryPoints; points.Restart != report.InDoubt[0].First {
 			t.Errorf("restart point = %v, want the first record of the prepared unit of work, %v", points.Restart, report.InDoubt[0].First)
 		}
 		u, err := f.engine.Unit(report.InDoubt[0].ID)
@@ -128,7 +128,7 @@ func TestBackoutByManager(t *testing.T) {
 			f.getInUnit(u, "A", "1")
 			f.putInUnit(u, "A", "2")
 			f.putInUnit(other, "A", "3")
-			f.must(f.engine.BackOut(ctx, u.ID()))
+			f.must(f.engine.BackoutByManager(ctx, u.ID()))
 			f.wantMessages("A", "1")
 			if all := f.engine.Units(); len(all) != 1 || all[0].ID != other.ID() {
 				t.Errorf("active units of work = %+v, want only the one that was not backed out", all)
@@ -161,11 +161,11 @@ func TestBackoutByManager(t *testing.T) {
 				t.Errorf("%s: got %v, want ErrBackedOut", end, err)
 			}
 			for _, err := range []error{u.Commit(ctx), u.Backout(ctx)} {
-				if !errors.Is(err, ErrEnded) {
+				if !errors.Is(err, ErrUnitEnded) {
 					t.Errorf("ending the unit of work again after %s: got %v, want ErrUnitEnded", end, err)
 				}
 			}
-			if _, err := f.engine.Unit(u.ID()); !errors.Is(err, ErrEnded) {
+			if _, err := f.engine.Unit(u.ID()); !errors.Is(err, ErrUnitEnded) {
 				t.Errorf("looking up the ended unit of work: got %v, want ErrUnitEnded", err)
 			}
 			f.restart()
@@ -182,7 +182,7 @@ func TestBackoutByManagerRefused(t *testing.T) {
 	f.putInUnit(u, "A", "1")
 	f.must(u.Prepare(t.Context(), []byte("xid")))
 	for _, id := range []uint64{u.ID(), 77} {
-		if err := f.engine.BackOut(t.Context(), id); !errors.Is(err, ErrEnded) {
+		if err := f.engine.BackoutByManager(t.Context(), id); !errors.Is(err, ErrUnitEnded) {
 			t.Errorf("backing out unit of work %d: got %v, want ErrUnitEnded", id, err)
 		}
 	}
@@ -200,7 +200,7 @@ func TestBackoutByManagerAdvancesRestartPoint(t *testing.T) {
 	if f.must(err); points.Restart != first {
 		t.Fatalf("recovery points with an open unit of work = %+v, want Restart at its first record", points)
 	}
-	f.must(f.engine.BackOut(t.Context(), u.ID()))
+	f.must(f.engine.BackoutByManager(t.Context(), u.ID()))
 	points, err = f.engine.Checkpoint(t.Context())
 	if f.must(err); points.Restart != points.Checkpoint {
 		t.Errorf("recovery points after the backout = %+v, want Restart at the checkpoint", points)
@@ -231,9 +231,9 @@ func TestBackoutByManagerRacesWithCommit(t *testing.T) {
 			}
 			committed <- u.Commit(ctx)
 		}()
-		backOutErr := f.engine.BackOut(ctx, u.ID())
+		backOutErr := f.engine.BackoutByManager(ctx, u.ID())
 		switch err := <-committed; {
-		case err == nil && errors.Is(backOutErr, ErrEnded):
+		case err == nil && errors.Is(backOutErr, ErrUnitEnded):
 			commits++
 		case errors.Is(err, ErrBackedOut) && backOutErr == nil:
 		default:
@@ -316,7 +316,7 @@ func TestConcurrentUnits(t *testing.T) {
 	for range 5 {
 		_, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
-		f.must(f.engine.Image(t.Context(), Ref{Queue, "OUT"}))
+		f.must(f.engine.RecordImages(t.Context(), Ref{Queue, "OUT"}))
 	}
 	group.Wait()
 	f.restart()
@@ -387,7 +387,7 @@ func TestCommitAsync(t *testing.T) {
 		f.putInUnit(u, "A", body)
 		at, err := u.CommitAsync(t.Context())
 		f.must(err)
-		if _, err := u.CommitAsync(t.Context()); !errors.Is(err, ErrEnded) {
+		if _, err := u.CommitAsync(t.Context()); !errors.Is(err, ErrUnitEnded) {
 			t.Errorf("second commit: got %v, want ErrUnitEnded", err)
 		}
 		return at

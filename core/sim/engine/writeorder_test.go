@@ -137,7 +137,7 @@ func TestCheckpointWriteOrder(t *testing.T) {
 		},
 		do: func(f *fixture) error { _, err := f.engine.Checkpoint(f.t.Context()); return err },
 		check: func(f *fixture, report RestartReport, published RecoveryPoints, succeeded bool) error {
-			if len(report.Damaged)+len(report.Rebuilt) > 0 {
+			if len(report.Damaged)+len(report.Recovered) > 0 {
 				return fmt.Errorf("start report = %+v, want no damaged or recovered objects", report)
 			}
 			if report.From.LSN < published.Restart.LSN {
@@ -163,11 +163,11 @@ func TestImageWriteOrder(t *testing.T) {
 			f.define("A", "B")
 			f.put("A", "A1")
 			f.put("B", "B1")
-			f.platform.published = f.engine.Status().Marks
+			f.platform.published = f.engine.Status().RecoveryPoints
 		},
 		do: func(f *fixture) error {
 			before := f.engine.Objects()
-			if err := f.engine.Image(f.t.Context(), a, b); err != nil {
+			if err := f.engine.RecordImages(f.t.Context(), a, b); err != nil {
 				if diff := cmp.Diff(before, f.engine.Objects()); diff != "" || len(f.platform.images) > 0 {
 					f.t.Fatalf("failed images (%v) moved recovery points or were published (%v): %s", err, f.platform.images, diff)
 				}
@@ -191,7 +191,7 @@ func TestImageWriteOrder(t *testing.T) {
 				if imaged := uint64(o.Media.LSN) != f.engine.objects[ref].id; succeeded && !imaged {
 					return fmt.Errorf("the acknowledged image of %s was lost", ref)
 				}
-				if now := f.engine.Status().Marks.Media.LSN; now < published.Media.LSN {
+				if now := f.engine.Status().RecoveryPoints.Media.LSN; now < published.Media.LSN {
 					return fmt.Errorf("media recovery point = %s, want at least the published %s", now, published.Media.LSN)
 				}
 			}
@@ -223,7 +223,7 @@ func TestMediaRecoveryWriteOrder(t *testing.T) {
 			return err
 		},
 		check: func(f *fixture, report RestartReport, _ RecoveryPoints, succeeded bool) error {
-			if succeeded && len(report.Damaged)+len(report.Rebuilt) > 0 {
+			if succeeded && len(report.Damaged)+len(report.Recovered) > 0 {
 				return fmt.Errorf("the recovered object is damaged: %+v", report)
 			}
 			if _, err := f.engine.RecoverObject(f.t.Context(), a); err != nil {

@@ -51,7 +51,7 @@ func (m *Machine) canSearch(user, library string) bool {
 // CPF2182 and CPF2189 instead. Objects that do not exist are skipped, because the command
 // itself reports them.
 func (m *Machine) authorize(user string, reqs ...requirement) error {
-	if m.sys.HasSpecial(user, "*ALLOBJ") {
+	if m.sys.HasSpecialAuthority(user, "*ALLOBJ") {
 		return nil
 	}
 	for _, req := range reqs {
@@ -78,7 +78,7 @@ func (m *Machine) authorize(user string, reqs ...requirement) error {
 // authorities.
 func (c *call) checkSpecialAuthorities(authorities ...string) error {
 	for _, authority := range authorities {
-		if !c.sys.HasSpecial(c.job.User, authority) {
+		if !c.sys.HasSpecialAuthority(c.job.User, authority) {
 			return escape("CPF222E", os400.ID{}, authority)
 		}
 	}
@@ -91,7 +91,7 @@ func (c *call) authorizeCommand(cmd *command) error {
 	if _, err := c.sys.Profile(c.job.User); err != nil {
 		return err
 	}
-	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") && c.sys.HasSpecial(c.job.User, "*SECADM") {
+	if c.sys.HasSpecialAuthority(c.job.User, "*ALLOBJ") && c.sys.HasSpecialAuthority(c.job.User, "*SECADM") {
 		return nil
 	}
 	object := commandObject(cmd.name)
@@ -118,7 +118,7 @@ func (c *call) authorizeCommand(cmd *command) error {
 // setOwner grants the creator of an object *ALL authority to it. Ownership is not
 // otherwise modelled.
 func (c *call) setOwner(kind string, id os400.ID) error {
-	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") {
+	if c.sys.HasSpecialAuthority(c.job.User, "*ALLOBJ") {
 		return nil
 	}
 	return c.sys.Grant(os400.Object{ID: id, Type: kind}, c.job.User, os400.AutAll)
@@ -198,7 +198,7 @@ func (m *Machine) effectiveAuthority(user string, o os400.Object) os400.Authorit
 
 // isMQAdmin reports whether user may run adminCommands.
 func (m *Machine) isMQAdmin(user string) bool {
-	return m.sys.InGroup(user, mqGroup) || m.sys.HasSpecial(user, "*ALLOBJ")
+	return m.sys.InGroup(user, mqGroup) || m.sys.HasSpecialAuthority(user, "*ALLOBJ")
 }
 
 // checkExists fails with CPF9801, or CPF9810 for a library, if o does not exist.
@@ -225,7 +225,7 @@ func (m *Machine) checkExists(o os400.Object) error {
 		_, err := m.sys.Messages(o.ID)
 		found = err == nil
 	case "USRSPC":
-		_, err := m.sys.Space(o.ID)
+		_, err := m.sys.ReadUserSpace(o.ID)
 		found = err == nil
 	case "FILE":
 		_, err := m.sys.SaveFile(o.ID)
@@ -330,7 +330,7 @@ func changeJournalRequirements(c *call) []requirement {
 // user with the special authority *SAVSYS needs only the use of the save file.
 func restoreRequirements(c *call) []requirement {
 	reqs := []requirement{requireAuthority("FILE", c.args.object("SAVF", defaultLib), os400.AutUse)}
-	if c.sys.HasSpecial(c.job.User, "*SAVSYS") {
+	if c.sys.HasSpecialAuthority(c.job.User, "*SAVSYS") {
 		return reqs
 	}
 	library := c.args.text("RSTLIB")
@@ -369,7 +369,7 @@ func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 			return err
 		}
 	}
-	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") {
+	if c.sys.HasSpecialAuthority(c.job.User, "*ALLOBJ") {
 		return nil
 	}
 	reqs := c.machine.viewReceiverRequirements(id)
@@ -385,7 +385,7 @@ func (c *call) authorizeDelete(id os400.ID, opts os400.DeleteOptions) error {
 // Generic names such as AMQA* are expanded, except for a user who may save everything:
 // then names is returned as it is.
 func (c *call) authorizeSave(library string, names []string) (allowed []string, denied []string, err error) {
-	if c.sys.HasSpecial(c.job.User, "*ALLOBJ") || c.sys.HasSpecial(c.job.User, "*SAVSYS") {
+	if c.sys.HasSpecialAuthority(c.job.User, "*ALLOBJ") || c.sys.HasSpecialAuthority(c.job.User, "*SAVSYS") {
 		return names, nil, nil
 	}
 	if err := c.machine.authorize(c.job.User, requirement{object: libraryObject(library), authority: os400.Execute}); err != nil {

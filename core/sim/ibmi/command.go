@@ -267,7 +267,7 @@ var mqErrors = []struct {
 	{engine.ErrStopped, "AMQ8146", true},
 	{engine.ErrNoObject, "AMQ8147", false},
 	{engine.ErrExists, "AMQ8150", false},
-	{engine.ErrName, "AMQ8147", false},
+	{engine.ErrInvalidName, "AMQ8147", false},
 	{engine.ErrDamaged, "AMQ8149", false},
 	{engine.ErrInUse, "AMQ8148", false},
 	{engine.ErrNotEmpty, "AMQ8143", false},

@@ -22,7 +22,7 @@ func authorityCommands() []command {
 	names := parameter{keyword: "OBJ", kind: kindGeneric, specials: []string{"*ALL"}, required: true}
 	kind := parameter{keyword: "OBJTYPE", kind: kindSpecial, specials: objectTypes, required: true}
 	users := parameter{keyword: "USER", kind: kindName, specials: []string{publicUser}, maxValues: 50, required: true}
-	authority := parameter{keyword: "AUT", kind: kindSpecial, specials: os400.AuthorityWords(), maxValues: 10, required: true}
+	authority := parameter{keyword: "AUT", kind: kindSpecial, specials: os400.AuthorityNames(), maxValues: 10, required: true}
 	// The AUT parameter of CHKOBJ is optional. It accepts *NONE, but not *EXCLUDE, which
 	// is at index 3 of authority.specials.
 	checkedAuthority := authority
@@ -184,7 +184,7 @@ func checkObject(_ context.Context, c *call) error {
 func profileCommands() []command {
 	name := parameter{keyword: "USRPRF", kind: kindName, required: true}
 	specialParam := func(extraValues ...string) parameter {
-		return parameter{keyword: "SPCAUT", kind: kindSpecial, maxValues: 8, specials: append(extraValues, os400.SpecialWords()...), defaultValue: extraValues[0]}
+		return parameter{keyword: "SPCAUT", kind: kindSpecial, maxValues: 8, specials: append(extraValues, os400.SpecialAuthorities()...), defaultValue: extraValues[0]}
 	}
 	groupParam := func(extraValues ...string) parameter {
 		return parameter{keyword: "GRPPRF", kind: kindName, specials: extraValues, defaultValue: extraValues[0]}
@@ -248,7 +248,7 @@ func showProfile(_ context.Context, c *call) error {
 		return err
 	}
 	object := os400.Object{ID: os400.ID{Library: systemLib, Name: name}, Type: "USRPRF"}
-	if name != c.job.User && !c.sys.HasSpecial(c.job.User, "*SECADM") && !c.machine.effectiveAuthority(c.job.User, object).Has(os400.Read) {
+	if name != c.job.User && !c.sys.HasSpecialAuthority(c.job.User, "*SECADM") && !c.machine.effectiveAuthority(c.job.User, object).Has(os400.Read) {
 		return os400.Escape("CPF2217", os400.ID{Name: name})
 	}
 	c.print("Display User Profile - Basic",

@@ -187,7 +187,7 @@ func (c *call) reportRestart(manager string, restart *engine.RestartReport) {
 	if n := len(restart.InDoubt); n > 0 {
 		c.send(Info, "SIM0013", unitsOfWork(n), manager)
 	}
-	for _, ref := range restart.Rebuilt {
+	for _, ref := range restart.Recovered {
 		c.forward(Info, qmgr.RecreatedMessage(ref))
 	}
 	for _, ref := range restart.Damaged {

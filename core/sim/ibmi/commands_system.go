@@ -74,7 +74,7 @@ func (m *Machine) readFile(path string) ([]byte, error) {
 	if !isSpace {
 		return m.sys.ReadFile(path)
 	}
-	content, err := m.sys.Space(id)
+	content, err := m.sys.ReadUserSpace(id)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", path, fs.ErrNotExist, err)
 	}

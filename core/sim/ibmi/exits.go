@@ -41,7 +41,7 @@ func journalMaintenance(s *os400.System, r os400.Receiver) (bool, error) {
 		return true, nil
 	}
 	space := os400.ID{Library: r.Journal.Library, Name: "AMQJRNINF"}
-	content, err := s.Space(space)
+	content, err := s.ReadUserSpace(space)
 	if err != nil {
 		return false, fmt.Errorf("reading user space %s: %w", space, err)
 	}

@@ -83,7 +83,7 @@ func (v userView) readUserSpace(id os400.ID) ([]byte, error) {
 	if err := v.authorize(v.user, requireAuthority("USRSPC", id, os400.AutUse)); err != nil {
 		return nil, err
 	}
-	return v.sys.Space(id)
+	return v.sys.ReadUserSpace(id)
 }
 
 // readStreamFile returns the file at path. It fails with CPFA09C if the path names a user
@@ -157,7 +157,7 @@ func (v userView) visibleJournals() []os400.Journal {
 
 func (v userView) visibleReceivers() []os400.Receiver {
 	all := v.allReceivers()
-	if v.sys.HasSpecial(v.user, "*ALLOBJ") {
+	if v.sys.HasSpecialAuthority(v.user, "*ALLOBJ") {
 		return all
 	}
 	return slices.DeleteFunc(all, func(r os400.Receiver) bool { return !v.isAuthorized(v.viewReceiverRequirements(r.ID)...) })

@@ -362,7 +362,7 @@ func spaceInfo() service {
 				if !v.isAuthorized(requireAuthority("USRSPC", manager.Space(), os400.AutUse)) {
 					continue
 				}
-				content, err := v.sys.Space(manager.Space())
+				content, err := v.sys.ReadUserSpace(manager.Space())
 				if errors.As(err, new(*os400.Error)) {
 					continue // the user space does not exist until the queue manager first starts
 				}

@@ -97,7 +97,7 @@ func (inv *invocation) printRestartSummary(m *qmgr.Manager, restarted engine.Res
 	units := len(restarted.BackedOut) + len(restarted.InDoubt)
 	inv.printMessage("AMQ7229", amqerr.Inserts{A1: int64(restarted.Records), C1: m.Name()})
 	inv.printMessage("AMQ7230", amqerr.Inserts{C1: m.Name()})
-	inv.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.Undone), C1: m.Name()})
+	inv.printMessage("AMQ7231", amqerr.Inserts{A1: int64(restarted.UnfinishedRecords), C1: m.Name()})
 	inv.printMessage("AMQ7232", amqerr.Inserts{C1: m.Name()})
 	if units > 0 {
 		inv.printMessage("AMQ7233", amqerr.Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.Name()})

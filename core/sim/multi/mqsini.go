@@ -41,7 +41,7 @@ LogDefaults:
    LogType=CIRCULAR
    LogBufferPages=0
    LogDefaultPath=%[1]s/log
-`, data, limits.Primary, limits.Secondary, limits.Pages)
+`, data, limits.DefaultPrimary, limits.DefaultSecondary, limits.DefaultPages)
 }
 
 // machineIni is the raw and parsed content of mqs.ini.

@@ -134,7 +134,7 @@ func rsvmqtrn(inv *invocation) int {
 		return inv.usageError("%v", err)
 	}
 	switch err := manager.Resolve(inv.ctx, number, modes[0] == "c"); {
-	case errors.Is(err, engine.ErrEnded), errors.Is(err, qmgr.ErrNotInDoubt):
+	case errors.Is(err, engine.ErrUnitEnded), errors.Is(err, qmgr.ErrNotInDoubt):
 		fmt.Fprintf(&inv.stderr, "Transaction %s is not known to be in doubt.\n", formatTransactionNumber(number))
 		return exitUnknownTransaction
 	case err != nil:

@@ -24,7 +24,7 @@ func (n *nopManager) Unit(uint64) (Unit, error)             { return n, nil }
 func (n *nopManager) Force(context.Context) error           { return nil }
 func (n *nopManager) Number() uint64                        { return n.number }
 func (n *nopManager) Commit(context.Context) error          { return nil }
-func (n *nopManager) CommitLater(context.Context) error     { return nil }
+func (n *nopManager) CommitAsync(context.Context) error     { return nil }
 func (n *nopManager) Backout(context.Context) error         { return nil }
 func (n *nopManager) Prepare(context.Context, []byte) error { return nil }
 

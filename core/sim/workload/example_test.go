@@ -101,7 +101,7 @@ func (u unit) Put(ctx context.Context, queue string, msg engine.Message) error {
 	return err
 }
 
-func (u unit) CommitLater(ctx context.Context) error {
+func (u unit) CommitAsync(ctx context.Context) error {
 	_, err := u.Unit.CommitAsync(ctx)
 	return err
 }

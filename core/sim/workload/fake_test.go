@@ -125,7 +125,7 @@ func (m *fakeManager) Unit(number uint64) (Unit, error) {
 	if u := m.open[number]; u != nil {
 		return u, nil
 	}
-	return nil, fmt.Errorf("unit %d: %w", number, engine.ErrEnded)
+	return nil, fmt.Errorf("unit %d: %w", number, engine.ErrUnitEnded)
 }
 
 func (m *fakeManager) Force(context.Context) error {
@@ -173,7 +173,7 @@ func (u *fakeUnit) Get(_ context.Context, queue string) (engine.Message, error) 
 
 func (u *fakeUnit) Commit(context.Context) error { return u.end("commit", true) }
 
-func (u *fakeUnit) CommitLater(context.Context) error {
+func (u *fakeUnit) CommitAsync(context.Context) error {
 	if err := u.end("commit", true); err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (u *fakeUnit) Prepare(_ context.Context, xid []byte) error {
 
 func (u *fakeUnit) end(operation string, commit bool) error {
 	if u.manager.open[u.number] == nil {
-		return engine.ErrEnded
+		return engine.ErrUnitEnded
 	}
 	if err := u.manager.record(operation, "", u.number); err != nil {
 		return err

@@ -28,9 +28,9 @@ type QueueManager interface {
 	Begin(application string) (Unit, error)
 	// Unit returns an open unit of work, which an earlier simulator process may have
 	// begun. If the unit has ended, for example in a restart, the error wraps
-	// [engine.ErrEnded].
+	// [engine.ErrUnitEnded].
 	Unit(number uint64) (Unit, error)
-	// Force writes the log to disk, which makes the commits of [Unit.CommitLater]
+	// Force writes the log to disk, which makes the commits of [Unit.CommitAsync]
 	// durable.
 	Force(ctx context.Context) error
 }
@@ -45,9 +45,9 @@ type Unit interface {
 	Get(ctx context.Context, queue string) (engine.Message, error)
 	// Commit makes the changes final and durable.
 	Commit(ctx context.Context) error
-	// CommitLater makes the changes final; they are durable with the next
+	// CommitAsync makes the changes final; they are durable with the next
 	// [QueueManager.Force].
-	CommitLater(ctx context.Context) error
+	CommitAsync(ctx context.Context) error
 	// Backout undoes the changes.
 	Backout(ctx context.Context) error
 	// Prepare performs the first phase of a two-phase commit, which leaves the unit of

@@ -34,7 +34,7 @@ func (r *runner) runUnit(ctx context.Context, app string, queueIndex int, work f
 // endUnit commits or backs out u. If the commit fails, it backs out.
 func (r *runner) endUnit(ctx context.Context, u Unit, queueIndex int, commit bool) (committed bool, err error) {
 	if commit {
-		err := u.CommitLater(ctx)
+		err := u.CommitAsync(ctx)
 		if err == nil {
 			r.unforced = true
 			return true, nil
@@ -73,7 +73,7 @@ func (r *runner) backOut(ctx context.Context, u Unit, queueIndex int) error {
 		r.report.Backouts++
 		return nil
 	}
-	if errors.Is(err, engine.ErrEnded) {
+	if errors.Is(err, engine.ErrUnitEnded) {
 		return nil
 	}
 	r.scheduleLong(longUnit{Number: u.Number(), Queue: queueIndex, Phase: longStuck, At: r.now.add(retryDelay)})
@@ -210,7 +210,7 @@ func (r *runner) advanceLong(ctx context.Context) error {
 	r.state.Long = slices.Delete(r.state.Long, 0, 1)
 	u, err := r.qm.Unit(long.Number)
 	switch {
-	case errors.Is(err, engine.ErrEnded):
+	case errors.Is(err, engine.ErrUnitEnded):
 		if long.Phase != longStuck {
 			r.report.LongLost++
 		}
@@ -268,7 +268,7 @@ func (r *runner) endLong(ctx context.Context, u Unit, long longUnit) error {
 		r.report.LongEnded++
 		return r.backOut(ctx, u, long.Queue)
 	}
-	if err := u.CommitLater(ctx); err != nil {
+	if err := u.CommitAsync(ctx); err != nil {
 		return r.retryLong(ctx, long, "commit", err)
 	}
 	r.unforced = true

@@ -143,11 +143,11 @@ func (c Connection) Unit(number uint64) (workload.Unit, error) {
 	case slices.ContainsFunc(c.group.Members, func(m *member) bool { return m.UnitsUnknown }):
 		return nil, ErrMemberInactive // the unit may be in doubt on a member that has not restarted yet
 	}
-	return nil, engine.ErrEnded
+	return nil, engine.ErrUnitEnded
 }
 
 // Force writes the logs of all members to disk. This makes the commits that were deferred
-// with CommitLater visible to applications.
+// with CommitAsync visible to applications.
 func (c Connection) Force(context.Context) error {
 	c.group.mu.Lock()
 	defer c.group.mu.Unlock()
@@ -181,7 +181,7 @@ func (h unitHandle) withUnit(access unitAccess, fn func(*member, *unit) error) e
 	case !g.resumed:
 		return ErrSuspended
 	case u == nil || u.commitEnd != 0 || u.InDoubt && access == rejectInDoubt:
-		return engine.ErrEnded
+		return engine.ErrUnitEnded
 	case !g.member(u.Member).active():
 		return ErrMemberInactive
 	default:
@@ -207,7 +207,7 @@ func (h unitHandle) Prepare(context.Context, []byte) error {
 	return h.withUnit(rejectInDoubt, (*member).prepare)
 }
 
-func (h unitHandle) CommitLater(context.Context) error {
+func (h unitHandle) CommitAsync(context.Context) error {
 	return h.withUnit(allowInDoubt, (*member).commit)
 }
 

@@ -21,7 +21,7 @@ func TestCommitIsInvisibleUntilForced(t *testing.T) {
 	fx, ctx := newFixture(t, smallSpec()), t.Context()
 	commitLater := func() {
 		u, err := fx.Connect("QM01").Begin("TEST")
-		fx.check(errors.Join(err, u.Put(ctx, "Q", engine.Message{Persistent: true}), u.CommitLater(ctx)))
+		fx.check(errors.Join(err, u.Put(ctx, "Q", engine.Message{Persistent: true}), u.CommitAsync(ctx)))
 		if _, err := fx.Connect("QM02").Get(ctx, "Q"); !errors.Is(err, engine.ErrNoMessage) {
 			t.Fatalf("get before the log is forced: got %v, want ErrNoMessage", err)
 		}

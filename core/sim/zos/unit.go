@@ -148,7 +148,7 @@ func (m *message) toEngineMessage(reader *member) (engine.Message, error) {
 		return engine.Message{}, ErrDB2Unavailable
 	}
 	body, err := m.body(reader)
-	return engine.Message{Sequence: m.ID, Persistent: m.Persistent, Put: lrsnTime(m.ID), Body: body}, err
+	return engine.Message{Sequence: m.ID, Persistent: m.Persistent, PutTime: lrsnTime(m.ID), Body: body}, err
 }
 
 func (u *unit) newPrepareRecord(kind recordKind) *record {

@@ -97,7 +97,7 @@ func (snap *snapshot) readQueues(ctx context.Context, qmgr *engine.Engine) error
 // add records a message if it is persistent.
 func (snap *snapshot) add(queue string, m engine.Message) {
 	if m.Persistent {
-		snap.queues[queue] = append(snap.queues[queue], message{m.Sequence, m.Put, sha256.Sum256(m.Body)})
+		snap.queues[queue] = append(snap.queues[queue], message{m.Sequence, m.PutTime, sha256.Sum256(m.Body)})
 	}
 }
 

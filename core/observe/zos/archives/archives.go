@@ -43,7 +43,7 @@ type Facts struct {
 	Logs []Log // one per member, sorted by name
 	// Blocking holds the critical findings that block deletion on all members, such as a
 	// structure without a usable backup or an unread BSDS.
-	Frozen/*rename:Frozen:Blocking*/ []finding.Finding
+	Blocking []finding.Finding
 }
 
 // Log describes the archive logs of one member.
@@ -70,12 +70,12 @@ type Log struct {
 // gap has no data set name.
 type DataSet struct {
 	bsds.Log
-	Copy                                int // 1 or 2; 0 for the active logs or a gap
-	Other/*rename:Other:OtherCopy*/ int // index of a readable other copy of the same range, or -1
-	Entry                               *idcams.NonVSAM // nil if not catalogued or not looked up
-	Tape                                idcams.YesNo
-	Migrated                            bool // moved to secondary storage by DFSMShsm
-	Expires                             idcams.Expiration
+	Copy      int             // 1 or 2; 0 for the active logs or a gap
+	OtherCopy int             // index of a readable other copy of the same range, or -1
+	Entry     *idcams.NonVSAM // nil if not catalogued or not looked up
+	Tape      idcams.YesNo
+	Migrated  bool // moved to secondary storage by DFSMShsm
+	Expires   idcams.Expiration
 	// Needed reports whether a recovery may read the data set. While Inventory.Findings has
 	// findings, other data sets may be needed too.
 	Needed bool
@@ -96,7 +96,7 @@ func Build(g *zos.Group, rules Rules) Facts {
 	}
 	b.addNotes()
 	b.addHolds()
-	facts := Facts{Frozen: b.blocking, Logs: make([]Log, len(b.members))}
+	facts := Facts{Blocking: b.blocking, Logs: make([]Log, len(b.members))}
 	for i, l := range b.members {
 		facts.Logs[i] = l.result(g, b.blocking)
 	}

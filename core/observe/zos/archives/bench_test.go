@@ -14,8 +14,8 @@ func BenchmarkBuild(b *testing.B) {
 	zostest.NotePageSets(&g, 20)
 	b.ReportAllocs()
 	for b.Loop() {
-		if facts := archives.Build(&g, archives.Rules{}); len(facts.Logs) != 32 || len(facts.Frozen) != 0 {
-			b.Fatal(facts.Frozen)
+		if facts := archives.Build(&g, archives.Rules{}); len(facts.Logs) != 32 || len(facts.Blocking) != 0 {
+			b.Fatal(facts.Blocking)
 		}
 	}
 }

@@ -119,7 +119,7 @@ func (l *memberLog) addSpare(n zos.Note) {
 		return
 	}
 	index = l.oldestForPageSets(index, rba)
-	if l.logMap.FromRBA(l.rba(l.segments[index].From)).State == logmap.Readable {
+	if l.logMap.CheckFromRBA(l.rba(l.segments[index].From)).State == logmap.Readable {
 		l.requireFromIndex(recovery.PageSet, index, fmt.Sprintf("spare generation, %s RBA %s", n, rba))
 	}
 }

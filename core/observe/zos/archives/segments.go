@@ -118,7 +118,7 @@ func (l *memberLog) addGaps(active spans, from, to recovery.Position) {
 		l.segments = append(l.segments, recovery.Segment{
 			ID: recovery.SegmentID{QueueManager: l.member.Name, Name: "RBA " + log.Start.String() + " to " + log.End.String()}, From: gap.from, To: gap.to, State: recovery.Absent,
 		})
-		l.dataSets = append(l.dataSets, DataSet{Log: log, Other: -1})
+		l.dataSets = append(l.dataSets, DataSet{Log: log, OtherCopy: -1})
 	}
 }
 
@@ -147,7 +147,7 @@ func (l *memberLog) addActiveLogs(actives []*bsds.Log, readable spans, next reco
 		l.segments = append(l.segments, recovery.Segment{
 			ID: l.segmentID(newest.DataSet), From: next, To: end, State: recovery.Current, Opened: formatStartTime(newest), Bytes: l.bytesWritten(next, end),
 		})
-		l.dataSets = append(l.dataSets, DataSet{Log: *newest, Other: -1})
+		l.dataSets = append(l.dataSets, DataSet{Log: *newest, OtherCopy: -1})
 	}
 }
 
@@ -177,7 +177,7 @@ func (l *memberLog) pairCopies() {
 			}
 			a, b := &l.segments[i], &l.segments[j]
 			if a.From == b.From && a.To == b.To && b.State.Readable() {
-				l.dataSets[i].Other = j
+				l.dataSets[i].OtherCopy = j
 			}
 		}
 	}
@@ -285,7 +285,7 @@ func (l *memberLog) addVolume(archive *archiveLog, log *bsds.Log, copyNum int) {
 // copy of an active log, so it needs no further copy before deletion.
 func (l *memberLog) addArchive(archive *archiveLog) {
 	s := recovery.Segment{ID: l.segmentID(archive.log.DataSet), From: archive.from, To: archive.to, Opened: formatStartTime(&archive.log), Fingerprint: archive.fingerprint()}
-	dataSet := DataSet{Log: archive.log, Copy: archive.copy, Other: -1, Entry: archive.entry}
+	dataSet := DataSet{Log: archive.log, Copy: archive.copy, OtherCopy: -1, Entry: archive.entry}
 	switch archive.state {
 	case logmap.Readable:
 		s.State, s.Bytes = recovery.Saved, rangeSize(archive.from, archive.to)

@@ -162,7 +162,7 @@ func TestSegments(t *testing.T) {
 	}
 	var others []int
 	for _, dataSet := range log.DataSets {
-		others = append(others, dataSet.Other)
+		others = append(others, dataSet.OtherCopy)
 	}
 	if want := []int{1, 0, -1, -1, 3, 6, 5, -1}; !slices.Equal(others, want) {
 		t.Errorf("other copies %v, want %v", others, want)
@@ -213,7 +213,7 @@ func TestVolumes(t *testing.T) {
 	facts := checkRetention(t, g, archives.Rules{}, "QMA1 5, QMBK 5", "")
 	dataSet := facts.Logs[0].DataSets[6] // copy 1 of range 3; each range has two data sets
 	if dataSet.DataSet != archiveName("QMA1", 1, 3) || dataSet.Start != rba(firstByte+3*rangeBytes) || dataSet.End != rba(firstByte+4*rangeBytes-1) || dataSet.Volume != "MQA001,MQA002" ||
-		dataSet.StartLRSN != lrsnAt(3*rangeTime) || dataSet.Other != 7 {
+		dataSet.StartLRSN != lrsnAt(3*rangeTime) || dataSet.OtherCopy != 7 {
 		t.Errorf("data set = %+v, want all of range 3 on both volumes", dataSet)
 	}
 	m.BSDS.Archive[0][4].Start = rba(secondHalf.Start.Value() + 1) // a byte is missing between the two volumes

@@ -90,8 +90,8 @@ func TestGroupProblemsBlockDeletion(t *testing.T) {
 	}, kept: "QMA1 9, QMBK 9"}.run(t)
 	g := defaultGroup()
 	g.Members[0].BSDS = nil
-	if facts := archives.Build(g, archives.Rules{}); len(facts.Frozen) != 1 || len(facts.Logs) != 2 || facts.Logs[0].Member != "QMA1" {
-		t.Errorf("with an unread BSDS: blocking findings = %v, want one finding and still a Log for each member", facts.Frozen)
+	if facts := archives.Build(g, archives.Rules{}); len(facts.Blocking) != 1 || len(facts.Logs) != 2 || facts.Logs[0].Member != "QMA1" {
+		t.Errorf("with an unread BSDS: blocking findings = %v, want one finding and still a Log for each member", facts.Blocking)
 	}
 }
 

@@ -130,7 +130,7 @@ func unavailable(state State, format string, args ...any) Availability {
 
 // CheckRange returns the availability of the log between two RBAs. Either copy of a data
 // set is sufficient.
-func (m *Map) Range /*rename:Range:CheckRange*/ (from, to bsds.RBA) Availability {
+func (m *Map) CheckRange(from, to bsds.RBA) Availability {
 	a := m.checkCoverage(from, to)
 	switch {
 	case !a.Range.From.Known(): // the range was not located, and a.Reason says why
@@ -143,7 +143,7 @@ func (m *Map) Range /*rename:Range:CheckRange*/ (from, to bsds.RBA) Availability
 }
 
 // CheckFromRBA returns the availability of the log from an RBA to its end.
-func (m *Map) FromRBA /*rename:FromRBA:CheckFromRBA*/ (from bsds.RBA) Availability {
+func (m *Map) CheckFromRBA(from bsds.RBA) Availability {
 	end := m.BSDS.HighestWritten
 	if newest, _, ok := m.BSDS.Newest(); ok && (!end.Known() || end.Before(newest.Log.End)) {
 		end = newest.Log.End

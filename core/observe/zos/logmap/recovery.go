@@ -206,7 +206,7 @@ func (m *Map) FirstRBA(lrsn bsds.LRSN) (bsds.RBA, error) {
 }
 
 // CheckFromLRSN returns the availability of the log from an LRSN to its end.
-func (m *Map) FromLRSN /*rename:FromLRSN:CheckFromLRSN*/ (lrsn bsds.LRSN) Availability {
+func (m *Map) CheckFromLRSN(lrsn bsds.LRSN) Availability {
 	rba, err := m.FirstRBA(lrsn)
 	switch {
 	case errors.Is(err, ErrTooOld):
@@ -214,7 +214,7 @@ func (m *Map) FromLRSN /*rename:FromLRSN:CheckFromLRSN*/ (lrsn bsds.LRSN) Availa
 	case err != nil:
 		return unavailable(Unknown, "%v", err)
 	}
-	a := m.FromRBA(rba)
+	a := m.CheckFromRBA(rba)
 	if low, _ := m.lrsnRange(rba); a.State == Missing && !low.Known() && len(m.BSDS.Containing(rba)) > 0 {
 		a.State = Unknown // the first data set has no LRSNs, so the missing part may not be needed
 	}

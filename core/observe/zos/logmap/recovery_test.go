@@ -54,7 +54,7 @@ func idleGroup() *zos.Group {
 		start, stamp := rba(0x1000+uint64(hour)), mq.LocalTimestamp(timeAt(hour))
 		backup := zos.Backup{Known: true, Status: zos.Active, QueueManager: "QMBK", Start: start, End: start, EndedAt: stamp}
 		g.Structures = append(g.Structures, zos.Structure{Name: name, Backup: backup})
-		g.Log = append(g.Log, zos.Event{Member: "QMBK", ID: "CSQE120I", At: stamp, Structure: name, Values: map[string]string{"RBA": start.String()}})
+		g.Events = append(g.Events, zos.Event{Member: "QMBK", ID: "CSQE120I", At: stamp, Structure: name, Values: map[string]string{"RBA": start.String()}})
 	}
 	return g
 }
@@ -68,9 +68,9 @@ func TestRecoveryStartOnIdleMember(t *testing.T) {
 		old, new float64 // earliest hour at which the backups of OLD and NEW can have started, given the data
 	}{
 		"all data is available":                       {func(*zos.Group) {}, 50, 70},
-		"no start messages":                           {func(g *zos.Group) { g.Log = nil }, 50, 50},
+		"no start messages":                           {func(g *zos.Group) { g.Events = nil }, 50, 50},
 		"no DISPLAY USAGE":                            {func(g *zos.Group) { g.Members[0].Usage = zos.LogUsage{} }, 0, 0},
-		"DISPLAY USAGE contradicts the backup of OLD": {func(g *zos.Group) { g.Log, g.Members[0].Usage.Structures.From = nil, lrsnAt(60) }, 0, 60},
+		"DISPLAY USAGE contradicts the backup of OLD": {func(g *zos.Group) { g.Events, g.Members[0].Usage.Structures.From = nil, lrsnAt(60) }, 0, 60},
 		"wrong time zone":                             {func(g *zos.Group) { g.Observed = g.Observed.In(time.FixedZone("", -5*3600)) }, 50, 70},
 	} {
 		g := idleGroup()

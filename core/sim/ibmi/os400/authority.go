@@ -48,7 +48,7 @@ var authoritySets = map[string]Authority{"*EXCLUDE": AutExclude, "*USE": AutUse,
 
 // AuthorityNames returns the values that the AUT parameter of GRTOBJAUT accepts,
 // predefined sets first.
-func AuthorityWords /*rename:AuthorityWords:AuthorityNames*/ () []string {
+func AuthorityNames() []string {
 	return append([]string{"*USE", "*CHANGE", "*ALL", "*EXCLUDE"}, specificAuthorityNames...)
 }
 
@@ -186,7 +186,7 @@ func (s *System) accessListOf(o Object) accessList {
 // defaults maps users, such as *PUBLIC and QMQMADM, to the authority that they have to a
 // newly installed object. A default applies if the user has no private authority.
 func (s *System) Access(user string, o Object, defaults map[string]Authority) Authority {
-	if s.HasSpecial(user, "*ALLOBJ") {
+	if s.HasSpecialAuthority(user, "*ALLOBJ") {
 		return AutAll
 	}
 	list := s.accessListOf(o)

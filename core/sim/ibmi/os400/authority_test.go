@@ -142,7 +142,7 @@ func TestGrantsPersist(t *testing.T) {
 			t.Errorf("%s has %s to %s, want %s", test.user, got, test.object, test.want)
 		}
 	}
-	if !s.HasSpecial("MQHK", "*SAVSYS") || s.HasSpecial("MQHK", "*ALLOBJ") || !s.InGroup("MQHK", "QMQMADM") {
+	if !s.HasSpecialAuthority("MQHK", "*SAVSYS") || s.HasSpecialAuthority("MQHK", "*ALLOBJ") || !s.InGroup("MQHK", "QMQMADM") {
 		t.Error("profile has the wrong special authorities or group")
 	}
 }

@@ -27,7 +27,7 @@
 // undoes unsynced deletions completely, because their files are removed after the sync.
 // Changes are written in order, so a durable change never follows a lost one.
 //
-// The next receiver is reserved by [Log.Next] and attached by [Log.Begun]. If a crash or
+// The next receiver is reserved by [Log.NextSegment] and attached by [Log.RecordStart]. If a crash or
 // a full disk prevents the writer from starting it, the previous receiver stays attached
 // and cannot be deleted.
 //

@@ -202,7 +202,7 @@ func (w *fakeWriter) open() (err error) {
 	}
 	chain := w.log.Segments()
 	if len(chain) == 1 && chain[0].Start == 0 {
-		layout, err := w.log.Next(context.Background())
+		layout, err := w.log.NextSegment(context.Background())
 		if err != nil {
 			return err
 		}
@@ -222,7 +222,7 @@ func (w *fakeWriter) create(layout wal.Layout) (err error) {
 		return err
 	}
 	seg, _ := w.wal.Current()
-	return w.log.Begun(seg, 0)
+	return w.log.RecordStart(seg, 0)
 }
 
 // resume reads to the end of the last receiver that was written to, and continues writing
@@ -252,7 +252,7 @@ func (w *fakeWriter) resume(chain []wal.Segment) error {
 	}
 	seg, _ := w.wal.Current()
 	if last := chain[len(chain)-1]; last.Start == 0 && last.Name == seg.Name {
-		if err := w.log.Begun(seg, 0); err != nil {
+		if err := w.log.RecordStart(seg, 0); err != nil {
 			return err
 		}
 	}
@@ -263,7 +263,7 @@ func (w *fakeWriter) resume(chain []wal.Segment) error {
 }
 
 func (w *fakeWriter) rotate(ctx context.Context) error {
-	layout, err := w.log.Next(ctx)
+	layout, err := w.log.NextSegment(ctx)
 	if err != nil {
 		return err
 	}
@@ -273,7 +273,7 @@ func (w *fakeWriter) rotate(ctx context.Context) error {
 	w.needsRotate = false
 	w.recordsAtAttach.Store(int64(w.wal.Counts().Records))
 	seg, _ := w.wal.Current()
-	return w.log.Begun(seg, w.wal.Counts().Records)
+	return w.log.RecordStart(seg, w.wal.Counts().Records)
 }
 
 // put durably writes an entry. It first switches to a new receiver if the attached one

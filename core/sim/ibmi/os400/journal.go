@@ -280,7 +280,7 @@ func (l *Log) switchReceiver(ctx context.Context, change Change) error {
 
 func (l *Log) isStarted(id ID) bool { return l.sys.state().receivers.get(id).Start != 0 }
 
-// requestReceiver records the receiver that [Log.Next] must return.
+// requestReceiver records the receiver that [Log.NextSegment] must return.
 func (l *Log) requestReceiver(change Change) (attachRequest, error) {
 	l.sys.mu.Lock()
 	defer l.sys.mu.Unlock()

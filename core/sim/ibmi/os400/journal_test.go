@@ -73,13 +73,13 @@ func TestAttachAndDetach(t *testing.T) {
 	}
 }
 
-// A writer reserves the next receiver with Log.Next and later starts writing to it. The
+// A writer reserves the next receiver with Log.NextSegment and later starts writing to it. The
 // attach time is that of the start; until then, entries go to the previous receiver.
 func TestAttachTimeIsStartTime(t *testing.T) {
 	fx := newFixture(t, JournalSpec{}, Settings{})
 	w := fx.startWriter()
 	fx.must(w.put("one"))
-	layout, err := w.log.Next(t.Context())
+	layout, err := w.log.NextSegment(t.Context())
 	fx.must(err)
 	fx.now = fx.now.Add(5 * time.Minute)
 	fx.must(w.put("two"))
@@ -87,7 +87,7 @@ func TestAttachTimeIsStartTime(t *testing.T) {
 	fx.must(w.wal.Rotate(t.Context(), layout))
 	w.recordsAtAttach.Store(int64(w.wal.Counts().Records))
 	seg, _ := w.wal.Current()
-	fx.must(w.log.Begun(seg, w.wal.Counts().Records))
+	fx.must(w.log.RecordStart(seg, w.wal.Counts().Records))
 	old, current := fx.receiver("AMQA000000"), fx.receiver("AMQA000001")
 	if current.Attach.Before(begin) || !old.Detach.Equal(current.Attach) || old.Entries() != 2 {
 		t.Errorf("begun at %v: %+v\nis followed by %+v", begin, old, current)
@@ -137,7 +137,7 @@ func TestNextReceiverNameTaken(t *testing.T) {
 			for range 40 {
 				fx.must(w.put(string(make([]byte, 4000)))) // beyond the threshold
 			}
-			_, err := w.log.Next(t.Context())
+			_, err := w.log.NextSegment(t.Context())
 			if !errors.Is(err, ErrSuspended) {
 				t.Fatalf("got %v, want ErrSuspended", err)
 			}

@@ -61,7 +61,7 @@ func (s *System) checkLocation(id ID) error {
 
 // WriteUserSpace durably creates or replaces a user space, which is an IBM i object that holds
 // arbitrary bytes. It is stored as QSYS.LIB/LIBRARY.LIB/NAME.USRSPC.
-func (s *System) PutSpace /*rename:PutSpace:WriteUserSpace*/ (id ID, content []byte) error {
+func (s *System) WriteUserSpace(id ID, content []byte) error {
 	if err := s.checkLocation(id); err != nil {
 		return fmt.Errorf("writing user space %s: %w", id, err)
 	}
@@ -69,7 +69,7 @@ func (s *System) PutSpace /*rename:PutSpace:WriteUserSpace*/ (id ID, content []b
 }
 
 // ReadUserSpace returns the content of a user space, or CPF9801 if it does not exist.
-func (s *System) Space /*rename:Space:ReadUserSpace*/ (id ID) ([]byte, error) {
+func (s *System) ReadUserSpace(id ID) ([]byte, error) {
 	if id.check() != nil {
 		return nil, notFound(id, "USRSPC")
 	}

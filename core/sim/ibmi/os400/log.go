@@ -9,13 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// A journal's [Writer] changes receivers in two steps. [Log.Next] reserves a receiver,
+// A journal's [Writer] changes receivers in two steps. [Log.NextSegment] reserves a receiver,
 // which is then "pending". After the writer has begun to write to it, the receiver is
-// "started": [Log.Begun] records its start position in the log and attaches it. A
+// "started": [Log.RecordStart] records its start position in the log and attaches it. A
 // receiver that is attached while the journal has no writer is started by the next
 // writer.
 
-// ErrSuspended is wrapped by the error of [Log.Next] when no receiver can be attached.
+// ErrSuspended is wrapped by the error of [Log.NextSegment] when no receiver can be attached.
 // The writer continues in the current receiver.
 var ErrSuspended = errors.New("receiver changes are suspended")
 
@@ -31,7 +31,7 @@ type Log struct {
 
 	// The remaining fields are guarded by sys.mu.
 	request      *attachRequest // receiver requested by ChangeJournal
-	unsavedStart *receiverStart // reported to Begun but not yet saved
+	unsavedStart *receiverStart // reported to RecordStart but not yet saved
 	baseEntries  uint64         // entries that the current receiver had at baseRecords
 	isCountExact bool           // whether baseEntries is exact
 	baseRecords  uint64         // the writer's record count when the current receiver was started or opened
@@ -44,7 +44,7 @@ type attachRequest struct {
 	resetSequence bool
 }
 
-// receiverStart holds the arguments of a call to Log.Begun.
+// receiverStart holds the arguments of a call to Log.RecordStart.
 type receiverStart struct {
 	segment wal.Segment
 	records uint64
@@ -170,14 +170,14 @@ func (l *Log) attached() receiver {
 	return st.receivers.get(st.journals[l.journal].Attached)
 }
 
-// Next durably reserves the next receiver: the one requested by [System.ChangeJournal],
+// NextSegment durably reserves the next receiver: the one requested by [System.ChangeJournal],
 // or else one with a generated name. A reserved receiver that was never started is
 // returned again.
 //
 // The error wraps [ErrSuspended] if the journal must stay in its current receiver, either
 // because the generated name exists (CPI70E3, sent once) or because receivers are
 // user-managed (CPF7099, sent once per receiver).
-func (l *Log) Next(ctx context.Context) (wal.Layout, error) {
+func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	if err := ctx.Err(); err != nil {
 		return wal.Layout{}, err
 	}
@@ -285,14 +285,14 @@ func (st *state) isPending(id ID) bool {
 	return false
 }
 
-// Begun records that the writer has started the receiver returned by [Log.Next], which
+// RecordStart records that the writer has started the receiver returned by [Log.NextSegment], which
 // becomes the attached receiver. records is the number of records that the writer wrote
 // between opening the journal and starting this receiver. Unless the change was requested
 // with CHGJRN, CPF7020 (receiver detached) is sent to the journal's message queue.
 //
 // If the change cannot be saved, the writer may continue: Next saves the change before it
 // returns another receiver.
-func (l *Log) Begun(seg wal.Segment, records uint64) error {
+func (l *Log) RecordStart(seg wal.Segment, records uint64) error {
 	l.sys.mu.Lock()
 	defer l.sys.mu.Unlock()
 	if l.closed {
@@ -309,7 +309,7 @@ func (l *Log) Begun(seg wal.Segment, records uint64) error {
 	return nil
 }
 
-// saveReportedStart saves the receiver start that was reported to Begun, if it is still
+// saveReportedStart saves the receiver start that was reported to RecordStart, if it is still
 // unsaved.
 func (l *Log) saveReportedStart() error {
 	if l.unsavedStart == nil {

@@ -8,12 +8,12 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// crashBeforeBegun kills the writer after it has written to the next receiver but
-// before it reports this with Log.Begun, then reopens the system.
-func crashBeforeBegun(fx *fixture) {
+// crashBeforeRecordStart kills the writer after it has written to the next receiver but
+// before it reports this with Log.RecordStart, then reopens the system.
+func crashBeforeRecordStart(fx *fixture) {
 	fx.t.Helper()
 	w := fx.writer
-	layout, err := w.log.Next(fx.t.Context())
+	layout, err := w.log.NextSegment(fx.t.Context())
 	fx.must(err)
 	fx.must(w.wal.Rotate(fx.t.Context(), layout))
 	_, err = w.wal.Commit(fx.t.Context(), []byte("nobody was told where this is"))
@@ -42,7 +42,7 @@ func TestUnreportedStartOfPendingReceiver(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t, JournalSpec{}, Settings{})
 			fx.writeReceivers(1)
-			crashBeforeBegun(fx)
+			crashBeforeRecordStart(fx)
 			c.afterCrash(fx)
 			fx.startWriter()
 			fx.must(fx.writer.put("on"))
@@ -75,7 +75,7 @@ func TestUnreportedStartOfAttachedReceiver(t *testing.T) {
 	tail, _ := r.Tail()
 	w.wal, err = wal.Resume(fx.sys.Disk(), tail, wal.Options{})
 	fx.must(err)
-	layout, err := log.Next(t.Context())
+	layout, err := log.NextSegment(t.Context())
 	fx.must(err)
 	fx.must(w.wal.Rotate(t.Context(), layout))
 	_, err = w.wal.Commit(t.Context(), []byte("nobody was told where this is"))

@@ -31,7 +31,7 @@ type Profile struct {
 // SpecialAuthorities returns the special authorities that the simulator checks. A special
 // authority is a system-wide privilege: access to all objects (*ALLOBJ), job control
 // (*JOBCTL), saving the system (*SAVSYS) or security administration (*SECADM).
-func SpecialWords /*rename:SpecialWords:SpecialAuthorities*/ () []string {
+func SpecialAuthorities() []string {
 	return []string{"*ALLOBJ", "*JOBCTL", "*SAVSYS", "*SECADM"}
 }
 
@@ -91,7 +91,7 @@ func (p Profile) check() error {
 		return fmt.Errorf("user profile: %w", err)
 	}
 	for _, word := range p.Special {
-		if !slices.Contains(SpecialWords(), word) {
+		if !slices.Contains(SpecialAuthorities(), word) {
 			return fmt.Errorf("profile %s: unknown special authority %q", p.Name, word)
 		}
 	}
@@ -152,7 +152,7 @@ func (s *System) updateSecurity(fn func(*security) error) error {
 func (s *System) Profile(name string) (Profile, error) {
 	switch name {
 	case administrator:
-		return Profile{Name: administrator, Group: mqGroup, Special: SpecialWords()}, nil
+		return Profile{Name: administrator, Group: mqGroup, Special: SpecialAuthorities()}, nil
 	case mqGroup:
 		return Profile{Name: mqGroup}, nil
 	}
@@ -214,7 +214,7 @@ func (s *System) principals(user string) []string {
 }
 
 // HasSpecialAuthority reports whether a user or its group has a special authority.
-func (s *System) HasSpecial /*rename:HasSpecial:HasSpecialAuthority*/ (user, word string) bool {
+func (s *System) HasSpecialAuthority(user, word string) bool {
 	return slices.ContainsFunc(s.principals(user), func(name string) bool {
 		p, err := s.Profile(name)
 		return err == nil && slices.Contains(p.Special, word)

@@ -54,7 +54,7 @@ type journal struct {
 	NextAutoDelete time.Time `json:"Retry,omitzero"`
 }
 
-// pendingReceiver is a receiver reserved by Log.Next.
+// pendingReceiver is a receiver reserved by Log.NextSegment.
 type pendingReceiver struct {
 	ID      ID
 	Created bool `json:"Made"` // created for this reservation; deleted if it is canceled

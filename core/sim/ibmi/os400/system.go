@@ -132,7 +132,7 @@ func (s *System) Storage() Storage {
 
 // WithoutStorageLimit calls fn with the ASP limit suspended, for files that only the simulator
 // needs. The stored limit is not changed, so it still applies after a crash in fn.
-func (s *System) Unlimited /*rename:Unlimited:WithoutStorageLimit*/ (fn func() error) error {
+func (s *System) WithoutStorageLimit(fn func() error) error {
 	return s.asp.WithoutLimit(fn)
 }
 

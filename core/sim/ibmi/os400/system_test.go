@@ -22,21 +22,21 @@ func TestCreateAndOpen(t *testing.T) {
 	fx.wantEscape(fx.sys.CreateReceiver(ID{"NOLIB", "A"}, 1), "CPF9810")
 	fx.writeReceivers(3)
 	id := ID{library, "AMQJRNINF"}
-	fx.must(fx.sys.PutSpace(id, []byte("AMQA000000")))
+	fx.must(fx.sys.WriteUserSpace(id, []byte("AMQA000000")))
 	fx.must(fx.sys.WriteFile("/QIBM/UserData/mqm/mqs.ini", []byte("x")))
 	before := fx.sys.Receivers(testJournal)
 	fx.reopen()
 	if diff := cmp.Diff(before, fx.sys.Receivers(testJournal)); diff != "" {
 		t.Error(diff)
 	}
-	got, err := fx.sys.Space(id)
+	got, err := fx.sys.ReadUserSpace(id)
 	if err != nil || string(got) != "AMQA000000" {
 		t.Errorf("user space %q, %v", got, err)
 	}
 	if got, err := fx.sys.ReadFile("/QIBM/UserData/mqm/mqs.ini"); err != nil || string(got) != "x" {
 		t.Errorf("stream file %q, %v", got, err)
 	}
-	_, err = fx.sys.Space(ID{library, "NONE"})
+	_, err = fx.sys.ReadUserSpace(ID{library, "NONE"})
 	fx.wantEscape(err, "CPF9801")
 }
 

@@ -177,7 +177,7 @@ type Change struct {
 // Writer is the program that writes a journal. Its methods are called with no system lock
 // held.
 type Writer interface {
-	// Change switches to the receiver returned by [Log.Next].
+	// Change switches to the receiver returned by [Log.NextSegment].
 	Change(ctx context.Context) error
 	// Entries returns the number of entries in the attached receiver.
 	Entries() uint64

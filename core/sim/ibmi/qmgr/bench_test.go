@@ -35,7 +35,7 @@ func BenchmarkUnits(b *testing.B) {
 			}
 		}
 		if err == nil {
-			err = u.CommitLater(ctx)
+			err = u.CommitAsync(ctx)
 		}
 		if err == nil && n%100 == 0 {
 			err = m.Force(ctx)

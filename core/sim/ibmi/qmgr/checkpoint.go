@@ -128,7 +128,7 @@ func (m *Manager) dueEvent() event {
 	if records < engine.MinIntervalOperations {
 		return "" // no checkpoint can be due yet; skip engine.Status, which visits every object
 	}
-	switch engine.CheckpointDue(records, m.engine.Status().Marks.Checkpoint.Time, m.sys.Now()) {
+	switch engine.CheckpointDue(records, m.engine.Status().RecoveryPoints.Checkpoint.Time, m.sys.Now()) {
 	case engine.TriggerOperations:
 		return onRecords
 	case engine.TriggerInterval:

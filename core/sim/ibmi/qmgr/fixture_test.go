@@ -327,7 +327,9 @@ func (fx *fixture) receiverHolding(position engine.LogPoint) string {
 // enginePoints returns the engine's current recovery points, which may be newer than
 // those that the queue manager has published. The engine calls the startup recovery point
 // Restart.
-func (fx *fixture) enginePoints() engine.RecoveryPoints { return fx.manager.Engine().Status().Marks }
+func (fx *fixture) enginePoints() engine.RecoveryPoints {
+	return fx.manager.Engine().Status().RecoveryPoints
+}
 
 // newMultiReceiverFixture returns a fixture with several receivers before the media
 // recovery point, and more between that point and the startup recovery point.

@@ -90,7 +90,7 @@ func (w *journalWriter) Open(name string) (wal.Source, error) { return w.log.Ope
 // receiver, which grows without limit.
 func (w *journalWriter) NextSegment(ctx context.Context) (wal.Layout, error) {
 	w.manualChange = ctx.Value(manualChangeKey{}) != nil
-	layout, err := w.log.Next(ctx)
+	layout, err := w.log.NextSegment(ctx)
 	if errors.Is(err, os400.ErrSuspended) {
 		err = fmt.Errorf("%w: %w", engine.ErrNoNextSegment, err)
 	}
@@ -101,7 +101,7 @@ func (w *journalWriter) NextSegment(ctx context.Context) (wal.Layout, error) {
 // engine's record count at that moment. After an automatic receiver change, a checkpoint
 // becomes due.
 func (w *journalWriter) SegmentStarted(s wal.Segment, records uint64) error {
-	if err := w.log.Begun(s, records); err != nil {
+	if err := w.log.RecordStart(s, records); err != nil {
 		return err
 	}
 	if s.Name == w.initialFile && records == 0 {

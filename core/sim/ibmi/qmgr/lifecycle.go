@@ -57,13 +57,13 @@ func (m *Manager) start(ctx context.Context) (engine.RestartReport, error) {
 
 // finishStart completes a start once the engine is running.
 func (m *Manager) finishStart(ctx context.Context, writer *journalWriter, e *engine.Engine, restart engine.RestartReport) error {
-	if err := m.sendForObjects("AMQ7461", restart.Rebuilt); err != nil { // "object re-created"
+	if err := m.sendForObjects("AMQ7461", restart.Recovered); err != nil { // "object re-created"
 		return err
 	}
 	if err := m.sendForObjects("AMQ7472", restart.Damaged); err != nil { // "object damaged"
 		return err
 	}
-	if err := e.Image(ctx, managerObjects(e)...); err != nil {
+	if err := e.RecordImages(ctx, managerObjects(e)...); err != nil {
 		return err
 	}
 	writer.checkpointDue.Store(false) // the start publishes the recovery points anyway
@@ -127,7 +127,7 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	if opts.Images {
 		refs = undamagedObjects(m.engine)
 	}
-	if err := m.engine.Image(ctx, refs...); err != nil {
+	if err := m.engine.RecordImages(ctx, refs...); err != nil {
 		return err
 	}
 	if err := m.handleEvent(ctx, onEnd, m.engine); err != nil {
@@ -180,7 +180,7 @@ func (m *Manager) Suspend(ctx context.Context) error {
 	if m.engine == nil {
 		return fmt.Errorf("suspending queue manager %s: %w", m.Name(), ErrNotRunning)
 	}
-	if err := m.sys.Unlimited(func() error { return m.suspend(ctx) }); err != nil {
+	if err := m.sys.WithoutStorageLimit(func() error { return m.suspend(ctx) }); err != nil {
 		return fmt.Errorf("suspending queue manager %s: %w", m.Name(), m.toEscape(err))
 	}
 	return nil
@@ -213,7 +213,7 @@ func (m *Manager) Resume(ctx context.Context) error {
 	if !m.state().Suspended {
 		return fmt.Errorf("resuming queue manager %s: %w", m.Name(), ErrNotSuspended)
 	}
-	if err := m.sys.Unlimited(func() error { return m.resume(ctx) }); err != nil {
+	if err := m.sys.WithoutStorageLimit(func() error { return m.resume(ctx) }); err != nil {
 		return fmt.Errorf("resuming queue manager %s: %w", m.Name(), m.toEscape(err))
 	}
 	return nil

@@ -202,7 +202,7 @@ var (
 	ErrExists = errors.New("the queue manager already exists")
 	// ErrUnknown means mqs.ini does not list the queue manager (AMQ8118).
 	ErrUnknown = errors.New("the queue manager does not exist")
-	// ErrRunning means the queue manager is already running (AMQ8041).
+	// ErrRunning means the queue manager is already running.
 	ErrRunning = errors.New("the queue manager is running")
 	// ErrNotRunning means the queue manager is not running (AMQ8146). It wraps
 	// engine.ErrStopped.

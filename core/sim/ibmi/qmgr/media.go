@@ -30,7 +30,7 @@ func (m *Manager) RecordImages(ctx context.Context, selection Selection) (int, e
 			return err
 		}
 		for _, o := range objects {
-			err := e.Image(ctx, o.Ref)
+			err := e.RecordImages(ctx, o.Ref)
 			switch {
 			case errors.Is(err, engine.ErrDamaged):
 				damaged.Objects = append(damaged.Objects, o.Ref)

@@ -37,7 +37,7 @@ func TestStartRecoversManagerObjects(t *testing.T) {
 				}
 				restore()
 				restart := fx.start()
-				if !slices.Equal(restart.Rebuilt, []engine.Ref{managerObjectRef(object)}) || len(restart.Damaged) != 0 || len(fx.sentMessages("AMQ7461")) != 1 {
+				if !slices.Equal(restart.Recovered, []engine.Ref{managerObjectRef(object)}) || len(restart.Damaged) != 0 || len(fx.sentMessages("AMQ7461")) != 1 {
 					t.Errorf("restart = %+v; want only the damaged object re-created, and one AMQ7461 that reports it", restart)
 				}
 				fx.recoverAllQueues()

@@ -113,7 +113,7 @@ func (h *history) endUnit(action string) {
 	case "commit":
 		h.must(h.unit.Commit(ctx))
 	case "commit later":
-		h.must(h.unit.CommitLater(ctx))
+		h.must(h.unit.CommitAsync(ctx))
 		h.must(h.manager.Force(ctx))
 	default:
 		h.must(h.unit.Backout(ctx))
@@ -158,7 +158,7 @@ func (h *history) stopAndRestart(action string) {
 // publishes that receiver's name, in EBCDIC, in the first ten bytes of the user space
 // AMQJRNINF.
 func (h *history) prune() {
-	space, err := h.sys.Space(h.manager.Space())
+	space, err := h.sys.ReadUserSpace(h.manager.Space())
 	h.must(err)
 	for _, receiver := range h.receivers() {
 		if string(ebcdic(receiver)) == string(space[:10]) {

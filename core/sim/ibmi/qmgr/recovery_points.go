@@ -82,7 +82,7 @@ func encodeJournalInfo(p Point) []byte {
 // the message queue QMQMMSG and writes the older point to AMQJRNINF. The points are
 // compared by log position, not by time, because the clock can go back.
 func (m *Manager) publish(e *engine.Engine) error {
-	current := e.Status().Marks
+	current := e.Status().RecoveryPoints
 	points := Points{Startup: m.pointAt(current.Restart), Media: m.pointAt(current.Media), Published: m.sys.Now()}
 	older, olderLSN := points.Startup, current.Restart.LSN
 	if current.Media.LSN < olderLSN {
@@ -94,7 +94,7 @@ func (m *Manager) publish(e *engine.Engine) error {
 	if err := m.send("AMQ7462", points.Media.fields()); err != nil {
 		return err
 	}
-	if err := m.sys.PutSpace(m.Space(), encodeJournalInfo(older)); err != nil {
+	if err := m.sys.WriteUserSpace(m.Space(), encodeJournalInfo(older)); err != nil {
 		return fmt.Errorf("writing user space %s: %w", m.Space(), err)
 	}
 	starts := m.receiverStarts()

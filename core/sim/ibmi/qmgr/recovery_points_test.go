@@ -148,12 +148,12 @@ func TestUserSpaceCreatedAtFirstStart(t *testing.T) {
 	if m.Library() != "QMPLUTO.QU" || m.Status().State != string(Ended) || m.Points() != (Points{}) {
 		t.Errorf("new queue manager has library %s and status %+v", m.Library(), m.Status())
 	}
-	if _, err := fx.sys.Space(m.Space()); err == nil {
+	if _, err := fx.sys.ReadUserSpace(m.Space()); err == nil {
 		t.Error("AMQJRNINF exists before the first start")
 	}
 	_, err = m.Start(t.Context())
 	fx.must(err)
-	content, err := fx.sys.Space(m.Space())
+	content, err := fx.sys.ReadUserSpace(m.Space())
 	if err != nil || len(content) != journalInfoSize {
 		t.Errorf("AMQJRNINF holds %d bytes: %v", len(content), err)
 	}
@@ -181,7 +181,7 @@ func TestPublishedPointsMatchEngine(t *testing.T) {
 		if (actual.Media.LSN < actual.Restart.LSN) != mediaIsOlder {
 			t.Errorf("%s: media recovery point %v, startup recovery point %v", desc, actual.Media, actual.Restart)
 		}
-		content, err := fx.sys.Space(fx.manager.Space())
+		content, err := fx.sys.ReadUserSpace(fx.manager.Space())
 		if err != nil || !bytes.Equal(content, encodeJournalInfo(older)) {
 			t.Errorf("%s: AMQJRNINF %X, want %+v: %v", desc, content, older, err)
 		}
@@ -217,12 +217,12 @@ func TestPublishedPointsMatchEngine(t *testing.T) {
 func TestPointsUnchangedBetweenPublications(t *testing.T) {
 	fx := newFixture(t, t, Spec{Threshold: defaultThreshold})
 	fx.recordAllImages()
-	before, space := fx.manager.Points(), mustBytes(fx.sys.Space(fx.manager.Space()))
+	before, space := fx.manager.Points(), mustBytes(fx.sys.ReadUserSpace(fx.manager.Space()))
 	fx.clock.advance(31 * time.Minute)
 	fx.writeRecords(100)
 	_, err := fx.manager.RecordImages(t.Context(), Selection{Name: "A", Type: "*Q"})
 	fx.must(err)
-	if fx.manager.Points() != before || !bytes.Equal(space, mustBytes(fx.sys.Space(fx.manager.Space()))) {
+	if fx.manager.Points() != before || !bytes.Equal(space, mustBytes(fx.sys.ReadUserSpace(fx.manager.Space()))) {
 		t.Errorf("published recovery points changed from %+v to %+v", before, fx.manager.Points())
 	}
 	if actual := fx.enginePoints().Restart.Time; !actual.After(before.Startup.Time) {
@@ -251,7 +251,7 @@ func TestPublishMissingReceiver(t *testing.T) {
 		t.Errorf("last AMQ7462: %+v", sent[len(sent)-1])
 	}
 	// 0x5C is an asterisk in EBCDIC.
-	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
+	if content := mustBytes(fx.sys.ReadUserSpace(fx.manager.Space())); !bytes.Equal(content[:10], bytes.Repeat([]byte{0x5C}, 10)) {
 		t.Errorf("AMQJRNINF: %X", content)
 	}
 }
@@ -284,7 +284,7 @@ func TestClockGoesBack(t *testing.T) {
 	if actual.Media != media || !actual.Restart.Time.Before(media.Time) {
 		t.Fatalf("want an unchanged media recovery point and an earlier restart time: %+v", actual)
 	}
-	if content := mustBytes(fx.sys.Space(fx.manager.Space())); !bytes.Equal(content, encodeJournalInfo(published.Media)) {
+	if content := mustBytes(fx.sys.ReadUserSpace(fx.manager.Space())); !bytes.Equal(content, encodeJournalInfo(published.Media)) {
 		t.Errorf("AMQJRNINF: %X, want %+v", content, published.Media)
 	}
 }

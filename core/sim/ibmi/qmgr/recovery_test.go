@@ -124,7 +124,7 @@ func TestDamagedWithUncommittedWork(t *testing.T) {
 	}
 	restore()
 	restart := fx.start()
-	if len(restart.Rebuilt) != 1 || len(fx.bodies("A")) != 1 || len(fx.sentMessages("AMQ7461")) != 1 {
+	if len(restart.Recovered) != 1 || len(fx.bodies("A")) != 1 || len(fx.sentMessages("AMQ7461")) != 1 {
 		t.Errorf("restart = %+v, queue A has %d messages; want A re-created with its one committed message", restart, len(fx.bodies("A")))
 	}
 }

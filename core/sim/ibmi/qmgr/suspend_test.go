@@ -18,7 +18,7 @@ func (fx *fixture) snapshot() string {
 	fx.t.Helper()
 	messages, err := fx.sys.Messages(fx.manager.MessageQueue())
 	fx.must(err)
-	space, err := fx.sys.Space(fx.manager.Space())
+	space, err := fx.sys.ReadUserSpace(fx.manager.Space())
 	fx.must(err)
 	status := fx.manager.Status()
 	return fmt.Sprintln(status.Name, status.State, status.CurrLog, status.RecLog, status.MediaLog, status.Started.UnixNano(),

@@ -104,7 +104,7 @@ func (m *Manager) Begin(application string) (*Unit, error) {
 	return &Unit{m, u}, nil
 }
 
-// Unit returns the open unit of work with the given number, or engine.ErrEnded.
+// Unit returns the open unit of work with the given number, or engine.ErrUnitEnded.
 func (m *Manager) Unit(number uint64) (*Unit, error) {
 	var u *engine.Unit
 	err := m.withEngine("finding a unit of work", func(e *engine.Engine) (err error) {
@@ -157,10 +157,10 @@ func (u *Unit) Commit(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error { return u.unit.Commit(ctx) })
 }
 
-// CommitLater commits without waiting for the disk. The changes are durable after the
+// CommitAsync commits without waiting for the disk. The changes are durable after the
 // next [Manager.Force]; after a crash before that, either all of them or none are
 // present.
-func (u *Unit) CommitLater(ctx context.Context) error {
+func (u *Unit) CommitAsync(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error {
 		_, err := u.unit.CommitAsync(ctx)
 		return err
@@ -183,7 +183,7 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	})
 }
 
-// Force makes earlier calls of [Unit.CommitLater] durable.
+// Force makes earlier calls of [Unit.CommitAsync] durable.
 func (m *Manager) Force(ctx context.Context) error {
 	return m.withEngine("forcing the journal", func(e *engine.Engine) error { return m.toEscape(e.Force(ctx, 0)) })
 }

@@ -74,7 +74,7 @@ func TestRotation(t *testing.T) {
 				if marks.Restart == nil || marks.Media == nil || marks.Restart.Extent != "S0000169.LOG" || marks.Media.Extent != "S0000149.LOG" {
 					t.Errorf("%s: restart %+v, media %+v; want the extents of the last pair", ext, marks.Restart, marks.Media)
 				}
-				if marks.Damages != 0 || marks.Unfinished || len(marks.Gaps) > 0 || marks.Complete {
+				if marks.DamageCount != 0 || marks.Unfinished || len(marks.MissingFiles) > 0 || marks.Complete {
 					t.Errorf("%s: got %+v, want no damage or gaps, and an incomplete history", ext, marks)
 				}
 			}

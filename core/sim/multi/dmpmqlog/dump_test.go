@@ -29,7 +29,7 @@ func newFixtureWithAllRecords(t *testing.T) *fixture {
 	ctx := t.Context()
 	fx := newFixture(t, extents.Linear)
 	queue := engine.Ref{Kind: engine.Queue, Name: "QL.A"}
-	fx.must(fx.engine.Note(ctx, "started", nil))
+	fx.must(fx.engine.LogNote(ctx, "started", nil))
 	u, err := fx.engine.Begin()
 	fx.must(err)
 	_, err = u.Put(ctx, "QL.A", engine.Message{Persistent: true, Priority: 7, Body: []byte(strings.Repeat("body", 5000))})
@@ -56,9 +56,9 @@ func newFixtureWithAllRecords(t *testing.T) *fixture {
 	fx.must(backedOut.Backout(ctx))
 	fx.must(fx.engine.Alter(ctx, queue, map[string]string{"GET": "DISABLED"}))
 	fx.must(fx.engine.Clear(ctx, "QL.A"))
-	fx.must(fx.engine.Image(ctx, queue))
+	fx.must(fx.engine.RecordImages(ctx, queue))
 	fx.must(fx.engine.Delete(ctx, queue, false))
-	fx.must(fx.engine.Note(ctx, "stopped", []byte("Quiesce")))
+	fx.must(fx.engine.LogNote(ctx, "stopped", []byte("Quiesce")))
 	return fx
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // FuzzKeyedRecord checks that a log entry that holds a key and a value (engine.EntryNote
-// or engine.EntryKeep) is printed with a valid record header, whatever the key and value
+// or engine.EntrySetValue) is printed with a valid record header, whatever the key and value
 // are.
 func FuzzKeyedRecord(f *testing.F) {
 	f.Add("participant 1", []byte(`{"Name":"DB2"}`), "", true)
@@ -20,7 +20,7 @@ func FuzzKeyedRecord(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key string, value []byte, queue string, isKeepEntry bool) {
 		kind := engine.EntryNote
 		if isKeepEntry {
-			kind = engine.EntryKeep
+			kind = engine.EntrySetValue
 		}
 		var b bytes.Buffer
 		p := newPrinter(&b, &Options{Data: true})

@@ -40,18 +40,18 @@ var recordTypes = map[engine.EntryKind]recordType{
 	engine.EntryPrepare:         {"Prepare Transaction", nil},
 	engine.EntryCommit:          {"Commit Transaction", nil},
 	engine.EntryBackout:         {"Rollback Transaction", nil},
-	engine.EntryEnd:             {"End Transaction", nil},
+	engine.EntryBackoutEnd:      {"End Transaction", nil},
 	engine.EntryDefine:          {"Create Object", (*printer).printCreateObject},
 	engine.EntryDelete:          {"Delete Object", (*printer).printObject},
 	engine.EntryAlter:           {"Object Attributes", (*printer).printAlterObject},
 
-	engine.EntryDamage:    {"Object Damaged", (*printer).printObject},
-	engine.EntryImage:     {"Start Media Image", (*printer).printObject},
-	engine.EntryImagePart: {"Media Image", nil},
-	engine.EntryImageEnd:  {"End Media Image", (*printer).printImageEnd},
-	engine.EntryNote:      {"Note", nil},
-	engine.EntryKeep:      {"Keep", nil},
-	engine.EntryDrop:      {"Drop", nil},
+	engine.EntryDamage:      {"Object Damaged", (*printer).printObject},
+	engine.EntryImage:       {"Start Media Image", (*printer).printObject},
+	engine.EntryImagePart:   {"Media Image", nil},
+	engine.EntryImageEnd:    {"End Media Image", (*printer).printImageEnd},
+	engine.EntryNote:        {"Note", nil},
+	engine.EntrySetValue:    {"Keep", nil},
+	engine.EntryDeleteValue: {"Drop", nil},
 }
 
 // recordTypeOf returns the type of a record, which may depend on its content.
@@ -65,7 +65,7 @@ func recordTypeOf(e *engine.Entry) recordType {
 		if t, ok := lifecycleRecordType(e); ok {
 			return t
 		}
-	case engine.EntryKeep, engine.EntryDrop:
+	case engine.EntrySetValue, engine.EntryDeleteValue:
 		if t, ok := xaRecordType(e); ok {
 			return t
 		}
@@ -242,11 +242,11 @@ func (p *printer) printStop(e *engine.Entry) {
 func xaRecordType(e *engine.Entry) (recordType, bool) {
 	isParticipant, isPrepared := strings.HasPrefix(e.Key, logformat.Participant), strings.HasPrefix(e.Key, logformat.Prepared)
 	switch {
-	case isParticipant && e.Kind == engine.EntryKeep:
+	case isParticipant && e.Kind == engine.EntrySetValue:
 		return recordType{"Transaction Participants", (*printer).printParticipant}, true
-	case isPrepared && e.Kind == engine.EntryKeep:
+	case isPrepared && e.Kind == engine.EntrySetValue:
 		return recordType{"Transaction Prepared", (*printer).printPrepared}, true
-	case isPrepared && e.Kind == engine.EntryDrop:
+	case isPrepared && e.Kind == engine.EntryDeleteValue:
 		return recordType{"Transaction Forget", nil}, true
 	}
 	return recordType{}, false

@@ -176,7 +176,7 @@ func (m *testManager) runPeriodicEvent(t *testing.T, rng *rand.Rand, step int) {
 		m.disk.CrashScattered(rng)
 		m.start(t)
 	case m.settings.Kind == extents.Linear && step%60 == 30:
-		must(t, m.engine.Image(t.Context(), queue))
+		must(t, m.engine.RecordImages(t.Context(), queue))
 		_, err := m.engine.Checkpoint(t.Context())
 		must(t, err)
 	case m.settings.Kind == extents.Linear && step%97 == 96:

@@ -19,7 +19,7 @@ import (
 // tinyLimits allow one-page extents, which keeps tests fast.
 var tinyLimits = logsize.Limits{
 	MinPrimary: 2, MaxPrimary: 510, MinSecondary: 1, MaxSecondary: 509, MinSum: 3, MaxSum: 511, SumAppliesToLinear: true,
-	MinPages: 1, MaxPages: 65535, Primary: 3, Secondary: 2, Pages: 1,
+	MinPages: 1, MaxPages: 65535, DefaultPrimary: 3, DefaultSecondary: 2, DefaultPages: 1,
 }
 
 // circularSettings describes a circular log with the given numbers of primary and

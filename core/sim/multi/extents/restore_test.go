@@ -120,12 +120,12 @@ func TestRollForwardOverRestoredExtents(t *testing.T) {
 	data := m.snapshot(t, dataDir)
 	for range 3 {
 		m.start(t)
-		must(t, m.engine.Image(t.Context(), queue))
+		must(t, m.engine.RecordImages(t.Context(), queue))
 		m.workAndEnd(t, rng)
 	}
 	archive := m.snapshot(t, logDir)
 	m.start(t)
-	must(t, m.engine.Image(t.Context(), queue))
+	must(t, m.engine.RecordImages(t.Context(), queue))
 	_, err := m.engine.Checkpoint(t.Context())
 	must(t, err)
 	m.prune(t)
@@ -186,7 +186,7 @@ func TestManagementChanges(t *testing.T) {
 	m := newManager(t, smallSettings(extents.Linear, extents.Manual))
 	m.workAndEnd(t, rng)
 	m.start(t)
-	must(t, m.engine.Image(t.Context(), queue))
+	must(t, m.engine.RecordImages(t.Context(), queue))
 	before := len(m.owner.Segments())
 	must(t, m.engine.End(t.Context()))
 	m.settings.Management = extents.Automatic

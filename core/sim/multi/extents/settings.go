@@ -54,13 +54,13 @@ func (s Settings) normalize() (Settings, error) {
 		s.Limits = logsize.LimitsOf("", false) // newest release, not on Windows
 	}
 	if s.Primary == 0 {
-		s.Primary = s.Limits.Primary
+		s.Primary = s.Limits.DefaultPrimary
 	}
 	if s.Secondary == 0 {
-		s.Secondary = s.Limits.Secondary
+		s.Secondary = s.Limits.DefaultSecondary
 	}
 	if s.FilePages == 0 {
-		s.FilePages = s.Limits.Pages
+		s.FilePages = s.Limits.DefaultPages
 	}
 	switch {
 	case s.Kind == Circular:

@@ -13,7 +13,7 @@ import (
 
 // putCost returns the cost of putting msg.
 func (m *Manager) putCost(msg engine.Message) int64 {
-	if !msg.Persistent && !msg.AsQueue {
+	if !msg.Persistent && !msg.PersistenceAsQueue {
 		return 0
 	}
 	part := m.messagePartSize()
@@ -78,7 +78,7 @@ func costsOf(overhead logsize.Overhead) engine.Costs {
 		Put: int(overhead.Put), Part: int(overhead.PutSegment), Get: int(overhead.Get),
 		Commit: int(overhead.Commit), Backout: int(overhead.Backout), BackoutEach: int(overhead.BackoutEach),
 		Define: defineCost, Delete: deleteCost, Alter: alterCost,
-		Image: int(overhead.Image), ImagePart: int(overhead.ImageSegment),
+		Image: int(overhead.Image), ImagePart: int(overhead.ImagePartOverhead),
 		Checkpoint: int(overhead.Checkpoint), CheckpointUnit: int(overhead.ActiveUnit),
 	}
 }
@@ -86,8 +86,10 @@ func costsOf(overhead logsize.Overhead) engine.Costs {
 // messagePartSize and imagePartSize return the maximum number of message or image bytes
 // in one log record. This is the limit of the MQ release, reduced if necessary so that
 // four records fit in an extent.
-func (m *Manager) messagePartSize() int { return int(min(m.overhead.Segment, m.quarterExtent())) }
-func (m *Manager) imagePartSize() int   { return int(min(m.overhead.ImagePart, m.quarterExtent())) }
+func (m *Manager) messagePartSize() int {
+	return int(min(m.overhead.MaxSegmentLength, m.quarterExtent()))
+}
+func (m *Manager) imagePartSize() int { return int(min(m.overhead.ImagePartLength, m.quarterExtent())) }
 
 // quarterExtent returns the data that fits in a quarter of an extent.
 func (m *Manager) quarterExtent() int64 { return m.extentBytes()/4 - maxPartOverhead }

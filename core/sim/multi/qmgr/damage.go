@@ -53,7 +53,7 @@ func (m *Manager) reportStartupDamage(e *engine.Engine, restarted engine.Restart
 	clear(m.damageReported)
 	m.mu.Unlock()
 	var err error
-	for _, ref := range restarted.Rebuilt {
+	for _, ref := range restarted.Recovered {
 		err = errors.Join(err, m.logDamage(ref), m.logMessage("AMQ7081", objectInserts(ref)))
 	}
 	m.reportNewDamage(e)

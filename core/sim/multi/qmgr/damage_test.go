@@ -52,8 +52,8 @@ func TestManagerObjectDamagedRunning(t *testing.T) {
 				continue
 			}
 			fx.must(err)
-			if !slices.Contains(restarted.Rebuilt, fx.manager.managerRef()) {
-				t.Errorf("recreated objects = %+v, want the queue manager object", restarted.Rebuilt)
+			if !slices.Contains(restarted.Recovered, fx.manager.managerRef()) {
+				t.Errorf("recreated objects = %+v, want the queue manager object", restarted.Recovered)
 			}
 			fx.wantQueue("Q", "kept")
 			fx.end()
@@ -116,7 +116,7 @@ func TestQueueWithWorkDamagedAtStart(t *testing.T) {
 			t.Errorf("%s: logged %v, want AMQ7472", kind, fx.loggedIDs(loggedBefore))
 		}
 		if kind == extents.Linear {
-			if !slices.Equal(restarted.Rebuilt, []engine.Ref{queueRef("Q")}) {
+			if !slices.Equal(restarted.Recovered, []engine.Ref{queueRef("Q")}) {
 				t.Errorf("restart report = %+v, want Q recreated", restarted)
 			}
 			fx.wantQueue("Q", "kept")

@@ -61,7 +61,7 @@ func (fx *fixture) checkLoggedRecoveryPoints(t *testing.T, suffix string) {
 	parsed, err := errlog.Watermarks(fx.manager.Name(), files...)
 	fx.must(err)
 	status := fx.manager.Status()
-	if parsed.Restart == nil || parsed.Media == nil || parsed.Damages+parsed.Rejects != 0 {
+	if parsed.Restart == nil || parsed.Media == nil || parsed.DamageCount+parsed.RejectedCount != 0 {
 		t.Fatalf("parsed %+v, want both recovery points and no unreadable entries", parsed)
 	}
 	if parsed.Restart.Extent != status.RecLog || parsed.Media.Extent != status.MediaLog {

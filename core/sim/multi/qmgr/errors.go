@@ -90,11 +90,11 @@ var reasons = []struct {
 	{engine.ErrNoObject, UnknownObject},
 	{engine.ErrPutInhibited, PutInhibited},
 	{engine.ErrGetInhibited, GetInhibited},
-	{engine.ErrFull, QueueFull},
+	{engine.ErrQueueFull, QueueFull},
 	{engine.ErrTooLong, TooBigForQueue},
 	{engine.ErrTooLongForManager, TooBigForManager},
-	{engine.ErrTooMany, SyncpointLimit},
-	{engine.ErrPriority, PriorityError},
+	{engine.ErrTooManyUncommitted, SyncpointLimit},
+	{engine.ErrInvalidPriority, PriorityError},
 }
 
 // Reason returns the reason code for an error from this package, or 0 if it has none.

@@ -58,7 +58,7 @@ func (m *Manager) putLoggerEvent(ctx context.Context, e *engine.Engine) {
 	if !m.loggerEventsEnabled() {
 		return
 	}
-	msg := engine.Message{AsQueue: true, Priority: engine.PriorityAsQueue, Body: encodeEvent(m.loggerEventParameters(e))}
+	msg := engine.Message{PersistenceAsQueue: true, Priority: engine.PriorityAsQueue, Body: encodeEvent(m.loggerEventParameters(e))}
 	persistent := e.IsPersistent(loggerEventQueue, msg)
 	if !persistent {
 		_, _ = e.Put(ctx, loggerEventQueue, msg)

@@ -72,7 +72,7 @@ func (m *Manager) imageOne(ctx context.Context, e *engine.Engine, object engine.
 	if !object.Recoverable {
 		return NotRecoverable, nil
 	}
-	switch err := m.recordImage(ctx, e, object, e.Image); {
+	switch err := m.recordImage(ctx, e, object, e.RecordImages); {
 	case err == nil:
 		return Recorded, nil
 	case errors.Is(err, engine.ErrDamaged):

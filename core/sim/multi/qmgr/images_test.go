@@ -40,7 +40,7 @@ func TestImageAdvancesMediaLog(t *testing.T) {
 	}
 	for _, o := range fx.manager.Objects() { // record images of all objects except OLD and YOUNG
 		if name := o.Ref.Name; name != "OLD" && name != "YOUNG" && o.Recoverable {
-			fx.must(fx.manager.Engine().Image(fx.ctx, o.Ref))
+			fx.must(fx.manager.Engine().RecordImages(fx.ctx, o.Ref))
 		}
 	}
 	fx.must(fx.manager.Checkpoint(fx.ctx))
@@ -216,7 +216,7 @@ func TestUnrecoverableObjectsReleaseMediaLog(t *testing.T) {
 	fx.must(fx.manager.AlterManager(fx.ctx, attributes))
 	for _, o := range fx.manager.Objects() {
 		if o.Recoverable {
-			fx.must(fx.manager.Engine().Image(fx.ctx, o.Ref))
+			fx.must(fx.manager.Engine().RecordImages(fx.ctx, o.Ref))
 		}
 	}
 	fx.must(fx.manager.Checkpoint(fx.ctx))

@@ -160,7 +160,7 @@ func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.En
 		err = m.reportStartupDamage(e, restarted)
 	}
 	if err == nil {
-		err = e.Note(ctx, noteStarted, nil)
+		err = e.LogNote(ctx, noteStarted, nil)
 	}
 	if err == nil {
 		err = m.updateState(func(state *savedState) {
@@ -185,7 +185,7 @@ func (m *Manager) finishStart(ctx context.Context, owner *logOwner, e *engine.En
 	return err
 }
 
-// The kinds of informational log record (see [engine.Engine.Note]) that mark a start and
+// The kinds of informational log record (see [engine.Engine.LogNote]) that mark a start and
 // an end of the queue manager.
 const (
 	noteStarted = logformat.Started
@@ -200,7 +200,7 @@ func (m *Manager) logReplay(owner *logOwner, restarted engine.RestartReport) err
 		m.logMessage("AMQ7374", Inserts{A2: int64(from.LSN), C1: LSN(from.LSN), C2: formatTime(m.localTime(from.Time)), C3: from.Extent}),
 		m.logMessage("AMQ7229", Inserts{A1: int64(restarted.Records), C1: m.name}),
 		m.logMessage("AMQ7230", Inserts{C1: m.name}),
-		m.logMessage("AMQ7231", Inserts{A1: int64(restarted.Undone), C1: m.name}),
+		m.logMessage("AMQ7231", Inserts{A1: int64(restarted.UnfinishedRecords), C1: m.name}),
 		m.logMessage("AMQ7232", Inserts{C1: m.name}),
 		m.logMessage("AMQ7233", Inserts{A1: int64(len(restarted.BackedOut)), A2: int64(units), C1: m.name}),
 	)
@@ -258,7 +258,7 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	}
 	// A file system with no space for the last checkpoint does not prevent the end
 	// either: all committed work is in the log, and the next start replays it.
-	err := ignoreDiskFull(e.Note(ctx, noteStopped, []byte(mode)))
+	err := ignoreDiskFull(e.LogNote(ctx, noteStopped, []byte(mode)))
 	err = errors.Join(err, ignoreDiskFull(e.End(ctx)), ignoreDiskFull(m.logOwner.takeError()))
 	m.engine, m.logOwner = nil, nil
 	if err != nil {
@@ -324,7 +324,7 @@ func (m *Manager) endIfDamaged(ctx context.Context) {
 // checkpoint.
 func (m *Manager) endPreemptively(ctx context.Context) error {
 	e := m.engine
-	err := e.Note(ctx, noteStopped, []byte("Preemptive"))
+	err := e.LogNote(ctx, noteStopped, []byte("Preemptive"))
 	if err == nil {
 		err = e.Force(ctx, 0) // 0 means up to the latest record
 	}

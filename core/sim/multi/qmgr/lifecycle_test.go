@@ -17,7 +17,7 @@ func TestLifecycle(t *testing.T) {
 				t.Errorf("state after Create = %v, want a normal end", fx.manager.State())
 			}
 			restarted := fx.start()
-			if len(restarted.Damaged)+len(restarted.Rebuilt) != 0 {
+			if len(restarted.Damaged)+len(restarted.Recovered) != 0 {
 				t.Errorf("restart report = %+v, want no damaged or recreated objects", restarted)
 			}
 			fx.define("Q")
@@ -133,9 +133,9 @@ func TestReasonCodes(t *testing.T) {
 	fx.wantReason(err, Stopping)
 }
 
-// After Force, a unit committed with CommitLater survives a system crash. Before that, it
+// After Force, a unit committed with CommitAsync survives a system crash. Before that, it
 // survives completely or not at all.
-func TestCommitLater(t *testing.T) {
+func TestCommitAsync(t *testing.T) {
 	for _, forced := range []bool{false, true} {
 		fx := newMemoryFixture(t, Spec{Log: smallLog(extents.Linear, extents.Manual)})
 		fx.start()
@@ -147,7 +147,7 @@ func TestCommitLater(t *testing.T) {
 			_, err = u.Put(fx.ctx, "Q", persistent("x"))
 			fx.must(err)
 		}
-		fx.must(u.CommitLater(fx.ctx))
+		fx.must(u.CommitAsync(fx.ctx))
 		if forced {
 			fx.must(fx.manager.Force(fx.ctx))
 		}

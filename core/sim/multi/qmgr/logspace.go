@@ -185,7 +185,7 @@ func (m *Manager) rollBackOldest(ctx context.Context, e *engine.Engine) error {
 	if oldest == nil || oldest.Prepared {
 		return m.noLogSpaceError(extents.ErrFull)
 	}
-	if err := e.BackOut(ctx, oldest.ID); err != nil && !errors.Is(err, engine.ErrEnded) {
+	if err := e.BackoutByManager(ctx, oldest.ID); err != nil && !errors.Is(err, engine.ErrUnitEnded) {
 		return m.translateError(e, err)
 	}
 	return m.logMessage("AMQ7469", Inserts{C1: m.name})

@@ -59,7 +59,7 @@ func TestAttributeLimits(t *testing.T) {
 		// Each body is the byte 'a'+priority: "b" for 1, "`" for the queue's default
 		// (-1), and "i" for 8.
 		for _, p := range []int{1, engine.PriorityAsQueue, 8} {
-			fx.must(put(q, engine.Message{AsQueue: true, Priority: p, Body: []byte{byte('a' + p)}}))
+			fx.must(put(q, engine.Message{PersistenceAsQueue: true, Priority: p, Body: []byte{byte('a' + p)}}))
 		}
 	}
 	if got := strings.Join(fx.bodies("FIFO"), ""); got != "b`i" {

@@ -87,7 +87,7 @@ func (m *Manager) resume(ctx context.Context) error {
 		}
 		return errors.Join(err, m.updateState(update))
 	}
-	enginePoints := e.Status().Marks
+	enginePoints := e.Status().RecoveryPoints
 	owner.restartLSN.Store(uint64(enginePoints.Restart.LSN))
 	owner.restore(m.suspendedSnapshot, enginePoints)
 	if m.suspendedSnapshot != nil {
@@ -124,7 +124,7 @@ type snapshot struct {
 	Objects      []engine.Object
 	Units        []engine.UnitInfo
 	Applications map[uint64]string
-	Users        map[string]engine.Users // by queue name
+	Users        map[string]engine.QueueUsers // by queue name
 	Log          extents.Status
 	Points       recoveryPoints
 	// Extents maps log positions to extent names, for the first record of each unit of
@@ -145,9 +145,9 @@ func (m *Manager) snapshotLocked() *snapshot {
 	e, owner := m.engine, m.logOwner
 	status := e.Status()
 	snap := &snapshot{
-		Objects: e.Objects(), Units: e.Units(), Applications: m.applications.Names(), Extents: map[wal.LSN]string{}, Users: e.Users(),
+		Objects: e.Objects(), Units: e.Units(), Applications: m.applications.Names(), Extents: map[wal.LSN]string{}, Users: e.QueueUsers(),
 		Log: owner.log.Status(status.End), End: status.End, Durable: status.Durable,
-		Operations: m.operations.Load(), Bytes: int64(status.End - status.Marks.Checkpoint.LSN),
+		Operations: m.operations.Load(), Bytes: int64(status.End - status.RecoveryPoints.Checkpoint.LSN),
 	}
 	snap.Points, snap.Checkpoints = owner.published()
 	if !owner.linear {

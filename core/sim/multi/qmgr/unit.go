@@ -39,7 +39,7 @@ func (m *Manager) begin(application string, global *globalUnit, start func(*engi
 	return &Unit{manager: m, unit: u, global: global}, nil
 }
 
-// Unit returns the open unit of work with the given number, or [engine.ErrEnded].
+// Unit returns the open unit of work with the given number, or [engine.ErrUnitEnded].
 func (m *Manager) Unit(number uint64) (*Unit, error) {
 	var u *engine.Unit
 	err := m.withEngine("finding a unit of work", func(e *engine.Engine) (err error) {
@@ -111,9 +111,9 @@ func (u *Unit) Commit(ctx context.Context) error {
 	return u.end(ctx, "committing", func() error { return u.unit.Commit(ctx) })
 }
 
-// CommitLater commits the changes without waiting for the log to be written to disk. They
+// CommitAsync commits the changes without waiting for the log to be written to disk. They
 // are durable after the next [Manager.Force]; an earlier crash keeps all of them or none.
-func (u *Unit) CommitLater(ctx context.Context) error {
+func (u *Unit) CommitAsync(ctx context.Context) error {
 	if u.global != nil {
 		return u.manager.commitGlobal(ctx, u)
 	}
@@ -144,7 +144,7 @@ func (u *Unit) end(ctx context.Context, op string, fn func() error) error {
 	})
 }
 
-// Force writes the log to disk, which makes the changes committed by [Unit.CommitLater]
+// Force writes the log to disk, which makes the changes committed by [Unit.CommitAsync]
 // durable.
 func (m *Manager) Force(ctx context.Context) error {
 	return m.withEngine("forcing the log", func(e *engine.Engine) error { return m.translateError(e, e.Force(ctx, 0)) })

@@ -264,7 +264,7 @@ func (m *Manager) undoGlobal(ctx context.Context, u *Unit) error {
 			errs = errors.Join(errs, r.Rollback(ctx, u.global.XID))
 		}
 	}
-	if err := u.unit.Backout(ctx); err != nil && !errors.Is(err, engine.ErrEnded) {
+	if err := u.unit.Backout(ctx); err != nil && !errors.Is(err, engine.ErrUnitEnded) {
 		return errors.Join(errs, err)
 	}
 	m.removeGlobal(u)

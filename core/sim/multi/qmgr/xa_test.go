@@ -260,7 +260,7 @@ func TestExternalCoordinator(t *testing.T) {
 	_, err = open.Put(fx.ctx, "Q", persistent("x"))
 	fx.must(err)
 	fx.wantError(fx.manager.Resolve(fx.ctx, open.Number(), resolveByCommit), ErrNotInDoubt)
-	fx.wantError(fx.manager.Resolve(fx.ctx, 999, resolveByCommit), engine.ErrEnded)
+	fx.wantError(fx.manager.Resolve(fx.ctx, 999, resolveByCommit), engine.ErrUnitEnded)
 }
 
 // failingLedger is a simulated resource manager whose Commit or Prepare can be made to

@@ -79,7 +79,7 @@ func (p printer) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	case mq.DB2:
 		lines = output.BackupTable(g.Name, g.Repository)
 	case mq.Syslog:
-		lines = output.Syslog(slices.DeleteFunc(slices.Clone(g.Log), func(e zos.Event) bool { return e.Member != q.QueueManager }))
+		lines = output.Syslog(slices.DeleteFunc(slices.Clone(g.Events), func(e zos.Event) bool { return e.Member != q.QueueManager }))
 	default: // the job CSQJU004, which prints the bootstrap data set
 		m, _ := g.Member(q.QueueManager)
 		lines = []string{m.BSDS.String()}

@@ -83,7 +83,7 @@ func (m *model) observe(name string, exists bool) {
 
 // applicationErrors are the errors that applications must expect in a random history.
 var applicationErrors = []error{
-	engine.ErrStopped, engine.ErrEnded, engine.ErrNoMessage, zos.ErrMemberInactive, zos.ErrStructureFailed, zos.ErrMediumFull,
+	engine.ErrStopped, engine.ErrUnitEnded, engine.ErrNoMessage, zos.ErrMemberInactive, zos.ErrStructureFailed, zos.ErrMediumFull,
 }
 
 // runApplicationStep picks or begins a unit of work and does up to four puts and gets in
@@ -166,7 +166,7 @@ func (h *History) endUnit(u *unit) {
 	}
 	handle, err := h.Group.Connect(u.member).Unit(u.number)
 	switch {
-	case errors.Is(err, engine.ErrEnded) && u.prepared && !retry:
+	case errors.Is(err, engine.ErrUnitEnded) && u.prepared && !retry:
 		h.fatalf("prepared unit %X is gone", u.number)
 	case err != nil:
 	case u.decision == "backout":
@@ -174,11 +174,11 @@ func (h *History) endUnit(u *unit) {
 	case u.decision == "commit" || u.prepared:
 		err = handle.Commit(ctx)
 	default:
-		err = handle.CommitLater(ctx)
+		err = handle.CommitAsync(ctx)
 	}
 	h.logf("unit %X %s: %v", u.number, u.decision, err)
 	h.check(err, applicationErrors...)
-	ended := errors.Is(err, engine.ErrEnded)
+	ended := errors.Is(err, engine.ErrUnitEnded)
 	switch {
 	case u.prepared && errors.Is(err, zos.ErrMemberInactive):
 		return // try again when the member has restarted

@@ -41,7 +41,7 @@ func addMember(g *zos.Group, name string) {
 	m := clone(g.Members[0], first, name)
 	m.Number, m.BSDS.Number = zos.KnownNumber(int64(len(g.Members)+1)), len(g.Members)+1
 	g.Members = append(g.Members, m)
-	g.Log = appendCopies(g.Log, first, name, func(e zos.Event) string { return e.Member })
+	g.Events = appendCopies(g.Events, first, name, func(e zos.Event) string { return e.Member })
 	member := func(c zos.StructureConnection) string { return c.Member }
 	g.Admin.Connections = appendCopies(g.Admin.Connections, first, name, member)
 	for i := range g.Structures {

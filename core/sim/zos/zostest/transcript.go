@@ -173,7 +173,7 @@ func (w *writer) writeUtilities() {
 		if m.HasArchives {
 			w.writeListcat(m.Name, m.Archives)
 		}
-		if events := slices.DeleteFunc(slices.Clone(g.Log), func(e zos.Event) bool { return e.Member != m.Name }); len(events) > 0 {
+		if events := slices.DeleteFunc(slices.Clone(g.Events), func(e zos.Event) bool { return e.Member != m.Name }); len(events) > 0 {
 			w.writeBlock("SYSLOG", m.Name, "", output.Syslog(events))
 		}
 	}

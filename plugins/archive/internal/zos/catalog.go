@@ -40,7 +40,7 @@ func (p *planner) uncataloguedFindings(log *archives.Log) []finding.Finding {
 			onlyInActiveLog = append(onlyInActiveLog, entry.DataSet)
 		case !listed || !log.DataSets[i].Needed:
 			unneeded = append(unneeded, entry.DataSet)
-		case log.DataSets[i].Other >= 0:
+		case log.DataSets[i].OtherCopy >= 0:
 			oneCopyLeft = append(oneCopyLeft, entry.DataSet)
 		default:
 			lost = append(lost, entry.DataSet)

@@ -109,12 +109,12 @@ func (p *planner) earlyExpirations(log *archives.Log, ends rangeEnds) []earlyExp
 	var list []earlyExpiration
 	for i := range log.DataSets {
 		dataSet := &log.DataSets[i]
-		if !dataSet.Needed || dataSet.Copy < 1 || dataSet.Other > i {
+		if !dataSet.Needed || dataSet.Copy < 1 || dataSet.OtherCopy > i {
 			continue // not needed, not an archive log, or handled with its other copy later
 		}
 		date, expires := logmap.Expires(dataSet.Entry)
-		if dataSet.Other >= 0 {
-			other, otherExpires := logmap.Expires(log.DataSets[dataSet.Other].Entry)
+		if dataSet.OtherCopy >= 0 {
+			other, otherExpires := logmap.Expires(log.DataSets[dataSet.OtherCopy].Entry)
 			expires = expires && otherExpires
 			if other.After(date) {
 				date = other

@@ -167,7 +167,7 @@ func TestDataSetNotInBSDS(t *testing.T) {
 func newRequiredLog(expires [2]idcams.Expiration, required ...recovery.RequiredRange) archives.Log {
 	log := archives.Log{Member: "QMA1", Inventory: recovery.Inventory{QueueManager: "QMA1", Required: required}}
 	for logCopy, e := range expires {
-		d := archives.DataSet{Copy: logCopy + 1, Other: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
+		d := archives.DataSet{Copy: logCopy + 1, OtherCopy: 1 - logCopy, Entry: &idcams.NonVSAM{Expiration: e}, Expires: e, Needed: true}
 		d.DataSet = dataSetName(logCopy+1, 1)
 		log.DataSets = append(log.DataSets, d)
 		log.Inventory.Segments = append(log.Inventory.Segments, recovery.Segment{ID: recovery.SegmentID{QueueManager: "QMA1", Name: d.DataSet}, From: 100, To: 199, State: recovery.Saved})
