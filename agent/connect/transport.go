@@ -14,6 +14,9 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
+// Transport carries commands to a system. It implements one or more of
+// [CLTransport], [SubmitTransport] and [HostTransport].
+//
 // A transport never retries a command that changes something. Its errors distinguish
 // three cases: the command was not sent ([ErrNotSent]), it was rejected ([*MessageError]
 // or a nonzero exit code), or its outcome is unknown (any other error).

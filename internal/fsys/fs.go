@@ -1,3 +1,14 @@
+// Package fsys is the file system interface for data that must survive a crash. [Dir]
+// implements it on the operating system's files.
+//
+// Callers may rely only on these guarantees:
+//
+//   - A write is durable once a later [File.Sync] has returned nil.
+//   - A create, rename or remove is durable once a later [FS.SyncDir] of the directory
+//     has returned nil. A rename is atomic.
+//   - After a failed [File.Sync], a successful retry proves nothing: the kernel may have
+//     discarded the data.
+//
 // Package crashtest provides a disk with exactly these guarantees, to test that callers
 // rely on no others.
 package fsys

@@ -1,3 +1,6 @@
+// Package archive implements the plugin that archives and prunes log extents on
+// Multiplatforms and archive logs on z/OS.
+//
 // The plugin only plans; the agent performs the actions. This package describes the
 // plugin and dispatches by platform to internal/multi and internal/zos, which turn the
 // verdicts of core/recovery into ordered actions and findings.

@@ -1,3 +1,5 @@
+// Package restore copies archived segments from the stores back to a target.
+//
 // A restore is an emergency command, so it needs only a store and the target. If the
 // ledger works, the restore is recorded, and a hold keeps later runs from deleting the
 // restored segments again.

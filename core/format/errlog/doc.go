@@ -1,3 +1,5 @@
+// Package errlog parses the error logs of IBM MQ on Multiplatforms.
+//
 // [Scan] iterates over the records of one log. It supports three layouts:
 //
 //   - text (AMQERR01.LOG), which names the host and queue manager since MQ 7.5, and has a

@@ -1,3 +1,10 @@
+// Package ibmi observes the journal of an IBM i queue manager.
+//
+// [ReadJournal] reads the receiver chain, the restart and media recovery points
+// (AMQJRNINF, AMQ7460, AMQ7462, DISPLAY QMSTATUS), remote journals and operator messages,
+// and returns an inventory for core/recovery. Missing or contradictory data becomes a
+// finding that blocks deletion.
+//
 // The inventory is built from a timeline: the journal's receivers in order, oldest first.
 // Each element, called a slot, holds a receiver that is on the system, one that is only
 // in a store, or a gap. Each recovery point is then located on the timeline. IBM i

@@ -81,6 +81,9 @@ type DataSet struct {
 	Needed bool
 }
 
+// Build returns the archive log inventories of a group. It performs no I/O. Missing data
+// becomes a finding that blocks the deletion of all logs it might affect.
+//
 // The inventories are evaluated under [recovery.Conservative], because mqhk has no store
 // to which it could copy z/OS logs. What a weaker strategy would delete is only reported
 // (see Inventory.WeakestStrategy).
