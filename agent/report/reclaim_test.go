@@ -7,23 +7,45 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// The section on freeing space (mqhk plan --need) starts with a sentence that says which
-// step, if any, frees enough. The keys of the table are the expected sentences.
+// "mqhk plan --need SIZE" reports how that much space could be freed, as a list of
+// steps. Each step deletes more segments, and is named after what it gives up: the
+// first gives up nothing, and a later one gives up media recovery without a restore.
+// The section starts with a sentence that says which step, if any, frees enough.
 func TestReclaimSummary(t *testing.T) {
-	// step returns a step that covers the given number of segments. enough is how many of
-	// them must be deleted to free the requested space, or 0 if the step does not free
-	// enough. cost is what the step gives up; "rebuild" is shown as "media recovery".
-	step := func(cost string, segments, enough int) record.ReclaimStep {
-		return record.ReclaimStep{Cost: cost, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: enough, Bytes: 1 << 20, TotalBytes: 2 << 20}
+	// step returns a step that deletes the given number of segments. givesUp is its name
+	// in the JSON record. sufficient is how many of those segments, oldest first, free the
+	// requested space, or 0 if even all of them do not.
+	step := func(givesUp string, segments, sufficient int) record.ReclaimStep {
+		return record.ReclaimStep{
+			Cost: givesUp, First: "S0000100.LOG", Last: "S0000111.LOG", Segments: segments, Enough: sufficient,
+			Bytes:      1 << 20, // freed by this step
+			TotalBytes: 2 << 20, // freed by this step and the earlier ones
+		}
 	}
-	for want, reclaim := range map[string]record.Reclaim{
-		"Step \"none\" frees enough space.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
-		"Step \"media recovery\" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.": {Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
-		"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).":                                           {Steps: []record.ReclaimStep{step("nothing", 12, 0)}},
-		"NOT ENOUGH: all steps together free 0 bytes.":                                                           {},
-		"DELETION BLOCKED for every step: QM1: no media point":                                                   {Blocked: "deletion blocked: QM1: no media point"},
+	for _, test := range []struct {
+		reclaim record.Reclaim // Met is set if the requested space can be freed
+		want    string
+	}{
+		{ // The report shows the step that gives up "nothing" under the name "none".
+			record.Reclaim{Met: true, Steps: []record.ReclaimStep{step("nothing", 12, 12)}},
+			`Step "none" frees enough space.`,
+		},
+		{ // It shows the step that gives up "rebuild" under the name "media recovery".
+			record.Reclaim{Met: true, Steps: []record.ReclaimStep{step("nothing", 4, 0), step("rebuild", 12, 3)}},
+			`Step "media recovery" frees enough space: it covers 12 extents, of which the oldest 3 would suffice.`,
+		},
+		{
+			record.Reclaim{Steps: []record.ReclaimStep{step("nothing", 12, 0)}},
+			"NOT ENOUGH: all steps together free 2.0 MiB (2097152 bytes).",
+		},
+		{record.Reclaim{}, "NOT ENOUGH: all steps together free 0 bytes."},
+		{
+			record.Reclaim{Blocked: "deletion blocked: QM1: no media point"},
+			"DELETION BLOCKED for every step: QM1: no media point",
+		},
 	} {
-		reclaim.Bytes = 20 << 30
+		reclaim, want := test.reclaim, test.want
+		reclaim.Bytes = 20 << 30 // the requested space
 		target := record.Target{Name: "QM1", Platform: "multiplatforms", Reclaim: &reclaim}
 		var d document
 		addReclaim(&d, target)

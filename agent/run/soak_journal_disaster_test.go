@@ -170,7 +170,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, w
 			s.rt.Fatalf("%s: predicted %+v; missing were %s; after restoring %s to %s: %v", d.name, predicted, receiverNames(missing), predicted.First, predicted.Last, err)
 		}
 	} else {
-		s.tally.add("recoveries at once", 1)
+		s.tally.add("recoveries without a restore", 1)
 	}
 	s.withEstate(func(e *sim.Estate) error {
 		if diff := cmp.Diff(wantMessages, s.committedMessages(e)); diff != "" {

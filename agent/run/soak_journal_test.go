@@ -1,9 +1,6 @@
 package run
 
 import (
-	"cmp"
-	"context"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -16,11 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/engine"
-	"github.com/mqhk/mqhk/core/sim/ibmi/os400"
-	"github.com/mqhk/mqhk/core/sim/ibmi/qmgr"
-	"github.com/mqhk/mqhk/core/wal"
-	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -33,12 +25,12 @@ func messageRates() []int {
 	return testrun.Pick([]int{100, 200, 400}, []int{100, 500, 1500, 3000})
 }
 
-// tally counts actions and recoveries over all random sequences of one policy, so that
-// the test can check that each kind occurred.
+// tally holds the state that all random sequences of one policy share. (The counts of a
+// single sequence are in soakFixture.occurrences.)
 type tally struct {
 	mu    sync.Mutex
-	night int // the current night of the current sequence
-	sums  map[string]int
+	night int            // number of the night being simulated, from 0
+	sums  map[string]int // actions and recoveries by kind, to check that each kind occurred
 }
 
 func (t *tally) add(name string, n int) {
@@ -53,8 +45,8 @@ func (t *tally) add(name string, n int) {
 // deleted, and that all other required receivers have copies.
 //
 // On some nights, and on the last, it injects disasters into a copy of the system (see
-// soak_journal_disaster_test.go). A recovery that the policy guarantees must succeed at
-// once. Any other recovery may fail with AMQ7432 (journal entry not available), but must
+// soak_journal_disaster_test.go). A recovery that the policy guarantees must succeed
+// without a restore. Any other recovery may fail with AMQ7432 (journal entry not available), but must
 // succeed after restoring the range that the run predicted. No committed persistent
 // message may be lost.
 func TestJournalSoak(t *testing.T) {
@@ -89,7 +81,7 @@ func TestJournalSoak(t *testing.T) {
 			t.Logf("%s: %v", policy, totals.sums)
 			wanted := []string{"deleted", "archived"}
 			if policy != "aggressive" {
-				wanted = append(wanted, "recoveries at once")
+				wanted = append(wanted, "recoveries without a restore")
 			}
 			if policy != "conservative" {
 				wanted = append(wanted, "recoveries after a restore", "restored")
@@ -183,144 +175,31 @@ func (s *soakFixture) checkAgainstGroundTruth(t record.Target, predicted record.
 	if lost := s.withoutCopy(missingForMedia); len(lost) > 0 {
 		s.rt.Fatalf("night %d: %s are required and have no copy:\n%s", s.tally.night, receiverNames(lost), formatActions(t))
 	}
-	exact := actual.isPublishedCurrent && !slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
+	// The agent can predict exactly only if the recovery points that it read are up to
+	// date. A warning can also mean that it had to assume an older point to be safe.
+	hasWarning := slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Severity == finding.Warning })
+	exact := actual.isPublishedCurrent && !hasWarning
 	s.checkPrediction("restart", predicted.Restart, missingForRestart, exact)
 	s.checkPrediction("media recovery", predicted.MediaRecovery, s.missingFrom(actual.media), exact)
-	s.checkPrediction("start-up damage", predicted.StartUpDamage, missingForMedia, exact)
+	// A restart that finds a damaged object must recover it too, so it reads both ranges.
+	s.checkPrediction("restart with a damaged object", predicted.StartUpDamage, missingForMedia, exact)
 }
 
-// checkPrediction compares the predicted readiness of a recovery with the receivers that
-// are missing. Unless exact is set, the prediction may be too pessimistic, because the
-// recovery points that the queue manager last published may be out of date.
+// checkPrediction compares the predicted readiness of a recovery with the receivers
+// that are really missing. "at once" predicts that none is missing, and "restore first"
+// that some must be restored. Unless exact is set, the prediction may be too
+// pessimistic.
 func (s *soakFixture) checkPrediction(kind string, predicted record.Readiness, missing []receiver, exact bool) {
 	s.rt.Helper()
 	switch {
 	case predicted.Ready == "at once" && len(missing) == 0:
 	case predicted.Ready == "restore first" && len(missing) > 0:
-		s.tally.add("nights to restore first", 1)
+		s.tally.add("correct predictions that a restore is needed", 1)
 	case predicted.Ready == "restore first" && !exact:
 		s.tally.add("pessimistic predictions", 1)
 	default:
 		s.rt.Fatalf("night %d: the prediction for %s is %+v; missing are %q, exact %v", s.tally.night, kind, predicted, receiverNames(missing), exact)
 	}
-}
-
-// receiver is a current or deleted receiver of the journal.
-type receiver struct {
-	name   string
-	attach time.Time // in the system's zone, to the second
-	start  wal.LSN   // the log position (log sequence number) of its first entry
-}
-
-// groundTruth holds the simulator's internal recovery positions. It is independent of
-// what the agent observes.
-type groundTruth struct {
-	restart wal.LSN // where a restart starts reading
-	media   wal.LSN // where media recovery of all objects starts
-	queues  wal.LSN // where media recovery of all queues starts
-	manager wal.LSN // where media recovery of the queue manager object starts
-	// lastPublished holds the recovery points that the queue manager last announced in
-	// its messages, which may be out of date. isPublishedCurrent is set if they are up to
-	// date.
-	lastPublished      qmgr.Points
-	isPublishedCurrent bool
-}
-
-// groundTruthOf reads the internal state of a running queue manager.
-func groundTruthOf(e *sim.Estate) groundTruth {
-	m := e.IBMiManager("ORDERS")
-	marks := m.Engine().Status().RecoveryPoints
-	truth := groundTruth{restart: marks.Restart.LSN, media: marks.Media.LSN, queues: marks.Checkpoint.LSN, manager: marks.Checkpoint.LSN}
-	for _, o := range m.Engine().Objects() {
-		if o.Ref.Kind == engine.Queue {
-			truth.queues = min(truth.queues, o.Media.LSN)
-		} else {
-			truth.manager = min(truth.manager, o.Media.LSN)
-		}
-	}
-	truth.lastPublished = m.Points()
-	same := func(p qmgr.Point, mark engine.LogPoint) bool {
-		return p.Time.Equal(mark.Time.Truncate(time.Millisecond))
-	}
-	truth.isPublishedCurrent = same(truth.lastPublished.Startup, marks.Restart) && same(truth.lastPublished.Media, marks.Media)
-	return truth
-}
-
-// receiverChain holds every receiver that the journal has ever had, oldest first, and
-// which of them are readable on the system.
-type receiverChain struct {
-	all      []receiver
-	readable map[wal.LSN]bool // by the receiver's start position
-}
-
-// scan reads the receivers from the simulated disk. The estate must not be open for
-// writing.
-func (c *receiverChain) scan(ctx context.Context, dir string) error {
-	e, err := sim.OpenReadOnly(ctx, dir)
-	if err != nil {
-		return err
-	}
-	system, journal, zone := e.Status().Managers[0].System, e.IBMiManager("ORDERS").Journal(), e.Now().Location()
-	if err := e.Close(ctx); err != nil {
-		return err
-	}
-	opened, err := os400.Open(os400.Options{Disk: fsys.ReadOnly(fsys.Dir(filepath.Join(dir, "systems", system))), Now: time.Now})
-	if err != nil {
-		return err
-	}
-	c.readable = map[wal.LSN]bool{}
-	for _, r := range opened.Receivers(journal) {
-		if r.Start == 0 {
-			continue // nothing was written to it yet
-		}
-		isComplete := r.Status == os400.Attached || r.Status == os400.Online || r.Status == os400.Saved
-		c.readable[r.Start] = isComplete && r.Associated && !r.Damaged
-		if !slices.ContainsFunc(c.all, func(l receiver) bool { return l.start == r.Start }) {
-			c.all = append(c.all, receiver{r.Name, r.Attach.In(zone), r.Start})
-		}
-	}
-	slices.SortFunc(c.all, func(a, b receiver) int { return cmp.Compare(a.start, b.start) })
-	return nil
-}
-
-// receiversFrom returns the receivers that a recovery starting at a position reads.
-func (c *receiverChain) receiversFrom(position wal.LSN) []receiver {
-	i := len(c.all) - 1
-	for i > 0 && c.all[i].start > position {
-		i--
-	}
-	return c.all[max(i, 0):]
-}
-
-// missingFrom returns the receivers from a position onwards that are not readable.
-func (c *receiverChain) missingFrom(position wal.LSN) []receiver {
-	var list []receiver
-	for _, r := range c.receiversFrom(position) {
-		if !c.readable[r.start] {
-			list = append(list, r)
-		}
-	}
-	return list
-}
-
-// isLagging reports whether a recovery point is old enough for the journal plugin to warn
-// about it: at least 20 receivers or 7 days behind.
-func (c *receiverChain) isLagging(p qmgr.Point, now time.Time) bool {
-	later := 0
-	for _, r := range c.all {
-		if !r.attach.Before(p.Time.Truncate(time.Second)) {
-			later++
-		}
-	}
-	return later >= 20 || now.Sub(p.Time) >= 7*24*time.Hour
-}
-
-func receiverNames(list []receiver) string {
-	var names []string
-	for _, r := range list {
-		names = append(names, r.name)
-	}
-	return strings.Join(names, " ")
 }
 
 // withoutCopy returns the receivers in list that have no intact copy. Each copy is

@@ -17,10 +17,9 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// A simulated log of the calculated size never fills and never needs a secondary file,
-// even at a constant peak rate with back-to-back long units of work. The simulation
-// covers three of the longest units of work and checkpoint intervals, and two media image
-// intervals.
+// This test writes a random workload to a simulated log of the calculated size. The log
+// must never fill or need a secondary file, even if the peak rate never ends and a long
+// unit of work is always open.
 func TestCalculatedSizeSustainsLoad(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {
@@ -30,6 +29,8 @@ func TestCalculatedSizeSustainsLoad(t *testing.T) {
 			t.Fatal(err)
 		}
 		driver := newLogDriver(t, load, size)
+		// Run long enough for the restart point to advance three times past a long unit of
+		// work, and for two media images.
 		driver.run(t, 3*(load.LongestUnitOfWork+driver.size.CheckpointInterval)+2*load.ImageInterval)
 		if driver.maxRestartExtents > size.Primary {
 			t.Errorf("a restart needed %d extents, but there are %d primary files: %+v", driver.maxRestartExtents, size.Primary, size)
@@ -107,8 +108,8 @@ func (l *logDriver) registerExtent() error {
 // write appends a record that uses the given number of log bytes and returns its
 // position. It moves to the next extent if the current extent is full.
 func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
-	// The writer adds its own headers and padding, so the payload is smaller by that
-	// amount.
+	// The writer adds one marker byte per 512-byte sector, and up to 2*wal.Align bytes of
+	// header and padding. The payload is smaller by that amount.
 	payload := make([]byte, max(0, bytes-bytes/512-2*wal.Align))
 	at, err := l.writer.Append(payload)
 	if errors.Is(err, wal.ErrFull) {
@@ -129,17 +130,19 @@ func (l *logDriver) write(t *rapid.T, bytes int64) wal.LSN {
 	return at
 }
 
-// put writes a message, splitting a long one into segments.
+// put writes a message. A message longer than MaxSegmentLength is written in parts, one
+// record each. (IBM calls these parts segments; they are unrelated to extents.) The
+// first record has the overhead of the put, and each part adds the overhead PutSegment.
 func (l *logDriver) put(t *rapid.T) {
-	remaining, header := l.load.MessageLength, l.overhead.Put
-	for remaining > l.overhead.MaxSegmentLength {
-		l.write(t, header+l.overhead.MaxSegmentLength+l.overhead.PutSegment)
-		remaining, header = remaining-l.overhead.MaxSegmentLength, 0
+	if l.load.MessageLength <= l.overhead.MaxSegmentLength {
+		l.write(t, l.overhead.Put+l.load.MessageLength)
+		return
 	}
-	if header == 0 {
-		header = l.overhead.PutSegment
+	putOverhead := l.overhead.Put
+	for remaining := l.load.MessageLength; remaining > 0; remaining -= l.overhead.MaxSegmentLength {
+		l.write(t, putOverhead+l.overhead.PutSegment+min(remaining, l.overhead.MaxSegmentLength))
+		putOverhead = 0
 	}
-	l.write(t, header+remaining)
 }
 
 // checkpoint writes a checkpoint as two records and advances the restart point to the
@@ -155,7 +158,7 @@ func (l *logDriver) checkpoint(t *rapid.T) {
 		l.mediaPoint = start
 	}
 	l.trackRestartExtents()
-	if _, err := l.log.RecordCheckpoint(restart, max(l.mediaPoint, 1)); err != nil {
+	if _, err := l.log.RecordCheckpoint(restart, max(l.mediaPoint, 1)); err != nil { // position 0 would mean "no point"
 		t.Fatal(err)
 	}
 }
@@ -174,6 +177,8 @@ func (l *logDriver) trackRestartExtents() {
 	l.maxRestartExtents = max(l.maxRestartExtents, n)
 }
 
+// activeUnits returns the number of units of work that a checkpoint records as open:
+// those that commit within one second at the peak rate, plus the long one.
 func (l *logDriver) activeUnits() int64 {
 	return int64(math.Ceil(l.load.CommitsPerSecond*l.load.PeakFactor)) + 1
 }

@@ -13,9 +13,11 @@ import (
 // chain builds a log for a test, oldest segment first. Each letter gives the state of one
 // segment:
 //
-//	c current   o online (not saved)   s saved
-//	f freed     p partial              e empty
-//	r reuse     a absent               u unknown
+//	c  current: being written          e  empty: never written
+//	o  online: complete, never saved   r  reuse: kept by MQ to be overwritten
+//	s  saved by a backup               a  absent: no longer on the system
+//	f  freed: saved, its data removed  u  unknown state
+//	p  partial: incomplete
 //
 // Segment i is named LIB/i, has 100 bytes and the fingerprint "fi" (f0, f1, ...). Segment
 // 0 covers positions 10 to 19, segment 1 covers 20 to 29, and so on.
@@ -40,8 +42,15 @@ func rangeAt(kind RangeKind, i int) RequiredRange {
 
 // verdictLetters returns one letter per verdict, oldest segment first:
 //
-//	k Keep       x Archive    d Delete   a ArchiveDelete
-//	h HoldBack   A Archived   L Lost
+//	k  Keep           x  Archive: copy it to a store and keep it
+//	d  Delete         a  ArchiveDelete: copy it to a store, then delete it
+//	h  HoldBack: not needed, but something blocks its deletion
+//	A  Archived: needed, and only in a store
+//	L  Lost: needed, and neither on the system nor in a store
+//
+// These letters are unrelated to the state letters of chain. For example, the verdicts
+// "dAkk" on the log "sasc" delete segment 0, find the absent segment 1 in a store, and
+// keep segments 2 and 3.
 func verdictLetters(verdicts []Verdict) string {
 	var b strings.Builder
 	for _, v := range verdicts {
@@ -50,10 +59,13 @@ func verdictLetters(verdicts []Verdict) string {
 	return b.String()
 }
 
-// Each case builds a log from state letters, places the restart and media recovery points
-// in it, and checks the verdict of every segment and the findings. "fast" in a name is
-// the fast-startup strategy. The published point is the older of the two recovery points;
-// see [Published].
+// Each case builds a log from state letters, places the restart and media recovery
+// points in it, and checks the verdict of every segment and the findings. "fast" in a
+// name is the fast-startup strategy.
+//
+// The published point is a third, separate source: IBM i writes the older of the
+// restart and media recovery points to AMQJRNINF, without saying which of the two it
+// is. It can be known when both of them are unknown, and it can lag behind them.
 func TestDecide(t *testing.T) {
 	observed := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	conservative := RetentionRule{Strategy: Conservative}
@@ -131,14 +143,14 @@ func TestDecide(t *testing.T) {
 			change: withRanges(rangeAt(Published, 1)), want: "daak"},
 		{name: "the published point is not enough for fast", chain: "sssc", restart: -1, media: -1, rule: fast,
 			change: withRanges(rangeAt(Published, 1)), want: "hkkk", findings: "recovery-point-missing"},
-		{name: "fast never keeps from the published point", chain: "sssc", restart: 2, media: 2, rule: fast,
+		{name: "fast archives, but does not keep, the segments between a lagging published point and the restart point", chain: "sssc", restart: 2, media: 2, rule: fast,
 			change: withRanges(rangeAt(Published, 1)), want: "dakk"},
 		{name: "fast-startup keeps the range of a unit of work", chain: "ssssc", restart: 3, media: 3, rule: fast, change: withRanges(rangeAt(UnitOfWork, 2)), want: "ddkkk"},
 		{name: "no strategy", chain: "sssc", restart: 2, media: 2, want: "hhkk", findings: "recovery-point-missing"},
 		{name: "an operator's hold", chain: "sssc", restart: 3, media: 3, rule: conservative, change: withRanges(RequiredRange{Kind: Hold}), want: "hhhk", findings: "on-hold"},
-		{name: "a hold does not require archived segments on the system", chain: "asssc", restart: 1, media: 0, rule: aggressive,
+		{name: "aggressive: a hold on the whole log does not demand the restore of a segment that is only in a store", chain: "asssc", restart: 1, media: 0, rule: aggressive,
 			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(RequiredRange{Kind: Hold})(inv) }, want: "Ahhhk", findings: "receiver-archived on-hold"},
-		{name: "conservative with a hold requires only its own ranges", chain: "asssc", restart: 3, media: 0, rule: conservative,
+		{name: "conservative: with a hold on the whole log, the media range still demands a restore", chain: "asssc", restart: 3, media: 0, rule: conservative,
 			change: func(inv *Inventory) { withCopies(0)(inv); withRanges(RequiredRange{Kind: Hold})(inv) }, want: "Akkkk", findings: "restore-required"},
 		{name: "an operator's hold of one segment, aggressive", chain: "ssssc", restart: 4, media: 4, rule: aggressive, change: withRanges(rangeAt(Hold, 2)), want: "ddhhk", findings: "on-hold"},
 		{name: "critical finding blocks", chain: "sssc", restart: 3, media: 3, rule: conservative,
@@ -214,6 +226,7 @@ func TestDecideMultipleInventories(t *testing.T) {
 	if len(got.Managers) != 2 || verdictLetters(got.Managers[0].Verdicts) != "dkk" || verdictLetters(got.Managers[1].Verdicts) != "dhk" {
 		t.Errorf("decisions = %+v, want verdicts dkk and dhk", got.Managers)
 	}
+	// Cut is the index of the oldest segment that the strategy keeps.
 	if got.Managers[0].Cut != 1 || got.Managers[1].Cut != 2 {
 		t.Errorf("oldest kept segments = %d and %d, want 1 and 2", got.Managers[0].Cut, got.Managers[1].Cut)
 	}

@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // series is a log with its rotated files: AMQERR01.LOG to AMQERR03.LOG, or the three
@@ -14,28 +13,33 @@ import (
 // The int keys of the maps are file numbers. "Damage" is an unreadable part of a file;
 // see [Damage].
 type series struct {
-	name  fileName       // with number 0
-	files map[int]string // names by file number
-	// files that have at least one record or damage
-	nonEmpty   map[int]bool
-	unfinished map[int]position // start of a file's unfinished last record
-	damages    map[int]position // last damage in each file, other than an unfinished record
-	// newest usable records, by [Meaning]
+	name       fileName         // the parts of the name that all files share; its number is 0
+	files      map[int]string   // names of the files that were read
+	nonEmpty   map[int]bool     // files that contain at least one record or damage
+	unfinished map[int]position // where a file's last record starts, if it is incomplete
+	damages    map[int]position // where a file's last damage is, not counting such a record
+
+	// newest tracks the newest record of each kind of message, such as "restart point"
+	// or "log full". It is indexed by [Meaning], which enumerates those kinds.
 	newest [numMeanings]newestTracker
-	// newest recovery point messages that cannot be used
+	// rejected does the same for recovery point messages that were left out of newest,
+	// because they do not name the queue manager or do not name exactly one extent.
 	rejected [numMeanings]newestTracker
-	// counts of the messages for the administrator; see [Notice]
-	notices        map[noticeKey]*noticeTally
-	seen           map[uint64]bool                // hashes of notices, for duplicate detection
-	excludedOrders map[string][numDateOrders]bool // orders of day, month and year that were ruled out, by date separator
-	// date that learnDateOrder saw last
-	lastDate string
+
+	// notices counts the messages that are reported to the administrator; see [Notice].
+	notices map[noticeKey]*noticeTally
+	seen    map[uint64]bool // hashes of those messages, to count a duplicate only once
+
+	// These fields record what is known about the date format; see dateorder.go.
+	excludedOrders map[string][numDateOrders]bool // by date separator
+	lastDate       string                         // the date that learnDateOrder saw last
 }
 
 const oldestFileNumber = 3
 
-// fileName is a log file name split around its rotation number. A file without one has
-// number 0 and forms its own series.
+// fileName is a log file name split around its rotation number: AMQERR02.LOG has the
+// prefix AMQERR, the number 2 and the extension .LOG. A file without a rotation number
+// has number 0 and forms its own series.
 type fileName struct {
 	prefix, extension string
 	number            int
@@ -129,61 +133,10 @@ func (ser *series) isDamagedAfter(pos position) bool {
 			return true
 		}
 	}
-	for number, end := range ser.unfinished {
-		if number != ser.newestFileNumber() && end.after(pos) {
+	for number, start := range ser.unfinished {
+		if number != ser.newestFileNumber() && start.after(pos) {
 			return true
 		}
 	}
 	return false
-}
-
-// maxDateSeparators limits the number of date formats tracked per series.
-const maxDateSeparators = 16
-
-// maxZoneOffset is slightly more than the largest time zone offset.
-const maxZoneOffset = 15 * time.Hour
-
-// learnDateOrder helps to read dates such as 01/02/2018, whose order of day and month
-// depends on the locale. It rules out the orders in which the record's date is invalid or
-// contradicts the record's UTC time.
-func (ser *series) learnDateOrder(r Record) {
-	day, _, _ := strings.Cut(r.Date, " ")
-	if r.Date == "" || day == ser.lastDate {
-		return
-	}
-	ser.lastDate = day
-	candidates := parseDate(r.Date)
-	if candidates == (dateCandidates{}) {
-		return
-	}
-	separator := dateSeparator(r.Date)
-	excluded, known := ser.excludedOrders[separator]
-	if !known && len(ser.excludedOrders) == maxDateSeparators {
-		return
-	}
-	for order, at := range candidates {
-		excluded[order] = excluded[order] || at.IsZero() || r.Clock == UTC && at.Sub(r.Time).Abs() > maxZoneOffset
-	}
-	ser.excludedOrders[separator] = excluded
-}
-
-// dateSeparator returns the text between the first two numbers of a date.
-func dateSeparator(date string) string {
-	_, gaps, _ := splitDate(date)
-	return gaps[1]
-}
-
-// resolveLocalDate parses a local date in the orders that the series has not ruled out.
-func (ser *series) resolveLocalDate(date string) (time.Time, Clock) {
-	candidates := parseDate(date)
-	for order, excluded := range ser.excludedOrders[dateSeparator(date)] {
-		if excluded {
-			candidates[order] = time.Time{}
-		}
-	}
-	at, clock := candidates.unique()
-	if clock == NoClock && parseDate(date) != (dateCandidates{}) {
-		clock = Ambiguous // every order was ruled out, so the locale must have changed
-	}
-	return at, clock
 }

@@ -9,11 +9,18 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// This file indexes the archived receivers, so that the predecessor or successor of a
-// receiver can be found when it is no longer on the system. Names alone cannot identify
-// it, because they are reused. Two receivers are adjacent if the detach time and last
-// sequence number of one lead to the attach time and first sequence number of the other.
-// The results go on the timeline, the ordered list of a journal's receivers (see [slot]).
+// This file finds, among the copies in the stores, the receiver that came directly
+// before or after a given receiver. The name alone cannot identify it, because names
+// are reused. Receiver B is adjacent to, and follows, receiver A if:
+//   - B was attached within one second of when A was detached, and
+//   - B's first sequence number is A's last plus one, unless B restarts at 1 or one of
+//     the numbers is unknown.
+//
+// Names only narrow the search. MQ generates names that end in a five-digit "name
+// number": AMQA000124 has the name number 124, and is normally followed by AMQA000125.
+//
+// timeline.go puts the results on the timeline, the ordered list of a journal's
+// receivers.
 
 // archivedReceiver is a receiver that has at least one copy in a store.
 type archivedReceiver struct {
@@ -23,12 +30,14 @@ type archivedReceiver struct {
 	verified bool          // if false, the copy only shows that the receiver existed
 }
 
-// boundary is the start or end of a receiver, where a neighbour is searched for.
+// boundary is the start or the end of a receiver.
 type boundary struct {
 	id       recovery.SegmentID
-	stamp    mq.Timestamp       // attach or detach time
-	sequence uint64             // first or last sequence number; 0 if unknown
-	link     recovery.SegmentID // the neighbour that the system names on this side; empty if none
+	stamp    mq.Timestamp // attach time at the start, detach time at the end
+	sequence uint64       // first sequence number at the start, last at the end; 0 if unknown
+	// link is the receiver that IBM i reports as the previous one (at the start) or the
+	// next one (at the end). It is empty if none is reported, and for archived receivers.
+	link recovery.SegmentID
 }
 
 func (r *archivedReceiver) startBoundary() boundary {
@@ -46,12 +55,13 @@ type archiveIndex struct {
 	byName map[recovery.SegmentID][]*archivedReceiver
 	ends   boundaryIndex // by detach time and last sequence number
 	starts boundaryIndex // by attach time and first sequence number
-	// usedNames holds the names that are listed or already on the timeline.
+	// usedNames holds the names that the searches skip, because a receiver of that name is
+	// on the system or already on the timeline.
 	usedNames map[recovery.SegmentID]bool
-	cursor    int // index in all of the next candidate for beforeGap
+	cursor    int // index into the slice all, at which nextBeforeGap continues
 }
 
-// newArchiveIndex indexes the copies that include accepts. A copy without a detach time
+// newArchiveIndex indexes the copies for which the function include returns true. A copy without a detach time
 // is skipped, because it may have been made while the receiver was attached.
 func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bool) *archiveIndex {
 	index := &archiveIndex{
@@ -66,7 +76,7 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 		}
 		archived := known[key]
 		if archived == nil {
-			archived = &archivedReceiver{lifetime{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed)}, key, c, false}
+			archived = &archivedReceiver{lifetime: lifetime{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed)}, key: key, copy: c}
 			known[key] = archived
 			index.all = append(index.all, archived)
 		}
@@ -87,19 +97,21 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 }
 
 // boundaryIndex finds receivers by the time of a boundary, in whole seconds, together
-// with either the sequence number or the number in the name. The time alone is not
-// selective enough: media images of deep queues fill several receivers per second.
+// with either the sequence number or the name number. The time alone would match too
+// many, because recording the media image of a deep queue fills several receivers per
+// second.
 type boundaryIndex struct {
 	bySequence, byNameNumber map[boundaryKey][]*archivedReceiver
 	byTime                   map[int64][]*archivedReceiver
 }
 
 type boundaryKey struct {
-	second int64
-	number uint64
+	second int64  // Unix time
+	number uint64 // sequence number or name number
 }
 
-// noNameNumber is the key of names that MQ did not generate.
+// noNameNumber is the name number under which names that MQ did not generate are
+// indexed. It is one more than the highest real name number.
 const noNameNumber = numberRange
 
 func newBoundaryIndex() boundaryIndex {
@@ -118,69 +130,85 @@ func (i boundaryIndex) add(second int64, sequence uint64, archived *archivedRece
 	i.byTime[second] = append(i.byTime[second], archived)
 }
 
-// near returns the receivers within one second of edge that have the sequence number
-// wantedSequence or a neighbour's name. direction is -1 to search for a predecessor and 1
-// for a successor. The result may contain duplicates.
+// near returns the receivers that could be adjacent to edge. direction is -1 to search
+// for a predecessor and 1 for a successor. The result may contain duplicates.
+//
+// The time of a candidate must be within one second of edge. If the name number of the
+// adjacent receiver can be predicted, a candidate must also have that name number, the
+// sequence number wantedSequence, or a name that MQ did not generate.
 func (i boundaryIndex) near(edge boundary, wantedSequence uint64, direction int) []*archivedReceiver {
-	name, generated := parseReceiverName(edge.id.Name)
-	number := uint64(name.number+direction+numberRange) % numberRange
+	name, canPredict := parseReceiverName(edge.id.Name)
+	predicted := uint64(name.number+direction+numberRange) % numberRange
 	if link, ok := parseReceiverName(edge.link.Name); ok {
-		number = uint64(link.number)
+		predicted = uint64(link.number)
 	} else if edge.link.Name != "" {
-		generated = false
+		canPredict = false // the linked receiver has a name that MQ did not generate
 	}
 	var found []*archivedReceiver
 	for second := edge.stamp.UnixOrZero() - 1; second <= edge.stamp.UnixOrZero()+1; second++ {
-		if !generated {
+		if !canPredict {
 			found = append(found, i.byTime[second]...)
 			continue
 		}
 		if wantedSequence > 0 {
 			found = append(found, i.bySequence[boundaryKey{second, wantedSequence}]...)
 		}
-		found = append(found, i.byNameNumber[boundaryKey{second, number}]...)
+		found = append(found, i.byNameNumber[boundaryKey{second, predicted}]...)
 		found = append(found, i.byNameNumber[boundaryKey{second, noNameNumber}]...)
 	}
 	return found
 }
 
-// before returns the archived receiver that directly precedes next, or nil if there is
-// none or several match equally well. The times must match, and so must the sequence
-// numbers if both are known and have not restarted at 1. Both checks are needed because a
-// queue manager restored to an older state reuses sequence numbers. Nothing is sorted by
-// time here, so clock changes do not matter.
+// before returns the archived receiver that directly precedes the start boundary next.
+// It returns nil if there is none, or if several match equally well. Both the times and
+// the sequence numbers are compared, because a queue manager that was restored to an
+// older state reuses sequence numbers. The search does not depend on the order of
+// times, so it also works after the clock was set back.
 func (i *archiveIndex) before(next boundary) *archivedReceiver {
-	wantedSequence := uint64(0)
+	wantedSequence := uint64(0) // 0 means that the number cannot be predicted
 	if next.sequence > 1 {
 		wantedSequence = next.sequence - 1
 	}
 	return i.best(next, i.ends.near(next, wantedSequence, -1), -1, func(candidate *archivedReceiver) boundaryMatch {
-		return boundaryMatch{candidate.end, wantedSequence > 0 && candidate.key.Last == wantedSequence, wantedSequence > 0 && candidate.key.Last > 0 && candidate.key.Last != wantedSequence}
+		return boundaryMatch{
+			stamp:             candidate.end,
+			sequenceMatches:   wantedSequence > 0 && candidate.key.Last == wantedSequence,
+			sequenceConflicts: wantedSequence > 0 && candidate.key.Last > 0 && candidate.key.Last != wantedSequence,
+		}
 	})
 }
 
-// after is like before, for the receiver that directly follows previous.
+// after is like [archiveIndex.before], but returns the receiver that directly follows
+// the end boundary previous.
 func (i *archiveIndex) after(previous boundary) *archivedReceiver {
 	wantedSequence := uint64(0)
 	if previous.sequence > 0 {
 		wantedSequence = previous.sequence + 1
 	}
 	return i.best(previous, i.starts.near(previous, wantedSequence, 1), 1, func(candidate *archivedReceiver) boundaryMatch {
-		return boundaryMatch{candidate.start, wantedSequence > 0 && candidate.key.First == wantedSequence, wantedSequence > 0 && candidate.key.First > 1 && candidate.key.First != wantedSequence}
+		return boundaryMatch{
+			stamp:             candidate.start,
+			sequenceMatches:   wantedSequence > 0 && candidate.key.First == wantedSequence,
+			sequenceConflicts: wantedSequence > 0 && candidate.key.First > 1 && candidate.key.First != wantedSequence,
+		}
 	})
 }
 
-// boundaryMatch describes how a candidate meets a boundary.
+// boundaryMatch compares a candidate with a boundary. If a sequence number is unknown
+// or has restarted at 1, both booleans are false.
 type boundaryMatch struct {
-	stamp             mq.Timestamp
+	stamp             mq.Timestamp // the candidate's time on the side that faces the boundary
 	sequenceMatches   bool
 	sequenceConflicts bool
 }
 
-// best returns the best matching candidate, or nil if several match equally well. A
-// matching sequence number counts most, then the exact second, then the name. A candidate
-// must match the boundary's link if it has one. Among names that MQ generated, a matching
-// time alone is not enough.
+// best returns the candidate that matches edge best, or nil if there is none or several
+// match equally well. A matching sequence number counts most, then a time in the very
+// same second, then a consecutive name.
+//
+// If edge has a link, only the linked receiver qualifies. Without a link, a candidate
+// with a generated name of the same journal needs a consecutive name or a matching
+// sequence number; the time alone is not enough.
 func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direction int, compare func(*archivedReceiver) boundaryMatch) *archivedReceiver {
 	var found *archivedReceiver
 	bestScore, tied := -1, false
@@ -189,8 +217,8 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direc
 		if candidate == found || match.sequenceConflicts || i.usedNames[id] || id == edge.id || edge.link.Name != "" && edge.link != id {
 			continue
 		}
-		neighbour := isNeighbour(edge.id.Name, id.Name, direction)
-		if !neighbour && !match.sequenceMatches && edge.link != id && sameSeries(edge.id.Name, id.Name) {
+		hasConsecutiveName := isNeighbour(edge.id.Name, id.Name, direction)
+		if !hasConsecutiveName && !match.sequenceMatches && edge.link != id && sameSeries(edge.id.Name, id.Name) {
 			continue
 		}
 		score := 0
@@ -200,7 +228,7 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direc
 		if match.stamp.UnixOrZero() == edge.stamp.UnixOrZero() {
 			score += 2
 		}
-		if neighbour {
+		if hasConsecutiveName {
 			score++
 		}
 		if score >= bestScore {
@@ -213,15 +241,20 @@ func (i *archiveIndex) best(edge boundary, candidates []*archivedReceiver, direc
 	return found
 }
 
-// beforeGap returns the newest archived receiver that is certainly older than next but
-// not adjacent to it, or nil. The receiver's name must be unique in the index.
-func (i *archiveIndex) beforeGap(next boundary) *archivedReceiver {
+// nextBeforeGap returns the newest archived receiver that is certainly older than the
+// start boundary next, with receivers missing in between. It returns nil if there is
+// none. It ignores a receiver whose name occurs more than once in the index.
+//
+// Each call continues where the previous one stopped, so the boundaries must be passed
+// from newest to oldest.
+func (i *archiveIndex) nextBeforeGap(next boundary) *archivedReceiver {
 	for ; i.cursor >= 0; i.cursor-- {
 		candidate := i.all[i.cursor]
 		id := candidate.key.Segment
 		switch {
 		case i.usedNames[id] || len(i.byName[id]) > 1:
 		case id == next.link || isNeighbour(next.id.Name, id.Name, -1):
+			// It has the name of the direct predecessor, but did not match as such.
 		case candidate.leavesGap(next):
 			return candidate
 		}
@@ -241,5 +274,5 @@ func (r *archivedReceiver) leavesGap(next boundary) bool {
 	return !timesMatch(r.end, next.stamp)
 }
 
-// markUsed marks a name as used on the timeline.
+// markUsed excludes a name from all later searches.
 func (i *archiveIndex) markUsed(id recovery.SegmentID) { i.usedNames[id] = true }

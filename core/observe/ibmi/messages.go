@@ -54,8 +54,10 @@ func filterMessages(table *mq.Table, library, queue string, ids ...string) ([]me
 	var firstErr error
 	for _, row := range table.Rows() {
 		id := row.Text("MESSAGE_ID")
+		// Strip a severity letter, as in AMQ7460I, only if the ID does not match with it: the
+		// E of CPA705E is part of the ID.
 		if !slices.Contains(ids, id) {
-			id = strings.TrimRight(id, "ISEWT") // Strip a severity letter only if the ID does not match: the E of CPA705E is part of the ID.
+			id = strings.TrimRight(id, "ISEWT")
 		}
 		if !slices.Contains(ids, id) || !row.Is("MESSAGE_QUEUE_LIBRARY", library) || !row.Is("MESSAGE_QUEUE_NAME", queue) {
 			continue
@@ -125,14 +127,13 @@ func parsePoints(library string, list ...*message) ([]recoveryPoint, error) {
 	return points, nil
 }
 
-// point parses an AMQ7460 or AMQ7462, in the old form (a time) or the new one (a receiver
-// and a time). The layout of the substitution data (MESSAGE_TOKENS, the values inserted
-// into the text) is undocumented and the text is translated. Names and times are
-// therefore recognized by pattern, in the substitution data first. Contradictory texts
-// are an error.
+// point parses an AMQ7460 or AMQ7462. Older MQ releases give only the time of the
+// oldest journal entry that is needed; newer ones also name its receiver.
 //
-// Asterisks stand for a deleted receiver. They are ignored once a receiver name has been
-// found, because the help text may explain them.
+// A message has three texts: the values inserted into it (MESSAGE_TOKENS), the text
+// itself and its help text (MESSAGE_SECOND_LEVEL_TEXT). The layout of the first is
+// undocumented and the others are translated, so names and times are recognized by
+// pattern. Texts that contradict each other are an error.
 func (m message) point(library string) (recoveryPoint, error) {
 	point := recoveryPoint{kind: recovery.Restart, source: m.source(library)}
 	if m.id == mediaMessage {
@@ -149,7 +150,11 @@ func (m message) point(library string) (recoveryPoint, error) {
 	return point, nil
 }
 
-// merge adds the receiver and time found in one text of the message.
+// merge adds the receiver name and the entry time found in one text of the message.
+//
+// MQ writes "**********" (deletedName) in place of the name if the receiver is no
+// longer on the system. The help text may quote these asterisks in a general
+// explanation, so they are ignored if an earlier text has named a receiver.
 func (p *recoveryPoint) merge(text string) error {
 	names := receiversIn(text)
 	if p.name == "" && strings.Contains(text, deletedName) {
@@ -203,8 +208,10 @@ func receiversIn(text string) []string {
 	return slices.Compact(names)
 }
 
-// libraryAfter returns the library that directly follows a receiver name, as two CHAR(10)
-// fields of substitution data do, or "".
+// libraryAfter returns the library name that directly follows a receiver name in text,
+// or "" if there is none. Inserted values are fields of 10 characters without a
+// separator, so "AMQA000007QMORDERS  " is the receiver AMQA000007 in the library
+// QMORDERS.
 func libraryAfter(text, name string) string {
 	_, rest, _ := strings.Cut(text, name)
 	if len(rest) > 10 {
@@ -217,20 +224,23 @@ func libraryAfter(text, name string) string {
 	return field
 }
 
-// These patterns match unambiguous times. Dates in the job's locale-dependent format
-// (03/12/24) are excluded because day and month cannot be told apart. A run of digits
-// must match digitTime as a whole.
+// These patterns match times in formats that have only one reading. Dates in the job's
+// locale-dependent format (03/12/24) are excluded, because day and month cannot be told
+// apart.
 var (
-	writtenTime = regexp.MustCompile(`\d{4}-\d{2}-\d{2}[- T]\d{2}[.:]\d{2}[.:]\d{2}(?:[.,]\d{1,9})?`)
-	digits      = regexp.MustCompile(`\d+`)
-	digitTime   = regexp.MustCompile(`^(?:(?:19|20)\d{12}|[01]\d{12})(?:\d{3})?$`)
+	// separatedTime matches 2024-03-12-10.15.00.123 and 2024-03-12 10:15:00.
+	separatedTime = regexp.MustCompile(`\d{4}-\d{2}-\d{2}[- T]\d{2}[.:]\d{2}[.:]\d{2}(?:[.,]\d{1,9})?`)
+	digits        = regexp.MustCompile(`\d+`)
+	// digitsOnlyTime matches a whole run of digits: YYYYMMDDHHMMSS or IBM i's
+	// CYYMMDDHHMMSS, where C is 0 for 19xx and 1 for 20xx. Milliseconds may follow.
+	digitsOnlyTime = regexp.MustCompile(`^(?:(?:19|20)\d{12}|[01]\d{12})(?:\d{3})?$`)
 )
 
 // timesIn returns the distinct times in text.
 func timesIn(text string) []mq.Timestamp {
-	matches := writtenTime.FindAllString(text, -1)
+	matches := separatedTime.FindAllString(text, -1)
 	for _, run := range digits.FindAllString(text, -1) {
-		if digitTime.MatchString(run) {
+		if digitsOnlyTime.MatchString(run) {
 			matches = append(matches, run)
 		}
 	}

@@ -3,7 +3,6 @@ package ibmi
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -14,23 +13,28 @@ import (
 )
 
 // This file builds the timeline: the receivers of a journal, oldest first, including
-// those that are no longer on the system. "Listed" and "present" receivers are on the
-// system. They form the chain, and a break is a place in it where receivers are missing
-// (see chain.go). A gap stands for missing receivers that no stored copy accounts for.
+// those that are no longer on the system. It uses these terms:
+//   - A listed receiver is on the system. The listed receivers form the chain, and a
+//     break is a place in the chain where receivers are missing (see chain.go).
+//   - An archived receiver has a copy in a store. jr.archive is the index of these.
+//   - A gap stands for receivers that are neither listed nor archived.
+//   - A [boundary] is the start or end of a receiver: its time (stamp), its sequence
+//     number, and the previous or next receiver that IBM i reports (link). Two
+//     receivers are adjacent if the end of one matches the start of the other (see
+//     archiveindex.go).
 
 // slot is one position on the timeline. It holds a receiver on the system, a receiver
 // that is only in a store, or a gap.
 type slot struct {
 	lifetime
-	segment recovery.Segment
-	// the receiver is on the system
-	present  bool
-	archived *archivedReceiver // the stored copy of an absent receiver, if any
+	segment  recovery.Segment
+	present  bool              // the receiver is listed
+	archived *archivedReceiver // set if the receiver is not listed but archived
 }
 
 // buildInventory builds the timeline from listed receivers, archived receivers and gaps,
-// and locates each recovery point on it. Absent receivers older than all recovery points
-// are dropped.
+// and locates each recovery point on it. Leading slots that are not on the system and
+// are older than all recovery points are dropped.
 func (jr *journalReader) buildInventory() {
 	jr.indexArchive()
 	timeline := jr.fillBreaks(jr.presentSlots())
@@ -47,9 +51,11 @@ func (jr *journalReader) buildInventory() {
 		inv.Segments = append(inv.Segments, s.segment)
 	}
 	for i, point := range jr.points {
+		// Name is the receiver that MQ reported, if any. From can be one receiver earlier,
+		// when the times leave open which of the two holds the entry (see breakTie).
 		inv.Required = append(inv.Required, recovery.RequiredRange{
 			Kind: point.kind, From: recovery.Position(pointSlots[i] - dropped + 1), Entry: point.entry.String(), Source: point.source,
-			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), // From may be in an older receiver than this one; see breakTie
+			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name),
 		})
 	}
 	jr.compareWithEarlierRuns()
@@ -99,8 +105,8 @@ func (r Receiver) segment() recovery.Segment {
 }
 
 // olderSlots returns the archived receivers that precede the timeline. It follows the
-// chain backwards from the oldest listed receiver. Where no copy links up, it inserts a
-// gap and continues with a copy that is certainly older.
+// chain backwards from the oldest listed receiver. Where no archived receiver is adjacent,
+// it inserts a gap and continues with an archived receiver that is certainly older.
 func (jr *journalReader) olderSlots(timeline []slot) []slot {
 	if len(timeline) == 0 {
 		return nil
@@ -110,7 +116,7 @@ func (jr *journalReader) olderSlots(timeline []slot) []slot {
 	for {
 		archived := jr.archive.before(next)
 		if archived == nil {
-			if archived = jr.archive.beforeGap(next); archived == nil {
+			if archived = jr.archive.nextBeforeGap(next); archived == nil {
 				slices.Reverse(older)
 				return older
 			}
@@ -132,48 +138,50 @@ func (jr *journalReader) fillBreaks(timeline []slot) []slot {
 	return timeline
 }
 
-// slotsBetween returns the slots between two receivers. It follows archived receivers
-// backwards from the newer one. If they do not reach the older one, it also follows them
-// forwards from there and puts a gap in the middle.
-func (jr *journalReader) slotsBetween(from, to boundary) []slot {
+// slotsBetween returns the slots between two receivers. It follows adjacent archived
+// receivers backwards from the newer receiver. If they do not reach the older one, it
+// also follows them forwards from the older receiver and puts a gap in the middle.
+func (jr *journalReader) slotsBetween(olderEnd, newerStart boundary) []slot {
 	var newer []slot // newest first
-	for archived := jr.archive.before(to); archived != nil && !isNameReused(from, archived.startBoundary()); archived = jr.archive.before(to) {
+	for archived := jr.archive.before(newerStart); archived != nil && !isNameReused(olderEnd, archived.startBoundary()); archived = jr.archive.before(newerStart) {
 		newer = append(newer, jr.archivedSlot(archived))
-		if to = archived.startBoundary(); isAdjacent(from, to) {
+		if newerStart = archived.startBoundary(); isAdjacent(olderEnd, newerStart) {
 			slices.Reverse(newer)
 			return newer
 		}
 	}
 	var older []slot
-	for archived := jr.archive.after(from); archived != nil && !isNameReused(archived.endBoundary(), to); archived = jr.archive.after(from) {
+	for archived := jr.archive.after(olderEnd); archived != nil && !isNameReused(archived.endBoundary(), newerStart); archived = jr.archive.after(olderEnd) {
 		older = append(older, jr.archivedSlot(archived))
-		from = archived.endBoundary()
+		olderEnd = archived.endBoundary()
 	}
-	missing := to.link
+	missing := newerStart.link
 	if missing.Name == "" {
-		missing = from.link
+		missing = olderEnd.link
 	}
 	slices.Reverse(newer)
-	return append(append(older, jr.gapSlot(missing, lifetime{start: from.stamp, end: to.stamp})), newer...)
+	return append(append(older, jr.gapSlot(missing, lifetime{start: olderEnd.stamp, end: newerStart.stamp})), newer...)
 }
 
-// isNameReused reports whether to follows from by name but not by time or sequence
-// number, which means that it is a different receiver with the same name.
-func isNameReused(from, to boundary) bool {
-	followsByName := from.link == to.id || to.link == from.id || isNeighbour(from.id.Name, to.id.Name, 1)
-	return followsByName && !isAdjacent(from, to)
+// isNameReused reports whether two receivers are consecutive by name or link, but not
+// adjacent by time or sequence number. One of them is then a different receiver that
+// has the expected name.
+func isNameReused(olderEnd, newerStart boundary) bool {
+	followsByName := olderEnd.link == newerStart.id || newerStart.link == olderEnd.id || isNeighbour(olderEnd.id.Name, newerStart.id.Name, 1)
+	return followsByName && !isAdjacent(olderEnd, newerStart)
 }
 
 // isAdjacent reports whether nothing is missing between the end of one receiver and the
 // start of another.
-func isAdjacent(from, to boundary) bool {
-	return timesMatch(from.stamp, to.stamp) && (from.link.Name == "" || from.link == to.id) &&
-		(from.sequence == 0 || to.sequence <= 1 || from.sequence+1 == to.sequence)
+func isAdjacent(olderEnd, newerStart boundary) bool {
+	return timesMatch(olderEnd.stamp, newerStart.stamp) && (olderEnd.link.Name == "" || olderEnd.link == newerStart.id) &&
+		(olderEnd.sequence == 0 || newerStart.sequence <= 1 || olderEnd.sequence+1 == newerStart.sequence)
 }
 
-// indexArchive indexes the copies that may belong to this journal: those with the library
-// and name prefix of a listed receiver. Listed names are marked as used: a copy with such
-// a name is either of that receiver or irrelevant.
+// indexArchive indexes the copies that may belong to this journal: those with the
+// library and name prefix of a listed receiver. The names of listed receivers are
+// excluded from the searches. A copy with such a name is either of the listed receiver,
+// which is already on the timeline, or of an unrelated one.
 func (jr *journalReader) indexArchive() {
 	type nameSeries struct{ library, prefix string }
 	listedSeries := make(map[nameSeries]bool)
@@ -192,89 +200,6 @@ func (jr *journalReader) indexArchive() {
 // receivers of a journal.
 func namePrefix(name string) string { return strings.TrimRight(name, "0123456789") }
 
-// MatchesCopy reports whether c is a copy of this receiver. It compares both times and
-// both sequence numbers, where known. An attached receiver has no valid copy.
-func (r Receiver) MatchesCopy(c recovery.Copy) bool {
-	return r.matchesKey(observe.KeyOf(c))
-}
-
-func (r Receiver) matchesKey(key observe.CopyKey) bool {
-	return r.ID == key.Segment && r.State != recovery.Current && r.Attach.UnixOrZero() == key.Opened &&
-		(r.Detach.IsZero() || r.Detach.UnixOrZero() == key.Closed) &&
-		sequencesMatch(key.First, r.First) && sequencesMatch(key.Last, r.Last)
-}
-
-// sequencesMatch compares two sequence numbers. Zero means unknown and matches anything.
-func sequencesMatch(a, b uint64) bool { return a == 0 || b == 0 || a == b }
-
-// usableCopies returns the verified copies of the timeline's receivers, in order. For a
-// listed receiver at or after index firstRequired, a copy counts only if it would still
-// be identified after the receiver is deleted. Otherwise relying on it could lose the
-// receiver.
-func (jr *journalReader) usableCopies(timeline []slot, firstRequired int) []recovery.Copy {
-	var copies []recovery.Copy
-	var ambiguous []string
-	for i, s := range timeline {
-		archived := s.archived
-		if s.present {
-			archived = jr.verifiedCopy(jr.listed[s.segment.ID])
-		}
-		if archived == nil || !archived.verified {
-			continue
-		}
-		if s.present && i >= firstRequired && !jr.isIdentifiable(archived, timeline[i+1:]) {
-			ambiguous = append(ambiguous, s.segment.ID.String())
-			continue
-		}
-		copies = append(copies, archived.copy)
-	}
-	if n := len(ambiguous); n > 0 {
-		text := ambiguous[0]
-		if n > 1 {
-			text = strconv.Itoa(n) + " receivers from " + text + " to " + ambiguous[n-1]
-		}
-		jr.AddFinding(finding.CopyAmbiguous, "the copy of %s is ignored because it could not be identified reliably after "+
-			"deletion: it does not link to the chain, or other stored copies do too", text)
-	}
-	return copies
-}
-
-// verifiedCopy returns the verified copy of a listed receiver, or nil.
-func (jr *journalReader) verifiedCopy(r Receiver) *archivedReceiver {
-	for _, archived := range jr.archive.byName[r.ID] {
-		if archived.verified && r.matchesKey(archived.key) {
-			return archived
-		}
-	}
-	return nil
-}
-
-// isIdentifiable reports whether archived would be found as the predecessor of newer[0]
-// once its receiver is no longer listed. If newer[0] is a gap it returns true, since the
-// gap blocks deletion anyway.
-func (jr *journalReader) isIdentifiable(archived *archivedReceiver, newer []slot) bool {
-	if len(newer) == 0 {
-		return false
-	}
-	next := newer[0]
-	nextStart := boundary{id: next.segment.ID, stamp: next.start}
-	switch {
-	case next.present:
-		r := jr.listed[next.segment.ID]
-		nextStart.sequence = r.First
-	case next.archived != nil:
-		nextStart = next.archived.startBoundary()
-	default:
-		return true
-	}
-	// Search as if no receiver were listed.
-	usedNames := jr.archive.usedNames
-	jr.archive.usedNames = nil
-	found := jr.archive.before(nextStart)
-	jr.archive.usedNames = usedNames
-	return found == archived
-}
-
 // archivedSlot returns the slot of a receiver that is only in a store. Its copy may be
 // damaged.
 func (jr *journalReader) archivedSlot(archived *archivedReceiver) slot {
@@ -283,8 +208,9 @@ func (jr *journalReader) archivedSlot(archived *archivedReceiver) slot {
 	return slot{lifetime: archived.lifetime, segment: segment, archived: archived}
 }
 
-// gapSlot returns a slot for one or more missing receivers. It is named id, or with
-// asterisks if id is empty or already used.
+// gapSlot returns a slot for one or more missing receivers. The slot gets the name id.
+// If id is empty, or another slot has that name, it gets deletedName ("**********")
+// instead.
 func (jr *journalReader) gapSlot(id recovery.SegmentID, interval lifetime) slot {
 	if id.Name == "" || jr.archive.usedNames[id] {
 		id = recovery.SegmentID{QueueManager: jr.Target.Name, Library: jr.state.Journal.Library, Name: deletedName}
@@ -299,9 +225,6 @@ func (jr *journalReader) gapSlot(id recovery.SegmentID, interval lifetime) slot 
 func timesMatch(closed, opened mq.Timestamp) bool {
 	return opened.WholeSeconds().Sub(closed.WholeSeconds().Time).Abs() <= time.Second
 }
-
-// receiverCopyRules holds the rules for validating the names of stored receivers.
-var receiverCopyRules = observe.CopyRules{ValidName: func(id recovery.SegmentID) bool { return isObjectName(id.Library) && isObjectName(id.Name) }, Noun: "a receiver"}
 
 // addEmptyReceivers appends the receivers that were never attached. They are never
 // deleted.
@@ -334,6 +257,8 @@ func (jr *journalReader) setUnneededSince() {
 	}
 }
 
+// isAfterAttach reports whether a history row was recorded after the listed receiver of
+// that name was attached.
 func (jr *journalReader) isAfterAttach(h observe.HistoryRow) bool {
 	id := recovery.SegmentID{QueueManager: jr.Target.Name, Library: h.Library, Name: h.Name}
 	return jr.WallTime(h.At).After(jr.listed[id].Attach.Time)

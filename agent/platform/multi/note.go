@@ -12,43 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// ParseSegment accepts S0000123.LOG and S0000123. It rejects the empty extents
-// (Rnnnnnnn.LOG) that the queue manager keeps for reuse.
-func (Driver) ParseSegment(name string) (string, error) {
-	name = strings.ToUpper(name)
-	if !strings.Contains(name, ".") {
-		name += ".LOG"
-	}
-	switch letter, _, err := mq.ParseExtent(name); {
-	case err != nil:
-		return "", fmt.Errorf("%w: write it as S0000123.LOG", err)
-	case letter != mq.LogExtent:
-		return "", fmt.Errorf("%s is kept for reuse and holds no log", name)
-	}
-	return name, nil
-}
-
-// ParseRange accepts an extent or a range A..B. Each extent may end in @CHECKSUM, which
-// selects one of several copies.
-func (d Driver) ParseRange(text string) (string, error) {
-	var bounds []string
-	for bound := range strings.SplitSeq(strings.ToUpper(text), "..") {
-		name, checksum, hasChecksum := strings.Cut(bound, "@")
-		name, err := d.ParseSegment(name)
-		if err != nil {
-			return "", err
-		}
-		if hasChecksum {
-			name += "@" + checksum
-		}
-		bounds = append(bounds, name)
-	}
-	return strings.Join(bounds, ".."), nil
-}
-
-// ResolveNote validates a note (see [platform.Note]). A note must name an extent, because
-// a position alone cannot be located in the log. The exception is a data backup with
-// neither extent nor position: it gets the current recovery points.
+// ResolveNote validates and completes a note, which is an operator's record of a backup
+// made outside mqhk (see [platform.Note]). mqhk keeps the log from the extent that the
+// note names, so a note must name one. Its position is free text on this platform and
+// cannot replace the extent.
+//
+// The exception is a data backup with neither extent nor position. It is taken to start
+// now, and gets the queue manager's current recovery points.
 func (d Driver) ResolveNote(ctx context.Context, source platform.NoteSource, target mq.Target, request platform.NoteRequest) (platform.NoteSet, error) {
 	if err := request.RejectPageSets(target); err != nil {
 		return platform.NoteSet{}, err
