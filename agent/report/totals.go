@@ -13,7 +13,9 @@ import (
 )
 
 // totalsTable returns the segment counts and sizes of a plan. noun is the platform's term
-// for a segment. noStore is set if no store is available for archiving.
+// for a segment. noStore is set if no store is available for archiving. t.Delete includes
+// the t.Waiting segments that cannot be deleted until a store is available; the table
+// shows them separately.
 func totalsTable(t record.Totals, noun string, noStore bool) table {
 	toArchive := strconv.Itoa(t.Archive)
 	if noStore && t.Archive > 0 {
@@ -52,9 +54,9 @@ func addReplanNote(d *document, targets []record.Target) {
 	}
 }
 
-// addGrandTotals adds the totals over all targets. If several policies were planned for
-// one target, it adds a note instead, because the totals would count the same space more
-// than once.
+// addGrandTotals adds the totals over all targets, if there are several. groups holds the
+// plans of rec, grouped by target. If several policies were planned for one target, it
+// adds a note instead, because the totals would count the same space more than once.
 func addGrandTotals(d *document, rec record.Record, groups []summary.Group) {
 	if len(groups) < 2 || noneManagesLog(rec.Targets) {
 		return

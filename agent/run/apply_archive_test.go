@@ -28,8 +28,8 @@ import (
 // before deletion. The tests use the IBM i fixture; see journal_fixture_test.go for it
 // and for the policies that they run by name, such as "unsaved".
 
-// spyStore records the metadata and size of each copy. If discards is set, it reports
-// success without storing anything.
+// spyStore wraps a store and records the metadata and size of each copy that is put into
+// it. If discards is set, Put reports success without storing anything.
 type spyStore struct {
 	store.Store
 	discards bool
@@ -80,9 +80,10 @@ func (s *journalFixture) journalState() ibmi.JournalState {
 	return state
 }
 
-// A manifest records the receiver's metadata, the recovery points, the run and the source
-// of the copy. The attach and detach times matter: if a later MQ message shows asterisks
-// instead of the receiver's name, only a time identifies the receiver.
+// A copy's manifest records the receiver's metadata, the recovery points, the run and the
+// source of the copy. The attach and detach times matter because MQ sometimes reports a
+// recovery point with asterisks in place of the receiver's name. The receiver can then be
+// found only by time.
 func TestManifestRecordsObservedMetadata(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	fixture.run(connect.Plan, "conservative")
@@ -135,6 +136,8 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 	}
 }
 
+// The archive action must fail without saving anything if the receiver's fingerprint
+// differs from the one in the plan, or if the receiver does not exist.
 func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	writerSpy := fixture.spyOnWriter()
@@ -165,6 +168,7 @@ func TestArchiveRejectsChangedOrUnknownSegment(t *testing.T) {
 func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	receivers := fixture.receivers()
+	// Only the oldest receiver is saved.
 	fixture.runCommands("CRTSAVF FILE(MQVAULT/SITE)", "SAVOBJ OBJ("+receivers[0]+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQVAULT/SITE)")
 	writerSpy := fixture.spyOnWriter()
 	unsaved := map[string]bool{}

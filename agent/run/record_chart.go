@@ -12,8 +12,9 @@ import (
 // visibleSegments selects the segments to show.
 const maxChartSegments = 60
 
-// timelineChart charts one queue manager's log: its segments in order, its recovery
-// points, and the cut, which is the boundary between deleted and retained segments.
+// timelineChart charts one queue manager's log: a chart point for each segment, in order,
+// a mark for each recovery point, and the cut, which is the boundary between deleted and
+// retained segments. It returns false if the log has no segments.
 func timelineChart(manager recovery.ManagerDecision, title string) (record.Chart, bool) {
 	segments := manager.Inventory.Segments
 	if len(segments) == 0 {

@@ -77,9 +77,11 @@ func (s *Service) resolveTargets(ctx context.Context, config *policies.Configura
 	return targets, nil
 }
 
-// matchTargets returns the targets that match a pattern, which is platform/name or
-// a name alone.
+// matchTargets returns the targets that match a pattern, which is platform/name, as in
+// "ibmi/*", or a name alone. A malformed pattern matches nothing.
 func matchTargets(targets []mq.Target, pattern string) []mq.Target {
+	// A queue manager name may itself contain a slash, so a pattern that equals a name is
+	// not split.
 	if !strings.Contains(pattern, "/") || slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Name == pattern }) {
 		pattern = "*/" + pattern
 	}
@@ -181,9 +183,10 @@ func (t targetSet) dialers() map[string]connect.Dialer {
 	return dialers
 }
 
-// withAgentState returns a copy of t whose connections route queries about stores, holds,
-// notes and history to state. If a transcript has its own responses to these queries,
-// they are used, with the holds and notes from state added.
+// withAgentState returns a copy of t whose connections send queries about stores, holds,
+// notes and history to state instead of the target. A transcript can have its own
+// responses to these queries (connection.hasAgentState). Those are then used, with the
+// holds and notes from state added.
 func (t targetSet) withAgentState(state mq.Querier) targetSet {
 	t.connections = maps.Clone(t.connections)
 	for name, conn := range t.connections {

@@ -112,22 +112,22 @@ func TestPutValidation(t *testing.T) {
 		input func() (recovery.Segment, Metadata, io.Reader)
 		want  error
 	}{
-		"still being written": {modified(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
-		"no detach time":      {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Closed = "" }), ErrInvalidSegment},
-		"no attach time":      {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "" }), ErrInvalidSegment},
-		"invalid time":        {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "yesterday" }), ErrInvalidSegment},
-		"no queue manager":    {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
-		"no name":             {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
-		"NUL byte":            {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
-		"not UTF-8":           {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
-		"name too long":       {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
-		"unknown form":        {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Form = "tape" }), ErrInvalidSegment},
-		"wrong size":          {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Bytes = 8 }), ErrInvalidSegment},
-		"empty":               {withContent(strings.NewReader("")), ErrInvalidSegment},
-		"read error":          {withContent(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
-		"read timeout":        {withContent(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
-		"local log":           {modified(func(_ *recovery.Segment, meta *Metadata) { meta.LogPath = "." }), nil},
-		"lower-case library":  {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
+		"segment is still being written": {modified(func(s *recovery.Segment, _ *Metadata) { s.State = recovery.Current }), ErrInvalidSegment},
+		"no detach time":                 {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Closed = "" }), ErrInvalidSegment},
+		"no attach time":                 {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "" }), ErrInvalidSegment},
+		"invalid time":                   {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Opened = "yesterday" }), ErrInvalidSegment},
+		"no queue manager":               {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.QueueManager = "" }), ErrInvalidSegment},
+		"no name":                        {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "" }), ErrInvalidSegment},
+		"NUL byte":                       {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = "A\x00B" }), ErrInvalidSegment},
+		"not UTF-8":                      {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "\xff" }), ErrInvalidSegment},
+		"name too long":                  {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Name = strings.Repeat("A", 256) }), ErrInvalidSegment},
+		"unknown form":                   {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Form = "tape" }), ErrInvalidSegment},
+		"Metadata.Bytes differs from the content's size": {modified(func(_ *recovery.Segment, meta *Metadata) { meta.Bytes = 8 }), ErrInvalidSegment},
+		"empty":                             {withContent(strings.NewReader("")), ErrInvalidSegment},
+		"read error":                        {withContent(io.MultiReader(strings.NewReader("some"), iotest.ErrReader(errInjected))), errInjected},
+		"read timeout":                      {withContent(iotest.TimeoutReader(iotest.OneByteReader(strings.NewReader("some")))), iotest.ErrTimeout},
+		"valid: the log is on this machine": {modified(func(_ *recovery.Segment, meta *Metadata) { meta.LogPath = "." }), nil},
+		"valid: lower-case library":         {modified(func(s *recovery.Segment, _ *Metadata) { s.ID.Library = "qmorders" }), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -200,6 +200,8 @@ func TestReusedSegmentNames(t *testing.T) {
 	later.Opened, later.Closed = "2029-05-27-12.20.00.000000", "2029-05-27-13.59.00.000000"
 	put(t, repo, receiver("AMQA000007"), testMetadata(), []byte("first"))
 	put(t, repo, receiver("AMQA000007"), later, []byte("second"))
+	// An extent has no times, so the position of its first log record tells two extents
+	// of one name apart.
 	beforeWrap, afterWrap := Metadata{First: "1:0"}, Metadata{First: "9:0"}
 	put(t, repo, receiver("S0000007.LOG"), beforeWrap, []byte("third"))
 	put(t, repo, receiver("S0000007.LOG"), afterWrap, []byte("fourth"))
@@ -347,16 +349,17 @@ func TestExtentsOfTwoIncarnations(t *testing.T) {
 // incarnation (see Metadata.Incarnation) keep the names that earlier versions gave them.
 // The incarnation affects the file name of an extent, but not that of a receiver.
 func TestFileNamesAreStable(t *testing.T) {
-	old := Manifest{QueueManager: "ORDERS", Segment: "S0000007.LOG", First: "7", Last: "7"}
-	receiver := Manifest{QueueManager: "ORDERS", Library: "QMORDERS", Segment: "AMQA000007", Opened: testMetadata().Opened, Closed: testMetadata().Closed}
-	newExtent, newReceiver := old, receiver
+	// The old manifests have no incarnation; the new ones have one.
+	oldExtent := Manifest{QueueManager: "ORDERS", Segment: "S0000007.LOG", First: "7", Last: "7"}
+	oldReceiver := Manifest{QueueManager: "ORDERS", Library: "QMORDERS", Segment: "AMQA000007", Opened: testMetadata().Opened, Closed: testMetadata().Closed}
+	newExtent, newReceiver := oldExtent, oldReceiver
 	newExtent.Incarnation, newReceiver.Incarnation = "ORDERS_1", "ORDERS_1"
-	const oldPath = "ORDERS.qm/=.S0000007=2ELOG.=.5860F667E744383F.json"
+	const extentPath = "ORDERS.qm/=.S0000007=2ELOG.=.5860F667E744383F.json"
 	const receiverPath = "ORDERS.qm/QMORDERS.AMQA000007.20260527122000.3DD46BE6BA4BCEA7.json"
-	if old.identity().manifestPath() != oldPath || receiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() != receiverPath {
-		t.Errorf("manifest paths changed: %s, %s, %s", old.identity().manifestPath(), receiver.identity().manifestPath(), newReceiver.identity().manifestPath())
+	if oldExtent.identity().manifestPath() != extentPath || oldReceiver.identity().manifestPath() != receiverPath || newReceiver.identity().manifestPath() != receiverPath {
+		t.Errorf("manifest paths changed: %s, %s, %s", oldExtent.identity().manifestPath(), oldReceiver.identity().manifestPath(), newReceiver.identity().manifestPath())
 	}
-	if newExtent.identity().stem() == old.identity().stem() {
+	if newExtent.identity().stem() == oldExtent.identity().stem() {
 		t.Error("the incarnation does not affect an extent's file name")
 	}
 }

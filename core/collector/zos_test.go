@@ -15,7 +15,9 @@ import (
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // seeds rapid
 )
 
-// groupOptions returns options with every field of Group set.
+// groupOptions returns the options of a z/OS collector job with every field of Group set.
+// The job, written in JCL (job control language), runs read-only queries against a
+// queue-sharing group and writes the responses to a transcript.
 func groupOptions() Options {
 	return Options{
 		Zone: "Europe/Berlin", Output: "/u/mqadm/qsg1.mqt",
@@ -45,7 +47,7 @@ func TestJobGolden(t *testing.T) {
 
 // Invalid names, including any that could end a JCL statement, are rejected with a
 // specific error. The table's key is a part of the expected error message.
-func TestGroupOptions(t *testing.T) {
+func TestInvalidGroupOptions(t *testing.T) {
 	for want, modify := range map[string]func(o *Options){
 		`group ""`:                           func(o *Options) { o.Group.Name = "" },
 		`group "QSG12"`:                      func(o *Options) { o.Group.Name = "QSG12" },
@@ -137,10 +139,13 @@ func TestJobOnlyReads(t *testing.T) {
 		var headers []string
 		for _, q := range o.Group.queries() {
 			headers = append(headers, q.Header)
-			// q.Proc names the JCL procedure that runs the query (see jobQuery).
+			// q.Proc names the JCL procedure that runs the query (see jobQuery). Each
+			// procedure takes input in one language.
 			language := map[string]mq.Language{"ASK": mq.MQSC, "CAT": mq.IDCAMS, "MAP": mq.Job, "COPY": mq.DB2}[q.Proc]
 			text := strings.Join(q.Input, "\n")
-			// The input can hold several LISTCAT commands, each ending in ") ALL".
+			// The input of CAT can hold several LISTCAT commands, each ending in ") ALL".
+			// They are classified one at a time, after restoring the ending that the
+			// split removes.
 			for part := range strings.SplitSeq(text, ") ALL\n") {
 				if q.Proc == "CAT" && !strings.HasSuffix(part, ") ALL") {
 					part += ") ALL"
@@ -200,8 +205,9 @@ func TestNamesCannotInjectJCL(t *testing.T) {
 	})
 }
 
-// An asterisk is replaced by each member's name, unless the member has a MEMBER=NAME
-// argument.
+// ByMember turns command line arguments into data set names for each member of a group:
+// MQP.*.ARC1 gives MQP.QMA1.ARC1 for member QMA1. An argument such as QMBK=OLD.ARC
+// overrides the patterns for that member.
 func TestByMember(t *testing.T) {
 	members := []string{"QMA1", "QMBK"}
 	got, err := ByMember(members, []string{"MQP.*.ARC1", "MQP.*.ARC2", "QMBK=OLD.ARC"})

@@ -31,13 +31,14 @@ func FuzzReadTable(f *testing.F) {
 			}
 			last = row.Line
 			for column := range table.columns {
-				row.Text(column)
+				row.Text(column) // must not panic
 			}
 		}
 	})
 }
 
-// checkMatchesCSV compares table with the result of encoding/csv.
+// checkMatchesCSV checks that table has the cells that encoding/csv finds in body, and
+// that Table.Cells agrees with Table.Rows.
 func checkMatchesCSV(t *testing.T, body []byte, table *Table) {
 	t.Helper()
 	reader := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(body, byteOrderMark)))
@@ -59,6 +60,7 @@ func checkMatchesCSV(t *testing.T, body []byte, table *Table) {
 	}
 	columns := slices.Sorted(maps.Keys(table.columns))
 	i := 0
+	// NONE is a column that the table lacks; asking for it must not affect the others.
 	for line, cells := range table.Cells(append(columns, "NONE")...) {
 		row := table.Rows()[i]
 		for k, column := range columns {

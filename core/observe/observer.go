@@ -14,21 +14,26 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// Observer holds the state of one observation of a target. The platform packages embed
-// it.
+// Observer holds the state of one observation of a target, that is, one pass of queries
+// from which an inventory of its log is built. The platform packages embed it.
 type Observer struct {
 	Context  context.Context
 	Querier  mq.Querier
 	Target   mq.Target
 	Zone     *time.Location // nil if unknown
 	Observed time.Time      // when the segments were listed; zero if unknown
-	Now      mq.Timestamp   // Observed on the system's wall clock
+	Now      mq.Timestamp   // Observed as the date and time that the target's clock shows
 
-	Inventory  *recovery.Inventory // the inventory being built
-	Copies     []recovery.Copy
-	Holds      []HoldRow
-	History    []HistoryRow
-	lastRevert HistoryRow     // newest history row that reports a reverted log; At is zero if none
+	Inventory *recovery.Inventory // the inventory being built
+	// copies of segments in the stores
+	Copies []recovery.Copy
+	// operators' holds, which block deletion
+	Holds []HoldRow
+	// what earlier runs recorded about the target
+	History []HistoryRow
+	// lastRevert is the newest History row which reports that the log went back to an
+	// older state, for example after a backup was restored. Its At is zero if there is none.
+	lastRevert HistoryRow
 	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
 	Failures   []QueryFailure // optional queries that failed
 }
@@ -43,7 +48,9 @@ func (o *Observer) AddFinding(code finding.Code, format string, args ...any) {
 	o.Inventory.Findings = append(o.Inventory.Findings, finding.ForTarget(o.Target.Name, code, format, args...))
 }
 
-// Require sends a query that the plan depends on. A failure adds a critical finding.
+// Require sends a query that the plan depends on and returns the response body. On
+// success it sets Observed to the time of the response. A failure adds a critical
+// finding.
 func (o *Observer) Require(language mq.Language, text string) ([]byte, bool) {
 	q := mq.Query{Language: language, QueueManager: o.Target.Name, Text: text}
 	response, err := o.Querier.Query(o.Context, q)
@@ -55,7 +62,7 @@ func (o *Observer) Require(language mq.Language, text string) ([]byte, bool) {
 	return response.Body, true
 }
 
-// SetObserved sets the observation time from a response, if it has a time.
+// SetObserved sets Observed and Now to the time of a response, if it has one.
 func (o *Observer) SetObserved(response mq.Response) {
 	if response.At.IsZero() {
 		return
@@ -67,13 +74,14 @@ func (o *Observer) SetObserved(response mq.Response) {
 	o.Now = mq.LocalTimestamp(o.Observed)
 }
 
-// WallTime converts at to the system's wall clock, using its zone or, if that is unknown,
-// its current offset.
+// WallTime returns the date and time that the target's clock showed at the instant at. It
+// uses the target's zone or, if that is unknown, the UTC offset of Observed.
 func (o *Observer) WallTime(at time.Time) mq.Timestamp {
 	return mq.LocalTimestamp(at.In(o.Observed.Location()))
 }
 
-// Try sends an optional query. A failure is recorded but adds no finding.
+// Try sends an optional query and returns the response body. A failure is appended to
+// Failures but adds no finding.
 func (o *Observer) Try(language mq.Language, text string) ([]byte, bool) {
 	q := mq.Query{Language: language, QueueManager: o.Target.Name, Text: text}
 	response, err := o.Querier.Query(o.Context, q)
@@ -117,6 +125,7 @@ func (o *Observer) SetZone() {
 
 // QueryFailure is an optional query that failed.
 type QueryFailure struct {
+	// the text of the query
 	Text   string
 	Reason string // empty if there was no response
 }
@@ -135,13 +144,15 @@ func (o *Observer) RecordFailure(q mq.Query, err error) {
 // FailureReasons explains why the given optional queries failed, listing each distinct
 // reason once. It returns "" if none of them failed.
 func (o *Observer) FailureReasons(queries ...string) string {
-	var list, reasons []string
+	var messages, seenReasons []string
 	for _, failure := range o.Failures {
+		// An error message can quote its query. Remove the query, so that one error for
+		// several queries counts as one reason.
 		reason := strings.Replace(failure.Reason, failure.Text, "", 1)
-		if !slices.Contains(queries, failure.Text) || reason != "" && slices.Contains(reasons, reason) {
+		if !slices.Contains(queries, failure.Text) || reason != "" && slices.Contains(seenReasons, reason) {
 			continue
 		}
-		reasons, list = append(reasons, reason), append(list, cmp.Or(failure.Reason, "no response to "+failure.Text))
+		seenReasons, messages = append(seenReasons, reason), append(messages, cmp.Or(failure.Reason, "no response to "+failure.Text))
 	}
-	return strings.Join(list, "; ")
+	return strings.Join(messages, "; ")
 }

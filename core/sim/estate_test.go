@@ -21,8 +21,8 @@ import (
 )
 
 // newIBMiEstate creates an estate (a directory of simulated systems) with one IBM i queue
-// manager, ORDERS by default. It closes the estate and returns its directory. start is
-// the simulated time in Berlin.
+// manager, named ORDERS by default. It closes the estate and returns its directory. start
+// is the time at which the simulated clock starts, in the zone Europe/Berlin.
 func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "estate")
@@ -42,7 +42,7 @@ func newIBMiEstate(t *testing.T, spec qmgr.Spec, start string) string {
 		spec.Name = "ORDERS"
 	}
 	if spec.Threshold == 0 {
-		spec.Threshold = 512
+		spec.Threshold = 512 // the size in KB at which a new receiver is attached
 	}
 	if err := e.Add(t.Context(), sim.IBMi{Spec: spec}); err != nil {
 		t.Fatal(err)
@@ -169,6 +169,9 @@ func TestOpenReadOnly(t *testing.T) {
 func TestDaylightSavingTimeEnds(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-10-25 01:29:50")
 	withEstate(t, dir, func(e *sim.Estate) {
+		// Each CHGJRN attaches a new receiver and takes two simulated seconds. The extra
+		// eight seconds make the first attach happen at exactly 02:20:00. The second is
+		// 50 minutes later, at 02:10:02 in the repeated hour.
 		advance(t, e, 8*time.Second)
 		for range 3 {
 			advance(t, e, 50*time.Minute)
@@ -194,8 +197,9 @@ func TestDaylightSavingTimeEnds(t *testing.T) {
 	})
 }
 
-// After the process dies, the clock is not earlier than any written data, and the queue
-// manager has crashed and can be restarted.
+// A power failure is simulated by abandoning the estate in the middle of Advance. When
+// the estate is opened again, the clock is not earlier than any written data, and the
+// queue manager has crashed and can be restarted.
 func TestPowerFailureOnIBMi(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -210,7 +214,7 @@ func TestPowerFailureOnIBMi(t *testing.T) {
 	}
 	// The context is canceled at its 1,501st check, which is partway through the ten
 	// hours.
-	if _, err := interrupted.Advance(&countdownContext{t.Context(), 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
+	if _, err := interrupted.Advance(&countdownContext{Context: t.Context(), remaining: 1500}, 10*time.Hour, nil); !errors.Is(err, context.Canceled) {
 		t.Fatalf("Advance was not interrupted: %v", err)
 	}
 	interrupted.Abandon()
@@ -263,7 +267,9 @@ func TestDirectoryWithoutValidEstate(t *testing.T) {
 	}
 }
 
-// A queue manager with damaged files is marked as crashed; the others keep running.
+// Closing an estate suspends its queue managers, each of which saves its state in a file
+// named "suspended". Opening the estate resumes them. If that file is corrupt, the queue
+// manager is marked as crashed; the others keep running.
 func TestFailedResumeCrashesOneManager(t *testing.T) {
 	dir := newIBMiEstate(t, qmgr.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
@@ -411,7 +417,8 @@ func must(tb testing.TB, err error) {
 }
 
 // createBacklog creates an estate whose queue manager ORDERS has the given number of
-// detached receivers. Syncs are disabled during setup and enabled afterwards.
+// detached receivers. For speed it does not sync files to disk while it does so. It then
+// removes the no_sync setting, so that the caller gets an estate that syncs.
 func createBacklog(tb testing.TB, dir string, receivers int) {
 	tb.Helper()
 	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)

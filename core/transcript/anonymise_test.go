@@ -63,8 +63,8 @@ func TestAnonymiseGolden(t *testing.T) {
 	}
 }
 
-// Names are removed in any letter case, and the data that plans need is kept. "migrates"
-// is a word from the reason of a hold.
+// Names are removed in any letter case, and the data that plans need is kept. Free text
+// is removed too: "migrates" occurs in the reason that an operator gave for a hold.
 func TestAnonymiseHidesAndKeeps(t *testing.T) {
 	got := canonicalText(t, mustAnonymise(t, openOrders(t)))
 	for _, name := range []string{"ORDERS", "MILLER", "10.1.2.3", "migrates"} {
@@ -298,8 +298,10 @@ func FuzzAnonymise(f *testing.F) {
 	})
 }
 
-// The INCARNATION column of a stored copy identifies the log that it came from. Its qmid
-// must still match the anonymised QMID, and its times must be unchanged.
+// The INCARNATION column of a stored copy identifies the log that it came from, by the
+// queue manager's unique ID (QMID), the log path and several times. After anonymising,
+// the ID in that column must still equal the one in DISPLAY QMGR, and the times must be
+// unchanged.
 func TestAnonymiseKeepsLogIdentity(t *testing.T) {
 	const times = "; begun=2026-05-02 09:10:11 <0:0:40:100>; since=2026-05-01T09:10:11; life=2026-04-01T00:00:00.5Z"
 	original, err := Parse("test", strings.NewReader(`>>> QMGR PAYROLL multiplatforms

@@ -20,9 +20,10 @@ var (
 	ErrClosed = errors.New("the log is closed")
 )
 
-// DamageError reports that a durable part of the log is unreadable: a record is corrupt,
-// or a segment (log file) is missing, truncated, from another log or out of order. The
-// reader has returned no record at or after the position LSN.
+// DamageError reports that a part of the log that was synced to disk is unreadable: a
+// record is corrupt, or a segment (log file) is missing, truncated, from another log or
+// out of order. The field LSN (log sequence number) is the position of the damage in the
+// log. The reader has returned no record at or after that position.
 type DamageError struct {
 	Segment string
 	Offset  int64 // in the segment's file, in bytes

@@ -9,13 +9,13 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 )
 
-// The test writes a log with the segments a, b and c, a file d that is only prepared, and
-// a segment of another log. ReadSegmentInfo must return each header, and Follows must be
-// true only for b after a and c after b.
+// The test writes a log with the segments a, b and c, a file d that is allocated by
+// Prepare but not yet part of any log, and a segment of another log. ReadSegmentInfo must
+// return each header, and Follows must be true only for b after a and c after b.
 func TestReadSegmentInfo(t *testing.T) {
-	d := crashtest.New()
+	disk := crashtest.New()
 	layout := func(name string) wal.Layout { return wal.Layout{Name: name, Size: 4096} }
-	w, err := wal.Create(d, layout("a"), wal.ID{1}, 0, wal.Options{})
+	w, err := wal.Create(disk, layout("a"), wal.ID{1}, 0, wal.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,15 +28,15 @@ func TestReadSegmentInfo(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := wal.Prepare(d, layout("d")); err != nil {
+	if err := wal.Prepare(disk, layout("d")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := wal.Create(d, layout("other"), wal.ID{2}, 0, wal.Options{}); err != nil {
+	if _, err := wal.Create(disk, layout("other"), wal.ID{2}, 0, wal.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	infos := map[string]wal.SegmentInfo{}
 	for _, name := range []string{"a", "b", "c", "d", "other"} {
-		if infos[name], err = wal.ReadSegmentInfo(wal.FileOpener(d), name); err != nil {
+		if infos[name], err = wal.ReadSegmentInfo(wal.FileOpener(disk), name); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -47,8 +47,8 @@ func TestReadSegmentInfo(t *testing.T) {
 		t.Errorf("prepared file d: got %+v, want Start 0", d)
 	}
 	for name, predecessor := range map[string]string{"b": "a", "c": "b"} {
-		for other, h := range infos {
-			if got := infos[name].Follows(h); got != (other == predecessor) {
+		for other, otherInfo := range infos {
+			if got := infos[name].Follows(otherInfo); got != (other == predecessor) {
 				t.Errorf("%s.Follows(%s) = %v, want the opposite", name, other, got)
 			}
 		}
@@ -56,7 +56,7 @@ func TestReadSegmentInfo(t *testing.T) {
 	if infos["d"].Follows(infos["c"]) || infos["a"].Follows(infos["d"]) {
 		t.Error("an unstarted segment has a predecessor or successor")
 	}
-	if _, err := wal.ReadSegmentInfo(wal.FileOpener(d), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.DamageError)) {
+	if _, err := wal.ReadSegmentInfo(wal.FileOpener(disk), "none"); !errors.Is(err, fs.ErrNotExist) || !errors.As(err, new(*wal.DamageError)) {
 		t.Errorf("missing file: got %v, want a DamageError that wraps fs.ErrNotExist", err)
 	}
 }

@@ -27,18 +27,18 @@ const (
 
 // planner builds the plan for one target.
 type planner struct {
-	queueManager string
-	rule         rule
-	host         plugins.Host
-	result       plugins.Plan
-	parents      map[string][]observe.ListedFile // cached listings of parent directories
+	queueManager   string
+	rule           rule
+	host           plugins.Host
+	result         plugins.Plan
+	parentListings map[string][]observe.ListedFile // cached listings of parent directories
 }
 
 func newPlanner(queueManager string, r rule, host plugins.Host) *planner {
-	return &planner{queueManager: queueManager, rule: r, host: host, parents: make(map[string][]observe.ListedFile)}
+	return &planner{queueManager: queueManager, rule: r, host: host, parentListings: make(map[string][]observe.ListedFile)}
 }
 
-// plan returns the plan for all report directories of the queue manager; see
+// plan returns the plan for the errors and trace directories of the queue manager; see
 // [reportDirs].
 func (p *planner) plan(ctx context.Context) (plugins.Plan, error) {
 	dirs, err := reportDirs(ctx, p.host, p.queueManager)
@@ -100,14 +100,15 @@ func (p *planner) list(ctx context.Context, dir string) ([]observe.ListedFile, t
 // removed.
 func (p *planner) isLink(ctx context.Context, dir string) bool {
 	parent := path.Dir(dir)
-	files, listed := p.parents[parent]
+	files, listed := p.parentListings[parent]
 	if !listed {
 		var err error
 		if files, _, err = p.list(ctx, parent); err != nil {
 			p.host.Log().Debug("cannot list the parent directory", "directory", parent, "err", err)
 		}
-		p.parents[parent] = files
+		p.parentListings[parent] = files
 	}
+	// Mode is as ls -l prints it, where a symbolic link starts with "l".
 	return slices.ContainsFunc(files, func(f observe.ListedFile) bool {
 		return f.Name == path.Base(dir) && f.Mode != "" && f.Mode[0] == 'l'
 	})
@@ -131,7 +132,7 @@ func (p *planner) addFiles(dir string, files []observe.ListedFile, decisions []d
 		})
 	}
 	p.host.Log().Info("directory listed", "directory", dir, "files", len(files), "matched", len(decisions), "eligible", len(eligible), "bytes", bytes)
-	slices.Reverse(eligible)
+	slices.Reverse(eligible) // decisions are sorted newest first
 	for batch := range slices.Chunk(eligible, filesPerAction) {
 		p.result.Actions = append(p.result.Actions, p.newAction(dir, batch))
 	}

@@ -39,11 +39,11 @@ func (r rule) decide(files []observe.ListedFile, now time.Time) []decision {
 	slices.SortFunc(decisions, func(a, b decision) int {
 		return cmp.Or(strings.Compare(a.kind, b.kind), b.Modified.Compare(a.Modified), strings.Compare(a.Name, b.Name))
 	})
-	rank := make(map[string]int)
+	newerByKind := make(map[string]int)
 	for i := range decisions {
 		f := &decisions[i]
-		f.eligible, f.reason = r.verdict(*f, rank[f.kind], now)
-		rank[f.kind]++
+		f.eligible, f.reason = r.verdict(*f, newerByKind[f.kind], now)
+		newerByKind[f.kind]++
 	}
 	return decisions
 }
@@ -54,6 +54,7 @@ func (r rule) verdict(f decision, newer int, now time.Time) (eligible bool, reas
 	switch {
 	case !slices.Contains(r.kinds, f.kind):
 		return false, "kind " + f.kind + " is not selected"
+	// Mode is as ls -l prints it, where a regular file starts with "-".
 	case f.Mode == "" || f.Mode[0] != '-':
 		return false, "not known to be a regular file"
 	case f.Modified.IsZero() || now.IsZero():
@@ -91,9 +92,9 @@ func formatCount[N int | int64 | time.Duration](n N, noun string) string {
 
 // Kinds of removable file, as named in the kinds setting.
 const (
-	kindReport = "fdc"
+	kindReport = /*rename:kindReport:kindFDC*/ "fdc"
 	kindTrace  = "trace"
-	kindCopy   = "error-log-copies"
+	kindCopy   = /*rename:kindCopy:kindErrorLogCopy*/ "error-log-copies"
 )
 
 // kindPatterns maps file names to kinds. FDC stands for first failure data capture. The
@@ -109,9 +110,9 @@ var kindPatterns = []struct {
 	kind    string
 	pattern *regexp.Regexp
 }{
-	{kindReport, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.FDC$`)},
-	{kindTrace, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.(TRC|TRS|FMT)$`)},
-	{kindCopy, regexp.MustCompile(`^AMQERR0[1-3]\.(LOG|json)[.-][0-9]{1,14}(\.(gz|Z|bz2|xz|zst))?$`)},
+	{kindReport, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.FDC$`)},                            // AMQ12345.0.FDC
+	{kindTrace, regexp.MustCompile(`^AMQ[0-9]{1,10}\.[0-9]{1,10}\.(TRC|TRS|FMT)$`)},                   // AMQ12345.0.TRC
+	{kindCopy, regexp.MustCompile(`^AMQERR0[1-3]\.(LOG|json)[.-][0-9]{1,14}(\.(gz|Z|bz2|xz|zst))?$`)}, // AMQERR01.LOG.20260501.gz
 }
 
 // kindOf returns the kind of a file, or "" if it must not be removed.

@@ -44,18 +44,20 @@ func (i *interrupter) Query(ctx context.Context, q mq.Query) (mq.Response, error
 }
 
 func (i *interrupter) interrupt() {
-	i.interruptTime() // records the current time
+	i.mu.Lock()
+	i.interruptedAt = time.Now()
+	i.mu.Unlock()
 	close(i.reached)
 	i.cancel()
 }
 
-// interruptTime returns the time of the interruption, recording the current time if there
-// has been none.
-func (i *interrupter) interruptTime() time.Time {
+// interruptTimeOrNow returns the time of the interruption. If there has been none, it
+// returns the current time.
+func (i *interrupter) interruptTimeOrNow() time.Time {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.interruptedAt.IsZero() {
-		i.interruptedAt = time.Now()
+		return time.Now()
 	}
 	return i.interruptedAt
 }
@@ -82,8 +84,8 @@ func checkDeadline(run *checkRun) {
 }
 
 // cancelPlan starts a plan, cancels it at the query that interruption selects, and fails
-// the check if it does not end in time. The call can return while the plugin's code is
-// still running, so cancelPlan also measures Stop, which waits for that code.
+// the check if it does not end in time. Instance.Plan can return while the plugin's code
+// is still running, so cancelPlan also measures Instance.Stop, which waits for that code.
 func (run *checkRun) cancelPlan(request plugins.Request, interruption *interrupter) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
@@ -94,7 +96,7 @@ func (run *checkRun) cancelPlan(request plugins.Request, interruption *interrupt
 	defer cancel()
 	interruption.querier, interruption.cancel, interruption.reached = run.querier(), cancel, make(chan struct{})
 	_, err = instance.Plan(ctx, request, interruption, Events{})
-	cancelledAt := interruption.interruptTime()
+	cancelledAt := interruption.interruptTimeOrNow()
 	when := map[bool]string{false: "at", true: "after"}[interruption.afterResponse]
 	if elapsed, late := exceedsStopTimeout(cancelledAt); late {
 		run.failf("cancelled %s query %d, the call returned after %s", when, interruption.queryNumber, elapsed)
@@ -134,10 +136,10 @@ func checkStop(run *checkRun) {
 	})
 }
 
-// expectPromptStop starts the plugin, calls prepare to bring it into the state that when
-// describes, and requires Stop to succeed in time. It then calls the cleanup function
-// that prepare returned.
-func (run *checkRun) expectPromptStop(when string, prepare func(Instance) (cleanup func())) {
+// expectPromptStop starts the plugin, calls prepare, and requires Stop to succeed in
+// time. It then calls the cleanup function that prepare returned. situation describes the
+// state that prepare creates, such as "while idle", for use in messages.
+func (run *checkRun) expectPromptStop(situation string, prepare func(Instance) (cleanup func())) {
 	instance, err := run.subject.Start(run.ctx, StartOptions{})
 	if err != nil {
 		run.failf("%v", err)
@@ -150,9 +152,9 @@ func (run *checkRun) expectPromptStop(when string, prepare func(Instance) (clean
 	cleanup()
 	switch {
 	case err != nil:
-		run.failf("stopping the plugin %s: %v", when, err)
+		run.failf("stopping the plugin %s: %v", situation, err)
 	case late:
-		run.failf("stopping the plugin %s took %s", when, elapsed)
+		run.failf("stopping the plugin %s took %s", situation, elapsed)
 	}
 }
 

@@ -18,15 +18,16 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// confirmAction takes the action with index n from the plan for images.mqt, and confirms
-// it against the transcript in text.
-func confirmAction(t *testing.T, text string, n int) plugins.Result {
+// confirmAction plans the transcript images.mqt and calls Plugin.Confirm, which checks
+// whether an action has taken effect, for the action with the given index. text is the
+// transcript that Confirm queries: the state of the system at the time of the check.
+func confirmAction(t *testing.T, text string, index int) plugins.Result {
 	t.Helper()
 	tr, err := transcript.Parse("now.mqt", strings.NewReader(text), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	action := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[n]
+	action := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[index]
 	result, err := Plugin{}.Confirm(t.Context(), action, plantest.NewHost(tr.Player()))
 	if err != nil || result.Action != action.ID {
 		t.Fatalf("Confirm = %+v, %v", result, err)
@@ -39,8 +40,12 @@ func confirmAction(t *testing.T, text string, n int) plugins.Result {
 // receiver, and RCDMQMIMG records the media images.
 func TestConfirm(t *testing.T) {
 	// The indexes of the two commands in the plan's actions.
-	const attach, record = 0, 1
-	planned, after := readTestdata(t, "images.mqt"), readTestdata(t, "images_after.mqt")
+	const attachAction, recordAction = 0, 1
+	// In the state that was planned, receiver AMQA000050 is attached and the media
+	// recovery point is in AMQA000044. After both commands, both are AMQA000051. A text
+	// such as "AMQA000051QMQM1 20260521120100000" is a recovery point: receiver, library
+	// and time.
+	before, after := readTestdata(t, "images.mqt"), readTestdata(t, "images_after.mqt")
 	// switched is the state after CHGJRN but before RCDMQMIMG. It is derived from the final
 	// state by removing the new recovery point messages and resetting the media recovery point.
 	switched := edit(t, edit(t, edit(t, after,
@@ -48,6 +53,10 @@ func TestConfirm(t *testing.T) {
 		"QMQM1,QMQMMSG,AMQ7462,2026-05-21-12.10.00.210000,journal information,AMQA000051QMQM1     20260521120100000\n", ""),
 		"AMQA000051QMQM1     20260521120100000", "AMQA000044QMQM1     20260519181000000")
 	ended := func(text string) string { return edit(t, text, "STATUS(RUNNING)", "STATUS(ENDING)") }
+	// onlyNewReceiver is switched without the eight older receivers: their rows are
+	// removed, and the journal's receiver count goes from 9 to 1.
+	olderRows := switched[strings.Index(switched, "QMQM1,AMQA000043,1"):strings.Index(switched, "QMQM1,AMQA000051,1")]
+	onlyNewReceiver := strings.Replace(edit(t, switched, "NO,9,0", "NO,1,0"), olderRows, "", 1)
 	tests := []struct {
 		name     string
 		text     string
@@ -55,21 +64,21 @@ func TestConfirm(t *testing.T) {
 		state    plugins.State
 		evidence string
 	}{
-		{"CHGJRN has not run yet", planned, attach, plugins.Pending, "QMQM1/AMQA000050 has been attached since 2026-05-21 06:00:00"},
-		{"new receiver attached", switched, attach, plugins.Done, "QMQM1/AMQA000051 has been attached since 2026-05-21 12:00:30"},
-		{"new receiver attached, old one deleted", strings.Replace(edit(t, switched, "NO,9,0", "NO,1,0"), switched[strings.Index(switched, "QMQM1,AMQA000043,1"):strings.Index(switched, "QMQM1,AMQA000051,1")], "", 1),
-			attach, plugins.Done, "QMQM1/AMQA000051"},
-		{"images not yet recorded", switched, record, plugins.Pending, "the media recovery point is in AMQA000044 (AMQ7462 in QMQM1/QMQMMSG"},
+		{"CHGJRN has not run yet", before, attachAction, plugins.Pending, "QMQM1/AMQA000050 has been attached since 2026-05-21 06:00:00"},
+		{"new receiver attached", switched, attachAction, plugins.Done, "QMQM1/AMQA000051 has been attached since 2026-05-21 12:00:30"},
+		{"new receiver attached, old one deleted", onlyNewReceiver,
+			attachAction, plugins.Done, "QMQM1/AMQA000051"},
+		{"images not yet recorded", switched, recordAction, plugins.Pending, "the media recovery point is in AMQA000044 (AMQ7462 in QMQM1/QMQMMSG"},
 		{"recovery point did not reach the new receiver", edit(t, edit(t, switched, "AMQA000044QMQM1     20260519181000000\n>>>", "AMQA000049QMQM1     20260521011000000\n>>>"),
-			"AMQA000044QMQM1     20260519181000000", "AMQA000049QMQM1     20260521011000000"), record, plugins.Pending, "the media recovery point is in AMQA000049"},
-		{"images recorded", after, record, plugins.Done, "the media recovery point is in AMQA000051 (AMQ7462 in QMQM1/QMQMMSG, sent 2026-05-21 12.10.00)"},
-		{"images start in the same second as the attach", strings.ReplaceAll(after, "20260521120100000", "20260521120030000"), record, plugins.Done, "AMQA000051"},
-		{"queue manager ended after the images", ended(after), record, plugins.Done, "AMQA000051"},
-		{"queue manager ended before the images", ended(switched), record, plugins.Failed, "STATUS(ENDING)"},
-		{"queue manager ended before CHGJRN", ended(planned), attach, plugins.Failed, "STATUS(ENDING)"},
-		{"no response", ">>> QMGR QM1 ibmi\n", record, plugins.Unknown, "no response to"},
+			"AMQA000044QMQM1     20260519181000000", "AMQA000049QMQM1     20260521011000000"), recordAction, plugins.Pending, "the media recovery point is in AMQA000049"},
+		{"images recorded", after, recordAction, plugins.Done, "the media recovery point is in AMQA000051 (AMQ7462 in QMQM1/QMQMMSG, sent 2026-05-21 12.10.00)"},
+		{"images start in the same second as the attach", strings.ReplaceAll(after, "20260521120100000", "20260521120030000"), recordAction, plugins.Done, "AMQA000051"},
+		{"queue manager ended after the images", ended(after), recordAction, plugins.Done, "AMQA000051"},
+		{"queue manager ended before the images", ended(switched), recordAction, plugins.Failed, "STATUS(ENDING)"},
+		{"queue manager ended before CHGJRN", ended(before), attachAction, plugins.Failed, "STATUS(ENDING)"},
+		{"no response", ">>> QMGR QM1 ibmi\n", recordAction, plugins.Unknown, "no response to"},
 		{"journaling stopped", switched + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO MESSAGE_QUEUE_LIBRARY='QSYS' MESSAGE_QUEUE_NAME='QSYSOPR'\nMESSAGE_QUEUE_LIBRARY,MESSAGE_QUEUE_NAME,MESSAGE_ID,MESSAGE_TYPE,MESSAGE_TIMESTAMP,MESSAGE_TEXT,MESSAGE_KEY\n" +
-			"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-21-12.05.00,Entry not journaled to journal AMQAJRN in QMQM1. Reason code 1.,0001\n", record, plugins.Pending, "CPA7090"},
+			"QSYS,QSYSOPR,CPA7090,INQUIRY,2026-05-21-12.05.00,Entry not journaled to journal AMQAJRN in QMQM1. Reason code 1.,0001\n", recordAction, plugins.Pending, "CPA7090"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -81,8 +90,14 @@ func TestConfirm(t *testing.T) {
 	}
 }
 
-// Confirm must return an error for an action that the plugin did not plan or whose items
-// are damaged, and when its context is cancelled.
+// Confirm must return an error for an action that the plugin did not plan or whose Items
+// are damaged, and when its context is cancelled. The Items record the journal's state at
+// the time of the plan, in this order:
+//
+//	journal QMQM1/AMQAJRN
+//	attached QMQM1/AMQA000050
+//	since 2026-05-21 06:00:00
+//	zone Europe/Berlin
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	valid := planWithImages(t, readTestdata(t, "images.mqt"), 1, nil).Actions[1]
 	for name, change := range map[string]func(*plugins.Action){
@@ -109,6 +124,8 @@ func TestConfirmRejectsInvalidAction(t *testing.T) {
 	}
 }
 
+// A baseline is the journal's state at the time of the plan. It must be unchanged after
+// it is encoded as an action's Items and parsed again.
 func TestBaselineRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.StringMatching(`[A-Z$#@][A-Z0-9_.$#@]{0,9}`)

@@ -11,9 +11,10 @@ import (
 )
 
 // Most tests in this file plan a modified copy of the example transcript (see
-// exampleText). In it, QMA1's data set for the structure APPSTR1 is 91% full. DSEXPAND
-// says whether a data set expands automatically, and EXPANDST whether an expansion has
-// failed or reached the limit.
+// exampleText). In it, the shared message data set (SMDS) that queue manager QMA1 owns
+// for the structure APPSTR1 is 91% full. Findings call that data set APPSTR1/QMA1.
+// DSEXPAND says whether a data set expands automatically, and EXPANDST whether an
+// expansion has failed or reached the limit.
 
 // syslogHeader starts QMA1's SYSLOG block in the example.
 const syslogHeader = ">>> SYSLOG QMA1   # unsolicited messages\n"
@@ -38,7 +39,9 @@ func TestFailedExpansions(t *testing.T) {
 		name, text string
 		code       finding.Code
 		want       string // substring of the finding
-		verdict    string
+		// the data set's verdict: it is nearly full, and either "expands" or cannot
+		// expand ("full")
+		verdict string
 	}{
 		{"an expansion was unsuccessful", exampleWithMessage(t, "CSQE218E !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS expansion was unsuccessful"),
 			finding.ExpansionFailed, "an expansion failed at 2026-05-28 01:10:00 (CSQE218E); " + advice, "expands"},
@@ -79,6 +82,7 @@ func TestFailedExpansions(t *testing.T) {
 // by default. Here the message is two days old.
 func TestOldFailureIsNotReported(t *testing.T) {
 	text := exampleWithMessage(t, "CSQE218E !QMA1 CSQEDSS2 SMDS(QMA1) CFSTRUCT(APPSTR1) data set MQP.QMA1.APPSTR1.SMDS expansion was unsuccessful")
+	// System log dates are the year and the day of the year: 2026148 is 28 May.
 	text = edit(t, text, "2026148 01:10:00.00", "2026146 01:10:00.00")
 	if got := findingTexts(planText(t, text, nil), finding.ExpansionFailed); got != nil {
 		t.Errorf("ExpansionFailed findings: %q", got)
@@ -144,8 +148,10 @@ func TestAlterExpand(t *testing.T) {
 // If a data set has more extents than an earlier run recorded, an expansion is reported
 // even though the system log has no expansion message (CSQE217I).
 func TestExpansionWithoutMessage(t *testing.T) {
-	rows := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
-	text := edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows,
+	// A history row: an earlier run saw 10 extents. The expansion message is disguised by
+	// changing its ID.
+	historyRow := "2026-05-27T02:00:00+02:00,smds-extents,APPSTR1,QMA1,10\n"
+	text := edit(t, exampleText(t), "AT,KIND,LIBRARY,SEGMENT,POSITION\n", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+historyRow,
 		"CSQE217I !QMA1", "CSQE212I !QMA1")
 	got := findingTexts(planText(t, text, nil), finding.DataSetExpanded)
 	if len(got) != 1 || !strings.Contains(got[0], "it had 10 extents at 2026-05-27 02:00 and has 11 now, although no expansion message was seen") {
@@ -217,7 +223,7 @@ func TestFullBecauseOfOffloadRule(t *testing.T) {
 	}
 }
 
-func TestStandalonePlanIsEmpty(t *testing.T) {
+func TestPlanIsEmptyForManagerOutsideGroup(t *testing.T) {
 	plan := planText(t, ">>> QMGR CSQ1 zos\n", nil)
 	if len(plan.Findings)+len(plan.Actions) != 0 {
 		t.Errorf("plan is not empty: %+v", plan)
@@ -270,6 +276,8 @@ func TestWithoutCatalog(t *testing.T) {
 // to be archived, must give a critical finding.
 func TestMemberFailureIsReported(t *testing.T) {
 	const header = ">>> SYSLOG QMA2\n"
+	// "1 of 4" is the number of full logs to offload (archive) in the output of DISPLAY
+	// LOG.
 	plan := planText(t, edit(t, exampleText(t), header, header+"CSQJ111A !QMA2 OUT OF SPACE\n", "0 of 4", "1 of 4"), nil)
 	for _, f := range plan.Findings {
 		if f.Code == finding.LoggingError && f.Severity == finding.Critical {

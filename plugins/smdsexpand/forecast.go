@@ -67,8 +67,9 @@ func newOutlook(history []forecast.Point, horizon time.Duration, options forecas
 	return outlook{hasForecast: true, forecast: result}
 }
 
-// leadTimes returns how far ahead each step of a forecast looks; the last step is at
-// horizon. There are few steps because each is expensive to compute.
+// leadTimes returns the times ahead for which a forecast predicts a value: 6 hours, 1 day
+// and 2 days, as far as they are shorter than horizon, and then horizon itself. There are
+// few because each prediction is expensive to compute.
 func leadTimes(horizon time.Duration) []time.Duration {
 	var list []time.Duration
 	for _, lead := range []time.Duration{6 * time.Hour, day, 2 * day} {
@@ -79,8 +80,8 @@ func leadTimes(horizon time.Duration) []time.Duration {
 	return append(list, horizon)
 }
 
-// upperBound returns the highest value of the prediction intervals, or 0 if there is no
-// forecast.
+// upperBound returns the highest usage that the forecast considers likely at any of its
+// lead times, or 0 if there is no forecast.
 func (o outlook) upperBound() int64 {
 	high := 0.0
 	for _, step := range o.forecast.Steps {
@@ -89,13 +90,16 @@ func (o outlook) upperBound() int64 {
 	return int64(high)
 }
 
-// String describes the last forecast step.
+// String describes the prediction that is furthest ahead, or says why there is no
+// forecast.
 func (o outlook) String() string {
 	if !o.hasForecast {
 		return o.reason
 	}
 	last := o.forecast.Steps[len(o.forecast.Steps)-1]
 	text := fmt.Sprintf("%.0f to %.0f blocks at %s (%s; 80%% prediction interval", last.Low, last.High, last.At.Format(time.RFC3339), o.forecast.Method)
+	// Trials counts the backtests: predictions made from earlier samples and compared
+	// with later ones.
 	if last.Trials == 0 {
 		text += "; the history is too short to validate a forecast this far ahead"
 	}

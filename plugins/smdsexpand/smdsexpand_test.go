@@ -116,6 +116,7 @@ func largestGroup(tb testing.TB) (*transcript.Transcript, mq.Target) {
 // The plan for a large group lists every data set and stays within the agent's limits.
 func TestLargeGroup(t *testing.T) {
 	g := zostest.Group(zostest.Size{Members: 12, Structures: 20, Days: 5, Archives: 5})
+	// The setting "pictures" is the number of data sets to chart; 100 is its maximum.
 	plan := planText(t, string(zostest.Transcript(g, zostest.CommandServer)), map[string]any{"pictures": int64(100)})
 	if len(plan.Objects) != 20*12+20 || len(plan.Charts) > 200 || plugins.ValidateCharts(plan.Charts) != nil {
 		t.Errorf("%d objects and %d charts; want 260 objects and at most 200 valid charts", len(plan.Objects), len(plan.Charts))
@@ -140,8 +141,8 @@ func BenchmarkPlanLargestGroup(b *testing.B) {
 	}
 }
 
-// BenchmarkGroupState measures planning alone, without reading the group.
-func BenchmarkGroupState(b *testing.B) {
+// BenchmarkPlanWithoutQueries measures planning alone, without reading the group.
+func BenchmarkPlanWithoutQueries(b *testing.B) {
 	tr, target := largestGroup(b)
 	g, err := zos.Read(b.Context(), tr.Player(), target, requiredData)
 	if err != nil {
@@ -177,7 +178,7 @@ func TestImplausibleNumbers(t *testing.T) {
 		catalogNumber := func(label string) idcams.Number { return idcams.Number(number(label)) }
 		d := zos.DataSet{
 			Structure: "APPSTR1", Owner: "QMA1",
-			Usage:   zos.SpaceUsage{Known: true, Total: number("total"), Data: number("data"), Used: number("used"), UsedPercent: number("part")},
+			Usage:   zos.SpaceUsage{Known: true, Total: number("total"), Data: number("data"), Used: number("used"), UsedPercent: number("used percent")},
 			Buffers: zos.BufferUsage{Known: true, BlockBytes: number("block"), Total: number("buffers"), LowestFree: number("lowest"), WaitRate: number("waits")},
 			Catalog: &idcams.Cluster{
 				Extents: catalogNumber("extents"), Primary: catalogNumber("primary"), Secondary: catalogNumber("secondary"), Allocated: catalogNumber("allocated"),
@@ -187,7 +188,7 @@ func TestImplausibleNumbers(t *testing.T) {
 		}
 		g := &zos.Group{
 			Name: "QSG1", Observed: now, Members: []zos.Member{{Name: "QMA1", Status: zos.MemberActive}}, DataSets: []zos.DataSet{d},
-			Structures: []zos.Structure{{Name: "APPSTR1", SizeUsed: number("fill"), EntriesUsed: number("entries"), EntriesMax: number("most entries")}},
+			Structures: []zos.Structure{{Name: "APPSTR1", SizeUsed: number("size used"), EntriesUsed: number("entries"), EntriesMax: number("max entries")}},
 			History:    hourlySamples("QMA1", 60, func(h int) int64 { return value.Draw(t, "sample") }),
 		}
 		state := newGroupState(t.Context(), g, &sampleCache{seriesMap: groupSamples(slices.Values(g.History)), group: g, isComplete: true}, c)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -21,12 +20,16 @@ type dataSetState struct {
 	percentUsed zos.Number
 	expands     zos.Flag // whether automatic expansion is on (DSEXPAND of the data set or its structure)
 
-	headroom  headroom
+	// how far the data set can still grow
+	headroom headroom
+	// by how much each expansion enlarges it
 	growth    growth
 	hasGrowth bool // whether growth is known
-	pool      bufferPool
-	events    growthEvents
-	outlook   outlook // usage forecast
+	// the owner's buffers for the data set
+	pool bufferPool
+	// recent console messages about its growth
+	events  growthEvents
+	outlook outlook // usage forecast
 
 	hasFindings bool             // whether the data set has findings, not counting those about buffers
 	maxSeverity finding.Severity // the highest severity among those findings
@@ -34,10 +37,13 @@ type dataSetState struct {
 
 // groupState holds the derived state of a group.
 type groupState struct {
-	dataSets       []*dataSetState  // sorted by structure and owner
-	structures     []structureState // the structures that have data sets
-	history        *sampleCache
-	emptyRefreshes []zos.Event // CSQE219I messages that report no added pages
+	dataSets   []*dataSetState  // sorted by structure and owner
+	structures []structureState // the structures that have data sets
+	// the usage that earlier runs recorded
+	history *sampleCache
+	// emptyRefreshes are the "extents refreshed" messages (CSQE219I) that report no added
+	// pages. They look like expansions, but the data set has not grown.
+	emptyRefreshes []zos.Event
 }
 
 func newGroupState(ctx context.Context, g *zos.Group, history *sampleCache, c config) groupState {
@@ -83,7 +89,7 @@ func (state groupState) addForecasts(ctx context.Context, g *zos.Group, c config
 	history, byPeak := state.history, slices.Clone(state.dataSets)
 	peaks := make(map[*dataSetState]int64, len(byPeak))
 	for _, s := range byPeak {
-		peaks[s] = s.permille(history.peakUsedBlocks(s.DataSet))
+		peaks[s] = s.permilleOfCapacity(history.peakUsedBlocks(s.DataSet))
 	}
 	slices.SortStableFunc(byPeak, func(a, b *dataSetState) int { return cmp.Compare(peaks[b], peaks[a]) })
 	history.loadSeries(ctx, byPeak[:min(len(byPeak), maxForecasts)], zos.UsedBlocks)
@@ -101,9 +107,10 @@ func (state groupState) addForecasts(ctx context.Context, g *zos.Group, c config
 	}
 }
 
-// permille returns blocks as thousandths of the data set's capacity, or blocks itself if
-// the capacity is unknown.
-func (s *dataSetState) permille(blocks int64) int64 {
+// permilleOfCapacity returns a number of blocks in thousandths of the data set's
+// capacity, so that data sets of different sizes can be ranked. If the capacity is
+// unknown, it returns blocks unchanged.
+func (s *dataSetState) permilleOfCapacity(blocks int64) int64 {
 	if s.Usage.Data.Value <= 0 {
 		return blocks
 	}
@@ -150,74 +157,4 @@ func (s *dataSetState) hasFailed() bool { return s.Status == zos.Failed || s.Acc
 // usedBytes returns the bytes in use, or 0 if unknown.
 func (s *dataSetState) usedBytes() int64 {
 	return totalSize(s.Usage.Used.Value, s.blockSize.Value).Value
-}
-
-// Console messages about data set growth.
-const (
-	msgExpanded         = "CSQE217I" // the owner added pages
-	msgExpansionFailed  = "CSQE218E" // an expansion failed; MQ then sets DSEXPAND(NO)
-	msgMaxExtents       = "CSQE215I" // no further expansion is possible
-	msgExtentsRefreshed = "CSQE219I" // another member noticed an expansion; not counted as one
-	msgFull             = "CSQE239I" // large messages can no longer be stored
-)
-
-// growthEvents holds the console messages that a data set's owner has issued about it.
-type growthEvents struct {
-	expansions []zos.Event
-	failures   []zos.Event
-	full       []zos.Event
-}
-
-// recentEvents returns the owners' messages that are no older than recent, keyed as by
-// dataSetKey. It also returns the msgExtentsRefreshed messages that report no added
-// pages.
-func recentEvents(g *zos.Group, recent time.Duration) (map[string]*growthEvents, []zos.Event) {
-	found := map[string]*growthEvents{}
-	var emptyRefreshes []zos.Event
-	for _, e := range g.Events {
-		if isOlderThan(g, e, recent) {
-			continue
-		}
-		if e.ID == msgExtentsRefreshed {
-			if pages := e.Number("PAGES"); pages.Known && pages.Value <= 0 {
-				emptyRefreshes = append(emptyRefreshes, e)
-			}
-			continue
-		}
-		if e.Structure == "" || e.Owner == "" || e.Member != e.Owner {
-			continue
-		}
-		name := e.Structure + "/" + e.Owner
-		if found[name] == nil {
-			found[name] = &growthEvents{}
-		}
-		found[name].add(e)
-	}
-	return found, emptyRefreshes
-}
-
-func (g *growthEvents) add(e zos.Event) {
-	switch e.ID {
-	case msgExpanded:
-		if pages := e.Number("PAGES"); !pages.Known || pages.Value > 0 {
-			g.expansions = append(g.expansions, e)
-		}
-	case msgExpansionFailed, msgMaxExtents:
-		g.failures = append(g.failures, e)
-	case msgFull:
-		g.full = append(g.full, e)
-	}
-}
-
-// isOlderThan reports whether a message is older than recent. It is false if either time
-// is unknown.
-func isOlderThan(g *zos.Group, e zos.Event, recent time.Duration) bool {
-	return !e.At.IsZero() && !g.Now.IsZero() && g.Now.Sub(e.At.Time) > recent
-}
-
-func formatEventTime(e zos.Event) string {
-	if e.At.IsZero() {
-		return "at an unknown time"
-	}
-	return "at " + e.At.String()
 }

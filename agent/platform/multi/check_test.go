@@ -56,8 +56,9 @@ AMQ8450I: Display queue status details.
 AMQ8409I: Display Queue details.
 `
 
-// runChecks runs the preflight checks against an edited copy of healthyHost. changes
-// holds pairs of old and new text.
+// runChecks runs the preflight checks, which test whether mqhk has the permissions it
+// needs, against an edited copy of healthyHost. needs selects the checks; its zero value
+// selects all. changes holds pairs of old and new text.
 func runChecks(t *testing.T, needs platform.Needs, changes ...string) []platform.CheckResult {
 	t.Helper()
 	text := healthyHost
@@ -115,7 +116,9 @@ const (
 // Each case edits healthyHost, and lists the preflight checks that then do not pass and
 // the commands (grants) that they suggest as a remedy.
 func TestCheck(t *testing.T) {
-	directory, extents := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
+	activeDirLine, extentOwnerAndMode := "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxrws---", "mqm:mqm -rw-rw----"
+	// header returns the line that starts a query in a transcript. ERROR in that line
+	// makes the query fail.
 	header := func(text string) string { return ">>> " + text }
 	for _, test := range []struct {
 		name  string
@@ -131,18 +134,18 @@ func TestCheck(t *testing.T) {
 		{"user not in group mqm", allExceptRestore, []string{memberOfMqm, notMemberOfMqm},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no", "read the extents: no", "rcdmqimg: no"}, []string{joinMqm}},
 		{"world-writable directory", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}},
-			[]string{memberOfMqm, notMemberOfMqm, "drwxrws---", "drwxrwsrwx", extents, "mqm:mqm -rw-rw-r--"}, nil, nil},
-		{"directory not writable", allExceptRestore, []string{directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
+			[]string{memberOfMqm, notMemberOfMqm, "drwxrws---", "drwxrwsrwx", extentOwnerAndMode, "mqm:mqm -rw-rw-r--"}, nil, nil},
+		{"directory not writable", allExceptRestore, []string{activeDirLine, strings.Replace(activeDirLine, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'"}},
-		{"directory not writable and user not in mqm", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, notMemberOfMqm, directory, strings.Replace(directory, "drwxrws", "drwxr-s", 1)},
+		{"directory not writable and user not in mqm", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{memberOfMqm, notMemberOfMqm, activeDirLine, strings.Replace(activeDirLine, "drwxrws", "drwxr-s", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod g+w '/var/mqm/log/PAY!1/active'", joinMqm}},
-		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
+		{"owner lacks permission", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{activeDirLine, "active 4096 2026-05-28T02:00:00Z mqhk:mqm dr-xrws---"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod u+w '/var/mqm/log/PAY!1/active'"}},
-		{"directory has an access control list", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxr-s---+"},
+		{"directory has an access control list", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{activeDirLine, "active 4096 2026-05-28T02:00:00Z mqm:mqm drwxr-s---+"},
 			[]string{"delete in /var/mqm/log/PAY!1/active: unknown"}, nil},
-		{"sticky directory", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)},
+		{"sticky directory", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{activeDirLine, strings.Replace(activeDirLine, "drwxrws---", "drwxrws--T", 1)},
 			[]string{"delete in /var/mqm/log/PAY!1/active: no"}, []string{"chmod -t '/var/mqm/log/PAY!1/active'"}},
-		{"sticky directory, as its owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", directory, strings.Replace(directory, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
+		{"sticky directory, as its owner", platform.Needs{Uses: []platform.Use{platform.ForDelete}}, []string{"uid=1001(mqhk)", "uid=999(mqm)", activeDirLine, strings.Replace(activeDirLine, "drwxrws---", "drwxrws--T", 1)}, nil, nil},
 		{"user is root", platform.Needs{Uses: []platform.Use{platform.ForDelete, platform.ForSave, platform.ForRestore}}, []string{"uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm, "uid=0(root) gid=0(root)"}, nil, nil},
 		{"id fails", allExceptRestore, []string{header("CTL PAY.1: id"), header("ERROR CTL PAY.1: id")},
 			[]string{"user: unknown", "delete in /var/mqm/log/PAY!1/active: unknown", "read the extents: unknown", "rcdmqimg: unknown"}, nil},
@@ -154,11 +157,11 @@ func TestCheck(t *testing.T) {
 		{"no media recovery point", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"MEDIALOG(S0000104.LOG)", "MEDIALOG( )"}, []string{"recovery points: no"}, nil},
 		{"no control file", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"amqhlctl.lfh", "other.lfh"}, []string{"log control file: no"}, nil},
 		{"archive log management", platform.Needs{Uses: []platform.Use{platform.ForPlan, platform.ForDelete, platform.ForSave}}, []string{"LogManagement=Manual", archiveMode}, nil, nil},
-		{"archive log management without +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
+		{"archive log management without +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extentOwnerAndMode, "mqm:mqm -rw-rw-r--",
 			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tconnect\n\tdsp\n>>> CTL PAY.1: dspmq "}, []string{"SET LOG authority: no"}, []string{grantChange}},
-		{"archive log management with +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--",
+		{"archive log management with +chg authority", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extentOwnerAndMode, "mqm:mqm -rw-rw-r--",
 			">>> CTL PAY.1: dspmq ", dspmqautBlock + "\tinq\n\tchg\n>>> CTL PAY.1: dspmq "}, nil, nil},
-		{"archive log management, dspmqaut does not respond", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extents, "mqm:mqm -rw-rw-r--"},
+		{"archive log management, dspmqaut does not respond", platform.Needs{Uses: []platform.Use{platform.ForSave}}, []string{"LogManagement=Manual", archiveMode, memberOfMqm, notMemberOfMqm, extentOwnerAndMode, "mqm:mqm -rw-rw-r--"},
 			[]string{"SET LOG authority: unknown"}, nil},
 		{"dspmqinf instead of mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{header("FILE PAY.1: /var/mqm/mqs.ini"), ">>> CTL PAY.1: dspmqinf PAY.1"}, nil, nil},
 		{"no stanza in mqs.ini", platform.Needs{Uses: []platform.Use{platform.ForPlan}}, []string{"Name=PAY.1", "Name=OTHER"}, []string{"data directory from: unknown"}, nil},
@@ -316,7 +319,8 @@ func (s fakeSystem) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 }
 
 // A grant command is not suggested if it would contain a user or group name with
-// unprintable characters. The check is still reported as not passed.
+// unprintable characters. The check is still reported as not passed. mqhkID is the output
+// of the id command in healthyHost.
 func TestCheckOmitsUnprintableGrants(t *testing.T) {
 	for name, test := range map[string]struct {
 		needs        platform.Needs

@@ -25,7 +25,9 @@ type logSettings struct {
 	isRead  bool   // qm.ini was read and has a Log stanza
 	problem string // why qm.ini cannot be used, if it is invalid
 
-	suppressed, suppressedJSON []string // IDs of the lifecycleMessages that the text and the JSON error log omit
+	// suppressed and suppressedJSON list the lifecycleMessages that qm.ini keeps out
+	// of the text error log and the JSON error logs, respectively.
+	suppressed, suppressedJSON []string
 }
 
 // readSettings locates and reads qm.ini.
@@ -61,13 +63,14 @@ func (r *logReader) readSettings() {
 	services := mqini.MessageServices(file)
 	// A message service is a destination for diagnostic messages. The first one is the
 	// text error log, which always exists.
-	r.facts.Log.Suppressed = suppressedMessages(services[:1], logMessages)
+	r.facts.Log.Suppressed = suppressedMessages(services[:1], recoveryLogMessages)
 	s.suppressed = suppressedMessages(services[:1], lifecycleMessages)
 	s.suppressedJSON = suppressedMessages(slices.DeleteFunc(services[1:], func(m mqini.MessageService) bool { return !m.JSON }), lifecycleMessages)
 }
 
-// findDataDir returns the data directory from mqs.ini or dspmqinf. Both results are empty
-// if neither responded. The reason is set if a response lacks the directory.
+// findDataDir returns the queue manager's data directory from mqs.ini or, if that file
+// cannot be read, from the dspmqinf command. Both results are empty if neither is
+// available. reason is set if the response does not give the directory.
 func (r *logReader) findDataDir() (dir, reason string) {
 	source := mqsIniFile
 	body, ok := r.Try(mq.File, source)
@@ -88,9 +91,10 @@ func (r *logReader) findDataDir() (dir, reason string) {
 	return dir, ""
 }
 
-// verifyGuessedIni accepts a qm.ini found at the default path if its LogPath matches the
-// queue manager's LOGPATH. If either is unknown, the file is accepted and reported as not
-// checked.
+// verifyGuessedIni checks that a qm.ini found at the default path belongs to this queue
+// manager: its LogPath must match the LOGPATH that DISPLAY QMSTATUS reports. If they
+// differ, the settings are discarded. If either is unknown, the file is accepted and
+// reported as not checked.
 func (r *logReader) verifyGuessedIni(path string) {
 	fromStatus := r.status.logPath()
 	fromIni := r.settings.Path.Value
@@ -104,9 +108,10 @@ func (r *logReader) verifyGuessedIni(path string) {
 	}
 }
 
-// findInvalidLine returns the first syntax problem in qm.ini that is neither on the
-// stanza's header nor on one of its attributes. A file with such a problem may be
-// truncated, and the missing attributes would silently get their defaults.
+// findInvalidLine returns the first problem that is on neither the stanza's header nor
+// one of its attributes, such as a line that is not of the form Name=Value. A file with
+// such a line may be truncated, and the missing attributes would silently get their
+// defaults.
 func findInvalidLine(stanza mqini.Stanza, problems []mqini.Problem) (string, bool) {
 	for _, p := range problems {
 		isAttribute := slices.ContainsFunc(stanza.Attributes, func(a mqini.Attribute) bool { return a.Line == p.Line })
@@ -117,21 +122,24 @@ func findInvalidLine(stanza mqini.Stanza, problems []mqini.Problem) (string, boo
 	return "", false
 }
 
-// logMessages are the IDs of the messages that report recovery points or a full log.
-var logMessages = []string{"AMQ7463E", "AMQ7465E", "AMQ7466E", "AMQ7467I", "AMQ7468I", "AMQ7469E", "AMQ6709E"}
+// recoveryLogMessages are the IDs of the messages that report recovery points or a full
+// log.
+var recoveryLogMessages = []string{"AMQ7463E", "AMQ7465E", "AMQ7466E", "AMQ7467I", "AMQ7468I", "AMQ7469E", "AMQ6709E"}
 
-// lifecycleMessages report that a queue manager was created, started or ended. If one is
-// suppressed, a logged recovery point may predate the last start.
+// lifecycleMessages report that a queue manager was created, started or ended. If the
+// error log omits one of them, mqhk cannot tell whether a recovery point in that log
+// dates from before the last start.
 var lifecycleMessages = []string{"AMQ8001I", "AMQ8003I", "AMQ8004I"}
 
-// suppressedMessages returns the IDs in list that at least one service excludes.
+// suppressedMessages returns the IDs in list that at least one of the services does not
+// write. It removes their severity letter: AMQ7467I becomes AMQ7467.
 func suppressedMessages(services []mqini.MessageService, list []string) []string {
 	var ids []string
 	for _, id := range list {
 		excludes := func(m mqini.MessageService) bool { _, hides := m.Hides(id); return hides }
 		if slices.ContainsFunc(services, excludes) {
-			// without the severity letter
-			ids = append(ids, strings.TrimRight(id, "IWEST"))
+			const severityLetters = "IWEST"
+			ids = append(ids, strings.TrimRight(id, severityLetters))
 		}
 	}
 	return ids

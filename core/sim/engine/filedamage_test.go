@@ -17,37 +17,38 @@ var corruptions = map[string]func(f *fixture, file string){
 	"file overwritten":   func(f *fixture, file string) { f.disk.Put(file, []byte(strings.Repeat("nonsense", 40))) },
 }
 
-// Verify detects a file damaged at run time. Only that object is affected, and media
-// recovery repairs it.
+// Verify detects an object file that was damaged while the queue manager was running.
+// Only that object is affected, and media recovery repairs it, with or without a restart
+// in between.
 func TestVerify(t *testing.T) {
-	a := Ref{Queue, "A"}
+	queueA := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
-		for _, crash := range []bool{false, true} {
+		for _, restartFirst := range []bool{false, true} {
 			f := newFixture(t, 1<<20)
 			f.define("A", "B")
 			f.put("A", "1")
-			f.must(f.engine.Verify(t.Context(), a)) // succeeds although the queue has no file yet
+			f.must(f.engine.Verify(t.Context(), queueA)) // succeeds although the queue has no file yet
 			_, err := f.engine.Checkpoint(t.Context())
 			f.must(err)
 			f.put("A", "2")
-			f.must(f.engine.Verify(t.Context(), a))
+			f.must(f.engine.Verify(t.Context(), queueA))
 			corrupt(f, "qm/queue-A.obj")
-			if err := f.engine.Verify(t.Context(), a); !errors.Is(err, ErrDamaged) {
+			if err := f.engine.Verify(t.Context(), queueA); !errors.Is(err, ErrDamaged) {
 				t.Errorf("%s: Verify returned %v, want ErrDamaged", name, err)
 			}
 			if _, err := f.engine.Get(t.Context(), "A"); !errors.Is(err, ErrDamaged) {
 				t.Errorf("%s: Get returned %v, want ErrDamaged", name, err)
 			}
 			f.must(f.engine.Verify(t.Context(), Ref{Queue, "B"}))
-			if crash {
+			if restartFirst {
 				f.restart()
 			}
-			recovered, err := f.engine.RecoverObject(t.Context(), a)
+			recovered, err := f.engine.RecoverObject(t.Context(), queueA)
 			if !recovered || err != nil {
 				t.Errorf("%s: RecoverObject = %v, %v; want true, nil", name, recovered, err)
 			}
 			f.wantMessages("A", "1", "2")
-			f.must(f.engine.Verify(t.Context(), a))
+			f.must(f.engine.Verify(t.Context(), queueA))
 			f.restart()
 			f.wantMessages("A", "1", "2")
 		}
@@ -72,7 +73,7 @@ func TestCheckpointReplacesCorruptControlFile(t *testing.T) {
 // A checkpoint that finds a corrupt object file marks the object as damaged and
 // completes.
 func TestCheckpointFindsDamage(t *testing.T) {
-	a := Ref{Queue, "A"}
+	queueA := Ref{Queue, "A"}
 	for name, corrupt := range corruptions {
 		if name == "last byte changed" {
 			continue // a checkpoint checks only the file's headers; only Verify reads the whole file
@@ -92,12 +93,12 @@ func TestCheckpointFindsDamage(t *testing.T) {
 		if err != nil || after.Checkpoint.LSN <= before.Checkpoint.LSN {
 			t.Fatalf("%s: Checkpoint = %+v, %v; want a new checkpoint", name, after, err)
 		}
-		if o, err := f.engine.Object(a); err != nil || !o.Damaged {
+		if o, err := f.engine.Object(queueA); err != nil || !o.Damaged {
 			t.Errorf("%s: queue A = %+v, %v; want it damaged", name, o, err)
 		}
 		f.wantMessages("B", "3")
 		report := f.restart() // recovers queue A, because the prepared unit of work has changed it
-		if !slices.Equal(report.Recovered, []Ref{a}) {
+		if !slices.Equal(report.Recovered, []Ref{queueA}) {
 			t.Errorf("%s: restart report = %+v, want queue A recovered", name, report)
 		}
 		f.wantMessages("A", "1", "2")
@@ -107,8 +108,9 @@ func TestCheckpointFindsDamage(t *testing.T) {
 // If the power fails during a checkpoint that finds a file missing, the queue is damaged
 // at the next start and fully recoverable.
 func TestPowerFailureWhileDetectingDamage(t *testing.T) {
-	a := Ref{Queue, "A"}
-	for opsLeft := range 30 {
+	queueA := Ref{Queue, "A"}
+	for opsBeforeFailure := range 30 {
+		// With multiLayout each queue has its own directory, as on MQ for Multiplatforms.
 		f := newFixtureWith(t, 1<<20, func(o *Options) { o.Files, o.Costs = multiLayout{}, &multiCosts })
 		f.define("A", "B")
 		f.put("A", "1")
@@ -118,15 +120,15 @@ func TestPowerFailureWhileDetectingDamage(t *testing.T) {
 		f.put("B", "3")
 		f.must(f.disk.Remove("qm/queues/A/q"))
 		f.must(f.disk.SyncDir("qm/queues/A"))
-		f.disk.Fault(failAfter(opsLeft))
+		f.disk.Fault(failAfter(opsBeforeFailure))
 		_, checkpointErr := f.engine.Checkpoint(t.Context())
 		f.disk.Fault(nil)
-		if report := f.restart(); !slices.Equal(report.Damaged, []Ref{a}) {
-			t.Fatalf("power failure after %d operations (checkpoint: %v): restart report = %+v, want queue A damaged", opsLeft, checkpointErr, report)
+		if report := f.restart(); !slices.Equal(report.Damaged, []Ref{queueA}) {
+			t.Fatalf("power failure after %d operations (checkpoint: %v): restart report = %+v, want queue A damaged", opsBeforeFailure, checkpointErr, report)
 		}
-		recovered, err := f.engine.RecoverObject(t.Context(), a)
+		recovered, err := f.engine.RecoverObject(t.Context(), queueA)
 		if !recovered || err != nil {
-			t.Fatalf("power failure after %d operations: RecoverObject = %v, %v; want true, nil", opsLeft, recovered, err)
+			t.Fatalf("power failure after %d operations: RecoverObject = %v, %v; want true, nil", opsBeforeFailure, recovered, err)
 		}
 		f.wantMessages("A", "1", "2")
 		f.wantMessages("B", "3")

@@ -28,8 +28,9 @@ func (f *fixture) recordsPerSegment() map[string]uint64 {
 	}
 }
 
-// SegmentStarted is passed the number of records in all earlier segments. The simulated
-// IBM i derives journal sequence numbers from these counts.
+// The engine tells its platform (the simulated operating system) about each new segment
+// by calling SegmentStarted with the number of records in all earlier segments. The
+// simulated IBM i derives journal sequence numbers from these counts.
 func TestSegmentStartedRecordCount(t *testing.T) {
 	f := newMultiSegmentFixture(t)
 	f.must(f.engine.Rotate(t.Context()))
@@ -87,9 +88,11 @@ func TestNoNextSegment(t *testing.T) {
 	}
 }
 
-// If the platform adds a segment to its list while the queue manager is stopped or
-// suspended, the old segment has ended: all further records are written to the new one.
-func TestSegmentEndedWhileStopped(t *testing.T) {
+// The platform can add a segment to the log while the queue manager is stopped or
+// suspended. All further records must then be written to the new segment. The engine
+// reports 0 records before that segment, because it counts only the records written since
+// it was started or resumed.
+func TestSegmentAddedWhileStopped(t *testing.T) {
 	for name, stop := range map[string]func(f *fixture) error{
 		"ended":     func(f *fixture) error { f.must(f.engine.End(t.Context())); return nil },
 		"crashed":   func(f *fixture) error { f.crash(); return nil },

@@ -26,22 +26,22 @@ func TestQueryErrors(t *testing.T) {
 		{mq.CL, "TEST", "DLTJRNRCV JRNRCV(QMTEST/AMQA000000)", "refused"},
 		{mq.CL, "TEST", "CHGJRN JRN(QMTEST/AMQAJRN) JRNRCV(*GEN)", "refused"},
 		{mq.CL, "TEST", "WRKJRNA JRN(QMTEST/AMQAJRN)", "refused"},
-		{mq.CL, "TEST", "DSPLIB LIB(QMTEST)", "CPF0006"},
-		{mq.CL, "TEST", "WRKJRNA JRN(QMTEST/NOJRN) OUTPUT(*PRINT)", "CPF9801"},
+		{mq.CL, "TEST", "DSPLIB LIB(QMTEST)", "CPF0006"},                       // error in the command
+		{mq.CL, "TEST", "WRKJRNA JRN(QMTEST/NOJRN) OUTPUT(*PRINT)", "CPF9801"}, // object not found
 		{mq.CL, "TEST", "CALL PGM(X)", "refused"},
 		{mq.MQSC, "TEST", "ALTER QMGR DESCR('x')", "refused"},
 		{mq.MQSC, "NOBODY", "DISPLAY QMSTATUS", "unanswered"},
-		{mq.MQSC, "test", "DISPLAY QMSTATUS", "unanswered"},
+		{mq.MQSC, "test", "DISPLAY QMSTATUS", "unanswered"}, // names are case-sensitive
 		{mq.CTL, "TEST", "dspmq", "unanswered"},
 		{mq.Syslog, "TEST", "x", "unanswered"},
 		{mq.Store, "TEST", "QUEUE_MANAGER='TEST'", "unanswered"},
 		{mq.SQL, "TEST", "DELETE FROM X", "refused"},
-		{mq.SQL, "TEST", "QSYS2.SYSCOLUMNS", "SQL0204"},
+		{mq.SQL, "TEST", "QSYS2.SYSCOLUMNS", "SQL0204"}, // view not found
 		{mq.SQL, "TEST", "SYSTOOLS.SPLIT", "SQL0204"},
-		{mq.SQL, "TEST", "QSYS2.JOURNAL_INFO JOURNAL_COLOUR='RED'", "SQL0206"},
+		{mq.SQL, "TEST", "QSYS2.JOURNAL_INFO JOURNAL_COLOUR='RED'", "SQL0206"}, // column not found
 		{mq.UsrSpc, "TEST", "QMTEST/NOSPACE", "CPF9801"},
 		{mq.UsrSpc, "TEST", "NOSPACE", "CPF9801"},
-		{mq.File, "TEST", "/QIBM/nothing", "CPFA0A9"},
+		{mq.File, "TEST", "/QIBM/nothing", "CPFA0A9"}, // file not found
 		{mq.File, "TEST", "/QSYS.LIB/QMTEST.LIB/NOSPACE.USRSPC", "CPFA0A9"},
 		{mq.Space, "TEST", "IASP1", "CPF9801"},
 	} {
@@ -60,7 +60,7 @@ func TestQueryErrors(t *testing.T) {
 	}
 }
 
-func TestQueryCanceledOrEnded(t *testing.T) {
+func TestQueryFailsIfCanceledOrManagerEnded(t *testing.T) {
 	fx := newFixture(t)
 	fx.startManager("TEST")
 	ctx, cancel := context.WithCancel(fx.ctx)

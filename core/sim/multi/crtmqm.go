@@ -79,6 +79,7 @@ func crtmqm(inv *invocation) int {
 	if !ok || name == "" {
 		return inv.usageError("crtmqm requires a queue manager name")
 	}
+	// -oa is the authorization model. It is validated but has no effect.
 	if oa := inv.flags.value("oa"); inv.flags.has("oa") && oa != "group" && oa != "user" {
 		return inv.usageError("invalid -oa %s: use group or user", oa)
 	}
@@ -87,6 +88,7 @@ func crtmqm(inv *invocation) int {
 		return inv.usageError("%v", err)
 	}
 	spec := qmgr.Spec{Name: name, DeadQ: inv.flags.value("u"), Attributes: attributes}
+	// The log type: circular, or linear with one of three kinds of extent management.
 	typeFlags := inv.flags.present("lc", "ll", "lla", "lln")
 	if len(typeFlags) > 1 {
 		return inv.usageError("specify only one of -lc, -ll, -lla and -lln")
@@ -98,6 +100,7 @@ func crtmqm(inv *invocation) int {
 		}
 		spec.Log = logTypeFlags[typeFlag]
 	}
+	// The log size: pages per extent, and the numbers of primary and secondary extents.
 	for flag, field := range map[string]*int{"lf": &spec.Log.FilePages, "lp": &spec.Log.Primary, "ls": &spec.Log.Secondary} {
 		if !inv.flags.has(flag) {
 			continue
@@ -147,6 +150,8 @@ func (inv *invocation) parseParentDirs() (dirs parentDirs, err error) {
 	return dirs, err
 }
 
+// createAndReport creates the queue manager, prints the messages of crtmqm and returns
+// its exit code. With the flag -q it also makes the new queue manager the default one.
 func (inv *invocation) createAndReport(spec qmgr.Spec, parents parentDirs) int {
 	m, err := inv.create(inv.ctx, spec, parents)
 	switch {

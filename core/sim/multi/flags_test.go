@@ -10,8 +10,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/runmqsc"
 )
 
-// Every ignored flag must be documented, and every accepted flag must be in the usage
-// text.
+// A control command lists the flags that it accepts but ignores in command.ignored; a
+// trailing "=" marks a flag that takes a value. Every ignored flag must be in
+// docs/simulator.md, and every accepted flag must be in the usage text.
 func TestIgnoredFlagsAreDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/simulator.md")
 	if err != nil {
@@ -64,8 +65,9 @@ func TestUnsupportedFlags(t *testing.T) {
 	host.wantState("Running")
 }
 
-// The flag -z suppresses error messages but not the output of rcdmqimg -l, and strmqm -d
-// sets the verbosity. Ignored flags, such as -ns, -g and -n, are accepted.
+// The flag -z suppresses error messages, but not the recovery point messages (such as
+// AMQ7468I) that rcdmqimg -l prints. strmqm -d sets the verbosity. Flags that the
+// simulator ignores, such as strmqm -ns, crtmqm -g and dspmq -n, are accepted.
 func TestQuietFlags(t *testing.T) {
 	host := newRunningHost(t, extents.Linear)
 	for _, tc := range []failureCase{

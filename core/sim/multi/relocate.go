@@ -21,25 +21,27 @@ var errOutsideRoot = errors.New("path is outside the directory of the simulated 
 // [Host.Unreadable]. If that file is restored later it still has old paths, which is why
 // the host remembers all its previous roots.
 func (h *Host) relocate() error {
-	files := map[string][]byte{}
-	if err := h.rebaseFile(mqsIni, files); err != nil {
+	rewritten := map[string][]byte{}
+	if err := h.rebaseFile(mqsIni, rewritten); err != nil {
 		return err
 	}
 	realDisk := h.disk
-	h.disk = h.withQuota(overlayFS{h.opts.Disk, files})
+	// managerDirs reads mqs.ini from h.disk. The overlay lets it see the rewritten paths,
+	// which are not on the disk yet.
+	h.disk = h.withQuota(overlayFS{h.opts.Disk, rewritten})
 	dirs, err := h.managerDirs()
 	if err != nil {
 		return err
 	}
 	for _, entry := range dirs {
-		_ = h.rebaseFile(path.Join(entry.dir, "qm.ini"), files) // opening the queue manager reports the error
+		_ = h.rebaseFile(path.Join(entry.dir, "qm.ini"), rewritten) // opening the queue manager reports the error
 	}
 	h.disk = realDisk
-	if err := h.saveRelocated(files); !errors.Is(err, fsys.ErrReadOnly) {
+	if err := h.saveRelocated(rewritten); !errors.Is(err, fsys.ErrReadOnly) {
 		return err
 	}
 	// On a read-only disk, serve the updated files from memory.
-	h.disk = h.withQuota(overlayFS{h.opts.Disk, files})
+	h.disk = h.withQuota(overlayFS{h.opts.Disk, rewritten})
 	return nil
 }
 
@@ -94,7 +96,10 @@ func rebase(content []byte, from, to string) []byte {
 	for i, line := range lines {
 		name, value, ok := strings.Cut(line, "=")
 		rel, inside := strings.CutPrefix(strings.TrimLeft(value, " "), from+"/")
-		if !ok || !inside || strings.HasPrefix(value, to+"/") && len(to) > len(from) {
+		// If to is itself under from, as after a move from /a to /a/b, a path that was
+		// already rewritten is under both.
+		isAlreadyRewritten := strings.HasPrefix(value, to+"/") && len(to) > len(from)
+		if !ok || !inside || isAlreadyRewritten {
 			continue
 		}
 		lines[i] = name + "=" + to + "/" + rel

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -14,12 +13,14 @@ import (
 
 // This file simulates a shared message data set (SMDS): a file that holds the bodies of
 // messages that are too large for their coupling facility structure. Each member owns one
-// SMDS per structure. The file's growth is simulated in expansion.go.
+// SMDS per structure. The file's growth is simulated in expansion.go, and its buffers in
+// smds_buffers.go.
 
 // controlBlocks is the number of blocks at the start of a data set that hold no messages:
 // the header and the space map.
 const controlBlocks = 2
 
+// validBlockSize reports whether n is a power of two from 8 KiB to 1 MiB.
 func validBlockSize(n int64) bool { return n >= 8<<10 && n <= 1<<20 && n&(n-1) == 0 }
 
 // smds is the shared message data set of one structure and member. It is divided into
@@ -38,19 +39,20 @@ type smds struct {
 	// Stamp is a version number that changes whenever the content changes. The file's
 	// header holds the same value, unless the file was replaced by an older copy.
 	Stamp        uint64            `json:"-"`
-	Cursors      map[string]cursor `json:"-"` // by queue name
+	Cursors      map[string]cursor `json:"-"` // where each queue writes its next message, by queue name
 	Buffers      bufferPool        `json:"-"`
 	ExpansionDue time.Time         `json:"-"` // zero unless an expansion is in progress
 	WarnedFull   bool              `json:"-"` // the "has become full" message (CSQE239I) has been issued
 	WarnedAlmost bool              `json:"-"` // the "almost full" message (CSQE213I, at 90%) has been issued
 
-	structure  *structure
-	refCounts  []int32 // for each block, the number of messages that use it
-	usedBlocks int
-	lowestFree int // all blocks before this one are in use
-	messages   int // number of messages in the data set
-	file       fsys.File
-	dirty      bool // the content has changed since the file was opened
+	structure *structure
+	refCounts []int32 // for each block, the number of messages that use it
+	// index of the first block that may be free; all blocks before it are in use
+	usedBlocks     int
+	firstFreeBlock int // all blocks before this one are in use
+	messages       int // number of messages in the data set
+	file           fsys.File
+	dirty          bool // the content has changed since the file was opened
 }
 
 // cursor is the start of the free space in the block that a queue wrote last.
@@ -105,6 +107,8 @@ func (s *smds) open() (err error) {
 	return err
 }
 
+// close closes the file. If the content has changed, it first writes a new Stamp to the
+// header. A log record sequence number (LRSN) serves as the Stamp.
 func (s *smds) close() error {
 	if s.file == nil {
 		return nil
@@ -152,12 +156,14 @@ func (s *smds) report(id, format string, args ...any) {
 	m.issue(id, format, args...)
 }
 
-// checkSpace returns an error if the owner cannot write length bytes for queue q.
+// checkSpace returns an error if the owner cannot write length bytes for queue q. If the
+// data set is full, it also issues a console message, once, and starts an expansion.
 func (s *smds) checkSpace(q *queue, length int) error {
 	if !s.availableTo(s.owner()) {
 		return ErrSMDSUnavailable
 	}
 	if c, ok := s.Cursors[q.Name]; ok {
+		// The rest of the queue's current block is filled first.
 		length -= s.blockSize() - c.Offset
 	}
 	if length <= (s.dataBlocks()-s.usedBlocks)*s.blockSize() {
@@ -171,18 +177,19 @@ func (s *smds) checkSpace(q *queue, length int) error {
 	return fmt.Errorf("%s is full: %w", s.id(), ErrMediumFull)
 }
 
-// write stores a body and sets the location of msg. The blocks count as used
-// once the message is enqueued.
+// write stores a body and sets the location of msg. It first fills the rest of the block
+// that the queue wrote last, and then uses free blocks. The blocks count as used only
+// once the message is enqueued; see [smds.account].
 func (s *smds) write(q *queue, msg *message, body []byte) error {
 	if err := s.open(); err != nil {
 		return err
 	}
 	s.dirty = true
-	c, continueBlock := s.Cursors[q.Name]
+	c, hasPartialBlock := s.Cursors[q.Name]
 	loc := location{Offset: c.Offset, CRC: crc32.ChecksumIEEE(body)}
-	free := max(s.lowestFree, controlBlocks)
-	for ; len(body) > 0; continueBlock = false {
-		if !continueBlock {
+	free := max(s.firstFreeBlock, controlBlocks)
+	for ; len(body) > 0; hasPartialBlock = false {
+		if !hasPartialBlock {
 			for free < len(s.refCounts) && s.refCounts[free] > 0 {
 				free++
 			}
@@ -198,9 +205,9 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 		}
 		s.Buffers.countWrite(s, c.Block)
 		loc.Blocks, body = append(loc.Blocks, c.Block), body[n:]
-		c.Offset += (n + pageSize - 1) / pageSize * pageSize
+		c.Offset += (n + pageSize - 1) / pageSize * pageSize // round up to a whole page
 	}
-	msg.Location, s.lowestFree = loc, free
+	msg.Location, s.firstFreeBlock = loc, free
 	if s.Cursors == nil {
 		s.Cursors = map[string]cursor{}
 	}
@@ -210,6 +217,8 @@ func (s *smds) write(q *queue, msg *message, body []byte) error {
 	return nil
 }
 
+// read returns the body of msg. If the body is unreadable or has the wrong checksum, read
+// marks the data set as failed.
 func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 	if !s.availableTo(reader) {
 		return nil, ErrSMDSUnavailable
@@ -233,8 +242,8 @@ func (s *smds) read(reader *member, msg *message) ([]byte, error) {
 	return body, nil
 }
 
-// account marks the blocks of a message as used if delta is 1, or releases them if delta
-// is -1.
+// account updates the counts of messages and used blocks. delta is 1 when msg is added to
+// a queue, and -1 when it is removed.
 func (s *smds) account(msg *message, delta int) {
 	s.messages += delta
 	for _, block := range msg.Location.Blocks {
@@ -243,78 +252,8 @@ func (s *smds) account(msg *message, delta int) {
 		}
 		if s.refCounts[block] += int32(delta); s.refCounts[block] == 0 {
 			s.usedBlocks--
-			s.lowestFree = min(s.lowestFree, block)
+			s.firstFreeBlock = min(s.firstFreeBlock, block)
 			maps.DeleteFunc(s.Cursors, func(_ string, c cursor) bool { return c.Block == block })
 		}
-	}
-}
-
-func (s *smds) bufferCount() int {
-	if s.DSBufs > 0 {
-		return s.DSBufs
-	}
-	return s.structure.DSBufs
-}
-
-const (
-	// ioTime is how long the read or write of a block occupies its buffer. The simulated
-	// clock does not advance during a unit of work, so all I/O operations of a unit
-	// overlap.
-	ioTime = 10 * time.Millisecond
-	// statisticsInterval is the system parameter STATIME. The buffer statistics are reset
-	// after each interval.
-	statisticsInterval = 24 * time.Hour
-)
-
-// bufferPool models the owner's buffers for the data set, whose number DSBUFS sets. A
-// request that finds no free buffer is counted as a wait, but takes no time. The field
-// names follow IBM's report CSQE285I, in which "saved" means cached.
-type bufferPool struct {
-	Busy      int // buffers in use until BusyUntil, plus waiting requests
-	BusyUntil time.Time
-	Saved     []int // the blocks that are cached in a buffer, oldest first
-
-	IntervalEnd time.Time
-	// LowestFree is the lowest number of free buffers in this interval; -n means that n
-	// requests waited at once. It is valid if Requests > 0.
-	LowestFree        int
-	Requests, Waits   int
-	Reads, ReadsSaved int // all reads, and the reads that found their block cached
-}
-
-func (p *bufferPool) countRead(d *smds, block int)  { p.request(d, block, true) }
-func (p *bufferPool) countWrite(d *smds, block int) { p.request(d, block, false) }
-
-// request counts a read or write of one block in the buffer statistics.
-func (p *bufferPool) request(d *smds, block int, read bool) {
-	now, total := d.structure.group.now(), d.bufferCount()
-	p.expire(now)
-	cached := slices.Contains(p.Saved, block)
-	if !cached {
-		p.Saved = lastN(append(p.Saved, block), total)
-	}
-	if read {
-		p.Reads++
-	}
-	if read && cached {
-		p.ReadsSaved++
-		return
-	}
-	if now.After(p.BusyUntil) {
-		p.Busy, p.BusyUntil = 0, now.Add(ioTime)
-	}
-	p.Busy++
-	if p.Requests++; p.Requests == 1 || total-p.Busy < p.LowestFree {
-		p.LowestFree = total - p.Busy
-	}
-	if p.Busy > total {
-		p.Waits++
-	}
-}
-
-// expire starts a new statistics interval if the current one is over.
-func (p *bufferPool) expire(now time.Time) {
-	if !now.Before(p.IntervalEnd) {
-		*p = bufferPool{Saved: p.Saved, IntervalEnd: now.Add(statisticsInterval)}
 	}
 }

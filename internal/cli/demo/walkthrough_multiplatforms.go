@@ -46,15 +46,16 @@ func (s *session) controlArgs(argv ...string) []string {
 	return s.simArgs(append([]string{"control", "--"}, argv...)...)
 }
 
-// createLinux creates the Linux queue manager on the morning after the last IBM i crash.
-// It runs the workload until the night, records media images (rcdmqimg) at 13:00 and
-// opens two units of work at 21:00.
+// createLinux creates the Linux queue manager on the morning after the last IBM i crash,
+// which was on night s.nights+1 of the walkthrough. It runs the workload until the next
+// night. On the way it records media images (rcdmqimg) at 13:00 and opens two units of
+// work at 21:00.
 func (s *session) createLinux(ctx context.Context) error {
 	if err := s.printSection("A second queue manager, on Linux, with a linear log"); err != nil {
 		return err
 	}
 	initArgs := s.simArgs("init", linuxManager, "--platform", "multiplatforms", "--pages", demoSize.pages, "--primaries", "40")
-	if _, err := s.runAndShow(ctx, 0, firstLine, initArgs...); err != nil {
+	if _, err := s.runAndShow(ctx, exitSuccess, firstLine, initArgs...); err != nil {
 		return err
 	}
 	for _, args := range [][]string{
@@ -62,7 +63,7 @@ func (s *session) createLinux(ctx context.Context) error {
 		s.simArgs("advance", "--until", demoTime(s.nights+1, 13)),
 		s.controlArgs("rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
 	} {
-		if _, err := s.runAndShow(ctx, 0, firstAndLastLine, args...); err != nil {
+		if _, err := s.runAndShow(ctx, exitSuccess, firstAndLastLine, args...); err != nil {
 			return err
 		}
 	}
@@ -82,7 +83,7 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 	if err := s.printSection("Policy fast-startup on Linux: apply, crash and restart"); err != nil {
 		return err
 	}
-	result, err := s.runAndShow(ctx, 0, comparisonOnly, s.withLinuxConfig("plan")...)
+	result, err := s.runAndShow(ctx, exitSuccess, comparisonOnly, s.withLinuxConfig("plan")...)
 	if err != nil {
 		return err
 	}
@@ -100,7 +101,7 @@ func (s *session) applyFastStartup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.runAndShow(ctx, 0, abridged, s.controlArgs("strmqm", linuxManager)...); err != nil {
+	if _, err := s.runAndShow(ctx, exitSuccess, abridged, s.controlArgs("strmqm", linuxManager)...); err != nil {
 		return fmt.Errorf("policy fast-startup guarantees a restart without a restore: %w", err)
 	}
 	return s.verifyRestart(ctx, linuxManager, before)
@@ -117,7 +118,7 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.runAndShow(ctx, 0, abridged, s.simArgs("fault", linuxManager, "damage", queue)...); err != nil {
+	if _, err := s.runAndShow(ctx, exitSuccess, abridged, s.simArgs("fault", linuxManager, "damage", queue)...); err != nil {
 		return err
 	}
 	recreate := s.controlArgs("rcrmqobj", "-m", linuxManager, "-t", "qlocal", queue)
@@ -131,14 +132,17 @@ func (s *session) recoverLinuxQueue(ctx context.Context) error {
 	if err := s.explain("As the report predicted, the extents must be restored first."); err != nil {
 		return err
 	}
-	if _, err := s.runAndShow(ctx, 0, abridged, s.withLinuxConfig("archive", "restore", linuxManager, "--for", "media")...); err != nil {
+	if _, err := s.runAndShow(ctx, exitSuccess, abridged, s.withLinuxConfig("archive", "restore", linuxManager, "--for", "media")...); err != nil {
 		return err
 	}
-	if _, err := s.runAndShow(ctx, 0, abridged, recreate...); err != nil {
+	if _, err := s.runAndShow(ctx, exitSuccess, abridged, recreate...); err != nil {
 		return fmt.Errorf("policy fast-startup guarantees media recovery after archive restore: %w", err)
 	}
 	return s.verifyAndPrint(ctx, linuxManager, before, "the damage", "media recovery")
 }
 
-// exitExtentMissing is the exit code of rcrmqobj when a required extent is missing.
-const exitExtentMissing = 66
+// The exit codes that the walkthrough expects from its commands.
+const (
+	exitSuccess       = 0
+	exitExtentMissing = 66 // from rcrmqobj, when a required extent is missing
+)

@@ -23,6 +23,8 @@ const (
 // runmqsc runs the MQSC commands on standard input and prints responses in runmqsc's
 // format.
 func runmqsc(c *call) int {
+	// The callback sets code instead of returning it, so that every failure of
+	// withManager results in exitNotRun.
 	code := exitNotRun
 	c.withManager(func(_ *state, m *Manager) int {
 		fmt.Fprintln(c.stdout, "5724-H72 (C) Copyright IBM Corp. 1994, 2024.")
@@ -48,21 +50,21 @@ func (m *Manager) message(id, text string) string {
 // runScript runs the MQSC commands read from in, and returns the exit code.
 func (m *Manager) runScript(in io.Reader, out io.Writer) int {
 	fmt.Fprintf(out, "Starting MQSC for queue manager %s.\n\n\n", m.Name)
-	read, failed := 0, 0
+	commandsRead, failed := 0, 0
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		text := lines.Text()
-		read++
-		fmt.Fprintf(out, "%6d : %s\n", read, text)
+		commandsRead++
+		fmt.Fprintf(out, "%6d : %s\n", commandsRead, text)
 		if strings.TrimSpace(text) == "end" {
-			read--
+			commandsRead--
 			break
 		}
 		if !m.runCommand(text, out) {
 			failed++
 		}
 	}
-	count, noun := fmt.Sprint(read), "commands"
-	if read == 1 {
+	count, noun := fmt.Sprint(commandsRead), "commands"
+	if commandsRead == 1 {
 		count, noun = "One", "command"
 	}
 	fmt.Fprintf(out, "%s MQSC %s read.\nNo commands have a syntax error.\n", count, noun)
@@ -81,7 +83,8 @@ func (m *Manager) runCommand(text string, out io.Writer) bool {
 		fmt.Fprintln(out, m.message("AMQ8405I", "Syntax error detected at or near end of command segment below:-"))
 		return false
 	}
-	switch verb := command.Verb[:min(3, len(command.Verb))] + " " + command.Object(); verb {
+	// Verbs can be abbreviated, so only their first three letters are compared.
+	switch verbAndObject := command.Verb[:min(3, len(command.Verb))] + " " + command.Object(); verbAndObject {
 	case "DIS QMSTATUS":
 		return m.displayStatus(out)
 	case "DIS QMGR":
@@ -153,9 +156,10 @@ func (m *Manager) displayStatus(out io.Writer) bool {
 	return true
 }
 
-// setLogArchived responds to SET LOG ARCHIVED and reports whether it succeeded. It
-// accepts any existing extent older than the current one, in any order and more than
-// once.
+// setLogArchived responds to SET LOG ARCHIVED, which tells the queue manager that an
+// extent has been archived, and reports whether it succeeded. It accepts any existing
+// extent older than the current one, in any order and more than once. A test can replace
+// the response text by setting [Manager.Accepted] or [Manager.Refused].
 func (m *Manager) setLogArchived(command mqsc.Command, out io.Writer) bool {
 	values, _ := command.Get("ARCHIVED")
 	name := strings.Join(values, ",")

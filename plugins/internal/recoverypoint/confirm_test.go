@@ -12,9 +12,11 @@ import (
 	"github.com/mqhk/mqhk/plugins"
 )
 
-// Each case gives the findings from reading the log and the state that the command's
-// check returns, always with the evidence "x". A critical finding makes the result
-// unknown unless it is ignorable. A stopped queue manager turns pending into failed.
+// Observation.Result decides whether a command has taken effect. It combines the findings
+// from reading the log again with the state that a plugin's own check returns. In these
+// cases that check always gives the evidence "x". A critical finding makes the result
+// unknown unless it is listed as ignorable. A stopped queue manager turns pending into
+// failed.
 func TestObservationResult(t *testing.T) {
 	stopped, ignorable := finding.New(finding.NotRunningOnThisHost, "it has ended"), finding.New(finding.NameClash, "two of a name")
 	unreadable, info := finding.New(finding.ResponseInvalid, "torn"), finding.New(finding.NotChecked, "not checked")
@@ -40,8 +42,8 @@ func TestObservationResult(t *testing.T) {
 	}
 }
 
-// DecodeItems must return the values given to EncodeItems, and empty values must produce
-// no item.
+// An action's Items are strings of the form "key value". DecodeItems must return the
+// values given to EncodeItems, and an empty value must produce no item.
 func TestItemsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.MapOf(rapid.StringMatching(`[a-z]{1,8}`), rapid.StringMatching(`[ -~ü]{0,12}`)).Draw(t, "values")

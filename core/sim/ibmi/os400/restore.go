@@ -10,26 +10,30 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// RestoreReceivers is [System.RestoreObjects] with OBJTYPE(*JRNRCV).
+// RestoreReceivers is like [System.RestoreObjects], but restores only journal receivers.
 func (s *System) RestoreReceivers(names []string, fromLibrary string, file ID, toLibrary string) (int, error) {
 	return s.RestoreObjects(names, ObjectTypes{Receivers: true}, fromLibrary, file, toLibrary)
 }
 
 // RestoreObjects implements RSTOBJ (restore object) from a save file and returns the
 // number of objects restored. Names may be patterns; see [MatchGeneric]. Journals are
-// restored first, then receivers, newest first. Receiver chains are described in
-// directory.go.
+// restored first, then receivers, newest first.
 //
-// A restored journal starts a new chain with a new receiver; see [restoredName]. The
-// journal's receivers that are still on the system return to its directory.
+// A journal's directory is the list of its receivers, oldest first. A chain is an
+// unbroken run of receivers in that list (see directory.go).
 //
-// A restored receiver joins the chain if its successor is in the directory; otherwise it
-// forms its own chain until [System.Associate]. A receiver whose storage was freed
-// (FREED) becomes SAVED, or PARTIAL if it was saved while attached. A complete copy
-// replaces a PARTIAL receiver.
+// A restored journal gets a new receiver, which starts a new chain; see [restoredName].
+// The journal's receivers that are still on the system return to its directory.
 //
-// It fails with CPF707F if toLibrary is a different library, CPF3770 if no object
-// matches, and CPF3773 if some objects were skipped because their names exist.
+// A restored receiver joins the chain of the next newer receiver if that is in the
+// directory. Otherwise it forms its own chain until [System.Associate] is called. Its
+// status is SAVED, or PARTIAL if it was saved while it was still being written. It
+// replaces an existing receiver only in the cases that [receiver.isReplaceableBy]
+// describes.
+//
+// RestoreObjects fails with CPF707F if toLibrary is set and differs from fromLibrary,
+// CPF3770 if no object matches, and CPF3773 if some objects were skipped because their
+// names exist.
 func (s *System) RestoreObjects(names []string, types ObjectTypes, fromLibrary string, file ID, toLibrary string) (int, error) {
 	n, err := s.restoreObjects(names, types, fromLibrary, file, toLibrary)
 	if err != nil {
@@ -46,7 +50,7 @@ func (s *System) restoreObjects(names []string, types ObjectTypes, fromLibrary s
 	defer func() { err = errors.Join(err, f.Close()) }()
 	found := f.find(names, types)
 	switch {
-	case f.size == 0:
+	case f.size == 0: // the save file is empty
 		return 0, Escape("CPF3707", file)
 	case len(found) == 0 || f.Library != fromLibrary:
 		return 0, Escape("CPF3770", ID{Name: fromLibrary})
@@ -91,8 +95,8 @@ func (s *System) restoreObject(entry *saveEntry, data *io.SectionReader, index s
 
 var errObjectExists = errors.New("object already exists")
 
-// restoreReceiver restores one receiver. A complete copy replaces a FREED or PARTIAL
-// receiver; a partial copy replaces only a FREED one.
+// restoreReceiver restores the saved receiver r, whose content is data. It returns
+// errObjectExists if a receiver of that name exists and cannot be replaced.
 func (s *System) restoreReceiver(r receiver, data *io.SectionReader, index saveIndex) error {
 	if err := r.check(); err != nil {
 		return err
@@ -104,7 +108,7 @@ func (s *System) restoreReceiver(r receiver, data *io.SectionReader, index saveI
 	if exists {
 		restored.Granted = existing.Granted
 	}
-	if exists && (!existing.sameAs(&r) || existing.Status != Freed && (existing.Status != Partial || restored.Status == Partial)) {
+	if exists && (!existing.sameAs(&r) || !existing.isReplaceableBy(restored.Status)) {
 		return errObjectExists
 	}
 	if err := s.syncLocked(); err != nil {
@@ -114,6 +118,8 @@ func (s *System) restoreReceiver(r receiver, data *io.SectionReader, index saveI
 		return err
 	}
 	return s.updateLocked(func(st *state) error {
+		// A FREED receiver has lost only its data, so it keeps its place in the
+		// directory.
 		if existing.Status == Freed && restored.Status == Saved {
 			existing.Status, existing.Size = Saved, restored.Size
 			st.receivers.put(existing)
@@ -128,8 +134,16 @@ func (s *System) restoreReceiver(r receiver, data *io.SectionReader, index saveI
 	})
 }
 
+// isReplaceableBy reports whether a restored copy with the given status may replace r. Any
+// copy replaces a FREED receiver, whose data was deleted after it was saved. Only a
+// complete copy replaces a PARTIAL receiver.
+func (r *receiver) isReplaceableBy(copyStatus Status) bool {
+	return r.Status == Freed || r.Status == Partial && copyStatus != Partial
+}
+
 // sameAs reports whether saved is a copy of r and not another receiver that reused the
-// name. A copy made before the successor was started has no end position.
+// name. End is zero until the next receiver is first written to, so it is compared only
+// if both have one.
 func (r *receiver) sameAs(saved *receiver) bool {
 	return r.Journal == saved.Journal && r.Start == saved.Start && r.Attach.Equal(saved.Attach) &&
 		(r.End == saved.End || r.End == 0 || saved.End == 0)
@@ -143,8 +157,8 @@ func (s *System) writeReceiverFile(id ID, data io.Reader) error {
 	return s.opts.Disk.SyncDir(libraryDir(id.Library))
 }
 
-// afterRestore returns r as it is after a restore. Private authorities are not saved and
-// must be granted again.
+// afterRestore returns r as it is after a restore: not yet part of a chain, and without
+// its private authorities (permissions granted to individual users), which are not saved.
 func (r receiver) afterRestore(index saveIndex, size int64) receiver {
 	r.Save, r.Size, r.Previous, r.Associated, r.Granted = index.Time, size, ID{}, false, ""
 	if r.Status == Attached || r.Status == Partial {
@@ -155,8 +169,9 @@ func (r receiver) afterRestore(index saveIndex, size int64) receiver {
 	return r
 }
 
-// addRestored adds a restored receiver to st, and to its journal's directory if the
-// journal exists and the receiver can belong to it.
+// addRestored adds a restored receiver to st. It also adds it to its journal's directory,
+// unless the journal is missing or remote, or the receiver is newer than the attached
+// one.
 func (st *state) addRestored(r receiver) {
 	j, ok := st.journals[r.Journal]
 	attached := st.receivers.get(j.Attached)
@@ -171,8 +186,9 @@ func (st *state) addRestored(r receiver) {
 	st.journals[j.ID] = j
 }
 
-// mayPrecede reports whether r can be older than the attached receiver. An empty receiver
-// starts where its successor starts.
+// mayPrecede reports whether r can be older than the attached receiver, judging by their
+// log positions. attached.Start is zero if nothing has been written to it yet. If both
+// start at the same position, r must be empty and must not have been attached later.
 func (r *receiver) mayPrecede(attached *receiver) bool {
 	return attached.Start == 0 || r.Start < attached.Start ||
 		r.Start == attached.Start && r.End <= attached.Start && !r.Attach.After(attached.Attach)
@@ -193,16 +209,18 @@ func (s *System) restoreJournal(entry *saveEntry) error {
 }
 
 // recreateJournal adds a saved journal to st and attaches a new receiver, which starts a
-// new chain. last is the directory number of the receiver that was attached when the
-// journal was saved.
+// new chain. last is the chain number and position of the receiver that was attached when
+// the journal was saved.
 func (s *System) recreateJournal(st *state, j journal, last Number) error {
 	id := st.nameAfterRestore(j.Attached)
 	if err := s.addReceiver(st, receiver{ID: id, Threshold: j.Threshold}); err != nil {
 		return err
 	}
-	j.Attached, j.Directory, j.Restored = ID{}, st.orphans(j.ID), true
+	j.Attached, j.Directory, j.Restored = ID{}, st.remainingReceivers(j.ID), true
 	r := st.receivers.get(id)
 	r.Number = Number{Chain: last.Chain + 1, Place: 1}
+	// Continue the entry count and the sequence numbers of the newest receiver that was
+	// written to.
 	if old, ok := st.lastStarted(&j); ok {
 		r.EntriesBefore, j.NextSequence = old.EntriesBefore+old.Count, old.FirstSequence+old.Count
 	}
@@ -212,10 +230,11 @@ func (s *System) recreateJournal(st *state, j journal, last Number) error {
 	return nil
 }
 
-// nameAfterRestore returns the name of the first receiver attached after a journal
-// restore.
+// nameAfterRestore returns the name of the receiver to attach to a restored journal. id
+// is the receiver that was attached when the journal was saved: AMQA000044 gives
+// AMQA100044 or, if that exists, AMQA200044, and so on.
 func (st *state) nameAfterRestore(id ID) ID {
-	// The restore digit has ten values. Take the first name that is not in use.
+	// The digit that restoredName increments has only ten values.
 	for range 10 {
 		id.Name = restoredName(id.Name)
 		if _, exists := st.receivers.find(id); !exists {
@@ -225,8 +244,10 @@ func (st *state) nameAfterRestore(id ID) ID {
 	return id
 }
 
-// orphans returns the existing receivers of a deleted journal, oldest first.
-func (st *state) orphans(journal ID) []ID {
+// remainingReceivers returns the receivers of a deleted journal that are still on the
+// system, oldest first. Receivers that were never written to (unstarted) have no log
+// position, so they are placed after the others have been sorted.
+func (st *state) remainingReceivers(journal ID) []ID {
 	var started, unstarted []receiver
 	for r := range st.receivers.all() {
 		switch {

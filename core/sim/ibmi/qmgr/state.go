@@ -12,8 +12,9 @@ import (
 // State is a queue manager's status as shown by DSPMQM.
 type State string
 
-// Queue manager states. A suspended queue manager (see [Manager.Suspend]) is shown as
-// Running, because suspension is internal to the simulator.
+// Queue manager states. Each simulator command is a separate process, and between
+// commands a running queue manager is suspended, that is, saved to disk (see
+// [Manager.Suspend]). It is still shown as Running.
 const (
 	Running State = "RUNNING"
 	Ended   State = "ENDED NORMALLY"
@@ -30,13 +31,13 @@ type savedState struct {
 	State     State
 	Suspended bool
 	Started   time.Time // time of the last start
-	Points    Points    // the last published recovery points
+	Points    Points    // the recovery points as last reported in the messages AMQ7460 and AMQ7462
 	// ChangeDue is set if the checkpoint that follows an automatic receiver change has
 	// not been taken yet.
 	ChangeDue bool `json:",omitempty"`
-	// Receivers lists the receivers that recovery needed when the recovery points were
-	// last published, so that the error message AMQ7432 can name a needed receiver even
-	// after it was deleted.
+	// Receivers lists the receivers that recovery needed when Points was last set, so
+	// that the error message AMQ7432 can name a needed receiver even after it was
+	// deleted.
 	Receivers []receiverStart
 	// Applications maps the number of each open unit of work to its application name.
 	Applications map[uint64]string
@@ -78,6 +79,7 @@ func parseState(content []byte) (savedState, error) {
 	if saved.Suspended && saved.State != Running {
 		return savedState{}, fmt.Errorf("queue manager is suspended but its state is %s", saved.State)
 	}
+	// Letter is the x in the journal name AMQxJRN.
 	if saved.Library == "" || len(saved.Library) > maxObjectNameLength || saved.Directory == "" || saved.Letter < 'A' || saved.Letter > 'Z' {
 		return savedState{}, fmt.Errorf("invalid library %q, directory %q or journal letter %q", saved.Library, saved.Directory, saved.Letter)
 	}

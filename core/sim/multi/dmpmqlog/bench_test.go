@@ -38,10 +38,12 @@ func BenchmarkDump(b *testing.B) {
 	}
 	log := fx.end()
 	logBytes := float64(fx.engine.Status().End - wal.First)
+	// Each dump is timed separately, and the median speed is reported.
 	var speeds []float64
 	for b.Loop() {
 		for range 5 {
 			began := time.Now()
+			// Start at the first extent.
 			if err := Dump(b.Context(), io.Discard, log, Options{Extent: "0"}); err != nil {
 				b.Fatal(err)
 			}

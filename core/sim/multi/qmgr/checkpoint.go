@@ -50,18 +50,20 @@ func (m *Manager) checkpointIfDue(ctx context.Context, e *engine.Engine) error {
 
 // isCheckpointDue reports whether a checkpoint is due, either because the log is filling
 // or because of the time and the number of operations since the last checkpoint. Only
-// persistent puts and gets count as operations.
+// persistent puts and gets count as operations. It checks the free log space only once
+// for each new extent, and therefore resets logOwner.extentStarted.
 func (m *Manager) isCheckpointDue(e *engine.Engine) bool {
 	points, _ := m.logOwner.published()
-	return m.isLogFilling(e) || engine.CheckpointDue(uint64(m.operations.Load()), points.Published, m.site.Now()) != engine.TriggerNone
+	lastCheckpointAt := points.Published
+	if isNewExtent := m.logOwner.extentStarted.Swap(false); isNewExtent && m.isLogFilling(e) {
+		return true
+	}
+	return engine.CheckpointDue(uint64(m.operations.Load()), lastCheckpointAt, m.site.Now()) != engine.TriggerNone
 }
 
-// isLogFilling reports whether a new extent was started since the last call, less than
-// half of the log is free, and a checkpoint would free some log space.
+// isLogFilling reports whether less than half of the log is free and a checkpoint would
+// free some log space.
 func (m *Manager) isLogFilling(e *engine.Engine) bool {
-	if !m.logOwner.extentStarted.Swap(false) {
-		return false
-	}
 	return m.logOwner.freeSpace(e) < m.logCapacity()/2 && m.checkpointWouldFree(e)
 }
 

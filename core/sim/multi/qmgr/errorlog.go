@@ -35,7 +35,7 @@ type messageService struct {
 	mqini.MessageService
 
 	writer      *amqerr.Writer
-	lastWritten map[string]time.Time // by message number; only for messages listed in SuppressMessage
+	lastWritten map[string]time.Time // when each message listed in SuppressMessage was last written, by number ("7234" for AMQ7234)
 }
 
 func (l *errorLog) write(msg amqerr.Message) error {
@@ -46,7 +46,7 @@ func (l *errorLog) write(msg amqerr.Message) error {
 	}
 	var errs error
 	for _, s := range l.services {
-		if s.allows(msg) {
+		if s.admit(msg) {
 			errs = errors.Join(errs, s.writer.Write(msg))
 		}
 	}
@@ -88,9 +88,10 @@ func (l *errorLog) open() error {
 	return nil
 }
 
-// hideableMessages lists the messages that SuppressMessage and ExcludeMessage in the
-// QMErrorLog stanza can hide. The list is incomplete, but no recovery message can be
-// hidden.
+// hideableMessages lists the numbers of the messages that qm.ini can keep out of the
+// queue manager's own error log, with SuppressMessage or ExcludeMessage in the QMErrorLog
+// stanza. A real queue manager can hide more messages than these, but none about
+// recovery.
 var hideableMessages = []string{"7163", "7234", "8245", "9001", "9002", "9202"}
 
 // restrictToHideable removes the messages that cannot be hidden from the exclude and
@@ -105,10 +106,12 @@ func restrictToHideable(config mqini.MessageService) mqini.MessageService {
 // IBM's documentation.
 const defaultSuppressSeconds = 30
 
-// allows reports whether msg should be written. A message listed in SuppressMessage is
-// written at most once per SuppressInterval, so allows also records its time.
-func (s *messageService) allows(msg amqerr.Message) bool {
+// admit reports whether msg is to be written and, if necessary, records that it was: a
+// message listed in SuppressMessage is written at most once per SuppressInterval.
+func (s *messageService) admit(msg amqerr.Message) bool {
 	number := msg.ID[len("AMQ"):]
+	// The filter omits the Suppress list, because Hides would treat those messages as
+	// always hidden.
 	filter := mqini.MessageService{Stanza: s.Stanza, Exclude: s.Exclude, Severities: s.Severities}
 	if _, hidden := filter.Hides(msg.ID + string(rune(amqerr.Lookup(msg.ID).Severity))); hidden {
 		return false
@@ -135,9 +138,9 @@ func (l *errorLog) reset() {
 	l.services = nil
 }
 
-// logMessage writes a message to the error log. It does not call the engine, so the
-// engine may be locked. If the file system is full, the message is dropped instead of
-// failing the operation.
+// logMessage writes a message to the error log. It does not call the engine, so it is
+// safe to call while the engine's lock is held. If the file system is full, the message
+// is dropped instead of failing the operation.
 func (m *Manager) logMessage(id string, inserts Inserts) error {
 	err := m.errlog.write(amqerr.Message{ID: id, At: m.site.Now(), Inserts: inserts, Process: m.managerPID()})
 	if err := ignoreDiskFull(err); err != nil {

@@ -30,8 +30,8 @@ type logOwner struct {
 
 	// restartLSN is the restart point as of the last checkpoint.
 	restartLSN atomic.Uint64
-	// extentStarted is set when a new extent starts. It makes isLogFilling check the free
-	// space.
+	// extentStarted is set when a new extent starts. It makes isCheckpointDue check the
+	// free space.
 	extentStarted atomic.Bool
 	// eventPending is set when a logger event is due.
 	eventPending atomic.Bool

@@ -13,8 +13,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// syntaxError means that a command is invalid in this release. index is the offending
-// parameter, or -1 for the verb.
+// syntaxError means that a command is invalid in the simulated MQ release. index is the
+// position of the offending parameter in Command.Params, or -1 if the verb is wrong.
 type syntaxError struct{ index int }
 
 func (e *syntaxError) Error() string { return fmt.Sprintf("syntax error at parameter %d", e.index+1) }
@@ -52,9 +52,10 @@ var errorMessages = []struct {
 	{extents.ErrName, "AMQ3381"},
 }
 
-// formatError returns the message for err.
+// formatError returns the MQ message that runmqsc prints when command fails with err.
 func (s *session) formatError(command mqsc.Command, err error) string {
 	name := command.Name()
+	// In SET LOG ARCHIVED(extent), the message names the extent instead of an object.
 	if archived, ok := command.Get("ARCHIVED"); ok && len(archived) == 1 {
 		name = archived[0]
 	}
@@ -68,6 +69,8 @@ func (s *session) formatError(command mqsc.Command, err error) string {
 		}
 	}
 	reason := qmgr.Reason(err)
+	// If the error has no MQ reason code, its own text is printed below a general
+	// message.
 	if reason == 0 {
 		return amqerr.Format(s.level, "AMQ8404", inserts) + "\n   " + strings.ReplaceAll(err.Error(), "\n", " ") + "\n"
 	}
@@ -75,8 +78,9 @@ func (s *session) formatError(command mqsc.Command, err error) string {
 	return amqerr.Format(s.level, "AMQ8101", inserts) + "\n"
 }
 
-// nameAttributeCodes maps each object heading to IBM's numeric code (an MQCA_* constant) for
-// the attribute that holds the object's name.
+// nameAttributeCodes maps the attribute under which DISPLAY shows an object's name
+// (objects.Class.Heading) to IBM's numeric code for that attribute, such as MQCA_Q_NAME
+// for QUEUE.
 var nameAttributeCodes = map[string]int{
 	"QUEUE": 2016, "QMNAME": 2015, "PROCESS": 2012, "NAMELIST": 2010, "CHANNEL": 3501, "TOPIC": 2092, "AUTHINFO": 2045,
 	"LISTENER": 3554, "SERVICE": 2077, "COMMINFO": 2111, "SUB": 3152,

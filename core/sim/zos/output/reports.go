@@ -14,11 +14,12 @@ import (
 
 // This file formats the replies that are tables or free text: DISPLAY GROUP, LOG,
 // ARCHIVE, SYSTEM and USAGE, the backup table and the system log. The text imitates
-// IBM's. See display.go for the type request.
+// IBM's. A request is a DISPLAY command on one member (see display.go), and a rejection
+// is the message with which a command fails.
 
-// checkReport validates a command whose object takes no name, such as DISPLAY LOG.
+// checkSyntax validates a command whose object takes no name, such as DISPLAY LOG.
 // allowed lists the keywords that the command accepts.
-func (r request) checkReport(allowed ...string) *rejection {
+func (r request) checkSyntax(allowed ...string) *rejection {
 	if r.cmd.Params[0].Values != nil {
 		return unexpectedValue(r.cmd.Object())
 	}
@@ -30,13 +31,14 @@ func row(format string, args ...any) string {
 	return strings.TrimRight(fmt.Sprintf(format, args...), " ")
 }
 
+// groupReport formats DISPLAY GROUP. The keyword OBSMSGS is validated but has no effect.
 func (r request) groupReport() ([]string, *rejection) {
 	_, err := choice(r.cmd, "OBSMSGS", "NO", "YES")
-	if err := cmp.Or(r.checkReport("OBSMSGS"), err); err != nil {
+	if err := cmp.Or(r.checkSyntax("OBSMSGS"), err); err != nil {
 		return nil, err
 	}
 	if r.group.Name == "" {
-		return nil, &rejection{"CSQ5113I", "CSQ5DISP", "Queue manager is not in a queue sharing group"}
+		return nil, &rejection{id: "CSQ5113I", csect: "CSQ5DISP", text: "Queue manager is not in a queue sharing group"}
 	}
 	lines := []string{
 		fmt.Sprintf("CSQ5100I %s DISPLAY GROUP report ...", r.member.Prefix),
@@ -53,7 +55,7 @@ func (r request) groupReport() ([]string, *rejection) {
 // parameterReport formats the parameter table (CSQJ322I) of DISPLAY LOG, ARCHIVE or
 // SYSTEM. It prints the current values in the column "Initial value".
 func (r request) parameterReport(parameters zos.Parameters) ([]string, *rejection) {
-	if err := r.checkReport(); err != nil {
+	if err := r.checkSyntax(); err != nil {
 		return nil, err
 	}
 	lines := []string{
@@ -67,6 +69,8 @@ func (r request) parameterReport(parameters zos.Parameters) ([]string, *rejectio
 	return append(lines, "End of "+r.cmd.Object()+" report"), nil
 }
 
+// logReport formats DISPLAY LOG: the parameters, followed by the status of the active
+// log.
 func (r request) logReport() ([]string, *rejection) {
 	log := r.member.Log
 	lines, err := r.parameterReport(log.Parameters)
@@ -89,18 +93,18 @@ func (r request) logReport() ([]string, *rejection) {
 
 // usageReport formats DISPLAY USAGE. Page sets and buffer pools are not listed.
 func (r request) usageReport() ([]string, *rejection) {
-	kind, err := choice(r.cmd, "TYPE", "PAGESET", "DATASET", "SMDS", "ALL")
-	if err := cmp.Or(r.checkReport("TYPE", "PSID"), err, r.checkPageSetID(kind)); err != nil {
+	usageType, err := choice(r.cmd, "TYPE", "PAGESET", "DATASET", "SMDS", "ALL")
+	if err := cmp.Or(r.checkSyntax("TYPE", "PSID"), err, r.checkPageSetID(usageType)); err != nil {
 		return nil, err
 	}
 	var lines []string
-	if kind == "DATASET" || kind == "ALL" {
+	if usageType == "DATASET" || usageType == "ALL" {
 		lines = r.dataSetUsage()
 	}
-	if kind == "SMDS" || kind == "ALL" && r.group.Name != "" {
+	if usageType == "SMDS" || usageType == "ALL" && r.group.Name != "" {
 		lines = append(lines, r.smdsUsage()...)
 	}
-	if kind == "SMDS" {
+	if usageType == "SMDS" {
 		return lines, nil
 	}
 	u := r.member.Usage
@@ -111,16 +115,16 @@ func (r request) usageReport() ([]string, *rejection) {
 	return lines, nil
 }
 
-// checkPageSetID validates the PSID (page set ID) keyword of DISPLAY USAGE. kind is the
-// value of the TYPE keyword.
-func (r request) checkPageSetID(kind string) *rejection {
+// checkPageSetID validates the PSID (page set ID) keyword of DISPLAY USAGE. usageType is
+// the value of the TYPE keyword.
+func (r request) checkPageSetID(usageType string) *rejection {
 	const maxID = 99
 	values, given := r.cmd.Get("PSID")
 	if !given {
 		return nil
 	}
-	if kind == "DATASET" || kind == "SMDS" {
-		return &rejection{"CSQI003I", "CSQIDUSE", "CSQIDUSE 'PSID' not allowed with TYPE (" + kind + ")"}
+	if usageType == "DATASET" || usageType == "SMDS" {
+		return &rejection{id: "CSQI003I", csect: "CSQIDUSE", text: "CSQIDUSE 'PSID' not allowed with TYPE (" + usageType + ")"}
 	}
 	value, rejected := singleValue("PSID", values)
 	if id, err := strconv.Atoi(value); rejected == nil && value != "*" && (err != nil || id < 0 || id > maxID) {
@@ -129,6 +133,8 @@ func (r request) checkPageSetID(kind string) *rejection {
 	return rejected
 }
 
+// dataSetUsage formats the table CSQI070I, which names the oldest log data set that each
+// kind of recovery needs. A row is included only if its Printed field is set.
 func (r request) dataSetUsage() []string {
 	const layout = "%-38s %-17s %s"
 	u := r.member.Usage

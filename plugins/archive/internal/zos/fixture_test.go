@@ -16,19 +16,22 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// healthyGroup returns a group of three members. Each has 24 archive logs, numbered from
-// 1, in two copies; both copies of an archive log hold the same range of the log. The
-// page set and structure backups need the newest few. No data set has an expiration date.
+// healthyGroup returns a queue-sharing group of three members. Each member has 24 archive
+// logs, numbered from 1. Each archive log exists as two data sets with the same content,
+// log copy 1 and log copy 2. Recovery from the page set and structure backups needs only
+// the newest few archive logs. No data set has an expiration date.
 func healthyGroup(tb testing.TB) *observezos.Group {
 	tb.Helper()
 	g := zostest.Group(zostest.Size{})
-	zostest.NotePageSets(&g, 6)
+	const logsSinceBackup = 6
+	zostest.NotePageSets(&g, logsSinceBackup) // records a backup of the page sets
 	forEachEntry(&g, func(e *idcams.NonVSAM) { e.Expiration = idcams.Expiration{Known: true} })
 	return &g
 }
 
-// forEachEntry calls change for the catalog entry of every archive log data set in g.
-func forEachEntry(g *observezos.Group, change func(e *idcams.NonVSAM)) {
+// forEachCatalogEntry calls change for the catalog entry of every archive log data set in
+// g.
+func forEachEntry /*rename:forEachEntry:forEachCatalogEntry*/ (g *observezos.Group, change func(e *idcams.NonVSAM)) {
 	for m := range g.Members {
 		for i := range g.Members[m].Archives.NonVSAM {
 			change(&g.Members[m].Archives.NonVSAM[i])
@@ -49,23 +52,26 @@ func catalogEntry(tb testing.TB, g *observezos.Group, logCopy, number int) *idca
 	return nil
 }
 
+// firstMemberBSDS returns the bootstrap data set (BSDS) of the first member of
+// healthyGroup, which lists the member's archive logs.
 var firstMemberBSDS = sync.OnceValue(func() *bsds.Report { return zostest.Group(zostest.Size{}).Members[0].BSDS })
 
-// dataSetName returns the name of an archive log of the first member of healthyGroup.
+// dataSetName returns the data set name of an archive log of the first member of
+// healthyGroup. logCopy is 1 or 2, and number counts from 1.
 func dataSetName(logCopy, number int) string {
 	return firstMemberBSDS().Archive[logCopy-1][number-1].DataSet
 }
 
 // uncatalogue removes the named data sets from the catalog, as a delete does. They stay
 // listed in the bootstrap data set (BSDS).
-func uncatalogue(g *observezos.Group, missing map[string]bool) {
+func uncatalogue(g *observezos.Group, names map[string]bool) {
 	for m := range g.Members {
 		a := &g.Members[m].Archives
 		a.NonVSAM = slices.DeleteFunc(slices.Clone(a.NonVSAM), func(e idcams.NonVSAM) bool {
-			if missing[e.Name] {
+			if names[e.Name] {
 				a.Missing = append(a.Missing, e.Name)
 			}
-			return missing[e.Name]
+			return names[e.Name]
 		})
 	}
 }
