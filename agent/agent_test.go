@@ -17,9 +17,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// checkLines compares got with the wanted lines. The tests in this file use the helpers
-// in helpers_test.go, start at 2000-01-01 00:00 UTC on a fake clock, and compare two
-// kinds of line:
+// The tests in this file use the helpers in helpers_test.go and start at 2000-01-01 00:00
+// UTC on a fake clock. nightlyTasks returns the task "nightly/receivers" with the given
+// schedule, and serve runs an agent for the given time. The tests compare two kinds of
+// line:
 //
 //   - fakeRunner.runs has a line for each run that started, such as "01T05:30:00
 //     2000-01-01T03:00 late 2h30m0s coalesced": the day of the month and time of the
@@ -29,6 +30,8 @@ import (
 //     done planned": the key, the state, and the outcome or the reason why the run was
 //     missed. "missed missed" is a run that was due while the agent was down, and "missed
 //     overlapped" is a run that was due while another was in progress.
+
+// checkLines compares got with the wanted lines.
 func checkLines(t *testing.T, got []string, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -284,11 +287,14 @@ timezone = "UTC"`)
 		endTime       string        // when Serve returns
 		wantErr       string
 	}{
-		"stop arrives between actions":  {time.Hour, false, "01:10:01", "<nil>"},
-		"stop arrives during an action": {10*time.Minute + 20*time.Second, true, "01:10:20", "<nil>"},
-		"action never ends": {2 * time.Hour, true, "01:11:00", "runs still in progress 1m0s after the stop request: nightly/receivers " +
-			"2000-01-01T01:00; the next run reconciles their unfinished actions from the ledger"},
-		"action ends just before the stop timeout": {10*time.Minute + 59*time.Second, true, "01:10:59", "<nil>"},
+		"stop arrives between actions":  {duration: time.Hour, endTime: "01:10:01", wantErr: "<nil>"},
+		"stop arrives during an action": {duration: 10*time.Minute + 20*time.Second, ignoresCancel: true, endTime: "01:10:20", wantErr: "<nil>"},
+		"action never ends": {
+			duration: 2 * time.Hour, ignoresCancel: true, endTime: "01:11:00",
+			wantErr: "runs still in progress 1m0s after the stop request: nightly/receivers " +
+				"2000-01-01T01:00; the next run reconciles their unfinished actions from the ledger",
+		},
+		"action ends just before the stop timeout": {duration: 10*time.Minute + 59*time.Second, ignoresCancel: true, endTime: "01:10:59", wantErr: "<nil>"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runner := &fakeRunner{duration: test.duration, ignoresCancel: test.ignoresCancel}

@@ -52,6 +52,8 @@ func (h headFile) read() (Head, bool, error) {
 	return recorded, err == nil, err
 }
 
+// parseHead parses a head file, which has two lines: headMagic, and the row count and
+// hash separated by a blank. It accepts only the exact text that encode writes.
 func parseHead(text []byte) (Head, error) {
 	lines := strings.Split(string(text), "\n")
 	if len(lines) != 3 || lines[0] != headMagic || lines[2] != "" {
@@ -69,8 +71,13 @@ func parseHead(text []byte) (Head, error) {
 
 func (h Head) encode() []byte { return fmt.Appendf(nil, "%s\n%d %s\n", headMagic, h.Rows, h.Sum) }
 
-// head converts the last row of the audit log, its tip, to a Head.
-func (t chainTip) head() Head { return Head{t.Seq, hex.EncodeToString(t.Sum)} }
+// head returns the Head that identifies this row. Rows are numbered from 1, so the last
+// row's sequence number is also the number of rows.
+func (t chainTip) head() Head { return Head{Rows: t.Seq, Sum: hex.EncodeToString(t.Sum)} }
+
+// isNewLedger reports whether the audit log has no rows after the one that is written
+// when a ledger is created.
+func (t chainTip) isNewLedger() bool { return t.Seq <= 1 }
 
 // initialize writes the head file of a new ledger, and does nothing for any other ledger.
 // It runs whenever a ledger is opened, because the process that created the ledger may
@@ -84,9 +91,8 @@ func (h headFile) initialize(ctx context.Context, l *Ledger) error {
 		return err
 	}
 	return l.withWriteLock(ctx, func(tip chainTip, _ querier) error {
-		// The ledger is not new, so Verify must report the missing head file.
-		if tip.Seq > 1 {
-			return nil
+		if !tip.isNewLedger() {
+			return nil // the head file was lost, which Verify must report
 		}
 		return fsys.Replace(h.files, h.name, tip.head().encode())
 	})
@@ -120,7 +126,7 @@ func (l *Ledger) updateHead(ctx context.Context) error {
 // whose last row is tip. Only a new ledger may lack a head file.
 func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, hasHeadFile bool) error {
 	if !hasHeadFile {
-		if tip.Seq > 1 {
+		if !tip.isNewLedger() {
 			return &IntegrityError{Row: tip.Seq, Detail: "the head file is missing; a ledger that was moved or restored must be accepted once"}
 		}
 		return nil
@@ -138,8 +144,9 @@ func checkHead(ctx context.Context, q querier, tip chainTip, recorded Head, hasH
 	return nil
 }
 
-// withWriteLock calls fn with the end of the audit log while no process can append to it.
-// It does not modify the database.
+// withWriteLock calls fn with the last row of the audit log (its tip) while no process
+// can append to it. l.writeLock excludes other goroutines, and the transaction excludes
+// other processes. withWriteLock does not modify the database.
 func (l *Ledger) withWriteLock(ctx context.Context, fn func(chainTip, querier) error) error {
 	select {
 	case l.writeLock <- struct{}{}:
@@ -163,19 +170,20 @@ func (l *Ledger) withWriteLock(ctx context.Context, fn func(chainTip, querier) e
 // accepted the log and why, and writes the current end of the log to the head file. Use
 // it after a ledger was restored from a backup or moved without its head file. If rows
 // within the log were changed or deleted, it returns an *IntegrityError.
-func (l *Ledger) Accept(ctx context.Context, by, reason string) error {
-	if err := validateField("by", by, requiredField); err != nil {
+func (l *Ledger) Accept(ctx context.Context, acceptedBy, reason string) error {
+	if err := validateField("by", acceptedBy, requiredField); err != nil {
 		return err
 	}
 	if err := validateField("reason", reason, requiredField); err != nil {
 		return err
 	}
+	// Verify everything except the head file.
 	if _, err := l.verify(ctx, verifyOptions{indexes: true}); err != nil {
 		return err
 	}
 	oldHead, _ := fsys.ReadAll(l.head.files, l.head.name)
 	err := l.update(ctx, "accepting the audit log", func(w *writeTx) error {
-		_, err := w.appendJSON(row{Kind: kindAccepted}, map[string]string{"by": by, "reason": reason, "was": string(oldHead)})
+		_, err := w.appendJSON(row{Kind: kindAccepted}, map[string]string{"by": acceptedBy, "reason": reason, "was": string(oldHead)})
 		return err
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package pluginhost
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode"
@@ -27,9 +28,7 @@ func sanitize(text string, limit int) string {
 	for i, r := range text {
 		switch {
 		case r == utf8.RuneError && !strings.HasPrefix(text[i:], string(utf8.RuneError)):
-			// Escape an invalid byte. Setting and then dropping a third digit pads the
-			// number to two digits.
-			b.WriteString(`\x` + strconv.FormatUint(uint64(text[i])|0x100, 16)[1:])
+			fmt.Fprintf(&b, `\x%02x`, text[i]) // a byte that is not valid UTF-8
 		case r == '\t':
 			b.WriteByte(' ')
 		case unicode.IsPrint(r):

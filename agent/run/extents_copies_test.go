@@ -18,8 +18,17 @@ import (
 
 // This file tests when a stored copy counts as the copy of a Multiplatforms extent. It
 // must not count if it is damaged, or if it belongs to an earlier log with the same
-// extent names. See extents_fixture_test.go for the fixture, the policies that the tests
-// run by name, and the notation of forExtents.
+// extent names. The helpers are in extents_fixture_test.go:
+//
+//   - The queue manager has extents 100 to 120. Its media recovery point is in 108 and
+//     its restart point in 115. newArchivedExtentFixture also stores copies of 100 to
+//     114.
+//   - "fast-startup" and "saved" are names of policies. The first archives and deletes
+//     the extents before the restart point.
+//   - forExtents(100, 101, "delete N done") is "delete 100 done, delete 101 done".
+//   - checkRetained(result, 105, text) checks that the run did not fully succeed, that it
+//     reported text, and that the extents from 105 on still exist.
+//   - checkExtents(115, 120) checks that exactly these extents exist.
 
 func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
 	fixture := newArchivedExtentFixture(t)
@@ -28,8 +37,9 @@ func TestExtentsWithCopiesAreNotArchivedAgain(t *testing.T) {
 }
 
 // A queue manager that was reverted to an older state reuses extent names. Here extent
-// 105 has new content, so the existing copy must not count as its copy, and the extent
-// must not be deleted or marked as archived.
+// 105 has new content, so the existing copy must not count as its copy. With
+// LogManagement=Manual, mqhk must not delete the extent. With LogManagement=Archive, it
+// must not mark the extent as archived, which would let the queue manager remove it.
 func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 	skipProcessesIfShort(t)
 	for _, management := range []string{"Manual", "Archive"} {
@@ -48,7 +58,7 @@ func TestCopiesOfRevertedLogAreRejected(t *testing.T) {
 			if !hasFinding(target, finding.CopyDamaged) {
 				t.Errorf("findings %v, want CopyDamaged", target.Findings)
 			}
-			if management == "Archive" && slices.Contains(fixture.manager().Reported, 105) {
+			if management == "Archive" && slices.Contains(fixture.manager().Reported, 105) { // Reported lists the marked extents
 				t.Errorf("marked extents %v include 105", fixture.manager().Reported)
 			}
 		})
@@ -76,7 +86,7 @@ func TestExtentsOfRecreatedQueueManagerAreArchivedAgain(t *testing.T) {
 	fixture := newArchivedExtentFixture(t)
 	before := len(fixture.manifestsOf(105))
 	fixture.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
-	target := fixture.apply("fast-startup") // the target is known and its recovery points have not moved back
+	target := fixture.apply("fast-startup") // this is not a revert: the recovery points have not moved back
 	if applyOutcome(target) == Applied && len(fixture.manifestsOf(105)) != before+1 {
 		t.Errorf("extent 105 has %d copies, want one more than before: %s", len(fixture.manifestsOf(105)), allMessages(target))
 	}
@@ -159,17 +169,18 @@ func TestRevertedLogStopsOneApply(t *testing.T) {
 	fixture.checkExtents(100, 120)
 	fixture.checkActions(fixture.run(connect.Apply, "saved").Targets[0], forExtents(100, 107, "archive N done", "delete N done"))
 	fixture.checkExtents(108, 120)
-	// Count the copies of extent 103. A copy's incarnation identifies the log that it
-	// belongs to, and has a "life" field only if the copy was made after a revert.
-	copiesByRevert := map[bool]int{}
+	// Count the copies of extent 103, by whether they were made after the revert. A
+	// copy's incarnation is the text that identifies its log. It has a "life" field only
+	// after a revert.
+	copiesMadeAfterRevert := map[bool]int{}
 	for c, err := range fixture.store.List(t.Context(), fixture.target.Name) {
 		fixture.must(err)
 		if c.Segment.Name == mq.ExtentName(103) {
-			copiesByRevert[strings.Contains(c.Incarnation, "; life=")]++
+			copiesMadeAfterRevert[strings.Contains(c.Incarnation, "; life=")]++
 		}
 	}
-	if copiesByRevert[false] != 1 || copiesByRevert[true] != 1 {
-		t.Errorf("copies of %s from before (false) and after (true) the revert: %v", mq.ExtentName(103), copiesByRevert)
+	if copiesMadeAfterRevert[false] != 1 || copiesMadeAfterRevert[true] != 1 {
+		t.Errorf("copies of %s from before (false) and after (true) the revert: %v", mq.ExtentName(103), copiesMadeAfterRevert)
 	}
 }
 
@@ -231,9 +242,10 @@ func TestDamagedCopyIsReplacedAfterRestart(t *testing.T) {
 	}
 }
 
-// Extents that differ from their copies could mean that the log was reset, but a reset
-// requires a restart of the queue manager. Without a restart, the extents are taken to be
-// damaged and the copies remain valid.
+// If several extents differ from their copies, the log may have been reset, that is,
+// replaced by a new log with the same extent names. But a reset requires a restart of the
+// queue manager. Without a restart, the extents are taken to be damaged and the copies
+// remain valid.
 func TestDamagedExtentsAreNotALogReset(t *testing.T) {
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.setNewLogStart() // the agent needs a log start time to tell that there was no restart

@@ -17,9 +17,9 @@ import (
 
 // CopyFilter selects archived copies of segments in the stores.
 type CopyFilter struct {
-	Source
-	Targets []string // patterns; default all queue managers that the stores know
-	Store   string   // default all
+	Source           // where the patterns in Targets are looked up
+	Targets []string // name patterns; if empty, all queue managers that have copies in the stores
+	Store   string   // name of a store; if empty, all stores
 }
 
 // CopyList is a list of copies, oldest first.
@@ -43,7 +43,7 @@ type Copy struct {
 	Opened       string `json:"opened,omitempty"`      // attach time of a journal receiver, on the target's clock
 	Closed       string `json:"closed,omitempty"`      // detach time of a journal receiver
 	Incarnation  string `json:"incarnation,omitempty"` // distinguishes the logs of a queue manager that was re-created
-	Made         string `json:"made"`                  // on the clock of the machine that made the copy
+	Made         string `json:"made"`                  // when the copy was made, on the clock of the machine that made it
 	First        string `json:"first,omitempty"`       // first log entry in the segment
 	Last         string `json:"last,omitempty"`        // last log entry in the segment
 	Bytes        int64  `json:"bytes"`
@@ -107,10 +107,12 @@ func (s *Service) recordVerification(ctx context.Context, storeFilter string, co
 			raised = append(raised, p)
 		}
 	}
-	s.updateAlarms(ctx, func(old ledger.Alarm) bool {
+	allTargets := contents.targets[0] == anyTarget
+	wasVerified := func(old ledger.Alarm) bool {
 		return old.Command == verifyCommand && (storeFilter == "" || old.Store == storeFilter) &&
-			(contents.targets[0] == "" || slices.Contains(contents.targets, old.Target))
-	}, raised)
+			(allTargets || slices.Contains(contents.targets, old.Target))
+	}
+	s.updateAlarms(ctx, wasVerified, raised)
 }
 
 // storeEntry is a copy and the store that holds it.
@@ -134,9 +136,12 @@ func (e storeEntry) toCopy(problem error) Copy {
 	return c
 }
 
+// anyTarget is the target name that selects the copies of all targets in a store.
+const anyTarget = ""
+
 // storeContents is the content of the selected stores for the selected targets.
 type storeContents struct {
-	targets  []string       // names of the selected targets; a single empty name means all
+	targets  []string       // names of the selected targets, or only anyTarget
 	entries  []storeEntry   // oldest first
 	problems []ledger.Alarm // missing stores and unreadable manifests
 }
@@ -159,11 +164,13 @@ func (c *storeContents) newCopyList() CopyList {
 	return list
 }
 
-// readStores lists the selected copies. If a store's directory does not exist, the ledger
-// shows whether the store was never used or has been lost, which is a problem. If there
-// is no ledger, a missing directory is a problem only if mustExist is set.
+// readStores lists the selected copies.
+//
+// A store whose directory does not exist is a problem if the ledger shows that the store
+// has been used, because its copies are then lost. Without a ledger that cannot be
+// determined, and the missing directory is a problem only if mustExist is set.
 func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist bool) (storeContents, error) {
-	contents := storeContents{targets: []string{""}}
+	contents := storeContents{targets: []string{anyTarget}}
 	config, err := s.LoadConfig()
 	if err != nil {
 		return contents, err
@@ -201,11 +208,11 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 			continue
 		}
 		for _, target := range contents.targets {
-			missing := state.CheckStore(ctx, name, target)
+			missingErr := state.CheckStore(ctx, name, target)
 			if state.Ledger == nil && mustExist {
-				missing = catalog.CheckExists("")
+				missingErr = catalog.CheckExists("")
 			}
-			contents.addProblem(name, target, missing)
+			contents.addProblem(name, target, missingErr)
 			for e, err := range catalog.Entries(ctx, target) {
 				contents.addProblem(name, target, err)
 				if err == nil {
@@ -225,16 +232,16 @@ func (s *Service) readStores(ctx context.Context, filter CopyFilter, mustExist b
 func sortOldestFirst(entries []storeEntry) {
 	type logID struct{ queueManager, incarnation string }
 	logOf := func(e storeEntry) logID { return logID{e.Manifest.QueueManager, e.Manifest.Incarnation} }
-	oldest := make(map[logID]storeEntry)
+	firstCopied := make(map[logID]storeEntry)
 	for _, e := range entries {
-		if other, ok := oldest[logOf(e)]; !ok || e.Manifest.Created.Before(other.Manifest.Created) {
-			oldest[logOf(e)] = e
+		if other, ok := firstCopied[logOf(e)]; !ok || e.Manifest.Created.Before(other.Manifest.Created) {
+			firstCopied[logOf(e)] = e
 		}
 	}
 	// extentOffset returns the distance of an extent from the first copied extent of its
 	// log.
 	extentOffset := func(e storeEntry) int {
-		_, base, baseErr := mq.ParseExtent(oldest[logOf(e)].Manifest.Segment)
+		_, base, baseErr := mq.ParseExtent(firstCopied[logOf(e)].Manifest.Segment)
 		_, number, err := mq.ParseExtent(e.Manifest.Segment)
 		if baseErr != nil || err != nil {
 			return 0
@@ -242,12 +249,14 @@ func sortOldestFirst(entries []storeEntry) {
 		return mq.ExtentDistance(base, number)
 	}
 	slices.SortStableFunc(entries, func(x, y storeEntry) int {
+		// Only receivers have an attach time (Opened). The other criteria are for
+		// extents.
 		order := strings.Compare(x.Manifest.Opened, y.Manifest.Opened)
 		if order != 0 || x.Manifest.Opened != "" {
 			return order
 		}
 		return cmp.Or(
-			oldest[logOf(x)].Manifest.Created.Compare(oldest[logOf(y)].Manifest.Created),
+			firstCopied[logOf(x)].Manifest.Created.Compare(firstCopied[logOf(y)].Manifest.Created),
 			strings.Compare(x.Manifest.QueueManager, y.Manifest.QueueManager),
 			strings.Compare(x.Manifest.Incarnation, y.Manifest.Incarnation),
 			cmp.Compare(extentOffset(x), extentOffset(y)),

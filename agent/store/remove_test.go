@@ -77,23 +77,23 @@ func TestPowerLostWhileRemoving(t *testing.T) {
 	for _, compress := range []bool{false, true} {
 		t.Run(fmt.Sprintf("compress=%t", compress), func(t *testing.T) {
 			finished := false
-			for after := 0; !finished; after++ {
-				for seed := range 6 {
+			for opsBeforeFailure := 0; !finished; opsBeforeFailure++ { // let one more operation succeed each time
+				for seed := range 6 { // the seed decides which unsynced writes survive
 					files := crashtest.New()
 					repo := newStoreOn(files, withCompressionIf(compress))
 					put(t, repo, receiver("AMQA000006"), testMetadata(), content)
 					c := put(t, repo, receiver("AMQA000007"), testMetadata(), content)
-					failPowerAfter(files, after)
+					failPowerAfter(files, opsBeforeFailure)
 					err := newStoreOn(files, withCompressionIf(compress)).Remove(t.Context(), c)
 					finished = err == nil
 					crashDisk(files, seed)
 					repo = newStoreOn(files, withCompressionIf(compress))
-					if n := assertCopiesIntact(t, repo, contents); n < 1 || finished && n != 1 {
-						t.Fatalf("power failure after %d operations: got %d copies (Remove returned %v), want 1, or 2 if Remove failed", after, n, err)
+					copies := assertCopiesIntact(t, repo, contents)
+					if copies < 1 || finished && copies != 1 {
+						t.Fatalf("power failure after %d operations: got %d copies (Remove returned %v), want 1, or 2 if Remove failed", opsBeforeFailure, copies, err)
 					}
-					n := assertCopiesIntact(t, repo, contents)
 					put(t, repo, receiver("AMQA000006"), testMetadata(), content) // already stored, so this only cleans up
-					assertNoLeftovers(t, files, n)
+					assertNoLeftovers(t, files, copies)
 					put(t, repo, receiver("AMQA000007"), testMetadata(), content)
 					assertNoLeftovers(t, files, 2)
 				}
@@ -108,7 +108,7 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 	content := randomBytes(9, 3000)
 	contents := map[string][]byte{"AMQA000007": content}
 	finished := false
-	for after := 0; !finished; after++ {
+	for opsBeforeFailure := 0; !finished; opsBeforeFailure++ {
 		for seed := range 6 {
 			files := crashtest.New()
 			repo := newStoreOn(files)
@@ -119,21 +119,21 @@ func TestPowerLostDuringPutAfterPartialRemove(t *testing.T) {
 			if n := assertCopiesIntact(t, repo, contents); n != 0 {
 				t.Fatalf("got %d copies after the failed Remove, want 0", n)
 			}
-			failPowerAfter(files, after)
+			failPowerAfter(files, opsBeforeFailure)
 			_, err := repo.Put(t.Context(), receiver("AMQA000007"), testMetadata(), bytes.NewReader(content)) // same Repository, without a restart
 			finished = err == nil
 			crashDisk(files, seed)
 			repo = newStoreOn(files)
 			if n := assertCopiesIntact(t, repo, contents); finished && n != 1 {
-				t.Fatalf("after %d operations: Put succeeded, but the copy is not listed", after)
+				t.Fatalf("after %d operations: Put succeeded, but the copy is not listed", opsBeforeFailure)
 			}
 			put(t, repo, receiver("AMQA000008"), testMetadata(), content) // triggers cleanup
 			contents["AMQA000008"] = content
-			if n := assertCopiesIntact(t, repo, contents); finished && n != 2 {
-				t.Fatalf("after %d operations: cleanup removed the new copy", after)
-			} else {
-				assertCleanedUp(t, files, n)
+			copies := assertCopiesIntact(t, repo, contents)
+			if finished && copies != 2 {
+				t.Fatalf("after %d operations: cleanup removed the new copy", opsBeforeFailure)
 			}
+			assertCleanedUp(t, files, copies)
 		}
 	}
 }

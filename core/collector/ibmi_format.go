@@ -5,13 +5,21 @@ import (
 	"strings"
 )
 
+// This file formats the text of the IBM i collector, an SQL script that writes each query
+// result as CSV. It builds the SQL expressions for the CSV cells, and wraps literals and
+// comments to the script's line length.
+
 // cellFormat is an SQL expression that converts a column's value to a CSV cell. NULL
-// becomes an empty cell. The column's name goes between Open and Close.
+// becomes an empty cell.
 //
-// To keep the script readable, it abbreviates the expression with markers: T<NAME>T for
-// the format whose Letter is T. The script replaces the markers with Open and Close when
-// it runs.
-type cellFormat struct{ Letter, Open, Close string }
+// These expressions are long, so the script abbreviates them with markers. For example,
+// N<SIZE>N stands for the column SIZE in the format numberCell, whose Letter is N. When
+// the script runs, it replaces "N<" with Open and ">N" with Close, which gives
+// COALESCE(VARCHAR(SIZE), ”).
+type cellFormat struct {
+	Letter      string // identifies the format in a marker
+	Open, Close string // the SQL before and after the column's name
+}
 
 // SQL fragments that enclose a value. The first pair quotes it as a CSV cell. The second
 // pair replaces line breaks, which would end the CSV line, with blanks. UX'000A' is a
@@ -25,23 +33,28 @@ const (
 
 var (
 	// textCell is a name or keyword, in double quotes.
-	textCell = cellFormat{"T", openQuote + "RTRIM(", ")" + closeQuote}
+	textCell = cellFormat{Letter: "T", Open: openQuote + "RTRIM(", Close: ")" + closeQuote}
 	// messageCell is message text, with line breaks replaced by blanks.
-	messageCell = cellFormat{"P", openQuote + openSingleLine + "CAST(", " AS VARGRAPHIC(3000) CCSID 1200)" + closeSingleLine + closeQuote}
+	messageCell = cellFormat{
+		Letter: "P",
+		Open:   openQuote + openSingleLine + "CAST(",
+		Close:  " AS VARGRAPHIC(3000) CCSID 1200)" + closeSingleLine + closeQuote,
+	}
 	// tokensCell is a message's substitution data, the values that are inserted into its
 	// text. The data may have no CCSID (character set ID), so it is read as EBCDIC (CCSID
 	// 37) and converted to UTF-16 (CCSID 1200).
 	tokensCell = cellFormat{
-		"K", openQuote + openSingleLine + "CAST(CAST(",
-		" AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + closeSingleLine + closeQuote,
+		Letter: "K",
+		Open:   openQuote + openSingleLine + "CAST(CAST(",
+		Close:  " AS VARCHAR(512) CCSID 37) AS VARGRAPHIC(512) CCSID 1200)" + closeSingleLine + closeQuote,
 	}
-	numberCell = cellFormat{"N", "COALESCE(VARCHAR(", "), '')"}
+	numberCell = cellFormat{Letter: "N", Open: "COALESCE(VARCHAR(", Close: "), '')"}
 	// timestampCell has the form 2026-05-27-13.59.00.000000, regardless of the job's date
 	// format.
-	timestampCell = cellFormat{"S", "COALESCE(VARCHAR(CAST(", " AS TIMESTAMP)), '')"}
+	timestampCell = cellFormat{Letter: "S", Open: "COALESCE(VARCHAR(CAST(", Close: " AS TIMESTAMP)), '')"}
 
 	// keyCell is a binary key in hexadecimal.
-	keyCell = cellFormat{"H", "COALESCE(HEX(", "), '')"}
+	keyCell = cellFormat{Letter: "H", Open: "COALESCE(HEX(", Close: "), '')"}
 
 	cellFormats = []cellFormat{textCell, numberCell, timestampCell, messageCell, tokensCell, keyCell}
 )
@@ -86,7 +99,8 @@ func columnNames(columns []column) []string {
 	return list
 }
 
-// rowExpression returns the abbreviated SQL expression for one CSV line.
+// rowExpression returns the abbreviated SQL expression for one CSV line, such as
+// "T<NAME>T + N<SIZE>N".
 func rowExpression(columns []column) string {
 	cells := make([]string, len(columns))
 	for i, c := range columns {
@@ -106,21 +120,22 @@ func withoutColumns(columns []column, names string) []column {
 	return rest
 }
 
-// maxSQLColumn is the maximum line length of the SQL script. By default RUNSQLSTM
-// silently ignores everything after column 80 (IBM Docs, RUNSQLSTM), and a source member
-// uses the last eight columns for sequence numbers.
-const maxSQLColumn = 72
+// maxLineLength is the maximum line length of the SQL script. By default RUNSQLSTM, the
+// command that runs the script, silently ignores everything after position 80 (IBM Docs,
+// RUNSQLSTM). A source member, the kind of file that holds the script, uses the last
+// eight of those positions for sequence numbers.
+const maxSQLColumn = /*rename:maxSQLColumn:maxLineLength*/ 72
 
-// literalStartColumn is the number of columns reserved for the text that precedes a
-// literal on its first line.
-const literalStartColumn = 24
+// literalPrefixWidth is the number of characters reserved on a literal's first line for
+// the text that precedes it, such as "SET V_SQL = ".
+const literalPrefixWidth = 24
 
 // sqlLiteral formats text as one or more concatenated SQL string literals that fit the
 // line length. The first literal continues the current line; the others start new lines
 // at indent. The script holds its statements in literals so that a missing view fails at
 // run time, where an error handler catches it, instead of when the script is compiled.
 func sqlLiteral(indent int, text string) string {
-	width := maxSQLColumn - max(indent, literalStartColumn) - len("'';")
+	width := maxSQLColumn - max(indent, literalPrefixWidth) - len("'';")
 	var literals []string
 	for first := true; first || text != ""; first = false {
 		n := breakPoint(text, width)
@@ -135,17 +150,17 @@ func sqlLiteral(indent int, text string) string {
 var clausePattern = regexp.MustCompile(`^(FROM|WHERE|ORDER BY) `)
 
 // breakPoint returns how many bytes of text to put in a literal of the given width. It
-// breaks before a clause, or else after a blank or comma if possible. An apostrophe takes
-// two columns, because it is doubled in a literal.
+// breaks before a clause, or else after a blank or comma if possible.
 func breakPoint(text string, width int) int {
-	best := 0
+	afterSeparator := 0
 	for i := range len(text) {
-		if width--; text[i] == '\'' {
-			width--
+		width--
+		if text[i] == '\'' {
+			width-- // an apostrophe is doubled in a literal
 		}
 		if width < 0 {
-			if best > 0 {
-				return best
+			if afterSeparator > 0 {
+				return afterSeparator
 			}
 			return i
 		}
@@ -153,7 +168,7 @@ func breakPoint(text string, width int) int {
 			return i
 		}
 		if text[i] == ' ' || text[i] == ',' {
-			best = i + 1
+			afterSeparator = i + 1
 		}
 	}
 	return len(text)
@@ -178,8 +193,8 @@ func sqlComment(text string) string {
 // metacharacters.
 func shellAssignment(name, value string) string {
 	var lines []string
-	for before := ""; value != ""; before = "${" + name + "}" {
-		head := "--     " + name + "=" + before
+	for valueSoFar := ""; value != ""; valueSoFar = "${" + name + "}" {
+		head := "--     " + name + "=" + valueSoFar
 		n := min(len(value), maxSQLColumn-len(head))
 		lines = append(lines, head+value[:n])
 		value = value[n:]

@@ -213,7 +213,9 @@ func ReadTable(body []byte) (*Table, error) {
 }
 
 // indexRows is the fast path for a response without quotes: it records only where each
-// row starts. It returns false if a row has the wrong number of cells.
+// row starts. The first row is at offset from in text and has the given line number.
+// indexRows returns false if a row has the wrong number of cells; readRows then reports
+// the error.
 func (t *Table) indexRows(text []byte, from, line int) bool {
 	rows := make([]rowPosition, 0, bytes.Count(text[from:], []byte{'\n'})+1)
 	for ; from < len(text); line++ {

@@ -11,29 +11,42 @@ import (
 )
 
 // This file checks the segments in the required ranges (see [RequiredRange]) and explains
-// why they are kept. See [decider] for the indexes firstNeeded, firstKept and
-// firstGuaranteed.
+// why they are kept. A required range extends from a recovery point to the newest entry.
+// Three indexes into the decider's segments, which are sorted oldest first, matter here:
+//
+//   - firstNeeded is the oldest segment that any recovery reads.
+//   - firstKept is the oldest segment that the strategy or a hold keeps on the system.
+//     Older segments that a recovery needs may be in a store instead.
+//   - firstGuaranteed is like firstKept, but ignores holds.
+//
+// A "copy" is a copy in a store. A "duplicate" is a second segment on the system with the
+// same entries (see [Segment.sameRange]).
 
 // checkNeededReadable verifies the segments that any recovery reads. Each must be readable
 // on the system or have a copy in a store. A copy is not enough if the strategy guarantees
 // that the recovery works without a restore.
 func (d *decider) checkNeededReadable() {
-	var unreadable, mustRestore, archived segmentSummary
-	lost := segmentSummary{atLeast: true}
+	// Each needed segment that cannot be read on the system goes into one of four groups.
+	var (
+		mustRestore segmentSummary                  // has a copy, but is guaranteed to be on the system
+		archived    segmentSummary                  // has a copy, which is sufficient
+		lost        = segmentSummary{atLeast: true} // has no copy and is not on the system
+		unreadable  segmentSummary                  // has no copy and is on the system
+	)
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
 		s := d.Segments[i]
 		if !s.hasEntries() || s.State.Readable() {
 			continue
 		}
-		if _, hasCopy := d.otherCopy(i); hasCopy {
+		if _, hasDuplicate := d.otherCopy(i); hasDuplicate {
 			continue
 		}
-		_, copied := d.copies[s.ID]
+		_, hasCopy := d.copies[s.ID]
 		group := &unreadable
 		switch {
-		case copied && i >= d.firstGuaranteed:
+		case hasCopy && i >= d.firstGuaranteed:
 			group = &mustRestore
-		case copied:
+		case hasCopy:
 			group = &archived
 		case s.State == Absent:
 			group = &lost
@@ -64,9 +77,11 @@ func (d *decider) checkNeededReadable() {
 	}
 }
 
-// describeImpact describes the ranges that include segment i, one per wanted kind, and
-// the recoveries that fail without the segment. The [Published] point is omitted if the
-// restart or media recovery point is listed.
+// describeImpact returns two phrases for a finding about segment i: the ranges that
+// include it, one per wanted kind, and the consequence of losing it, such as "media
+// recovery would fail". A range of kind [Published] starts at the older of the restart
+// and media recovery points, so it is omitted if a range of either of those kinds is
+// named.
 func (d *decider) describeImpact(i int, wanted func(RangeKind) bool) (ranges, impact string) {
 	covering := d.rangesCovering(i, wanted)
 	_, restart := covering[Restart]
@@ -119,7 +134,7 @@ type segmentSummary struct {
 	first, last SegmentID
 	lastIndex   int   // index of the last segment; set only by checkNeededReadable
 	state       State // state of the first segment
-	atLeast     bool  // count is a lower bound, because missing segments are not listed
+	atLeast     bool  // count is a lower bound, because one absent Segment can stand for several missing ones
 }
 
 func (s *segmentSummary) add(segment Segment) {
@@ -140,20 +155,20 @@ func (s segmentSummary) String() string {
 		count = "at least " + count
 	}
 	if s.first == s.last {
-		return fmt.Sprintf("%s segments %s are", count, s.first) // the entries for missing segments can share one name
+		return fmt.Sprintf("%s segments %s are", count, s.first) // several absent Segments can have the same name
 	}
 	return fmt.Sprintf("%s segments from %s to %s are", count, s.first, s.last)
 }
 
-// keepNeeded sets the verdicts of absent segments and of all segments from d.firstKept
-// on.
+// keepNeeded sets the verdicts of all segments from d.firstKept on. It also sets those of
+// absent segments and of segments without entries, wherever they are.
 func (d *decider) keepNeeded() {
-	runs := d.keptVerdictRuns()
-	next := 0
-	verdict := Verdict{Keep, "newest", "not older than the current segment"}
+	spans := d.keptVerdictSpans()
+	next := 0                                                                // index of the first span that starts after the segment
+	verdict := Verdict{Keep, "newest", "not older than the current segment"} // applies until the first span
 	for i := range d.Segments {
-		for next < len(runs) && runs[next].from <= i {
-			verdict = runs[next].verdict
+		for next < len(spans) && spans[next].from <= i {
+			verdict = spans[next].verdict
 			next++
 		}
 		switch s := &d.Segments[i]; {
@@ -186,29 +201,31 @@ func (d *decider) absentVerdict(i int) Verdict {
 	return Verdict{Lost, string(d.codes.missing), "needed, but neither on the system nor in a store"}
 }
 
-// verdictRun is a verdict that applies to consecutive segments, from the index from up to
-// the start of the next verdictRun.
-type verdictRun struct {
-	from    int
+// verdictSpan is a verdict that applies to consecutive segments. It ends where the next
+// span starts.
+type verdictSpan struct {
+	from    int // index of the first segment
 	verdict Verdict
 }
 
-// keptVerdictRuns returns the verdicts of the kept segments, by increasing index.
-func (d *decider) keptVerdictRuns() []verdictRun {
+// keptVerdictSpans returns the verdicts of the kept segments, by increasing index.
+func (d *decider) keptVerdictSpans() []verdictSpan {
 	return d.verdictRuns(d.keepVerdict, max(d.firstKept, 0))
 }
 
-// verdictRuns evaluates verdictAt at the given indexes and at the start of each required
-// range, the only places where the verdict can change.
-func (d *decider) verdictRuns(verdictAt func(i int) (Verdict, bool), starts ...int) []verdictRun {
+// verdictSpans returns the verdicts that verdictAt gives, by increasing index. It calls
+// verdictAt only at the indexes in starts and at the start of each required range,
+// because the verdict cannot change anywhere else. An index for which verdictAt returns
+// false starts no span.
+func (d *decider) verdictRuns /*rename:verdictRuns:verdictSpans*/ (verdictAt func(i int) (Verdict, bool), starts ...int) []verdictSpan {
 	for _, required := range d.Required {
 		starts = append(starts, d.segmentIndex(required.From))
 	}
 	slices.Sort(starts)
-	var list []verdictRun
+	var list []verdictSpan
 	for _, i := range slices.Compact(starts) {
 		if verdict, ok := verdictAt(i); ok {
-			list = append(list, verdictRun{i, verdict})
+			list = append(list, verdictSpan{i, verdict})
 		}
 	}
 	return list
@@ -228,8 +245,10 @@ func (d *decider) rangesCovering(i int, wanted func(RangeKind) bool) map[RangeKi
 	return covering
 }
 
-// keepVerdict explains why segment i is kept, naming one range of each kind, most urgent
-// first. It returns false if no range that the strategy keeps includes the segment.
+// keepVerdict explains why segment i is kept. It names one range of each kind, in the
+// order of the [RangeKind] constants, and the first of them gives the reason code, such
+// as "needed-restart". It returns false if no range that the strategy keeps includes the
+// segment.
 func (d *decider) keepVerdict(i int) (Verdict, bool) {
 	covering := d.rangesCovering(i, d.rule.Strategy.keepsOnSystem)
 	var reason string
@@ -245,15 +264,16 @@ func (d *decider) keepVerdict(i int) (Verdict, bool) {
 	switch {
 	case len(points) == 0:
 		return Verdict{}, false
-	case reason == "needed-"+Hold.String():
+	case reason == "needed-"+Hold.String(): // Hold is the last kind, so no recovery keeps the segment
 		return Verdict{HoldBack, string(finding.OnHold), "held: " + points[0]}, true
 	}
 	return Verdict{Keep, reason, "needed by the " + strings.Join(points, " and the ")}, true
 }
 
-// pointLabel briefly describes where a range starts. If the recovery point's time fits
-// two segments, or its sources disagree, the range may start in an older segment than MQ
-// reported. The label then names both segments.
+// pointLabel briefly describes where a range starts, such as "media point in AMQA000005".
+// If the recovery point's time fits two segments, or its sources disagree, the range may
+// start in an older segment than MQ reported. The label then names both segments: "media
+// point in AMQA000005 (its entry may be in AMQA000004)".
 func (d *decider) pointLabel(required RequiredRange) string {
 	point := required.Kind.String() + " point"
 	start := d.segmentIndex(required.From)
@@ -272,19 +292,20 @@ func (d *decider) hasSegment(name string) bool {
 	return slices.ContainsFunc(d.Segments, func(s Segment) bool { return s.ID.Name == name })
 }
 
-// sameRange reports whether two segments hold the same entries. With dual archiving on
-// z/OS (TWOARCH), both copies of a log range are adjacent segments with the same From and
-// To. A recovery can read either, so one unreadable copy is harmless.
+// sameRange reports whether two segments hold the same entries, that is, are duplicates.
+// With dual archiving (TWOARCH), z/OS writes each log range to two archive logs, which
+// are adjacent segments with the same From and To. A recovery can read either, so it is
+// harmless if one is unreadable.
 
 func (s *Segment) sameRange(other *Segment) bool { return s.From == other.From && s.To == other.To }
 
-// otherCopy returns another segment on the system that has the same entries as segment i.
-// Normally that segment must be readable. If segment i is absent, an unreadable one is
-// accepted too, because it is checked and reported separately.
-func (d *decider) otherCopy(i int) (SegmentID, bool) {
+// findDuplicate returns another segment on the system that has the same entries as
+// segment i. Normally the duplicate must be readable. If segment i is absent, an
+// unreadable duplicate is accepted too, because it is checked and reported separately.
+func (d *decider) otherCopy /*rename:otherCopy:findDuplicate*/ (i int) (SegmentID, bool) {
 	s := &d.Segments[i]
-	for _, step := range [...]int{-1, 1} {
-		for j := i + step; j >= 0 && j < len(d.Segments) && d.Segments[j].sameRange(s); j += step {
+	for _, direction := range [...]int{-1, 1} {
+		for j := i + direction; j >= 0 && j < len(d.Segments) && d.Segments[j].sameRange(s); j += direction {
 			other := &d.Segments[j]
 			if other.State.Readable() || s.State == Absent && other.State != Absent && other.hasEntries() {
 				return other.ID, true
@@ -294,9 +315,9 @@ func (d *decider) otherCopy(i int) (SegmentID, bool) {
 	return SegmentID{}, false
 }
 
-// firstCopyIndex returns the index of the first segment that starts at the same position
-// as segment i.
-func (d *decider) firstCopyIndex(i int) int {
+// firstDuplicateIndex returns the index of the first segment that starts at the same
+// position as segment i.
+func (d *decider) firstCopyIndex /*rename:firstCopyIndex:firstDuplicateIndex*/ (i int) int {
 	for i > 0 && d.Segments[i-1].From == d.Segments[i].From {
 		i--
 	}

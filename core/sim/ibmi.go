@@ -43,7 +43,9 @@ func (i IBMi) createSystem(e *Estate, name string) (*system, error) {
 	return e.newIBMiSystem(name, clock, sys)
 }
 
-func (i IBMi) create(ctx context.Context, s *system, noSync bool) (func(context.Context) error, error) {
+// create creates the queue manager on s and returns a function that starts it. The first
+// queue manager on a system becomes its default queue manager.
+func (i IBMi) create(ctx context.Context, s *system, noSync bool) (start func(context.Context) error, err error) {
 	sys, ok := s.platform.(*ibmiSystem)
 	if !ok {
 		return nil, fmt.Errorf("%w: system %s is not an IBM i system", ErrUsage, s.name)
@@ -64,6 +66,8 @@ type ibmiSystem struct {
 	machine *ibmi.Machine
 }
 
+// ibmiOptions returns the options for creating or opening a system, and the system's
+// clock.
 func (e *Estate) ibmiOptions(s systemState) (os400.Options, *clock) {
 	c := e.newClock(s)
 	return os400.Options{
@@ -167,7 +171,7 @@ func (m ibmiManager) fillStatus(st *ManagerStatus) {
 		switch r.Status {
 		case os400.Attached:
 			journal.Attached = r.Name
-		case os400.Online:
+		case os400.Online: // detached, but not saved yet
 			journal.Unsaved++
 		}
 	}
@@ -226,8 +230,9 @@ func (e *Estate) CL(ctx context.Context, queueManager string, job *os400.Job, te
 
 // CLDeferred is like [Estate.CL] but does not sync to disk, so that thousands of
 // receivers can be deleted quickly. A deletion becomes durable, and its storage is freed,
-// when [Estate.Force] returns nil or a later command or time step succeeds. Call Force
-// before reporting a deletion: until then, a crash restores the receivers intact.
+// when [Estate.Force] returns nil, a later command succeeds or the simulated clock is
+// advanced. Call Force before reporting a deletion: until then, a crash restores the
+// receivers intact.
 func (e *Estate) CLDeferred(ctx context.Context, queueManager string, job *os400.Job, text string) (ibmi.Result, error) {
 	s, err := e.findIBMi(queueManager)
 	if err != nil {

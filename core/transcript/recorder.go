@@ -13,6 +13,14 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// This file records queries and their outcomes as a transcript, from which a [Player] later
+// answers the same queries. A transcript consists of blocks, each with one query and its
+// response or error.
+//
+// Some queries ask for agent state, such as holds, notes and HISTORY. The agent answers
+// them itself. HISTORY is its table of measurements (samples) from earlier runs. Each kind
+// of agent state has one standard query; see agentQueries.
+
 // Recorder forwards queries to another querier and records, in order, every response and
 // every error that a transcript can represent. It is safe for concurrent use.
 type Recorder struct {
@@ -27,9 +35,8 @@ type Recorder struct {
 // response.
 type event struct {
 	block
-	at time.Time
-	// the query was refused or got no response
-	unanswered bool
+	at         time.Time // time of the response on the system's clock; zero if unknown
+	unanswered bool      // the query was refused or got no response
 }
 
 // NewRecorder returns a Recorder for queries about targets.
@@ -37,16 +44,23 @@ func NewRecorder(querier mq.Querier, targets []mq.Target) *Recorder {
 	return &Recorder{querier: querier, targets: targets}
 }
 
-// Query forwards q and returns the result unchanged. A query for selected HISTORY samples
-// is widened to all samples of those kinds (see [widenHistoryQuery]).
+// Query forwards q and returns the result unchanged.
+//
+// A query for some HISTORY samples is forwarded as a query for all samples of those kinds,
+// because a replayed plan may select others (see [widenHistoryQuery]). A transcript has
+// one HISTORY block per target, so the responses to such queries are merged.
 func (r *Recorder) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
 	got, err := r.querier.Query(ctx, widenHistoryQuery(q))
-	if e, ok := newEvent(storedQuery(q), got, err); ok {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if isPartial := err == nil && storedQuery(q) != q; !isPartial || !r.mergeHistory(e) {
-			r.events = append(r.events, e)
-		}
+	stored := storedQuery(q) // differs from q only if q selects HISTORY samples
+	e, ok := newEvent(stored, got, err)
+	if !ok {
+		return got, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isPartialHistory := err == nil && stored != q
+	if merged := isPartialHistory && r.mergeHistory(e); !merged {
+		r.events = append(r.events, e)
 	}
 	return got, err
 }
@@ -87,19 +101,20 @@ func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
 	return e, true
 }
 
-// oneLine joins the lines of a query for a header. White space is ignored when queries
-// are compared.
+// oneLine joins the lines of a query, which must fit on the header line of its block. The
+// query still matches, because white space is ignored when queries are compared.
 func oneLine(text string) string {
 	return strings.TrimSpace(strings.NewReplacer("\r\n", " ", "\n", " ", "\r", " ").Replace(text))
 }
 
-// Transcript returns the recording so far, with a CLOCK line wherever the response time
-// changes.
+// Transcript returns the recording so far, with a CLOCK line, which gives the system's
+// time, wherever the time of the responses changes.
 //
 // The format has only one kind of error, so a timeout is replayed as a failure. A refused
-// or unanswered query is omitted and is replayed as unanswered. However, if a player
-// would answer that query from another block, it is written as an ERROR block, so that it
-// never appears to be answered.
+// or unanswered query is omitted and is replayed as unanswered. However, a player might
+// answer it from another block: a block for DISPLAY QMSTATUS also answers DISPLAY
+// QMSTATUS ALL. In that case the query is written as an ERROR block, so that it never
+// appears to be answered.
 //
 // If agent state, such as the holds, changed during the recording, only the last response
 // or the last failure is kept, because [Parse] rejects conflicting blocks.
@@ -107,24 +122,14 @@ func (r *Recorder) Transcript() *Transcript {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := &Transcript{entries: declarations(r.targets)}
-	answered, hasListcat := map[queryKey]bool{}, map[string]bool{}
-	for _, e := range r.events {
-		if e.unanswered {
-			continue
-		}
-		answered[e.key()] = true
-		hasListcat[e.manager] = hasListcat[e.manager] || e.isListcatEntries()
-		if key, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
-			answered[key] = true
-		}
-	}
-	latest := clocks{}
+	answerable := newAnswerIndex(r.events)
+	latest := clocks{} // time of the last CLOCK line of each queue manager
 	for i, e := range r.events {
 		if e.language.ServedByAgent() && !r.shouldKeepAgentEvent(i) {
 			continue
 		}
 		if e.unanswered {
-			if matchesListcat := hasListcat[e.manager] && e.isListcatEntries(); !matchesListcat && !wouldMatch(answered, e.block) {
+			if !answerable.matches(e.block) {
 				continue
 			}
 			e.failed, e.body = true, []byte("not answered\n")
@@ -140,18 +145,21 @@ func (r *Recorder) Transcript() *Transcript {
 }
 
 // shouldKeepAgentEvent reports whether event i, a query for agent state such as holds,
-// belongs in the transcript. Parse rejects conflicting blocks of agent state, so the
-// event must agree with the last failure of the same query or, if there is none, with the
-// last response. A non-standard query from a third-party plugin is omitted if its
-// response is empty, because a missing block also replays as empty.
+// belongs in the transcript.
 func (r *Recorder) shouldKeepAgentEvent(i int) bool {
 	e := r.events[i]
 	if !e.hasStandardAgentQuery() {
+		// The query comes from a third-party plugin. An empty response is omitted, because
+		// a missing block also replays as empty.
 		return e.failed || len(bytes.TrimSpace(e.body)) > 0
 	}
+	// Parse rejects blocks of agent state that have the same query but different outcomes.
+	// Of two such events, a failure takes precedence over a response, and otherwise the
+	// later one over the earlier.
 	for j, other := range r.events {
 		sameQuery := other.language == e.language && other.manager == e.manager && other.hasStandardAgentQuery() && !other.unanswered
-		if sameQuery && !sameResponse(&other.block, &e.block) && (other.failed && !e.failed || j > i && other.failed == e.failed) {
+		takesPrecedence := other.failed && !e.failed || j > i && other.failed == e.failed
+		if sameQuery && takesPrecedence && !sameResponse(&other.block, &e.block) {
 			return false
 		}
 	}
@@ -165,16 +173,48 @@ func sameClock(a, b time.Time) bool {
 	return a.Equal(b) && x == y
 }
 
-// wouldMatch reports whether a player would answer b's query from a block whose key is in
-// answered.
-func wouldMatch(answered map[queryKey]bool, b block) bool {
-	withoutQuery := queryKey{language: b.language, manager: b.manager}
-	general, ok := b.generalKey()
-	return answered[b.key()] || answered[withoutQuery] || ok && answered[general]
+// answerIndex holds the queries that a player could answer from the recorded blocks.
+type answerIndex struct {
+	keys map[queryKey]bool
+	// hasListcat holds the queue managers with a recorded LISTCAT of named data sets, a
+	// z/OS catalog query. A player combines such blocks to answer other queries of that
+	// form.
+	hasListcat map[string]bool
 }
 
-// declarations returns the directives that declare targets. All members are declared
-// active; the responses show which are running.
+func newAnswerIndex(events []event) answerIndex {
+	index := answerIndex{keys: map[queryKey]bool{}, hasListcat: map[string]bool{}}
+	for _, e := range events {
+		if e.unanswered {
+			continue
+		}
+		index.keys[e.key()] = true
+		if e.isListcatEntries() {
+			index.hasListcat[e.manager] = true
+		}
+		// A block with only a verb and an object, such as DISPLAY QMSTATUS, answers that
+		// query with any parameters. The "general" key stands for all those queries.
+		if general, ok := e.generalKey(); ok && classify.IsVerbObject(e.language, e.text) {
+			index.keys[general] = true
+		}
+	}
+	return index
+}
+
+// matches reports whether a player would answer b's query from a recorded block.
+func (index answerIndex) matches(b block) bool {
+	if index.hasListcat[b.manager] && b.isListcatEntries() {
+		return true
+	}
+	// A block without query text answers every query in its language.
+	withoutQuery := queryKey{language: b.language, manager: b.manager}
+	general, ok := b.generalKey()
+	return index.keys[b.key()] || index.keys[withoutQuery] || ok && index.keys[general]
+}
+
+// declarations returns the lines at the start of a transcript that declare the targets,
+// the members of groups and the time zones. All members are declared active; the
+// responses show which are running.
 func declarations(targets []mq.Target) []entry {
 	var entries, zones []entry
 	seen := map[string]bool{}

@@ -13,8 +13,9 @@ import (
 )
 
 // history is a log under test, driven by random operations, together with its expected
-// content. A record is acknowledged once a Force, Rotate or Close that covers it has
-// succeeded.
+// content. A record is acknowledged, and so must survive a crash, once a Force, Rotate or
+// Close that covers it has succeeded. An LSN is a position in the log, and Align is the
+// multiple at which records start.
 type history struct {
 	disk     *crashtest.Disk
 	w        *Writer
@@ -43,9 +44,12 @@ func newHistory(t *rapid.T) *history {
 
 // drawLayout returns a random layout for the next segment and increments segmentCount.
 func (h *history) drawLayout(t *rapid.T) Layout {
-	l := segmentLayout(h.segmentCount, 512*rapid.Int64Range(0, 12).Draw(t, "size"), 512*rapid.Int64Range(0, 3).Draw(t, "grow"))
+	const sector = 512
+	size := sector * rapid.Int64Range(0, 12).Draw(t, "size") // preallocated bytes
+	grow := sector * rapid.Int64Range(0, 3).Draw(t, "grow")  // bytes added when the file is full
+	l := segmentLayout(h.segmentCount, size, grow)
 	if l.Size+l.Grow == 0 {
-		l.Size = 4096
+		l.Size = 4096 // otherwise no record would fit
 	}
 	h.segmentCount++
 	return l
@@ -58,7 +62,7 @@ func (h *history) append(t *rapid.T) {
 	switch {
 	case errors.Is(err, ErrFull):
 		h.rotate(t)
-	case errors.Is(err, ErrTooLong):
+	case errors.Is(err, ErrTooLong): // skip this record
 	case err != nil:
 		t.Fatal(err)
 	default:
@@ -81,7 +85,7 @@ func (h *history) force(t *rapid.T) {
 	h.acked = max(h.acked, i+1)
 }
 
-// rotate starts a new segment, sometimes preparing it first.
+// rotate starts a new segment, sometimes creating its file in advance with Prepare.
 func (h *history) rotate(t *rapid.T) {
 	l := h.drawLayout(t)
 	if rapid.Bool().Draw(t, "prepared ahead") {
@@ -98,7 +102,7 @@ func (h *history) rotate(t *rapid.T) {
 }
 
 // crash simulates a random kind of crash, which loses all, some or none of the unsynced
-// data.
+// data. The partial losses are listed twice to make them more likely.
 func (h *history) crash(t *rapid.T) {
 	switch rapid.SampledFrom([]string{"lose all", "keep prefix", "keep prefix", "keep random sectors", "keep random sectors", "keep all"}).Draw(t, "crash") {
 	case "lose all":
@@ -209,7 +213,7 @@ func TestRandomHistoriesWithIOErrors(t *testing.T) {
 			at, err := h.w.Append(payload)
 			if errors.Is(err, ErrFull) {
 				l := h.drawLayout(t)
-				h.segments = append(h.segments, Segment{Name: l.Name}) // listed, but not known to be started
+				h.segments = append(h.segments, Segment{Name: l.Name}) // the reader must cope with this segment even if Rotate fails
 				if h.w.Rotate(t.Context(), l) == nil {
 					h.acked = len(h.records)
 					s, _ := h.w.Current()

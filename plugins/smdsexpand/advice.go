@@ -3,22 +3,21 @@ package smdsexpand
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
-	"github.com/mqhk/mqhk/plugins"
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // This file builds the remedies that findings suggest for a shared message data set
-// (SMDS), and the commands that the plugin plans itself. A data set's owner is the queue
-// manager that writes to it. growth.go explains extents and expansion, and buffers.go the
-// buffer pool.
+// (SMDS). A data set's owner is the queue manager that writes to it. An extent here is
+// one contiguous piece of a data set on disk, not a log file. growth.go explains extents
+// and expansion, and buffers.go the buffer pool. Upper-case words are MQSC attributes or
+// commands of IDCAMS, the z/OS utility for data sets.
 
-// mqName matches valid member and structure names (see DEFINE CFSTRUCT). Names are
-// checked before they are inserted into a command, to prevent command injection.
+// mqName matches valid member and structure names, such as QMA1 and APPSTR1 (see DEFINE
+// CFSTRUCT). Names are checked before they are inserted into a command, to prevent
+// command injection.
 var mqName = regexp.MustCompile(`^[A-Z@#$][A-Z0-9@#$_]{0,11}$`)
 
 // alterSMDS returns the command that sets an attribute of a data set, or "" if a name is
@@ -38,6 +37,8 @@ func expandAgainAdvice(d zos.DataSet) string {
 
 // addSpaceAdvice explains how to make disk space available to a data set.
 func addSpaceAdvice(d zos.DataSet) string {
+	// IDCAMS adds volumes to the data component of a data set. Its name is taken from the
+	// catalog if that was read, and is otherwise assumed to be the default name.
 	name := d.Name + ".DATA"
 	if d.Catalog != nil && d.Catalog.Data != "" {
 		name = d.Catalog.Data
@@ -66,6 +67,8 @@ const preallocateAdvice = "expand it before the peak by filling a queue in the s
 	"draining or deleting the queue (the data set never shrinks), or " +
 	"reallocate it with a primary quantity large enough for the peak"
 
+// describeWaits describes how many requests had to wait for a buffer. A lowestFree of -n
+// means that n requests were waiting.
 func (p bufferPool) describeWaits() string {
 	text := fmt.Sprintf("%d requests were waiting for a buffer at the same time", -p.lowestFree.Value)
 	if p.waitPercent.Known {
@@ -80,7 +83,9 @@ func (p bufferPool) describeStorage(buffers int64) string {
 	return fmt.Sprintf("%d x %s = %s of storage", buffers, recoverypoint.BytesRoundedUp(p.blockSize.Value), recoverypoint.BytesRoundedUp(buffers*p.blockSize.Value))
 }
 
-// bufferAdvice describes a buffer shortage and the command that fixes it.
+// bufferAdvice describes a buffer shortage and the command that fixes it. It suggests no
+// command if the setting buffer_storage, which limits the pool's memory, allows no more
+// buffers.
 func (s *dataSetState) bufferAdvice(resize poolResize) string {
 	if resize.buffers == s.pool.buffers.Value {
 		return s.pool.describeWaits() + "; the pool uses " + s.pool.describeStorage(resize.buffers) + ", and more would exceed buffer_storage"
@@ -92,67 +97,11 @@ func (s *dataSetState) bufferAdvice(resize poolResize) string {
 	return text
 }
 
-// actions returns the commands that the task's settings enable: raising the number of
-// buffers (DSBUFS) and turning on automatic expansion (DSEXPAND).
-func actions(g *zos.Group, dataSets []*dataSetState, c config) []plugins.Action {
-	var list []plugins.Action
-	add := func(s *dataSetState, attribute, value, reason string) {
-		text, member := alterSMDS(s.DataSet, attribute+"("+value+")"), commandMember(g, s.Owner)
-		if text == "" || member == "" {
-			return
-		}
-		list = append(list, plugins.Action{
-			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, len(list)+1), QueueManager: member, Kind: plugins.KindCommand,
-			Command: plugins.Command{Language: mq.MQSC, QueueManager: member, Text: text},
-			Object:  dataSetKey(s.DataSet), Reason: reason,
-			Items: recoverypoint.EncodeItems(itemGroup, g.Name, itemStructure, s.Structure, itemOwner, s.Owner, itemAttribute, attribute, itemValue, value),
-		})
-	}
-	for _, s := range dataSets {
-		if resize, ok := s.pool.recommendResize(c.bufferStorage); ok && c.alterBuffers && resize.buffers > s.pool.buffers.Value {
-			add(s, "DSBUFS", strconv.FormatInt(resize.buffers, 10), s.pool.describeWaits()+"; "+s.pool.describeStorage(resize.buffers))
-		}
-		switch {
-		case s.whyNotEnableExpansion() != "":
-		case c.isListedInExpandAgain(s.DataSet):
-			add(s, "DSEXPAND", "YES", "expand_again states that the cause of the failed expansion has been removed")
-		case c.alterExpand && s.percentUsed.Value >= c.fullPercent && s.expandStatus() == "NORMAL" && len(s.events.failures) == 0:
-			add(s, "DSEXPAND", "YES", fmt.Sprintf("%d%% is in use and expansion is disabled", s.percentUsed.Value))
-		}
-	}
-	return list
-}
-
-// whyNotEnableExpansion returns why DSEXPAND(YES) would not help, or "".
-func (s *dataSetState) whyNotEnableExpansion() string {
-	switch {
-	case s.expands != zos.No:
-		return "DSEXPAND is not NO"
-	case s.expandStatus() == "MAXIMUM":
-		return "EXPANDST(MAXIMUM)"
-	case s.headroom.isExhausted:
-		return "no extent is left"
-	}
-	return ""
-}
-
-// commandMember returns the member that issues ALTER SMDS: the data set's owner if it is
-// active, otherwise any active member, or "" if there is none.
-func commandMember(g *zos.Group, owner string) string {
-	if m, ok := g.Member(owner); ok && m.Status == zos.MemberActive {
-		return owner
-	}
-	for _, m := range g.Members {
-		if m.Status == zos.MemberActive {
-			return m.Name
-		}
-	}
-	return ""
-}
-
 // raiseThresholdAdvice suggests raising the active offload rule's threshold to that of
-// the next rule, so that fewer messages are moved to the data sets (see offload.go). It
-// returns "" if no rule is active or the structure itself is nearly full.
+// the next rule. An offload rule moves messages from the structure to the data sets once
+// the structure is fuller than the rule's threshold (see offload.go), so a higher
+// threshold moves fewer. It returns "" if no rule is active or the structure itself is
+// nearly full.
 func (o offloadState) raiseThresholdAdvice(structure string) string {
 	if o.active == nil || o.percentUsed.Value >= expandPercent || !mqName.MatchString(structure) {
 		return ""

@@ -41,6 +41,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
+	// Reverted is set if the log has gone back to an older state. Foreign files are files
+	// in the log directory that are not part of the log.
 	snapshot := platform.Snapshot{
 		Inventories: []recovery.Inventory{state.Inventory},
 		Segments:    make(map[recovery.SegmentID]platform.SegmentInfo, len(state.Extents)),
@@ -48,7 +50,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Directory:   state.Log.Directory,
 		Foreign:     make(map[string]bool, len(state.Foreign)),
 	}
-	// If another host runs the queue manager, that host is writing this log.
+	// Unless the queue manager is running or has ended on this host, another host may be
+	// writing this log.
 	if state.Log.Host != multi.HostRunning && state.Log.Host != multi.HostEnded {
 		snapshot.NotLocal = cmp.Or(state.Log.NotRunningReason, "cannot determine where it runs")
 	}
@@ -61,8 +64,9 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	for _, e := range state.Extents {
 		info := extentInfo(e, state.Inventory.Incarnation)
 		if incarnation, ok := state.Damaged[e.Name]; ok {
-			// The stored copy of this extent is damaged. Reuse its store key, so that a
-			// new copy replaces it.
+			// The stored copy of this extent is damaged. The incarnation, the text that
+			// identifies a log, is part of a copy's key in the store. Use the damaged
+			// copy's, so that a new copy replaces it.
 			info.Metadata.Incarnation = incarnation
 		}
 		snapshot.Segments[recovery.SegmentID{QueueManager: target.Name, Name: e.Name}] = info
@@ -104,7 +108,8 @@ func (Driver) LogTitle(inv recovery.Inventory) string {
 	return inv.QueueManager
 }
 
-// Preflight tests the user, the queries of a plan and the file permissions.
+// Preflight checks that mqhk has the access that it needs: it checks the user that it
+// runs as, the queries of a plan and the file permissions.
 func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Target, needs platform.Needs) []platform.CheckResult {
 	c := &checker{ctx: ctx, target: target, querier: querier, needs: needs, cache: map[mq.Query]cachedResponse{}}
 	c.gather()

@@ -45,7 +45,8 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	return newWriter(s), nil
 }
 
-// LocalLogPath supports [connect.Gate.LocalLogPath].
+// LocalLogPath returns path if the queue manager runs on this machine, and "" otherwise.
+// See [connect.Gate.LocalLogPath].
 func (d dialer) LocalLogPath(path string) string {
 	if !d.transport.IsLocal() {
 		return ""
@@ -77,9 +78,9 @@ func (s *session) Close() error { return s.host.Close() }
 // which it is not /opt/mqm/bin.
 var defaultBinByOS = map[string]string{"aix": "/usr/mqm/bin", "windows": `C:\Program Files\IBM\MQ\bin64`}
 
-// runMQCommand runs a program of the MQ installation. If the host names no directory for
-// it, the program is searched in PATH and then, on this machine, in the default
-// installation directory.
+// runMQCommand runs a program of the MQ installation from the host's Bin directory. If
+// Bin is empty, the program is searched for in PATH. If it is not found there and the
+// host is this machine, the default installation directory is tried.
 func (s *session) runMQCommand(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
 	runFrom := func(dir string) (connect.ExecResult, error) {
 		program := path.Join(filepath.ToSlash(dir), argv[0])
@@ -88,6 +89,8 @@ func (s *session) runMQCommand(ctx context.Context, argv []string, stdin io.Read
 	result, err := runFrom(s.host.Bin)
 	if s.host.Bin == "" && s.isLocal && errors.Is(err, exec.ErrNotFound) {
 		dir := cmp.Or(defaultBinByOS[runtime.GOOS], "/opt/mqm/bin")
+		// ErrNotSent means that the program could not be started from there either. The
+		// first error is then returned.
 		if fallback, fallbackErr := runFrom(dir); !errors.Is(fallbackErr, connect.ErrNotSent) {
 			return fallback, fallbackErr
 		}
@@ -111,8 +114,8 @@ type logStatus struct {
 	hasArchLog bool   // ARCHLOG, the oldest extent waiting to be archived, was reported
 }
 
-// cacheStatus records the log status in a response, if any. The writer thereby sees the
-// latest status that any reader received.
+// cacheStatus records the log status if the response contains one. Readers and the writer
+// share the cache, so the writer sees the latest status that any reader received.
 func (s *session) cacheStatus(queueManager string, parsed mqsc.Response) {
 	for _, object := range parsed.Objects {
 		if !isQueueManagerObject(object) {

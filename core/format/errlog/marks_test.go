@@ -10,9 +10,13 @@ import (
 	"time"
 )
 
-// These tests cover Watermarks. A "mark" is a recovery point that an error log reports: the
-// oldest extent that a restart needs (AMQ7467) or that media recovery needs (AMQ7468). The
-// message builders are in helpers_test.go.
+// These tests cover Watermarks, which finds the recovery points in a queue manager's
+// error logs. A "mark" is such a recovery point: the oldest extent that a restart needs
+// (AMQ7467) or that media recovery needs (AMQ7468).
+//
+// MQ writes to AMQERR01.LOG and rotates it to 02 and then 03. The builders in
+// helpers_test.go render a message in one of three formats: asText for those files,
+// asJSON for AMQERR01.json, and asConsole for console output.
 
 // logFiles maps file names to contents.
 type logFiles map[string]string
@@ -47,9 +51,10 @@ func (f logFiles) files() []File {
 	return files
 }
 
-// formatMark summarizes a mark as "EXTENT or ALTERNATIVE", or "missing" if it is nil. It
-// appends ", damaged" if Mark.Damaged is set, and ", unread" if a newer message could not
-// be used (Mark.NewerRejected).
+// formatMark summarizes a mark as its extent, or "missing" if it is nil. If it is
+// uncertain which message is the newest, the other candidates follow: "S0000128.LOG or
+// S0000129.LOG". It appends ", damaged" if the log is damaged after the message, and ",
+// unread" if a newer message was rejected (Mark.NewerRejected).
 func formatMark(m *Mark) string {
 	if m == nil {
 		return "missing"
@@ -89,7 +94,7 @@ func TestWatermarks(t *testing.T) {
 	mediaAt := func(at, extent string) string {
 		return mediaMessage("QM1", "2026-05-01 "+at, extent).asText(modernStyle)
 	}
-	style70 := textStyle{width: 79, indent: 20, date: "01/02/2006 03:04:05 PM", release: 70, eol: "\n"}
+	mq70Style := textStyle{width: 79, indent: 20, date: "01/02/2006 03:04:05 PM", release: 70, eol: "\n"}
 	unrelatedAt := func(at string) string {
 		return newMessage("AMQ6206", "QM1", "2026-05-01 "+at, "Command strmqm was issued.").asText(modernStyle)
 	}
@@ -97,11 +102,11 @@ func TestWatermarks(t *testing.T) {
 		logs           logFiles
 		restart, media string
 	}{
-		"empty log":                        {logFiles{log1: ""}, "missing", "missing"},
-		"both recovery points":             {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
-		"media message was rotated away":   {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
-		"restart message was rotated away": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
-		"rotated, nothing yet in 01":       {logFiles{log1: "", log2: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"empty log":                             {logFiles{log1: ""}, "missing", "missing"},
+		"both recovery points":                  {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
+		"media message was rotated away":        {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: "", log3: ""}, "S0000128.LOG", "missing"},
+		"restart message was rotated away":      {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG")}, "missing", "S0000104.LOG"},
+		"newest file is empty after a rotation": {logFiles{log1: "", log2: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")}, "S0000128.LOG", "S0000104.LOG"},
 		"newest message wins, not the highest extent": {logFiles{
 			log1: restartAt("12:00:00", "S0000001.LOG") + mediaAt("12:00:00", "S9999998.LOG"),
 			log2: restartAt("11:00:00", "S9999999.LOG") + mediaAt("11:00:00", "S9999990.LOG"),
@@ -112,31 +117,31 @@ func TestWatermarks(t *testing.T) {
 		"restart message is newer than media message": {logFiles{log1: mediaAt("10:00:00", "S0000104.LOG") + restartAt("11:00:00", "S0000130.LOG")}, "S0000130.LOG", "S0000104.LOG"},
 		"a clock that went back": {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000129.LOG") + mediaAt("11:30:00", "S0000104.LOG")},
 			"S0000128.LOG or S0000129.LOG", "S0000104.LOG"},
-		"clock went back, but the extent is the same":   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"position decides within one second":            {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"the same record in 01 and 02":                  {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"same extent in the text and JSON logs":         {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(actualKeys)}, "S0000128.LOG", "missing"},
-		"JSON log has a newer message":                  {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG", "missing"},
-		"text and JSON disagree at the same time":       {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG or S0000128.LOG", "missing"},
-		"extent in a replay message is not a mark":      {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(withCollector)}, "missing", "missing"},
-		"console lines out of time order":               {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(withCollector) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(withCollector)}, "missing", "S0000105.LOG or S0000104.LOG"},
-		"torn after the mark":                           {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
-		"torn before the mark":                          {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
-		"torn in the older file":                        {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
-		"older file ends inside a record":               {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
-		"last record is being written":                  {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
-		"newest message names two extents":              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
-		"older message names no extent":                 {logFiles{log1: restartAt("10:00:00", "R0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
-		"only message names no extent":                  {logFiles{log1: restartAt("10:00:00", "R0000128.LOG")}, "missing", "missing"},
-		"message of another queue manager":              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
-		"other queue manager in a shared log":           {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG", "missing"},
-		"7.0 record that does not name QM1 is rejected": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(style70)}, "S0000128.LOG, unread", "missing"},
-		"7.0, ambiguous dates, ordered by position":     {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(style70), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
-		"7.0, two files without a number":               {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000120.LOG or S0000128.LOG", "missing"},
-		"7.0, order resolved by other dates": {logFiles{
-			"a.txt": restartMessage("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(style70) + restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(style70),
-			"b.txt": restartMessage("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(style70) + restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
-		"upgrade from 7.0 to 9.1 between the files": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(style70)}, "S0000128.LOG", "missing"},
+		"clock went back, but the extent is the same":      {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("11:30:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"same second, the later record in the file wins":   {logFiles{log1: restartAt("12:00:00", "S0000128.LOG") + restartAt("12:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"the same record in two files":                     {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), log2: restartAt("12:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"same extent in the text and JSON logs":            {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:01", "S0000128.LOG").asJSON(actualKeys)}, "S0000128.LOG", "missing"},
+		"JSON log has a newer message":                     {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 13:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG", "missing"},
+		"text and JSON disagree at the same time":          {logFiles{log1: restartAt("12:00:00", "S0000128.LOG"), json1: restartMessage("QM1", "2026-05-01 12:00:00", "S0000129.LOG").asJSON(actualKeys)}, "S0000129.LOG or S0000128.LOG", "missing"},
+		"extent in a replay message is not a mark":         {logFiles{"console": newMessage("AMQ7374", "", "2026-05-01 12:00:00", "Log replay.", "x", "y", "S0000000.LOG").asConsole(withCollector)}, "missing", "missing"},
+		"console lines out of time order":                  {logFiles{"console": mediaMessage("QM1", "2026-05-01 12:00:01", "S0000105.LOG").asConsole(withCollector) + mediaMessage("QM1", "2026-05-01 12:00:00", "S0000104.LOG").asConsole(withCollector)}, "missing", "S0000105.LOG or S0000104.LOG"},
+		"torn after the mark":                              {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + mediaAt("10:00:00", "S0000104.LOG")[:200] + unrelatedAt("11:00:00")}, "S0000128.LOG, damaged", "missing"},
+		"torn before the mark":                             {logFiles{log1: restartAt("09:00:00", "S0000127.LOG")[:200] + restartAt("10:00:00", "S0000128.LOG")}, "S0000128.LOG", "missing"},
+		"torn in the older file":                           {logFiles{log1: restartAt("10:00:00", "S0000128.LOG"), log2: restartAt("09:00:00", "S0000127.LOG") + unrelatedAt("09:30:00")[:99]}, "S0000128.LOG", "missing"},
+		"older file ends inside a record":                  {logFiles{log1: unrelatedAt("10:00:00"), log2: restartAt("09:00:00", "S0000127.LOG") + restartAt("09:30:00", "S0000128.LOG")[:199]}, "S0000127.LOG, damaged", "missing"},
+		"last record is being written":                     {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")[:300]}, "S0000128.LOG", "missing"},
+		"newest message names two extents":                 {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartAt("11:00:00", "S0000129.LOG S0000130.LOG")}, "S0000128.LOG, unread", "missing"},
+		"older message names no extent":                    {logFiles{log1: restartAt("10:00:00", "R0000128.LOG") + restartAt("11:00:00", "S0000129.LOG")}, "S0000129.LOG", "missing"},
+		"only message names no extent":                     {logFiles{log1: restartAt("10:00:00", "R0000128.LOG")}, "missing", "missing"},
+		"message of another queue manager":                 {logFiles{log1: restartAt("10:00:00", "S0000128.LOG") + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(modernStyle)}, "S0000128.LOG", "missing"},
+		"other queue manager in a shared log":              {logFiles{"/var/mqm/errors/AMQERR01.LOG": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(mq70Style) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(mq70Style)}, "S0000128.LOG", "missing"},
+		"7.0 record that does not name QM1 is rejected":    {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(mq70Style) + restartMessage("QM2", "2026-05-01 11:00:00", "S0000999.LOG").asText(mq70Style)}, "S0000128.LOG, unread", "missing"},
+		"7.0, ambiguous dates, ordered by rotation number": {logFiles{log1: restartMessage("QM1", "2026-03-04 10:00:00", "S0000128.LOG").asText(mq70Style), log2: restartMessage("QM1", "2026-02-09 10:00:00", "S0000120.LOG").asText(mq70Style)}, "S0000128.LOG", "missing"},
+		"7.0, ambiguous dates and no rotation numbers":     {logFiles{"a.txt": restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(mq70Style), "b.txt": restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(mq70Style)}, "S0000120.LOG or S0000128.LOG", "missing"},
+		"7.0, days above 12 show the date format": {logFiles{
+			"a.txt": restartMessage("QM1", "2026-04-30 10:00:00", "S0000127.LOG").asText(mq70Style) + restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(mq70Style),
+			"b.txt": restartMessage("QM1", "2026-03-31 10:00:00", "S0000119.LOG").asText(mq70Style) + restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(mq70Style)}, "S0000128.LOG", "missing"},
+		"upgrade from 7.0 to 9.1 between the files": {logFiles{log1: restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle), log2: restartMessage("QM1", "2026-04-09 10:00:00", "S0000120.LOG").asText(mq70Style)}, "S0000128.LOG", "missing"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -222,6 +227,8 @@ func TestWatermarksEventsAndNotices(t *testing.T) {
 	}
 }
 
+// Watermarks reports gaps in the sequence of rotated files, and whether the files hold
+// everything that was ever logged.
 func TestWatermarksMissingFiles(t *testing.T) {
 	record := restartMessage("QM1", "2026-05-01 10:00:00", "S0000128.LOG").asText(modernStyle)
 	tests := map[string]struct {
@@ -233,19 +240,19 @@ func TestWatermarksMissingFiles(t *testing.T) {
 		// the newest file ends inside a record
 		unfinished bool
 	}{
-		"no files":                         {logFiles{}, "", false, false},
-		"one file":                         {logFiles{log1: record}, "", true, false},
-		"three files, two empty":           {logFiles{log1: record, log2: "", log3: ""}, "", true, false},
-		"three files":                      {logFiles{log1: record, log2: record, log3: record}, "", false, false},
-		"three files, one damaged":         {logFiles{log1: record, log2: record, log3: "\x00"}, "", false, false},
-		"newest file is missing":           {logFiles{log2: record, log3: record}, log1, false, false},
-		"middle file is missing":           {logFiles{log1: record, log3: record}, log2, false, false},
-		"only the oldest file exists":      {logFiles{log3: record}, log1 + " " + log2, false, false},
-		"percent sign in the name":         {logFiles{"/q/QM%1d/errors/AMQERR03.LOG": record, "/q/QM%1d/errors/AMQERR01.LOG": record}, "/q/QM%1d/errors/AMQERR02.LOG", false, false},
-		"file without a rotation number":   {logFiles{"console.txt": record}, "", false, false},
-		"newest file ends inside a record": {logFiles{log1: record[:200], log2: record}, "", true, true},
-		"older file ends inside a record":  {logFiles{log1: record, log2: record[:200]}, "", true, false},
-		"Windows paths":                    {logFiles{`C:\MQ\errors\AMQERR02.LOG`: record, `C:\MQ\errors\AMQERR01.LOG`: record}, "", true, false},
+		"no files":                         {logs: logFiles{}},
+		"one file":                         {logs: logFiles{log1: record}, complete: true},
+		"three files, two empty":           {logs: logFiles{log1: record, log2: "", log3: ""}, complete: true},
+		"three files":                      {logs: logFiles{log1: record, log2: record, log3: record}},
+		"three files, one damaged":         {logs: logFiles{log1: record, log2: record, log3: "\x00"}},
+		"newest file is missing":           {logs: logFiles{log2: record, log3: record}, missingFiles: log1},
+		"middle file is missing":           {logs: logFiles{log1: record, log3: record}, missingFiles: log2},
+		"only the oldest file exists":      {logs: logFiles{log3: record}, missingFiles: log1 + " " + log2},
+		"percent sign in the name":         {logs: logFiles{"/q/QM%1d/errors/AMQERR03.LOG": record, "/q/QM%1d/errors/AMQERR01.LOG": record}, missingFiles: "/q/QM%1d/errors/AMQERR02.LOG"},
+		"file without a rotation number":   {logs: logFiles{"console.txt": record}},
+		"newest file ends inside a record": {logs: logFiles{log1: record[:200], log2: record}, complete: true, unfinished: true},
+		"older file ends inside a record":  {logs: logFiles{log1: record, log2: record[:200]}, complete: true},
+		"Windows paths":                    {logs: logFiles{`C:\MQ\errors\AMQERR02.LOG`: record, `C:\MQ\errors\AMQERR01.LOG`: record}, complete: true},
 	}
 	for name, test := range tests {
 		marks := test.logs.watermarks(t, "QM1")
@@ -296,7 +303,7 @@ func TestLaterLifecycleEvent(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		log    logFiles
-		wantID string
+		wantID string // the event that may be later than the marks; "" if they are current
 	}{
 		{"no event", logFiles{"AMQERR01.LOG": bothPoints(middle)}, ""},
 		{"start before the mark", logFiles{"AMQERR01.LOG": event(early, "AMQ8003") + bothPoints(middle)}, ""},

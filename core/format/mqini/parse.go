@@ -13,8 +13,11 @@ import (
 )
 
 var (
+	// headerPattern matches a header such as "Log:", and captures the name and any text
+	// after the colon.
 	headerPattern = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9_]*)\s*:\s*(.*)$`)
-	namePattern   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
+	// namePattern matches the name of an attribute or stanza, such as LogPath.
+	namePattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 )
 
 // Parse parses a configuration file or the output of dspmqinf. Both consist of stanzas: a
@@ -99,7 +102,8 @@ func (p *parser) addProblem(text string) {
 	p.file.Problems = append(p.file.Problems, Problem{p.lineNumber, text})
 }
 
-// unquote removes quotes that enclose the whole value.
+// unquote removes a pair of single or double quotes that encloses the whole value. It
+// leaves a value such as "a" "b" unchanged.
 func unquote(value string) string {
 	if n := len(value); n >= 2 && (value[0] == '"' || value[0] == '\'') && value[n-1] == value[0] && strings.Count(value, value[:1]) == 2 {
 		return value[1 : n-1]
@@ -116,9 +120,9 @@ func isAddmqinf(text string) bool {
 	return word == "addmqinf" || strings.HasSuffix(word, "/addmqinf") || strings.HasSuffix(strings.ToLower(word), `\addmqinf.exe`)
 }
 
-// parseAddmqinf parses "addmqinf -s QueueManager -v Name=Value ..." as the stanza it
-// would add. The command never includes InstallationName ("dspmqinf", parameter -o
-// command).
+// parseAddmqinf parses "addmqinf -s QueueManager -v Name=Value ..." as the stanza that
+// this command would add to mqs.ini. Unlike the stanza format of dspmqinf, the command
+// never includes InstallationName (IBM topic "dspmqinf", parameter -o command).
 func (p *parser) parseAddmqinf(text string) {
 	words, closed := splitWords(text)
 	if !closed {
@@ -205,6 +209,6 @@ func decodeUTF16(body []byte) string {
 		return string(body)
 	}
 	decoder := textunicode.UTF16(textunicode.LittleEndian, textunicode.UseBOM).NewDecoder()
-	decoded, _ := decoder.Bytes(body[:len(body)&^1]) // invalid input becomes U+FFFD
+	decoded, _ := decoder.Bytes(body[:len(body)-len(body)%2]) // invalid input becomes U+FFFD
 	return string(decoded)
 }

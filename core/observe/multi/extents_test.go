@@ -11,8 +11,10 @@ import (
 )
 
 // Only extents older than both recovery points are eligible for deletion. The arguments
-// of linearLog are the listing and the current, restart and media recovery extents. See
-// fakehost_test.go for the fixtures, and extentCase there for the columns of the table.
+// of linearLog are the directory listing and the current, restart and media recovery
+// extents. Each case ends with the extents that are eligible for deletion and the finding
+// codes, where "" means none. The fixtures are in fakehost_test.go; defaultDeleted is
+// extents 100 to 103.
 func TestReadExtents(t *testing.T) {
 	runExtentCases(t, []extentCase{
 		{"media recovery point at extent 0", linearLog(extentLines(0, 65), "S0000057.LOG", "S0000056.LOG", "S0000000.LOG"), "", ""},
@@ -34,13 +36,13 @@ func TestNonExtentFiles(t *testing.T) {
 	replicated := host.with(activeDir, listing+fileLine("R0000009.LOG")).edit(t, qmini, "LogType=LINEAR", "LogType=REPLICATED").edit(t, qmstatus, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)")
 	for _, c := range []struct {
 		log      fakeHost
-		reuse    int
-		deleted  string
+		reuse    int    // number of extents kept for reuse
+		deleted  string // extents eligible for deletion
 		findings string
 	}{
-		{host, 0, "S0000000-S0000003", ""},
-		{host.with(activeDir, listing+fileLine("R0000009.LOG")), 1, "S0000000-S0000003", "not-checked"},
-		{replicated, 1, "", ""},
+		{log: host, deleted: "S0000000-S0000003"},
+		{log: host.with(activeDir, listing+fileLine("R0000009.LOG")), reuse: 1, deleted: "S0000000-S0000003", findings: "not-checked"},
+		{log: replicated, reuse: 1},
 	} {
 		facts := c.log.read(t)
 		if len(facts.Extents) != 10 || len(facts.Reuse) != c.reuse || len(facts.Foreign) != 0 || deletedExtents(facts) != c.deleted || findingCodes(facts) != c.findings {
@@ -56,6 +58,7 @@ func TestNonExtentFiles(t *testing.T) {
 	}
 }
 
+// The attributes of the log are combined from the status, qm.ini and the file system.
 func TestLogAttributes(t *testing.T) {
 	log := defaultLog().with("SPACE QM1: /var/mqm/log/QM1/active", "size 1000\nfree 10\n").
 		edit(t, qmini, "Service:", "QMErrorLog:\n   ExcludeMessage=7468,7234\nService:").read(t).Log
@@ -67,16 +70,22 @@ func TestLogAttributes(t *testing.T) {
 	if fmt.Sprint(log) != fmt.Sprint(want) {
 		t.Errorf("%+v\nwant %+v", log, want)
 	}
+	// The incarnation is the text that tells this log from other logs with the same
+	// extent names.
 	incarnation := defaultLog().read(t).Inventory.Incarnation
 	if incarnation != "qmid=QM1_2024-01-01_12.00.00; log=/var/mqm/log/QM1; begun=2024-01-01 12.00.00 0:0:0:4820" {
 		t.Errorf("incarnation = %q", incarnation)
 	}
+	// Without a SPACE response, the size and free space come from the status: LOGFSSZ is
+	// the size of the log file system in MB, and LOGFSUSE the percentage in use.
 	log = defaultLog().edit(t, qmstatus, "STANDBY(NOPERMIT)", "LOGFSSZ(1000) LOGFSUSE(75)").read(t).Log
 	if log.Size != 1000<<20 || log.Free != 1000<<20/4 {
 		t.Errorf("size %d, free %d", log.Size, log.Free)
 	}
 }
 
+// On Windows, paths and file names match regardless of case. The listing here has only
+// names and sizes.
 func TestExtentsOnWindows(t *testing.T) {
 	host := defaultLog().without(activeDir, parentDir, qmini, mqsini).
 		edit(t, qmstatus, "LOGPATH(/var/mqm/log/QM1/active/)", `LOGPATH(C:\ProgramData\IBM\MQ\log\QM1\active\)`).

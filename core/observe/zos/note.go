@@ -16,7 +16,7 @@ import (
 // valid in the logs of all members.
 const (
 	NotePageSets      = "pageset-backup"        // a member's page sets were backed up; the note has the RBA
-	NoteEndedPageSets = NotePageSets + "-ended" // the newest page set backup that is no longer kept
+	NoteEndedPageSets = NotePageSets + "-ended" // the newest page set backup that an operator has marked as no longer kept
 	NoteShipped       = "shipped"               // a set of backups, or one data set, was sent to a disaster recovery site
 	NoteSaved         = "saved"                 // one data set was saved
 )
@@ -24,13 +24,14 @@ const (
 // Note is a record, made with "mqhk note", of something that an operator or a job did
 // outside mqhk, such as backing up page sets.
 type Note struct {
-	On       string // group or member name
-	ID, Kind string // data-backup, pageset-backup, saved, shipped, replayed
+	On       string // name of the group or member that the note is about
+	ID       string
+	Kind     string // one of the constants above, or a kind for other platforms such as "data-backup"
 	At       time.Time
-	Segment  string // data set name
+	Segment  string // name of the data set, if the note is about one
 	Position string // not validated; usually an RBA
-	Text     string
-	Line     int // line in the response, starting at 1
+	Text     string // free text, which may contain fields such as "lrsn=B7133C7222C5" and "qsg=QSG1"
+	Line     int    // line in the agent's response to the query for notes, starting at 1
 }
 
 // String identifies the note in reports.
@@ -63,7 +64,7 @@ func (n Note) LRSN() (bsds.LRSN, error) {
 }
 
 // noteUsagePattern matches the restart RBA that "mqhk note" copies from DISPLAY USAGE
-// into the text of a note.
+// into the text of a note, such as "restart=000000050000".
 var noteUsagePattern = regexp.MustCompile(`(?:^| )restart=[0-9A-F]{12,16}\b`)
 
 // FromUsage reports whether the note's position is the oldest RBA that DISPLAY USAGE
@@ -100,8 +101,9 @@ func (g *Group) IsFutureNote(n Note) bool {
 const rerunWindow = 12 * time.Hour
 
 // PageSetNotes returns a member's page set backup notes, newest first, and the number of
-// backups they represent. If limit is positive, it stops after that many distinct RBAs.
-// Notes dated in the future are returned but not counted.
+// backups they represent. Several notes can represent one backup (see rerunWindow). Notes
+// dated in the future are returned but not counted. If limit is positive, the notes end
+// before the first one that would exceed limit distinct RBAs.
 func (g *Group) PageSetNotes(member string, limit int) (notes []Note, backups int) {
 	for _, n := range g.Notes {
 		if n.On == member && n.Kind == NotePageSets {
@@ -109,7 +111,7 @@ func (g *Group) PageSetNotes(member string, limit int) (notes []Note, backups in
 		}
 	}
 	slices.SortStableFunc(notes, func(a, b Note) int { return b.At.Compare(a.At) })
-	countedAt := map[string]time.Time{} // by RBA
+	countedAt := map[string]time.Time{} // by RBA: the time of the last note that was counted as a backup
 	for i, n := range notes {
 		if g.IsFutureNote(n) {
 			continue

@@ -5,7 +5,8 @@ import (
 )
 
 // Options configure a queue manager. They must be the same at every start, except those
-// that control how log records are written. The package comment defines the terms.
+// that control how log records are written. The package comment defines terms such as
+// media image, checkpoint and unit of work.
 type Options struct {
 	// Disk holds the log segments and Dir.
 	Disk fsys.FS
@@ -33,10 +34,10 @@ type Options struct {
 	// object. Start recovers essential objects that are damaged. If nil, no object is
 	// essential.
 	Essential func(Ref) bool
-	// Recoverable reports whether media recovery is enabled for an object, given its
-	// attributes and those of Manager; the result must depend on nothing else. If nil,
-	// all objects are recoverable. It runs with the engine locked and must not call the
-	// engine.
+	// Recoverable reports whether media recovery is enabled for an object. It receives
+	// the object's attributes and those of the object that the field Manager names; the
+	// result must depend on nothing else. If nil, all objects are recoverable. It runs
+	// with the engine locked and must not call the engine.
 	//
 	// No log is retained for an unrecoverable object. If a start finds such an object
 	// damaged, it discards the uncommitted work on the object. [Engine.Alter] records a
@@ -45,8 +46,8 @@ type Options struct {
 	// Manager is the object, usually the queue manager object, whose attributes are
 	// passed to Recoverable. It is optional.
 	Manager Ref
-	// Rules returns the limits on puts and gets for a queue or Manager. If nil, there are
-	// no limits. It runs with the engine locked.
+	// Rules returns the limits on puts and gets, given a queue or the Manager object and
+	// its attributes. If nil, there are no limits. It runs with the engine locked.
 	Rules func(Ref, map[string]string) Rules
 	// NoSync skips syncs, for speed when durability does not matter; see [wal.Options].
 	NoSync bool
@@ -108,11 +109,11 @@ func (c *Costs) recordSize(r *record, payload int) int {
 	case recAlter:
 		return c.Alter
 	case recImage:
-		return c.Image - auxRecordSize
+		return c.Image - auxRecordSize // less the recImageEnd record
 	case recImagePart:
 		return c.ImagePart + payload
 	case recCheckpoint:
-		return c.Checkpoint - 2*auxRecordSize
+		return c.Checkpoint - 2*auxRecordSize // less one recCheckpointPart and the recCheckpointEnd record
 	case recCheckpointPart:
 		return auxRecordSize + c.CheckpointUnit*len(r.table.units)
 	case recUnitBegin, recBackoutEnd, recImageEnd, recCheckpointEnd:

@@ -53,8 +53,10 @@ func newService[T any](list func(userView) ([]T, error), columns ...column[T]) s
 	next:
 		for _, object := range objects {
 			for _, condition := range where {
+				// Trailing blanks are ignored, as in SQL. NULL, which is "" here,
+				// therefore matches only a blank value.
 				if columns[index[condition.Column]].value(object) != strings.TrimRight(condition.Value, " ") {
-					continue next // null matches only a blank value
+					continue next
 				}
 			}
 			row := make([]string, len(columns))
@@ -78,7 +80,7 @@ var services = sync.OnceValue(func() map[string]service {
 		"REPLY_LIST_INFO":       replyInfo(),
 		"ACTIVE_JOB_INFO":       jobInfo(),
 		"ASP_INFO":              aspInfo(),
-		"USER_SPACE":            spaceInfo(),
+		"USER_SPACE":            userSpaceInfo(),
 		"OBJECT_PRIVILEGES":     privilegeInfo(),
 	}
 })
@@ -302,7 +304,8 @@ func messageInfo() service {
 	)
 }
 
-// replyInfo defines REPLY_LIST_INFO. The column name MESSAGE_REPLY is unverified.
+// replyInfo defines REPLY_LIST_INFO, which lists the automatic replies to inquiry
+// messages. The column name MESSAGE_REPLY has not been checked against a real system.
 func replyInfo() service {
 	type row = os400.ReplyEntry
 	return newService(
@@ -327,8 +330,9 @@ func jobInfo() service {
 	)
 }
 
-// aspInfo defines ASP_INFO for the system's auxiliary storage pool (ASP). Capacities are
-// in millions of bytes (this unit is unverified), and null if unlimited.
+// aspInfo defines ASP_INFO for the system's auxiliary storage pool (ASP), its disk space.
+// Capacities are null if unlimited. They are in millions of bytes, a unit that has not
+// been checked against a real system.
 func aspInfo() service {
 	type row = os400.Storage
 	millions := func(s row, n int64) string {
@@ -353,9 +357,9 @@ type userSpace struct {
 	content []byte
 }
 
-// spaceInfo defines USER_SPACE for the queue managers' user spaces. DATA_BINARY is in
-// hexadecimal.
-func spaceInfo() service {
+// userSpaceInfo defines USER_SPACE for the queue managers' user spaces. A user space is
+// an IBM i object that holds raw bytes. DATA_BINARY is in hexadecimal.
+func userSpaceInfo() service {
 	return newService(
 		func(v userView) (rows []userSpace, _ error) {
 			for _, manager := range v.Managers() {
@@ -417,7 +421,8 @@ func privilegeInfo() service {
 		column[row]{"OBJECT_TYPE", func(r row) string { return "*" + r.object.Type }},
 		column[row]{"AUTHORIZATION_NAME", func(r row) string { return r.User }},
 		column[row]{"OBJECT_AUTHORITY", func(r row) string { return r.authorityName() }},
-		column[row]{"OBJECT_OPERATIONAL", func(r row) string { return r.yesOrNo(os400.ObjOpr) }}, // the last three column names are unverified
+		// The next three column names have not been checked against a real system.
+		column[row]{"OBJECT_OPERATIONAL", func(r row) string { return r.yesOrNo(os400.ObjOpr) }},
 		column[row]{"DATA_READ", func(r row) string { return r.yesOrNo(os400.Read) }},
 		column[row]{"DATA_EXECUTE", func(r row) string { return r.yesOrNo(os400.Execute) }},
 	)

@@ -67,9 +67,14 @@ func FuzzRemoveStanza(f *testing.F) {
 			}
 			return
 		}
+		// A stanza with several Name attributes is ambiguous and must stay.
+		isRemoved := func(s mqini.Stanza) bool {
+			name, _ := s.Get("Name")
+			return strings.EqualFold(s.Name, "QueueManager") && name == "QM1" && len(s.All("Name")) <= 1
+		}
 		var want, got []mqini.Stanza
 		for _, s := range ini.file.Stanzas {
-			if name, _ := s.Get("Name"); name != "QM1" || !strings.EqualFold(s.Name, "QueueManager") || len(s.All("Name")) > 1 {
+			if !isRemoved(s) {
 				want = append(want, s)
 			}
 		}
@@ -80,7 +85,8 @@ func FuzzRemoveStanza(f *testing.F) {
 	})
 }
 
-// Every command terminates, and prints a message if it fails.
+// Every simulated MQ command terminates, and prints a message if it fails, unless -z
+// suppresses its output.
 func FuzzRun(f *testing.F) {
 	for name, c := range commands() {
 		f.Add(name+" QM1", "")

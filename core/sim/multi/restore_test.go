@@ -98,7 +98,8 @@ func TestRestoreCopyOfRunningManager(t *testing.T) {
 		host.put("Q", "last")
 		host.mustRun("endmqm", "-i", "QM1")
 		host.restoreData(data)
-		// The saved state does not match the log, so resuming fails, which counts as a crash.
+		// withHost resumes the simulated queue manager. The restored data does not match
+		// the log, so resuming fails, which counts as a crash.
 		host.withHost(func(*Host) {})
 		host.wantState("Ended unexpectedly")
 		host.mustRun("strmqm", "QM1")

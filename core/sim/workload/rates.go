@@ -7,12 +7,13 @@ import (
 )
 
 // A stream is a sequence of random start times ("arrivals") for one kind of work. Each
-// stream is a Poisson process whose rate depends on the profile and the time of day.
+// stream is a Poisson process whose rate depends on the profile and the time of day. The
+// times are timestamps, which count microseconds.
 const (
-	streamPersistent = iota
-	streamNonPersistent
-	streamLongUnit
-	streamBurst
+	streamPersistent    = iota // a unit of work with persistent messages, or a single put outside a unit
+	streamNonPersistent        // a put of a nonpersistent message
+	streamLongUnit             // the start of a long-running unit of work
+	streamBurst                // the start of a burst, a period of heavier traffic
 	numStreams
 )
 
@@ -21,30 +22,38 @@ type rateModel struct {
 	profile *Profile
 	// perDay is the number of arrivals in each stream on a working day.
 	perDay [numStreams]float64
-	// hours holds, for each hour, the fraction of a day's work per microsecond.
-	hours [24]float64
-	// shares holds the cumulative queue shares, normalized to end at 1.
-	shares []float64
+	// hourWeights holds, for each hour, the fraction of a day's work per microsecond.
+	hourWeights [24]float64
+	// cumulativeShares holds, for each queue, the fraction of all messages that go to it
+	// and to the queues before it. The last value is 1.
+	cumulativeShares []float64
 }
 
 func newRateModel(p *Profile) *rateModel {
 	m := &rateModel{profile: p}
+	// NoSyncpoint is the fraction of persistent arrivals that are a single put. The others
+	// are units of work, which put UnitSize messages.
 	messagesPerArrival := p.NoSyncpoint + (1-p.NoSyncpoint)*p.UnitSize.mean()
-	m.perDay = [numStreams]float64{p.Messages.Persistent / messagesPerArrival, p.Messages.NonPersistent, p.Long.PerDay, p.Bursts.PerDay}
+	m.perDay = [numStreams]float64{
+		streamPersistent:    p.Messages.Persistent / messagesPerArrival,
+		streamNonPersistent: p.Messages.NonPersistent,
+		streamLongUnit:      p.Long.PerDay,
+		streamBurst:         p.Bursts.PerDay,
+	}
 	sum := 0.0
 	for _, w := range p.Hours {
 		sum += w
 	}
 	for i, w := range p.Hours {
-		m.hours[i] = w / sum / float64(60*minute)
+		m.hourWeights[i] = w / sum / float64(60*minute)
 	}
 	sum = 0
 	for _, q := range p.Queues {
 		sum += q.Share
-		m.shares = append(m.shares, sum)
+		m.cumulativeShares = append(m.cumulativeShares, sum)
 	}
-	for i := range m.shares {
-		m.shares[i] /= sum
+	for i := range m.cumulativeShares {
+		m.cumulativeShares[i] /= sum
 	}
 	return m
 }
@@ -53,7 +62,7 @@ func newRateModel(p *Profile) *rateModel {
 func (m *rateModel) pickQueue(rng *rand.Rand) int {
 	x := rng.Float64()
 	last := 0
-	for i, upTo := range m.shares {
+	for i, upTo := range m.cumulativeShares {
 		if m.profile.Queues[i].Share == 0 {
 			continue
 		}
@@ -62,12 +71,12 @@ func (m *rateModel) pickQueue(rng *rand.Rand) int {
 		}
 		last = i
 	}
-	return last
+	return last // only in case of a rounding error
 }
 
 // weightAt returns the fraction of a day's work per microsecond at a local time.
 func (m *rateModel) weightAt(localTime time.Time) float64 {
-	weight := m.hours[localTime.Hour()]
+	weight := m.hourWeights[localTime.Hour()]
 	if day := localTime.Weekday(); day == time.Saturday || day == time.Sunday {
 		weight *= m.profile.Weekend
 	}
@@ -81,7 +90,7 @@ func (m *rateModel) rate(stream int, localTime time.Time, inBurst bool) float64 
 	case inBurst && (stream == streamPersistent || stream == streamNonPersistent):
 		r *= m.profile.Bursts.Factor
 	case inBurst && stream == streamBurst:
-		r = 0
+		r = 0 // bursts do not overlap
 	}
 	return r
 }
@@ -99,13 +108,17 @@ func nextArrival(rng *rand.Rand, rate float64, from, limit timestamp) timestamp 
 	return from + timestamp(math.Round(gap))
 }
 
-// drawStream picks the random time of a stream's next arrival after from, or 0 if there
-// is none before the next redraw (see savedState.NextRedraw).
+// drawStream picks the random time of a stream's next arrival after from, and stores it
+// in the state. A rate is valid only until state.NextRedraw, normally the start of the
+// next minute, when all times are drawn again. If there is no arrival before then,
+// drawStream stores 0.
 func (r *runner) drawStream(stream int, from timestamp) {
 	state := r.state
 	state.Streams[stream] = 0
 	if from < state.NextRedraw {
-		state.Streams[stream] = nextArrival(r.rng, r.rates.rate(stream, from.in(r.zone), state.BurstEnd != 0), from, state.NextRedraw)
+		inBurst := state.BurstEnd != 0
+		rate := r.rates.rate(stream, from.in(r.zone), inBurst)
+		state.Streams[stream] = nextArrival(r.rng, rate, from, state.NextRedraw)
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 )
 
 // Connection is an application's connection to one member (a queue manager) or to the
-// whole group. On a group connection, the active members other than the backup member
-// take turns to run the units of work.
+// whole group. On a group connection, the active members take turns to run the units of
+// work. The backup member, which is dedicated to backing up structures, takes no turn.
 type Connection struct {
 	group *Group
 	name  string
@@ -35,10 +35,12 @@ func (c Connection) withMember(fn func(*member) error) error {
 	if m := g.member(c.name); m != nil && m.active() {
 		return fn(m)
 	}
-	for i := 0; c.name == g.Spec.Name && i < len(g.Spec.Members); i++ {
-		g.Turn = (g.Turn + 1) % len(g.Spec.Members)
-		if m := g.Members[g.Turn]; m.active() {
-			return fn(m)
+	if c.name == g.Spec.Name { // a group connection: find the next active member
+		for range g.Spec.Members {
+			g.Turn = (g.Turn + 1) % len(g.Spec.Members)
+			if m := g.Members[g.Turn]; m.active() {
+				return fn(m)
+			}
 		}
 	}
 	return fmt.Errorf("%s: %w", c.name, engine.ErrStopped)
@@ -117,7 +119,7 @@ func (c Connection) autoCommit(fn func(*member, *unit) error) error {
 		switch {
 		case err != nil:
 			return errors.Join(err, m.backOut(u))
-		case u.Logged:
+		case u.Logged: // the unit wrote log records, which must reach the disk
 			return m.force()
 		}
 		return nil
@@ -180,7 +182,7 @@ func (h unitHandle) withUnit(access unitAccess, fn func(*member, *unit) error) e
 	switch u := g.Units[h.id]; {
 	case !g.resumed:
 		return ErrSuspended
-	case u == nil || u.commitEnd != 0 || u.InDoubt && access == rejectInDoubt:
+	case u == nil || u.commitEnd != 0 || u.InDoubt && access == rejectInDoubt: // commitEnd is set while a commit waits to be forced
 		return engine.ErrUnitEnded
 	case !g.member(u.Member).active():
 		return ErrMemberInactive

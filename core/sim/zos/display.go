@@ -16,9 +16,12 @@ import (
 // in the types of core/observe/zos, which package output then formats. Upper-case strings
 // are IBM's attribute names and values. See doc.go for terms such as RBA, LRSN and SMDS.
 
-// adminEntriesPerMember is the number of entries per member in the administration
-// structure, which IBM MQ uses internally.
-const adminEntriesPerMember = 1000
+// Sizes of the administration structure, which IBM MQ uses internally.
+const (
+	adminEntriesPerMember = 1000
+	adminBaseKB           = 5376
+	adminKBPerMember      = 768
+)
 
 // display answers a DISPLAY command from a snapshot of the group.
 func (m *member) display(snapshot *observezos.Group, cmd mqsc.Command) output.Reply {
@@ -38,9 +41,9 @@ func (m *member) queueObjects(object string) [][]string {
 	for _, s := range m.group.sortedStructures() {
 		queues = append(queues, sortedValues(s.Queues)...)
 	}
-	name, kind := "QUEUE", "QLOCAL"
+	nameAttribute, typeValue := "QUEUE", "QLOCAL"
 	if object == "QSTATUS" {
-		name, kind = object, "QUEUE"
+		nameAttribute, typeValue = object, "QUEUE"
 	}
 	var objects [][]string
 	for _, q := range queues {
@@ -51,7 +54,7 @@ func (m *member) queueObjects(object string) [][]string {
 				depth = ""
 			}
 		}
-		objects = append(objects, []string{name, q.Name, "TYPE", kind, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth})
+		objects = append(objects, []string{nameAttribute, q.Name, "TYPE", typeValue, "QSGDISP", disposition, "CFSTRUCT", q.structureName(), "CURDEPTH", depth})
 	}
 	return objects
 }
@@ -68,8 +71,8 @@ func (g *Group) snapshot() *observezos.Group {
 	snapshot.Name = g.Spec.Name
 	entries, used := adminEntriesPerMember*len(g.Members), len(g.Members)+len(g.Units)
 	snapshot.Admin = observezos.Structure{
-		Name: observezos.AdminStructure, Type: "ADMIN", Status: observezos.Active, OffloadUse: "NONE", Connections: g.connections(observezos.AdminStructure, false),
-		SizeMaxKB: numberOf(5376 + 768*len(g.Members)), SizeUsed: numberOf(min(100, used*100/entries)), EntriesMax: numberOf(entries), EntriesUsed: numberOf(used),
+		Name: observezos.AdminStructure, Type: "ADMIN", Status: observezos.Active, OffloadUse: "NONE", Connections: g.connections(observezos.AdminStructure, false /* failed */),
+		SizeMaxKB: numberOf(adminBaseKB + adminKBPerMember*len(g.Members)), SizeUsed: numberOf(min(100, used*100/entries)), EntriesMax: numberOf(entries), EntriesUsed: numberOf(used),
 	}
 	for _, s := range g.sortedStructures() {
 		snapshot.Structures = append(snapshot.Structures, s.snapshot())
@@ -107,7 +110,10 @@ func (m *member) snapshot() observezos.Member {
 	return observed
 }
 
+// status returns the report of DISPLAY LOG.
 func (l *memberLog) status() observezos.Log {
+	// Count the active logs that wait to be offloaded, that is, copied to an archive log.
+	// The current one counts only if it is full.
 	waiting := 0
 	for i, a := range l.bsds.Active {
 		if !a.reusable() && (i != l.bsds.Current || l.LogFull) {
@@ -146,14 +152,14 @@ func (l *memberLog) usage() observezos.LogUsage {
 	if rba, ok := l.oldestUnitRBA(); ok {
 		u.Unit = oldestRequired(rba)
 	}
-	var oldest []uint64
+	var recoveryLRSNs []uint64
 	for _, s := range l.group.Structures {
 		if s.Recover {
-			oldest = append(oldest, s.recoveryLRSN())
+			recoveryLRSNs = append(recoveryLRSNs, s.recoveryLRSN())
 		}
 	}
-	if len(oldest) > 0 {
-		lrsn := slices.Min(oldest)
+	if len(recoveryLRSNs) > 0 {
+		lrsn := slices.Min(recoveryLRSNs)
 		u.Structures = observezos.OldestLRSN{Printed: true, From: lrsnOf(lrsn), DataSet: firstDataSet(l.rangesFromLRSN(lrsn))}
 	}
 	return u
@@ -177,7 +183,7 @@ func (s *structure) status() observezos.Status {
 	switch {
 	case s.failed():
 		return observezos.Failed
-	case s.Task != nil:
+	case s.Task != nil: // a backup is in progress
 		return observezos.InBackup
 	}
 	return observezos.Active
@@ -191,6 +197,8 @@ func (s *structure) snapshot() observezos.Structure {
 		EntriesMax: observezos.KnownNumber(s.maxEntries()), EntriesUsed: observezos.KnownNumber(s.entries), Connections: g.connections(s.Name, s.failed()),
 		Defined: observezos.Definition{Known: true, Level: numberOf(s.Level), Recover: flagOf(s.Recover), Recauto: flagOf(s.RecAuto), Offload: "NONE"},
 	}
+	// The structure's level (CFLEVEL) decides where messages that do not fit can be
+	// stored: at level 4 in Db2, and at level 5 as its definition says.
 	switch d := &observed.Defined; s.Level {
 	case largeMessageCFLevel:
 		d.Offload = "DB2"
@@ -228,6 +236,8 @@ func (s *structure) offloadUse() string {
 
 func (s *smds) snapshot() observezos.DataSet {
 	pool, buffers := &s.Buffers, s.bufferCount()
+	// Saved buffers still hold data from an earlier request. lowestFree is the fewest
+	// buffers that were ever free.
 	saved, lowestFree := min(len(pool.Saved), buffers), buffers
 	if pool.Requests > 0 {
 		lowestFree = pool.LowestFree
@@ -260,6 +270,8 @@ func (s *smds) snapshot() observezos.DataSet {
 	return observed
 }
 
+// connection returns a member's connection to the data set. Only the owner opens it for
+// writing.
 func (s *smds) connection(m *member) observezos.DataSetConnection {
 	c := observezos.DataSetConnection{Member: m.Name, OpenMode: "NONE", Status: "CLOSED", Available: "NORMAL", Expansion: "NORMAL"}
 	switch {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -13,19 +14,21 @@ import (
 )
 
 // ImagePlanner decides whether to record media images of all objects. A media image is a
-// copy of an object in the log. New images advance the media recovery point, so that
-// older segments can be deleted. The fields supply the platform-specific parts.
+// copy of an object, such as a queue, in the log. Media recovery re-creates a damaged
+// object from its latest image and the log after it, so the oldest such image is the
+// media recovery point. New images advance that point, so that older segments can be
+// deleted. The fields supply the platform-specific parts.
 type ImagePlanner struct {
-	Terms
+	Terms // the platform's words for messages, such as "extent" for a segment
 	// Blockers lists the codes of warnings that prevent images. Critical findings always
 	// prevent them.
 	Blockers []finding.Code
 	// Unsupported, if set, explains why images do not apply to this log.
 	Unsupported string
-	// NewSegments counts the segments that were started since a run first saw the media
-	// recovery point in its current position. Only these count as lag. The images of deep
-	// queues themselves fill several segments after the recovery point, and those must
-	// not trigger new images.
+	// NewSegments returns the number of segments that were started since a run first saw
+	// the media recovery point in its current position. Only these are compared with the
+	// setting images_when_behind. The images of queues with many messages themselves fill
+	// several segments after the recovery point, and those must not trigger new images.
 	NewSegments func(media recovery.RequiredRange) int
 	// Space returns the size and free space of the storage that holds the log.
 	Space func() (observe.PoolSpace, error)
@@ -40,8 +43,9 @@ type ImagePlan struct {
 }
 
 // Plan returns the commands that record media images, or a finding that explains why
-// there are none. Images are planned only in the first round of a run. They are not
-// retried in a later round, because repeated attempts would fill the disk.
+// there are none. A run can ask the plugin for a new plan after it has applied the first;
+// each plan is a round. Images are planned only in the first round, because repeated
+// attempts would fill the disk.
 func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, request plugins.Request, host plugins.Host) ImagePlan {
 	if !request.Config.Bool("record_images") || request.Round > 1 {
 		return ImagePlan{}
@@ -67,9 +71,9 @@ func (p ImagePlanner) Plan(ctx context.Context, decision recovery.Decision, requ
 	if !space.fits(size) {
 		return skip(finding.ImageWouldNotFit, "they would write %s; %s", size, space)
 	}
-	media, behind, _ := Oldest(manager.Inventory, recovery.Media)
+	media, segmentsBehind, _ := Oldest(manager.Inventory, recovery.Media)
 	actions, err := p.Actions(fmt.Sprintf("advances the media recovery point, which is %s behind %s (%s); writes %s; %s",
-		humanize.Count(behind, p.Segment), p.Current, media.Name, size, space))
+		humanize.Count(segmentsBehind, p.Segment), p.Current, media.Name, size, space))
 	if err != nil {
 		return skip(finding.NoImages, "%v", err)
 	}
@@ -87,29 +91,41 @@ func (p ImagePlanner) skipReason(ctx context.Context, decision recovery.Decision
 	if p.Unsupported != "" {
 		return p.Unsupported
 	}
-	media, behind, known := Oldest(inventory, recovery.Media)
+	media, segmentsBehind, known := Oldest(inventory, recovery.Media)
 	if !known {
 		return "the media recovery point is unknown"
 	}
-	newSegments := min(behind, p.NewSegments(media))
+	newSegments := min(segmentsBehind, p.NewSegments(media))
 	if threshold := request.Config.Int("images_when_behind"); int64(newSegments) < threshold {
 		return fmt.Sprintf("the media recovery point is %s behind %s, %d of them new since it last moved; images_when_behind is %d",
-			humanize.Count(behind, p.Segment), p.Current, newSegments, threshold)
+			humanize.Count(segmentsBehind, p.Segment), p.Current, newSegments, threshold)
 	}
 
-	// Images free no segment if something else needs the log from at least as far back.
-	// Images do not move the ranges of holds and replays. They do take a checkpoint, but
-	// that advances the restart recovery point only up to the oldest open unit of work.
+	return p.rangeHoldingLog(ctx, inventory, media, request.Target, host)
+}
+
+// rangeHoldingLog describes a required range that would still need the log from the media
+// recovery point after new images, so that they would free no segment. It returns "" if
+// there is none.
+func (p ImagePlanner) rangeHoldingLog(ctx context.Context, inventory recovery.Inventory, media recovery.RequiredRange, target mq.Target, host plugins.Host) string {
 	for _, required := range inventory.Required {
-		switch {
-		case required.From > media.From: // newer than the media recovery point
-		case required.Kind == recovery.Hold || required.Kind == recovery.Replay:
+		if required.From > media.From {
+			continue
+		}
+		switch required.Kind {
+		case recovery.Hold, recovery.Replay:
+			// Images move neither an operator's hold nor the position up to which a backup
+			// queue manager has replayed the log.
 			return required.Source + " is at least as old as the media recovery point"
-		case required.Kind != recovery.Restart && required.Kind != recovery.UnitOfWork: // advanced by the images
-		case required.From < media.From:
-			return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, required.Name, required.Source)
-		default:
-			for _, pin := range observe.ReadPins(ctx, host, request.Target) {
+		case recovery.Restart, recovery.UnitOfWork:
+			// Recording images takes a checkpoint, but that advances the restart recovery
+			// point only up to the oldest open unit of work.
+			if required.From < media.From {
+				return fmt.Sprintf("the %s is older than the media recovery point (%s, %s), and images cannot move it past a unit of work", p.RestartPoint, required.Name, required.Source)
+			}
+			// Both points are at the same position. Ask whether an open unit of work keeps
+			// ("pins") the restart recovery point there.
+			for _, pin := range observe.ReadPins(ctx, host, target) {
 				if pin.Kind == recovery.Restart && pin.Segment == required.Name {
 					return fmt.Sprintf("the %s is as old as the media recovery point and is held by %s", p.RestartPoint, pin.Description)
 				}
@@ -125,27 +141,27 @@ func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.R
 	if manager.Inventory.Remover != recovery.ByHousekeeper {
 		return finding.New(finding.AfterImages, "%s: the queue manager itself removes the %s that the images make superfluous", request.Target.Name, humanize.Plural(t.Segment))
 	}
-	now, later := Deletable(manager), Deletable(DecideAfterImages(manager.Inventory, request.Retention))
+	deletableNow, deletableAfter := Deletable(manager), Deletable(DecideAfterImages(manager.Inventory, request.Retention))
 	var present int
-	var bytesNow, bytesLater int64
+	var bytesNow, bytesAfter int64
 	for _, s := range manager.Inventory.Segments {
 		if s.State != recovery.Absent && hasRecords(s) {
 			present++
 		}
-		if now[s.ID] {
+		if deletableNow[s.ID] {
 			bytesNow += s.Bytes
 		}
-		if later[s.ID] {
-			bytesLater += s.Bytes
+		if deletableAfter[s.ID] {
+			bytesAfter += s.Bytes
 		}
 	}
 	return finding.New(finding.AfterImages, "%s: of %s, up to %d (%s) could be deleted after recording media images; %d (%s) can be deleted now",
-		request.Target.Name, humanize.Count(present, t.Segment), len(later), BytesRoundedUp(bytesLater), len(now), humanize.Bytes(bytesNow))
+		request.Target.Name, humanize.Count(present, t.Segment), len(deletableAfter), BytesRoundedUp(bytesAfter), len(deletableNow), humanize.Bytes(bytesNow))
 }
 
 // DecideAfterImages returns an upper bound on what can be deleted after media images are
-// recorded. Unless more segments are saved meanwhile, no later plan deletes a segment
-// that this decision keeps.
+// recorded. Unless the site backs up (saves) more segments meanwhile, no later plan
+// deletes a segment that this decision keeps.
 //
 // It assumes the best case, in which every recovery starts in a new segment that holds
 // the images. This includes a restart: recording images takes a checkpoint, and the units
@@ -155,24 +171,25 @@ func (t Terms) freedByImages(manager recovery.ManagerDecision, request plugins.R
 // Three parts of the rule are relaxed:
 //
 //   - The delete limits are ignored, because they apply per run.
-//   - Margin and KeepNewest are ignored, because the images may fill several segments.
-//   - Unless the strategy is conservative, unsaved segments are archived and deleted
-//     instead of held.
+//   - Margin and KeepNewest, which keep extra segments before the oldest needed one and
+//     at the end of the log, are ignored, because the images may fill several segments.
+//   - Unless the strategy is conservative, segments without a backup are archived and
+//     deleted instead of kept.
 func DecideAfterImages(inventory recovery.Inventory, rule recovery.RetentionRule) recovery.ManagerDecision {
 	inventory.Segments = slices.Clone(inventory.Segments)
 	inventory.Required = slices.Clone(inventory.Required)
-	next := recovery.Segment{ID: recovery.SegmentID{QueueManager: inventory.QueueManager}, State: recovery.Current, From: 1, To: 1}
+	imageSegment := recovery.Segment{ID: recovery.SegmentID{QueueManager: inventory.QueueManager}, State: recovery.Current, From: 1, To: 1}
 	for i := range inventory.Segments {
 		s := &inventory.Segments[i]
-		next.From, next.To = s.To+1, s.To+1
+		imageSegment.From, imageSegment.To = s.To+1, s.To+1
 		if s.State == recovery.Current {
 			s.State = recovery.Online // no longer current after the images
 		}
 	}
-	inventory.Segments = append(inventory.Segments, next)
+	inventory.Segments = append(inventory.Segments, imageSegment)
 	for i := range inventory.Required {
 		if required := &inventory.Required[i]; required.Kind != recovery.Hold {
-			required.From, required.Name = next.From, ""
+			required.From, required.Name = imageSegment.From, ""
 		}
 	}
 	rule.MaxDeletes, rule.MaxPercent = 0, 0

@@ -11,8 +11,9 @@ import (
 
 // A plan can be too large for one gRPC message, so it is sent as a sequence of parts
 // (PlanPart messages). A row is one list element in a part, such as a segment, a verdict,
-// a finding or an action. Rows refer to their strings by index into the string table of
-// their part (see string_table.go).
+// a finding or an action. Each part has a string table that holds each of its strings
+// once. Rows refer to strings by index; table.ref adds a string and returns that index
+// (see string_table.go).
 //
 // The queue managers come first, each with a header followed by its rows. The rows of the
 // plan as a whole come last.
@@ -23,10 +24,10 @@ const (
 	PartSize = 256 << 10
 
 	// rowSize is an upper bound on the size in bytes of a row without its strings and
-	// lists: eleven fields of at most eleven bytes, and a time. refSize is an upper bound
-	// on the size of a reference into the string table, and on the protobuf overhead of
-	// one string in that table.
+	// lists. The largest row has eleven fields of at most eleven bytes each, and a time.
 	rowSize = 160
+	// refSize is an upper bound on the size of a reference into the string table, and on
+	// the protobuf overhead of one string in that table.
 	refSize = 6
 )
 
@@ -60,13 +61,14 @@ type planEncoder struct {
 func (e *planEncoder) startPart() {
 	e.part = &PlanPart{Manager: uint32(e.managerIndex)}
 	e.table.reset()
-	e.size = rowSize
+	e.size = rowSize // for the part's own fields
 }
 
 // reserve adds the size of a row to the current part. If the row does not fit and the
 // part is not empty, it first sends the part and starts a new one.
 func (e *planEncoder) reserve(size int) error {
-	if e.size+size > PartSize && e.size > rowSize {
+	hasRows := e.size > rowSize
+	if hasRows && e.size+size > PartSize {
 		if err := e.flush(); err != nil {
 			return err
 		}
@@ -130,7 +132,7 @@ func (e *planEncoder) addManager(index int, m *recovery.ManagerDecision) error {
 
 // addHeader adds the fields of a queue manager's decision that are not lists.
 func (e *planEncoder) addHeader(m *recovery.ManagerDecision) error {
-	outlook := &m.Outlook
+	outlook := &m.Outlook          // which recoveries are possible after the deletions
 	err := e.reserveRow(3*rowSize, // for the three Recovery messages in the header
 		m.Inventory.QueueManager, m.Inventory.Incarnation,
 		outlook.Restart.First, outlook.Restart.Last, outlook.Media.First, outlook.Media.Last, outlook.StartupDamage.First, outlook.StartupDamage.Last)
@@ -211,14 +213,14 @@ func (e *planEncoder) addCopies(copies []recovery.Copy) error {
 	return nil
 }
 
-// addFindings adds findings to the field of the current part that field selects. It takes
-// a function because the current part changes when a part is full.
-func (e *planEncoder) addFindings(findings []finding.Finding, field func(*PlanPart) *[]*Finding) error {
+// addFindings adds findings to one of the lists of findings in a part. listIn returns
+// that list. It is a function because the current part is replaced whenever it is full.
+func (e *planEncoder) addFindings(findings []finding.Finding, listIn func(*PlanPart) *[]*Finding) error {
 	for _, f := range findings {
 		if err := e.reserveRow(0, string(f.Code), f.Text); err != nil {
 			return err
 		}
-		rows := field(e.part)
+		rows := listIn(e.part)
 		*rows = append(*rows, &Finding{
 			Severity: Finding_Severity(f.Severity), Code: e.table.ref(string(f.Code)), Text: e.table.ref(f.Text),
 		})
@@ -262,6 +264,7 @@ func (e *planEncoder) addObject(o *plugins.Object) error {
 	for _, key := range keys {
 		texts = append(texts, key, o.Attributes[key])
 	}
+	// Each attribute takes two references, plus about one more for its message overhead.
 	if err := e.reserveRow(3*refSize*len(keys), texts...); err != nil {
 		return err
 	}

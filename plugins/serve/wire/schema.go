@@ -10,11 +10,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/schema"
 )
 
-// errNoValue is the end of a sentence that starts with the name of a setting, as is the
-// error of encodeValue.
+// errNoValue is the error of decodeValue. Like the error of encodeValue, its text has no
+// subject, because callers put the setting's name before it: "setting x has no value of a
+// known type".
 var errNoValue = errors.New("has no value of a known type")
 
-// encodeValue encodes a value that has the Go type of a schema.Kind.
+// encodeValue encodes the value of a setting. Each schema.Kind is represented by one of
+// the Go types below.
 func encodeValue(value any) (*Value, error) {
 	switch v := value.(type) {
 	case string:

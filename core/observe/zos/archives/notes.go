@@ -15,30 +15,42 @@ import (
 
 // This file turns notes into required ranges. A note is an operator's record, made with
 // "mqhk note", of a page set backup or of data that was saved or shipped to a disaster
-// recovery site. The "noted RBA" is the log position that the note records.
+// recovery site. A page set holds a member's private queues; after it is restored from a
+// backup, its recovery reads the log from the time of that backup.
+//
+// An RBA is a position in one member's log, and the "noted RBA" is the one that a note
+// records. An LRSN is a timestamp that is valid in the logs of all members. The BSDS
+// (bootstrap data set) is a member's list of its log data sets.
 
-// earlierLogs is the number of log data sets before the one with the noted RBA that a
-// page set recovery may also need (IBM, "How long do I need to keep archive logs", topic
-// q006070_).
-const earlierLogs = 3
+// extraLogsBeforeRBA is the number of log data sets before the one with the noted RBA
+// that a page set recovery may also need (IBM, "How long do I need to keep archive logs",
+// topic q006070_).
+const extraLogsBeforeRBA = 3
 
-// maxClockDifference is how far a time in the log inventory (BSDS) can be ahead of a
-// note's time. The BSDS may use GMT or local time.
+// maxClockDifference is how far a time in the BSDS can be ahead of a note's time. The
+// BSDS may use GMT or local time.
 const maxClockDifference = 15 * time.Hour
 
 // addNotes adds the required ranges that follow from the group's notes.
 func (b *builder) addNotes() {
 	for _, n := range b.group.Notes {
-		l := b.byName[n.On]
+		l := b.byName[n.On] // nil if the note is not about a member
+		aboutOneDataSet := n.Kind == zos.NoteSaved || n.Kind == zos.NoteShipped && n.Position == "" && n.Segment != ""
 		switch {
-		case n.Kind == zos.NoteSaved, n.Kind == zos.NoteShipped && n.Position == "" && n.Segment != "": // a note about one data set requires no log
+		case aboutOneDataSet:
+			// Such a note requires no log.
 		case n.Kind == zos.NoteEndedPageSets:
+			// If the number of backups (Generations) is fixed, addPageSetBackups includes
+			// the spare backup instead.
 			if l != nil && l.logMap != nil && b.rules.Spare && b.rules.Generations == 0 {
-				l.addSpare(n)
+				l.addSpareBackup(n)
 			}
 		case l == nil && n.On == b.group.Name:
 			b.holdAllForNote(n, "applies to the whole group, but an RBA is valid for only one member")
-		case l == nil, n.Kind == zos.NotePageSets: // not a member, or handled by addPageSetBackups
+		case l == nil:
+			// The note is about a queue manager outside the group.
+		case n.Kind == zos.NotePageSets:
+			// addPageSetBackups handles these notes below.
 		case n.Kind == zos.NoteShipped:
 			b.addShipped(l, n)
 		default:
@@ -53,9 +65,10 @@ func (b *builder) addNotes() {
 	}
 }
 
-// addPageSetBackups adds the required ranges of a member's retained page set backups. If
-// fewer backups are noted than Rules.MaxBackups, deletion is blocked, because the logs
-// that the unnoted backups need are unknown.
+// addPageSetBackups adds the required ranges of the page set backups that the
+// installation keeps for a member. The rules say how many it keeps (Generations) and
+// whether the log for one spare backup is retained too. If fewer backups are noted than
+// that, deletion is blocked, because the logs that the other backups need are unknown.
 func (b *builder) addPageSetBackups(l *memberLog) {
 	notes, notedBackups := b.group.PageSetNotes(l.member.Name, b.rules.MaxBackups())
 	switch {
@@ -73,8 +86,9 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 	}
 }
 
-// noteRBA returns the RBA of a note. A 6-byte RBA that was noted before the BSDS was
-// converted to 8-byte RBAs is still valid and is widened.
+// noteRBA returns the RBA of a note, or the zero RBA (unknown) if the note has no valid
+// one. A 6-byte RBA that was noted before the BSDS was converted to 8-byte RBAs is still
+// valid and is widened.
 func (l *memberLog) noteRBA(n zos.Note) bsds.RBA {
 	rba, err := bsds.ParseRBA(n.Position)
 	if err != nil || rba.Zero() {
@@ -87,16 +101,23 @@ func (l *memberLog) noteRBA(n zos.Note) bsds.RBA {
 }
 
 // addPageSetBackup requires the log from the RBA noted with a page set backup, plus up to
-// earlierLogs data sets before it, regardless of the current DISPLAY USAGE. isFuture
-// means that the note is newer than the observation.
+// extraLogsBeforeRBA data sets before it. It does so even if DISPLAY USAGE shows that the
+// current page sets need less. isFuture means that the note is dated after the group was
+// observed.
 func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	rba := l.noteRBA(n)
 	source := fmt.Sprintf("%s RBA %s", n, rba)
 	if !rba.Known() {
 		source = n.String()
 	}
+	// isImplausible reports whether the log had not reached the RBA when the note was made:
+	// the data set at index was started after the note, or the RBA was still unwritten when
+	// the group was observed after the note.
+	isImplausible := func(index int) bool {
+		return n.At.Add(maxClockDifference).Before(l.dataSets[index].StartTime) || !isFuture && l.logMap.IsUnwritten(rba)
+	}
 	switch index, loc := l.locate(rba); {
-	case loc == withinLog && (n.At.Add(maxClockDifference).Before(l.dataSets[index].StartTime) || !isFuture && l.logMap.IsUnwritten(rba)):
+	case loc == withinLog && isImplausible(index):
 		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
 		l.holdWholeLog(source)
 	case loc == withinLog:
@@ -109,10 +130,10 @@ func (l *memberLog) addPageSetBackup(n zos.Note, isFuture bool) {
 	}
 }
 
-// addSpare keeps the log for one extra page set backup, the newest one that the
-// installation no longer keeps. No recovery depends on that backup, so it is ignored if
-// its log is already incomplete.
-func (l *memberLog) addSpare(n zos.Note) {
+// addSpareBackup keeps the log for one extra page set backup as a safety margin. n is the
+// note of the newest backup that the installation no longer keeps. No recovery depends on
+// that backup, so it is ignored if its log is already incomplete.
+func (l *memberLog) addSpareBackup(n zos.Note) {
 	rba := l.noteRBA(n)
 	index, loc := l.locate(rba)
 	if loc != withinLog {
@@ -124,17 +145,20 @@ func (l *memberLog) addSpare(n zos.Note) {
 	}
 }
 
-// oldestForPageSets returns the index of the oldest segment that a page set backup needs.
-// index is the segment that contains its RBA.
+// oldestForPageSets returns the index of the oldest segment that a page set backup with
+// the given RBA needs: that of the data set extraLogsBeforeRBA before the one with the
+// RBA, as far as those data sets exist. index is the segment that contains the RBA.
 func (l *memberLog) oldestForPageSets(index int, rba bsds.RBA) int {
-	return min(index, l.firstEndingAtOrAfter(l.startOfEarlierLog(position(rba), earlierLogs)))
+	return min(index, l.firstEndingAtOrAfter(l.startOfEarlierLog(position(rba), extraLogsBeforeRBA)))
 }
 
 // addShipped adds the requirements of a recovery set, a set of backups that was shipped
 // to a disaster recovery site. Its page set backups need the member's log from the noted
-// RBA, and its structure backups need every member's log from the noted timestamp (LRSN).
-// These logs also get a hold range, because core/recovery would otherwise expect them to
-// be copied to a store, and z/OS has none.
+// RBA, and its structure backups need every member's log from the noted LRSN.
+//
+// Each range is added twice, with the kinds RecoverySet and Hold. For a RecoverySet
+// range, core/recovery accepts a copy in a store in place of the segment. z/OS has no
+// stores, so the Hold range keeps the logs on the system.
 func (b *builder) addShipped(l *memberLog, n zos.Note) {
 	if l.logMap == nil {
 		return // the unread BSDS is already reported
@@ -172,8 +196,8 @@ func (l *memberLog) requireRecoverySet(index int, source string) {
 	l.requireFromIndex(recovery.Hold, index, source)
 }
 
-// mayHaveRecoverableStructure reports whether the group has, or may have, a recoverable
-// structure.
+// mayHaveRecoverableStructure reports whether the group has, or may have, a structure
+// that can be backed up and recovered. It also returns true if no structure is known.
 func (b *builder) mayHaveRecoverableStructure() bool {
 	if b.group.Standalone {
 		return false

@@ -21,7 +21,8 @@ type Message struct {
 	// Text is the main ("first-level") text. &1, &2 and so on are substitution variables.
 	Text string
 	// OldText and OldVariables replace Text and Variables in older MQ releases. OldText
-	// is empty if the message has not changed.
+	// is empty if the message has not changed. Its &1, &2 and so on still refer to
+	// Variables; OldVariables defines only the substitution data.
 	OldText      string
 	OldVariables []Variable
 	Help         string // second-level text

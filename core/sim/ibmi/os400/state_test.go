@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// stateWithReceivers returns a valid state in which testJournal has n receivers. The last
-// is attached and the others are saved.
+// stateWithReceivers returns a valid state of a simulated IBM i system in which
+// testJournal has n receivers. The last is attached and the others are saved.
 func stateWithReceivers(n int) *state {
 	st := &state{
 		Settings: Settings{Name: "SYS1"}, Libraries: []string{"QGPL", "QMTEST", "QSYS"},
@@ -19,7 +19,7 @@ func stateWithReceivers(n int) *state {
 	timestamp := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
 	for i := range n {
 		r := receiver{
-			ID: receiverID(fmt.Sprintf("AMQA%06d", i)), Journal: testJournal, Number: Number{0, i + 1}, Status: Saved, Threshold: 64,
+			ID: receiverID(fmt.Sprintf("AMQA%06d", i)), Journal: testJournal, Number: Number{Chain: 0, Place: i + 1}, Status: Saved, Threshold: 64,
 			Attach: timestamp, Detach: timestamp, Save: timestamp, Associated: true, Count: 10, IsCountExact: true, FirstSequence: 1, Size: 73728,
 		}
 		if i == n-1 {
@@ -35,7 +35,7 @@ func stateWithReceivers(n int) *state {
 func TestStateRoundTrip(t *testing.T) {
 	fx := newSavedFixture(t, 3, SaveOptions{Free: true})
 	fx.must(fx.sys.AddRemote(testJournal, Remote{ID: ID{library, "AMQBJRN"}, Active: true}))
-	fx.must(fx.sys.AddReplyEntry(ReplyEntry{1, "CPA7025", "C"}))
+	fx.must(fx.sys.AddReplyEntry(ReplyEntry{Sequence: 1, Message: "CPA7025", Reply: "C"}))
 	fx.must(fx.sys.Lock(receiverID("AMQA000001"), "A/B/C"))
 	content, err := fx.sys.state().encode()
 	fx.must(err)
@@ -48,7 +48,9 @@ func TestStateRoundTrip(t *testing.T) {
 	}
 }
 
-// Each case corrupts a valid encoded state by replacing old with new.
+// Each case corrupts a valid encoded state by replacing old with new. Reclaim lists the
+// files of deleted receivers that are still to be removed, and Directory lists a
+// journal's receivers.
 func TestInvalidStateIsRejected(t *testing.T) {
 	valid, err := stateWithReceivers(3).encode()
 	if err != nil {
@@ -64,7 +66,7 @@ func TestInvalidStateIsRejected(t *testing.T) {
 		{"duplicate receiver", `"Name":"AMQA000000","Journal"`, `"Name":"AMQA000001","Journal"`},
 		{"reclaimed file is in use", `"Reclaim":null`, `"Reclaim":["QSYS.LIB/QMTEST.LIB/AMQA000001.JRNRCV"]`},
 		{"reclaimed file is not a receiver", `"Reclaim":null`, `"Reclaim":["system.json"]`},
-		{"empty directory", `"Directory":[`, `"Directory":null,"X":[`},
+		{"journal without receivers", `"Directory":[`, `"Directory":null,"X":[`},
 	} {
 		bad := strings.Replace(string(valid), c.old, c.new, 1)
 		st, err := decodeState([]byte(bad))

@@ -14,8 +14,9 @@ var ErrOpenUnits = errors.New("units of work are open")
 
 // Start starts the queue manager as STRMQM does. It replays the journal from the startup
 // recovery point, recovers the damaged objects that the restart needs, backs out open
-// units of work, takes a checkpoint and publishes the recovery points (see
-// [Manager.publish]). It sends AMQ7472 for each object that remains damaged.
+// units of work and takes a checkpoint. It then publishes the recovery points, that is,
+// reports them in the messages AMQ7460 and AMQ7462 (see [Manager.publish]). It sends
+// AMQ7472 for each object that remains damaged.
 //
 // If a needed receiver is unavailable, the error is an *os400.Error AMQ7432 that wraps
 // the *engine.LogError and is also sent to the message queue QMQMMSG; Start can be
@@ -30,6 +31,7 @@ func (m *Manager) Start(ctx context.Context) (engine.RestartReport, error) {
 	}
 	restart, err := m.start(ctx)
 	if err != nil {
+		// toEscape converts the error to an escape message, the IBM i form of an error.
 		return restart, fmt.Errorf("starting queue manager %s: %w", m.Name(), m.toEscape(err))
 	}
 	return restart, nil
@@ -66,8 +68,10 @@ func (m *Manager) finishStart(ctx context.Context, writer *journalWriter, e *eng
 	if err := e.RecordImages(ctx, managerObjects(e)...); err != nil {
 		return err
 	}
-	writer.checkpointDue.Store(false) // the start publishes the recovery points anyway
-	m.applications.Retain(restart.InDoubt)
+	// A receiver change makes a checkpoint due, which the saved state records as ChangeDue.
+	// The start takes one and publishes the recovery points anyway.
+	writer.checkpointDue.Store(false)
+	m.applications.Retain(restart.InDoubt) // only in-doubt units of work survive a restart
 	if err := m.updateState(func(saved *savedState) {
 		saved.State, saved.Started, saved.ChangeDue = Running, m.sys.Now(), false
 	}); err != nil {
@@ -88,9 +92,10 @@ func (m *Manager) sendForObjects(id string, refs []engine.Ref) error {
 
 // EndOptions holds the parameters of ENDMQM, the command that ends a queue manager.
 type EndOptions struct {
-	// Images makes End record media images of all objects. It corresponds to
-	// RCDMQMIMG(*YES), the default with ENDCCTJOB(*YES). Without it, non-empty queues get
-	// no new image, so the media recovery point may not move.
+	// Images makes End record media images of all objects. It corresponds to the
+	// parameter RCDMQMIMG(*YES), which is the default if ENDMQM also ends the connected
+	// jobs. Without it, non-empty queues get no new image, so the media recovery point
+	// may not move.
 	Images bool
 	// Immediate corresponds to OPTION(*IMMED): open units of work are backed out. Without
 	// it, End returns [ErrOpenUnits] where ENDMQM would wait.
@@ -123,11 +128,11 @@ func (m *Manager) end(ctx context.Context, opts EndOptions) error {
 	if err := m.writer.log.CheckSequence(); err != nil {
 		return err
 	}
-	refs := objectsWithoutMessages(m.engine)
+	objectsToImage := objectsWithoutMessages(m.engine)
 	if opts.Images {
-		refs = undamagedObjects(m.engine)
+		objectsToImage = undamagedObjects(m.engine)
 	}
-	if err := m.engine.RecordImages(ctx, refs...); err != nil {
+	if err := m.engine.RecordImages(ctx, objectsToImage...); err != nil {
 		return err
 	}
 	if err := m.handleEvent(ctx, onEnd, m.engine); err != nil {
@@ -180,6 +185,8 @@ func (m *Manager) Suspend(ctx context.Context) error {
 	if m.engine == nil {
 		return fmt.Errorf("suspending queue manager %s: %w", m.Name(), ErrNotRunning)
 	}
+	// The files written here belong to the simulator, so a full simulated disk must not
+	// prevent them.
 	if err := m.sys.WithoutStorageLimit(func() error { return m.suspend(ctx) }); err != nil {
 		return fmt.Errorf("suspending queue manager %s: %w", m.Name(), m.toEscape(err))
 	}
@@ -203,10 +210,10 @@ func (m *Manager) suspend(ctx context.Context) error {
 	}))
 }
 
-// Resume continues after [Manager.Suspend]. It first durably clears the suspension, so
-// that a later process failure counts as a crash. If the engine's suspend data is
-// incomplete (engine.ErrNotSuspended), the queue manager is marked as crashed; after any
-// other error Resume can be retried.
+// Resume continues after [Manager.Suspend]. It first saves the state as no longer
+// suspended, so that it counts as a crash if the process dies later. If the engine's
+// suspend data is incomplete (engine.ErrNotSuspended), the queue manager is marked as
+// crashed; after any other error Resume can be retried.
 func (m *Manager) Resume(ctx context.Context) error {
 	m.runMu.Lock()
 	defer m.runMu.Unlock()
@@ -230,13 +237,13 @@ func (m *Manager) resume(ctx context.Context) error {
 	}
 	e, err := engine.Resume(ctx, writer, m.engineOptions(writer))
 	if err != nil {
-		undo := func(saved *savedState) {
+		recordFailure := func(saved *savedState) {
 			saved.Suspended, saved.Queues, saved.Transactions = true, before.Queues, before.Transactions
 		}
 		if errors.Is(err, engine.ErrNotSuspended) {
-			undo = func(saved *savedState) { saved.State = Crashed }
+			recordFailure = func(saved *savedState) { saved.State = Crashed }
 		}
-		return errors.Join(err, writer.close(), m.updateState(undo))
+		return errors.Join(err, writer.close(), m.updateState(recordFailure))
 	}
 	writer.engine.Store(e)
 	if before.ChangeDue {

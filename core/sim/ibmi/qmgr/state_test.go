@@ -16,11 +16,13 @@ func TestParseState(t *testing.T) {
 		t.Errorf("parseState = %+v, %v; want the values of stateExample", saved, err)
 	}
 	for _, bad := range []string{
-		"", "{}", `{"Format":1,"Name":"A B"}`, `{"Format":2,"Name":"TEST"}`,
-		`{"Format":1,"Name":"TEST","State":"RUNNING"}`,
-		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"TEST","State":"SLEEPING"}`,
-		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"TEST","State":"ENDED NORMALLY","Suspended":true}`,
-		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":33,"Directory":"TEST","State":"RUNNING"}`,
+		"", "{}",
+		`{"Format":1,"Name":"A B"}`,                    // invalid name
+		`{"Format":2,"Name":"TEST"}`,                   // unsupported format
+		`{"Format":1,"Name":"TEST","State":"RUNNING"}`, // no library, directory or letter
+		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"TEST","State":"SLEEPING"}`,                        // unknown state
+		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":65,"Directory":"TEST","State":"ENDED NORMALLY","Suspended":true}`, // suspended but not running
+		`{"Format":1,"Name":"TEST","Library":"QMTEST","Letter":33,"Directory":"TEST","State":"RUNNING"}`,                         // 33 is '!'
 	} {
 		if _, err := parseState([]byte(bad)); err == nil {
 			t.Errorf("%s was accepted", bad)

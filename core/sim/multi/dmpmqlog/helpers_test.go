@@ -23,6 +23,7 @@ var costs = engine.Costs{
 
 // logOwner connects an engine (the simulator's transactional core) to a Multiplatforms
 // log. The engine calls its methods when it starts an extent or completes a checkpoint.
+// An LSN (log sequence number) is a position in the log.
 type logOwner struct {
 	*extents.Log
 	t testing.TB
@@ -76,6 +77,7 @@ func (f *fixture) end() Source {
 	return f.source()
 }
 
+// source returns the log as input for Dump. Head is the restart recovery point.
 func (f *fixture) source() Source {
 	restart, _ := f.owner.RecoveryPoints()
 	s := f.owner.Settings()
@@ -86,9 +88,9 @@ func (f *fixture) source() Source {
 }
 
 // put puts a message outside a unit of work.
-func (f *fixture) put(bytes int) {
+func (f *fixture) put(bodySize int) {
 	f.t.Helper()
-	_, err := f.engine.Put(f.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bytes)})
+	_, err := f.engine.Put(f.t.Context(), "QL.A", engine.Message{Persistent: true, Priority: 4, Body: make([]byte, bodySize)})
 	f.must(err)
 }
 
@@ -132,8 +134,10 @@ func (r dumpedRecord) field(t *testing.T, name string) string {
 }
 
 var (
+	// fieldLine matches a line such as "LogRecdType . . : value".
 	fieldLine = regexp.MustCompile(`(?m)^(\w+)(?: \.| )*: ?(.*)$`)
-	sizeText  = regexp.MustCompile(`lrecsize (\d+)`)
+	// sizeText matches the size of a record, such as "lrecsize 750".
+	sizeText = regexp.MustCompile(`lrecsize (\d+)`)
 )
 
 // parseFields returns the values of all "Name . . . : value" lines, by name.
@@ -145,6 +149,8 @@ func parseFields(text string) map[string][]string {
 	return all
 }
 
+// parseDump returns the fields of a dump's header, which precedes the first record, and
+// the records.
 func parseDump(t *testing.T, text string) (header map[string][]string, records []dumpedRecord) {
 	t.Helper()
 	parts := strings.Split(text, "LOG RECORD - LSN ")
@@ -162,6 +168,7 @@ func parseDump(t *testing.T, text string) (header map[string][]string, records [
 	return parseFields(parts[0]), records
 }
 
+// parseLSN parses an LSN such as <0:0:9:4820>, which is printed as four 16-bit numbers.
 func parseLSN(t *testing.T, text string) wal.LSN {
 	t.Helper()
 	var a, b, c, d uint64

@@ -31,6 +31,8 @@ func TestConfiguration(t *testing.T) {
 	if !strings.Contains(string(content), "\nLog:\n   LogPrimaryFiles=3\n   LogSecondaryFiles=2\n") {
 		t.Errorf("qm.ini lacks the indented Log stanza:\n%s", content)
 	}
+	// The simulator's own parser must also read back the configuration, except for two
+	// settings that are not in qm.ini.
 	c, err := fx.manager.site.parseConfig(content)
 	fx.must(err)
 	c.log.Limits, c.log.Began = fx.manager.currentConfig().log.Limits, fx.manager.currentConfig().log.Began

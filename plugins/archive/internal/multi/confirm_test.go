@@ -19,8 +19,9 @@ import (
 )
 
 // Media images count as recorded only once the media recovery point has moved; a
-// successful exit of rcdmqimg is not enough. The baseline is the state of the log when
-// the images were planned.
+// successful exit of rcdmqimg, the command that records them, is not enough. The baseline
+// is the state of the log when the images were planned. Extent numbers wrap from 9999999
+// to 0, so its media recovery point is five extents before its current extent.
 func TestImageResult(t *testing.T) {
 	baseline := imageBaseline{media: "S9999998.LOG", current: "S0000003.LOG"}
 	stopped := finding.New(finding.NotRunningOnThisHost, "QM1: STATUS(QUIESCING)")
@@ -45,6 +46,7 @@ func TestImageResult(t *testing.T) {
 	for _, test := range tests {
 		facts := observemulti.ExtentFacts{Log: observemulti.Log{Media: test.media}, Inventory: recovery.Inventory{Findings: test.findings}}
 		got := baseline.result(facts)
+		// Only a pending result asks the agent to check again later (PollAfter).
 		if got.State != test.state || !strings.Contains(got.Evidence, test.evidence) || (got.PollAfter == recoverypoint.PollInterval) != (test.state == plugins.Pending) {
 			t.Errorf("%s: %+v, want %s: %s", test.name, got, test.state, test.evidence)
 		}
@@ -59,7 +61,8 @@ func validImageAction(t *testing.T) plugins.Action {
 }
 
 // Confirm returns an error for an action that is not the image command or whose baseline
-// is invalid. For a valid action, the result is unknown if the queue manager does not
+// is invalid. The baseline is stored in the action's Items, as lines such as "media
+// S0000104.LOG". For a valid action, the result is unknown if the queue manager does not
 // respond.
 func TestConfirmRejectsInvalidAction(t *testing.T) {
 	for name, change := range map[string]func(*plugins.Action){
