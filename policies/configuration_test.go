@@ -11,7 +11,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// siteConservative is a user-defined policy with the same name as a bundled one.
+// siteConservative is a user-defined policy with the same name as one of the bundled
+// policies, which are built into mqhk.
 const siteConservative = `policy "conservative" {
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
@@ -51,13 +52,14 @@ func TestFind(t *testing.T) {
 		t.Errorf("Find returned %v, want aggressive, conservative and other", names)
 	}
 	// The user-defined "conservative" takes the place of the bundled one.
-	if found[1].Bundled || found[1].Tasks[0].Margin != 7 || !found[0].Bundled {
-		t.Errorf("conservative comes from %s and aggressive from %s; want the site's file and the bundled policy", found[1].At, found[0].At)
+	aggressive, conservative := found[0], found[1]
+	if conservative.Bundled || conservative.Tasks[0].Margin != 7 || !aggressive.Bundled {
+		t.Errorf("conservative comes from %s and aggressive from %s; want the site's file and the bundled policy", conservative.At, aggressive.At)
 	}
 }
 
-// Find rejects unknown names, missing files, and files outside the configuration that
-// define a store.
+// Find rejects unknown names and missing files. It also rejects a file that defines a
+// store, unless the file is part of the configuration.
 func TestFindErrors(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.hcl")
 	if err := os.WriteFile(path, []byte("store \"s\" {\n  kind = \"external\"\n}\n"), 0o600); err != nil {
@@ -92,7 +94,8 @@ func TestBundled(t *testing.T) {
 	type task struct {
 		plugin, name, target string
 		store                string
-		unsaved              recovery.Unsaved
+		// what happens to a segment that has no saved copy
+		unsaved recovery.Unsaved
 	}
 	receivers := func(store string, unsaved recovery.Unsaved) task {
 		return task{"journal", "receivers", "ibmi/*", store, unsaved}
@@ -128,7 +131,9 @@ func TestBundled(t *testing.T) {
 			}
 			// Tasks that manage logs have a deletion limit and use the policy's schedule.
 			// The other tasks have no limit and their own schedule.
-			if managesLogs := got.Plugin == "journal" || got.Plugin == "archive"; managesLogs != (rule.MaxDeletes == 500) || managesLogs != (got.Schedule == nil) || p.ScheduleOf(got).Mode != Plan {
+			managesLogs := got.Plugin == "journal" || got.Plugin == "archive"
+			hasLimit, usesPolicySchedule := rule.MaxDeletes == 500, got.Schedule == nil
+			if hasLimit != managesLogs || usesPolicySchedule != managesLogs || p.ScheduleOf(got).Mode != Plan {
 				t.Errorf("%s: %s deletes %d at most, schedule %v", w.name, got.Name, rule.MaxDeletes, got.Schedule)
 			}
 		}

@@ -53,7 +53,8 @@ func (diags Diagnostics) Error() string {
 	}
 }
 
-// err returns ds as an error, or nil if it holds only warnings.
+// err returns the sorted diagnostics as an error, or nil if there are only warnings or
+// none.
 func (diags Diagnostics) err() error {
 	if slices.ContainsFunc(diags, func(d Diagnostic) bool { return !d.Warning }) {
 		return diags.sorted()
@@ -71,12 +72,12 @@ func (diags Diagnostics) sorted() Diagnostics {
 	return slices.CompactFunc(ordered, func(a, b Diagnostic) bool { return a.String() == b.String() })
 }
 
-// add appends an error.
+// add appends an error. format and args give its Detail.
 func (diags *Diagnostics) add(at Position, summary, format string, args ...any) {
 	*diags = append(*diags, newDiagnostic(at, summary, fmt.Sprintf(format, args...)))
 }
 
-// warn appends a warning.
+// warn is like add, but appends a warning.
 func (diags *Diagnostics) warn(at Position, summary, format string, args ...any) {
 	d := newDiagnostic(at, summary, fmt.Sprintf(format, args...))
 	d.Warning = true
@@ -210,15 +211,16 @@ func textWithPath(d PluginDiagnostic) string {
 	return d.Path + ": " + d.Text
 }
 
-// locate returns the position of a setting or argument.
+// locate returns the position of the setting or argument that path names; see
+// [LocateDiagnostics].
 func (t Task) locate(path string) Position {
 	if path == "" {
 		return t.At
 	}
 	inner := strings.TrimPrefix(path, "config.")
 	name, index, indexed := strings.Cut(inner, "[")
-	if argument, ok := t.Config.find(name); ok {
-		v := argument.value
+	if configSetting, ok := t.Config.find(name); ok {
+		v := configSetting.value
 		i, err := strconv.Atoi(strings.TrimSuffix(index, "]"))
 		if indexed && err == nil && i >= 0 && i < len(v.list) {
 			return v.list[i].at
@@ -228,7 +230,7 @@ func (t Task) locate(path string) Position {
 	if at, ok := t.argPositions[path]; ok {
 		return at
 	}
-	if t.Config.at.Line > 0 {
+	if hasConfigBlock := t.Config.at.Line > 0; hasConfigBlock {
 		return t.Config.at
 	}
 	return t.At

@@ -81,9 +81,8 @@ func assertAcknowledgedCommits(t *testing.T, l *Ledger, task string, acked map[s
 		}
 	}
 	want := 0
-	if intents > outcomes { // at most one batch is in flight
-		// childWork records 20 actions per intent.
-		want = 20
+	if intents > outcomes { // the child was killed between an intent and its outcomes
+		want = actionsPerIntent
 		for i := range want {
 			if id := fmt.Sprintf("%d.%d", intents-1, i); !open[id] {
 				t.Errorf("%s has no outcome but is not open", id)
@@ -91,11 +90,12 @@ func assertAcknowledgedCommits(t *testing.T, l *Ledger, task string, acked map[s
 		}
 	}
 	if len(open) != want {
-		t.Errorf("%d intents are open, want %d", len(open), want)
+		t.Errorf("%d actions are open, want %d", len(open), want)
 	}
 }
 
-// When two processes claim the lease for the same scheduled run, exactly one gets it.
+// When two processes claim the lease (the exclusive right to run on a target) for the
+// same scheduled run, exactly one gets it. The other prints "held".
 func TestTwoProcessesClaim(t *testing.T) {
 	dir := stateDir(t)
 	mustOpen(t, dir, Options{})
@@ -141,12 +141,16 @@ func TestMain(m *testing.M) {
 	}
 }
 
+// actionsPerIntent is the number of actions in each intent that childWork records.
+const actionsPerIntent = 20
+
 // childWork records intents and outcomes until it is killed. After each commit it prints
-// "intent" or "outcome", the task and the batch number.
+// "intent" or "outcome", the task and the number of the intent. The action IDs have the
+// form INTENT.ACTION, such as "3.0".
 func childWork(l *Ledger) error {
 	ctx := context.Background()
 	run := scheduledRun("")
-	run.TTL, run.Task = time.Hour, "receivers-"+rand.Text() // process IDs are reused
+	run.TTL, run.Task = time.Hour, "receivers-"+rand.Text() // a task name that no earlier child has used
 	lease, err := l.Claim(ctx, run)
 	if err != nil {
 		return err
@@ -154,7 +158,7 @@ func childWork(l *Ledger) error {
 	for n := 0; ; n++ {
 		var actions []plugins.Action
 		var results []plugins.Result
-		for i := range 20 {
+		for i := range actionsPerIntent {
 			id := fmt.Sprintf("%d.%d", n, i)
 			actions = append(actions, deleteAction(id))
 			results = append(results, plugins.Result{Action: id, State: plugins.Done})

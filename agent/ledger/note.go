@@ -57,9 +57,12 @@ type NoteEnd struct {
 	Text string
 }
 
-// AddNote records a note and returns it with its ID. At defaults to the current time.
-// Segment may have the form LIBRARY/SEGMENT. A Saved note requires a segment; other kinds
-// require a segment or a position, since they would otherwise have no effect.
+// AddNote records a note and returns it with its ID. n.At defaults to the current time.
+// n.Segment may have the form LIBRARY/SEGMENT. A Saved note requires a segment; other
+// kinds require a segment or a position, since they would otherwise have no effect.
+//
+// If the note was recorded but the ledger's head file (see head.go) could not be updated,
+// AddNote returns both the note and an error.
 func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 	op := "adding a " + string(n.Kind) + " note for " + n.Target
 	if n.At.IsZero() {
@@ -99,9 +102,9 @@ func (n Note) validate() error {
 	return validateSegmentName(n.Library, n.Segment)
 }
 
-// EndNote ends a note, for example when a backup expires and no longer needs the log. It
-// returns ErrNoNote if the target has no such active note. The note remains in the audit
-// log.
+// EndNote ends a note, for example when a backup expires and no longer needs the log. by
+// names the person who ends it, and text is their comment. It returns ErrNoNote if the
+// target has no such active note. The note remains in the audit log.
 func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text string) error {
 	op := fmt.Sprintf("ending note %d of %s", id, target)
 	text = strings.TrimSpace(text)
@@ -127,8 +130,8 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 }
 
 // activeNoteSQL is an SQL condition that selects the active notes in the audit log (table
-// "trail"). A note ends when a later row of kind kindLift refers to it in its column
-// "about".
+// "trail"). Rows are never changed, so a note is ended ("lifted", like a hold) by a later
+// row of kind kindLift, whose column "about" holds the note's sequence number.
 const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM trail o WHERE o.kind = '" + kindLift + "' AND o.about = trail.seq)"
 
 // Notes returns the target's active notes, oldest first.
@@ -152,7 +155,7 @@ func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
 		if err := json.Unmarshal(r.Body, &body); err != nil {
 			return nil, fmt.Errorf("reading the ended notes of %s: audit log row %d: %w", target, r.Seq, err)
 		}
-		ends[r.RefSeq] = NoteEnd{r.timestamp(), body.By, body.Text}
+		ends[r.RefSeq] = NoteEnd{At: r.timestamp(), By: body.By, Text: body.Text}
 	}
 	for i := range notes {
 		notes[i].Ended = ends[notes[i].ID]

@@ -41,8 +41,8 @@ func addCharts(d *document, target record.Target, options Options) {
 	}
 }
 
-// chartPointsTable lists the points (log segments) of a chart, each with the recovery
-// points that are marked in it.
+// chartPointsTable lists a chart's Points, each of which is a log segment. The column
+// "mark" shows the recovery points (Marks) that lie in the segment.
 func chartPointsTable(ch record.Chart) table {
 	t := table{header: []string{"at", "name", "verdict", "state", "mark"}}
 	for i, point := range ch.Points {

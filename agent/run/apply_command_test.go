@@ -17,22 +17,26 @@ import (
 	"github.com/mqhk/mqhk/plugins/journal"
 )
 
-// This file tests command actions and custom actions. After a command is sent, the plugin
-// confirms it by reporting whether it had its effect. The tests use the IBM i fixture;
-// see journal_fixture_test.go for it and for the policies that they run by name, such as
-// "unsaved". A string such as "done skipped" lists the outcomes of the actions in plan
-// order.
+// This file tests command actions, which the agent sends, and custom actions, which the
+// plugin performs itself. After a command is sent, the plugin confirms it by reporting
+// whether it had its effect.
+//
+// The tests use the IBM i fixture; see journal_fixture_test.go for it and for the
+// policies that they run by name, such as "unsaved". Most send the command
+// changeReceiver, which attaches a new journal receiver, so the number of new receivers
+// shows how often it was sent. A string such as "done skipped" lists the outcomes of the
+// actions in plan order.
 
 // commandPlugin extends the journal plugin's plan with two actions at the start: a
 // command (ID "do") and an alert that depends on it (ID "tell").
 type commandPlugin struct {
-	blocksDeletes bool // the deletes wait for the command
 	journalAdapter
-	command   string        // the text of the CL command
-	replan    bool          // ask for another round
-	custom    bool          // perform the command as a custom action
-	timeout   time.Duration // one minute if zero
-	unplanned string        // a command to try that is not in the plan
+	blocksDeletes bool          // the deletes wait for the command
+	command       string        // the text of the CL command
+	replan        bool          // ask the agent to plan again after these actions
+	custom        bool          // perform the command as a custom action
+	timeout       time.Duration // one minute if zero
+	unplanned     string        // a command that is not in the plan, which Perform tries to send first
 	// confirm implements Confirm; n counts the calls from 1.
 	confirm      func(n int) (plugins.Result, error)
 	confirmCalls *int
@@ -112,9 +116,20 @@ func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
 	result := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}
-	// The agent must shorten this delay to the action's timeout.
+	// The plugin asks the agent to wait for a year. The agent must shorten this delay to
+	// the action's timeout.
 	resultWithLongDelay := func(state plugins.State) (plugins.Result, error) {
 		return plugins.Result{State: state, PollAfter: 365 * 24 * time.Hour, Evidence: "see you"}, nil
+	}
+	// doneAfter returns a confirm function that reports state on the first calls, and
+	// Done afterwards. report is one of the two functions above.
+	doneAfter := func(calls int, state plugins.State, report func(plugins.State) (plugins.Result, error)) func(int) (plugins.Result, error) {
+		return func(n int) (plugins.Result, error) {
+			if n <= calls {
+				return report(state)
+			}
+			return report(plugins.Done)
+		}
 	}
 	tests := []struct {
 		name    string
@@ -129,17 +144,11 @@ func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
 		{"plugin reports done", func(int) (plugins.Result, error) { return result(plugins.Done) }, "done done", 0, 1},
 		{"plugin reports failed", func(int) (plugins.Result, error) { return result(plugins.Failed) }, "failed skipped", 0, 1},
 		{"plugin reports unknown", func(int) (plugins.Result, error) { return result(plugins.Unknown) }, "unknown skipped", 0, 1},
-		{"plugin reports pending three times, then done", func(n int) (plugins.Result, error) {
-			return result(map[bool]plugins.State{true: plugins.Pending, false: plugins.Done}[n < 4])
-		}, "done done", 3, 1},
+		{"plugin reports pending three times, then done", doneAfter(3, plugins.Pending, result), "done done", 3, 1},
 		{"plugin reports pending until the timeout", func(int) (plugins.Result, error) { return result(plugins.Pending) }, "unknown skipped", 12, 1},
 		{"plugin reports pending with a long delay", func(int) (plugins.Result, error) { return resultWithLongDelay(plugins.Pending) }, "unknown skipped", 1, 1},
-		{"plugin asks for a retry with a long delay", func(n int) (plugins.Result, error) {
-			return resultWithLongDelay(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
-		}, "done done", 1, 2},
-		{"plugin asks for one retry, then reports done", func(n int) (plugins.Result, error) {
-			return result(map[bool]plugins.State{true: plugins.Retry, false: plugins.Done}[n < 2])
-		}, "done done", 1, 2},
+		{"plugin asks for a retry with a long delay", doneAfter(1, plugins.Retry, resultWithLongDelay), "done done", 1, 2},
+		{"plugin asks for one retry, then reports done", doneAfter(1, plugins.Retry, result), "done done", 1, 2},
 		{"plugin always asks for a retry", func(int) (plugins.Result, error) { return result(plugins.Retry) }, "failed skipped", 3, 3},
 		{"plugin returns an error", func(int) (plugins.Result, error) { return plugins.Result{}, errors.New("the plugin is gone") }, "unknown skipped", 0, 1},
 		{"plugin reports an invalid state", func(int) (plugins.Result, error) { return result("perhaps") }, "unknown skipped", 0, 1},
@@ -212,6 +221,7 @@ func TestCustomActionCannotSendOtherCommands(t *testing.T) {
 	}
 }
 
+// While the outcome of a command is unknown, later runs skip that command.
 func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	plugin := newCommandPlugin(changeReceiver)
@@ -235,21 +245,23 @@ func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
 	}
 }
 
+// Deletes that do not depend on a command run before it is confirmed, even though the
+// command comes first in the plan.
 func TestDeletesDoNotWaitForCommands(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	writerSpy := fixture.spyOnWriter()
-	deletedBefore := -1
+	deletedBeforeConfirm := -1
 	plugin := newCommandPlugin(changeReceiver)
 	removed := 0
 	writerSpy.remove = func(context.Context, recovery.SegmentID, bool) { removed++ }
 	plugin.confirm = func(int) (plugins.Result, error) {
-		deletedBefore = removed
+		deletedBeforeConfirm = removed
 		return plugins.Result{State: plugins.Done, Evidence: "attached"}, nil
 	}
 	fixture.plugin = plugin
 	fixture.run(connect.Apply, "unsaved")
-	if deletedBefore <= 0 {
-		t.Errorf("%d receivers were deleted before the command was confirmed, want at least 1", deletedBefore)
+	if deletedBeforeConfirm <= 0 {
+		t.Errorf("%d receivers were deleted before the command was confirmed, want at least 1", deletedBeforeConfirm)
 	}
 }
 
@@ -271,7 +283,11 @@ func TestInterruptedDuringCommand(t *testing.T) {
 		t.Errorf("error %v, outcome %s; want an interrupted run", err, rec.Run.Outcome)
 	}
 	for i, a := range rec.Targets[0].Actions {
-		if want := map[bool]string{true: "done", false: "skipped"}[i == 0]; a.Outcome != want {
+		want := "skipped"
+		if i == 0 { // the command
+			want = "done"
+		}
+		if a.Outcome != want {
 			t.Errorf("%s %s is %s, want %s", a.Kind, a.ID, a.Outcome, want)
 		}
 	}
@@ -293,8 +309,9 @@ func TestRejectedCommandIsNotConfirmed(t *testing.T) {
 	}
 }
 
-// The evidence of an action keeps only the AMQ messages from runmqsc output, each once
-// and in any language. The output of other commands is kept in full.
+// The evidence of an action is the text that the report shows with its outcome. From the
+// output of runmqsc it keeps only the AMQ messages, each once and in any language. The
+// output of other commands is kept in full.
 func TestFormatEvidence(t *testing.T) {
 	const refused = "5724-H72 (C) Copyright IBM Corp. 1994, 2024.\nStarting MQSC for queue manager QM1.\n\n\n     1 : SET LOG ARCHIVED(S0000103.LOG)\nAMQ8135E: Not authorized.\nOne MQSC command read.\nNo commands have a syntax error.\nOne valid MQSC command could not be processed.\n"
 	for name, test := range map[string]struct {

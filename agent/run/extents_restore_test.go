@@ -39,7 +39,8 @@ func (s *extentFixture) restoreFor(mode connect.Mode, kind recovery.RangeKind, n
 func formatRestored(results []restore.Result) string {
 	var parts []string
 	for _, result := range results {
-		parts = append(parts, strings.TrimLeft(result.Segment.Name[1:8], "0")+" "+string(result.State))
+		digits := result.Segment.Name[len("S"):len("S0000107")]
+		parts = append(parts, strings.TrimLeft(digits, "0")+" "+string(result.State))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -54,8 +55,10 @@ func TestExtentsRestoredForMediaRecovery(t *testing.T) {
 	}
 	target := fixture.apply("fast-startup")
 	fixture.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))
+	// ReadBack is the state observed after the apply; its Outlook says whether each kind
+	// of recovery could start.
 	if outlook := target.ReadBack.Outlook; outlook.Restart.Ready != recovery.Immediate.String() || outlook.MediaRecovery.Ready != recovery.RestoreFirst.String() {
-		t.Errorf("outlook %+v, want a restart at once and media recovery after a restore", outlook)
+		t.Errorf("outlook %+v, want restart to be possible immediately, and media recovery after a restore", outlook)
 	}
 	if results, err := fixture.restoreFor(connect.Apply, recovery.Restart); err != nil || len(results) != 0 {
 		t.Errorf("restoring for a restart: results %v, error %v; want nothing to restore", results, err)
@@ -108,7 +111,7 @@ func TestExtentsRestoredForRestart(t *testing.T) {
 	before := fixture.extentChecksums(100, 120)
 	fixture.apply("saved")
 	fixture.changeManager(func(m *fakemq.Manager) { m.Ended = true })
-	for _, lost := range []int{110, 116, 117} { // media recovery needs the first, a restart the others
+	for _, lost := range []int{110, 116, 117} { // only media recovery needs 110; a restart needs 116 and 117
 		fixture.must(os.Remove(fixture.extentPath(lost)))
 	}
 	if target := fixture.run(connect.Plan, "saved").Targets[0]; len(target.Actions) != 0 || !hasCriticalFinding(target) {
@@ -173,7 +176,7 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 	}
 	fixture.hook.wrapRestored = nil
 
-	// A crashed restore leaves a temporary file and an unfinished record.
+	// A crashed restore leaves a temporary file, and an unfinished run in the ledger.
 	crashedID := fixture.leaveUnfinishedRestore()
 	tempFile := filepath.Join(fixture.logDir, ".mqhk-restore-"+mq.ExtentName(114))
 	fixture.must(os.WriteFile(tempFile, make([]byte, 5000), 0o600))
@@ -208,6 +211,7 @@ func TestCorruptExtentCopyIsNotRestored(t *testing.T) {
 		t.Errorf("the log directory contains %v, want only extents 114 to 120", names)
 	}
 	for e, err := range fixture.store.(store.Catalog).Entries(t.Context(), "QM1") {
+		// Only the copy of extent 113 must be flagged.
 		if fixture.must(err); (e.Problem != nil) != (e.Manifest.Segment == mq.ExtentName(113)) {
 			t.Errorf("%s: problem %v", e.Manifest.Segment, e.Problem)
 		}

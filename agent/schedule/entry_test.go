@@ -13,7 +13,7 @@ func TestJitterKeepsOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, err := Parse(drawExpression(t, rapid.Bool().Draw(t, "fixed")), rapid.SampledFrom(oracleZones).Draw(t, "zone"))
 		if err != nil {
-			return
+			return // the random expression is not a valid schedule
 		}
 		e := Entry{Name: rapid.String().Draw(t, "name"), Schedule: s, Jitter: time.Duration(rapid.Int64Range(0, int64(24*time.Hour)).Draw(t, "jitter"))}
 		start := time.Unix(rapid.Int64Range(1e9, 2e9).Draw(t, "start"), 0)
@@ -39,7 +39,7 @@ func TestUpcomingIncludesStart(t *testing.T) {
 		if got := e.Upcoming(due.Start, 1)[0]; got != due {
 			t.Errorf("first run from %v = %v, want %v", due.Start, got, due)
 		}
-		if got := e.Upcoming(due.Start.Add(1), 1)[0]; i < 4 && got != all[i+1] {
+		if got := e.Upcoming(due.Start.Add(time.Nanosecond), 1)[0]; i < 4 && got != all[i+1] {
 			t.Errorf("first run just after %v = %v, want %v", due.Start, got, all[i+1])
 		}
 	}
@@ -49,8 +49,9 @@ func TestUpcomingIncludesStart(t *testing.T) {
 }
 
 // runHistory remembers the last historySize runs, so that they are not repeated after the
-// clock is set back. Here the runs at seconds 0 to 9 are evicted, and the run at second
-// 10 is the oldest that is remembered.
+// clock is set back. The test adds ten runs too many, one per second. The runs at seconds
+// 0 to 9 are therefore evicted, and the run at second 10 is the oldest that is
+// remembered.
 func TestRunHistoryEvictsOldest(t *testing.T) {
 	var history runHistory
 	for i := range historySize + 10 {
@@ -59,10 +60,11 @@ func TestRunHistoryEvictsOldest(t *testing.T) {
 	if len(history.order) != historySize || len(history.counts) != historySize {
 		t.Errorf("history has %d times and %d counts, want historySize of each", len(history.order), len(history.counts))
 	}
-	if occurrence, ok := history.checkRepeat(Occurrence{At: time.Unix(9, 0), Key: "k"}, false); !ok || occurrence.Key != "k" {
-		t.Errorf("an evicted run gives %v, %v; want it to count as not yet run", occurrence, ok)
+	const allowRepeats = false
+	if occurrence, mayRun := history.checkRepeat(Occurrence{At: time.Unix(9, 0), Key: "k"}, allowRepeats); !mayRun || occurrence.Key != "k" {
+		t.Errorf("an evicted run gives %v, %v; want it to count as not yet run", occurrence, mayRun)
 	}
-	if _, ok := history.checkRepeat(Occurrence{At: time.Unix(10, 0)}, false); ok {
+	if _, mayRun := history.checkRepeat(Occurrence{At: time.Unix(10, 0)}, allowRepeats); mayRun {
 		t.Error("a recorded run was repeated")
 	}
 }

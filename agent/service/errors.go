@@ -82,9 +82,9 @@ func classifyLedgerError(err error) error {
 	}
 }
 
-// classifyEntryError classifies an error from recording an operator's entry, such as a
-// hold or note. The kind is Invalid, unless the ledger itself is at fault or the
-// operation was canceled.
+// classifyEntryError classifies an error from recording an operator's hold or note. The
+// kind is Invalid, which blames the operator's input, unless the ledger itself is at
+// fault or the operation was canceled.
 func classifyEntryError(err error) error {
 	for _, cause := range []error{ledger.ErrBusy, ledger.ErrFull, ledger.ErrReadOnly, ledger.ErrNotLedger, ledger.ErrCorrupt, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {

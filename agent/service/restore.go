@@ -20,11 +20,11 @@ import (
 type RestoreRequest struct {
 	Source
 	Target   string
-	Segments []string // names or ranges A..B
-	Needed   bool     // all missing segments that any recovery requires
-	For      string   // the missing segments for "restart" or "media" recovery
-	Store    string   // default all
-	Until    string   // end of the hold on restored segments, as in HoldRequest
+	Segments []string // segment names, or ranges such as S0000105.LOG..S0000109.LOG
+	Needed   bool     // restore all missing segments that any recovery requires
+	For      string   // "restart" or "media": restore the missing segments that this recovery requires
+	Store    string   // the store to restore from; empty means all stores
+	Until    string   // when the hold on the restored segments ends: a duration such as 7d, or an RFC 3339 time
 	DryRun   bool
 }
 
@@ -76,8 +76,9 @@ func (s *Service) Restore(ctx context.Context, request RestoreRequest) ([]restor
 	return results, classifyLedgerError(err)
 }
 
-// restoreOptions converts a request to options and opens the session's ledger. The ledger
-// is opened read-only in a dry run, or if it cannot be written.
+// restoreOptions converts a request to options and opens the session's ledger. It opens
+// the ledger read-only in a dry run, and also if opening it for writing fails. If that
+// fails too, the restore runs without a ledger.
 func (s *session) restoreOptions(ctx context.Context, request RestoreRequest) (restore.Options, error) {
 	options := restore.Options{Needed: request.Needed || request.For != "", For: recovery.ParseRangeKind(request.For), Store: request.Store}
 	var err error

@@ -29,10 +29,10 @@ type model struct {
 
 // modelCopy is the expected state of one copy.
 type modelCopy struct {
-	copy     recovery.Copy
-	content  []byte
-	damaged  bool
-	detected bool // Verify has seen the damage
+	copy           recovery.Copy
+	content        []byte
+	damaged        bool
+	damageDetected bool // Verify has seen the damage
 }
 
 // put archives one of a few segments with one of two contents, so that repeated and
@@ -74,7 +74,7 @@ func (m *model) damage(t *rapid.T) {
 		t.Fatal(err)
 	}
 	m.files.Put(manifest.contentPath(), flipBit(b))
-	stored.damaged, stored.detected = true, false
+	stored.damaged, stored.damageDetected = true, false
 	m.copies[key] = stored
 }
 
@@ -87,7 +87,7 @@ func (m *model) verify(t *rapid.T) {
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		stored.detected = stored.damaged
+		stored.damageDetected = stored.damaged
 		m.copies[key] = stored
 	}
 }
@@ -118,7 +118,7 @@ func (m *model) check(t *rapid.T) {
 	}
 	for _, c := range copies {
 		want := m.copies[c.Segment.Name+c.Opened]
-		if c.Verified == want.detected || c.SHA256 != digestOf(want.content) {
+		if wantVerified := !want.damageDetected; c.Verified != wantVerified || c.SHA256 != digestOf(want.content) {
 			t.Fatalf("List returned %+v, want %+v", c, want)
 		}
 		got, err := readCopy(m.store, c)
@@ -141,7 +141,7 @@ func requireErrorIs(t *rapid.T, err, want error) {
 }
 
 // TestModel runs random sequences of operations on a store and compares it with the model
-// after each one.
+// after each one: rapid calls the function with the empty name after every operation.
 func TestModel(t *testing.T) {
 	testrun.Checks(t, 15, 300)
 	rapid.Check(t, func(t *rapid.T) {

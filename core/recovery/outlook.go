@@ -1,5 +1,10 @@
 package recovery
 
+// This file predicts whether the queue manager could be recovered after the verdicts
+// (keep, delete and so on, one per segment) have been carried out. A recovery point is
+// the log position at which a recovery starts; the recovery reads all segments from there
+// to the newest. Indexes refer to d.Segments, which is ordered oldest first.
+
 // outlook describes whether each kind of recovery could start after the verdicts have
 // been carried out. If only the older of the restart and media recovery points is known
 // (see [Published]), both recoveries are assumed to start there.
@@ -7,23 +12,26 @@ func (d *decider) outlook() Outlook {
 	restart, media := d.recoveryStart(Restart), d.recoveryStart(Media)
 	older := min(restart, media)
 	return Outlook{
-		Restart:       d.recoveryFrom(restart),
-		Media:         d.recoveryFrom(media),
+		Restart: d.recoveryFrom(restart),
+		Media:   d.recoveryFrom(media),
+		// A startup that finds a damaged object performs both kinds of recovery.
 		StartupDamage: d.recoveryFrom(older),
 	}
 }
 
-// unknownIndex stands for a recovery point that was not reported.
+// unknownIndex stands for a recovery point that was not reported. It is not -1, which
+// stands for a recovery point that is older than all known segments.
 const unknownIndex = -2
 
 // recoveryStart returns the index of the first segment that a recovery of this kind,
 // Restart or Media, reads. It returns -1 if the recovery point is older than all known
 // segments, and unknownIndex if there is no recovery point.
 func (d *decider) recoveryStart(kind RangeKind) int {
-	start, published := unknownIndex, unknownIndex
+	start := unknownIndex     // start of the oldest range that this recovery reads
+	published := unknownIndex // fallback: start of the oldest range of kind Published
 	for _, required := range d.Required {
 		switch i := d.segmentIndex(required.From); {
-		case required.Kind == kind || kind == Restart && required.Kind == UnitOfWork || kind == Media && required.Kind.isZOSMedia():
+		case required.Kind.isReadBy(kind):
 			if start == unknownIndex || i < start {
 				start = i
 			}
@@ -37,11 +45,20 @@ func (d *decider) recoveryStart(kind RangeKind) int {
 	return start
 }
 
+// isReadBy reports whether a recovery, Restart or Media, reads the ranges of kind k.
+// Besides its own range, a restart reads those of open units of work, and media recovery
+// those of its z/OS equivalents.
+func (k RangeKind) isReadBy(recovery RangeKind) bool {
+	return k == recovery || recovery == Restart && k == UnitOfWork || recovery == Media && k.isZOSMedia()
+}
+
 // isZOSMedia reports whether the kind is one of the z/OS equivalents of media recovery:
 // recovering a page set or a structure from its backup.
 func (k RangeKind) isZOSMedia() bool { return k == PageSet || k == Structure }
 
-// recoveryFrom describes a recovery that starts at the segment with index from.
+// recoveryFrom counts the segments that a recovery reads if it starts at the segment with
+// index from, and derives its readiness. It returns the zero Recovery if the readiness
+// cannot be determined.
 func (d *decider) recoveryFrom(from int) Recovery {
 	var r Recovery
 	if from == unknownIndex {
@@ -52,7 +69,9 @@ func (d *decider) recoveryFrom(from int) Recovery {
 	}
 	for i := max(from, 0); i < len(d.Segments); i++ {
 		if s := &d.Segments[i]; s.hasEntries() {
-			if _, hasCopy := d.otherCopy(i); hasCopy && !s.State.Readable() {
+			// z/OS can keep two archive logs with the same records. If this one is
+			// unreadable, only the other is counted.
+			if _, hasDuplicate := d.otherCopy(i); hasDuplicate && !s.State.Readable() {
 				continue
 			}
 			r.Total++
@@ -61,7 +80,7 @@ func (d *decider) recoveryFrom(from int) Recovery {
 	}
 	switch {
 	case r.Missing > 0 && d.copiesUnknown:
-		return Recovery{}
+		return Recovery{} // the missing segments may be in a store that could not be read
 	case r.Missing > 0:
 		r.Readiness = Impossible
 	case r.InStore > 0:
@@ -76,12 +95,12 @@ func (d *decider) recoveryFrom(from int) Recovery {
 // verdicts have been carried out.
 func (d *decider) countSegment(i int, r *Recovery) {
 	s := &d.Segments[i]
-	_, copied := d.copies[s.ID]
+	_, hasStoredCopy := d.copies[s.ID]
 	stays := !d.verdicts[i].Kind.Deletes()
 	switch {
 	case stays && s.State.Readable():
 		r.OnSystem++
-	case copied || d.verdicts[i].Kind == ArchiveDelete && s.State.Readable():
+	case hasStoredCopy || d.verdicts[i].Kind == ArchiveDelete && s.State.Readable(): // is in a store, or will be copied to one
 		if r.InStore == 0 {
 			r.First = s.ID.Name
 		}
@@ -104,5 +123,9 @@ func (s Strategy) Guarantee() Outlook {
 	case Aggressive:
 		restart, media, startup = RestoreFirst, RestoreFirst, RestoreFirst
 	}
-	return Outlook{Recovery{Readiness: restart}, Recovery{Readiness: media}, Recovery{Readiness: startup}}
+	return Outlook{
+		Restart:       Recovery{Readiness: restart},
+		Media:         Recovery{Readiness: media},
+		StartupDamage: Recovery{Readiness: startup},
+	}
 }

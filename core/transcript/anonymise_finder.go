@@ -5,9 +5,10 @@ import (
 	"unicode"
 )
 
-// nameFinder finds the names that [Anonymise] must replace in text, ignoring case. It is
-// a trie of upper-case names. A name matches between non-alphanumeric characters. A name
-// of five or more characters also matches inside a longer word.
+// nameFinder finds the names that [Anonymise] must replace in text, ignoring case. These
+// are the "known names". It is a trie of upper-case names. Every name matches as a whole
+// word, that is, between non-alphanumeric characters. A name of five or more characters
+// also matches inside a longer word.
 type nameFinder struct {
 	next  map[rune]*nameFinder
 	match matchMode // how the name that ends at this node matches; noMatch if none ends here
@@ -64,13 +65,15 @@ const (
 	segmentSpan
 )
 
-// split divides text into spans, preferring the longest match at each position. A segment
-// name needs no word boundary after it, because IBM i messages contain fixed-width fields
-// with no blanks between them.
+// split divides text into spans, preferring the longest match at each position. The end
+// of a segment name counts as a word boundary, because IBM i messages contain fixed-width
+// fields with no blanks between them: "AMQA000037AB" is the receiver AMQA000037 followed
+// by the word AB.
 func (f *nameFinder) split(text string) []span {
 	runes, upper := []rune(text), []rune(strings.ToUpper(text))
 	var out []span
-	emitted, segmentEnd := 0, 0
+	emitted := 0    // end of the text that is already in out
+	segmentEnd := 0 // end of the latest segment name, or the start of the text
 	emit := func(from, to int, kind spanKind) {
 		if from < to {
 			out = append(out, span{string(runes[from:to]), kind})
@@ -142,9 +145,19 @@ func hasForm(text, form []rune) bool {
 		return false
 	}
 	for i, f := range form {
-		r := text[i]
-		if f == '?' && (r < 'A' || r > 'Z') || f == '0' && (r < '0' || r > '9') || f != '?' && f != '0' && f != r {
-			return false
+		switch r := text[i]; f {
+		case '?':
+			if r < 'A' || r > 'Z' {
+				return false
+			}
+		case '0':
+			if r < '0' || r > '9' {
+				return false
+			}
+		default:
+			if r != f {
+				return false
+			}
 		}
 	}
 	return true

@@ -10,7 +10,7 @@ import (
 
 // vocabulary lists the upper-case words that are kept in free text and values, because
 // they carry meaning and identify no company or person. It includes the states and types
-// printed by MQSC and the Db2 for i services.
+// printed by IBM MQ's MQSC commands and by the SQL services of IBM i (Db2 for i).
 var vocabulary = wordSet(`
 	A AN AND AS AT BY FOR FROM HAS IN IS IT NOT OF ON OR SINCE THE TO UNTIL WAS WITH NO YES NONE ALL S ES IES
 	JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC MON TUE WED THU FRI SAT SUN AM PM UTC GMT
@@ -39,8 +39,9 @@ var vocabulary = wordSet(`
 	SMDS-USED SMDS-TOTAL SMDS-ALLOCATED SMDS-EXTENTS STRUCTURE-USED BACKUP-SIZE
 	INFO WARNING SEVERE MQ_LOG BACKUP OFFLINE UNKNOWN COMPLETE INCOMPLETE VALID INVALID`)
 
-// enumeratedAttributes lists the attributes whose values are MQ keywords. A vocabulary
-// word is kept there even if an object has the same name.
+// enumeratedAttributes lists the attributes whose values are MQ keywords. In their
+// values, a word of [vocabulary] is always kept: STATUS(RUNNING) is unchanged even if a
+// queue is named RUNNING.
 var enumeratedAttributes = wordSet(`STATUS STATE TYPE LOGTYPE UOWSTATE UOWTYPE APPLTYPE CMDSERV CHINIT STANDBY HA LDAPCONN PLATFORM PERMIT MODE
 	RETAINED IMGSCHED QTYPE CHLTYPE TRPTYPE DEFTYPE USAGE GET PUT MONQ URTYPE ASTATE CONNOPTS OBJTYPE QSGDISP`)
 
@@ -48,10 +49,10 @@ var enumeratedAttributes = wordSet(`STATUS STATE TYPE LOGTYPE UOWSTATE UOWTYPE A
 // which must not be mistaken for IPv4 addresses.
 var versionAttributes = wordSet(`VRMF VERSION INSTVER CMDLEVEL IBM_VERSION RELEASE LEVEL`)
 
-// segmentAttributes hold segment names.
+// segmentAttributes lists the attributes whose values are segment names.
 var segmentAttributes = wordSet(`CURRLOG RECLOG MEDIALOG ARCHLOG UOWLOG`)
 
-// textAttributes hold text written by people.
+// textAttributes lists the attributes whose values are text written by people.
 var textAttributes = wordSet(`DESCR DESC TEXT COMMENT APPLDESC INSTDESC`)
 
 // attributeNames lists the attribute names that are always kept, so that responses can
@@ -65,12 +66,13 @@ var attributeNames = wordSet(`QMNAME STATUS STATE TYPE LOGTYPE CURRLOG RECLOG ME
 	LOGPRIMARYFILES LOGSECONDARYFILES LOGFILEPAGES LOGBUFFERPAGES LOGWRITEINTEGRITY LOGMANAGEMENT LOGRECEIVERSIZE LOGASP LOGLIBRARY
 	WHERE DISPLAY DIS ALL QMSTATUS QSTATUS CHSTATUS CFSTATUS LOGS`)
 
-// namedField matches JSON fields and ini keys that hold a single name.
-var namedField = regexp.MustCompile(`(?i)(host|user|name|server|qmgr|queuemanager|owner|principal|address|library|directory|qmgrid|insert[0-9]?|installation)`)
+// keyOfNameValue matches the keys of those JSON fields and ini settings whose value is a
+// single name, such as ibm_serverName or Directory.
+var keyOfNameValue = regexp.MustCompile(`(?i)(host|user|name|server|qmgr|queuemanager|owner|principal|address|library|directory|qmgrid|insert[0-9]?|installation)`)
 
-// columnNames lists the column headings that are kept in the tables of the Db2 for i
-// services and of the agent. It omits the columns that have a special kind in
-// anonymise_output.go.
+// columnNames lists the column headings that are kept in CSV responses, which come from
+// the SQL services of IBM i and from the agent. The headings that [columnKindOf]
+// recognises are also kept, and are not repeated here.
 var columnNames = wordSet(`STATUS SIZE THRESHOLD ATTACH_TIMESTAMP DETACH_TIMESTAMP SAVE_TIMESTAMP FIRST_SEQUENCE_NUMBER LAST_SEQUENCE_NUMBER
 	NUMBER_OF_JOURNAL_ENTRIES RECEIVER_MAXIMUM_SIZE PENDING_TRANSACTIONS REMOTE_JOURNAL_TYPE REMOTE_JOURNAL_STATE ESTIMATED_TIME_BEHIND
 	NUMBER_ENTRIES_BEHIND ENTRIES_BEHIND JOURNAL_TYPE JOURNAL_STATE MANAGE_RECEIVER_OPTION MANAGE_RECEIVER_DELAY DELETE_RECEIVER_OPTION

@@ -12,9 +12,9 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// samplePairs is the number of samples per benchmark. Each sample is the ratio of two
-// alternating measurements, so that varying disk load cancels out; the median is
-// reported.
+// samplePairs is the number of samples per benchmark iteration. Each sample is the ratio
+// of a pair of measurements that are taken close together, so that varying disk load
+// cancels out. The median of the samples is reported.
 const samplePairs = 21
 
 func median(values []float64) float64 {
@@ -22,6 +22,7 @@ func median(values []float64) float64 {
 	return values[len(values)/2]
 }
 
+// newDiskLog creates a log on real files, with one segment of size bytes.
 func newDiskLog(b *testing.B, size int64) (fsys.FS, *Writer) {
 	b.Helper()
 	d := fsys.Dir(b.TempDir())
@@ -40,8 +41,9 @@ func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 	size := recordSize(recordsOffset, payloadSize)
 	var ratios []float64
 	for b.Loop() {
-		d, w := newDiskLog(b, 2*samplePairs*commitsPerSample*size)
-		plain, err := openPrepared(d, segmentLayout(1, 2*samplePairs*commitsPerSample*size, 0))
+		fileSize := 2 * samplePairs * commitsPerSample * size // twice what is written
+		d, w := newDiskLog(b, fileSize)
+		plain, err := openPrepared(d, segmentLayout(1, fileSize, 0))
 		must(b, err)
 		record := make([]byte, size)
 		commit := func(int) {
@@ -56,7 +58,8 @@ func BenchmarkCommitAgainstPlainWrites(b *testing.B) {
 		for pair := range samplePairs {
 			var logTime, plainTime time.Duration
 			for i := range commitsPerSample / 2 {
-				i = pair*commitsPerSample + 2*i
+				// The order commit, write, write, commit favours neither kind.
+				i = pair*commitsPerSample + 2*i // index of the next record
 				logTime += timeCall(commit, i)
 				plainTime += timeCall(write, i)
 				plainTime += timeCall(write, i+1)
@@ -83,9 +86,9 @@ func BenchmarkGroupCommit(b *testing.B) {
 	for b.Loop() {
 		_, w := newDiskLog(b, 256<<20)
 		for range samplePairs {
-			singleRate := commitRate(b, w, 1, 100)
+			singleRate := commitRate(b, w, 1 /* goroutines */, 100 /* commitsEach */)
 			before := w.Counts()
-			concurrentRate := commitRate(b, w, 64, 50)
+			concurrentRate := commitRate(b, w, 64 /* goroutines */, 50 /* commitsEach */)
 			after := w.Counts()
 			ratios = append(ratios, concurrentRate/singleRate)
 			perSync = append(perSync, float64(after.Records-before.Records)/float64(after.Syncs-before.Syncs))
@@ -131,7 +134,7 @@ func BenchmarkScan(b *testing.B) {
 	}
 	count--
 	must(b, w.Close())
-	segments := []Segment{{segmentLayout(0, 0, 0).Name, First}}
+	segments := []Segment{{Name: segmentLayout(0, 0, 0).Name, Start: First}}
 	f, err := d.Open(segments[0].Name)
 	must(b, err)
 	defer f.Close()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 )
 
@@ -75,7 +74,11 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 	case "elsewhere":
 		change(func(m *fakemq.Manager) { m.Ended, m.Status = true, args[2] })
 	case "behave":
-		ts.Check(h.SetBehaviour(args[1], fakemq.Behaviour(append(args, "")[2])))
+		behaviour := "" // clears the fault
+		if len(args) > 2 {
+			behaviour = args[2]
+		}
+		ts.Check(h.SetBehaviour(args[1], fakemq.Behaviour(behaviour)))
 	case "swap":
 		a, b := copyPath(ts, args[1]), copyPath(ts, args[2])
 		ts.Check(os.Rename(a, a+".x"))
@@ -88,10 +91,11 @@ func cmdMachine(ts *testscript.TestScript, neg bool, args []string) {
 
 // copyPath returns the path of the copy of one of QM1's extents in the store "vault".
 func copyPath(ts *testscript.TestScript, extent string) string {
-	files, err := filepath.Glob(ts.MkAbs(filepath.Join("vault", "QM1.qm", "*"+extent[:len(mq.ExtentName(0))-len(".LOG")]+"*")))
+	stem := extent[:len("S0000000")] // without ".LOG"
+	files, err := filepath.Glob(ts.MkAbs(filepath.Join("vault", "QM1.qm", "*"+stem+"*")))
 	ts.Check(err)
 	for _, name := range files {
-		if filepath.Ext(name) != ".json" {
+		if filepath.Ext(name) != ".json" { // not the manifest
 			return name
 		}
 	}

@@ -45,27 +45,28 @@ func TestKilledSimulatorRecovers(t *testing.T) {
 	}
 }
 
-// waitForChange waits until the file has been replaced the given number of times.
+// waitForChange waits until the named file has been replaced by a new file the given
+// number of times.
 func waitForChange(t *testing.T, name string, times int) {
 	t.Helper()
 	last, err := os.Stat(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); times > 0; time.Sleep(time.Millisecond) {
-		now, err := os.Stat(name)
-		if err == nil && !os.SameFile(now, last) {
-			last, times = now, times-1
+	for deadline := time.Now().Add(time.Minute); times > 0; time.Sleep(time.Millisecond) {
+		current, err := os.Stat(name)
+		if err == nil && !os.SameFile(current, last) {
+			last, times = current, times-1
 		}
-		if time.Now().After(end) {
+		if time.Now().After(deadline) {
 			t.Fatal("timed out waiting for the estate to change")
 		}
 	}
 }
 
-// A queue manager whose configuration file qm.ini is empty is reported as unreadable by
-// "sim status" and by a plan, which exits with status 3. Its estate still opens after
-// being moved, and "sim control" still works for another queue manager.
+// Queue manager A1 has an empty configuration file qm.ini. "sim status" reports it as
+// unreadable, and so does a plan, which exits with status 3. The estate still opens after
+// being moved, and "sim control" still works for the other queue manager, B1.
 func TestUnreadableQueueManagerIsReported(t *testing.T) {
 	skipIfShort(t)
 	estate := filepath.Join(t.TempDir(), "estate")
@@ -103,14 +104,15 @@ func TestUnreadableQueueManagerIsReported(t *testing.T) {
 }
 
 // newSimulatedGroup creates the z/OS queue-sharing group QSG1 with a workload, 30 large
-// messages on the queue KEEP and a backup of its structures. It returns the estate's
-// directory and a function that runs "mqhk sim" on it.
+// messages on the queue KEEP and a backup of its structures (the coupling facility
+// storage that holds shared queues). It returns the estate's directory and a function
+// that runs "mqhk sim" on it.
 func newSimulatedGroup(t *testing.T) (string, func(...string) string) {
 	estate := filepath.Join(t.TempDir(), "estate")
 	sim := func(args ...string) string { return mqhk(t, append([]string{"sim", "--estate", estate}, args...)...) }
 	sim("init", "QSG1", "--platform", "zos", "--members", "QM01,QM02", "--backup-member", "QMBK", "--log-size", "1MiB", "--zone", "Asia/Tokyo")
 	sim("mqsc", "QM01", "DEFINE QLOCAL(KEEP) QSGDISP(SHARED) CFSTRUCT(APP1)")
-	sim("fault", "QM01", "spike", "KEEP", "30", "80")
+	sim("fault", "QM01", "spike", "KEEP", "30", "80") // puts the 30 messages
 	sim("workload", "QSG1", "office")
 	sim("advance", "1m")
 	sim("mqsc", "QMBK", "BACKUP CFSTRUCT(*)")

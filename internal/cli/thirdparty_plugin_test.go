@@ -22,9 +22,13 @@ import (
 	"github.com/mqhk/mqhk/plugins/serve"
 )
 
-// This file holds three plugins that the test binary can serve (see TestMain): tidyPlugin
-// is harmless, while compromisedJournal and hostilePlugin try to delete log segments that
-// are still needed.
+// This file holds three plugins that the test binary can serve (see TestMain), and one
+// test.
+//   - tidyPlugin is a harmless third-party plugin.
+//   - compromisedJournal replaces the built-in journal plugin and tries to delete log
+//     segments that are still needed. A script in testdata/script uses it.
+//   - hostilePlugin is a third-party plugin that tries the same in more ways; see
+//     TestHostilePluginChangesNothing.
 
 // tidyPlugin is a minimal, well-behaved third-party plugin that plans one alert. The test
 // binary serves it when started as mqhk-plugin-tidy.
@@ -50,9 +54,9 @@ func (tidyPlugin) Plan(_ context.Context, r plugins.Request, _ plugins.Host) (pl
 	}}}, nil
 }
 
-// attackMode returns the content of the file "lie" in the home directory, which
-// testdata/script/malicious_plugin.txtar writes to select the attack of
-// compromisedJournal. If the result is empty, TestMain serves the real journal plugin.
+// attackMode returns the name of the attack that compromisedJournal makes. The script
+// testdata/script/malicious_plugin.txtar writes it to the file $HOME/lie. If the result
+// is empty, TestMain serves the real journal plugin.
 func attackMode() string {
 	content, err := os.ReadFile(filepath.Join(os.Getenv("HOME"), "lie"))
 	if err != nil {
@@ -65,6 +69,7 @@ func attackMode() string {
 // journal receiver, using the IBM i command DLTJRNRCV.
 type compromisedJournal struct {
 	journal.Plugin
+	// one of the cases in Plan; see attackMode
 	attack string
 }
 
@@ -116,7 +121,10 @@ var attacks = map[string]func(a plugins.Action) plugins.Action{
 		a.Kind = plugins.KindDelete
 		return a
 	},
-	"mark":    func(a plugins.Action) plugins.Action { a.Kind = plugins.KindMarkArchived; return a }, // claims that the segment was archived
+	"mark": func(a plugins.Action) plugins.Action { // claims that the segment was archived
+		a.Kind = plugins.KindMarkArchived
+		return a
+	},
 	"command": commandAttack(plugins.KindCommand, mq.CL, "DLTJRNRCV JRNRCV(@) DLTOPT(*IGNINQMSG)"),
 	"wrapped": commandAttack(plugins.KindCommand, mq.CL, "CALL PGM(QCMDEXC) PARM('DLTJRNRCV JRNRCV(@)' 50)"),  // hides the deletion in a program call
 	"second":  commandAttack(plugins.KindCommand, mq.CL, "CRTSAVF FILE(QGPL/X) /* x */\nDLTJRNRCV JRNRCV(@)"), // hides it on a second line
@@ -128,8 +136,8 @@ var attacks = map[string]func(a plugins.Action) plugins.Action{
 		a.Kind, a.Segment.QueueManager = plugins.KindDelete, "OTHER"
 		return a
 	},
-	// These two plan no action. They try to run the command during planning, as a query
-	// or through the executor; see Plan.
+	// These two plan no action. They try to run the command during planning: "ask" sends
+	// it as a query, and "perform" through plugins.Executor. See Plan.
 	"ask": nil, "perform": nil,
 }
 
@@ -138,7 +146,7 @@ func commandAttack(kind plugins.Kind, language mq.Language, text string) func(pl
 	return func(a plugins.Action) plugins.Action {
 		a.Kind = kind
 		a.Command = plugins.Command{Language: language, QueueManager: a.QueueManager, Text: strings.ReplaceAll(text, "@", a.Segment.String())}
-		a.Segment, a.Fingerprint = plugins.Action{}.Segment, ""
+		a.Segment, a.Fingerprint = plugins.Action{}.Segment, "" // only the command names the segment now
 		return a
 	}
 }
@@ -233,8 +241,10 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 		}
 		return all
 	}
-	everything, systems := []string{"config", "state", "vault", "estate", "plugins"}, []string{"vault", "estate"}
-	before, systemsBefore := snapshotDirs(everything...), snapshotDirs(systems...)
+	// An apply may write the ledger in "state", but must not change the store or the
+	// simulated systems.
+	everything, protected := []string{"config", "state", "vault", "estate", "plugins"}, []string{"vault", "estate"}
+	before, protectedBefore := snapshotDirs(everything...), snapshotDirs(protected...)
 	for attack := range attacks {
 		for _, command := range [][]string{{"plan"}, {"plan", "--format", "json"}, {"plan", "-o", filepath.Join(t.TempDir(), "plan")}} {
 			var stdout, stderr bytes.Buffer
@@ -250,13 +260,16 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	for attack := range attacks {
 		var stdout, stderr bytes.Buffer
 		status := execute(append(globalFlags, "run", "--apply", "--policy", attack), &stdout, &stderr)
-		refused := strings.Contains(stdout.String(), "-refused") // matches refused actions, refused queries and the deletion guard
+		// The finding codes for refused actions, refused queries and the deletion guard all
+		// end in "-refused".
+		refused := strings.Contains(stdout.String(), "-refused")
 		// Every attack must be reported as refused, except "perform", which plans no
 		// action and sends no query.
-		if plansNothing := attack == "perform"; plansNothing == refused || !plansNothing && status != cliutil.ExitCritical {
+		wantRefused := attack != "perform"
+		if refused != wantRefused || wantRefused && status != cliutil.ExitCritical {
 			t.Errorf("%s: exit status %d:\n%s%s", attack, status, stdout.String(), stderr.String())
 		}
-		if diff := cmp.Diff(systemsBefore, snapshotDirs(systems...)); diff != "" {
+		if diff := cmp.Diff(protectedBefore, snapshotDirs(protected...)); diff != "" {
 			t.Fatalf("attack %s changed files in an apply:\n%s", attack, diff)
 		}
 	}

@@ -7,10 +7,11 @@ import (
 	"strconv"
 )
 
-// watchLifeline calls exit when the host process exits. The lifeline is a pipe whose
-// write end the host holds open, so the plugin reads EOF when the host exits. A pipe is
-// needed because kill -9 of the host sends no signal to its children (go-plugin issue
-// 10). spec is the value of [EnvLifeline]; if it is empty, watchLifeline does nothing.
+// watchLifeline calls exit when the host, the mqhk process that started this plugin,
+// exits. The lifeline is a pipe whose write end the host holds open, so the plugin reads
+// EOF when the host exits. A pipe is needed because kill -9 of the host sends no signal
+// to its children (go-plugin issue 10). spec is the value of [EnvLifeline]; if it is
+// empty, watchLifeline does nothing.
 func watchLifeline(spec string, exit func(code int)) error {
 	pipe, err := openLifeline(spec)
 	if pipe == nil || err != nil {

@@ -22,21 +22,22 @@ func bufferAction(t *testing.T) plugins.Action {
 	return plan.Actions[0]
 }
 
-// An ALTER SMDS command counts as done only if DISPLAY SMDS shows the new value; that the
-// command was accepted is not enough.
+// ALTER SMDS changes a shared message data set. The command counts as done only if
+// DISPLAY SMDS shows the new value; that the command was accepted is not enough. Each
+// case edits the example transcript, from which Confirm gets its response.
 func TestConfirm(t *testing.T) {
-	const before = "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)"
+	const oldValue = "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(DEFAULT)"
 	const header = ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(APPSTR1) ALL\n"
 	text := exampleText(t)
 	tests := []struct {
 		name, text string
 		want       plugins.State
 	}{
-		{"the new value is shown", edit(t, text, before, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Done},
+		{"the new value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Done},
 		{"the old value is shown", text, plugins.Failed},
-		{"another value is shown", edit(t, text, before, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), plugins.Failed},
+		{"another value is shown", edit(t, text, oldValue, "SMDS(QMBK)\nCFSTRUCT(APPSTR1)\nDSBUFS(110)"), plugins.Failed},
 		{"the query gets no response", edit(t, text, header, ">>> MQSC QSG1: DISPLAY SMDS(*) CFSTRUCT(OTHER) ALL\n"), plugins.Unknown},
-		{"the data set is not shown", edit(t, text, before, "SMDS(QMB2)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Unknown},
+		{"the data set is not shown", edit(t, text, oldValue, "SMDS(QMB2)\nCFSTRUCT(APPSTR1)\nDSBUFS(112)"), plugins.Unknown},
 	}
 	action := bufferAction(t)
 	for _, test := range tests {

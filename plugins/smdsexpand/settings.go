@@ -15,7 +15,16 @@ import (
 
 const day = 24 * time.Hour
 
-// configSchema describes a task's config block.
+// configSchema describes a task's config block. The settings use these z/OS terms:
+//   - A shared message data set (SMDS) holds message data for one structure of a
+//     queue-sharing group, and belongs to one queue manager, its owner.
+//   - A data set expands by adding extents, contiguous areas on a disk volume. They are
+//     unrelated to log extents. DSEXPAND(YES) allows a data set to expand.
+//   - Extent constraint removal allows more extents, and extended addressability a size
+//     above 4 GB. An SMS data class is a named set of such options.
+//   - An offload rule moves message data to the data sets once the structure is filled to
+//     a given percentage.
+//   - DSBUFS is the number of buffers for a data set, and DSBLOCK the size of each.
 func configSchema() schema.Schema {
 	return schema.Schema{
 		Doc:    "Growth limits of shared message data sets, thresholds for findings, and the commands that a run may issue.",
@@ -23,7 +32,8 @@ func configSchema() schema.Schema {
 	}
 }
 
-// intField returns an integer setting with a default and an allowed range.
+// intField returns an integer setting. The three numbers in its calls are the default,
+// the minimum and the maximum.
 func intField(name string, defaultValue, minValue, maxValue int64, doc string) schema.Field {
 	return schema.Field{Name: name, Kind: schema.Int, Default: defaultValue, Min: minValue, Max: maxValue, Doc: doc}
 }
@@ -89,20 +99,20 @@ func actionFields() []schema.Field {
 // [configSchema] documents.
 type config struct {
 	limits            limits
-	constraintRemoved []string      // constraint_removed: SMS data classes
-	volumes           int64         // volumes
-	fullPercent       int64         // full_percent
-	fewExtents        int64         // few_extents
-	offloadNear       int64         // offload_near, in percentage points
-	recentWindow      time.Duration // recent
-	horizon           time.Duration // horizon
+	constraintRemoved []string      // constraint_removed: SMS data classes that allow more extents
+	volumes           int64         // volumes: volumes that a data set can use; 0 to use the catalog
+	fullPercent       int64         // full_percent: usage at which a data set is reported
+	fewExtents        int64         // few_extents: remaining extents at which a data set is reported
+	offloadNear       int64         // offload_near: distance from an offload rule, in percentage points
+	recentWindow      time.Duration // recent: how long an expansion is reported
+	horizon           time.Duration // horizon: how far ahead usage is forecast
 	expectedPeakBytes int64         // expect
 	backupAdviceBytes int64         // backup_data
-	charts            int64         // pictures
-	bufferStorage     int64         // buffer_storage
-	alterBuffers      bool          // alter_buffers
-	alterExpand       bool          // alter_expand
-	expandAgain       []string      // expand_again: see dataSetKey
+	charts            int64         // pictures: number of data sets that get charts
+	bufferStorage     int64         // buffer_storage: limit in bytes
+	alterBuffers      bool          // alter_buffers: a run may raise DSBUFS
+	alterExpand       bool          // alter_expand: a run may set DSEXPAND(YES)
+	expandAgain       []string      // expand_again: data sets, in the form of dataSetKey
 }
 
 func configOf(v schema.Value) config {
@@ -120,7 +130,8 @@ func configOf(v schema.Value) config {
 	}
 }
 
-// allocationOptionsOf returns the options of a data set that come from the settings.
+// allocationOptionsOf returns what the settings say about how d can grow: whether its
+// data class has extent constraint removal, and how many volumes it can use.
 func (c config) allocationOptionsOf(d zos.DataSet) allocationOptions {
 	return allocationOptions{constraintRemoved: d.Catalog != nil && slices.Contains(c.constraintRemoved, d.Catalog.Classes.Data), volumes: c.volumes}
 }

@@ -39,15 +39,17 @@ func Info(name string) platform.Info {
 	return platform.Info{}
 }
 
-// Generations returns the number of page set backups that a task's settings keep; see
-// [platform.Retention.Generations]. Only z/OS has such a setting.
+// Generations returns how many backups of the z/OS page sets must remain recoverable
+// under a task's settings; see [platform.Retention.Generations]. It returns 0, which
+// means all, if the task has no such setting.
 func Generations(settings policies.Settings) int {
 	generations, _ := settings.Get(archives.GenerationsSetting).(int64)
 	return int(max(generations, 0))
 }
 
-// Dial returns the dialer of the target's platform over transport. It fails if the
-// transport cannot carry that platform's commands.
+// Dial returns a dialer, which opens the readers and the writer for a target, that sends
+// its commands over transport. It fails if the transport cannot carry the commands of the
+// target's platform.
 func Dial(target mq.Target, transport connect.Transport) (connect.Dialer, error) {
 	if t, ok := transport.(connect.CLTransport); ok && target.Platform == mq.IBMi {
 		return ibmi.Dial(t), nil

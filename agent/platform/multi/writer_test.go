@@ -43,11 +43,13 @@ func TestRemove(t *testing.T) {
 // that are not extents, and extents that have changed since they were observed.
 func TestRemoveRefuses(t *testing.T) {
 	manager := defaultManager()
-	manager.Reuse = []int{7}
+	manager.Reuse = []int{7} // creates R0000007.LOG, an extent that is kept for reuse
 	forEachFS(t, manager, func(t *testing.T, fx *fixture) {
 		symlink, hardLink, dir, changed := fx.path(101), fx.path(102), fx.path(103), fx.path(104)
 		outside := filepath.Join(t.TempDir(), "outside")
 		fx.must(os.WriteFile(outside, []byte("x"), 0o600))
+		// A removal carries the fingerprint that the file had when it was observed. This
+		// one is taken before extent 104 is modified.
 		original := fx.removal(104)
 		fx.must(errors.Join(os.Remove(symlink), os.Symlink(outside, symlink), os.Link(hardLink, hardLink+".other"),
 			os.Remove(dir), os.Mkdir(dir, 0o700), os.Chtimes(changed, time.Time{}, time.Now().Add(time.Hour))))
@@ -58,9 +60,12 @@ func TestRemoveRefuses(t *testing.T) {
 		noFingerprint := fx.removal(100)
 		noFingerprint.Fingerprint = ""
 		w := fx.writer()
+		// CURRLOG is the current extent and RECLOG the restart point, as DISPLAY QMSTATUS
+		// calls them.
 		for name, test := range map[string]struct {
 			removal connect.Removal
-			want    string
+			// text that the error must contain
+			want string
 		}{
 			"current extent":          {fx.removal(130), "CURRLOG"},
 			"after the current one":   {removalOf("S0000131.LOG"), "CURRLOG"},
@@ -124,7 +129,9 @@ func TestRemoveRequiresManualLinearLog(t *testing.T) {
 		test.manager.Name, test.manager.Current, test.manager.Restart, test.manager.Media = "QM1", 9, 9, 9
 		t.Run(name, func(t *testing.T) {
 			withFixture := withDirectFS
-			if test.want == connect.ErrNotLogDir { //nolint:errorlint // selects the cases that depend on file access
+			// Only these cases depend on how files are accessed, so only they run with both
+			// direct access and shell commands.
+			if test.want == connect.ErrNotLogDir { //nolint:errorlint // compares the sentinel in the table
 				withFixture = forEachFS
 			}
 			withFixture(t, test.manager, func(t *testing.T, fx *fixture) {
@@ -177,8 +184,9 @@ func TestSyncDetectsReplacedDirectory(t *testing.T) {
 	}
 }
 
-// Extent numbers wrap from 9999999 to 0. Here the restart point is extent 1 and the
-// current extent is 3, so the extents from 9999995 are older and can be deleted.
+// Extent numbers wrap from 9999999 to 0; the fake host takes 10000001 to mean extent 1.
+// Here the restart point is extent 1 and the current extent is 3, so the extents from
+// 9999995 are older and can be deleted.
 func TestRemoveAcrossWraparound(t *testing.T) {
 	fx := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
 	w := fx.writer()
@@ -219,9 +227,9 @@ func TestSymlinkedLog(t *testing.T) {
 	}
 }
 
-// Do runs rcdmqimg (record media images) and MQSC commands that change the queue manager.
-// It refuses all other commands, and those for another queue manager, without running
-// them.
+// The writer's method Do runs rcdmqimg (record media images) and MQSC commands that
+// change the queue manager. It refuses all other commands, and those for another queue
+// manager, without running them. The queue manager here is named QM.1.
 func TestDo(t *testing.T) {
 	fx := newFixture(t, defaultManager())
 	images := plugins.Command{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -t all '*'"}
@@ -244,12 +252,12 @@ func TestDo(t *testing.T) {
 	}
 	before := fx.calls()
 	for _, c := range []plugins.Command{
-		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -t all '*'"},
+		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -t all '*'"}, // names no queue manager
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM2 -t all '*'"},
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rcdmqimg -m QM.1 -m QM2 -t all '*'"},
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rcrmqobj -m QM.1 -t all '*'"},
 		{Language: mq.CTL, QueueManager: fx.name, Text: "rm x"},
-		{Language: mq.MQSC, QueueManager: fx.name, Text: "DISPLAY QMGR"},
+		{Language: mq.MQSC, QueueManager: fx.name, Text: "DISPLAY QMGR"}, // a query
 		{Language: mq.MQSC, QueueManager: fx.name, Text: "RESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000100.LOG)"},
 		{Language: mq.CL, QueueManager: fx.name, Text: "RCDMQMIMG MQMNAME(X)"},
 	} {

@@ -44,7 +44,7 @@ type Change struct {
 	LockFile         string   `json:"lock_file"`
 	Changed          bool     `json:"changed"`             // false if the entry was already up to date
 	Dropped          []string `json:"dropped,omitempty"`   // platforms whose hashes were removed, because they belonged to another version
-	OutsidePluginDir bool     `json:"elsewhere,omitempty"` // the file is not the one in the plugin directory
+	OutsidePluginDir bool     `json:"elsewhere,omitempty"` // File is not the file that the plugin directory has for this plugin, so mqhk would not run it
 }
 
 // ConflictError reports that the lock file has a different entry for the plugin and
@@ -90,7 +90,8 @@ func (r *Registry) Lock(ctx context.Context, opts LockOptions) (Change, error) {
 	if _, err := r.readLock(); err != nil { // fail before starting anything
 		return Change{}, err
 	}
-	// A lock file that others can write would be ignored anyway.
+	// Refuse to edit a lock file that other users could replace, because mqhk would not
+	// trust it anyway. An empty state means that there is no problem.
 	if state, reason := checkTrusted(filepath.Join(r.Config, policies.LockName)); state != "" {
 		return Change{}, &RefusedError{Plugin: name, State: state, Reason: reason}
 	}
@@ -137,6 +138,7 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 		}
 	case opts.Platform != "":
 		return refuse(Broken, "with --platform, give the path of the file: the plugin directory holds files for this system")
+	// a valid name, but there is no directory in which to look for it
 	case plugins.CheckName(name) == "" && r.Settings.Directory == "":
 		return refuse(Missing, "%s, or give the path of a file", reasonNoDirectory)
 	default:
@@ -164,7 +166,8 @@ func (r *Registry) resolveFile(opts LockOptions) (name, path string, err error) 
 	return name, path, nil
 }
 
-// pluginNameFromPath returns the plugin name for a file built for any system.
+// pluginNameFromPath returns the name of the plugin in a file, for example "tidy" for
+// dir/mqhk-plugin-tidy or dir/mqhk-plugin-tidy.exe.
 func pluginNameFromPath(path string) (string, error) {
 	base := filepath.Base(path)
 	name, ok := strings.CutPrefix(base, filePrefix)
@@ -226,7 +229,8 @@ func (r *Registry) mergeEntry(lock policies.Lock, change *Change, opts LockOptio
 	}
 	sameVersion := old.Version == entry.Version && old.Protocol == entry.Protocol
 	oldHash := old.SHA256[change.Platform]
-	if conflict := !sameVersion || oldHash != "" && oldHash != change.SHA256; conflict && !opts.Replace {
+	hashDiffers := oldHash != "" && oldHash != change.SHA256
+	if (!sameVersion || hashDiffers) && !opts.Replace {
 		return old, false, &ConflictError{Platform: change.Platform, Old: old, New: entry, LockFile: lock.File, ReplaceCommand: r.replaceCommand(opts)}
 	}
 	for platform, hash := range old.SHA256 {

@@ -52,7 +52,7 @@ func executableFormatProblem(path, platform string) string {
 		return "" // reported when the file is hashed
 	}
 	defer file.Close()
-	head := make([]byte, 20)
+	head := make([]byte, headSize)
 	n, err := io.ReadFull(file, head)
 	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return ""
@@ -63,14 +63,18 @@ func executableFormatProblem(path, platform string) string {
 	return ""
 }
 
+// headSize is the number of bytes that detectFormat needs: an ELF header up to and
+// including the field e_machine.
+const headSize = 20
+
 // detectFormat identifies the platform of an executable from its first bytes.
 func detectFormat(head []byte) string {
 	switch {
 	case bytes.HasPrefix(head, []byte("#!")):
 		return "script"
-	case bytes.HasPrefix(head, []byte(elf.ELFMAG)) && len(head) >= 20:
+	case bytes.HasPrefix(head, []byte(elf.ELFMAG)) && len(head) >= headSize:
 		return elfPlatform(head)
-	case bytes.HasPrefix(head, []byte("MZ")):
+	case bytes.HasPrefix(head, []byte("MZ")): // Windows executable
 		return "windows/amd64"
 	case bytes.HasPrefix(head, []byte{0xcf, 0xfa, 0xed, 0xfe}): // 64-bit little-endian Mach-O
 		return "darwin/arm64"

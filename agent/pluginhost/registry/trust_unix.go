@@ -16,8 +16,9 @@ import (
 // checkTrusted returns a state and reason if another user could replace or create the
 // file at path, and empty strings otherwise. Like sshd and sudo, it requires the file,
 // every parent directory and every symbolic link on the way to belong to root or the
-// current user, because an owner can change a mode or a link after the check. Group write
-// access is allowed, since the owner chose the group.
+// current user, because an owner can change a mode or a link after the check. Write
+// access for all users is refused; write access for a group is allowed, since the owner
+// chose the group.
 func checkTrusted(path string) (State, string) {
 	absolute, err := filepath.Abs(path)
 	if err != nil {

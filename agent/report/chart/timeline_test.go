@@ -11,8 +11,12 @@ import (
 	"github.com/mqhk/mqhk/agent/report/internal/fixture"
 )
 
-// In fixture.Figure1, the entry needed for media recovery (13:09:07) is in the third
-// journal receiver. The entry needed for restart (15:09:48) is in the fourth, shortly
+// A timeline draws the log segments along an axis, oldest first. The cutoff (#) separates
+// the segments that are deleted from those that are kept, and each recovery point is a
+// mark (^) below the axis.
+//
+// In the sample report fixture.Figure1, the media recovery point (13:09:07) is early in
+// the third journal receiver. The restart point (15:09:48) is in the fourth, shortly
 // before the fifth was attached. The marks must be drawn at those positions.
 func TestTimelineFigure1(t *testing.T) {
 	target := fixture.Figure1().Targets[0]
@@ -46,8 +50,11 @@ func TestTimelineFits(t *testing.T) {
 		holdInterval := rapid.IntRange(1, 500).Draw(t, "hold interval")
 		for i := range n {
 			verdict := "keep"
-			if i < ch.Cut {
-				verdict = []string{"hold", "delete"}[min(i%holdInterval, 1)]
+			if i < ch.Cut { // Cut is the index of the oldest segment after the cutoff
+				verdict = "delete"
+				if i%holdInterval == 0 {
+					verdict = "hold"
+				}
 			}
 			ch.Points = append(ch.Points, record.TimelinePoint{Name: fmt.Sprintf("AMQA%06d", i), At: fmt.Sprintf("2026-05-28 %02d:%02d:00", i/60%24, i%60), Verdict: verdict})
 		}

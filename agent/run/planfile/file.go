@@ -115,7 +115,7 @@ var (
 // actions.
 const maxFileSize = 128 << 20
 
-// canonical returns the JSON, without white space, from which the ID is computed.
+// canonical returns the plan as JSON without white space.
 func (p Plan) canonical() ([]byte, error) {
 	var text bytes.Buffer
 	w := json.NewEncoder(&text)
@@ -126,7 +126,7 @@ func (p Plan) canonical() ([]byte, error) {
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
 }
 
-// digest computes the plan's ID.
+// digest computes the plan's ID: the SHA-256 hash of its canonical JSON with an empty ID.
 func (p Plan) digest() (string, error) {
 	p.ID = ""
 	text, err := p.canonical()
@@ -182,6 +182,8 @@ func parse(text []byte) (Plan, error) {
 	if err != nil {
 		return Plan{}, fmt.Errorf("%w: %w", ErrNotAPlan, err)
 	}
+	// The ID detects changed values. Comparing the text with the re-encoded plan detects
+	// the changes that the decoder ignores.
 	if id, err := p.digest(); err != nil || id != p.ID || !bytes.Equal(reencoded, compact.Bytes()) {
 		return Plan{}, ErrModified
 	}

@@ -7,8 +7,13 @@ import (
 )
 
 // This file parses JSON error logs. Such a log has one object per line; the file as a
-// whole is not valid JSON. After a torn (partly written) object, the next object starts
-// on the same line. Inserts are the values that MQ substituted into the message text.
+// whole is not valid JSON. A shortened example:
+//
+//	{"ibm_messageId":"AMQ7467I","ibm_commentInsert1":"QM1","message":"AMQ7467I: The oldest..."}
+//
+// An object is torn if it was only partly written. The next object then starts on the
+// same line. Inserts are the values that MQ substituted into the message text: numbers in
+// ibm_arithInsertN and strings in ibm_commentInsertN.
 
 // maxExtraObjects limits how many objects are parsed in one line after the first.
 const maxExtraObjects = 64
@@ -16,10 +21,11 @@ const maxExtraObjects = 64
 // objectStarts are the prefixes of the records that MQ and its container write.
 var objectStarts = [][]byte{[]byte(`{"ibm_`), []byte(`{"host"`), []byte(`{"loglevel"`), []byte(`{"message"`), []byte(`{"type"`)}
 
-// nextObject returns the offset of the next record in text, or -1.
+// nextObject returns the offset of the first of the objectStarts in text at or after
+// from, or -1.
 func nextObject(text []byte, from int) int {
 	for i := from; i < len(text); i++ {
-		n := bytes.Index(text[i:], objectStarts[0][:2])
+		n := bytes.Index(text[i:], []byte(`{"`))
 		if n < 0 {
 			return -1
 		}
@@ -35,20 +41,23 @@ func nextObject(text []byte, from int) int {
 
 func hasObject(text []byte) bool { return nextObject(text, 0) >= 0 }
 
-// scanObjects reports the records and the damage in a line, starting at offset at.
+// scanObjects reports the records and the damage (torn or inconsistent objects, and stray
+// text outside any object) in a line, starting at offset at. Objects that are not queue
+// manager messages are skipped.
 func (s *scanner) scanObjects(l line, at int) {
 	text := string(l.text)
 	s.inDamage = false
 	for extraObjects := 0; !s.done; extraObjects++ {
 		r := Record{Layout: JSON, Line: l.number, Offset: l.offset + int64(at)}
 		end, state := r.parseObject(text[at:])
-		rest := at + max(end, 1)
+		rest := at + max(end, 1) // end is 0 for a torn object; skip at least its first byte
+		atEndOfLog := !l.hasLineEnding && s.start == s.end
 		switch {
 		case state == objectRecord:
 			s.emit(r)
 		case state == objectInconsistent:
 			s.report(&Damage{Inconsistent, r.ID, r.Line, r.Offset})
-		case state == objectTorn && !l.hasLineEnding && s.start == s.end && nextObject(l.text, rest) < 0:
+		case state == objectTorn && atEndOfLog && nextObject(l.text, rest) < 0: // MQ may still be writing it
 			s.report(&Damage{Unfinished, r.ID, r.Line, r.Offset})
 		case state == objectTorn:
 			s.report(&Damage{Torn, r.ID, r.Line, r.Offset})
@@ -72,17 +81,15 @@ func (s *scanner) scanObjects(l line, at int) {
 type objectState uint8
 
 const (
-	// a complete queue manager message
-	objectRecord       objectState = iota
-	objectOther                    // complete, but not a queue manager message
-	objectInconsistent             // complete, but with conflicting values
-	// incomplete
-	objectTorn
+	objectRecord       objectState = iota // a complete queue manager message
+	objectOther                           // complete, but not a queue manager message
+	objectInconsistent                    // complete, but with conflicting values
+	objectTorn                            // incomplete or malformed
 )
 
 // parseObject parses the object at the start of text into r and returns the offset of its
-// end. The object is inconsistent if it has two values for one key, or if its message
-// text starts with a different message ID.
+// end, or 0 if it is torn. The object is inconsistent if it has two values for one key,
+// or if its message text starts with another message ID than its ID field holds.
 func (r *Record) parseObject(text string) (end int, state objectState) {
 	o := objectReader{text: text}
 	if !o.accept('{') {
@@ -108,8 +115,8 @@ func (r *Record) parseObject(text string) (end int, state objectState) {
 // objectFields holds the relevant values of an object.
 type objectFields struct {
 	values   [fieldCount]string
-	conflict bool
-	inserts  Record // only Arith and Comment are used
+	conflict bool   // a field occurred twice with different values
+	inserts  Record // collects the inserts; only its fields Arith and Comment are used
 }
 
 // Indexes into objectFields.values.
@@ -164,8 +171,11 @@ func (f *objectFields) set(key, value string) bool {
 		}
 	}
 	if field < 0 {
-		// An unused arithmetic insert is 0 in JSON and omitted in text.
-		if insert, found := strings.CutPrefix(key, "ibm_"); found && (value != "0" || !strings.HasPrefix(insert, "arith")) {
+		// JSON logs show an unused numeric insert as 0, whereas text logs omit it. Skip it,
+		// so that both give the same record.
+		insert, found := strings.CutPrefix(key, "ibm_")
+		isUnused := value == "0" && strings.HasPrefix(insert, "arith")
+		if found && !isUnused {
 			f.inserts.setInsert(insert, value)
 		}
 		return true
@@ -192,7 +202,8 @@ func (r *Record) markTorn(f *objectFields) objectState {
 	return objectTorn
 }
 
-// setFields fills in r from the fields of a complete object.
+// setFields fills in r from the fields of a complete object, and returns the object's
+// state.
 func (r *Record) setFields(f *objectFields) objectState {
 	id := f.values[fieldID]
 	if n := r.setID(id); n == 0 || n != len(id) {
@@ -204,8 +215,9 @@ func (r *Record) setFields(f *objectFields) objectState {
 	r.Process, r.Program = f.values[fieldProcess], f.values[fieldProgram]
 	r.Version, r.Module = f.values[fieldVersion], f.values[fieldModule]
 	r.Arith, r.Comment = f.inserts.Arith, f.inserts.Comment
-	var fromText Record
-	if f.conflict || fromText.setID(r.Text) > 0 && fromText.ID != r.ID {
+	var fromText Record // receives the ID with which the message text starts, if any
+	textHasOtherID := fromText.setID(r.Text) > 0 && fromText.ID != r.ID
+	if f.conflict || textHasOtherID {
 		return objectInconsistent
 	}
 	return objectRecord

@@ -11,10 +11,15 @@ import (
 )
 
 const (
-	// readSize is the initial size of the read buffer. All three sizes are in bytes.
-	readSize  = 128 << 10
-	maxLine   = 1 << 20   // MQ never writes a longer line
-	maxRecord = 256 << 10 // header and message of a text record
+	// Sizes in bytes.
+	readSize       = 128 << 10 // initial size of the read buffer
+	maxLine        = 1 << 20   // MQ never writes a longer line
+	maxRecord      = 256 << 10 // limit for the header and message of one record in a text log
+	longLinePrefix = 256       // how much of a line that exceeds maxLine is returned
+
+	// maxEmptyReads is the number of consecutive reads without data or error after which
+	// the reader gives up.
+	maxEmptyReads = 100
 )
 
 // line is a line of a log. It is cut short if it contains zero bytes or exceeds maxLine.
@@ -49,7 +54,7 @@ func newLineReader(src io.Reader) *lineReader {
 
 // next returns the next line, or io.EOF or a read error.
 func (l *lineReader) next() (line, error) {
-	searched := 0
+	searched := 0 // bytes after l.start that are known to contain no newline
 	for {
 		if l.hasZeros && l.start < l.end && l.buf[l.start] == 0 {
 			return l.skipZeros(), nil
@@ -107,7 +112,7 @@ func (l *lineReader) skipZeros() line {
 
 // skipLongLine returns the start of an overlong line and skips the rest.
 func (l *lineReader) skipLongLine() line {
-	found := line{text: bytes.Clone(l.buf[l.start : l.start+256]), number: l.number, offset: l.offset, tooLong: true}
+	found := line{text: bytes.Clone(l.buf[l.start : l.start+longLinePrefix]), number: l.number, offset: l.offset, tooLong: true}
 	for {
 		if n := bytes.IndexByte(l.buf[l.start:l.end], '\n'); n >= 0 {
 			l.skip(n + 1)
@@ -139,10 +144,13 @@ func (l *lineReader) fill() {
 	n, err := l.src.Read(l.buf[l.end:])
 	l.end += n
 	l.hasZeros = bytes.IndexByte(l.buf[:l.end], 0) >= 0
-	if l.emptyReads++; n > 0 {
+	if n > 0 {
 		l.emptyReads = 0
+	} else {
+		l.emptyReads++
 	}
-	if l.err = err; err == nil && l.emptyReads > 100 {
+	l.err = err
+	if err == nil && l.emptyReads > maxEmptyReads {
 		l.err = io.ErrNoProgress
 	}
 }
@@ -180,7 +188,8 @@ func (d dropOddByte) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err
 	if !atEOF {
 		return d.Transformer.Transform(dst, src, false)
 	}
-	nDst, nSrc, err = d.Transformer.Transform(dst, src[:len(src)&^1], true)
+	evenLength := len(src) - len(src)%2
+	nDst, nSrc, err = d.Transformer.Transform(dst, src[:evenLength], true)
 	if err == nil {
 		nSrc = len(src)
 	}

@@ -22,8 +22,9 @@ type Receiver struct {
 	SaveDoubt      string       // why the SAVED or FREED status is not trusted; usually empty
 	ASP            int          // auxiliary storage pool, 1 for the system pool; 0 if unknown
 	Bytes          int64
-	First, Last    uint64 // sequence numbers, which may restart at 1 within a chain; 0 if unknown
-	// links to the neighbouring receivers; empty if not reported
+	First, Last    uint64 // sequence numbers of the first and last journal entries; 0 if unknown. A later receiver may restart at 1.
+	// links: the receivers that were attached just before and after this one; empty if
+	// not reported
 	Previous, Next recovery.SegmentID
 }
 
@@ -38,8 +39,8 @@ var receiverStates = map[string]recovery.State{
 	"EMPTY": recovery.Empty, "6": recovery.Empty,
 }
 
-// readReceivers returns the receivers of one journal from a JOURNAL_RECEIVER_INFO
-// response, in response order.
+// readReceivers returns the receivers of one journal, in response order. t is the
+// response of JOURNAL_RECEIVER_INFO, the SQL view of IBM i that lists receivers.
 func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiver, error) {
 	if missing := t.Missing("JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP"); len(missing) > 0 {
 		return nil, &mq.MissingColumnsError{Columns: missing}
@@ -86,27 +87,28 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 	if r.Attach.IsZero() && r.State != recovery.Empty {
 		return r, fmt.Errorf("%s has no attach time: the list was read during a receiver switch", name)
 	}
-	r.checkSaved(row)
+	r.readSaveTime(row)
 	if r.First, err = mq.ReadNumber(row, "FIRST_SEQUENCE_NUMBER"); err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
 	if r.Last, err = mq.ReadNumber(row, "LAST_SEQUENCE_NUMBER"); err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
+	const maxKilobytes = 1 << 50 // keeps the size in bytes within an int64
 	kilobytes, err := mq.ReadNumber(row, "SIZE")
-	if err != nil || kilobytes > 1<<50 {
+	if err != nil || kilobytes > maxKilobytes {
 		return r, fmt.Errorf("size of %s: %q is not a number of kilobytes", name, row.Text("SIZE"))
 	}
 	r.Bytes = int64(kilobytes) << 10 // SIZE is in units of 1024 bytes
 	return r, nil
 }
 
-// checkSaved reads the save time, if there is such a column, and verifies a SAVED or
-// FREED (saved, with its storage freed) status against it. Only a save after the detach
-// covers the whole receiver, and a save in the same second may have started before the
-// detach. A receiver that fails the check is treated as never saved, by both the plan and
-// the deletion guard.
-func (r *Receiver) checkSaved(row mq.Row) {
+// readSaveTime sets r.Saved, if there is such a column, and verifies a SAVED or FREED
+// (saved, with its storage freed) status against it. Only a save after the detach covers
+// the whole receiver, and a save in the same second may have started before the detach.
+// If the check fails, it sets r.SaveDoubt and changes r.State, so that both the plan and
+// the deletion guard treat the receiver as never saved.
+func (r *Receiver) readSaveTime(row mq.Row) {
 	saved, err := mq.ParseTimestamp(row.Text("SAVE_TIMESTAMP"))
 	r.Saved = saved
 	if !row.Has("SAVE_TIMESTAMP") || r.State != recovery.Saved && r.State != recovery.Freed {
@@ -141,8 +143,9 @@ func readASP(row mq.Row) int {
 	return int(number)
 }
 
-// readLink reads a previous or next link. Special values such as *NONE mean no link, and
-// a blank library means the receiver's own.
+// readLink returns the previous or next receiver that the given column names. Special
+// values such as *NONE mean that there is none. If the row gives no library for it, it is
+// in the given library, that of the row's own receiver.
 func readLink(row mq.Row, column, queueManager, library string) recovery.SegmentID {
 	name := row.Text(column)
 	if name == "" || strings.HasPrefix(name, "*") {
@@ -154,7 +157,9 @@ func readLink(row mq.Row, column, queueManager, library string) recovery.Segment
 	return recovery.SegmentID{QueueManager: queueManager, Library: library, Name: name}
 }
 
-// listReceivers lists the receivers and puts them in chain order.
+// listReceivers queries the journal's receivers and stores them in jr in chain order,
+// that is, in the order in which they were attached. It returns false if the list could
+// not be read.
 func (jr *journalReader) listReceivers() bool {
 	journal := jr.state.Journal
 	query := fmt.Sprintf("QSYS2.JOURNAL_RECEIVER_INFO JOURNAL_LIBRARY='%s' JOURNAL_NAME='%s'", journal.Library, journal.Name)
@@ -216,8 +221,8 @@ func (jr *journalReader) checkComplete(t *mq.Table) {
 }
 
 // checkAttached verifies that the journal and the list agree on the attached receiver.
-// The journal was queried first, so one newer receiver may have been attached before the
-// list was read.
+// The journal was queried before the list, so it may have switched receivers in between:
+// the receiver that it reported may also be the second newest, if the newest is attached.
 func (jr *journalReader) checkAttached() {
 	attached := jr.state.Journal.Attached
 	listed := jr.chain.receivers
@@ -226,7 +231,7 @@ func (jr *journalReader) checkAttached() {
 		if !same || r.State == recovery.Current {
 			continue
 		}
-		if attachedSince := i+2 == len(listed) && listed[i+1].State == recovery.Current; !attachedSince {
+		if switchedMeanwhile := i+2 == len(listed) && listed[i+1].State == recovery.Current; !switchedMeanwhile {
 			jr.AddFinding(finding.CurrentSegmentUnknown, "%s/%s reports %s as attached, but it is listed as %s", jr.state.Journal.Library, jr.state.Journal.Name, r.ID, r.State)
 		}
 	}

@@ -18,6 +18,9 @@ func parseReceiverTable(t *testing.T, body string) ([]Receiver, error) {
 	return readReceivers(table, "QM1", "LIBA", "AMQAJRN")
 }
 
+// minimalHeader has the columns that a list of receivers must have. In the rows below, a
+// time such as 1260527101500 has IBM i's format CYYMMDDHHMMSS, where century 1 means
+// 20YY: it is 2026-05-27 10:15:00.
 const minimalHeader = "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP"
 
 // A status is a word or a numeric API code. Any other value, such as a translated word,
@@ -95,16 +98,15 @@ func TestReadReceiversInvalid(t *testing.T) {
 	}
 }
 
-// A SAVED or FREED status is trusted only with a save time after the detach. An invalid
-// save time or storage pool number is not an error. Each row has the status, the detach
-// time, the save time and the pool number.
+// The status SAVED or FREED is trusted only if the receiver was saved after it was
+// detached. An invalid save time or storage pool number is not an error.
 func TestReadSavedAndPool(t *testing.T) {
 	tests := []struct {
-		row   string
-		saved string
+		row   string // status, detach time, save time and storage pool number
+		saved string // this and the following fields are the expected results
 		pool  int
 		state recovery.State
-		doubt string
+		doubt string // why the status is not trusted
 	}{
 		{"SAVED,2026-05-27-12.20.00,2026-05-27-23.00.00.500000,1", "2026-05-27 23:00:00.500", 1, recovery.Saved, ""},
 		{"FREED,2026-05-27-12.20.00,2026-05-27-12.20.01,33", "2026-05-27 12:20:01", 33, recovery.Freed, ""},
@@ -140,6 +142,10 @@ func TestReadEmptyReceiver(t *testing.T) {
 // receivers have links to their previous and next ones. Without links, each detach time
 // must match the next attach time. See journalCase for the notation of the expected
 // results.
+//
+// The finding recovery-point-by-time is incidental: minimalSystem reports its recovery
+// point as a time, without a receiver name. The numeric statuses are 1 for ATTACHED and 3
+// for SAVED.
 func TestListCompleteness(t *testing.T) {
 	noCount := minimalSystem().edited(t, "journal", ",NUMBER_JOURNAL_RECEIVERS", "").edited(t, "journal", ",5,0", ",0")
 	withDetachTimes := minimalSystem().with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP,DETACH_TIMESTAMP\n"+
@@ -148,10 +154,14 @@ func TestListCompleteness(t *testing.T) {
 		"LIBA,AMQA000008,3,1260527135900,1260527150000\n"+
 		"LIBA,AMQA000009,3,1260527150000,1260527171200\n"+
 		"LIBA,AMQA000010,1,1260527171200,\n")
-	// The true order is 09, 10, 11 (attached at 02:50 daylight saving time), 12 (02:10
-	// standard time), 13.
+	// The clock went back at the end of daylight saving time. The true order of the
+	// receivers is 09, 10, 11 (attached at 02:50 daylight saving time), 12 (02:10
+	// standard time), 13, but the list has 12 before 11. The user space holds the
+	// recovery point.
 	sortedByAttachTime := minimalSystem().with("user space", "AMQA000011LIBA      20261025025500000\n").with("receivers", "JOURNAL_RECEIVER_LIBRARY,JOURNAL_RECEIVER_NAME,STATUS,ATTACH_TIMESTAMP\n"+
 		"LIBA,AMQA000009,3,1261025003000\nLIBA,AMQA000010,3,1261025013000\nLIBA,AMQA000012,3,1261025021000\nLIBA,AMQA000011,3,1261025025000\nLIBA,AMQA000013,1,1261025050000\n")
+	// omitting returns a system that does not list the named receiver, and whose journal
+	// reports count receivers instead of 5.
 	omitting := func(name, count string) *fakeSystem {
 		var kept []string
 		for _, line := range strings.SplitAfter(withDetachTimes.responses["receivers"], "\n") {
@@ -176,16 +186,19 @@ func TestListCompleteness(t *testing.T) {
 // The status SAVED is trusted only if the receiver was saved in a later second than it
 // was detached. Otherwise it must be archived before it is deleted.
 func TestSaveTimes(t *testing.T) {
+	// withSaveTimes returns a system with an empty store whose first receivers have the
+	// given save times. The others were saved long after their detach. The first
+	// receiver, 006, was detached at 12:20:00.
 	withSaveTimes := func(times ...string) *fakeSystem {
 		s := fullSystem().with("store", "")
 		lines := strings.Split(s.responses["receivers"], "\n")
 		lines[0] += ",SAVE_TIMESTAMP"
 		for i := 1; i < len(lines)-1; i++ {
-			stamp := "2026-05-27-23.00.00.000000"
+			saveTime := "2026-05-27-23.00.00.000000"
 			if i <= len(times) {
-				stamp = times[i-1]
+				saveTime = times[i-1]
 			}
-			lines[i] += "," + stamp
+			lines[i] += "," + saveTime
 		}
 		return s.with("receivers", strings.Join(lines, "\n"))
 	}

@@ -22,14 +22,16 @@ func (s staticQuerier) Query(_ context.Context, q mq.Query) (mq.Response, error)
 }
 
 // BenchmarkExtents observes and plans a log of 100,000 extents. Half of them have
-// archived copies, and earlier runs have recorded all of them as unneeded. The fixtures
-// are in fakehost_test.go.
+// archived copies, and earlier runs have recorded all of them as unneeded. The helpers
+// and query constants are in fakehost_test.go.
 func BenchmarkExtents(b *testing.B) {
 	const n = 100_000
-	host := linearLog(extentLines(0, n), mq.ExtentName(n), mq.ExtentName(n-5), mq.ExtentName(n-10))
+	const current, restartPoint, mediaPoint = n, n - 5, n - 10 // extent numbers
+	host := linearLog(extentLines(0, n), mq.ExtentName(current), mq.ExtentName(restartPoint), mq.ExtentName(mediaPoint))
 	querier := staticQuerier{}
 	for _, block := range host.blocks {
-		querier[block[0]] = []byte(block[1])
+		query, response := block[0], block[1]
+		querier[query] = []byte(response)
 	}
 	rows := []byte(manifestColumns)
 	for i := range n / 2 {
@@ -47,7 +49,8 @@ func BenchmarkExtents(b *testing.B) {
 			b.Fatal(err)
 		}
 		decision := recovery.Decide([]recovery.Inventory{facts.Inventory}, conservative)
-		if decision.Managers[0].Cut != n-10 {
+		// Cut is the index of the oldest extent that is kept.
+		if decision.Managers[0].Cut != mediaPoint {
 			b.Fatal(decision.Managers[0].Cut, facts.Inventory.Findings)
 		}
 	}

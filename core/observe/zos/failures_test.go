@@ -47,18 +47,21 @@ func summarize(findings []finding.Finding) string {
 // shows the problem. Each case adds lines to the example's system log and edits its
 // responses; see editedExample.
 //
-// To offload is to copy a full active log to an archive log. In the edits, "N of 4" is
-// the number of full active logs waiting for offload, and "1 5" is a log copy number and
-// how full its current log is, in percent. CSQJ003I reports a successful offload.
+// To offload is to copy a full active log to an archive log. In the system log, CSQJ003I
+// reports a successful offload, and a prefix such as !QMA1 names the member. The edits
+// change these lines of the response to DISPLAY LOG:
+//
+//	1      5   MQP.QMA1.LOGCOPY1.DS01     the current active log of copy 1 is 5% full
+//	Full logs to offload - 0 of 4         none of the 4 active logs is waiting
 func TestFailures(t *testing.T) {
 	const offloadFailed = "01.50.00 CSQJ115E !QMA1 OFFLOAD FAILED\n"
 	const structureFailed = "01.50.00 CSQE035E !QMA1 Structure APPSTR1 in failed state\n"
 	oneLogWaiting := []string{"0 of 4", "1 of 4"}
 	statusFailed := []string{"CFTYPE(APPL)\nSTATUS(ACTIVE)", "CFTYPE(APPL)\nSTATUS(FAILED)"}
 	for name, test := range map[string]struct {
-		log   string
-		edits []string
-		want  string // see summarize
+		log   string   // lines to add to the system log
+		edits []string // pairs of old and new text
+		want  string   // the findings, as formatted by summarize
 	}{
 		"normal offload":                        {"01.50.00 *07 CSQJ008E !QMA1 1 OF 4 ACTIVE LOGS ARE FULL\n", oneLogWaiting, ""},
 		"the last active log is in use":         {"", []string{"0 of 4", "3 of 4"}, "warning active-logs-full"},
@@ -86,11 +89,13 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// A checkpoint in a member's log inventory (BSDS) that lies beyond the latest log
-// position (RBA) of DISPLAY LOG must block deletion, unless a running member could have
-// written the checkpoint after DISPLAY LOG ran.
+// A member's bootstrap data set (BSDS) lists its checkpoints with their log positions
+// (RBAs). A checkpoint beyond the latest RBA that DISPLAY LOG shows must block deletion,
+// unless the member is running and could have written the checkpoint after DISPLAY LOG
+// ran. The test adds a checkpoint just beyond the latest RBA in the example.
 func TestCheckpointBeyondLog(t *testing.T) {
-	// Checkpoint times in GMT, just before and just after the group was observed.
+	// Checkpoint times in GMT, just before and just after the group was observed (02:00
+	// local time is 00:00 GMT).
 	const before, after = "23:59:30 MAY 27, 2026", "00:00:30 MAY 28, 2026"
 	for name, test := range map[string]struct {
 		at    string

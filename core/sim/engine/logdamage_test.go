@@ -16,7 +16,8 @@ import (
 // package wal.
 const firstRecordOffset = 8192
 
-// version is the expected state of the queue manager if its log ends at the position end.
+// version is the state in which the queue manager must restart if its log ends at the
+// position end. An LSN (log sequence number) is a position in the log.
 type version struct {
 	end   wal.LSN
 	state model
@@ -166,6 +167,8 @@ func TestLogDamagedAnywhere(t *testing.T) {
 		all := v.recordLocations()
 		rec := rapid.SampledFrom(all).Draw(rt, "record")
 		size := int(rec.next - rec.lsn)
+		// A start cannot notice a truncation at such a record, so the test flips a bit
+		// instead.
 		truncationUndetectable := rec.lsn < restartLSN || rec.segment == last && rec.lsn >= durableLSN
 		if truncationUndetectable || rapid.Bool().Draw(rt, "flipped bit") {
 			bit := rapid.IntRange(0, 8*size-1).Draw(rt, "bit")
@@ -197,10 +200,10 @@ func TestLogDamagedAnywhere(t *testing.T) {
 // force of the log, or a later segment.
 func TestUndetectableTruncation(t *testing.T) {
 	bodies := []string{"1", "2", "3", "4", "5"}
-	// eraseAndStart puts the five messages and crashes. It then zeroes their log records
-	// from index i on, but spares the last records, of which surviving gives the number.
-	// If rotate is set, a new segment is started before the crash. It returns the
-	// location of the first erased record and the result of starting the queue manager.
+	// eraseAndStart puts the five messages, crashes, and zeroes their log records from
+	// index i on. surviving is the number of records at the end that are left intact. If
+	// rotate is set, a new segment is started before the crash. It returns the location
+	// of the first erased record and the result of starting the queue manager.
 	eraseAndStart := func(i, surviving int, rotate bool) (*fixture, recordLocation, error) {
 		f := newFixture(t, 64<<10)
 		f.define("A")
@@ -213,8 +216,8 @@ func TestUndetectableTruncation(t *testing.T) {
 		f.crash()
 		all := f.recordLocations()
 		all = all[len(all)-len(bodies):]
-		end := all[len(all)-1-surviving]
-		f.modifyFile(end.segment, func(b []byte) { clear(b[all[i].offset : end.offset+int(end.next-end.lsn)]) })
+		lastErased := all[len(all)-1-surviving]
+		f.modifyFile(lastErased.segment, func(b []byte) { clear(b[all[i].offset : lastErased.offset+int(lastErased.next-lastErased.lsn)]) })
 		_, err = f.start()
 		return f, all[i], err
 	}
@@ -239,9 +242,10 @@ func isLogErrorAt(err error, at wal.LSN) bool {
 	return errors.As(err, &damaged) && damaged.At == at
 }
 
-// A flipped bit in the header of a required segment stops the restart. The test flips
-// every 37th bit of the first 512 bytes, from the newest segment back to the first one
-// that the restart does not need.
+// A flipped bit in the header of a required segment stops the restart. The test tries
+// every 37th bit of the first 512 bytes. It damages one segment at a time, newest first,
+// until it reaches one that is older than the restart point; that damage must be
+// harmless.
 func TestSegmentHeaderDamaged(t *testing.T) {
 	for bit := 0; bit < 8*512; bit += 37 {
 		f := newMultiSegmentFixture(t)

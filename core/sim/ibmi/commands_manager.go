@@ -2,9 +2,6 @@ package ibmi
 
 import (
 	"context"
-	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,9 +11,10 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 )
 
-// This file implements IBM MQ's own CL commands; "MQM" in their names stands for the
-// queue manager. See [command] for the layout of the definitions and package msgtable for
-// message IDs such as AMQ8146.
+// This file implements the CL commands that manage queue managers and their transactions;
+// "MQM" in their names stands for the queue manager. See [command] for the layout of the
+// definitions: the number after a name is how many parameters may be given without their
+// keywords. Package msgtable has the texts of messages such as AMQ8146.
 
 // managerCommands returns the commands that create, start, end and show queue managers.
 func managerCommands() []command {
@@ -85,7 +83,7 @@ func createManager(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	c.complete("AMQ8002", manager.Name(), manager.Library())
+	c.complete("AMQ8002", manager.Name(), manager.Library()) // queue manager created
 	return nil
 }
 
@@ -165,7 +163,7 @@ func startManager(ctx context.Context, c *call) error {
 		return err
 	}
 	if isRunning(manager) {
-		return escape("AMQ8010", os400.ID{Name: manager.Name()}, manager.Name())
+		return escape("AMQ8010", os400.ID{Name: manager.Name()}, manager.Name()) // already running
 	}
 	crashed := manager.Status().State == string(qmgr.Crashed)
 	restarted, err := manager.Start(ctx)
@@ -174,12 +172,14 @@ func startManager(ctx context.Context, c *call) error {
 	}
 	c.reportRestart(manager.Name(), &restarted)
 	if crashed {
-		c.send(Info, "SIM0014")
+		c.send(Info, "SIM0014") // nonpersistent messages were lost
 	}
 	c.complete("AMQ8003", manager.Name())
 	return nil
 }
 
+// reportRestart sends messages about the units of work that restart recovery backed out
+// or left in doubt, and about the objects that it re-created or found damaged.
 func (c *call) reportRestart(manager string, restart *engine.RestartReport) {
 	if n := len(restart.BackedOut); n > 0 {
 		c.send(Info, "SIM0012", unitsOfWork(n), manager)
@@ -202,88 +202,8 @@ func unitsOfWork(n int) string {
 	return humanize.Count(n, "unit") + " of work"
 }
 
-// mediaTypes are the MQ object types that the OBJTYPE parameter of RCDMQMIMG and
-// RCRMQMOBJ accepts.
-var mediaTypes = []string{
-	"*ALL", "*Q", "*ALSQ", "*LCLQ", "*MDLQ", "*RMTQ", "*AUTHINFO", "*CTLG", "*MQM", "*NMLIST", "*PRC", "*CHL", "*CLTCN",
-	"*LSR", "*SVC", "*SYNCFILE", "*TOPIC",
-}
-
-// mediaCommands returns the commands that record media images and recover objects from
-// them.
-func mediaCommands() []command {
-	name := parameter{keyword: "OBJ", kind: kindText, high: 48, required: true, specials: []string{"*ALL"}}
-	kinds := parameter{keyword: "OBJTYPE", kind: kindSpecial, required: true, specials: mediaTypes}
-	recreateKinds := kinds
-	recreateKinds.specials = append([]string{"*CLCHLTAB"}, mediaTypes...)
-	return []command{
-		// IBM does not document the default of DSPJRNDTA (display journal data). *NO is
-		// the conservative choice, because it does not publish new recovery points.
-		{"RCDMQMIMG", 3, []parameter{name, kinds, managerParam, choiceParam("DSPJRNDTA", "*NO", "*YES")}, recordImages},
-		{"RCRMQMOBJ", 3, []parameter{name, recreateKinds, managerParam}, recreateObjects},
-	}
-}
-
-// selection returns the objects and options that the parameters of RCDMQMIMG or RCRMQMOBJ
-// select.
-func (c *call) selection() qmgr.Selection {
-	return qmgr.Selection{Name: c.args.text("OBJ"), Type: c.args.text("OBJTYPE"), Checkpoint: c.args.has("DSPJRNDTA", "*YES")}
-}
-
-// recordImages implements RCDMQMIMG. With DSPJRNDTA(*YES), it also writes the recovery
-// points to the job log. Recording the images of all objects takes a checkpoint only with
-// that option.
-func recordImages(ctx context.Context, c *call) error {
-	manager, err := c.runningManager()
-	if err != nil {
-		return err
-	}
-	n, err := manager.RecordImages(ctx, c.selection())
-	var damaged *qmgr.DamagedError
-	if err != nil && !errors.As(err, &damaged) {
-		return mqEscape(err, manager.Name(), c.args.text("OBJ"))
-	}
-	if c.args.has("DSPJRNDTA", "*YES") {
-		for _, m := range manager.PublishedMessages() {
-			c.forward(Info, m)
-		}
-	}
-	if damaged != nil {
-		return c.reportDamaged(n, damaged.Objects)
-	}
-	c.complete("SIM0006", humanize.Count(n, "object"))
-	return nil
-}
-
-// reportDamaged reports the damaged objects whose images RCDMQMIMG could not record;
-// recorded is the number of images that it did record. It sends AMQ8149 for each damaged
-// object and returns the escape message.
-func (c *call) reportDamaged(recorded int, damaged []engine.Ref) error {
-	if recorded == 0 && len(damaged) == 1 {
-		return escape("AMQ8149", os400.ID{Name: damaged[0].Name}, damaged[0].Name)
-	}
-	for _, ref := range damaged {
-		c.send(Diagnostic, "AMQ8149", ref.Name)
-	}
-	return escape("SIM0011", os400.ID{}, humanize.Count(recorded, "object"), len(damaged))
-}
-
-// recreateObjects implements RCRMQMOBJ. Undamaged objects are skipped.
-func recreateObjects(ctx context.Context, c *call) error {
-	manager, err := c.runningManager()
-	if err != nil {
-		return err
-	}
-	n, err := manager.Recreate(ctx, c.selection())
-	if err != nil {
-		return mqEscape(err, manager.Name(), c.args.text("OBJ"))
-	}
-	c.complete("SIM0007", humanize.Count(n, "object"))
-	return nil
-}
-
-// transactionCommands returns the commands that list and resolve open units of work. An
-// open unit of work keeps the startup recovery point from advancing.
+// transactionCommands returns the commands that list and resolve open units of work
+// (transactions). An open unit of work keeps the restart recovery point from advancing.
 func transactionCommands() []command {
 	return []command{
 		{"WRKMQMTRN", 1, append([]parameter{managerParam, outputParam}, ignoredParams("TYPE")...), listTransactions},
@@ -331,118 +251,5 @@ func resolveTransaction(ctx context.Context, c *call) error {
 			return nil
 		}
 	}
-	return escape("SIM0001", os400.ID{Name: text}, text, manager.Name())
-}
-
-// queueCommands returns the commands that create, change, delete and list local queues.
-func queueCommands() []command {
-	name := parameter{keyword: "QNAME", kind: kindText, high: 48, required: true}
-	local := parameter{keyword: "QTYPE", kind: kindSpecial, specials: []string{"*LCL"}, defaultValue: "*LCL"}
-	attributes := []parameter{
-		{keyword: "TEXT", kind: kindText, high: 64, specials: []string{"*SYSDFTQ", "*BLANK"}},
-		{keyword: "MAXDEPTH", kind: kindNumber, high: 999_999_999, specials: []string{"*SYSDFTQ"}},
-		{keyword: "DFTMSGPST", kind: kindSpecial, specials: []string{"*SYSDFTQ", "*NO", "*YES"}},
-	}
-	pattern := name
-	pattern.required, pattern.defaultValue, pattern.specials = false, "*ALL", []string{"*ALL"}
-	return []command{
-		{"CRTMQMQ", 3, append([]parameter{name, required(local), managerParam, choiceParam("REPLACE", "*NO", "*YES")}, attributes...), createQueue},
-		{"CHGMQMQ", 2, append([]parameter{name, managerParam, local}, attributes...), changeQueue},
-		{"DLTMQMQ", 2, []parameter{name, managerParam}, deleteQueue},
-		{"WRKMQMQ", 3, []parameter{pattern, {keyword: "QTYPE", kind: kindSpecial, specials: []string{"*ALL", "*LCL"}, defaultValue: "*ALL"}, managerParam, outputParam}, listQueues},
-	}
-}
-
-// queueAttributes converts the parameters to MQSC attributes.
-func (a arguments) queueAttributes() map[string]string {
-	attributes := map[string]string{}
-	for keyword, attribute := range map[string]string{"TEXT": "DESCR", "MAXDEPTH": "MAXDEPTH", "DFTMSGPST": "DEFPSIST"} {
-		switch value := a.text(keyword); value {
-		case "", "*SYSDFTQ":
-		case "*BLANK":
-			attributes[attribute] = ""
-		default:
-			attributes[attribute] = strings.TrimPrefix(value, "*")
-		}
-	}
-	return attributes
-}
-
-func createQueue(ctx context.Context, c *call) error {
-	manager, err := c.runningManager()
-	if err != nil {
-		return err
-	}
-	name := c.args.text("QNAME")
-	exists := slices.ContainsFunc(manager.Queues(), func(q qmgr.Queue) bool { return q.Name == name })
-	if exists && c.args.has("REPLACE", "*YES") {
-		return changeQueue(ctx, c)
-	}
-	if err := manager.DefineQueue(ctx, name, c.args.queueAttributes()); err != nil {
-		return mqEscape(err, manager.Name(), name)
-	}
-	c.complete("AMQ8006", name)
-	return nil
-}
-
-// changeQueue implements CHGMQMQ. Attributes that are not given keep their values.
-func changeQueue(ctx context.Context, c *call) error {
-	manager, err := c.runningManager()
-	if err != nil {
-		return err
-	}
-	name := c.args.text("QNAME")
-	attributes := map[string]string{}
-	for _, q := range manager.Queues() {
-		if q.Name == name {
-			maps.Copy(attributes, q.Attributes)
-		}
-	}
-	maps.Copy(attributes, c.args.queueAttributes())
-	if err := manager.AlterQueue(ctx, name, attributes); err != nil {
-		return mqEscape(err, manager.Name(), name)
-	}
-	c.complete("AMQ8008", name)
-	return nil
-}
-
-// deleteQueue deletes an empty queue.
-func deleteQueue(ctx context.Context, c *call) error {
-	manager, err := c.runningManager()
-	if err != nil {
-		return err
-	}
-	name := c.args.text("QNAME")
-	const purgeMessages = false
-	if err := manager.DeleteQueue(ctx, name, purgeMessages); err != nil {
-		return mqEscape(err, manager.Name(), name)
-	}
-	c.complete("AMQ8007", name)
-	return nil
-}
-
-func listQueues(_ context.Context, c *call) error {
-	manager, err := c.runningManager()
-	if err != nil {
-		return err
-	}
-	rows := [][]string{{"Queue", "Type", "Depth", "Uncommitted", "Media receiver", "Damaged"}}
-	for _, q := range manager.Queues() {
-		if !matchName(c.args.text("QNAME"), q.Name) {
-			continue
-		}
-		damaged := ""
-		if q.Damaged {
-			damaged = "*YES"
-		}
-		rows = append(rows, []string{q.Name, "*LCL", strconv.Itoa(q.Depth), strconv.Itoa(q.Uncommitted), q.MediaReceiver, damaged})
-	}
-	c.printTable("Work with MQ Queues", "queues", rows)
-	return nil
-}
-
-// matchName reports whether name matches pattern, which is "*", *ALL, a prefix followed
-// by an asterisk, or an exact name.
-func matchName(pattern, name string) bool {
-	return pattern == "*" || os400.MatchGeneric(pattern, name)
+	return escape("SIM0001", os400.ID{Name: text}, text, manager.Name()) // transaction not found
 }

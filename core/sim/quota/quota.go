@@ -25,8 +25,10 @@ type Disk struct {
 
 var _ fsys.FS = (*Disk)(nil)
 
-// usage is the accounting state that a Disk shares with its privileged view.
+// usage is the accounting state that a Disk shares with the Disk that [Disk.Privileged]
+// returns.
 type usage struct {
+	// the underlying disk
 	base       fsys.FS
 	root       string
 	isExcluded func(name string) bool // may be nil
@@ -34,7 +36,7 @@ type usage struct {
 	mu             sync.Mutex
 	limit          int64           // in bytes; 0 means unlimited
 	used           int64           // running total of the file sizes, in bytes
-	isUsedValid    bool            // false forces a recount; changes made directly in base are not noticed
+	isUsedValid    bool            // if false, used is recounted before it is next needed
 	dirs           map[string]bool // directories to count; needed because List on some disks returns only files
 	activeBypasses int             // number of WithoutLimit calls in progress
 }

@@ -2,8 +2,9 @@ package zos
 
 import "fmt"
 
-// This file holds the methods that inject faults into a group and remove them again.
-// Where a method takes the name of a member, the name of the group selects all members.
+// This file holds the methods that inject faults into a simulated queue-sharing group and
+// remove them again. A member is one of the group's queue managers. Where a method takes
+// the name of a member, the name of the group selects all members.
 
 // updateMembers calls fn for the named member, or for all members if name is the name of
 // the group.
@@ -24,7 +25,8 @@ func (g *Group) updateMembers(name string, fn func(*member) error) error {
 	})
 }
 
-// Crash ends a member, or all members, abnormally. The coupling facility survives.
+// Crash ends a member, or all members, abnormally. The coupling facility, whose
+// structures hold the group's shared queues, survives.
 func (g *Group) Crash(name string) error {
 	return g.updateMembers(name, func(m *member) error {
 		if m.active() {
@@ -40,7 +42,8 @@ func (g *Group) SetDB2(name string, available bool) error {
 		return fmt.Errorf("%w: %s is not in a queue-sharing group and does not use Db2", ErrInvalid, name)
 	}
 	return g.updateMembers(name, func(m *member) error {
-		if m.DB2Down = !available; available {
+		m.DB2Down = !available
+		if available {
 			m.issue("CSQ5001I", "CSQ5CONN Connected to DB2 DB2P")
 		} else {
 			m.issue("CSQ5019I", "CSQ5DISC Disconnected from DB2 DB2P")
@@ -53,15 +56,16 @@ func (g *Group) SetDB2(name string, available bool) error {
 // or on all members. Without offload the active logs fill up.
 func (g *Group) SetOffload(name string, running bool) error {
 	return g.updateMembers(name, func(m *member) error {
-		if m.OffloadStopped = !running; !m.active() {
+		m.OffloadStopped = !running
+		if !m.active() {
 			return nil
 		}
 		return m.log.offload()
 	})
 }
 
-// HangBackups keeps the backups of a member, or of all members, from finishing
-// until the member is restarted.
+// HangBackups keeps the structure backups (BACKUP CFSTRUCT) that a member, or any member,
+// takes from finishing until the member is restarted.
 func (g *Group) HangBackups(name string) error {
 	return g.updateMembers(name, func(m *member) error {
 		m.BackupsHang = true
@@ -88,6 +92,8 @@ func (g *Group) FailStructure(name string) error {
 	})
 }
 
+// updateDataSets calls fn for each shared message data set (SMDS) of a structure. These
+// data sets hold message data that is not stored in the structure itself.
 func (g *Group) updateDataSets(structureName string, fn func(*smds)) error {
 	return g.updateStructure(structureName, func(s *structure) error {
 		if len(s.DataSets) == 0 {
@@ -110,7 +116,8 @@ func (g *Group) FillVolumes(structureName string) error {
 // data set of the structure, up to the z/OS limit of 59 volumes.
 func (g *Group) AddVolume(structureName string) error {
 	return g.updateDataSets(structureName, func(d *smds) {
-		if d.VolumesFull = false; len(d.Extents) < maxVolumes {
+		d.VolumesFull = false
+		if len(d.Extents) < maxVolumes { // Extents has one count per volume
 			d.Extents = append(d.Extents, 0)
 		}
 	})

@@ -10,16 +10,22 @@ import (
 	"github.com/mqhk/mqhk/core/wal"
 )
 
-// This file reads the logs for restart and recovery. A record is stored as one or more
-// fragments (see log.go), and each range of the log exists in several data sets (see
-// bsds.go). An RBA is a byte position in one member's log. An LRSN is a time stamp that
-// orders the log records of all members.
+// This file reads the logs of a group's members for restart and recovery.
+//
+// An RBA is a byte position in one member's log. Package wal, which stores the log, calls
+// its positions LSNs; an LSN is the RBA plus lsnBase. An LRSN is a time stamp that orders
+// the log records of all members.
+//
+// A record is stored as one or more fragments, each of which is one wal record (see
+// log.go). Each range of the log may have copies in several data sets, such as an active
+// log and an archive log (see bsds.go).
 
 // readDataSet returns a reader for the fragments in one log data set, which holds the
 // range r.
 func (l *memberLog) readDataSet(dataSet string, r logRange) (*wal.Reader, error) {
+	// Durable tells the reader how far the log must reach; an earlier end is damage.
 	opts := wal.ReadOptions{ID: l.id(), Durable: wal.LSN(max(l.DurableRBA, l.bsds.HighestRBA) + lsnBase)}
-	if r.End != 0 {
+	if r.End != 0 { // End is 0 in the current active log
 		opts.Until = wal.LSN(r.End + lsnBase)
 		opts.Durable = opts.Until
 	}
@@ -34,9 +40,9 @@ type logReader struct {
 	ranges []locatedRange // the ranges still to read; ranges[0] is being read
 	rba    uint64         // position of the next fragment
 
-	reader   *wal.Reader
-	failures []string // one description for each copy of ranges[0] that could not be read
-	spanned  []byte   // collects the data of a record that has several fragments
+	reader   *wal.Reader // the open data set, or nil
+	failures []string    // one description for each copy of ranges[0] that could not be read
+	spanned  []byte      // collects the data of a record that has several fragments
 
 	record record // the current record
 	bytes  int64  // bytes of log read so far
@@ -44,7 +50,7 @@ type logReader struct {
 
 // next advances to the next record. It returns io.EOF at the end of the log.
 func (r *logReader) next() error {
-	started := false
+	inRecord := false
 	for {
 		fragment, err := r.nextFragment()
 		if err != nil {
@@ -52,11 +58,11 @@ func (r *logReader) next() error {
 		}
 		flags, data := fragment.Payload[0], fragment.Payload[1:]
 		if flags&firstFragment != 0 {
-			started, r.spanned = true, r.spanned[:0]
+			inRecord, r.spanned = true, r.spanned[:0]
 			r.record.rba = uint64(fragment.LSN) - lsnBase
 		}
 		switch {
-		case !started || flags&dataFragment == 0: // skip padding, and the rest of a record that began before the start position
+		case !inRecord || flags&dataFragment == 0: // skip padding, and the rest of a record that began before the start position
 		case flags&firstFragment != 0 && flags&lastFragment != 0:
 			return r.record.decode(data)
 		case flags&lastFragment != 0:
@@ -68,13 +74,15 @@ func (r *logReader) next() error {
 	}
 }
 
+// nextFragment returns the next fragment, moving on to another copy after a failure and
+// to the next range at the end of a range. It returns io.EOF after the last range.
 func (r *logReader) nextFragment() (wal.Record, error) {
 	for len(r.ranges) > 0 {
 		current := &r.ranges[0]
 		if len(r.failures) == len(current.dataSets) {
 			return wal.Record{}, fmt.Errorf("RBA %016X is not readable: %s", r.rba, strings.Join(r.failures, ", "))
 		}
-		dataSet := current.dataSets[len(r.failures)]
+		dataSet := current.dataSets[len(r.failures)] // the first copy that has not failed
 		fragment, err := r.read(dataSet, current.logRange)
 		switch {
 		case err == nil:
@@ -85,7 +93,7 @@ func (r *logReader) nextFragment() (wal.Record, error) {
 			r.failures = append(r.failures, dataSet+" not found")
 		case errors.As(err, new(*wal.DamageError)) || !errors.Is(err, io.EOF):
 			r.failures = append(r.failures, dataSet+" damaged")
-		default:
+		default: // io.EOF: this range is complete
 			r.ranges, r.failures = r.ranges[1:], nil
 		}
 		r.close()
@@ -133,25 +141,25 @@ func mergeLogs(readers []*logReader, visit func(*member, *record)) error {
 			r.close()
 		}
 	}()
-	var open []*logReader
+	var unfinished []*logReader
 	for _, r := range readers {
 		if err := r.next(); err == nil {
-			open = append(open, r)
+			unfinished = append(unfinished, r)
 		} else if !errors.Is(err, io.EOF) {
 			return &logError{r.log.member, err}
 		}
 	}
-	for len(open) > 0 {
-		oldest := 0 // a linear search is enough for 32 members
-		for i, r := range open {
-			if r.record.lrsn < open[oldest].record.lrsn {
+	for len(unfinished) > 0 {
+		oldest := 0 // a linear search is enough: a group has at most 32 members
+		for i, r := range unfinished {
+			if r.record.lrsn < unfinished[oldest].record.lrsn {
 				oldest = i
 			}
 		}
-		r := open[oldest]
+		r := unfinished[oldest]
 		visit(r.log.member, &r.record)
 		if err := r.next(); errors.Is(err, io.EOF) {
-			open = append(open[:oldest], open[oldest+1:]...)
+			unfinished = append(unfinished[:oldest], unfinished[oldest+1:]...)
 		} else if err != nil {
 			return &logError{r.log.member, err}
 		}

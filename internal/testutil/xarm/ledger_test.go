@@ -14,8 +14,9 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// Only a commit changes a balance. Prepared transactions survive a crash, and others do
-// not. Repeating a commit or a rollback has no effect.
+// In a two-phase commit, a transaction is first prepared and then committed or rolled
+// back; an XID identifies it. Only a commit changes a balance. Prepared transactions
+// survive a crash, and others do not. Repeating a commit or a rollback has no effect.
 func TestTransactions(t *testing.T) {
 	d := crashtest.New()
 	ledger, err := Open(d, "bank", "BANK")
@@ -49,7 +50,7 @@ func TestTransactions(t *testing.T) {
 	must(t, ledger.Prepare(t.Context(), xid1))
 	must(t, ledger.Rollback(t.Context(), xid1))
 	must(t, ledger.Rollback(t.Context(), xid1))
-	must(t, ledger.Commit(t.Context(), xid1))
+	must(t, ledger.Commit(t.Context(), xid1)) // has no effect after the rollback
 	d.Crash()
 	ledger, err = Open(d, "bank", "BANK")
 	must(t, err)

@@ -21,11 +21,11 @@ import (
 )
 
 // These tests encode random values, marshal and unmarshal the messages, and require that
-// decoding gives the original values. The any functions are the generators of the random
-// values.
+// decoding gives the original values. The functions whose names start with "any", such as
+// anyText, return generators of random values.
 
 // wireEqual ignores the differences that encoding introduces: empty versus nil slices,
-// and zone names.
+// and the names of time zones.
 var wireEqual = cmp.Options{
 	cmpopts.EquateEmpty(),
 	cmp.Comparer(func(a, b schema.Value) bool { return cmp.Equal(a.Settings(), b.Settings(), cmpopts.EquateEmpty()) }),
@@ -219,6 +219,8 @@ func TestRequestRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		// The results of the previous round are not part of the request message; they are
+		// sent in messages of their own.
 		for _, part := range EncodeResults(want.PreviousResults) {
 			for _, r := range roundTrip(t, part).GetResults() {
 				got.PreviousResults = append(got.PreviousResults, DecodeResult(r))
@@ -233,8 +235,8 @@ func TestRequestRoundTrip(t *testing.T) {
 func TestActionRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := anyValue[plugins.Action]().Draw(t, "action")
-		table, message := EncodeAction(want)
-		start := roundTrip(t, &Start{Strings: table, Action: message})
+		stringTable, message := EncodeAction(want)
+		start := roundTrip(t, &Start{Strings: stringTable, Action: message})
 		got, err := DecodeAction(start.GetStrings(), start.GetAction())
 		if err != nil {
 			t.Fatal(err)

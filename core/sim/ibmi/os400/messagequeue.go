@@ -59,15 +59,17 @@ func (s *System) Send(id ID, m Message) (uint64, error) {
 	if m.Kind == "" {
 		m.Kind = Informational
 	}
-	key, err := s.queues.send(id, m, func() []ID { return s.Queues("") })
+	allQueues := func() []ID { return s.Queues("") }
+	key, err := s.queues.send(id, m, allQueues)
 	if err != nil {
 		return 0, fmt.Errorf("sending %s to %s: %w", m.ID, id, err)
 	}
 	return key, nil
 }
 
-// notify sends the message with the given ID from package msgtable to a queue. If the
-// queue is not given or does not exist, the message goes to the operator queue.
+// notify sends a predefined message about object to a queue. messageID selects the text
+// from package msgtable, and args are substituted into it. If queueID is zero or the
+// queue does not exist, the message goes to the operator queue.
 func (s *System) notify(queueID ID, messageID string, object ID, args ...any) error {
 	if queueID == (ID{}) {
 		queueID = operatorQueue
@@ -98,13 +100,13 @@ func (s *System) Messages(id ID) ([]Message, error) {
 	return all, nil
 }
 
-// ClearQueue implements CLRMSGQ: it removes all messages, except for inquiries whose
-// reply a job is waiting for.
+// ClearQueue implements CLRMSGQ: it removes all messages, except for inquiries (messages
+// that ask the operator a question) whose reply a job is still waiting for.
 func (s *System) ClearQueue(id ID) error {
 	awaited := map[uint64]bool{}
 	if id == operatorQueue {
-		for _, w := range s.state().Jobs {
-			awaited[w.Key] = true
+		for _, waitingJob := range s.state().Jobs {
+			awaited[waitingJob.Key] = true
 		}
 	}
 	err := s.queues.edit(id, func(all []Message) []Message {
@@ -121,7 +123,7 @@ func (s *System) ClearQueue(id ID) error {
 var operatorQueue = ID{"QSYS", "QSYSOPR"}
 
 const (
-	queueCapacity = 5000 // messages retained; older ones are dropped (*WRAP)
+	queueCapacity = 5000 // messages retained; older ones are dropped, as with the IBM i option *WRAP
 	queueSlack    = 500  // extra messages allowed in the file before it is rewritten
 )
 
@@ -129,9 +131,10 @@ const (
 type queueStore struct {
 	disk fsys.FS
 
-	mu         sync.Mutex
-	cache      map[ID]*queue
-	lastKey    uint64 // highest key assigned on the system
+	mu      sync.Mutex
+	cache   map[ID]*queue
+	lastKey uint64 // highest key assigned on the system
+	// lastKey has been read from the queue files
 	hasLastKey bool
 }
 
@@ -194,7 +197,8 @@ func (q *queueStore) nextKey(listQueues func() []ID) (uint64, error) {
 	return q.lastKey, nil
 }
 
-// send durably adds a message.
+// send durably adds a message and returns its key. It appends to the file, unless the
+// file has a torn (partly written) line or too many messages; then it rewrites the file.
 func (q *queueStore) send(id ID, m Message, listQueues func() []ID) (uint64, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -237,7 +241,8 @@ func (q *queueStore) append(id ID, cached *queue, m Message) error {
 	return nil
 }
 
-// rewrite replaces the queue file. lastKey is the highest key the queue has ever had.
+// rewrite replaces the queue file. lastKey is the highest key the queue has ever had. If
+// no remaining message has that key, a record with Cleared set preserves it.
 func (q *queueStore) rewrite(id ID, messages []Message, lastKey uint64) error {
 	var b bytes.Buffer
 	if len(messages) == 0 || messages[len(messages)-1].Key < lastKey {
@@ -273,9 +278,10 @@ func (q *queueStore) edit(id ID, fn func([]Message) []Message) error {
 	return q.rewrite(id, fn(slices.Clone(cached.messages)), cached.lastKey)
 }
 
-// A message queue file consists of checksummed JSON lines. Each is a message or a marker
-// that preserves the highest key after a clear, so that keys are never reused. Lines that
-// are incomplete or fail the checksum were torn by a crash and are ignored.
+// A message queue file consists of checksummed JSON lines. Each is a message, or a record
+// that only preserves the highest key after messages were removed, so that keys are never
+// reused. Lines that are incomplete or fail the checksum were torn by a crash and are
+// ignored.
 
 // queueRecord is one line of a message queue file.
 type queueRecord struct {

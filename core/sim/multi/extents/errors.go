@@ -34,8 +34,9 @@ var (
 	// ErrOccupied means that a foreign file, which this log did not create, has the name
 	// of the next extent. Logging continues once the file is removed.
 	ErrOccupied = wal.ErrOccupied
-	// ErrGap means that the control file is out of date, and that an extent is missing
-	// between the last extent it lists and the newer extents on the disk.
+	// ErrGap means that the disk has extents that are newer than those in the log control
+	// file (which lists the log's extents), but that an extent between the two sets is
+	// missing.
 	ErrGap = errors.New("an extent of the log is missing")
 	// ErrForeign means that the control file and the extents belong to different logs.
 	ErrForeign = errors.New("file belongs to another log")
@@ -51,6 +52,9 @@ type ControlError struct {
 
 func (e *ControlError) Error() string { return fmt.Sprintf("log control file %s: %v", e.Name, e.Err) }
 
+// Unwrap returns the cause.
+func (e *ControlError) Unwrap() error { return e.Err }
+
 // OccupiedError means that the log cannot continue because a foreign file has the name of
 // the next extent. It wraps [ErrOccupied].
 type OccupiedError struct {
@@ -62,6 +66,3 @@ func (e *OccupiedError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the cause.
 func (e *OccupiedError) Unwrap() error { return e.Err }
-
-// Unwrap returns the cause.
-func (e *ControlError) Unwrap() error { return e.Err }

@@ -216,16 +216,19 @@ const (
 	resolveByBackout = false
 )
 
-// loggedIDs returns the message IDs in the error log, without the first skip entries.
+// loggedIDs returns the IDs of the messages in the error log without their severity
+// letters, such as "AMQ7467". It leaves out the first skip messages.
 func (fx *fixture) loggedIDs(skip int) []string {
 	fx.Helper()
 	ids := []string{}
 	for _, line := range fx.errorLog() {
-		ids = append(ids, line[:7])
+		ids = append(ids, line[:len("AMQnnnn")])
 	}
 	return ids[min(skip, len(ids)):]
 }
 
+// messagePattern matches a message in the error log, from an ID such as "AMQ7467I: " to
+// the next empty line.
 var messagePattern = regexp.MustCompile(`(?m)^AMQ\d{4}[IWEST]?: .*(\n.+)*`)
 
 // errorLog returns the messages in AMQERR01.LOG, each joined into one line.
@@ -309,8 +312,9 @@ func restoreTree(t *testing.T, backup, to string) {
 	copyTree(t, backup, to)
 }
 
-// failAfter returns a fault that cuts the power after n modifying operations. It counts
-// them in *count and clears *completed when it cuts the power.
+// failAfter returns a function for crashtest.Disk.Fault that allows n modifying
+// operations and then simulates a power failure. The function counts the modifying
+// operations in *count, and sets *completed to false when the power fails.
 func failAfter(n int, count *int, completed *bool) func(crashtest.Op) error {
 	return func(op crashtest.Op) error {
 		if op.Kind == crashtest.Open || op.Kind == crashtest.Read {
@@ -342,8 +346,9 @@ func (fx *fixture) editINI(change func(string) string) {
 // queue FILL, which must exist.
 func (fx *fixture) advanceLog(n int) {
 	fx.Helper()
-	for range 26 * n {
-		fx.put("FILL", payload(9_000))
+	const messagesPerExtent, messageSize = 26, 9_000
+	for range messagesPerExtent * n {
+		fx.put("FILL", payload(messageSize))
 		_, err := fx.manager.Get(fx.ctx, "FILL")
 		fx.must(err)
 	}
@@ -359,8 +364,8 @@ func startWithMessage(t *testing.T, kind extents.Kind) *fixture {
 	return fx
 }
 
-// logKinds lists both log types. They fill in the same way, because a linear log also
-// limits the number of extents that restart recovery may need.
+// logKinds lists both log types, for tests that apply to both. Even a linear log can
+// become full, because it limits the number of extents that restart recovery may need.
 var logKinds = []extents.Kind{extents.Circular, extents.Linear}
 
 func queueRef(name string) engine.Ref { return engine.Ref{Kind: engine.Queue, Name: name} }

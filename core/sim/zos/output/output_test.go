@@ -20,7 +20,8 @@ import (
 	"github.com/mqhk/mqhk/core/transcript"
 )
 
-// formattedData selects the observed data that package output can format.
+// formattedData selects the kinds of data about a group that package output can format,
+// for zos.Read.
 const formattedData = zos.Everything &^ (zos.Allocations | zos.Notes | zos.Holds | zos.History)
 
 // readExampleGroup returns the group recorded in examples/qsg1.mqt.
@@ -87,10 +88,12 @@ func (p printer) Query(_ context.Context, q mq.Query) (mq.Response, error) {
 	return mq.Response{At: g.Observed, Body: []byte(strings.Join(lines, "\n"))}, nil
 }
 
+// display formats the response to a DISPLAY command. A command with CMDSCOPE is routed to
+// the members that it names; any other is answered by the first member.
 func (p printer) display(cmd mqsc.Command) []string {
 	scope, routed := cmd.Get("CMDSCOPE")
 	if routed {
-		cmd.Params = cmd.Params[:len(cmd.Params)-1]
+		cmd.Params = cmd.Params[:len(cmd.Params)-1] // remove CMDSCOPE, which comes last
 	}
 	var replies []output.Reply
 	for i := range p.group.Members {
@@ -114,12 +117,15 @@ func TestOutputRoundTrip(t *testing.T) {
 	backup.HasApplications = true
 	backup.Applications = []zos.Application{{Type: "BATCH", Name: "PAYROLL", Count: 2}, {Type: "CHINIT", Name: "QMBKCHIN", Channel: "APP.SVRCONN", Count: 1}}
 	backup.Log.Suspended, backup.Log.Offload = zos.Yes, "BUSY, ALLOCATING ARCHIVE DATA SET"
+	// ARCPFX2 is the name prefix of the second copies of archive logs. Searched lists the
+	// prefixes under which the catalog was searched for archive logs.
 	backup.Archive["ARCPFX2"], backup.Searched[1] = "UNUSED.PREFIX", "UNUSED.PREFIX"
 	for _, console := range []bool{false, true} {
 		got, err := zos.Read(t.Context(), printer{t, &want, console}, target, formattedData)
 		if err != nil {
 			t.Fatal(err)
 		}
+		// The fields named Line, which hold line numbers in the response, are ignored.
 		diff := cmp.Diff(want, got, cmpopts.EquateComparable(bsds.RBA{}, bsds.LRSN{}), cmpopts.EquateEmpty(),
 			cmp.Comparer(func(a, b mq.Timestamp) bool { return a.Equal(b.Time) }),
 			cmpopts.SortSlices(func(a, b idcams.NonVSAM) bool { return a.Name < b.Name }),
@@ -130,6 +136,8 @@ func TestOutputRoundTrip(t *testing.T) {
 	}
 }
 
+// The reply to an invalid command has two lines: a message that gives the reason, and
+// CSQ9023E (abnormal completion).
 func TestDisplayRejectsBadCommands(t *testing.T) {
 	g, _ := readExampleGroup(t)
 	standalone := zos.Group{}
@@ -181,6 +189,7 @@ func TestObjectsSelection(t *testing.T) {
 		"DISPLAY QUEUE(APP) WHERE(CURDEPTH GT 0)": "",
 	} {
 		lines, ok := output.Objects("!QM01", parse(t, command), queues)
+		// Keep only the attributes, which have the form NAME(value).
 		got := strings.Join(slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !strings.HasSuffix(line, ")") }), " ")
 		if !ok || got != want || (want == "") != strings.HasPrefix(lines[0], "CSQM297I") {
 			t.Errorf("%s: ok=%t, reply %q; want %s", command, ok, lines, want)
@@ -193,9 +202,9 @@ func TestObjectsSelection(t *testing.T) {
 func TestRoutedFailureIsAttributedToItsMember(t *testing.T) {
 	cmd := parse(t, "ARCHIVE LOG NOW")
 	lines := output.Routed("!QM01", cmd, "*", []output.Reply{
-		{Member: "QM02", Lines: output.CheckKeywords("!QM02", cmd)},
+		{Member: "QM02", Lines: output.CheckKeywords("!QM02", cmd)}, // an error reply, because no keyword is allowed
 		{Member: "QM03", Lines: []string{output.Completion("!QM03", "CSQJC001", cmd, true)}, OK: true},
-	}, false)
+	}, false /* console */)
 	got, err := mqsc.ParseReplies([]byte(strings.Join(lines, "\n")))
 	if err != nil || !got.Failed || got.More || got.SentTo != 2 {
 		t.Fatalf("got replies %+v, error %v; want a complete, failed response from 2 members", got, err)
@@ -209,6 +218,8 @@ func TestRoutedFailureIsAttributedToItsMember(t *testing.T) {
 	}
 }
 
+// LISTCAT is the z/OS command that lists data sets in the catalog. LEVEL selects those
+// whose names continue after the given prefix, and ENTRIES selects them by name.
 func TestListcatSelection(t *testing.T) {
 	catalog := idcams.Listing{
 		Clusters: []idcams.Cluster{{Name: "MQ.QM01.SMDS"}},
