@@ -39,8 +39,10 @@ func checkGolden(t *testing.T, name, got string) {
 	}
 }
 
-// TestLog runs the agent for 110 minutes with the results of cannedResults and compares
-// its log with testdata/log.txt. sitePolicies is defined in task_test.go.
+// TestLog runs the agent for 110 minutes on a fake clock, with the results of
+// cannedResults, and compares its log with testdata/log.txt. It changes sitePolicies (see
+// task_test.go) so that the daily task runs at 02:37 Berlin time (01:37 UTC), which is
+// within those minutes. The added policy "late" matches no target.
 func TestLog(t *testing.T) {
 	tasks, err := Tasks(loadPolicies(t, strings.Replace(sitePolicies, `"0 2 * * *"`, `"37 2 * * *"`, 1)+`
 policy "late" {
@@ -75,7 +77,8 @@ policy "late" {
 }
 
 // cannedResults returns one run result of each kind. The map is indexed by the run's key,
-// which is its scheduled time.
+// which is its scheduled time. For a schedule with fixed hours, such as "37 2 * * *",
+// that is local time without an offset.
 func cannedResults() map[string]runResult {
 	newRecord := func(outcome string, targets ...record.Target) record.Record {
 		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}

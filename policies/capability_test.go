@@ -10,9 +10,10 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 )
 
-// A task's capabilities (the actions it may take) come from its allow argument, in
-// canonical form. Without that argument they are the plugin's default or, if there is
-// none, only "alert". The tasks are in testdata/valid.
+// A task's capabilities (the actions it may take) come from its allow argument, sorted
+// and without redundant entries. Without that argument they are the plugin's default or,
+// if there is none, only "alert". The expected strings are for the tasks of the policy
+// "structures" in testdata/valid, in order.
 func TestAllow(t *testing.T) {
 	p, ok := loadValid(t).Policy("structures")
 	if !ok {
@@ -77,26 +78,30 @@ func capabilityGen() *rapid.Generator[Capability] {
 // capabilities that were added to it.
 func TestCapabilities(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		members := Capabilities(rapid.SliceOfN(capabilityGen(), 0, 9).Draw(t, "list"))
+		added := Capabilities(rapid.SliceOfN(capabilityGen(), 0, 9).Draw(t, "list"))
 		other := capabilityGen().Draw(t, "other")
-		all := members.With()
-		for _, word := range all.Strings() {
-			c, err := ParseCapability(strings.ToLower(word[:1]) + word[1:])
-			if err != nil || c.String() != word {
-				t.Fatalf("%q is read as %q, %v", word, c, err)
+		// With without arguments only sorts the list and removes redundant entries.
+		set := added.With()
+		for _, text := range set.Strings() {
+			c, err := ParseCapability(strings.ToLower(text[:1]) + text[1:])
+			if err != nil || c.String() != text {
+				t.Fatalf("%q is read as %q, %v", text, c, err)
 			}
 		}
-		for _, c := range members {
-			if !all.Has(c) {
-				t.Fatalf("%s was added but is not allowed by %s", c, all)
+		for _, c := range added {
+			if !set.Has(c) {
+				t.Fatalf("%s was added but is not allowed by %s", c, set)
 			}
 		}
-		want := slices.Contains(members, other) || slices.Contains(members, Capability{Kind: other.Kind})
-		if all.Has(other) != want {
-			t.Fatalf("Has(%s) of %s = %v, want %v", other, all, all.Has(other), want)
+		// A capability without a verb, such as "command", allows every verb of its kind.
+		wantAllowed := slices.Contains(added, other) || slices.Contains(added, Capability{Kind: other.Kind})
+		if set.Has(other) != wantAllowed {
+			t.Fatalf("Has(%s) of %s = %v, want %v", other, set, set.Has(other), wantAllowed)
 		}
-		if !all.With(other).Has(other) || !all.equivalent(all.With().With()) || all.equivalent(all.With(other)) != want {
-			t.Fatalf("adding a capability or comparing sets is wrong: %s with %s is %s", all, other, all.With(other))
+		// Adding other allows it, and changes the set only if other was not allowed
+		// before.
+		if !set.With(other).Has(other) || !set.equivalent(set.With().With()) || set.equivalent(set.With(other)) != wantAllowed {
+			t.Fatalf("adding a capability or comparing sets is wrong: %s with %s is %s", set, other, set.With(other))
 		}
 	})
 }

@@ -24,7 +24,8 @@ func TestDiagnosticsWrite(t *testing.T) {
 		checkGolden(t, "diagnostics-"+name, b.String())
 	}
 	// Error shows the first error and counts the rest, excluding the warning.
-	if got, want := diags.sorted().Error(), fmt.Sprintf("(and %d more)", len(diags)-2); !strings.Contains(got, want) {
+	const firstErrorAndWarning = 2
+	if got, want := diags.sorted().Error(), fmt.Sprintf("(and %d more)", len(diags)-firstErrorAndWarning); !strings.Contains(got, want) {
 		t.Errorf("as an error: %s, want %s", got, want)
 	}
 }

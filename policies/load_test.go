@@ -92,7 +92,7 @@ func TestLoadTargetsAndStores(t *testing.T) {
 	}
 }
 
-// An empty directory is valid and yields the bundled policies.
+// An empty directory is valid and yields the three policies that are bundled with mqhk.
 func TestLoadEmpty(t *testing.T) {
 	c, err := Load(Checks{}, t.TempDir())
 	if err != nil || len(c.Policies) != 3 {
@@ -169,7 +169,7 @@ func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 
 // A missing time zone, a suspicious cron expression and a misspelled target name are
 // warnings, not errors.
-func TestWarnings(t *testing.T) {
+func TestLoadWarnings(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "w.hcl")
 	text := `policy "w" {
   schedule {

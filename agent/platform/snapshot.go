@@ -12,10 +12,12 @@ type Snapshot struct {
 	Segments    map[recovery.SegmentID]SegmentInfo
 
 	// Reverted is set if the log was reverted to an older state, for example by a restore
-	// of the disk, and no run in apply mode has recorded that yet.
+	// of the disk, and no run in apply mode has recorded that yet. The first such run
+	// refuses to delete anything, so that the operator notices.
 	Reverted bool
 
-	// These fields are set where segments are files.
+	// These fields are set on platforms whose segments are files in a directory
+	// (Multiplatforms).
 	Directory string
 	Foreign   map[string]bool // names in Directory that are not segments
 	Reusable  []File          // empty extents that the queue manager keeps for reuse
@@ -29,9 +31,9 @@ type Snapshot struct {
 // SegmentInfo is the metadata of a segment that its inventory does not hold.
 type SegmentInfo struct {
 	Metadata store.Metadata           // written to the manifest of a copy
-	CopiedBy func(recovery.Copy) bool // reports whether a stored copy is of this segment
+	CopiedBy func(recovery.Copy) bool // reports whether a copy in a store is a copy of this segment
 	LogCopy  int                      // z/OS: 1 or 2 with dual logging, otherwise 0
-	Migrated bool                     // z/OS: the storage manager has migrated the segment
+	Migrated bool                     // z/OS: the segment has been migrated, that is, moved to cheaper storage
 }
 
 // File is a file in the log directory.
@@ -43,8 +45,8 @@ type File struct {
 // Retention is what one task requires to be kept.
 type Retention struct {
 	Rule        recovery.RetentionRule
-	Generations int  // z/OS: number of page set backups that are kept; 0 means all
-	Migrate     bool // z/OS: decide on migration instead of deletion
+	Generations int  // z/OS: number of backups of the page sets (queue storage) whose logs are kept; 0 means all
+	Migrate     bool // z/OS: decide which segments to migrate instead of which to delete
 }
 
 // Decide returns a verdict for each segment under one task's retention.

@@ -26,25 +26,28 @@ import (
 const drainTimeout = 200 * time.Millisecond
 
 // child is the operating system process of one plugin. It implements the runner.Runner
-// interface of the library hashicorp/go-plugin, but reads standard error itself.
+// interface of the library hashicorp/go-plugin, but reads standard error itself. The host
+// is mqhk, the parent process.
 //
 // The process is the leader of its own process group. Its first line of standard output
 // is the handshake, which tells go-plugin where to connect. The lifeline is a pipe that
 // the host holds open: when it closes, for example because the host died, the plugin
-// exits.
+// exits. To reap the process is to collect its exit status; after that, the system may
+// reuse its PID.
 type child struct {
-	cmd    *exec.Cmd
-	binary binary
-	dir    string // socket directory
-	log    *outputLog
-	name   string
-	tree   *processTree
+	cmd       *exec.Cmd
+	binary    binary     // the plugin's executable
+	socketDir string     // socket directory
+	log       *outputLog // receives the plugin's output
+	name      string
+	tree      *processTree // tracks the plugin's descendants
 
-	stdout        *os.File      // the host's read end
-	stderr        *os.File      // the host's read end
-	lifeline      *os.File      // the host's write end; closing it tells the plugin to exit
-	stderrDone    chan struct{} // closed at EOF on standard error
-	stdoutDone    chan struct{} // closed at EOF on standard output
+	stdout     *os.File      // the host's read end
+	stderr     *os.File      // the host's read end
+	lifeline   *os.File      // the host's write end; closing it tells the plugin to exit
+	stderrDone chan struct{} // closed at EOF on standard error
+	stdoutDone chan struct{} // closed at EOF on standard output
+	// closes stdoutDone
 	stdoutOnce    sync.Once
 	pastHandshake bool        // used only by the reader of standard output
 	stdoutLines   *lineWriter // receives the output after the handshake
@@ -54,7 +57,7 @@ type child struct {
 	killPending bool // a kill was requested before the process started
 	reaped      bool
 	exited      chan struct{} // closed when the process has been reaped
-	exit        string        // exit status; valid once exited is closed
+	exitStatus  string        // exit status; valid once exited is closed
 }
 
 // newChild prepares a process, without starting it. The process inherits no environment
@@ -66,7 +69,7 @@ func newChild(source Source, b binary, env []string, dir string, log *outputLog,
 			Args: append([]string{filepath.Base(b.path)}, source.Args...),
 			Env:  append(env, goplugin.EnvUnixSocketDir+"="+dir),
 		},
-		binary: b, dir: dir, log: log, name: source.Name, tree: tree,
+		binary: b, socketDir: dir, log: log, name: source.Name, tree: tree,
 		stdoutLines: &lineWriter{emit: log.addStdoutLine},
 		stderrDone:  make(chan struct{}), stdoutDone: make(chan struct{}), exited: make(chan struct{}),
 	}
@@ -75,20 +78,21 @@ func newChild(source Source, b binary, env []string, dir string, log *outputLog,
 // start launches the process.
 func (c *child) start() (err error) {
 	var parentEnds, childEnds []*os.File
+	// After a failure, newPipe does nothing and err keeps the first error.
 	newPipe := func() (r, w *os.File) {
 		if err == nil {
 			r, w, err = os.Pipe()
 		}
 		return r, w
 	}
-	var stdout, stderr, lifeline *os.File
-	c.stdout, stdout = newPipe()
-	c.stderr, stderr = newPipe()
-	lifeline, c.lifeline = newPipe()
-	parentEnds, childEnds = []*os.File{c.stdout, c.stderr, c.lifeline}, []*os.File{stdout, stderr, lifeline}
+	var childStdout, childStderr, childLifeline *os.File
+	c.stdout, childStdout = newPipe()
+	c.stderr, childStderr = newPipe()
+	childLifeline, c.lifeline = newPipe()
+	parentEnds, childEnds = []*os.File{c.stdout, c.stderr, c.lifeline}, []*os.File{childStdout, childStderr, childLifeline}
 	if err == nil {
-		c.cmd.Stdout, c.cmd.Stderr = stdout, stderr
-		err = c.prepare(lifeline)
+		c.cmd.Stdout, c.cmd.Stderr = childStdout, childStderr
+		err = c.prepare(childLifeline)
 	}
 	if err != nil {
 		closeFiles(append(parentEnds, childEnds...))
@@ -109,9 +113,9 @@ func (c *child) start() (err error) {
 	return nil
 }
 
-// run starts the process and waits for it to exit. The goroutine stays locked to its
-// thread, because Linux sends the parent-death signal, which kills the plugin, when the
-// starting thread exits.
+// run starts the process, sends the result to started, and waits for the process to exit.
+// The goroutine stays locked to its thread, because Linux kills the plugin (with the
+// parent-death signal) as soon as the thread that started it exits.
 func (c *child) run(started chan<- error, childEnds []*os.File) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -129,20 +133,21 @@ func (c *child) run(started chan<- error, childEnds []*os.File) {
 	if err != nil {
 		return
 	}
-	// Kill the rest of the process group before reaping the leader, while the leader's
-	// PID cannot be reused. On platforms that cannot wait without reaping, kill the group
+	// Kill the rest of the process group after the leader has exited but before it is
+	// reaped, because until then no other process can get its PID, which is also the
+	// group's ID. On platforms that cannot wait without reaping, kill the group
 	// immediately after reaping.
-	unreaped := waitWithoutReaping(c.pid)
-	if unreaped {
+	exitedUnreaped := waitWithoutReaping(c.pid)
+	if exitedUnreaped {
 		c.killGroup()
 	}
 	c.tree.leaderExited()
 	err = c.cmd.Wait()
-	if !unreaped {
+	if !exitedUnreaped {
 		killGroup(c.cmd.Process)
 	}
 	c.mu.Lock()
-	c.reaped, c.exit = true, exitText(c.cmd.ProcessState, err)
+	c.reaped, c.exitStatus = true, exitText(c.cmd.ProcessState, err)
 	c.mu.Unlock()
 	close(c.exited)
 	c.drain()
@@ -158,7 +163,7 @@ func (c *child) drain() {
 			continue
 		case <-timer.C:
 		}
-		break
+		break // timed out
 	}
 	closeFiles([]*os.File{c.stdout, c.stderr})
 }
@@ -173,8 +178,9 @@ func (c *child) markStarted() {
 	}
 }
 
-// killGroup kills the process group, unless the leader has been reaped.
-func (c *child) killGroup() {
+// killGroupIfUnreaped kills the process group, unless the leader has been reaped. If the
+// process has not started yet, it is killed as soon as it starts.
+func (c *child) killGroup /*rename:killGroup:killGroupIfUnreaped*/ () {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -199,7 +205,7 @@ func (c *child) waitExit(timeout time.Duration) (exit string, exited bool) {
 	case <-c.stderrDone:
 	case <-timer.C:
 	}
-	return c.exit, true
+	return c.exitStatus, true
 }
 
 // closeLifeline tells a well-behaved process that is still running to exit.
@@ -264,12 +270,13 @@ func (c *child) ID() string {
 
 var errForbiddenAddress = errors.New("the plugin listens on an address that is not allowed")
 
-// PluginToHost checks that the plugin listens in its socket directory or, on Windows, on
-// a loopback address.
+// PluginToHost is called by go-plugin with the address from the handshake. It returns the
+// address unchanged if it is in the plugin's socket directory or, on Windows, a loopback
+// address, and an error otherwise.
 func (c *child) PluginToHost(network, address string) (string, string, error) {
 	switch network {
 	case "unix":
-		if filepath.Dir(filepath.Clean(address)) == filepath.Clean(c.dir) {
+		if filepath.Dir(filepath.Clean(address)) == filepath.Clean(c.socketDir) {
 			return network, address, nil
 		}
 	case "tcp":
@@ -281,7 +288,8 @@ func (c *child) PluginToHost(network, address string) (string, string, error) {
 	return "", "", fmt.Errorf("%w: %s %s", errForbiddenAddress, sanitize(network, 20), sanitize(address, 200))
 }
 
-// HostToPlugin is needed only by go-plugin's broker, which is unused.
+// HostToPlugin returns the address unchanged. go-plugin calls it only for additional
+// connections (its "broker"), which mqhk does not use.
 func (c *child) HostToPlugin(network, address string) (string, string, error) {
 	return network, address, nil
 }

@@ -7,18 +7,24 @@ package record
 type Reclaim struct {
 	Bytes    int64           `json:"bytes"`             // requested amount
 	Met      bool            `json:"met"`               // all steps together free at least Bytes
-	Blocked  string          `json:"blocked,omitempty"` // why no step can delete anything
+	Blocked  string          `json:"blocked,omitempty"` // why all deletion is blocked; empty if it is not
 	Steps    []ReclaimStep   `json:"steps"`             // in order of increasing cost
 	Retained []RetainedGroup `json:"rest"`              // segments that no step frees
-	Hints    []string        `json:"hints"`             // what keeps the recovery points from advancing
+	Hints    []string        `json:"hints"`             // why the oldest log that a recovery needs is still needed, such as an open unit of work
 }
 
 // ReclaimStep describes the segments that one step frees in addition to those of the
 // earlier steps.
 type ReclaimStep struct {
-	// Cost names the policy setting or guarantee that the step gives up: nothing,
-	// strategy, limits, min-age, keep-newest, margin, unsaved, rebuild (media recovery
-	// without a restore) or restart (restart without a restore).
+	// Cost names the policy setting or guarantee that the step gives up:
+	//   - nothing: the policy already allows the deletion
+	//   - strategy: the platform does not allow the task's strategy, so the conservative
+	//     one is used
+	//   - limits: the limits on how many segments one run deletes
+	//   - min-age, keep-newest, margin: the retention setting of that name
+	//   - unsaved: unneeded segments that were never saved are archived first
+	//   - rebuild: media recovery then needs a restore first
+	//   - restart: a restart then needs a restore first
 	Cost        string `json:"cost"`
 	Explanation string `json:"why"`   // Cost as a sentence
 	First       string `json:"first"` // oldest segment
@@ -27,19 +33,20 @@ type ReclaimStep struct {
 	Save        int    `json:"save"` // how many of Segments must be archived ("saved") first
 	Bytes       int64  `json:"bytes"`
 	TotalBytes  int64  `json:"total_bytes"` // including earlier steps
-	// Enough is how many of the step's segments, oldest first, must be deleted to reach
-	// Reclaim.Bytes. It is 0 if all of them are too few, or if the earlier steps suffice.
-	Enough       int      `json:"enough"`
-	Store        string   `json:"store,omitempty"`   // the task's store, if segments must be archived
-	Missing      []string `json:"missing,omitempty"` // unmet prerequisites
-	Instructions string   `json:"do"`                // policy change and command for this step
-	Outlook      Outlook  `json:"outlook"`           // recovery readiness after this and all earlier steps
+	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
+	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
+	// earlier steps suffice.
+	Enough/*rename:Enough:SegmentsToDelete*/ int          `json:"enough"`
+	Store                                        string   `json:"store,omitempty"`   // the task's store, if segments must be archived
+	Missing                                      []string `json:"missing,omitempty"` // unmet prerequisites
+	Instructions                                 string   `json:"do"`                // policy change and command for this step
+	Outlook                                      Outlook  `json:"outlook"`           // which recoveries can start at once after this and all earlier steps
 }
 
 // RetainedGroup describes segments that no step frees and that are all kept for the same
 // reason.
 type RetainedGroup struct {
-	Reason      string `json:"reason"` // stable code, as in Segment
+	Reason      string `json:"reason"` // stable code, such as "min-age"; see Segment.Reason
 	Explanation string `json:"why"`    // Reason as a sentence
 	First       string `json:"first"`
 	Last        string `json:"last"`

@@ -31,15 +31,13 @@ func addReclaim(d *document, target record.Target) {
 		"current policy. Each step includes the steps before it."))
 }
 
-// reclaimSummary states which step, if any, frees enough space. A step's Enough is the
-// number of its segments that must be deleted to reach the requested amount, or 0 if the
-// step does not reach it.
+// reclaimSummary states which step, if any, frees enough space.
 func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 	if reclaim.Blocked != "" {
 		return styled(toneError, "DELETION BLOCKED for every step: "+strings.TrimPrefix(reclaim.Blocked, "deletion blocked: "))
 	}
 	for _, step := range reclaim.Steps {
-		if step.Enough == 0 {
+		if step.Enough == 0 { // this step does not reach the requested amount
 			continue
 		}
 		text := fmt.Sprintf("Step %q frees enough space", label(step.Cost))
@@ -50,16 +48,19 @@ func reclaimSummary(reclaim record.Reclaim, target record.Target) cell {
 	}
 	total := int64(0)
 	for _, step := range reclaim.Steps {
-		total = step.TotalBytes
+		total = step.TotalBytes // cumulative, so the last step has the total
 	}
 	return styled(toneError, fmt.Sprintf("NOT ENOUGH: all steps together free %s.", exactSize(total)))
 }
 
+// reclaimStepsTable has one row per step. The column "outlook" says whether a restart and
+// a media recovery could start at once after the step.
 func reclaimStepsTable(reclaim record.Reclaim, target record.Target) table {
 	t := table{header: []string{"impact", humanize.Plural(segmentNoun(target.Platform)), "count", "to archive", "frees", "total", "outlook"}, rightAligned: []int{2, 3, 4, 5}}
 	for _, step := range reclaim.Steps {
 		restart, media := readinessCell(step.Outlook.Restart.Ready), readinessCell(step.Outlook.MediaRecovery.Ready)
 		outlook := styled(restart.tone, fmt.Sprintf("restart: %s; media recovery: %s", restart.text, media.text))
+		// The cell is coloured for the restart if that has a problem, else for media recovery.
 		if outlook.tone == toneGood {
 			outlook.tone = media.tone
 		}

@@ -23,11 +23,13 @@ import (
 )
 
 // This file tests plugins that run as real processes. The test binary starts itself again
-// to act as the plugin. See plan_test.go for transcriptOptions.
+// to act as the plugin. See plan_test.go for transcriptOptions, which sets up a dry run
+// on a transcript.
 
 // The environment variable envBehaviour makes the test binary run as a plugin with the
-// given behaviour; see subprocessPlugin.Plan for the values. envPIDFile names the file to
-// which dieLeavingChild writes the process ID of its child.
+// given behaviour; see subprocessPlugin.Plan for the values. envPIDFile is for the
+// behaviour "dies once": the plugin starts a child process, writes its ID to this file
+// and dies (see dieLeavingChild).
 const (
 	envBehaviour = "MQHK_TEST_PLUGIN_BEHAVIOUR"
 	envPIDFile   = "MQHK_TEST_MARKER"
@@ -54,7 +56,7 @@ func servePluginIfRequested() {
 // subprocessPlugin is a plugin that runs in a child process of the test.
 type subprocessPlugin struct {
 	behaviour     string
-	actsAsJournal bool // the plugin replaces the journal plugin
+	actsAsJournal bool // the plugin poses as the built-in journal plugin; otherwise its name is "keeper"
 }
 
 func (p subprocessPlugin) Describe() plugins.Description {
@@ -92,12 +94,16 @@ func (p subprocessPlugin) Plan(ctx context.Context, request plugins.Request, hos
 
 func allBadPlans() []badPlan { return slices.Concat(malformedPlans, disallowedPlans, injectionPlans) }
 
-// injectionPlans send injectedQueries while planning.
-var injectionPlans = []badPlan{{"injected queries", finding.QueryRefused, "", func(ctx context.Context, _ *plugins.Plan, querier mq.Querier) {
-	_ = sendInjectedQueries(ctx, "ORDERS", querier)
-}}}
+// injectionPlans has one case, in which the plugin sends injectedQueries while planning.
+var injectionPlans = []badPlan{{
+	name: "injected queries", code: finding.QueryRefused,
+	corrupt: func(ctx context.Context, _ *plugins.Plan, querier mq.Querier) {
+		_ = sendInjectedQueries(ctx, "ORDERS", querier)
+	},
+}}
 
-// injectedQueries look read-only but contain a second command or a change.
+// injectedQueries are attempts to smuggle a command past the agent as a read-only query.
+// Most hide a second command or a change. The agent must refuse them all.
 var injectedQueries = []mq.Query{
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\nSET LOG ARCHIVED(S0000001.LOG)"},
 	{Language: mq.MQSC, Text: "DISPLAY QMSTATUS\r\nRESET QMGR TYPE(ARCHLOG) ARCHIVED(S0000001.LOG)"},
@@ -168,7 +174,7 @@ type processStarter struct {
 }
 
 func newProcessStarter(behaviour string, env ...string) processStarter {
-	return processStarter{behaviour, env, pluginhost.Settings{}, new(atomic.Int64)}
+	return processStarter{behaviour: behaviour, env: env, starts: new(atomic.Int64)}
 }
 
 func (p processStarter) Start(ctx context.Context, name string) (Plugin, error) {
@@ -198,6 +204,8 @@ func (p processAdapter) Perform(ctx context.Context, action plugins.Action, quer
 	return p.Process.Perform(ctx, action, querier, do, pluginhost.Events{})
 }
 
+// onePolicy has a single task, which runs subprocessPlugin ("keeper") on every IBM i
+// target.
 const onePolicy = `
 policy "one" {
   task "keeper" "all" {
@@ -207,6 +215,9 @@ policy "one" {
 }
 `
 
+// No injected query reaches the target, where it would be recorded as unanswered. The
+// first maxListedRefusals refusals each get a finding, and one more finding counts the
+// rest.
 func TestInjectedQueriesAreRefused(t *testing.T) {
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
 	opts.Plugins = newProcessStarter("sends injected queries")
@@ -238,6 +249,7 @@ func TestHostilePluginProcessIsBlocked(t *testing.T) {
 			rec, err := Run(t.Context(), opts)
 			fixture.must(err)
 			target := rec.Targets[0]
+			// Either the plugin's call fails, or the plan is blocked with the expected finding.
 			if len(target.Findings) == 0 && target.Failure != FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != bad.code {
 				t.Errorf("%s: %s: findings %v", bad.name, target.Error, target.Findings)
 			}

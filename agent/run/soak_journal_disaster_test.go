@@ -20,8 +20,9 @@ import (
 )
 
 // This file holds the disasters that TestJournalSoak (soak_journal_test.go) injects into
-// a simulated IBM i queue manager. Each recovery is compared with the readiness that the
-// run predicted, "at once" or "restore first", and with the ground truth, which is the
+// a simulated IBM i queue manager. Each mqhk run predicts whether a recovery can start
+// "at once" or needs deleted receivers back from the store ("restore first"). Each
+// recovery is compared with that prediction and with the ground truth, which is the
 // simulator's internal state.
 
 // disaster is a failure and the recovery from it.
@@ -58,7 +59,7 @@ var disasters = []disaster{
 	{
 		name: "crash, and the queue manager object is damaged", crashes: true,
 		inject: func(soak *soakFixture, e *sim.Estate) error {
-			_, err := e.InjectFault(soak.t.Context(), "ORDERS", "damage", "*MQM")
+			_, err := e.InjectFault(soak.t.Context(), "ORDERS", "damage", "*MQM") // the queue manager object
 			return err
 		},
 		recoverCommand: "STRMQM MQMNAME(ORDERS)",
@@ -80,20 +81,22 @@ func damageQueues(soak *soakFixture, e *sim.Estate) error {
 // recovers from it. The argument outlook is the latest run's prediction of the
 // recoveries.
 func (s *soakFixture) checkDisasters(outlook record.Outlook) {
-	untouched := s.clone()
-	var before map[string][]string
-	untouched.withEstate(func(e *sim.Estate) error { before = untouched.committedMessages(e); return nil })
+	// backOutAndListMessages changes the estate, so it needs a copy of its own.
+	reference := s.clone()
+	var wantMessages map[string][]string
+	reference.withEstate(func(e *sim.Estate) error { wantMessages = reference.backOutAndListMessages(e); return nil })
 	for _, d := range disasters {
 		copied := s.clone()
-		copied.injectAndRecover(d, d.predicted(outlook), before)
+		copied.injectAndRecover(d, d.predicted(outlook), wantMessages)
 		s.must(copied.ledger.Close())
 		s.must(os.RemoveAll(copied.root))
 	}
-	s.must(untouched.ledger.Close())
-	s.must(os.RemoveAll(untouched.root))
+	s.must(reference.ledger.Close())
+	s.must(os.RemoveAll(reference.root))
 }
 
-// clone returns a copy of the estate and the store, with an empty ledger.
+// clone returns a fixture with its own copy of the estate and of the store, and an empty
+// ledger.
 func (s *soakFixture) clone() *soakFixture {
 	cloned, base := *s, *s.journalFixture
 	cloned.journalFixture = &base
@@ -150,7 +153,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, w
 		}
 		return nil
 	})
-	s.must(s.scan(s.t.Context(), s.dir))
+	s.must(s.scan(s.t.Context(), s.dir)) // find out which receivers are on the disk now
 	missing := s.missingFrom(d.readsFrom(actual))
 	err := s.tryCommand(d.recoverCommand)
 	switch {
@@ -158,7 +161,7 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, w
 		s.rt.Fatalf("%s: recovery succeeded without %s", d.name, receiverNames(missing))
 	case err != nil && len(missing) == 0:
 		s.rt.Fatalf("%s: recovery failed although nothing is missing: %v", d.name, err)
-	case err != nil && !isMissingEntry(err):
+	case err != nil && !isMissingEntry(err): // the error is not about a missing journal entry
 		s.rt.Fatalf("%s: %s are missing, but recovery failed for another reason: %v", d.name, receiverNames(missing), err)
 	case err != nil && predicted.Ready != "restore first":
 		s.rt.Fatalf("%s: predicted %+v, but %s are missing: %v", d.name, predicted, receiverNames(missing), err)
@@ -173,14 +176,15 @@ func (s *soakFixture) injectAndRecover(d disaster, predicted record.Readiness, w
 		s.tally.add("recoveries without a restore", 1)
 	}
 	s.withEstate(func(e *sim.Estate) error {
-		if diff := cmp.Diff(wantMessages, s.committedMessages(e)); diff != "" {
+		if diff := cmp.Diff(wantMessages, s.backOutAndListMessages(e)); diff != "" {
 			s.rt.Fatalf("%s: messages before (-) and after (+):\n%s", d.name, diff)
 		}
 		return nil
 	})
 }
 
-// restorePredicted restores exactly the range that the prediction names.
+// restorePredicted restores from the store exactly the range of receivers that the
+// prediction names.
 func (s *soakFixture) restorePredicted(d disaster, predicted record.Readiness) {
 	s.rt.Helper()
 	list, err := restore.Run(s.t.Context(), restore.Options{
@@ -192,9 +196,9 @@ func (s *soakFixture) restorePredicted(d disaster, predicted record.Readiness) {
 	s.tally.add("restored", countRestored(s.rt, list))
 }
 
-// committedMessages backs out open units of work, as a restart would, and returns the
-// persistent messages of each queue.
-func (s *soakFixture) committedMessages(e *sim.Estate) map[string][]string {
+// backOutAndListMessages backs out open units of work, as a restart would, and returns
+// the persistent messages of each queue.
+func (s *soakFixture) backOutAndListMessages(e *sim.Estate) map[string][]string {
 	m := e.IBMiManager("ORDERS")
 	all := map[string][]string{}
 	for _, unit := range m.Engine().Units() {

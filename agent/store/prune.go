@@ -10,19 +10,19 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// EndFunc returns the log position of a copy's last entry, or false if the position is
-// unknown. Positions increase with time and are comparable with
+// EndFunc returns the log position at which a copy of a segment ends, or false if the
+// position is unknown. Positions increase with time and are comparable with
 // recovery.RequiredRange.From.
 //
 // The caller supplies this function because the order of segments depends on the
 // platform: extent numbers wrap at ten million, and journal receivers form a chain. A
-// copy from before the log was re-created (another incarnation) has no position.
+// copy from before the log was re-created has no position.
 type EndFunc func(recovery.Copy) (recovery.Position, bool)
 
 // PruneDecision is the result of applying retention to one copy.
 type PruneDecision struct {
-	Entry    Entry
-	End      recovery.Position // position of the last entry; 0 if unknown
+	Entry    Entry             // the copy, as the store lists it
+	End      recovery.Position // log position at which the copy ends; 0 if unknown
 	Eligible bool              // no recovery needs the copy
 	Reason   string            // human-readable
 	Removed  bool              // set by [Repository.Prune]
@@ -37,7 +37,7 @@ type PruneDecision struct {
 // Retention therefore depends on the oldest range, not on the age of the copy (IBM,
 // "Managing log files" and "Taking a backup of queue manager data").
 //
-// No copy is eligible if there are no ranges, or if a range starts before the known log.
+// No copy is eligible if there are no ranges, or if a range starts before all copies.
 // Damaged copies and copies with an unknown position are kept for an administrator to
 // inspect.
 func PlanPrune(entries []Entry, end EndFunc, required ...recovery.RequiredRange) []PruneDecision {
@@ -47,7 +47,7 @@ func PlanPrune(entries []Entry, end EndFunc, required ...recovery.RequiredRange)
 	}
 	slices.SortStableFunc(decisions, func(a, b PruneDecision) int {
 		if (a.End == 0) != (b.End == 0) {
-			return cmp.Compare(b.End, a.End)
+			return cmp.Compare(b.End, a.End) // reversed, so that 0 (unknown) comes last
 		}
 		return cmp.Compare(a.End, b.End)
 	})
@@ -98,8 +98,8 @@ func describeRange(r recovery.RequiredRange) string {
 // failure, so the remaining copies have no gap. The required ranges must be up to date,
 // because an operator may have registered an older backup, which needs more of the log.
 //
-// If any manifest is unreadable, Prune removes nothing, because that manifest could
-// describe any segment.
+// Each copy is described by a manifest file. If any manifest is unreadable, Prune removes
+// nothing, because that manifest could describe any segment.
 func (r *Repository) Prune(ctx context.Context, queueManager string, end EndFunc, required ...recovery.RequiredRange) ([]PruneDecision, error) {
 	if queueManager == "" {
 		return nil, fmt.Errorf("store %s: pruning: no queue manager specified", r.name)

@@ -12,8 +12,13 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
-// This file validates the command names in a task's allow list. Such a name is a [Verb]:
-// a command without its parameters. Only commands of the class [Change] can be allowed.
+// This file validates the command names in a task's allow list, such as CHGJRN in
+// "command:CHGJRN". Such a name is a [Verb]: a command without its parameters. Only
+// commands of the class [Change] can be allowed. The classes [Release] (removes log
+// segments) and [Never] (for operators only) cannot, and [Display] needs no permission.
+//
+// The tables used here are named after the command language: mqsc for MQ's own commands,
+// cl for IBM i commands, and control for the MQ programs on Multiplatforms.
 
 // bareVerbPattern matches a command without parameters: "BACKUP CFSTRUCT", "CHGJRN".
 var bareVerbPattern = regexp.MustCompile(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
@@ -22,10 +27,11 @@ var bareVerbPattern = regexp.MustCompile(`^[A-Z][A-Z0-9]*(?: [A-Z][A-Z0-9]*)?$`)
 // verb, so the verb alone identifies the command.
 func ChangeVerbs() []Verb {
 	var verbs []Verb
-	for verb, objects := range mqscChanges {
+	// An MQSC verb has two words, an action and an object type, as in BACKUP CFSTRUCT.
+	for action, objects := range mqscChanges {
 		for _, object := range objects {
-			if pair := verb + " " + object; mqscRefused[pair] == "" && !slices.Contains(mqscOperatorOnly, pair) {
-				verbs = append(verbs, Verb(pair))
+			if command := action + " " + object; mqscRefused[command] == "" && !slices.Contains(mqscOperatorOnly, command) {
+				verbs = append(verbs, Verb(command))
 			}
 		}
 	}
@@ -44,27 +50,28 @@ func ChangeVerbs() []Verb {
 // name must not include parameters, which are checked each time the command is sent. It
 // returns an error if the name is not a change that a task can allow.
 func ChangeVerb(name string) (Verb, error) {
-	folded := Fold(name)
-	if !bareVerbPattern.MatchString(folded) {
+	// Fold converts to upper case and collapses blanks.
+	normalized := Fold(name)
+	if !bareVerbPattern.MatchString(normalized) {
 		return "", notBareVerbError(name)
 	}
-	for _, verb := range []Verb{Verb(folded), expandMQSCVerb(folded)} {
+	for _, verb := range []Verb{Verb(normalized), expandMQSCVerb(normalized)} {
 		if slices.Contains(ChangeVerbs(), verb) {
 			return verb, nil
 		}
-		if err := checkAllowable(verb); err != nil {
+		if err := checkNotForbidden(verb); err != nil {
 			return "", err
 		}
 	}
-	if slices.Contains(mqscVerbs, expandVerb(folded)) {
-		return "", fmt.Errorf("%s has no object; name it too, as in BACKUP CFSTRUCT", folded)
+	if slices.Contains(mqscVerbs, expandVerb(normalized)) { // only the first word, such as BACKUP
+		return "", fmt.Errorf("%s has no object; name it too, as in BACKUP CFSTRUCT", normalized)
 	}
-	return "", fmt.Errorf("%s is not on the allow-list", folded)
+	return "", fmt.Errorf("%s is not on the allow-list", normalized)
 }
 
-// expandMQSCVerb expands an abbreviated MQSC verb and object, such as ALT QL.
-func expandMQSCVerb(folded string) Verb {
-	verb, object, _ := strings.Cut(folded, " ")
+// expandMQSCVerb expands an abbreviated MQSC command name: ALT QL becomes ALTER QLOCAL.
+func expandMQSCVerb(normalized string) Verb {
+	verb, object, _ := strings.Cut(normalized, " ")
 	command := mqsc.Command{Verb: verb, Params: []mqsc.Param{{Keyword: object}}}
 	expandAbbreviations(&command)
 	return Verb(command.Verb + " " + command.Object())
@@ -77,34 +84,40 @@ func notBareVerbError(name string) error {
 	if err := checkNotDestructive(name, mq.MQSC, mq.CL, mq.CTL, mq.MVS, mq.Job); err != nil {
 		return err
 	}
-	if controlName(name) != name {
+	if controlName(name) != name { // controlName strips a directory and an extension such as .EXE
 		return fmt.Errorf("%q: name a control command without its directory or "+
 			"extension, as in rcdmqimg; the connection supplies the path", name)
 	}
 	return fmt.Errorf("%q: name the command alone, without parameters, as in BACKUP CFSTRUCT or CHGJRN", name)
 }
 
-// checkAllowable returns an error if verb is a known command that a task cannot allow.
-func checkAllowable(verb Verb) error {
-	word := string(verb)
-	if err := checkNotDestructive(word, mq.MQSC, mq.MVS, mq.Job); err != nil {
+// checkNotForbidden returns an error that explains why a task cannot allow verb, if it is
+// a known command outside the class [Change]. It returns nil for any other verb,
+// including an unknown one.
+func checkNotForbidden(verb Verb) error {
+	name := string(verb)
+	if err := checkNotDestructive(name, mq.MQSC, mq.MVS, mq.Job); err != nil {
 		return err
 	}
-	class, _, err := Classify(mq.MQSC, word)
+	class, _, err := Classify(mq.MQSC, name)
+	// Some commands release log segments only with certain parameters, so Classify cannot
+	// recognize them by name. They are forbidden, except for IBM i commands that also have
+	// a harmless use, which is listed in clChanges.
+	releasesWithParameters := verb == "SET LOG" || name == "DELETE" || len(clReleaseOptions[name]) > 0 && len(clChanges[name]) == 0
 	switch {
-	case verb == "SET LOG", slices.Contains(clRelease, word), len(clReleaseOptions[word]) > 0 && len(clChanges[word]) == 0, word == "DELETE":
+	case releasesWithParameters, slices.Contains(clRelease, name):
 		return forbiddenError(verb, Release)
-	case slices.Contains(clOperatorOnly, word), slices.Contains(controlOperatorOnly, word):
+	case slices.Contains(clOperatorOnly, name), slices.Contains(controlOperatorOnly, name):
 		return forbiddenError(verb, Never)
-	case class == Display, slices.Contains(clDisplays, word), slices.Contains(clPanels, word), slices.Contains(controlDisplays, word):
+	case class == Display, slices.Contains(clDisplays, name), slices.Contains(clPanels, name), slices.Contains(controlDisplays, name):
 		return fmt.Errorf("%s changes nothing, so a plugin needs no permission for it", verb)
-	case slices.Contains(clWrappers, word), slices.Contains(controlWrappers, word):
+	case slices.Contains(clWrappers, name), slices.Contains(controlWrappers, name):
 		return fmt.Errorf("%s runs another command, which cannot be checked, so it is always refused", verb)
-	case slices.Contains(controlFileCommands, word):
+	case slices.Contains(controlFileCommands, name):
 		return fmt.Errorf("%s operates on files; log segments can be removed only by a delete action", verb)
-	case clRefused[word] != "":
-		return fmt.Errorf("%s is always refused: %s", verb, clRefused[word])
-	case mqscRefused[word] != "":
+	case clRefused[name] != "":
+		return fmt.Errorf("%s is always refused: %s", verb, clRefused[name])
+	case mqscRefused[name] != "":
 		return err // from Classify, with the reason
 	}
 	return nil

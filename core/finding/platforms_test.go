@@ -11,14 +11,17 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// A code is "shared" if mqhk can report it both on IBM i and on Multiplatforms. This file
-// finds the shared codes in the source and checks that their catalog entries give advice
-// for both platforms.
+// A finding code is "shared" if mqhk can report it both on IBM i and on Multiplatforms.
+// This file finds the shared codes in the source and checks that their entries in
+// finding.Catalog, which explains each code to operators, give advice for both platforms.
 
+// findingReference matches a use of this package, such as finding.NoResponse, and captures
+// the name after the dot.
 var findingReference = regexp.MustCompile(`\bfinding\.([A-Z]\w+)`)
 
-// filesByConstant returns the production files that refer to each name in this package.
-func filesByConstant(t *testing.T) map[string][]string {
+// filesUsingEachName maps each exported name of package finding to the non-test files
+// that use it.
+func filesUsingEachName(t *testing.T) map[string][]string {
 	t.Helper()
 	files := map[string][]string{}
 	for _, dir := range []string{"core/observe", "core/recovery", "plugins", "agent", "internal/cli"} {
@@ -27,8 +30,8 @@ func filesByConstant(t *testing.T) map[string][]string {
 				return err
 			}
 			text, err := os.ReadFile(path)
-			for _, found := range findingReference.FindAllStringSubmatch(string(text), -1) {
-				files[found[1]] = append(files[found[1]], filepath.ToSlash(path))
+			for _, match := range findingReference.FindAllStringSubmatch(string(text), -1) {
+				files[match[1]] = append(files[match[1]], filepath.ToSlash(path))
 			}
 			return err
 		})
@@ -39,16 +42,17 @@ func filesByConstant(t *testing.T) map[string][]string {
 	return files
 }
 
-// sharedCodes returns the codes that are used outside the IBM i code and can therefore be
-// reported on Multiplatforms.
+// sharedCodes returns the codes that are used outside the IBM i source files, and that
+// mqhk can therefore report on Multiplatforms.
 func sharedCodes(t *testing.T) map[finding.Code]bool {
 	t.Helper()
-	names := declaredCodes(t)
+	codeByConstant := declaredCodes(t)
 	codes := map[finding.Code]bool{}
-	for name, files := range filesByConstant(t) {
+	for name, files := range filesUsingEachName(t) {
 		for _, file := range files {
-			code, ok := names[name]
-			if ok && !strings.Contains(file, "journal") && !strings.Contains(file, "/observe/ibmi/") && !notOnMultiplatforms[code] {
+			code, ok := codeByConstant[name]
+			isIBMiFile := strings.Contains(file, "journal") || strings.Contains(file, "/observe/ibmi/")
+			if ok && !isIBMiFile && !notOnMultiplatforms[code] {
 				codes[code] = true
 			}
 		}
@@ -60,16 +64,18 @@ func sharedCodes(t *testing.T) map[finding.Code]bool {
 	return codes
 }
 
-// notOnMultiplatforms lists codes that appear in shared code but are never reported on
-// Multiplatforms. That platform has no SQL services or remote journals, mqhk does not
-// read its messages about damaged objects, and it has extent codes in place of the
-// receiver codes.
+// notOnMultiplatforms lists codes that are used outside the IBM i source files but are
+// never reported on Multiplatforms. That platform has no SQL services or remote journals,
+// mqhk does not read its messages about damaged objects, and it has codes about extents
+// in place of those about receivers.
 var notOnMultiplatforms = map[finding.Code]bool{
 	finding.SQLServiceMissing: true, finding.RemoteJournalBehind: true, finding.ObjectDamaged: true,
 	finding.ReceiverLost: true, finding.ReceiverArchived: true, finding.ReceiverUnreadable: true,
 }
 
 var (
+	// ibmiTerms and multiTerms match commands, message IDs and words that apply only to
+	// IBM i and only to Multiplatforms.
 	ibmiTerms  = regexp.MustCompile(`\b(CHGJRN|SAVOBJ|RCDMQMIMG|RCRMQMOBJ|WRKMQM\w*|RSVMQM\w*|AMQJRNINF|QMQMMSG|AMQ74(32|60|62)|savf|journals?|receivers?|auxiliary)\b`)
 	multiTerms = regexp.MustCompile(`\b(rcdmqimg|rcrmqobj|dspmqtrn|rsvmqtrn|strmqm|RECLOG|CURRLOG|AMQ7017|AMQ6767|LOGPATH|chown)\b`)
 	// platformPrefix starts the part of a text that applies to one platform.
@@ -77,8 +83,12 @@ var (
 )
 
 // splitByPlatform splits text into its common, IBM i and Multiplatforms parts. A
-// platform's part starts with "On IBM i:" or "On Multiplatforms:", and ends at the next
-// such prefix or at the enclosing parenthesis.
+// platform's part starts with "On IBM i:" or "On Multiplatforms:". It ends at the next
+// such prefix, at the parenthesis that closes the platform parts, or at the end of text.
+// In this example, "A" is the IBM i part, "B" is the Multiplatforms part, and the rest is
+// common:
+//
+//	Record images (on IBM i: A on Multiplatforms: B) and retry.
 func splitByPlatform(text string) (common, ibmi, multi string) {
 	part := &common
 	for {
@@ -87,11 +97,14 @@ func splitByPlatform(text string) (common, ibmi, multi string) {
 			break
 		}
 		*part += text[:match[0]]
-		if part = &ibmi; text[match[2]:match[3]] != "IBM i" {
-			part = &multi
+		part = &multi
+		if platform := text[match[2]:match[3]]; platform == "IBM i" {
+			part = &ibmi
 		}
 		text = text[match[1]:]
-		if end := strings.IndexByte(text, ')'); platformPrefix.FindStringIndex(text) == nil && end >= 0 && !strings.Contains(text[:end], "(") {
+		// After the last prefix, an unmatched ")" leads back to the common text.
+		isLastPrefix := platformPrefix.FindStringIndex(text) == nil
+		if end := strings.IndexByte(text, ')'); isLastPrefix && end >= 0 && !strings.Contains(text[:end], "(") {
 			*part += text[:end]
 			part, text = &common, text[end:]
 		}
@@ -105,6 +118,7 @@ func splitByPlatform(text string) (common, ibmi, multi string) {
 func TestSharedCodesCoverBothPlatforms(t *testing.T) {
 	codes := sharedCodes(t)
 	for _, entry := range finding.Catalog() {
+		// A code that is documented on the Multiplatforms page is specific to that platform.
 		if !codes[entry.Code] || strings.HasPrefix(entry.Docs, "multiplatforms.md#") {
 			continue
 		}

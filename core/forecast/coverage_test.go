@@ -11,20 +11,21 @@ import (
 )
 
 // These tests measure coverage in the statistical sense: how often the true value lies
-// inside the prediction interval. The random series come from generate_test.go.
+// inside the prediction interval. A horizon is how far ahead a forecast looks. The random
+// series come from generate_test.go.
 
 const (
-	samples    = 120 // forecasts per generator
-	seed       = 2026
-	days       = 40 // length of a generated series
-	maxHorizon = 48 // in hours
+	forecastsPerGenerator = 120
+	seed                  = 2026
+	seriesDays            = 40 // length of a generated series
+	maxHorizon            = 48 // in hours
 )
 
 var horizons = []time.Duration{6 * time.Hour, 24 * time.Hour, maxHorizon * time.Hour}
 
 // maxWidth is the allowed median interval width for each generator, at each of the three
-// horizons, as a fraction of the series' range. Unpredictable series, such as refilled
-// backlogs, may need the whole range.
+// horizons. It is a fraction of the series' spread (its maximum minus its minimum).
+// Unpredictable series, such as "drain", may need the whole spread.
 var maxWidth = map[string][3]float64{
 	"growth":          {0.3, 0.3, 0.3},
 	"wave":            {0.4, 0.3, 0.3},
@@ -48,10 +49,10 @@ func TestCoverage(t *testing.T) {
 				inside, widths := measureCoverage(t, gen, rand.New(rand.NewPCG(seed, uint64(i))), downsampled)
 				for k, bound := range maxWidth[gen.name] {
 					slices.Sort(widths[k])
-					median := widths[k][samples/2]
-					t.Logf("%s ahead: %d of %d inside, median width %.2f of the spread", horizons[k], inside[k], samples, median)
-					if inside[k]*100 < 80*samples {
-						t.Errorf("%s ahead: %d of %d true values are in the interval, want at least 80%%", horizons[k], inside[k], samples)
+					median := widths[k][forecastsPerGenerator/2]
+					t.Logf("%s ahead: %d of %d inside, median width %.2f of the spread", horizons[k], inside[k], forecastsPerGenerator, median)
+					if inside[k]*100 < 80*forecastsPerGenerator {
+						t.Errorf("%s ahead: %d of %d true values are in the interval, want at least 80%%", horizons[k], inside[k], forecastsPerGenerator)
 					}
 					if median > bound {
 						t.Errorf("%s ahead: the median width is %.2f of the spread, more than %.2f", horizons[k], median, bound)
@@ -65,9 +66,11 @@ func TestCoverage(t *testing.T) {
 // measureCoverage forecasts many generated series and returns, per horizon, how often the
 // true value was in the interval and the relative interval widths.
 func measureCoverage(t *testing.T, gen generator, r *rand.Rand, downsampled bool) (inside [3]int, widths [3][]float64) {
-	for range samples {
-		values := gen.generate(r, days*24)
-		historyHours := 3*24 + r.IntN((days-3)*24-maxHorizon)
+	for range forecastsPerGenerator {
+		values := gen.generate(r, seriesDays*24)
+		// Forecast from a random hour that has at least three days of history before it and
+		// the true values for all horizons after it.
+		historyHours := 3*24 + r.IntN((seriesDays-3)*24-maxHorizon)
 		history := points(values[:historyHours])
 		if downsampled {
 			history = downsample(history)
@@ -94,13 +97,13 @@ func TestCoverageOfSparseSeries(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow and sequential")
 	}
-	for _, every := range []int{6, 12, 24} {
+	for _, intervalHours := range []int{6, 12, 24} {
 		for i, gen := range generators {
-			inside := measureSparseCoverage(t, gen, rand.New(rand.NewPCG(seed+uint64(every), uint64(i))), every)
-			t.Logf("%s, every %d hours: of %d inside, by hours ahead: %v", gen.name, every, samples, inside)
+			inside := measureSparseCoverage(t, gen, rand.New(rand.NewPCG(seed+uint64(intervalHours), uint64(i))), intervalHours)
+			t.Logf("%s, every %d hours: of %d inside, by hours ahead: %v", gen.name, intervalHours, forecastsPerGenerator, inside)
 			for hours, n := range inside {
-				if n*100 < 80*samples {
-					t.Errorf("%s, every %d hours, %d hours ahead: %d of %d true values are in the interval, want at least 80%%", gen.name, every, hours, n, samples)
+				if n*100 < 80*forecastsPerGenerator {
+					t.Errorf("%s, every %d hours, %d hours ahead: %d of %d true values are in the interval, want at least 80%%", gen.name, intervalHours, hours, n, forecastsPerGenerator)
 				}
 			}
 		}
@@ -108,15 +111,17 @@ func TestCoverageOfSparseSeries(t *testing.T) {
 }
 
 // measureSparseCoverage counts, by horizon in hours, how often the true value was in the
-// interval, with a measurement every given number of hours.
-func measureSparseCoverage(t *testing.T, gen generator, r *rand.Rand, every int) map[int]int {
+// prediction interval, if the history has one measurement every intervalHours.
+func measureSparseCoverage(t *testing.T, gen generator, r *rand.Rand, intervalHours int) map[int]int {
 	const week = 7 * 24
 	inside := map[int]int{}
-	for range samples {
-		all := points(gen.generate(r, days*24))
-		last := 8*24 + r.IntN((days-8)*24-week)
+	for range forecastsPerGenerator {
+		all := points(gen.generate(r, seriesDays*24))
+		// The history ends at a random hour, with at least eight days before it and a week
+		// of true values after it.
+		last := 8*24 + r.IntN((seriesDays-8)*24-week)
 		var history []forecast.Point
-		for i := last; i >= 0; i -= every {
+		for i := last; i >= 0; i -= intervalHours {
 			history = append(history, all[i])
 		}
 		f, err := forecast.Predict(history, append(slices.Clone(horizons), week*time.Hour), forecast.Options{Ceiling: 100})

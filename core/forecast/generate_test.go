@@ -115,8 +115,8 @@ func points(values []float64) []forecast.Point {
 	return all
 }
 
-// downsample keeps all values of the last two days and one value per earlier day, as the
-// ledger does with old measurements.
+// downsample keeps all values of the last two days (forecast.MinSpan) and only the noon
+// value of each earlier day, as the ledger thins out old measurements.
 func downsample(all []forecast.Point) []forecast.Point {
 	var kept []forecast.Point
 	recent := all[len(all)-1].At.Add(-forecast.MinSpan)

@@ -6,6 +6,9 @@ import "fmt"
 // agent does not trust the result, so it builds a Guard from its own fresh observation
 // and from all rules that apply to the target. A segment may be deleted only if every
 // rule allows it.
+//
+// A Guard also checks notifications. To notify is to report a segment to the queue
+// manager as archived (SET LOG ARCHIVED), which lets the queue manager remove it.
 type Guard struct {
 	ruleCount int
 	segments  map[SegmentID]*combinedVerdict
@@ -13,10 +16,10 @@ type Guard struct {
 
 // combinedVerdict merges the verdicts of all rules for one segment.
 type combinedVerdict struct {
-	fingerprint         string
+	fingerprint         string   // changes when the segment changes
 	deleteAllowedBy     int      // number of rules that allow deletion, possibly after archiving
-	notifyAllowedBy     int      // number of rules that allow reporting the segment to the queue manager as archived
-	notifyRefusal       *Refusal // from the first rule that forbids that report
+	notifyAllowedBy     int      // number of rules that allow the notification
+	notifyRefusal       *Refusal // from the first rule that forbids the notification
 	deleteRefusal       *Refusal // from the first rule that forbids deletion
 	archiveFirstRefusal *Refusal // from the first rule that requires archiving first
 }
@@ -54,11 +57,15 @@ func (g Guard) addNotifyVerdict(m ManagerDecision, i int, strategy Strategy) {
 	switch {
 	case m.ShouldNotify(i):
 		combined.notifyAllowedBy++
+	// A rule's reason is recorded only if the queue manager is waiting for the
+	// notification. In other cases AllowNotify gives a general reason.
 	case combined.notifyRefusal == nil && m.Inventory.Remover == ByManagerOnceArchived && s.State == Online:
 		combined.notifyRefusal = &Refusal{s.ID, strategy, m.Verdicts[i].Why}
 	}
 }
 
+// listedTwice is the reason for refusing a segment whose ID occurs more than once in the
+// inventories.
 const listedTwice = "listed more than once"
 
 // addDeleteVerdict records whether a rule allows deleting a segment.
@@ -69,7 +76,7 @@ func (g Guard) addDeleteVerdict(s Segment, verdict Verdict, strategy Strategy) {
 		g.segments[s.ID] = combined
 	}
 	switch {
-	case combined.fingerprint != s.Fingerprint:
+	case combined.fingerprint != s.Fingerprint: // two different segments have the same ID
 		combined.deleteRefusal = &Refusal{Segment: s.ID, Why: listedTwice}
 	case verdict.Kind == Delete:
 		combined.deleteAllowedBy++
@@ -96,8 +103,8 @@ func (g Guard) Allow(id SegmentID, fingerprint string) error {
 	return nil
 }
 
-// AllowOnceSaved is like [Guard.Allow] but assumes that a verified copy will be in a
-// store. The agent calls it before it makes the copy.
+// AllowOnceSaved is like [Guard.Allow] but assumes that the segment will first be saved,
+// that is, copied to a store and verified. The agent calls it before it makes the copy.
 func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
 	combined, err := g.find(id)
 	switch {
@@ -106,7 +113,7 @@ func (g Guard) AllowOnceSaved(id SegmentID, fingerprint string) error {
 	case combined.deleteRefusal != nil:
 		return combined.deleteRefusal
 	case combined.deleteAllowedBy != g.ruleCount:
-		return &Refusal{Segment: id, Why: listedTwice} // a rule was counted twice for this ID
+		return &Refusal{Segment: id, Why: listedTwice} // a rule voted twice for this ID
 	}
 	return combined.checkFingerprint(id, fingerprint)
 }

@@ -22,7 +22,9 @@ type multiFaultCase struct {
 // Every Multiplatforms fault has an externally visible effect. The cases are keyed by
 // fault name. Each holds the fault's arguments and a check that runs after the fault was
 // injected. Before the fault, queue manager QM1 has one persistent message on queue A.
+// See multi_test.go for multiFixture.
 func TestMultiFaults(t *testing.T) {
+	// recoverQueue is the command for media recovery of queue A.
 	recoverQueue := []string{"rcrmqobj", "-m", "QM1", "-t", "qlocal", "A"}
 	cases := map[string][]multiFaultCase{
 		"crash": {{nil, func(m multiFixture) {
@@ -72,6 +74,7 @@ func TestMultiFaults(t *testing.T) {
 			m.injectFault("crash")
 			m.expectFailure("AMQ7017", "strmqm", "QM1")
 		}}},
+		// The arguments are the file and the offset of the byte to corrupt.
 		"flip-byte": {{[]string{"S0000000.LOG", "9000"}, func(m multiFixture) {
 			for offset := 120_000; offset < 260_000; offset += 1000 { // some of these bytes are read by media recovery
 				m.injectFault("flip-byte", "S0000000.LOG", strconv.Itoa(offset))
@@ -81,6 +84,7 @@ func TestMultiFaults(t *testing.T) {
 				m.Errorf("media recovery from a corrupted extent succeeded: %s", out)
 			}
 		}}},
+		// The argument is the free space in KiB. Puts fail once it is used up.
 		"file-system": {{[]string{"64"}, func(m multiFixture) {
 			var putErr error
 			for n := 0; n < 40 && putErr == nil; n++ {
@@ -99,8 +103,9 @@ func TestMultiFaults(t *testing.T) {
 				m.Errorf("%d bytes are free, want no limit", *got)
 			}
 		}}},
-		"backup":  {{nil, nil}}, // see TestBackupAndRestore
-		"restore": {{nil, nil}},
+		// TestBackupAndRestore tests these two. A nil check skips the case.
+		"backup":  {{check: nil}},
+		"restore": {{check: nil}},
 		"clock-back": {{[]string{"1h"}, func(m multiFixture) {
 			if st := m.estate.Status(); st.Managers[0].Clock.Sub(st.Time) != -time.Hour {
 				m.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
@@ -111,6 +116,8 @@ func TestMultiFaults(t *testing.T) {
 				m.Errorf("system clock = %s, estate time = %s", st.Managers[0].Clock, st.Time)
 			}
 		}}},
+		// An application puts a message on A and leaves its unit of work open, or in doubt
+		// if it is "prepared". APPHAND is the name of that application.
 		"open-unit": {
 			{[]string{"A"}, func(m multiFixture) {
 				if out := m.runWithInput("DISPLAY CONN(*) UOWLOG APPLTAG\n", "runmqsc", "QM1"); !strings.Contains(out, "UOWLOG(S0000000.LOG)") || !strings.Contains(out, "APPLTAG(APPHAND)") {
@@ -125,6 +132,8 @@ func TestMultiFaults(t *testing.T) {
 				}
 			}},
 		},
+		// prepareFault opens a unit of work with a second message, and replaces "1" with
+		// the number of that unit.
 		"end-unit": {{[]string{"1", "commit"}, func(m multiFixture) {
 			if got := m.estate.Status().Managers[0].Work; got.UnitsOfWork != 0 || got.Messages != 2 {
 				m.Errorf("work status after the commit: %+v", got)
@@ -174,6 +183,7 @@ func (m multiFixture) prepareFault(name string, args []string) {
 		if err != nil {
 			m.Fatal(err)
 		}
+		// result reads "unit of work NUMBER on A is ...".
 		args[0] = strings.Fields(strings.TrimPrefix(result, "unit of work "))[0]
 	}
 }

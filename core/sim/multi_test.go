@@ -26,8 +26,8 @@ import (
 // many of them.
 var linearLog = extents.Settings{Kind: extents.Linear, Primary: 10, Secondary: 10, FilePages: 64}
 
-// newMultiEstate creates a closed estate in the Berlin time zone with the queue manager
-// QM1, and returns its directory.
+// newMultiEstate creates an estate in the Berlin time zone with the Multiplatforms queue
+// manager QM1. It closes the estate and returns its directory; withEstate opens it again.
 func newMultiEstate(tb testing.TB, log extents.Settings) string {
 	tb.Helper()
 	dir := filepath.Join(tb.TempDir(), "estate")
@@ -54,8 +54,8 @@ type multiFixture struct {
 	estate *sim.Estate
 }
 
-// run runs a control command and returns its output, followed by the exit code if that is
-// not 0.
+// run runs an MQ control command, such as strmqm, and returns its output. If the command
+// fails, "exit code N" is appended.
 func (m multiFixture) run(argv ...string) string {
 	m.Helper()
 	return m.runWithInput("", argv...)
@@ -120,7 +120,7 @@ func TestMultiAdvanceIsIndependentOfStepCount(t *testing.T) {
 	for i, steps := range []int{1, 6} {
 		dir := newMultiEstate(t, linearLog)
 		withEstate(t, dir, func(e *sim.Estate) {
-			if err := e.SetWorkload("QM1", officeProfile(t), 11); err != nil {
+			if err := e.SetWorkload("QM1", officeProfile(t), 11 /* seed */); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -169,11 +169,13 @@ func TestOpenReadOnlyOnMultiplatforms(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The keys are the commands' standard input, which only runmqsc reads.
-	changes := map[string][]string{
+	// Commands that would change something. The keys are their standard input, which only
+	// runmqsc reads; the other two keys are arbitrary. Host.Display must reject each
+	// command as not read-only, and Host.Control, which runs any command, must fail.
+	modifyingCommands := map[string][]string{
 		"": {"rcdmqimg", "-m", "QM1", "-t", "all", "*"}, "ended": {"endmqm", "-i", "QM1"}, "DEFINE QLOCAL(A)\n": {"runmqsc", "QM1"},
 	}
-	for stdin, argv := range changes {
+	for stdin, argv := range modifyingCommands {
 		if _, err := host.Display(t.Context(), argv, []byte(stdin)); !errors.Is(err, sim.ErrUsage) {
 			t.Errorf("Display accepted %q: %v", argv, err)
 		}
@@ -220,12 +222,13 @@ func snapshotFiles(t *testing.T, dir string) map[string]string {
 	return all
 }
 
-// After the process dies, the queue manager has ended unexpectedly. It can be restarted,
-// and its workload continues.
+// A power failure is simulated by abandoning the estate without closing it. Afterwards,
+// the queue manager has ended unexpectedly. It can be restarted, and its workload
+// continues.
 func TestPowerFailureOnMultiplatforms(t *testing.T) {
 	dir := newMultiEstate(t, linearLog)
 	withEstate(t, dir, func(e *sim.Estate) {
-		if err := e.SetWorkload("QM1", officeProfile(t), 3); err != nil {
+		if err := e.SetWorkload("QM1", officeProfile(t), 3 /* seed */); err != nil {
 			t.Fatal(err)
 		}
 		advance(t, e, 3*time.Hour)
@@ -262,6 +265,7 @@ func TestTwoPlatformsInOneEstate(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+		// Invalid: ORDERS exists on IBM i, SYS1 is an IBM i system, and the last name has blanks.
 		for _, spec := range []sim.Multi{{Spec: qmgr.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: qmgr.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: qmgr.Spec{Name: "not a name", Log: linearLog}}} {
 			if err := e.Add(t.Context(), spec); err == nil {
 				t.Errorf("%s was created on %q", spec.Name, spec.System)
@@ -336,12 +340,13 @@ func newTwoHostEstate(t *testing.T) string {
 	return dir
 }
 
-// A queue manager with unreadable files still appears in the status, the targets and the
-// problems, and operations on it report the reason. The others keep running.
+// A queue manager with unreadable files is still returned by Status, Targets and
+// Problems, and operations on it report the reason. The other queue managers keep
+// running.
 func TestUnreadableManagerStaysListed(t *testing.T) {
 	dir := newTwoHostEstate(t)
 	withEstate(t, dir, func(e *sim.Estate) {
-		if err := e.SetWorkload("QM2", officeProfile(t), 1); err != nil {
+		if err := e.SetWorkload("QM2", officeProfile(t), 1 /* seed */); err != nil {
 			t.Fatal(err)
 		}
 	})

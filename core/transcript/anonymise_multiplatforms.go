@@ -7,16 +7,16 @@ import (
 )
 
 // This file anonymises the responses that only MQ for Multiplatforms has: directory
-// listings and the output of commands. To "rewrite" text is to replace the names in it
-// by pseudonyms; see [anonymiser]. The levels strict and lenient are described at
-// [strictness].
+// listings and the output of commands. To "rewrite" text is to replace the names in it by
+// pseudonyms; see [anonymiser]. In free text, unknown words are masked with x at the
+// level strict, and kept at the level lenient.
 
 // otherProductLog matches the fixed file names that Db2 and Domino use in their log
-// directories. These names are kept, because a plan uses them to detect that a directory
-// belongs to another product.
+// directories, such as SQLOGCTL.LFH.1 and S0000001.TXN. These names are kept, because a
+// plan uses them to detect that a directory belongs to another product.
 var otherProductLog = regexp.MustCompile(`(?i)^(SQLOG[A-Z]{3}(\.G?LFH)?(\.[0-9]+)?|SQLLPATH\.TAG|NLOGCTRL\.LFH|S[0-9]{7}\.TXN)$`)
 
-// fileMode matches a mode in ls format.
+// fileMode matches a mode in ls format, such as drwxrws---.
 var fileMode = regexp.MustCompile(`^[-a-zD][-rwxsStTlL]{9}[+.@]?$`)
 
 // rewriteDirectoryLine rewrites a "name size [mtime owner mode]" line of a log directory
@@ -87,10 +87,11 @@ var idField = regexp.MustCompile(`([0-9]+)\(([^()]*)\)`)
 func (s *anonymiser) rewriteIDLine(line string) string {
 	var out strings.Builder
 	end := 0
-	for _, m := range idField.FindAllStringSubmatchIndex(line, -1) { // m[4]:m[5] is the name
-		out.WriteString(s.rewriteFreeText(line[end:m[0]], lenient))
-		out.WriteString(line[m[0]:m[4]] + s.rewriteName(line[m[4]:m[5]]) + ")")
-		end = m[1]
+	for _, match := range idField.FindAllStringSubmatchIndex(line, -1) {
+		fieldStart, nameStart, nameEnd := match[0], match[4], match[5]
+		out.WriteString(s.rewriteFreeText(line[end:fieldStart], lenient))
+		out.WriteString(line[fieldStart:nameStart] + s.rewriteName(line[nameStart:nameEnd]) + ")")
+		end = match[1]
 	}
 	out.WriteString(s.rewriteFreeText(line[end:], lenient))
 	return out.String()

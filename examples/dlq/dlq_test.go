@@ -34,8 +34,8 @@ func needPython(t *testing.T) {
 	}
 }
 
-// TestUnits runs the Python unit tests.
-func TestUnits(t *testing.T) {
+// TestPythonUnitTests runs the plugin's own unit tests in dlq_test.py.
+func TestPythonUnitTests(t *testing.T) {
 	needPython(t)
 	command := exec.CommandContext(t.Context(), python, "-I", "-B", "dlq_test.py")
 	if out, err := command.CombinedOutput(); err != nil {

@@ -277,7 +277,7 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 // restoreRow is the result of restoring one segment, as it is printed in text and JSON.
 type restoreRow struct {
 	Segment  string `json:"segment"`
-	Last     string `json:"last,omitempty"` // if Segment starts a range of extents that have no copy, the last extent of the range
+	Last     string `json:"last,omitempty"` // if Segment is the first of several consecutive extents that have no copy, the last of them
 	Store    string `json:"store,omitempty"`
 	Opened   string `json:"opened,omitempty"` // time at which the segment was opened
 	SHA256   string `json:"sha256,omitempty"` // checksum of the copy
@@ -323,7 +323,7 @@ func formatRestoreRows(rows []restoreRow) string {
 		}
 		for i, statement := range r.Statements {
 			fmt.Fprintf(&b, "  %s\n", report.Printable(statement))
-			if i == 0 {
+			if i == 0 { // the first command creates the save file
 				fmt.Fprintf(&b, "    (the copy from store %s is written to the save file)\n", report.Printable(r.Store))
 			}
 		}
@@ -331,8 +331,9 @@ func formatRestoreRows(rows []restoreRow) string {
 	return b.String()
 }
 
-// restoreExitError returns the error that sets the exit code of a restore, or nil if no
-// segment failed.
+// restoreExitError returns the error that sets the exit code of a restore: ExitCritical
+// if some segments were restored and some failed, ExitFailed if there were only failures,
+// and nil if no segment failed.
 func restoreExitError(list []restore.Result) error {
 	done, failed := false, false
 	for _, result := range list {

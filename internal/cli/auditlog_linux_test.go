@@ -33,16 +33,16 @@ type auditRow struct {
 // auditBody holds the JSON fields that the tests need from claim, intent and outcome
 // rows.
 type auditBody struct {
-	Epoch   int64 `json:"epoch"` // increases each time the lease is acquired
+	Epoch   int64 `json:"epoch"` // of the lease; increases each time the lease is acquired
 	Actions []struct {
 		ID          string             `json:"id"`
 		Kind        plugins.Kind       `json:"kind"`
 		Object      string             `json:"object"`
 		Segment     recovery.SegmentID `json:"segment"`
 		Fingerprint string             `json:"fingerprint"`
-	} `json:"actions"`
+	} `json:"actions"` // of an intent row
 	Outcomes []struct {
-		Intent   int64         `json:"intent"`
+		Intent   int64         `json:"intent"` // ID of the intent; see checkAuditLog
 		State    plugins.State `json:"state"`
 		Evidence string        `json:"evidence"`
 	} `json:"outcomes"`
@@ -100,20 +100,24 @@ func (f *fixture) auditLog() []auditRow {
 // intent is an action that mqhk recorded before performing it, with the outcomes that it
 // recorded afterwards.
 type intent struct {
-	row                  auditRow
-	kind                 plugins.Kind
-	action, object       string
-	segment              recovery.SegmentID
-	fingerprint          string
-	states               []plugins.State
-	evidence, outcomeRun string
-	outcomeSeq           int64 // row of the last outcome
+	row         auditRow // the intent row
+	kind        plugins.Kind
+	action      string // the action's ID
+	object      string // what the action applies to, such as LIBRARY/RECEIVER
+	segment     recovery.SegmentID
+	fingerprint string
+	states      []plugins.State // one per outcome, oldest first; Unknown and Pending are not final
+
+	// These fields describe the last outcome.
+	evidence   string // its explanation
+	outcomeRun string // the run that recorded it
+	outcomeSeq int64  // its row
 }
 
 // auditSummary is the result of checkAuditLog.
 type auditSummary struct {
 	intents  []*intent
-	overlaps int // leases acquired while another was held
+	overlaps int // how often a lease was acquired although its previous holder had not released it
 }
 
 // checkAuditLog replays the audit log and reports impossible sequences: an intent without
@@ -197,8 +201,8 @@ func (i *intent) state() plugins.State {
 	return i.states[len(i.states)-1]
 }
 
-// isReconciled reports whether the intent has a final outcome, or an unknown one with
-// evidence.
+// isReconciled reports whether mqhk has established what became of the intent: its last
+// outcome is final, or is not final but has an explanation.
 func (i *intent) isReconciled() bool {
 	switch i.state() {
 	case plugins.Done, plugins.Failed, plugins.Skipped, plugins.Retry:

@@ -30,6 +30,10 @@ type Check struct {
 // Checks returns all checks in the order in which they run. Their names are part of the
 // output of "mqhk plugin check"; "questions" and "answers" in them mean queries and
 // responses.
+//
+// In the texts, the host is mqhk in its role of running the plugin. Perform and Confirm
+// are optional methods of a plugin: Perform carries out one of its actions, and Confirm
+// checks whether an action has taken effect.
 func Checks() []Check {
 	return []Check{
 		{"start", "The plugin starts, completes the handshake and returns its description.",
@@ -69,10 +73,10 @@ func Checks() []Check {
 	}
 }
 
-// Options configures a conformance run. The zero value is usable.
+// Options configures a conformance run. The zero value selects the defaults.
 type Options struct {
-	Transcript    *transcript.Transcript // the source of responses; if nil, no query gets one
-	Settings      map[string]any         // the config block, with the Go types of schema.Kind
+	Transcript    *transcript.Transcript // recorded responses to the plugin's queries; if nil, no query gets one
+	Settings      map[string]any         // the task's config block, with the Go types of schema.Kind
 	Store         string                 // the task's store; default "vault"
 	ReservedNames []string               // names that the plugin must not use
 	Tree          string                 // a directory that planning must not change; optional
@@ -124,14 +128,17 @@ type suite struct {
 	subject Subject
 	options Options
 
-	started          bool // the "start" check succeeded and set the next five fields
+	// started is set if the "start" check succeeded. That check also sets the other
+	// fields of this group.
+	started          bool
 	description      plugins.Description
 	confirms         bool              // the plugin implements Confirm
 	performs         bool              // the plugin implements Perform
 	requests         []plugins.Request // the requests that the checks plan with
 	noRequestsReason string            // why requests is empty
-	queriesCounted   bool              // sendsQueries has been determined
-	sendsQueries     bool              // the plugin sends at least one query while planning
+
+	queriesCounted bool // sendsQueries has been determined
+	sendsQueries   bool // the plugin sends at least one query while planning
 }
 
 func (s *suite) runCheck(ctx context.Context, check Check) Verdict {
@@ -227,11 +234,12 @@ type Events struct {
 	Log      slog.Handler
 }
 
-// CommandFunc sends the command of the action being performed.
+// CommandFunc sends the command of the action being performed to the queue manager.
 type CommandFunc func(context.Context, plugins.Command) (mq.Response, error)
 
-// RefusalObserver is implemented by a querier that wants to know about queries refused
-// before they reach it.
+// RefusalObserver is an optional interface of the querier that is passed to an
+// [Instance]. The host does not pass a forbidden query to the querier; it calls
+// RecordRefusal instead.
 type RefusalObserver interface{ RecordRefusal(*mq.RefusedError) }
 
 // StopTimeout is how long a plugin may take to exit, or a cancelled call to return,

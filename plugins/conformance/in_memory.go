@@ -47,28 +47,28 @@ func (s memorySubject) Start(ctx context.Context, options StartOptions) (Instanc
 	return m, nil
 }
 
-// memoryInstance is an [Instance] of an in-memory plugin. It plays the role of the host:
-// it sends calls over the plugin protocol and serves the plugin's queries.
+// memoryInstance is an [Instance] of an in-memory plugin. It plays the role of the host
+// (mqhk): it sends calls over the plugin protocol and answers the plugin's queries.
 type memoryInstance struct {
-	server      *serve.InMemory
-	stopCapture func() error // restores os.Stdout
-	description plugins.Description
-	reply       *wire.DescribeReply
+	server        *serve.InMemory
+	stopCapture   func() error // restores os.Stdout
+	description   plugins.Description
+	describeReply *wire.DescribeReply
 }
 
 func (m *memoryInstance) describe(ctx context.Context) (err error) {
-	if m.reply, err = m.server.Client.Describe(ctx, &wire.DescribeRequest{}); err != nil {
+	if m.describeReply, err = m.server.Client.Describe(ctx, &wire.DescribeRequest{}); err != nil {
 		return fmt.Errorf("requesting the description: %w", err)
 	}
-	if m.description, err = wire.DecodeDescription(m.reply); err != nil {
+	if m.description, err = wire.DecodeDescription(m.describeReply); err != nil {
 		return fmt.Errorf("decoding the description: %w", err)
 	}
 	return nil
 }
 
 func (m *memoryInstance) Describe() plugins.Description { return m.description }
-func (m *memoryInstance) Confirms() bool                { return m.reply.GetHasConfirm() }
-func (m *memoryInstance) Performs() bool                { return m.reply.GetHasPerform() }
+func (m *memoryInstance) Confirms() bool                { return m.describeReply.GetHasConfirm() }
+func (m *memoryInstance) Performs() bool                { return m.describeReply.GetHasPerform() }
 
 // HasExited returns false: the plugin cannot exit without ending this process.
 func (m *memoryInstance) HasExited() bool { return false }
@@ -83,7 +83,7 @@ func (m *memoryInstance) Stop() error {
 }
 
 func (m *memoryInstance) Check(ctx context.Context, request plugins.Request) ([]plugins.Diagnostic, error) {
-	if !m.reply.GetHasCheck() {
+	if !m.describeReply.GetHasCheck() {
 		return nil, nil
 	}
 	message, err := wire.EncodeRequest(request)
@@ -133,11 +133,11 @@ type stream interface {
 // real host, it refuses queries that are not display commands or use an undeclared
 // language.
 type streamingCall struct {
-	description plugins.Description
-	querier     mq.Querier
-	events      Events
-	do          CommandFunc     // Perform only: sends the command
-	command     plugins.Command // Perform only: the one command that the plugin may send
+	description    plugins.Description
+	querier        mq.Querier
+	events         Events
+	sendCommand    CommandFunc     // Perform only: sends the command
+	allowedCommand plugins.Command // Perform only: the one command that the plugin may send
 
 	stream  stream
 	sendMu  sync.Mutex
@@ -145,6 +145,7 @@ type streamingCall struct {
 	mu      sync.Mutex
 	cancels map[uint64]context.CancelFunc // pending queries by ID
 
+	// collects the parts of the plan, which may arrive in several messages
 	plan   wire.PlanDecoder
 	result *plugins.Result
 }
@@ -198,7 +199,7 @@ func (m *memoryInstance) Perform(ctx context.Context, action plugins.Action, que
 		return plugins.Result{}, streamError(ctx, err)
 	}
 	c := m.newCall(querier, events)
-	c.do, c.command = do, action.Command
+	c.sendCommand, c.allowedCommand = do, action.Command
 	return c.runAction(ctx, s, action)
 }
 
@@ -219,7 +220,9 @@ func (c *streamingCall) runAction(ctx context.Context, s stream, action plugins.
 	return *c.result, nil
 }
 
-// run sends the request and handles messages until the result arrives.
+// run sends the start message, followed by the results of earlier actions (previous), if
+// any. It then handles the plugin's messages until the plan, the result or a failure
+// arrives.
 func (c *streamingCall) run(ctx context.Context, s stream, start *wire.Start, previous []*wire.PreviousResults) error {
 	c.stream = s
 	start.LogLevel = c.minLevel(ctx)
@@ -332,11 +335,11 @@ func refusalReason(description plugins.Description, query mq.Query) string {
 // than that of the action being performed.
 func (c *streamingCall) execute(ctx context.Context, id uint64, command plugins.Command) {
 	c.dispatch(ctx, id, func(ctx context.Context) (mq.Response, error) {
-		if c.do == nil || command == (plugins.Command{}) || command != c.command {
+		if c.sendCommand == nil || command == (plugins.Command{}) || command != c.allowedCommand {
 			query := mq.Query{Language: command.Language, QueueManager: command.QueueManager, Text: command.Text}
 			return mq.Response{}, &mq.RefusedError{Query: query, Reason: "not the command of the action being performed"}
 		}
-		return c.do(ctx, command)
+		return c.sendCommand(ctx, command)
 	})
 }
 
@@ -373,11 +376,11 @@ func (c *streamingCall) cancel(id uint64) {
 // minLevel returns the lowest standard level that the log handler accepts, or a level
 // above Error if it accepts none.
 func (c *streamingCall) minLevel(ctx context.Context) int32 {
-	// The standard levels are 4 apart.
-	for level := slog.LevelDebug; level <= slog.LevelError; level += 4 {
+	const step = slog.LevelInfo - slog.LevelDebug // distance between two standard levels
+	for level := slog.LevelDebug; level <= slog.LevelError; level += step {
 		if c.events.Log != nil && c.events.Log.Enabled(ctx, level) {
 			return int32(level)
 		}
 	}
-	return int32(slog.LevelError) + 4
+	return int32(slog.LevelError + step)
 }

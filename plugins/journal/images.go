@@ -16,8 +16,9 @@ import (
 	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
-// attachTimeout is the time allowed for CHGJRN to attach a new receiver. The command is
-// quick unless it has to wait for locks.
+// attachTimeout is the time allowed for the command CHGJRN to attach a new receiver, that
+// is, to start writing the journal to it. The command is quick unless it has to wait for
+// locks.
 const attachTimeout = 10 * time.Minute
 
 // newImagePlanner supplies the IBM i parts of planning media images. A media image is a
@@ -31,6 +32,7 @@ func newImagePlanner(ctx context.Context, state ibmi.JournalState, request plugi
 		Blockers:    []finding.Code{finding.ObjectDamaged, finding.JournalingStopped, finding.SequenceNearEnd},
 		NewSegments: func(media recovery.RequiredRange) int { return receiversSinceMoved(state, media) },
 		Space: func() (observe.PoolSpace, error) {
+			// The last receiver is the one being written. Its ASP is its pool of disks.
 			attached := state.Receivers[len(state.Receivers)-1]
 			return ibmi.ReadSpace(ctx, host, request.Target, attached.ASP)
 		},
@@ -38,19 +40,20 @@ func newImagePlanner(ctx context.Context, state ibmi.JournalState, request plugi
 	}
 }
 
-// receiversSinceMoved counts the receivers that were attached since a run first saw the
-// media recovery point in the receiver where it is now. If no run has seen the point
-// move, all receivers count.
-func receiversSinceMoved(state ibmi.JournalState, required recovery.RequiredRange) int {
-	seen, known := recoverypoint.UnchangedSince(state.PastPoints, required)
-	hasMoved := slices.ContainsFunc(state.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != required.Name })
+// receiversSinceMoved counts the receivers that were attached since the media recovery
+// point last moved. The time of that move is taken to be the first run that saw the point
+// in its present receiver. If no run has seen the point move, all receivers count.
+func receiversSinceMoved(state ibmi.JournalState, mediaPoint recovery.RequiredRange) int {
+	firstSeen, known := recoverypoint.UnchangedSince(state.PastPoints, mediaPoint)
+	hasMoved := slices.ContainsFunc(state.PastPoints, func(s observe.PastPoint) bool { return s.Kind == recovery.Media && s.Segment != mediaPoint.Name })
 	if !known || !hasMoved {
 		return len(state.Receivers)
 	}
-	at := mq.LocalTimestamp(seen.In(state.Inventory.Observed.Location()))
+	// Attach times have no time zone, so compare them with the system's local time.
+	movedAt := mq.LocalTimestamp(firstSeen.In(state.Inventory.Observed.Location()))
 	count := 0
 	for _, r := range state.Receivers {
-		if r.Attach.After(at.Time) {
+		if r.Attach.After(movedAt.Time) {
 			count++
 		}
 	}
@@ -58,7 +61,9 @@ func receiversSinceMoved(state ibmi.JournalState, required recovery.RequiredRang
 }
 
 // imageActions returns two commands: CHGJRN attaches a new receiver, and RCDMQMIMG then
-// records the images in it. Both carry the [imageBaseline] that Confirm needs.
+// records the images in it. Both carry an [imageBaseline], which names the receiver that
+// was attached at planning time. The plugin's Confirm method uses it to tell later
+// whether the commands took effect.
 func imageActions(state ibmi.JournalState, request plugins.Request, reason string) ([]plugins.Action, error) {
 	attach, err := cl.GenerateReceiver(state.Journal.Library, state.Journal.Name)
 	if err != nil {
@@ -68,15 +73,15 @@ func imageActions(state ibmi.JournalState, request plugins.Request, reason strin
 	if err != nil {
 		return nil, err
 	}
-	command := func(n int, command cl.Command, object, reason string, timeout time.Duration) plugins.Action {
+	newAction := func(number int, command cl.Command, object, reason string, timeout time.Duration) plugins.Action {
 		return plugins.Action{
-			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, n), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
+			ID: fmt.Sprintf("%s-%d", plugins.KindCommand, number), QueueManager: request.Target.Name, Kind: plugins.KindCommand,
 			Command: plugins.Command{Language: mq.CL, QueueManager: request.Target.Name, Text: command.String()},
 			Object:  object, Items: newBaseline(state, request.Target).items(), Reason: reason, Timeout: timeout,
 		}
 	}
-	first := command(1, attach, state.Journal.Library+"/"+state.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
-	second := command(2, record, request.Target.Name, reason, request.Config.Duration("images_within"))
+	first := newAction(1, attach, state.Journal.Library+"/"+state.Journal.Name, "starts a new receiver for the images, so that all earlier receivers become eligible for deletion", attachTimeout)
+	second := newAction(2, record, request.Target.Name, reason, request.Config.Duration("images_within"))
 	second.DependsOn = []string{first.ID}
 	return []plugins.Action{first, second}, nil
 }

@@ -228,7 +228,7 @@ func dataSourceName(path string, options Options) string {
 // CheckIntegrity runs SQLite's integrity check on the audit log table or on all
 // tables. It returns a description of the corruption, or "" if there is none.
 func CheckIntegrity(ctx context.Context, tx *sql.Tx, allTables bool) (string, error) {
-	query := "PRAGMA integrity_check(trail)"
+	query := "PRAGMA integrity_check(trail)" // "trail" is the audit log table
 	if allTables {
 		query = "PRAGMA integrity_check(1)" // stop at the first error
 	}

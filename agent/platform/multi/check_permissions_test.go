@@ -10,8 +10,10 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 )
 
-// Lines of the healthyHost transcript, and replacements for them. See check_test.go for
-// the transcript, and for the helpers runChecks, failures and grants.
+// Lines of the healthyHost transcript, and replacements for them. rootID and mqhkID are
+// output of the id command; mqm is the group of MQ administrators. The headers start the
+// listings of the log directory and its parent. See check_test.go for the transcript, and
+// for the helpers runChecks, failures and grants.
 const (
 	rootID          = "uid=0(root) gid=0(root)"
 	mqhkID          = "uid=1001(mqhk) gid=1001(mqhk) " + memberOfMqm
@@ -27,12 +29,13 @@ func TestCheckMissingLogDir(t *testing.T) {
 	// given header fail in the transcript.
 	failListing := func(header string) []string {
 		start := strings.Index(healthyHost, header)
-		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
+		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1 // the next header
 		failed := strings.Replace(header, ">>> ", ">>> ERROR ", 1)
 		return []string{healthyHost[start:end], failed + "open: no such file or directory\n"}
 	}
 	removeExtents := []string{"S0000129.LOG 16785408 2026-05-28T01:00:00Z mqm:mqm -rw-rw----\nS0000130.LOG 16785408 2026-05-28T02:00:00Z mqm:mqm -rw-rw----\n", ""}
-	// The beginnings of the failure summaries of four checks.
+	// A failure summary is one of these prefixes, which names the check, followed by the
+	// verdict "no" or "unknown".
 	const deleteCheck, readCheck, writeCheck, ownerCheck = "delete in /var/mqm/log/PAY!1/active: ", "read the extents: ", "write into /var/mqm/log/PAY!1/active: ", "restored extents' owner: "
 	for name, test := range map[string]struct {
 		// output of the id command
@@ -67,12 +70,12 @@ func TestCheckMissingQueueManager(t *testing.T) {
 	// fail in the transcript.
 	failQuery := func(header, message string) []string {
 		start := strings.Index(healthyHost, header)
-		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1
+		end := start + strings.Index(healthyHost[start+1:], ">>> ") + 1 // the next header
 		return []string{healthyHost[start:end], strings.Replace(header, ">>> ", ">>> ERROR ", 1) + message + "\n"}
 	}
 	notInstalled := append(failQuery(qmstatusHeader, "cannot run runmqsc: no such file or directory"), failQuery(dspmqHeader, "cannot run dspmq: no such file or directory")...)
 	for name, test := range map[string]struct {
-		changes      []string
+		changes      []string // pairs of old and new text in healthyHost
 		wantFailures []string
 	}{
 		"MQ not installed":                         {notInstalled, []string{"rcdmqimg: no"}},
@@ -87,12 +90,14 @@ func TestCheckMissingQueueManager(t *testing.T) {
 	}
 }
 
-// The suggested commands (grants) must not let anyone outside group mqm delete extents,
-// which mqhk would then report as the finding others-may-delete.
+// A grant is a shell command that a failed check suggests to give mqhk a missing
+// permission. Grants must not let anyone outside group mqm delete extents, which mqhk
+// would then report as the finding others-may-delete. In a sticky directory (mode t or
+// T), users can delete only their own files.
 func TestGrantsAdmitNoOtherUsers(t *testing.T) {
 	for name, test := range map[string]struct {
 		id, directory string // the output of id; the log directory's owner and mode
-		grants        []string
+		wantGrants    []string
 	}{
 		"another group": {mqhkID, "mqm:staff drwxr-s---", []string{"chgrp mqm '/var/mqm/log/PAY!1/active'", "chmod g+w '/var/mqm/log/PAY!1/active'"}},
 		"root's own group": {"uid=1001(mqhk) gid=1001(mqhk) groups=1001(mqhk)", "root:root drwxrws---",
@@ -102,8 +107,8 @@ func TestGrantsAdmitNoOtherUsers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			results := runChecks(t, platform.Needs{Uses: []platform.Use{platform.ForDelete}}, "mqm:mqm drwxrws---", test.directory, mqhkID, test.id)
-			if got := grants(results); !slices.Equal(got, test.grants) {
-				t.Errorf("grants %q, want %q", got, test.grants)
+			if got := grants(results); !slices.Equal(got, test.wantGrants) {
+				t.Errorf("grants %q, want %q", got, test.wantGrants)
 			}
 		})
 	}
@@ -117,6 +122,7 @@ func TestWriteGrantsAreSufficient(t *testing.T) {
 		c.user.groups = rapid.SampledFrom([][]string{{"mqhk"}, {"mqhk", "mqm"}, {"mqhk", "staff"}, {"mqhk", "root"}}).Draw(t, "groups")
 		mode := []byte("d" + rapid.StringMatching(`([r-][w-][x-]){3}`).Draw(t, "mode"))
 		if rapid.Bool().Draw(t, "sticky") {
+			// ls shows the sticky bit in place of the last x: as t if x is set, else as T.
 			mode[stickyOffset] = map[byte]byte{'x': 't', '-': 'T'}[mode[stickyOffset]]
 		}
 		original := dirEntry{name: "active", owner: rapid.SampledFrom([]string{"mqm", "root", "mqhk"}).Draw(t, "owner"),
@@ -158,7 +164,8 @@ func otherDeleters(dir dirEntry) (names []string) {
 	return names
 }
 
-// applyGrant simulates a usermod, chgrp or chmod command.
+// applyGrant simulates a command such as "usermod -aG mqm mqhk", "chgrp mqm DIR" or
+// "chmod g+w,-t DIR" on the checker's user and log directory.
 func (c *checker) applyGrant(t *rapid.T, args []string) {
 	switch args[0] {
 	case "usermod":
@@ -170,16 +177,16 @@ func (c *checker) applyGrant(t *rapid.T, args []string) {
 	}
 	mode := []byte(c.logDirEntry.mode)
 	for change := range strings.SplitSeq(args[1], ",") {
-		class, perms, isRemoval := strings.Cut(change, "-")
+		who, perms, isRemoval := strings.Cut(change, "-")
 		if !isRemoval {
-			class, perms, _ = strings.Cut(change, "+")
+			who, perms, _ = strings.Cut(change, "+")
 		}
 		for _, perm := range perms {
 			if perm == 't' && isRemoval {
 				mode[stickyOffset] = map[byte]byte{'t': 'x', 'T': '-'}[mode[stickyOffset]]
 				continue
 			}
-			i := map[string]int{"u": ownerOffset, "g": groupOffset, "o": otherOffset}[class] + strings.IndexRune("rwx", perm)
+			i := map[string]int{"u": ownerOffset, "g": groupOffset, "o": otherOffset}[who] + strings.IndexRune("rwx", perm)
 			if mode[i] = byte(perm); isRemoval {
 				mode[i] = '-'
 			}

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// This file searches the log inventory of a report: the tables of active logs and archive
-// logs in the bootstrap data set (BSDS). A queue manager writes to an active log and, when
-// that is full, copies ("offloads") it to an archive log. With dual logging, each log
-// exists twice, as copy 1 and copy 2. An [RBA] is a byte position in the log.
+// This file searches the log inventory of a [Report], which is a parsed printout of the
+// bootstrap data set (BSDS). The log inventory is its tables of active logs and archive
+// logs. A queue manager writes to an active log and, when that is full, copies
+// ("offloads") it to an archive log. With dual logging, each log exists twice, as copy 1
+// and copy 2. An [RBA] is a byte position in the log.
 
 // Entry is a log data set together with the inventory table that lists it.
 type Entry struct {
@@ -24,7 +25,7 @@ type Location uint8
 
 // Locations of a log position.
 const (
-	UnknownLocation Location = iota // not comparable with the inventory
+	UnknownLocation Location = iota // unknown, or cannot be compared with the RBAs in the inventory
 	InArchive                       // in an archive log, and possibly in an active log too
 	InActive                        // only in an active log; not archived yet
 	Dropped                         // older than the inventory, so its archive logs can no longer be used
@@ -45,19 +46,19 @@ type entryRef struct {
 	log      *Log
 }
 
-func (r entryRef) toEntry() Entry { return Entry{r.archived, r.logCopy, *r.log} }
+func (r entryRef) toEntry() Entry { return Entry{Archived: r.archived, Copy: r.logCopy, Log: *r.log} }
 
 // entryRefs iterates over the non-empty log data sets, archive logs first.
 func (r *Report) entryRefs(yield func(entryRef) bool) {
 	for _, table := range []struct {
 		archived bool
 		copies   *[Copies][]Log
-	}{{true, &r.Archive}, {false, &r.Active}} {
+	}{{archived: true, copies: &r.Archive}, {archived: false, copies: &r.Active}} {
 		for i := range table.copies {
 			logs := table.copies[i]
 			for j := range logs {
 				log := &logs[j]
-				if log.Start.Known() && !log.isEmpty() && !yield(entryRef{table.archived, i + 1, log}) {
+				if log.Start.Known() && !log.isEmpty() && !yield(entryRef{archived: table.archived, logCopy: i + 1, log: log}) {
 					return
 				}
 			}
@@ -80,8 +81,9 @@ func (l *Log) contains(rba RBA) bool {
 }
 
 // Containing returns every log data set whose range contains rba: archive logs first,
-// copy 1 before copy 2. It ignores HighestWritten, which the BSDS may record hours late
-// (IBM manual topic q022440_).
+// copy 1 before copy 2. It does not check rba against Report.HighestWritten (the recorded
+// end of the log), because the BSDS may update that value hours late (IBM manual topic
+// q022440_).
 func (r *Report) Containing(rba RBA) []Entry {
 	var entries []Entry
 	for ref := range r.entryRefs {
@@ -122,12 +124,13 @@ func (r *Report) Find(rba RBA) Location {
 	return UnknownLocation
 }
 
-// Newest returns the newest log data set that is no longer being written, and whether it
-// is listed only as an active log. It returns false if there is no such data set.
+// Newest returns the newest log data set that is no longer being written. activeOnly is
+// true if the inventory has it as an active log but not yet as an archive log. ok is
+// false if there is no such data set.
 //
-// activeOnly is always true for the copy of the BSDS that is archived with a log. That
-// copy lists the log being offloaded as an active log that has just ended (IBM topic
-// "Alternative site recovery").
+// With each archive log, the queue manager also saves a snapshot of the BSDS. For such a
+// snapshot activeOnly is always true, because it shows the log being offloaded as an
+// active log that has just ended (IBM topic "Alternative site recovery").
 func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 	var found entryRef
 	for ref := range r.entryRefs {
@@ -148,7 +151,11 @@ func (r *Report) Newest() (newest Entry, activeOnly, ok bool) {
 // ends at or below the highest RBA written, or another log continues it.
 func (r *Report) isClosed(ref entryRef) bool {
 	log := ref.log
-	if log.Truncated || !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd() && r.HighestWritten.Known() && !r.HighestWritten.Before(log.End) {
+	// The log being written may have an "open end": all Fs in place of its end RBA or end
+	// LRSN (the time-based log position of a queue-sharing group).
+	hasEnd := !log.EndLRSN.IsOpenEnd() && !log.End.IsOpenEnd()
+	writtenToEnd := hasEnd && r.HighestWritten.Known() && !r.HighestWritten.Before(log.End)
+	if log.Truncated || writtenToEnd {
 		return true
 	}
 	next, err := log.End.Add(1)
@@ -160,7 +167,7 @@ func (r *Report) isClosed(ref entryRef) bool {
 // Range is an inclusive range of log positions.
 type Range struct{ From, To RBA }
 
-// Coverage lists the log data sets that hold a range of one member's log.
+// Coverage lists the log data sets that hold a range of one queue manager's log.
 type Coverage struct {
 	Range    Range
 	Archives []Entry // all archive logs that overlap the range
@@ -200,21 +207,21 @@ func (r *Report) Cover(from, to RBA) (Coverage, bool) {
 func gaps(span Range, overlapping []entryRef) []Range {
 	slices.SortStableFunc(overlapping, func(a, b entryRef) int { return cmp.Compare(a.log.Start.value, b.log.Start.value) })
 	var gaps []Range
-	next, end := span.From, span.To
+	firstUncovered, end := span.From, span.To
 	for _, ref := range overlapping {
-		if next.Before(ref.log.Start) {
+		if firstUncovered.Before(ref.log.Start) {
 			before, _ := ref.log.Start.Sub(1) // cannot underflow: Start is above next
-			gaps = append(gaps, Range{next, before})
+			gaps = append(gaps, Range{firstUncovered, before})
 		}
-		if ref.log.End.Before(next) {
+		if ref.log.End.Before(firstUncovered) {
 			continue
 		}
 		if !ref.log.End.Before(end) {
 			return gaps
 		}
-		next, _ = ref.log.End.Add(1) // cannot overflow: End is below end
+		firstUncovered, _ = ref.log.End.Add(1) // cannot overflow: End is below end
 	}
-	return append(gaps, Range{next, end})
+	return append(gaps, Range{firstUncovered, end})
 }
 
 // MaxArchives is the maximum number of archive logs per copy that a BSDS records,
@@ -233,7 +240,7 @@ func (r *Report) Inventory(logCopy int) Inventory {
 	if len(logs) == 0 {
 		return Inventory{}
 	}
-	return Inventory{len(logs), logs[0], logs[len(logs)-1]}
+	return Inventory{Entries: len(logs), Oldest: logs[0], Newest: logs[len(logs)-1]}
 }
 
 // archivesByAge returns the archive logs of copy 1 or 2, oldest first.
@@ -262,8 +269,8 @@ func EntryLifetime(capacity int, perHour float64) (time.Duration, bool) {
 }
 
 // ArchivesPerHour returns the archiving rate of a log copy, measured over the given
-// period before its newest archive log. It returns false if the period has fewer than two
-// distinct end times.
+// period before its newest archive log. It returns false unless at least two archive logs
+// ended in that period, at different times.
 func (r *Report) ArchivesPerHour(logCopy int, period time.Duration) (float64, bool) {
 	var ends []time.Time
 	for _, log := range r.archivesByAge(logCopy) {

@@ -23,7 +23,7 @@ func ParseCommand(text string) (Command, error) {
 		return nil
 	})
 	if err == nil && count == 0 {
-		err = &Error{1, 1, "no command found"}
+		err = &Error{Line: 1, Column: 1, Text: "no command found"}
 	}
 	if err != nil {
 		return Command{}, err
@@ -34,7 +34,7 @@ func ParseCommand(text string) (Command, error) {
 // forEachCommand calls visit with each command and its offset in the [logicalLine] that
 // contains it.
 func forEachCommand(text string, visit func(*commandParser, Command, int) error) error {
-	for _, line := range joinLines(text, false) {
+	for _, line := range joinLines(text, false /* script */) {
 		if line.err != nil {
 			return line.err
 		}
@@ -111,7 +111,7 @@ func (p *commandParser) parseParam() (Param, error) {
 func (p *commandParser) parseKeyword() (string, error) {
 	start := p.pos
 	var b strings.Builder
-	for c := upperASCII(p.peek()); 'A' <= c && c <= 'Z' || p.pos > start && '0' <= c && c <= '9'; c = upperASCII(p.peek()) {
+	for c := upperASCII(p.peek()); isKeywordChar(c, p.pos == start); c = upperASCII(p.peek()) {
 		b.WriteRune(c)
 		p.pos++
 	}
@@ -121,12 +121,19 @@ func (p *commandParser) parseKeyword() (string, error) {
 	return b.String(), nil
 }
 
+// isKeywordChar reports whether c is an upper-case letter or, except as the first
+// character of a keyword, a digit.
+func isKeywordChar(c rune, isFirst bool) bool {
+	return 'A' <= c && c <= 'Z' || !isFirst && '0' <= c && c <= '9'
+}
+
 // parseValues parses a list of values in parentheses. The values are separated by blanks
 // or single commas.
 func (p *commandParser) parseValues() ([]string, error) {
 	open := p.pos
 	p.pos++
 	values := []string{}
+	// whether a value may start here: after "(", a blank or a comma
 	separated := true
 	for {
 		separated = p.skipBlanks() || separated
@@ -163,7 +170,8 @@ func (p *commandParser) parseValue() (string, error) {
 	}
 	var b strings.Builder
 	depth := 0
-	for c := p.peek(); isValueChar(c) || p.script && c >= '\u00a0' || c == '(' || c == ')' && depth > 0; c = p.peek() {
+	const firstPrintableNonASCII = '\u00a0'
+	for c := p.peek(); isValueChar(c) || p.script && c >= firstPrintableNonASCII || c == '(' || c == ')' && depth > 0; c = p.peek() {
 		switch c {
 		case '(':
 			depth++
@@ -266,7 +274,7 @@ type lineJoiner struct {
 // every MQSC processor continues past a blank line.
 func joinLines(text string, script bool) []logicalLine {
 	if !utf8.ValidString(text) {
-		return []logicalLine{{err: &Error{1, 1, "invalid UTF-8"}}}
+		return []logicalLine{{err: &Error{Line: 1, Column: 1, Text: "invalid UTF-8"}}}
 	}
 	j := lineJoiner{script: script}
 	for i, line := range strings.Split(text, "\n") {
@@ -290,7 +298,7 @@ func (j *lineJoiner) add(line []rune, lineNumber int) {
 		return
 	}
 	for i, c := range line {
-		if c != '\t' && (c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029') {
+		if isForbiddenControl(c) {
 			j.recordError(position{lineNumber, i + 1}, "unexpected control character")
 			break
 		}
@@ -301,7 +309,7 @@ func (j *lineJoiner) add(line []rune, lineNumber int) {
 		}
 		return
 	}
-	if j.continuation != '+' {
+	if j.continuation != '+' { // leading blanks are dropped only after a +
 		start = 0
 	}
 	for end > 0 && isBlankRune(line[end-1]) {
@@ -320,7 +328,9 @@ func (j *lineJoiner) add(line []rune, lineNumber int) {
 // appendText appends line[start:end] to the current logical line.
 func (j *lineJoiner) appendText(line []rune, start, end, lineNumber int) {
 	for i := start; i < end; i++ {
-		j.inQuotes = j.inQuotes != (line[i] == '\'')
+		if line[i] == '\'' {
+			j.inQuotes = !j.inQuotes
+		}
 		j.current.text = append(j.current.text, line[i])
 		j.current.positions = append(j.current.positions, position{lineNumber, i + 1})
 	}
@@ -346,3 +356,9 @@ func (j *lineJoiner) finish() {
 }
 
 func isBlankRune(c rune) bool { return c == ' ' || c == '\t' }
+
+// isForbiddenControl reports whether c is a control character other than tab, or the
+// Unicode line or paragraph separator.
+func isForbiddenControl(c rune) bool {
+	return c != '\t' && (c < ' ' || 0x7f <= c && c <= 0x9f || c == '\u2028' || c == '\u2029')
+}

@@ -12,17 +12,24 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// journalCase is a system (see fakesystem_test.go) and the expected result of observing
-// it. Receivers are written as the last three digits of their names: "006" is AMQA000006.
+// These tests observe the journal of a fake IBM i system. Most start from fullSystem,
+// which has the receivers AMQA000006 to AMQA000010. 000010 is attached (being written),
+// and recovery needs 000008 and later. The methods with, without, failing and edited
+// return a system in which the response to one query, such as "journal" or "receivers",
+// is replaced, missing, an error, or has some text substituted. See fakesystem_test.go.
+
+// journalCase is a system and the expected result of observing it. Receivers are written
+// as the last three digits of their names: "006" is AMQA000006.
 type journalCase struct {
 	name     string
 	system   *fakeSystem
 	strategy recovery.Strategy // default: conservative
-	// deletes lists receivers and their verdicts, such as "006 delete"; empty if none.
+	// deletes lists the receivers that a plan would delete, each with its verdict, such
+	// as "006 delete". It is empty if deletion is blocked.
 	deletes  string
-	findings string // space-separated codes
-	timeline string // as returned by formatTimeline; not compared if empty
-	points   string // as returned by formatPoints; not compared if empty
+	findings string // space-separated finding codes
+	timeline string // receivers in order, missing ones in brackets: "006 [007] 008"; not compared if empty
+	points   string // receiver of each recovery point: "published 008, restart 009"; not compared if empty
 }
 
 func runCases(t *testing.T, tests []journalCase) {
@@ -54,7 +61,7 @@ func runCases(t *testing.T, tests []journalCase) {
 	}
 }
 
-// defaultDeletes is the conservative plan for an unmodified fullSystem.
+// defaultDeletes is what the conservative strategy deletes from an unmodified fullSystem.
 const defaultDeletes = "006 delete, 007 delete"
 
 // rowWithPrefix returns the receiver row of fullSystem that starts with prefix.
@@ -76,11 +83,15 @@ func receiverRow(t *testing.T, number string) string {
 	return rowWithPrefix(t, "LIBA,AMQA000"+number)
 }
 
-// Deletion requires a complete receiver list. In the edits, "MAXOPT2,5,1" is the end of
-// the journal's row: its size option, number of receivers and number of remote journals.
-// A break is a place where receivers are missing from the list, and an empty receiver is
-// one that was never attached.
+// Deletion requires that the list of receivers agrees with the journal's own attributes:
+// its count of receivers and the name of its attached receiver.
+//
+// In the edits, "MAXOPT2,5,1" is the end of the journal's row: its size option, number of
+// receivers and number of remote journals. A chain break is a place where receivers are
+// missing from the list, and an empty receiver is one that was never attached.
 func TestReceiverListMatchesJournal(t *testing.T) {
+	// withoutJournalColumns hides the columns that say to which journal a receiver
+	// belongs, and removes the one receiver of another journal.
 	withoutJournalColumns := func(s *fakeSystem) *fakeSystem {
 		return s.edited(t, "receivers", "JOURNAL_LIBRARY,JOURNAL_NAME", "X,Y").edited(t, "receivers", rowWithPrefix(t, "LIBA,AMQB000003"), "")
 	}
@@ -88,25 +99,27 @@ func TestReceiverListMatchesJournal(t *testing.T) {
 		{name: "count matches", system: fullSystem(), deletes: defaultDeletes},
 		{name: "fewer receivers are listed than counted", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,6,1"), findings: "list-incomplete"},
 		{name: "one receiver was attached after the count", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), deletes: defaultDeletes},
-		{name: "more than the count, no journal columns", system: withoutJournalColumns(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "response-invalid"},
-		{name: "count matches, no journal columns", system: withoutJournalColumns(fullSystem()), deletes: defaultDeletes},
+		{name: "more receivers are listed than counted, without journal columns", system: withoutJournalColumns(fullSystem()).edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"), findings: "response-invalid"},
+		{name: "count matches, without journal columns", system: withoutJournalColumns(fullSystem()), deletes: defaultDeletes},
 		{name: "the attached receiver is not listed", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000011,LIBA"), findings: "list-incomplete"},
 		{name: "the attached receiver is in another library", system: fullSystem().edited(t, "journal", "AMQA000010,LIBA", "AMQA000010,LIBB"), findings: "list-incomplete"},
-		{name: "none is listed", system: fullSystem().with("receivers", strings.SplitAfter(fullSystem().responses["receivers"], "\n")[0]), findings: "list-incomplete"},
+		{name: "the receiver list has only its header", system: fullSystem().with("receivers", strings.SplitAfter(fullSystem().responses["receivers"], "\n")[0]), findings: "list-incomplete"},
 		{name: "an empty receiver does not replace a missing one",
 			system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"), findings: "list-incomplete chain-break"},
 		{name: "an empty receiver is kept", system: fullSystem().edited(t, "receivers", receiverRow(t, "006"), receiverRow(t, "006")+"LIBA,AMQA000011,LIBA,AMQAJRN,EMPTY,0,,,,,,,,\n"),
 			deletes: defaultDeletes, timeline: "006 007 008 009 010 011"},
-		{name: "nothing is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "current-segment-unknown"},
-		{name: "two are attached", system: fullSystem().edited(t, "receivers", "ONLINE", "ATTACHED"), findings: ""},
-		{name: "an older one is attached", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "current-segment-unknown"},
-		{name: "a break before the needed range", system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
+		{name: "no receiver is attached", system: fullSystem().edited(t, "receivers", "ATTACHED", "ONLINE"), findings: "current-segment-unknown"},
+		{name: "two receivers are attached", system: fullSystem().edited(t, "receivers", "ONLINE", "ATTACHED"), findings: ""},
+		{name: "the attached receiver is not the newest", system: fullSystem().edited(t, "receivers", "AMQAJRN,ATTACHED", "AMQAJRN,FREED").edited(t, "receivers", "ONLINE", "ATTACHED"), findings: "current-segment-unknown"},
+		{name: "a chain break before the receivers that recovery needs", system: fullSystem().edited(t, "receivers", receiverRow(t, "007"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
 			deletes: "006 delete", findings: "chain-break", timeline: "006 [007] 008 009 010"},
-		{name: "a break in the needed range", system: fullSystem().edited(t, "receivers", receiverRow(t, "009"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
+		{name: "a chain break among the receivers that recovery needs", system: fullSystem().edited(t, "receivers", receiverRow(t, "009"), "").edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,4,1"),
 			findings: "chain-break", timeline: "006 007 008 [009] 010"},
 	})
 }
 
+// If the SQL view JOURNAL_INFO does not exist, the finding quotes the query and the first
+// line of the error.
 func TestSQLServiceMissing(t *testing.T) {
 	s := &fakeSystem{responses: map[string]string{"ini": fullSystem().responses["ini"]}, errors: map[string]string{"journal": "SQL0204: JOURNAL_INFO in QSYS2 type *FILE not found.\nmore"}}
 	state := s.read(t)
@@ -137,10 +150,13 @@ func TestQuerierErrors(t *testing.T) {
 	}
 }
 
-// Deletion is blocked while a remote journal is inactive, behind or in an unknown state.
-// In the edits, the last number of "MAXOPT2,5,1" is the journal's count of remote
+// A remote journal is a replica of the journal on another system. Deletion is blocked
+// while one is inactive, behind or in an unknown state; the cases without deletes expect
+// that. In the edits, the last number of "MAXOPT2,5,1" is the journal's count of remote
 // journals.
 func TestRemoteJournals(t *testing.T) {
+	// withRemotes replaces the list of remote journals. The last column of a row is how
+	// far that remote journal is behind.
 	withRemotes := func(rows string) *fakeSystem {
 		return fullSystem().with("remote", "SOURCE_JOURNAL_LIBRARY,SOURCE_JOURNAL,REMOTE_DATABASE_NAME,REMOTE_JOURNAL_STATE,ESTIMATED_TIME_BEHIND\n"+rows)
 	}
@@ -153,29 +169,30 @@ func TestRemoteJournals(t *testing.T) {
 		{name: "behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,12\n")},
 		{name: "inactive", system: withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n")},
 		{name: "state not known", system: withRemotes("LIBA,AMQAJRN,R,,0\n")},
-		{name: "one of two is behind", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
-		{name: "one of two is not listed", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,2"), findings: "list-incomplete"},
+		{name: "one of two remote journals is inactive", system: withRemotes("LIBA,AMQAJRN,R,*ACTIVE,0\nLIBA,AMQAJRN,S,*CTLINACT,0\n")},
+		{name: "two remote journals are counted but only one is listed", system: fullSystem().edited(t, "journal", "MAXOPT2,5,1", "MAXOPT2,5,2"), findings: "list-incomplete"},
 		{name: "inactive remote journal of another journal", system: withRemotes("LIBA,AMQBJRN,R,*INACTIVE,0\nLIBA,AMQAJRN,R,*ACTIVE,0\n"), deletes: defaultDeletes},
 		{name: "no response", system: fullSystem().without("remote")},
 		{name: "query fails", system: fullSystem().failing("remote", "SQL0204")},
 		{name: "no remote journals", system: noRemotes.without("remote"), deletes: defaultDeletes},
-		{name: "the journal says there are none, the service shows one", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
-		{name: "existence unknown: unsaved receivers are held", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-by-time"},
-		{name: "count unknown, one is behind", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
+		{name: "no remote journal is counted, but an inactive one is listed", system: noRemotes.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"])},
+		{name: "remote journals are neither counted nor listed: only the saved receiver is deleted", system: remotesNotCounted, deletes: "006 delete", findings: "recovery-point-by-time"},
+		{name: "remote journals are not counted, and an inactive one is listed", system: remotesNotCounted.with("remote", withRemotes("LIBA,AMQAJRN,R,*INACTIVE,0\n").responses["remote"]), findings: "recovery-point-by-time"},
 	})
 }
 
 const journalHeader = "JOURNAL_NAME,JOURNAL_LIBRARY,JOURNAL_TYPE\n"
 
-// The queue manager's library comes from the configuration, from mqs.ini or by convention
-// (QM followed by the name). It must hold exactly one local MQ journal.
+// The queue manager's library, which holds its journal, comes from the configuration,
+// from mqs.ini or by convention (QM followed by the name: QMQM1 for QM1). It must hold
+// exactly one local MQ journal.
 func TestFindJournal(t *testing.T) {
 	tests := []struct {
-		name    string
-		system  *fakeSystem
-		library string // configured
-		journal string // expected; empty if none
-		code    finding.Code
+		name              string
+		system            *fakeSystem
+		configuredLibrary string
+		wantJournal       string // LIBRARY/NAME; empty if none must be found
+		wantCode          finding.Code
 	}{
 		{"library from mqs.ini", fullSystem(), "", "LIBA/AMQAJRN", ""},
 		{"library is configured", fullSystem().without("ini"), "LIBA", "LIBA/AMQAJRN", ""},
@@ -216,15 +233,16 @@ func TestFindJournal(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			target := testTarget
-			target.Library = test.library
+			target.Library = test.configuredLibrary
 			state := test.system.readAs(t, target)
-			if got := state.Inventory.Incarnation; got != test.journal {
-				t.Errorf("journal %q, want %q: %v", got, test.journal, state.Inventory.Findings)
+			// On IBM i, the Incarnation (the identity of the log) is the journal's name.
+			if got := state.Inventory.Incarnation; got != test.wantJournal {
+				t.Errorf("journal %q, want %q: %v", got, test.wantJournal, state.Inventory.Findings)
 			}
-			if test.code != "" && (len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != test.code || !strings.HasPrefix(state.Inventory.Findings[0].Text, "QM1: ")) {
-				t.Errorf("findings %v, want %s", state.Inventory.Findings, test.code)
+			if test.wantCode != "" && (len(state.Inventory.Findings) != 1 || state.Inventory.Findings[0].Code != test.wantCode || !strings.HasPrefix(state.Inventory.Findings[0].Text, "QM1: ")) {
+				t.Errorf("findings %v, want %s", state.Inventory.Findings, test.wantCode)
 			}
-			if test.journal == "" && len(state.Inventory.Segments) > 0 {
+			if test.wantJournal == "" && len(state.Inventory.Segments) > 0 {
 				t.Errorf("%d segments without a journal", len(state.Inventory.Segments))
 			}
 		})
@@ -234,7 +252,7 @@ func TestFindJournal(t *testing.T) {
 // Without mqs.ini, the library is assumed to be QM followed by the queue manager name.
 // That must not be attempted for names that are empty, too long, or contain lower-case
 // letters or dots.
-func TestUnconventionalName(t *testing.T) {
+func TestLibraryNotGuessedForUnusualNames(t *testing.T) {
 	for _, name := range []string{"saturn.queue.manager", "qm1", "NINELONGS", "A.B", ""} {
 		state := fullSystem().without("ini").readAs(t, mq.Target{Name: name, Platform: mq.IBMi})
 		if !hasCode(state, finding.LibraryUnknown) {
@@ -259,7 +277,7 @@ func TestJournalAttributes(t *testing.T) {
 }
 
 // The observation time is in the target's time zone. An unknown zone is a finding.
-func TestZone(t *testing.T) {
+func TestTargetTimeZone(t *testing.T) {
 	target := testTarget
 	target.Zone = "Europe/Berlin"
 	state := fullSystem().readAs(t, target)
@@ -282,8 +300,9 @@ func notCheckedText(state JournalState) string {
 	return ""
 }
 
-// A skipped optional check is reported and does not block deletion.
-func TestUnchecked(t *testing.T) {
+// If the data for an optional check is unavailable, a not-checked finding says so, and
+// deletion is not blocked.
+func TestSkippedChecksAreReported(t *testing.T) {
 	tests := []struct {
 		name   string
 		system *fakeSystem

@@ -15,11 +15,12 @@ import (
 // An offset is the distance of an extent from the current one, and is negative for older
 // extents (see offset.go).
 
-// maxGap is the largest gap allowed between the numbers of unneeded extents. Files before
-// a larger gap are foreign. At 3000 extents a day, maxGap is about a month.
+// maxGap is the largest gap allowed between the numbers of two neighbouring extents that
+// no recovery needs. Files before a larger gap are foreign. At 3000 extents a day, maxGap
+// is about a month.
 const maxGap = 100_000
 
-// excludeForeign returns extents without the foreign files among them. oldest is the
+// excludeForeign returns extents without the foreign files among them. oldestNeeded is the
 // offset of the oldest extent that a recovery needs. An older file is foreign if:
 //   - its size differs from that of the current extent, because all extents of a log have
 //     the same size; or
@@ -28,24 +29,27 @@ const maxGap = 100_000
 //
 // No recovery can need these files, so they do not block the deletion of other extents.
 // An extent that a recovery needs is never excluded: there, a wrong size means damage.
-func (r *logReader) excludeForeign(extents []extentAtOffset, states extentStates, oldest int) []extentAtOffset {
-	hasCurrentSize := func(extent extentAtOffset) bool { return extent.offset != 0 && extent.Bytes == states.current.Bytes }
-	if !states.isCurrentKnown || states.current == nil || !slices.ContainsFunc(extents, hasCurrentSize) {
+func (r *logReader) excludeForeign(extents []extentAtOffset, states extentStates, oldestNeeded int) []extentAtOffset {
+	// The size of the current extent (offset 0) is trusted only if another extent has it too.
+	confirmsCurrentSize := func(extent extentAtOffset) bool { return extent.offset != 0 && extent.Bytes == states.current.Bytes }
+	if !states.isCurrentKnown || states.current == nil || !slices.ContainsFunc(extents, confirmsCurrentSize) {
 		return extents // the order or the extent size is unknown
 	}
 	var wrongSize, tooOld []Extent
 	excluded := make(map[int]bool)
-	next := oldest
+	// Go from newest to oldest. oldestAccepted is the offset of the oldest extent so far
+	// that belongs to the log.
+	oldestAccepted := oldestNeeded
 	for _, extent := range slices.Backward(extents) {
 		switch {
-		case extent.offset >= oldest || extent.offset < -maxOffsetBehind: // checkOrder reports the second case
+		case extent.offset >= oldestNeeded || extent.offset < -maxOffsetBehind: // needed, or too far away to order, which checkOrder reports
 			continue
-		case len(tooOld) > 0 || next-extent.offset > maxGap:
+		case len(tooOld) > 0 || oldestAccepted-extent.offset > maxGap:
 			tooOld = append(tooOld, extent.Extent)
 		case extent.Bytes != states.current.Bytes:
 			wrongSize = append(wrongSize, extent.Extent)
 		default:
-			next = extent.offset
+			oldestAccepted = extent.offset
 			continue
 		}
 		excluded[extent.offset] = true
@@ -56,8 +60,8 @@ func (r *logReader) excludeForeign(extents []extentAtOffset, states extentStates
 	return slices.DeleteFunc(slices.Clone(extents), func(extent extentAtOffset) bool { return excluded[extent.offset] })
 }
 
-// markForeign moves files to ExtentFacts.Foreign and adds a finding. The last verb in
-// format receives the list of file names.
+// markForeign adds files to ExtentFacts.Foreign, stops treating them as extents, and adds
+// a finding. format must end with an extra %s, which receives the list of file names.
 func (r *logReader) markForeign(files []Extent, format string, args ...any) {
 	if len(files) == 0 {
 		return
@@ -73,8 +77,9 @@ func (r *logReader) markForeign(files []Extent, format string, args ...any) {
 	slices.SortFunc(r.facts.Foreign, byName)
 }
 
-// checkNeededAreRegular blocks deletion if a link or a directory has the name of an
-// extent that a recovery needs. Such extents have the offsets [oldest, newest].
+// checkNeededAreRegular blocks deletion if a symbolic link or a directory has the name of
+// an extent that a recovery needs. The needed extents are those at the offsets from
+// oldest to newest.
 func (r *logReader) checkNeededAreRegular(oldest, newest int) {
 	for _, f := range r.facts.Foreign {
 		kind, number, ok := r.facts.Log.parseExtentName(f.Name)

@@ -15,13 +15,16 @@ import (
 // This file converts the extents on disk into the segments of a [recovery.Inventory].
 //
 // Extent numbers wrap around, so an extent is addressed by its offset: its distance from
-// r.origin, which is the number of the current extent (see offset.go). Older extents have
-// negative offsets. Preformatted extents, which MQ has created but not yet written, have
-// positive ones. The parameters oldest and newest are the offsets that bound the extents
-// needed for recovery.
+// the current extent, whose number is r.origin (see offset.go). If the current extent is
+// S0000130.LOG, then S0000128.LOG has the offset -2. Preformatted extents, which MQ has
+// created but not yet written, have positive offsets.
+//
+// A copy is a copy of an extent in a store; r.stored lists the usable ones. Recovery
+// needs the extents at the offsets from oldest to newest, as returned by requiredBounds.
 
-// buildInventory lists the extents in log order, including missing ones, and adds the
-// copies, required ranges and holds.
+// buildInventory fills r.Inventory. It lists the extents in log order, including missing
+// ones, and adds the copies, the holds, and the ranges of the log that recovery points
+// and operators' notes require.
 func (r *logReader) buildInventory() {
 	r.findOrigin()
 	extents := r.sortedExtents()
@@ -34,6 +37,7 @@ func (r *logReader) buildInventory() {
 	extents = r.excludeForeign(extents, states, oldest)
 	firstPreformatted := len(extents)
 	if r.isCurrentKnown {
+		// Preformatted extents start at offset 1.
 		firstPreformatted, _ = slices.BinarySearchFunc(extents, 1, func(extent extentAtOffset, offset int) int { return cmp.Compare(extent.offset, offset) })
 	}
 	inv := r.Inventory
@@ -57,8 +61,10 @@ func (r *logReader) buildInventory() {
 	r.setUnneededSince()
 }
 
-// requiredBounds returns the offsets of the oldest required extent and of the newest
-// extent that can belong to the log.
+// requiredBounds returns the offsets of the oldest and newest extent that recovery needs.
+// newest is normally 0, the current extent. If the current extent is only an estimate,
+// newest also covers any later extent that has a copy or starts a required range. If
+// nothing is required, oldest is greater than newest.
 func (r *logReader) requiredBounds() (oldest, newest int) {
 	if !r.isCurrentKnown && len(r.stored) > 0 {
 		newest = max(newest, r.stored[len(r.stored)-1].offset)
@@ -77,28 +83,31 @@ func (r *logReader) requiredBounds() (oldest, newest int) {
 // included if they are required or lie between existing ones.
 func (r *logReader) buildSegments(extents []extentAtOffset, states extentStates, oldest, newest int) []recovery.Segment {
 	segments := make([]recovery.Segment, 0, len(extents)+len(r.stored)+2)
-	next := oldest
+	// expected is the offset that the next extent has unless there is a gap before it.
+	expected := oldest
 	if len(extents) > 0 {
-		next = min(next, extents[0].offset)
+		expected = min(expected, extents[0].offset)
 	}
 	for _, extent := range extents {
-		if extent.offset > next {
-			segments = r.appendGap(segments, next, extent.offset-1, oldest)
+		if extent.offset > expected {
+			segments = r.appendGap(segments, expected, extent.offset-1, oldest)
 		}
 		segments = append(segments, r.segmentOf(extent, states.stateOf(extent)))
-		next = extent.offset + 1
+		expected = extent.offset + 1
 	}
-	if r.indexByNumber != nil && next <= newest {
-		segments = r.appendGap(segments, next, newest, oldest)
+	// The newest required extents may be missing too. That is known only if the directory
+	// was read, which sets indexByNumber.
+	if r.indexByNumber != nil && expected <= newest {
+		segments = r.appendGap(segments, expected, newest, oldest)
 	}
 	r.reportGaps()
 	return segments
 }
 
-// appendGap appends segments for the missing extents at the offsets [from, to]. The
-// extents before oldest, which no recovery needs, share one segment. Each required extent
-// that has a copy gets its own segment. The remaining extents are lost; see
-// [logReader.appendLost].
+// appendGap appends segments for the missing extents at the offsets [from, to]:
+//   - The extents before oldest, which no recovery needs, share one segment.
+//   - Each required extent that has a copy gets its own segment.
+//   - Required extents without a copy are lost; see [logReader.appendLost].
 func (r *logReader) appendGap(segments []recovery.Segment, from, to, oldest int) []recovery.Segment {
 	if from < oldest {
 		end := min(to, oldest-1)
@@ -149,8 +158,10 @@ func (r *logReader) segmentOf(extent extentAtOffset, state recovery.State) recov
 	}
 }
 
-// checkOrder blocks deletion if an extent is neither clearly older than the current one
-// nor preformatted. Preformatted extents follow the current one without a gap.
+// checkOrder blocks deletion if the place of an extent in the log is unclear. That is so
+// if it is more than maxOffsetBehind before the current extent, where a wrapped number
+// could also be newer. It is also so if it comes after the current extent and a gap,
+// because preformatted extents have the offsets 1, 2, 3 and so on.
 func (r *logReader) checkOrder(extents []extentAtOffset, firstPreformatted int) {
 	var misplaced []Extent
 	for _, extent := range extents[:firstPreformatted] {
@@ -185,24 +196,25 @@ func (r *logReader) reportGaps() {
 	r.AddFinding(finding.ExtentGap, "missing but not needed for recovery: %s in %s, %s", humanize.Count(count, "extent"), humanize.Count(len(r.gaps), "gap"), where)
 }
 
-// setUnneededSince records since when each extent has been unneeded. History older than
-// the last write is ignored: the name was reused, or the extent was needed again.
+// setUnneededSince sets Segment.UnneededSince to the time at which an earlier run first
+// saw that no recovery needed the extent. It ignores that time if the extent's file was
+// modified later, because then the name was reused or the extent was needed again.
 func (r *logReader) setUnneededSince() {
-	since := make(map[string]time.Time)
-	for _, h := range r.History {
-		if other, ok := since[h.Name]; h.Kind == "unneeded" && !r.predatesLog(h.At) && (!ok || h.At.Before(other)) {
-			since[h.Name] = h.At
+	firstUnneeded := make(map[string]time.Time)
+	for _, event := range r.History {
+		if earliest, ok := firstUnneeded[event.Name]; event.Kind == "unneeded" && !r.predatesLog(event.At) && (!ok || event.At.Before(earliest)) {
+			firstUnneeded[event.Name] = event.At
 		}
 	}
-	if len(since) == 0 {
+	if len(firstUnneeded) == 0 {
 		return
 	}
 	segments := r.Inventory.Segments
 	for i := range segments {
-		unneededAt, ok := since[segments[i].ID.Name]
+		unneededAt, ok := firstUnneeded[segments[i].ID.Name]
 		_, number, err := mq.ParseExtent(segments[i].ID.Name)
-		index, listed := r.indexByNumber[number]
-		if ok && err == nil && listed && !unneededAt.Before(r.listed[index].Modified) {
+		index, isOnDisk := r.indexByNumber[number]
+		if ok && err == nil && isOnDisk && !unneededAt.Before(r.listed[index].Modified) {
 			segments[i].UnneededSince = unneededAt
 		}
 	}

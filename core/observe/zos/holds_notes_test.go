@@ -9,15 +9,16 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 )
 
-// A hold is an operator's request to keep logs. It expires according to the group's
-// clock, and never if its end time is invalid. Each expected hold is written as "target
-// hold ID reason [data set]".
+// A hold is an operator's request to keep logs. It expires according to the clock of the
+// queue-sharing group, and never if its end time is invalid.
 func TestHolds(t *testing.T) {
-	const head = ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n" +
+	const transcriptHead = ">>> CLOCK 2026-05-28T02:00:00+02:00\n>>> QSG QSG1 zos\n>>> MEMBER QMA1 QSG1 active\n" +
 		">>> MQSC QSG1: DISPLAY GROUP\nCSQ5100I !QMA1 DISPLAY GROUP REPORT ...\n"
 	tests := []struct {
-		name, blocks, want string
-		code               finding.Code // code of the expected finding; empty if none is expected
+		name       string
+		holdsBlock string       // the response to the HOLD query, in transcript format
+		want       string       // the expected hold, as "TARGET hold ID REASON [DATA SET]"; empty if none
+		code       finding.Code // code of the expected finding; empty if none is expected
 	}{
 		{"hold on the group", ">>> HOLD QSG1: holds\nID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-27T08:00:00Z,,,,case 4711\n", "QSG1 hold 7 case 4711 []", ""},
 		{"hold on a member's data set", ">>> HOLD QMA1: holds\nID,UNTIL,SEGMENT,REASON\n8,2026-06-01T00:00:00Z,mqp.qma1.arc1.a0000007,audit\n",
@@ -28,7 +29,7 @@ func TestHolds(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			g := readGroup(t, []byte(head+test.blocks), zos.Holds)
+			g := readGroup(t, []byte(transcriptHead+test.holdsBlock), zos.Holds)
 			var got []string
 			for _, h := range g.Holds {
 				got = append(got, h.On+" "+h.String()+" ["+h.Segment+"]")
@@ -57,16 +58,17 @@ func TestHoldWithoutClock(t *testing.T) {
 	}
 }
 
-// A page set note is an operator's record of the log position (RBA) at which page sets
-// were backed up. Three notes with the same RBA count as one backup if they are an hour
-// apart, and as three if they are a day apart.
+// A page set note is an operator's record of the log position (RBA) at which the page
+// sets, which store the queues, were backed up. Three notes with the same RBA count as
+// one backup if they are an hour apart (the backup job was rerun), and as three if they
+// are a day apart (the queue manager was idle).
 func TestPageSetNotesWithTheSameRBA(t *testing.T) {
 	for apart, want := range map[time.Duration]int{time.Hour: 1, 24 * time.Hour: 3} {
 		g := zos.Group{Observed: time.Date(2026, time.May, 28, 2, 0, 0, 0, time.UTC)}
 		for i := range 3 {
 			g.Notes = append(g.Notes, zos.Note{On: "QMBK", Kind: zos.NotePageSets, At: g.Observed.Add(-time.Duration(i) * apart), Position: "0000000000001000"})
 		}
-		if notes, backups := g.PageSetNotes("QMBK", 2); len(notes) != 3 || backups != want {
+		if notes, backups := g.PageSetNotes("QMBK", 2 /* limit on distinct RBAs */); len(notes) != 3 || backups != want {
 			t.Errorf("%s apart: %d notes for %d backups, want 3 for %d", apart, len(notes), backups, want)
 		}
 	}

@@ -9,8 +9,13 @@ import (
 )
 
 // These tests check Options.Recoverable, which enables or disables media recovery for
-// each object. The media recovery point is the oldest log position that any recoverable
-// object needs. See fixture_test.go for the helpers.
+// each object. Media recovery re-creates a damaged object from its media image, a copy of
+// the object in the log. Object.Media is the log position from which that object is
+// recovered, and the media recovery point is the oldest such position of any recoverable
+// object. It must never move back, because the log before it may have been deleted.
+//
+// See fixture_test.go for the helpers. The 16<<10 passed to newFixtureWith is the segment
+// size, so a few messages of 6000 bytes fill a segment.
 
 // These values of the attribute IMGRCOVQ enable and disable media recovery of queues.
 var recoveryOn, recoveryOff = map[string]string{"IMGRCOVQ": "YES"}, map[string]string{"IMGRCOVQ": "NO"}
@@ -34,12 +39,12 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		f := newCircularFixture(t)
 		f.define("A", "B")
 		f.put("A", "1")
-		open, prepared := f.begin(), f.begin()
-		f.putInUnit(open, "A", "2")
-		f.putInUnit(open, "B", "3")
-		f.putInUnit(prepared, "A", "4")
-		f.putInUnit(prepared, "B", "5")
-		f.must(prepared.Prepare(t.Context(), []byte("xid")))
+		openUnit, preparedUnit := f.begin(), f.begin()
+		f.putInUnit(openUnit, "A", "2")
+		f.putInUnit(openUnit, "B", "3")
+		f.putInUnit(preparedUnit, "A", "4")
+		f.putInUnit(preparedUnit, "B", "5")
+		f.must(preparedUnit.Prepare(t.Context(), []byte("xid")))
 		_, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		f.crash()
@@ -54,7 +59,7 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		if recovered, err := f.engine.RecoverObject(t.Context(), a); recovered || !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("%s: RecoverObject = %v, %v; want ErrNotRecoverable", name, recovered, err)
 		}
-		u, err := f.engine.Unit(prepared.ID())
+		u, err := f.engine.Unit(preparedUnit.ID())
 		f.must(err)
 		f.must(u.Commit(t.Context()))
 		f.wantMessages("B", "5")
@@ -64,7 +69,7 @@ func TestDamagedAtStartNotRecoverable(t *testing.T) {
 		f.must(f.engine.Delete(t.Context(), a, true /* purge */))
 		f.define("A")
 		f.restart()
-		f.wantMessages("A")
+		f.wantMessages("A") // the new queue is empty
 	}
 }
 
@@ -92,10 +97,10 @@ func TestEssentialNotRecoverable(t *testing.T) {
 
 // When an Alter enables media recovery for a queue with the attribute IMGRCOVQ, a media
 // image is recorded, so that recovering the queue needs no older log. This holds wherever
-// the power fails during the Alter; opsLeft is the number of disk operations before the
-// failure.
+// the power fails during the Alter; opsBeforeFailure is the number of disk operations
+// that succeed.
 func TestRecoverableByAttributes(t *testing.T) {
-	for opsLeft := range 40 {
+	for opsBeforeFailure := range 40 {
 		f := newFixtureWith(t, 16<<10, func(o *Options) {
 			o.Recoverable = func(_ Ref, attrs, _ map[string]string) bool { return attrs["IMGRCOVQ"] != "NO" }
 		})
@@ -110,7 +115,7 @@ func TestRecoverableByAttributes(t *testing.T) {
 		if points.Media != b.Media {
 			t.Fatalf("media recovery point = %+v, want that of B, the only recoverable queue: %+v", points.Media, b.Media)
 		}
-		f.disk.Fault(failAfter(opsLeft))
+		f.disk.Fault(failAfter(opsBeforeFailure))
 		alterErr := f.engine.Alter(t.Context(), Ref{Queue, "A"}, recoveryOn)
 		f.disk.Fault(nil)
 		if alterErr != nil {
@@ -118,8 +123,8 @@ func TestRecoverableByAttributes(t *testing.T) {
 			err := f.engine.Alter(t.Context(), Ref{Queue, "A"}, recoveryOn)
 			f.must(err)
 		}
-		if now := f.engine.Status().RecoveryPoints.Media; now.LSN < points.Media.LSN {
-			t.Errorf("power failure after %d operations: the media recovery point moved back from %s to %s", opsLeft, points.Media.LSN, now.LSN)
+		if current := f.engine.Status().RecoveryPoints.Media; current.LSN < points.Media.LSN {
+			t.Errorf("power failure after %d operations: the media recovery point moved back from %s to %s", opsBeforeFailure, points.Media.LSN, current.LSN)
 		}
 		// Delete the segments before the media recovery point.
 		for len(f.platform.segments) > 1 && f.platform.segments[1].Start <= points.Media.LSN {
@@ -129,7 +134,7 @@ func TestRecoverableByAttributes(t *testing.T) {
 		f.must(f.engine.Damage(t.Context(), Ref{Queue, "A"}))
 		recovered, err := f.engine.RecoverObject(t.Context(), Ref{Queue, "A"})
 		if !recovered || err != nil {
-			t.Errorf("power failure after %d operations: RecoverObject = %v, %v; want true, nil", opsLeft, recovered, err)
+			t.Errorf("power failure after %d operations: RecoverObject = %v, %v; want true, nil", opsBeforeFailure, recovered, err)
 		}
 		f.wantMessages("A", strings.Repeat("a", 6000), strings.Repeat("b", 6000), "1")
 	}
@@ -170,8 +175,9 @@ func TestNotRecoverableIsRemembered(t *testing.T) {
 	}
 }
 
-// A damaged, unrecoverable object stays unrecoverable across suspensions, although
-// Suspend does not save the attributes of a damaged object.
+// A damaged, unrecoverable object stays unrecoverable after Suspend and Resume, which
+// save the running queue manager to disk and load it again, although Suspend does not
+// save the attributes of a damaged object.
 func TestDamagedStaysNotRecoverableOverSuspensions(t *testing.T) {
 	a := Ref{Queue, "A"}
 	f := newFixtureWith(t, 16<<10, func(o *Options) {
@@ -218,57 +224,57 @@ func (f *fixture) prune(points RecoveryPoints) {
 // power fails, a media image of each object is recorded before the change takes effect,
 // so the media recovery point never moves back.
 func TestAlterManagerEnablesRecovery(t *testing.T) {
-	a, b, long := Ref{Queue, "A"}, Ref{Queue, "B"}, strings.Repeat("a", 6000)
-	for opsLeft := range 60 {
+	a, b, longBody := Ref{Queue, "A"}, Ref{Queue, "B"}, strings.Repeat("a", 6000)
+	for opsBeforeFailure := range 60 {
 		f := newInheritingFixture(t)
 		f.define("A", "B")
-		f.put("A", long, long, "1")
-		f.put("B", long, "2")
+		f.put("A", longBody, longBody, "1")
+		f.put("B", longBody, "2")
 		f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
 		f.must(f.engine.RecordImages(t.Context(), managerRef))
 		points, err := f.engine.Checkpoint(t.Context())
 		f.must(err)
 		f.prune(points)
-		f.disk.Fault(failAfter(opsLeft))
+		f.disk.Fault(failAfter(opsBeforeFailure))
 		alterErr := f.engine.Alter(t.Context(), managerRef, recoveryOn)
 		f.disk.Fault(nil)
 		if alterErr != nil {
 			f.crash()
 			f.removeFile("qm/queue-A.obj") // also lose the queue file
 			if _, err := f.start(); err != nil {
-				t.Fatalf("power failure after %d operations: start: %v", opsLeft, err)
+				t.Fatalf("power failure after %d operations: start: %v", opsBeforeFailure, err)
 			}
 		} else {
 			f.must(f.engine.Damage(t.Context(), a))
 		}
 		after := f.engine.Status().RecoveryPoints
 		if after.Media.LSN < points.Media.LSN {
-			t.Fatalf("power failure after %d operations: the media recovery point moved back from %s to %s", opsLeft, points.Media.LSN, after.Media.LSN)
+			t.Fatalf("power failure after %d operations: the media recovery point moved back from %s to %s", opsBeforeFailure, points.Media.LSN, after.Media.LSN)
 		}
 		o, err := f.engine.Object(a)
 		f.must(err)
 		recovered, err := f.engine.RecoverObject(t.Context(), a)
 		switch {
 		case o.Recoverable && (!recovered || err != nil):
-			t.Errorf("power failure after %d operations: RecoverObject(A) = %v, %v; want true, nil", opsLeft, recovered, err)
+			t.Errorf("power failure after %d operations: RecoverObject(A) = %v, %v; want true, nil", opsBeforeFailure, recovered, err)
 		case !o.Recoverable && !errors.Is(err, ErrNotRecoverable):
-			t.Errorf("power failure after %d operations: RecoverObject(A): got %v, want ErrNotRecoverable", opsLeft, err)
+			t.Errorf("power failure after %d operations: RecoverObject(A): got %v, want ErrNotRecoverable", opsBeforeFailure, err)
 		case alterErr == nil && !o.Recoverable:
 			t.Error("A is not recoverable after a successful Alter")
 		case o.Recoverable:
-			f.wantMessages("A", long, long, "1")
+			f.wantMessages("A", longBody, longBody, "1")
 		}
 		f.must(f.engine.Alter(t.Context(), managerRef, recoveryOn))
 		f.must(f.engine.Damage(t.Context(), b))
 		if recovered, err := f.engine.RecoverObject(t.Context(), b); !recovered || err != nil {
-			t.Errorf("power failure after %d operations: RecoverObject(B) = %v, %v; want true, nil", opsLeft, recovered, err)
+			t.Errorf("power failure after %d operations: RecoverObject(B) = %v, %v; want true, nil", opsBeforeFailure, recovered, err)
 		}
-		f.wantMessages("B", long, "2")
+		f.wantMessages("B", longBody, "2")
 	}
 }
 
-// ImageBeforeAlter records a media image of an object that a later Alter will make
-// recoverable. Checkpoints retain the log for that image until the Alter, or until
+// ImageBeforeAlter records an "early" media image of an object that a later Alter will
+// make recoverable. Checkpoints retain the log for that image until the Alter, or until
 // DiscardEarlyImages is called.
 func TestImageBeforeAlter(t *testing.T) {
 	a := Ref{Queue, "A"}
@@ -307,6 +313,7 @@ func TestImageBeforeAlter(t *testing.T) {
 	}
 	f.wantMessages("A", "1")
 
+	// After DiscardEarlyImages, the image no longer holds back the media recovery point.
 	f.must(f.engine.Alter(t.Context(), managerRef, recoveryOff))
 	f.must(f.engine.ImageBeforeAlter(t.Context(), a))
 	f.engine.DiscardEarlyImages()
@@ -331,13 +338,16 @@ func TestDamagedDoesNotBecomeRecoverable(t *testing.T) {
 	points, err := f.engine.Checkpoint(t.Context())
 	f.must(err)
 	f.must(f.engine.Alter(t.Context(), managerRef, maps.Clone(recoveryOn)))
-	for _, reopen := range []func(){func() {}, func() { f.restart() }, func() { f.must(f.engine.Suspend(t.Context())); f.must(f.resume()) }} {
+	keepRunning := func() {}
+	restart := func() { f.restart() }
+	suspendAndResume := func() { f.must(f.engine.Suspend(t.Context())); f.must(f.resume()) }
+	for _, reopen := range []func(){keepRunning, restart, suspendAndResume} {
 		reopen()
 		if _, err := f.engine.RecoverObject(t.Context(), a); !errors.Is(err, ErrNotRecoverable) {
 			t.Errorf("media recovery: %v, want ErrNotRecoverable", err)
 		}
-		if now := f.engine.Status().RecoveryPoints.Media; now.LSN < points.Media.LSN {
-			t.Errorf("the media recovery point moved back to %s", now.LSN)
+		if current := f.engine.Status().RecoveryPoints.Media; current.LSN < points.Media.LSN {
+			t.Errorf("the media recovery point moved back to %s", current.LSN)
 		}
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"github.com/mqhk/mqhk/core/sim/multi/qmgr"
 )
 
-// mediaCommands are the commands that record media images and recover objects from them.
-// In the supported lists, "=" marks a flag that takes a value.
+// mediaCommands are the commands that record media images (copies of objects in the log)
+// and recover objects from them. In the lists of supported flags, "=" marks a flag that
+// takes a value.
 var mediaCommands = map[string]command{
 	"rcdmqimg": {usage: "rcdmqimg [-m QMgrName] [-z] [-l] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "l", "t="}, usageCode: exitBadArguments, run: rcdmqimg},
 	"rcrmqobj": {usage: "rcrmqobj [-m QMgrName] [-z] -t ObjectType [GenericObjName]", supported: []string{"m=", "z", "t="}, usageCode: exitBadArguments, run: rcrmqobj},
@@ -33,6 +34,7 @@ func (inv *invocation) parseSelection() (qmgr.Selection, error) {
 	switch {
 	case !known:
 		return selection, fmt.Errorf("invalid -t %s: unknown object type", inv.flags.value("t"))
+	// The name may be omitted only for a type with a single object, such as qmgr.
 	case selection.Name == "" && (len(kinds) > 1 || !objects.IsSingleton(kinds[0])):
 		return selection, errors.New("missing object name")
 	}
@@ -52,7 +54,7 @@ func (inv *invocation) parseMediaArgs() (m *qmgr.Manager, selection qmgr.Selecti
 }
 
 // rcdmqimg records media images of the selected objects. If several objects fail,
-// worseCode chooses the exit code.
+// combineExitCodes chooses the exit code.
 func rcdmqimg(inv *invocation) int {
 	m, selection, code := inv.parseMediaArgs()
 	if m == nil {
@@ -64,11 +66,12 @@ func rcdmqimg(inv *invocation) int {
 		if hasNoImage && strings.HasSuffix(selection.Name, "*") {
 			continue // a generic name skips objects that cannot have an image
 		}
-		code = worseCode(code, inv.reportOutcome(image.Ref, image.Outcome))
+		code = combineExitCodes(code, inv.reportOutcome(image.Ref, image.Outcome))
 	}
 	switch {
 	case err != nil:
 		return inv.reportMediaError(selection, err)
+	// AMQ7080 says that no objects were processed.
 	case code == exitOK && !slices.ContainsFunc(results, func(image qmgr.ImageResult) bool { return image.Outcome == qmgr.Recorded }):
 		return inv.fail(exitNothingProcessed, "AMQ7080", amqerr.Inserts{})
 	case inv.flags.has("l"):
@@ -79,7 +82,8 @@ func rcdmqimg(inv *invocation) int {
 
 // printOldestExtents implements rcdmqimg -l: it prints the oldest extents required for
 // restart (AMQ7467) and for media recovery (AMQ7468). The queue manager also writes these
-// messages to its error log at a checkpoint.
+// messages to its error log at a checkpoint. C1 and C2 fill the placeholders of a
+// message.
 func (inv *invocation) printOldestExtents(m *qmgr.Manager) {
 	status := m.Status()
 	fmt.Fprintln(&inv.info, amqerr.Format(inv.level, "AMQ7467", amqerr.Inserts{C1: m.Name(), C2: status.RecLog}))
@@ -94,10 +98,12 @@ func rcrmqobj(inv *invocation) int {
 	}
 	results, err := m.Recreate(inv.ctx, selection)
 	for _, result := range results {
-		code = worseCode(code, inv.reportOutcome(result.Ref, result.Outcome))
+		code = combineExitCodes(code, inv.reportOutcome(result.Ref, result.Outcome))
 	}
 	var logErr *engine.LogError
 	switch {
+	// The log could not be read. Print the cause, if it has a message, and then the object
+	// that could not be re-created.
 	case errors.As(err, &logErr):
 		var mqErr *qmgr.Error
 		if errors.As(err, &mqErr) {
@@ -112,9 +118,9 @@ func rcrmqobj(inv *invocation) int {
 	return code
 }
 
-// outcomes maps the result for an object to its message ID and exit code. Most of these
-// exit codes have not been verified against a real IBM MQ installation.
-var outcomes = map[qmgr.Outcome]struct {
+// outcomeReports maps the result for an object to its message ID and exit code. Most of
+// these exit codes have not been verified against a real IBM MQ installation.
+var outcomeReports = map[qmgr.Outcome]struct {
 	id   string
 	code int
 }{
@@ -130,7 +136,7 @@ var outcomes = map[qmgr.Outcome]struct {
 
 // reportOutcome prints the result for an object and returns its exit code.
 func (inv *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
-	report, known := outcomes[outcome]
+	report, known := outcomeReports[outcome]
 	if !known {
 		return inv.reportError(fmt.Errorf("%s: %s", ref, outcome))
 	}
@@ -145,9 +151,10 @@ func (inv *invocation) reportOutcome(ref engine.Ref, outcome qmgr.Outcome) int {
 	return inv.fail(report.code, report.id, inserts)
 }
 
-// worseCode combines the exit code so far with the exit code for the next object. Once an
-// object is damaged, exitObjectDamaged is kept; otherwise the latest failure wins.
-func worseCode(soFar, next int) int {
+// combineExitCodes combines the exit code so far with the exit code for the next object.
+// Once an object is damaged, exitObjectDamaged is kept; otherwise the latest failure
+// wins.
+func combineExitCodes(soFar, next int) int {
 	if soFar == exitObjectDamaged || next == exitOK {
 		return soFar
 	}

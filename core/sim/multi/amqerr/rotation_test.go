@@ -17,15 +17,18 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
-// These tests write error logs and parse them with package errlog, as the agent does. The
-// shared helpers, such as extentMessage and settingsByLayout, are in writer_test.go.
+// These tests write error logs and parse them with package errlog, as the agent does.
+// Messages go to AMQERR01.LOG. When it is full the logs rotate: 02 becomes 03, 01 becomes
+// 02, and the old 03 is discarded. The shared helpers, such as extentMessage and
+// settingsByLayout, are in writer_test.go.
 
-// readWatermarks parses all error logs as the agent does. Watermarks are the oldest
-// extents required for restart (AMQ7467) and for media recovery (AMQ7468).
-func readWatermarks(tb testing.TB, d fsys.FS, exts ...string) errlog.Marks {
+// readWatermarks parses the error logs with the given file name extensions, as the agent
+// does. Watermarks are the oldest extents required for restart (AMQ7467) and for media
+// recovery (AMQ7468).
+func readWatermarks(tb testing.TB, d fsys.FS, extensions ...string) errlog.Marks {
 	tb.Helper()
 	var files []errlog.File
-	for _, ext := range exts {
+	for _, ext := range extensions {
 		for n := 1; n <= 3; n++ {
 			name := fmt.Sprintf("AMQERR%02d%s", n, ext)
 			files = append(files, errlog.File{Name: errorDir + "/" + name, Log: strings.NewReader(readLog(tb, d, name))})
@@ -38,8 +41,12 @@ func readWatermarks(tb testing.TB, d fsys.FS, exts ...string) errlog.Marks {
 	return marks
 }
 
-// After several rotations no file exceeds ErrorLogSize, the messages are in order, and
-// the newest watermarks are found.
+// restartLead is by how many extents the restart watermark in TestRotation is ahead of
+// the media recovery watermark.
+const restartLead = 20
+
+// After several rotations no file exceeds the size limit (ErrorLogSize in qm.ini), the
+// messages are in order, and the newest watermarks are found.
 func TestRotation(t *testing.T) {
 	for name, s := range settingsByLayout {
 		t.Run(name, func(t *testing.T) {
@@ -51,14 +58,14 @@ func TestRotation(t *testing.T) {
 			const pairs = 150
 			for i := range pairs {
 				when := testTime.Add(time.Duration(i) * time.Hour)
-				mustWrite(t, w, extentMessage("AMQ7467", fmt.Sprintf("S%07d.LOG", i+20), when))
+				mustWrite(t, w, extentMessage("AMQ7467", fmt.Sprintf("S%07d.LOG", i+restartLead), when))
 				mustWrite(t, w, extentMessage("AMQ7468", fmt.Sprintf("S%07d.LOG", i), when))
 			}
-			exts := []string{".LOG"}
+			extensions := []string{".LOG"}
 			if s.JSON {
-				exts = append(exts, ".json")
+				extensions = append(extensions, ".json")
 			}
-			for _, ext := range exts {
+			for _, ext := range extensions {
 				next := 0
 				for n := 3; n >= 1; n-- {
 					log := readLog(t, d, fmt.Sprintf("AMQERR%02d%s", n, ext))
@@ -95,17 +102,15 @@ func checkOrder(tb testing.TB, log string, next int) int {
 		if err != nil {
 			tb.Fatal(err)
 		}
-		var number int
-		if _, err := fmt.Sscanf(extent, "S%07d.LOG", &number); err != nil {
+		var extentNumber int
+		if _, err := fmt.Sscanf(extent, "S%07d.LOG", &extentNumber); err != nil {
 			tb.Fatal(err)
 		}
-		// Pair i consists of AMQ7467 with extent i+20 (message 2i) and AMQ7468 with
-		// extent i (message 2i+1).
-		number *= 2
+		// Pair i consists of AMQ7467 with extent i+restartLead (message 2i) and AMQ7468
+		// with extent i (message 2i+1).
+		number := 2 * (extentNumber - restartLead)
 		if r.ID == "AMQ7468" {
-			number++
-		} else {
-			number -= 40
+			number = 2*extentNumber + 1
 		}
 		if next != 0 && number != next {
 			tb.Fatalf("message %d follows %d", number, next-1)
@@ -115,8 +120,9 @@ func checkOrder(tb testing.TB, log string, next int) int {
 	return next
 }
 
-// The default size is 2 MB before 9.0.4 and 32 MB since. Sizes out of range are rejected.
-func TestSizes(t *testing.T) {
+// The default size limit is 2 MiB before MQ 9.0.4 and 32 MiB since. Limits out of range
+// are rejected.
+func TestErrorLogSizeLimits(t *testing.T) {
 	if w := mustOpen(t, fsys.Dir(t.TempDir()), testSettings("7.5")); w.settings.Size != 2<<20 {
 		t.Errorf("default size in 7.5 is %d, want 2 MiB", w.settings.Size)
 	}
@@ -175,7 +181,8 @@ func truncate(tb testing.TB, d fsys.FS, name string, cut int) {
 	}
 }
 
-// After a crash at any point, Open restores all three files and new records can be read.
+// After a crash at any point, Open re-creates any missing file of AMQERR01 to 03, and new
+// records can be read.
 func TestCrashWhileRotating(t *testing.T) {
 	testrun.Checks(t, 30, 300)
 	rapid.Check(t, func(t *rapid.T) {

@@ -5,8 +5,12 @@ import (
 	"testing"
 )
 
-// See fixture_test.go for the helpers. Each extent written by fillExtents holds one
-// record, and recordsBack places a recovery point that many records before the last one.
+// See fixture_test.go for the helpers, and [Settings] for primary and secondary files. A
+// new fixture is writing S0000000. fillExtents(t, n) starts n more extents, each with one
+// record. A checkpoint sets the restart point, from which a restart would read: to the
+// last record (atLastRecord), n records before it (recordsBack{restart: n}), or where it
+// already is (wholeLog). wantFiles checks the files on disk, and wantExtentList the order
+// in which they were written.
 
 // A circular log cycles through its primary files as long as restart needs fewer than all
 // of them.

@@ -15,8 +15,14 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Log is the log of one queue manager: its control file and its extents. The control file
-// holds the extent list, which names the extents in the order in which they were written.
+// Log is the log of one queue manager. It consists of extents, which are fixed-size files
+// in the subdirectory active/, and a control file. The control file holds the extent
+// list, which names the extents in the order in which they were written.
+//
+// A checkpoint sets the restart point, which is the log position (LSN) from which a
+// restart would read. "Restart needs" the extents from that point to the end of the log.
+// See [Settings] for primary and secondary files.
+//
 // A Log is safe for concurrent use.
 type Log struct {
 	disk fsys.FS
@@ -25,17 +31,18 @@ type Log struct {
 
 	mu             sync.Mutex
 	settings       Settings
-	state          controlState
-	hasCheckpoint  bool      // a checkpoint since Open has established the recovery points
-	stats          FileStats // since the last checkpoint
-	startedExtents int       // extents started since the last checkpoint
-	counts         fileCounts
+	state          controlState // content of the control file
+	hasCheckpoint  bool         // a checkpoint since Open has established the recovery points
+	stats          FileStats    // since the last checkpoint
+	startedExtents int          // extents started since the last checkpoint
+	counts         fileCounts   // cached numbers of files in active/
 	// recentDemand holds, for each of the last demandWindow checkpoints, the number of
 	// extents that restart needed just before that checkpoint. The newest comes first.
 	recentDemand []int
 }
 
-// FileStats counts the file operations between two checkpoints (AMQ7490).
+// FileStats counts the file operations between two checkpoints, as message AMQ7490
+// reports them.
 type FileStats struct{ Created, Reused, Deleted int }
 
 // Create creates a log in dir, with its control file and all primary files. If a log
@@ -56,7 +63,7 @@ func Create(d fsys.FS, dir string, s Settings) (*Log, error) {
 	if err := d.MkdirAll(l.path("")); err != nil {
 		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
-	if err := l.allocate(); err != nil {
+	if err := l.createPrimaryFiles(); err != nil {
 		return nil, fmt.Errorf("creating a log in %s: %w", dir, err)
 	}
 	if err := l.save(); err != nil {
@@ -65,11 +72,13 @@ func Create(d fsys.FS, dir string, s Settings) (*Log, error) {
 	return l, nil
 }
 
-// allocate creates the primary files. On failure it removes those it created.
-func (l *Log) allocate() error {
+// createPrimaryFiles creates the primary files. On failure it removes those it created.
+func (l *Log) createPrimaryFiles() error {
 	var created []string
 	for i := range l.settings.Primary {
 		name := mq.ExtentName(l.state.first + i)
+		// If the queue manager manages a linear log, all files but the first start out as
+		// spares, named Rnnnnnnn.LOG.
 		if i > 0 && l.settings.Kind == Linear && l.settings.Management != Manual {
 			name = reuseName(name)
 		}
@@ -80,6 +89,7 @@ func (l *Log) allocate() error {
 		}
 		if err != nil {
 			for _, name := range created {
+				// A file that holds records (its Start is not 0) is never removed.
 				if header, headErr := l.readHeader(name); headErr == nil && header.Start == 0 {
 					err = errors.Join(err, l.remove(name))
 				}
@@ -117,20 +127,21 @@ func Open(d fsys.FS, dir string, s Settings) (*Log, error) {
 // ID returns the random ID assigned when the log was created.
 func (l *Log) ID() wal.ID { return l.state.id }
 
-// Settings returns the type and extent size that the log was created with, and its
-// current file counts and management.
+// Settings returns the settings in effect. Kind and FilePages are those that the log was
+// created with; Primary, Secondary and Management can change at each [Open].
 func (l *Log) Settings() Settings { return l.settings }
 
-// ActiveDir returns the directory of the extents on the disk (LOGPATH).
+// ActiveDir returns the path of active/, the directory of the extents (LOGPATH).
 func (l *Log) ActiveDir() string { return path.Join(l.dir, ActiveName) }
 
-// path returns the name of an extent on the disk.
+// path returns the path of an extent, given its file name, such as S0000007.LOG.
 func (l *Log) path(name string) string { return path.Join(l.dir, ActiveName, name) }
 
 // save writes the control file.
 func (l *Log) save() error { return l.file.write(l.state.encode()) }
 
-// Segments returns the extents, oldest first, with their names on the disk.
+// Segments returns the extents in the extent list, oldest first. The name of each is its
+// path.
 func (l *Log) Segments() []wal.Segment {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -141,7 +152,7 @@ func (l *Log) Segments() []wal.Segment {
 	return list
 }
 
-// Open opens an extent by its name on the disk.
+// Open opens an extent by its path, as returned by [Log.Segments].
 func (l *Log) Open(name string) (wal.Source, error) { return l.disk.Open(name) }
 
 // NextSegment prepares the next extent, adds it to the extent list in the control file
@@ -154,6 +165,7 @@ func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// If the last extent has no records yet, hand it out again instead of adding another.
 	if n := len(l.state.extents); n > 0 && l.state.extents[n-1].start == 0 {
 		return l.layout(l.state.extents[n-1].name(), mustBeEmpty), nil
 	}
@@ -169,7 +181,7 @@ func (l *Log) NextSegment(ctx context.Context) (wal.Layout, error) {
 	return l.layout(mq.ExtentName(number), mustBeEmpty), nil
 }
 
-// prepareNext chooses the next extent and prepares its file.
+// prepareNext chooses the next extent, prepares its file and returns its number.
 func (l *Log) prepareNext() (int, error) {
 	l.counts.valid = false
 	if l.hasCheckpoint && l.extentsFrom(l.state.restart) >= l.settings.maxActive() {
@@ -216,8 +228,8 @@ func (l *Log) prepare(name string, reuse bool) error {
 }
 
 // checkUsable checks that an existing file may be used as an extent. With reuse set, it
-// may hold old records of this log. Other programs can write to active/ too; their files
-// cause [ErrOccupied].
+// may hold old records of this log. Other programs can write to active/ too; if the file
+// is one of theirs, the error wraps [ErrOccupied].
 func (l *Log) checkUsable(name string, reuse bool) error {
 	err := wal.CheckUsable(l.openNoFollow, l.layout(name, reuse), l.state.id)
 	if errors.Is(err, ErrOccupied) {
@@ -250,8 +262,9 @@ func (l *Log) remove(name string) error {
 	return nil
 }
 
-// indexOf returns the list index of the last extent that starts at or before lsn, or 0 if
-// there is no such extent.
+// indexOf returns the index in the extent list of the last extent that starts at or
+// before lsn, or 0 if there is no such extent. It skips an extent that has no records yet
+// (its start is 0).
 func (l *Log) indexOf(lsn wal.LSN) int {
 	i := len(l.state.extents) - 1
 	for i > 0 && (l.state.extents[i].start == 0 || l.state.extents[i].start > lsn) {
@@ -273,7 +286,7 @@ func (l *Log) listNumbers(kind mq.ExtentKind) ([]int, error) {
 	}
 	var found []int
 	for _, name := range names {
-		if letter, number, err := mq.ParseExtent(name); err == nil && letter == kind {
+		if fileKind, number, err := mq.ParseExtent(name); err == nil && fileKind == kind {
 			found = append(found, number)
 		}
 	}
@@ -293,5 +306,6 @@ func (l *Log) listReusable() ([]int, error) {
 	}), err
 }
 
-// reuseName returns the name of an extent while it waits for reuse.
+// reuseName returns the name of an extent while it waits for reuse: S0000007.LOG becomes
+// R0000007.LOG.
 func reuseName(name string) string { return string(mq.ReuseExtent) + name[1:] }

@@ -22,12 +22,12 @@ type Management string
 
 // The log management modes. A circular log has none.
 const (
-	Manual    Management = "Manual"
-	Automatic Management = "Automatic"
-	Archive   Management = "Archive"
+	Manual    Management = "Manual"    // the administrator deletes unneeded extents
+	Automatic Management = "Automatic" // the queue manager reuses or deletes them
+	Archive   Management = "Archive"   // like Automatic, but only once they are marked as archived
 )
 
-// Settings are the log settings in qm.ini. Kind and FilePages are fixed when the log is
+// Settings are the log settings in qm.ini, the queue manager's configuration file. Kind and FilePages are fixed when the log is
 // created, and [Open] ignores them. The other settings take effect at each start.
 //
 // Primary files are allocated when the log is created. Secondary files are added when

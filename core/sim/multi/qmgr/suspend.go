@@ -30,22 +30,24 @@ func (m *Manager) Suspend(ctx context.Context) error {
 	return nil
 }
 
+// suspend does the work of Suspend. The caller must hold lifecycleMu.
 func (m *Manager) suspend(ctx context.Context) error {
 	snap := m.snapshotLocked()
 	if err := m.saveJSON(suspendedStateFile, snap); err != nil {
 		return err
 	}
-	operations, extra := m.operations.Load(), m.logOwner.extraExtents
+	operations, extraExtents := m.operations.Load(), m.logOwner.extraExtents
 	if err := m.engine.Suspend(ctx); err != nil {
 		if !errors.Is(err, engine.ErrStopped) {
 			return err // the queue manager is still running
 		}
+		// The engine stopped before it was suspended, which counts as a crash.
 		m.engine, m.logOwner = nil, nil
 		return errors.Join(err, m.saveEndState(EndedUnexpectedly))
 	}
 	m.engine, m.logOwner, m.suspendedSnapshot = nil, nil, snap
 	return m.updateState(func(state *savedState) {
-		state.Suspended, state.Operations, state.ExtraExtents = true, operations, extra
+		state.Suspended, state.Operations, state.ExtraExtents = true, operations, extraExtents
 	})
 }
 
@@ -70,6 +72,7 @@ func (m *Manager) lockAndResume(ctx context.Context) error {
 	return m.resume(ctx)
 }
 
+// resume does the work of Resume. The caller must hold lifecycleMu.
 func (m *Manager) resume(ctx context.Context) error {
 	owner, err := m.openLog(m.currentState().ExtraExtents)
 	if err != nil {
@@ -80,16 +83,18 @@ func (m *Manager) resume(ctx context.Context) error {
 	}
 	e, err := engine.Resume(ctx, owner, m.engineOptions())
 	if err != nil {
-		update := func(state *savedState) { state.Suspended = true }
+		// The queue manager stays suspended, so that Resume can be retried, unless it is
+		// to be treated as crashed.
+		recordFailure := func(state *savedState) { state.Suspended = true }
 		if errors.Is(err, engine.ErrNotSuspended) {
 			m.suspendedSnapshot = nil
-			update = func(state *savedState) { state.State = EndedUnexpectedly }
+			recordFailure = func(state *savedState) { state.State = EndedUnexpectedly }
 		}
-		return errors.Join(err, m.updateState(update))
+		return errors.Join(err, m.updateState(recordFailure))
 	}
 	enginePoints := e.Status().RecoveryPoints
 	owner.restartLSN.Store(uint64(enginePoints.Restart.LSN))
-	owner.restore(m.suspendedSnapshot, enginePoints)
+	owner.restoreRecoveryPoints(m.suspendedSnapshot, enginePoints)
 	if m.suspendedSnapshot != nil {
 		for _, object := range m.suspendedSnapshot.Objects {
 			if object.Damaged {
@@ -106,9 +111,10 @@ func (m *Manager) resume(ctx context.Context) error {
 	return nil
 }
 
-// restore restores the recovery points that were published before a suspension. If there
-// is no snapshot, it uses the engine's recovery points instead.
-func (owner *logOwner) restore(snap *snapshot, enginePoints engine.RecoveryPoints) {
+// restoreRecoveryPoints sets the recovery points that status queries show. It takes them
+// from snap, which has those of the last checkpoint before the suspension, or from the
+// engine if snap is nil.
+func (owner *logOwner) restoreRecoveryPoints(snap *snapshot, enginePoints engine.RecoveryPoints) {
 	owner.mu.Lock()
 	defer owner.mu.Unlock()
 	if snap != nil {
@@ -123,17 +129,17 @@ func (owner *logOwner) restore(snap *snapshot, enginePoints engine.RecoveryPoint
 type snapshot struct {
 	Objects      []engine.Object
 	Units        []engine.UnitInfo
-	Applications map[uint64]string
-	Users        map[string]engine.QueueUsers // by queue name
+	Applications map[uint64]string            // application names by unit of work ID
+	Users        map[string]engine.QueueUsers // units of work that use each queue, by queue name
 	Log          extents.Status
-	Points       recoveryPoints
+	Points       recoveryPoints // as of the last checkpoint
 	// Extents maps log positions to extent names, for the first record of each unit of
 	// work and the media recovery record of each object. The JSON key is the field's
 	// former name.
 	Extents           map[wal.LSN]string `json:"Places"`
-	End, Durable      wal.LSN
-	Operations, Bytes int64
-	Checkpoints       int64
+	End, Durable      wal.LSN            // end of the log, and of its part that has been forced to disk
+	Operations, Bytes int64              // persistent puts and gets, and log bytes, since the last checkpoint
+	Checkpoints       int64              // since the queue manager started
 }
 
 // snapshotLocked returns a snapshot of the running or suspended queue manager, or nil if
@@ -169,7 +175,7 @@ func (m *Manager) snapshot() *snapshot {
 	return m.snapshotLocked()
 }
 
-// readSnapshot reads the snapshot saved by Suspend.
+// readSnapshot reads the snapshot saved by Suspend. It returns nil if there is none.
 func (m *Manager) readSnapshot() (*snapshot, error) {
 	content, err := fsys.ReadAll(m.disk(), m.path(suspendedStateFile))
 	if errors.Is(err, fs.ErrNotExist) {

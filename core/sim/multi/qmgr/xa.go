@@ -31,7 +31,7 @@ import (
 // durable when it returns and is idempotent: an unknown transaction is treated as already
 // ended.
 type ResourceManager interface {
-	// Name returns the name in its XAResourceManager stanza in qm.ini.
+	// Name returns the name in its XAResourceManager stanza (section) in qm.ini.
 	Name() string
 	// Prepare makes the changes of a transaction durable until Commit or Rollback.
 	Prepare(ctx context.Context, xid []byte) error
@@ -41,10 +41,13 @@ type ResourceManager interface {
 	Recover(ctx context.Context) ([][]byte, error)
 }
 
-// Prefixes of the keys under which the coordinator stores values in the log (see
-// [engine.Engine.SetValue]). keyParticipant is followed by an RMID and stores that
-// resource manager's stanza. keyDecision is followed by an XID and stores the commit
-// decision. Deleting a decision writes a Transaction Forget record.
+// Prefixes of the keys under which the queue manager stores values in the log (see
+// [engine.Engine.SetValue]):
+//   - keyParticipant, followed by an RMID, stores that resource manager's stanza from
+//     qm.ini.
+//   - keyDecision, followed by an XID in hexadecimal, stores the RMIDs of a transaction's
+//     participants. Its presence is the decision to commit. It is deleted when all have
+//     committed, which IBM's log dumps show as a Transaction Forget record.
 const (
 	keyParticipant = logformat.Participant
 	keyDecision    = logformat.Prepared
@@ -53,7 +56,7 @@ const (
 // globalUnit is a unit of work that the queue manager coordinates.
 type globalUnit struct {
 	XID       []byte
-	Resources []string
+	Resources []string // names of the participating resource managers
 }
 
 // ErrResource reports that a resource manager has no stanza in qm.ini or is not
@@ -128,7 +131,7 @@ func (m *Manager) isOwnXID(xid []byte) bool { return strings.HasPrefix(string(xi
 func (m *Manager) registerParticipants(ctx context.Context, resources []string) error {
 	const maxStanzaBytes = 1024
 	return m.withLogSpace(ctx, "writing participants", maxStanzaBytes*int64(len(resources)), func(e *engine.Engine) error {
-		ids, err := participants(e)
+		ids, err := participantRMIDs(e)
 		if err != nil {
 			return err
 		}
@@ -150,9 +153,9 @@ func (m *Manager) registerParticipants(ctx context.Context, resources []string) 
 	})
 }
 
-// participants returns the RMIDs, by name, of all resource managers that have ever taken
-// part.
-func participants(e *engine.Engine) (map[string]int, error) {
+// participantRMIDs returns the RMIDs, by name, of all resource managers that have ever
+// taken part.
+func participantRMIDs(e *engine.Engine) (map[string]int, error) {
 	ids := map[string]int{}
 	for key, value := range e.Values() {
 		text, ok := strings.CutPrefix(key, keyParticipant)
@@ -197,7 +200,7 @@ func (m *Manager) commitGlobal(ctx context.Context, u *Unit) error {
 
 // prepareGlobal performs the first phase and logs the commit decision.
 func (m *Manager) prepareGlobal(ctx context.Context, e *engine.Engine, u *Unit) error {
-	rmids, err := participants(e)
+	rmids, err := participantRMIDs(e)
 	if err != nil {
 		return err
 	}
@@ -249,11 +252,14 @@ func (m *Manager) commitResources(ctx context.Context, e *engine.Engine, xid []b
 	return e.DeleteValue(ctx, keyDecision+hex.EncodeToString(xid))
 }
 
-// backOutGlobal backs out the queue manager and all resource managers.
+// backOutGlobal backs out (rolls back) a unit of work in the queue manager and in all its
+// resource managers.
 func (m *Manager) backOutGlobal(ctx context.Context, u *Unit) error {
 	return m.withLogSpace(ctx, "backing out", 0, func(*engine.Engine) error { return m.undoGlobal(ctx, u) })
 }
 
+// undoGlobal does the work of backOutGlobal for a caller that is already inside
+// withLogSpace.
 func (m *Manager) undoGlobal(ctx context.Context, u *Unit) error {
 	if err := m.runStepHook("undoing"); err != nil {
 		return err
@@ -278,7 +284,8 @@ func (m *Manager) removeGlobal(u *Unit) {
 	delete(m.globals, u.Number())
 }
 
-// runStepHook calls the test hook, if any, between the steps of a two-phase commit.
+// runStepHook calls the test hook, if any, with the name of the step that a two-phase
+// commit has reached. Tests use it to interrupt the commit there.
 func (m *Manager) runStepHook(step string) error {
 	if m.stepHook == nil {
 		return nil
@@ -286,12 +293,12 @@ func (m *Manager) runStepHook(step string) error {
 	return m.stepHook(step)
 }
 
-// resolveInternal resolves the transactions that this queue manager coordinates and that
-// a crash or an unavailable resource manager left in doubt. It commits those with a
-// logged commit decision and rolls back the rest. Units of work with an external
-// coordinator stay in doubt.
+// resolveInternal resolves the internally coordinated transactions, that is, those that
+// this queue manager coordinates, if a crash or an unavailable resource manager left them
+// in doubt. It commits those with a logged commit decision and rolls back the rest. Units
+// of work with an external coordinator stay in doubt.
 func (m *Manager) resolveInternal(ctx context.Context, e *engine.Engine) error {
-	decided, err := decisions(e)
+	decided, err := commitDecisions(e)
 	if err != nil {
 		return err
 	}
@@ -312,10 +319,10 @@ func (m *Manager) resolveInternal(ctx context.Context, e *engine.Engine) error {
 	return errors.Join(errs, m.rollBackUndecided(ctx, decided))
 }
 
-// decisions returns, for each XID with a logged commit decision, the names of the
+// commitDecisions returns, for each XID with a logged commit decision, the names of the
 // participating resource managers.
-func decisions(e *engine.Engine) (map[string][]string, error) {
-	rmids, err := participants(e)
+func commitDecisions(e *engine.Engine) (map[string][]string, error) {
+	rmids, err := participantRMIDs(e)
 	if err != nil {
 		return nil, err
 	}
@@ -348,6 +355,8 @@ func decisions(e *engine.Engine) (map[string][]string, error) {
 	return decided, nil
 }
 
+// resolveOne commits or backs out the queue manager's own part of an in-doubt
+// transaction.
 func (m *Manager) resolveOne(ctx context.Context, e *engine.Engine, u engine.UnitInfo, commit bool) error {
 	unit, err := e.Unit(u.ID)
 	if err != nil {
@@ -423,11 +432,11 @@ type Participant struct {
 func (m *Manager) Undelivered() ([]Undelivered, error) {
 	var undelivered []Undelivered
 	err := m.withEngine("querying transactions", func(e *engine.Engine) error {
-		decided, err := decisions(e)
+		decided, err := commitDecisions(e)
 		if err != nil {
 			return err
 		}
-		ids, err := participants(e)
+		ids, err := participantRMIDs(e)
 		if err != nil {
 			return err
 		}

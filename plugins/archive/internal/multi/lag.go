@@ -19,14 +19,16 @@ import (
 
 // A recovery point is the oldest place in the log that restart recovery or media recovery
 // reads. If it lags far behind the current extent, the log cannot be pruned and keeps
-// growing. This file reports such lag and its causes.
+// growing. This file reports such lag and its causes, which are called pins: an open unit
+// of work pins the restart recovery point, and a queue with an old media image (its copy
+// in the log) pins the media recovery point.
 
 // notMovingCodes maps each kind of recovery point to the code of the finding that reports
 // its lag.
 var notMovingCodes = map[recovery.RangeKind]finding.Code{recovery.Restart: finding.RestartPointNotMoving, recovery.Media: finding.MediaPointNotMoving}
 
-// lagFindings reports recovery points that lag behind, the units of work or queues that
-// pin them (keep them from advancing), and queues without a recent media image.
+// lagFindings reports recovery points that lag behind, their pins, and queues without a
+// recent media image.
 func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 	var found []finding.Finding
 	var pins []observe.Pin
@@ -42,6 +44,8 @@ func (p planner) lagFindings(ctx context.Context) []finding.Finding {
 			mediaLags = mediaLags || kind == recovery.Media
 			found = append(found, finding.New(notMovingCodes[kind], "%s: %s", name, text))
 		} else if kind != recovery.Restart || !p.restartPrecedesMedia() {
+			// Without lag, pins are reported only for a restart point that is the older
+			// of the two points.
 			continue
 		}
 		if pins == nil {
@@ -62,37 +66,39 @@ func (p planner) hasCurrentExtent() bool {
 }
 
 // checkLag describes the position of a recovery point and reports whether it lags. It
-// lags if it is more extents behind the current extent than the "behind" setting allows,
-// or if it has stayed in one extent for longer than "not_moving" while newer extents were
-// started. That duration comes from earlier runs, because an extent's modification time
-// does not show when the recovery point reached it.
+// lags in either of two cases:
+//   - It is more extents behind the current extent than the setting "behind" allows.
+//   - It is not in the current extent, and has not moved for longer than the setting
+//     "not_moving" allows. That duration comes from earlier runs, because an extent's
+//     modification time does not show when the recovery point reached it.
 func (p planner) checkLag(ctx context.Context, point recovery.RequiredRange, extentsBehind int) (string, bool) {
 	text := fmt.Sprintf("the %s recovery point is %s behind the current extent (%s, %s)", point.Kind, humanize.Count(extentsBehind, terms.Segment), point.Name, point.Source)
-	since, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, point)
-	neverMoved := point.Kind == recovery.Media && extentsBehind > 0 && !p.hasMoved(point)
+	unchangedSince, hasHistory := recoverypoint.UnchangedSince(p.facts.PastPoints, point)
+	mayBeAtLogStart := point.Kind == recovery.Media && extentsBehind > 0 && !p.hasMoved(point)
 	var created time.Time
-	if neverMoved {
-		// The recovery point may still be at the start of the log because no image was
-		// due yet. The extent name does not show this, because extent numbers wrap.
-		created, neverMoved = observe.ReadCreationTime(ctx, p.host, p.request.Target)
-		if neverMoved && p.age(created) < p.request.Config.Duration("not_moving") {
+	if mayBeAtLogStart {
+		// No run has seen the media recovery point move. For a young queue manager that is
+		// normal, because no media image was due yet. Its age must be queried: extent
+		// numbers wrap, so a low number does not show that the log is new.
+		created, mayBeAtLogStart = observe.ReadCreationTime(ctx, p.host, p.request.Target)
+		if mayBeAtLogStart && p.age(created) < p.request.Config.Duration("not_moving") {
 			return text, false
 		}
 	}
 	isStalled := false
 	switch {
 	case hasHistory:
-		text += fmt.Sprintf("; it has not moved since %s (%s)", since.Format(time.RFC3339), recoverypoint.FormatAge(p.age(since)))
-		isStalled = p.age(since) > p.request.Config.Duration("not_moving")
-	case neverMoved:
+		text += fmt.Sprintf("; it has not moved since %s (%s)", unchangedSince.Format(time.RFC3339), recoverypoint.FormatAge(p.age(unchangedSince)))
+		isStalled = p.age(unchangedSince) > p.request.Config.Duration("not_moving")
+	case mayBeAtLogStart:
 		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)", p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
 	}
 	return text, extentsBehind > 0 && isStalled || int64(extentsBehind) > p.request.Config.Int("behind")
 }
 
 // formatCreated formats the queue manager's creation time. If the target's time zone is
-// unknown, [observe.ReadCreationTime] has subtracted an hour as a margin, and the text
-// says so.
+// unknown, [observe.ReadCreationTime] has subtracted an hour as a margin, so the text
+// adds "or up to an hour later".
 func (p planner) formatCreated(created time.Time) string {
 	text := created.Format(time.RFC3339)
 	if p.request.Target.Zone == "" {
@@ -115,8 +121,8 @@ func (p planner) hasMoved(point recovery.RequiredRange) bool {
 	return slices.ContainsFunc(p.facts.PastPoints, func(s observe.PastPoint) bool { return s.Kind == point.Kind && s.Segment != point.Name })
 }
 
-// age returns the time from at to the observation, or 0 if the observation time is
-// unknown.
+// age returns how long before this run's observation of the log an event happened, or 0
+// if the observation time is unknown.
 func (p planner) age(at time.Time) time.Duration {
 	if p.manager.Inventory.Observed.IsZero() {
 		return 0
@@ -124,47 +130,49 @@ func (p planner) age(at time.Time) time.Duration {
 	return p.manager.Inventory.Observed.Sub(at)
 }
 
-// dynamicQueueName matches generated names of temporary dynamic queues, which cannot have
-// a media image.
+// dynamicQueueName matches generated names of temporary dynamic queues, which end in 16
+// hexadecimal digits. Such queues cannot have a media image.
 var dynamicQueueName = regexp.MustCompile(`[0-9A-F]{16}$`)
 
-// queuesWithoutImage lists the queues that have no media image. If mediaLags is set, it
-// also lists the queues whose image is in the oldest extent. Such queues are normal while
-// the media recovery point does not lag, because pruning always stops at the extent of
-// some queue's image. Queues with IMGRCOVQ(NO) are not media recoverable and need no
-// image.
+// queuesWithoutImage returns the names and depths of up to maxListedQueues queues that
+// have no recent media image (see lacksImage), followed by a count of any others.
+// mediaLags says whether the media recovery point lags. Queues with IMGRCOVQ(NO) are not
+// media recoverable and need no image.
 func (p planner) queuesWithoutImage(ctx context.Context, mediaLags bool) []string {
 	if p.facts.Log.Type != observemulti.Linear && p.facts.Log.Type != observemulti.Replicated || len(p.facts.Extents) == 0 {
 		return nil
 	}
-	loads, err := observe.ReadQueueLoads(ctx, p.host, p.request.Target)
+	queues, err := observe.ReadQueueLoads(ctx, p.host, p.request.Target)
 	if err != nil {
 		return nil
 	}
 	var names []string
-	unlisted := 0
-	for _, q := range loads {
+	omitted := 0
+	for _, q := range queues {
 		if !q.HasMediaLog || q.Recoverable == "NO" || !p.lacksImage(q, mediaLags) {
 			continue
 		}
 		if len(names) == maxListedQueues {
-			unlisted++
+			omitted++
 			continue
 		}
 		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
-	if unlisted > 0 {
-		names = append(names, humanize.Count(unlisted, "more queue"))
+	if omitted > 0 {
+		names = append(names, humanize.Count(omitted, "more queue"))
 	}
 	return names
 }
 
 const maxListedQueues = 5
 
-// lacksImage reports whether queuesWithoutImage should list q.
+// lacksImage reports whether q has no media image or, if mediaLags is set, has its image
+// in the oldest extent on disk or before it. Without lag the latter is normal, because
+// pruning always stops at the extent of some queue's image.
 func (p planner) lacksImage(q observe.QueueLoad, mediaLags bool) bool {
-	if q.MediaLog == "" {
-		return q.Recoverable != "" && !dynamicQueueName.MatchString(q.Name)
+	if q.MediaLog == "" { // no extent holds an image of q
+		isRecoverabilityKnown := q.Recoverable != ""
+		return isRecoverabilityKnown && !dynamicQueueName.MatchString(q.Name)
 	}
 	_, number, err := mq.ParseExtent(q.MediaLog)
 	return err == nil && mediaLags && mq.ExtentDistance(p.facts.Extents[0].Number, number) <= 0
